@@ -15,6 +15,8 @@
 #define ITEM_LIFETIME GN_SECONDS(7200)
 #define PEER_LIFETIME GN_SECONDS(1800)
 #define TOKEN_PERIOD GN_SECONDS(300)
+#define SESSION GN_MINUTES(15)
+#define CLIENTS 8U
 
 /* An item, or an announced peer if `encoded_len` is 0. */
 struct entry {
@@ -32,11 +34,18 @@ struct node {
     enum mainline_behaviour behaviour;
     uint8_t ids[2][GN_MAINLINE_ID];
     struct entry *entries[2];
+    uint64_t session; /* The number of the session in which the node was last queried. */
+    struct client {
+        uint64_t id;
+        unsigned queries;
+        gn_time_us resets_at;
+    } clients[CLIENTS];
 };
 
 struct mainline_model {
     struct gn_rng rng;
     unsigned len;
+    struct mainline_mix mix;
     uint8_t verified[crypto_generichash_BYTES]; /* The digest of the last item that had a valid signature. */
     struct node nodes[];
 };
@@ -80,8 +89,12 @@ static enum mainline_behaviour draw_behaviour(struct gn_rng *rng, struct mainlin
     if (share < mix.dead + mix.old)
         return MAINLINE_REJECTS_GET + (unsigned)gn_rng_below(rng, MAINLINE_FORGES - MAINLINE_REJECTS_GET);
     if (share < mix.dead + mix.old + mix.lying)
-        return MAINLINE_FORGES + (unsigned)gn_rng_below(rng, MAINLINE_BEHAVIOURS - MAINLINE_FORGES);
-    return MAINLINE_HONEST;
+        return MAINLINE_FORGES + (unsigned)gn_rng_below(rng, MAINLINE_UTORRENT - MAINLINE_FORGES);
+    const unsigned others = mix.utorrent + mix.transmission + mix.crawlers;
+    const uint64_t program = others > 0 ? gn_rng_below(rng, 100) : 0;
+    if (program < mix.utorrent + mix.transmission)
+        return program < mix.utorrent ? MAINLINE_UTORRENT : MAINLINE_TRANSMISSION;
+    return program < others ? MAINLINE_CRAWLER : MAINLINE_HONEST;
 }
 
 struct mainline_model *mainline_model_new(uint64_t seed, unsigned nodes, struct mainline_mix mix)
@@ -90,11 +103,12 @@ struct mainline_model *mainline_model_new(uint64_t seed, unsigned nodes, struct 
     GN_CHECK(m && nodes <= NODES_MAX);
     gn_rng_init_test(&m->rng, seed, MAINLINE_MODEL_PORT);
     m->len = nodes;
+    m->mix = mix;
     for (unsigned i = 0; i < nodes; i++) {
         struct node *n = &m->nodes[i];
         n->behaviour = i < MAINLINE_MODEL_BOOTSTRAP ? MAINLINE_HONEST : draw_behaviour(&m->rng, mix);
         gn_rng_bytes(&m->rng, n->ids, sizeof n->ids);
-        for (size_t f = 0; f < 2 && n->behaviour != MAINLINE_INVALID_ID; f++) {
+        for (size_t f = 0; f < 2 && n->behaviour != MAINLINE_INVALID_ID && n->behaviour != MAINLINE_TRANSMISSION; f++) {
             const struct gn_addr addr = mainline_model_addr(i, f ? GN_ADDR_V6 : GN_ADDR_V4);
             gn_mainline_id_bind(n->ids[f], &addr);
         }
@@ -199,17 +213,35 @@ static void put_addr(struct gn_writer *w, const struct gn_addr *addr)
     gn_bencode_put_string(w, wire, gn_addr_to_wire(wire, addr));
 }
 
+/* Half of the crawlers claim an id that is plausible in a DHT of millions. */
+static void claim_id(const struct exchange *x, uint8_t out[GN_MAINLINE_ID], unsigned node, size_t f)
+{
+    memcpy(out, x->model->nodes[node].ids[f], GN_MAINLINE_ID);
+    if (x->node->behaviour == MAINLINE_CRAWLER)
+        memcpy(out, x->target, node % 2 ? 3 : 15);
+}
+
+static unsigned draw_crawler(struct mainline_model *m)
+{
+    unsigned node = (unsigned)gn_rng_below(&m->rng, m->len);
+    while (m->nodes[node].behaviour != MAINLINE_CRAWLER)
+        node = (node + 1) % m->len;
+    return node;
+}
+
 static void put_nodes_of_family(struct exchange *x, size_t f)
 {
     unsigned listed[LISTED];
     uint8_t compact[LISTED * (GN_MAINLINE_ID + GN_ADDR_WIRE_MAX)];
     size_t len = 0;
     for (size_t i = 0, count = route(x, listed, f); i < count; i++) {
+        if (x->node->behaviour == MAINLINE_CRAWLER)
+            listed[i] = draw_crawler(x->model);
         struct gn_addr addr = mainline_model_addr(listed[i], f ? GN_ADDR_V6 : GN_ADDR_V4);
-        memcpy(compact + len, x->model->nodes[listed[i]].ids[f], GN_MAINLINE_ID);
+        claim_id(x, compact + len, listed[i], f);
         if (x->node->behaviour == MAINLINE_MISLEADS) {
             addr = invented_addr(x, f, (unsigned)i);
-            memcpy(compact + len, x->target, GN_MAINLINE_ID - 2);
+            memcpy(compact + len, x->target, x->number % 2 ? 3 : GN_MAINLINE_ID - 2);
         }
         len += GN_MAINLINE_ID + gn_addr_to_wire(compact + len + GN_MAINLINE_ID, &addr);
     }
@@ -221,7 +253,9 @@ static void put_nodes(struct exchange *x)
 {
     const struct gn_slice want = gn_bencode_find(x->arguments, "want");
     for (size_t f = 0; f < 2; f++)
-        if (want.len ? memmem(want.data, want.len, f ? "2:n6" : "2:n4", 4) != NULL : f == x->family)
+        if (want.len && x->node->behaviour != MAINLINE_UTORRENT
+                ? memmem(want.data, want.len, f ? "2:n6" : "2:n4", 4) != NULL
+                : f == x->family)
             put_nodes_of_family(x, f);
 }
 
@@ -336,7 +370,9 @@ static int on_put(struct exchange *x)
     if (!has_valid_token(x))
         return 203;
     struct entry *e = find_entry(x->node->entries[x->family], x->target, NULL);
-    const int64_t cas = number_argument(x, "cas");
+    int64_t cas = number_argument(x, "cas");
+    if (x->node->behaviour == MAINLINE_UTORRENT && cas >= 0)
+        cas = (uint32_t)cas == 0 ? -1 : cas & INT32_MAX;
     if (x->node->behaviour == MAINLINE_FORGETS || (e && x->node->behaviour == MAINLINE_KEEPS_FIRST))
         return 0;
     if (x->node->behaviour == MAINLINE_CLAIMS_CONFLICT || (e && cas >= 0 && cas != e->seq))
@@ -365,7 +401,7 @@ static int on_get_peers(struct exchange *x)
             count++;
         }
     }
-    for (; x->node->behaviour == MAINLINE_MISLEADS && count < 50; count++) {
+    for (; (x->node->behaviour == MAINLINE_MISLEADS || x->node->behaviour == MAINLINE_CRAWLER) && count < 50; count++) {
         const struct gn_addr invented = invented_addr(x, x->family, count);
         put_addr(&x->w, &invented);
     }
@@ -394,12 +430,12 @@ static int dispatch(struct exchange *x, struct gn_slice method)
 {
     const bool is_get = gn_slice_eq(method, gn_slice_str("get")), is_put = gn_slice_eq(method, gn_slice_str("put"));
     const enum mainline_behaviour behaviour = x->node->behaviour;
-    if ((is_get || is_put) && behaviour == MAINLINE_IGNORES_GET)
+    if ((is_get || is_put) && (behaviour == MAINLINE_IGNORES_GET || behaviour == MAINLINE_TRANSMISSION))
         return -1;
     if (((is_get || is_put) && behaviour == MAINLINE_REJECTS_GET) || (is_put && behaviour == MAINLINE_ROUTES_GET))
         return 204;
     if (is_put)
-        return on_put(x);
+        return behaviour == MAINLINE_CRAWLER ? 0 : on_put(x);
     struct gn_slice target = string_argument(x, "target");
     if (target.len == 0)
         target = string_argument(x, "info_hash");
@@ -416,6 +452,30 @@ static int dispatch(struct exchange *x, struct gn_slice method)
     return 0;
 }
 
+static bool is_online(const struct exchange *x)
+{
+    const uint64_t own = gn_load_u64(x->node->ids[0] + 8), session = (x->now + own % SESSION) / SESSION;
+    bool online = true;
+    for (uint64_t s = x->node->session; s <= session && x->number >= MAINLINE_MODEL_BOOTSTRAP; s++) {
+        online = mix_bits(own + s) % 100 >= x->model->mix.churn;
+        for (size_t f = 0; f < 2 && !online; f++)
+            expire(&x->node->entries[f], GN_TIME_NEVER);
+    }
+    x->node->session = session;
+    return online;
+}
+
+static bool is_within_limits(const struct exchange *x)
+{
+    const uint64_t id = gn_addr_client(x->from);
+    struct client *c = &x->node->clients[(mix_bits(id) >> 32U) % CLIENTS];
+    if (c->id != id || c->resets_at <= x->now)
+        *c = (struct client){.id = id, .resets_at = x->now + GN_SECONDS(10)};
+    if (++c->queries == 50)
+        c->resets_at = x->now + GN_MINUTES(5);
+    return c->queries < 50 && gn_rng_below(&x->model->rng, 100) >= x->model->mix.busy;
+}
+
 size_t mainline_model_respond(struct mainline_model *m, uint8_t out[GN_KRPC_RESPONSE_MAX], struct gn_slice query,
                               const struct gn_addr *from, const struct gn_addr *to, gn_time_us now)
 {
@@ -423,7 +483,7 @@ size_t mainline_model_respond(struct mainline_model *m, uint8_t out[GN_KRPC_RESP
     const struct gn_slice transaction = gn_bencode_find(query, "t");
     if (number < 0 || m->nodes[number].behaviour == MAINLINE_DEAD || transaction.len == 0)
         return 0;
-    uint8_t results[GN_KRPC_RESPONSE_MAX];
+    uint8_t results[GN_KRPC_RESPONSE_MAX], id[GN_MAINLINE_ID];
     struct exchange x = {.model = m,
                          .number = (unsigned)number,
                          .node = &m->nodes[number],
@@ -433,7 +493,9 @@ size_t mainline_model_respond(struct mainline_model *m, uint8_t out[GN_KRPC_RESP
                          .now = now};
     gn_writer_init(&x.w, results, sizeof results);
     expire(&x.node->entries[x.family], now);
-    const int error = dispatch(&x, gn_bencode_string(gn_bencode_find(query, "q")));
+    const struct gn_slice method = gn_bencode_string(gn_bencode_find(query, "q"));
+    const bool is_for_item = gn_slice_eq(method, gn_slice_str("get")) || gn_slice_eq(method, gn_slice_str("put"));
+    const int error = is_online(&x) && is_within_limits(&x) ? dispatch(&x, method) : -1;
     if (error < 0)
         return 0;
     const struct gn_addr seen = x.node->behaviour == MAINLINE_MISLEADS ? invented_addr(&x, x.family, 1) : *from;
@@ -444,10 +506,13 @@ size_t mainline_model_respond(struct mainline_model *m, uint8_t out[GN_KRPC_RESP
         gn_bencode_put_natural(&w, error);
         gn_bencode_put_raw(&w, "5:errore");
     }
-    gn_bencode_put_raw(&w, "2:ip");
-    put_addr(&w, &seen);
+    if (x.node->behaviour != MAINLINE_TRANSMISSION && !(x.node->behaviour == MAINLINE_UTORRENT && is_for_item)) {
+        gn_bencode_put_raw(&w, "2:ip");
+        put_addr(&w, &seen);
+    }
+    claim_id(&x, id, x.number, x.family);
     gn_bencode_put_raw(&w, "1:rd2:id"); /* As in libtorrent, an error also contains `r`. */
-    gn_bencode_put_string(&w, x.node->ids[x.family], GN_MAINLINE_ID);
+    gn_bencode_put_string(&w, id, GN_MAINLINE_ID);
     gn_writer_bytes(&w, results, x.w.len);
     gn_bencode_put_raw(&w, "e1:t");
     gn_writer_bytes(&w, transaction.data, transaction.len);

@@ -3,6 +3,7 @@
  * Each node exists in IPv4 and in IPv6, with separate ids and storage, and has a /16 and a /32 of its own. Routing
  * tables are computed on demand and include dead nodes. As in libtorrent, tokens are tied to the client's IP address
  * and last five to ten minutes. Items expire after two hours, and announced peers after 30 minutes.
+ * A node ignores a client for five minutes after 50 queries in 10 s.
  */
 #ifndef GN_TESTS_SUPPORT_MAINLINE_MODEL_H
 #define GN_TESTS_SUPPORT_MAINLINE_MODEL_H
@@ -27,12 +28,20 @@ enum mainline_behaviour {
     MAINLINE_CLAIMS_CONFLICT, /* The node responds to each put with error 301. */
     MAINLINE_MISLEADS,        /* The node reports a wrong address, and lists private and invented nodes and peers. */
     MAINLINE_TRUNCATES,
+    /* These nodes follow other programs than libtorrent. */
+    MAINLINE_UTORRENT,     /* The node reads 32 bits of `cas`, ignores `want`, and omits `ip` after get and put. */
+    MAINLINE_TRANSMISSION, /* The node has an invalid id, ignores get and put, and always omits `ip`. */
+    MAINLINE_CRAWLER,      /* The node claims an id near each target, lists other crawlers, and invents peers. */
     MAINLINE_BEHAVIOURS
 };
 
 /* The shares of the nodes, in percent. */
 struct mainline_mix {
     unsigned dead, old, lying;
+    unsigned utorrent, transmission, crawlers; /* These are shares of the remaining nodes. */
+    unsigned
+        churn; /* The share that is offline. Each node decides every 15 minutes, and loses its items if it leaves. */
+    unsigned busy; /* The share of the queries that nodes drop because of their upload limits. */
 };
 
 struct mainline_model;

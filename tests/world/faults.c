@@ -89,7 +89,7 @@ static void run_mainline(struct action *a)
         if (nodes_was_started(i) || (i > 0 && (faults.site_in_use[i] || network_uplink(i)->nat != GN_NAT_NONE)))
             return;
     nodes_use_mainline((enum server)a->args[0]);
-    mainline_create((struct mainline_mix){.dead = a->args[1], .old = a->args[2], .lying = a->args[3]});
+    mainline_create(a->args[1], a->args[2], a->args[3]);
     if (nodes_server() == SERVER_NONE)
         faults.common_family = a->args[4] ? FAMILY_V6 : FAMILY_V4;
     machine_set_time_of_day(a->args[5]);

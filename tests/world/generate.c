@@ -584,6 +584,18 @@ static void add_swarm(struct generator *g)
 
 /* ---- Mainline ---- */
 
+/* The shares have a random stream of their own, so that they do not influence the rest of the plan. */
+static void add_mainline_programs(struct generator *g)
+{
+    const struct gn_rng rest = g->rng;
+    gn_rng_init_test(&g->rng, g->plan->seed, 6881);
+    const unsigned utorrent = PICK(g, 0, 35, 70), transmission = PICK(g, 0, 10, 20), crawlers = PICK(g, 0, 3, 10);
+    const unsigned churn = PICK(g, 0, 10, 20), busy = PICK(g, 0, 2, 5);
+    add(g, 0, "programs utorrent=%u transmission=%u crawlers=%u churn=%u busy=%u", utorrent, transmission, crawlers,
+        churn, busy);
+    g->rng = rest;
+}
+
 /* The keys of a day are in use from 15 minutes before that day until 15 minutes after it. Returns true if the homes
  * have no bootstrap node. */
 static bool add_mainline(struct generator *g)
@@ -592,6 +604,7 @@ static bool add_mainline(struct generator *g)
     const unsigned dead = PICK(g, 0, 20, 40, 40), old = PICK(g, 0, 15), lying = PICK(g, 0, 5, 10);
     const unsigned change_s = PICK(g, 43200, 43200, 43200, 86400 - 900, 86400, 900);
     const unsigned start_s = change_s - 1 - below(g, g->duration_ms / 1000 + 30);
+    add_mainline_programs(g);
     add(g, 0, "mainline server=%s dead=%u old=%u lying=%u common-ip=%s time-of-day-s=%u", server, dead, old, lying,
         chance(g, 10) ? "v6" : "v4", start_s);
     g->has_no_server = strcmp(server, "none") == 0;

@@ -9,11 +9,13 @@
 
 #define BOOTSTRAP_EVENT_PERIOD GN_SECONDS(60)
 #define RESOLVE_RETRY_PERIOD GN_SECONDS(5) /* The period of that event while there is no bootstrap address. */
+#define BOOTSTRAP_EVENT_PERIOD_MAX GN_MINUTES(4)
 /* A doubt about the public address is checked after a delay, in which a running lookup may settle it. The pause between
  * checks doubles until the address really changes, so that a lying node cannot cause much traffic. */
 #define CHECK_DELAY GN_SECONDS(1)
 #define CHECK_PAUSE_MIN GN_SECONDS(5)
 #define CHECK_PAUSE_MAX GN_SECONDS(300)
+#define CHECK_PAUSE_UNKNOWN_MAX GN_MINUTES(60) /* This limit applies instead while no address is known. */
 
 struct gn_mainline {
     const struct gn_alloc *alloc;
@@ -24,8 +26,8 @@ struct gn_mainline {
     struct gn_mainline_target checker; /* Queries random nodes for the public address. */
     gn_time_us check_at, checked_at, check_pause;
     bool bootstrap_is_new;         /* The bootstrap addresses have not been needed since they were set. */
-    gn_time_us bootstrap_event_at; /* Earliest time of the next GN_MAINLINE_BOOTSTRAP event. */
-    gn_time_us resolve_retry_at;   /* Replaces `bootstrap_event_at` while there is no bootstrap address. */
+    gn_time_us bootstrap_event_at; /* Time of the latest GN_MAINLINE_BOOTSTRAP event, or GN_TIME_NEVER. */
+    gn_time_us starving_since;     /* Time of the first such event since the latest response. */
     gn_time_us wake_at;
 };
 
@@ -39,7 +41,7 @@ struct gn_mainline *gn_mainline_new(const struct gn_alloc *alloc, struct gn_rng 
     m->checker.method = GN_KRPC_FIND_NODE;
     m->targets[m->targets_len++] = &m->checker;
     gn_mainline_set_families(m, true, true);
-    m->check_at = m->wake_at = GN_TIME_NEVER;
+    m->check_at = m->wake_at = m->bootstrap_event_at = GN_TIME_NEVER;
     return m;
 }
 
@@ -213,6 +215,14 @@ void gn_mainline_check_address(struct gn_mainline *m, gn_time_us now)
         m->rpc.families[f].votes.doubt = 0;
 }
 
+void gn_mainline_forget_failures(struct gn_mainline *m)
+{
+    m->bootstrap_event_at = GN_TIME_NEVER;
+    m->check_pause = 0;
+    for (size_t i = 0; i < m->targets_len; i++)
+        m->targets[i]->budget_full_at = 0;
+}
+
 static void check_doubts(struct gn_mainline *m, gn_time_us now)
 {
     if (m->rpc.families[0].votes.doubt + m->rpc.families[1].votes.doubt == 0) {
@@ -220,7 +230,10 @@ static void check_doubts(struct gn_mainline *m, gn_time_us now)
     } else if (m->check_at == GN_TIME_NEVER) {
         m->check_at = gn_time_max(now + CHECK_DELAY, m->checked_at + m->check_pause);
     } else if (m->check_at <= now) {
-        m->check_pause = gn_time_min(gn_time_max(2 * m->check_pause, CHECK_PAUSE_MIN), CHECK_PAUSE_MAX);
+        const bool is_known = m->rpc.families[0].votes.agreed.addr.family != GN_ADDR_NONE ||
+                              m->rpc.families[1].votes.agreed.addr.family != GN_ADDR_NONE;
+        m->check_pause = gn_time_min(gn_time_max(2 * m->check_pause, CHECK_PAUSE_MIN),
+                                     is_known ? CHECK_PAUSE_MAX : CHECK_PAUSE_UNKNOWN_MAX);
         gn_mainline_check_address(m, now);
     }
 }
@@ -238,11 +251,17 @@ static bool report_address(struct gn_mainline *m, struct gn_mainline_event *ev)
     return false;
 }
 
+/* The pause between two events is a third of the time for which the client has had no response. */
 static void request_bootstrap(struct gn_mainline *m, struct gn_mainline_event *ev, gn_time_us now)
 {
-    if ((m->rpc.bootstrap_len > 0 ? m->bootstrap_event_at : m->resolve_retry_at) <= now) {
-        m->resolve_retry_at = now + RESOLVE_RETRY_PERIOD;
-        m->bootstrap_event_at = now + BOOTSTRAP_EVENT_PERIOD;
+    const bool is_first = m->bootstrap_event_at == GN_TIME_NEVER;
+    if (is_first || m->starving_since < m->rpc.responded_at)
+        m->starving_since = now;
+    const gn_time_us least = m->rpc.bootstrap_len > 0 ? BOOTSTRAP_EVENT_PERIOD : RESOLVE_RETRY_PERIOD;
+    const gn_time_us pause =
+        gn_time_min(gn_time_sub(m->bootstrap_event_at, m->starving_since) / 3, BOOTSTRAP_EVENT_PERIOD_MAX);
+    if (is_first || m->bootstrap_event_at + gn_time_max(least, pause) <= now) {
+        m->bootstrap_event_at = now;
         if (!m->bootstrap_is_new)
             ev->type = GN_MAINLINE_BOOTSTRAP;
     }
@@ -256,8 +275,10 @@ static void step_targets(struct gn_mainline *m, struct gn_mainline_event *ev, bo
         struct gn_mainline_target *t = m->targets[i];
         if ((t->current.phase == GN_MAINLINE_LOOKUP) != lookups)
             continue;
+        const uint64_t sent = m->rpc.stats.bytes_sent;
         if (gn_mainline_target_step(t, &m->rpc, ev, &m->wake_at, now))
             request_bootstrap(m, ev, now);
+        t->current.bytes += m->rpc.stats.bytes_sent - sent;
         if (t == &m->checker && ev->type == GN_MAINLINE_DONE)
             *ev = (struct gn_mainline_event){0};
     }
@@ -270,6 +291,7 @@ void gn_mainline_step(struct gn_mainline *m, struct gn_mainline_event *ev, gn_ti
         return;
     check_doubts(m, now);
     m->wake_at = gn_time_min(gn_mainline_rpc_expire(&m->rpc, now), m->check_at);
+    gn_mainline_rpc_request_vote(&m->rpc, ev, now);
     /* When the rate limit is reached, polls and writes go first. Older lookups go before newer ones, so that some of
      * them finish in time. */
     step_targets(m, ev, false, now);
@@ -288,12 +310,15 @@ bool gn_mainline_receive(struct gn_mainline *m, struct gn_mainline_event *ev, st
 {
     struct gn_krpc_response response;
     struct gn_mainline_pending query;
+    const uint64_t received = m->rpc.stats.bytes_received;
     if (!gn_mainline_rpc_receive(&m->rpc, &response, &query, datagram, from, now))
         return false;
     *ev = (struct gn_mainline_event){0};
     m->wake_at = now;
-    if (query.target)
+    if (query.target) {
+        query.target->current.bytes += m->rpc.stats.bytes_received - received;
         gn_mainline_target_receive(query.target, &m->rpc, ev, &query, &response);
+    }
     return true;
 }
 

@@ -10,6 +10,8 @@
  * operation ends with exactly one GN_MAINLINE_DONE event. IPv4 and IPv6 are separate DHTs, and operations use both.
  *
  * The client sends at most 20 queries in any second. Each address receives one query a second, after a burst of three.
+ * The failed lookups and writes of a target may use 1.4 MB a day after a burst. While a target exceeds that budget, its
+ * operations end with GN_E_UNREACHABLE instead of starting a lookup or a write.
  */
 #ifndef GN_TRANSPORT_MAINLINE_MAINLINE_H
 #define GN_TRANSPORT_MAINLINE_MAINLINE_H
@@ -25,18 +27,19 @@
 #define GN_MAINLINE_ID 20U /* Size of a node id, a target and an info hash. */
 /* Maximum size of an item's value. With this size, a `put` query still fits the minimum IPv6 MTU. */
 #define GN_MAINLINE_VALUE_MAX 900U
-#define GN_MAINLINE_TARGETS_MAX 64U   /* Maximum number of open targets. */
-#define GN_MAINLINE_BOOTSTRAP_MAX 16U /* Maximum number of bootstrap addresses. */
-#define GN_MAINLINE_PEERS_MAX 64U     /* Maximum number of peers in one result. */
-#define GN_MAINLINE_SAVED_MAX 4096U   /* Maximum size of the output of gn_mainline_save. */
+#define GN_MAINLINE_TARGETS_MAX 64U    /* Maximum number of open targets. */
+#define GN_MAINLINE_BOOTSTRAP_MAX 128U /* Maximum number of bootstrap addresses. */
+#define GN_MAINLINE_PEERS_MAX 64U      /* Maximum number of peers in one result. */
+#define GN_MAINLINE_SAVED_MAX 4096U    /* Maximum size of the output of gn_mainline_save. */
 
 struct gn_mainline;
 struct gn_mainline_target;
 
 /* This node's address as Mainline nodes see it. Nodes in four different /16 (IPv6: /32) networks must agree on it. */
 struct gn_mainline_address {
-    struct gn_addr addr; /* The family is GN_ADDR_NONE while the address is unknown. */
-    bool ports_vary;     /* True if each node sees a different port. `addr` then has one of those ports. */
+    struct gn_addr addr;   /* The family is GN_ADDR_NONE while the address is unknown. */
+    bool ports_vary;       /* True if each node sees a different port. `addr` then has one of those ports. */
+    struct gn_addr second; /* The address of a second uplink that other nodes see, or family GN_ADDR_NONE. */
 };
 
 /* One version of a mutable item. Its signature has been verified. */
@@ -55,7 +58,7 @@ enum gn_mainline_event_type {
     GN_MAINLINE_DONE,    /* The operation on `target` has ended with `err`. The target accepts a new operation. */
     GN_MAINLINE_ADDRESS, /* The public address of one family has become known or has changed to `address`. */
     /* No known node responds. Resolve the bootstrap hosts and call gn_mainline_set_bootstrap. This event occurs at most
-     * once a minute, or every 5 s while there is no bootstrap address, and never while the saved nodes work. */
+     * once a minute, or every 5 s while there is no bootstrap address. The interval grows to 4 minutes. */
     GN_MAINLINE_BOOTSTRAP,
 };
 
@@ -78,11 +81,12 @@ struct gn_mainline_event {
     /* GN_OK, GN_E_UNREACHABLE if no suitable node responded, GN_E_TIMEOUT after 30 s, or an error that the
      * operation's function documents. */
     enum gn_err err;
-    unsigned nodes;              /* Number of storing nodes that responded to a read, or that accepted a write. */
-    unsigned nodes_v6;           /* For an announce, the number of those nodes that have an IPv6 address. */
-    const struct gn_addr *peers; /* The distinct public addresses that a get_peers or an announce has found. */
+    unsigned nodes;    /* Number of storing nodes that responded to a read, or that accepted a write. */
+    unsigned nodes_v6; /* For an announce, the number of those nodes that have an IPv6 address. */
+    unsigned copies;   /* For a read, the number of nodes that returned the value of this target's latest put. */
+    /* The public addresses that a get_peers or an announce has found at several nodes. One node can invent peers. */
+    const struct gn_addr *peers;
     size_t peers_len;
-    size_t peers_confirmed; /* Number of addresses at the start of `peers` that several responses contained. */
 };
 
 /* Totals since the client was created. Byte counts include the IP and UDP headers. */
@@ -127,6 +131,8 @@ struct gn_mainline_address gn_mainline_address(const struct gn_mainline *m, enum
 /* Queries a few nodes for the public address, for example after a network change. GN_MAINLINE_ADDRESS follows only if
  * the address is new. */
 void gn_mainline_check_address(struct gn_mainline *m, gn_time_us now);
+/* Ends all pauses that earlier failures have caused, because the machine's network has changed. */
+void gn_mainline_forget_failures(struct gn_mainline *m);
 struct gn_mainline_stats gn_mainline_stats(const struct gn_mainline *m);
 
 /* Opens the mutable item, without salt, of the Ed25519 key pair that is derived from `seed`. Returns NULL if there is
@@ -150,7 +156,8 @@ bool gn_mainline_is_scarce(struct gn_mainline_target *t);
 void gn_mainline_get(struct gn_mainline *m, struct gn_mainline_target *t, gn_time_us now);
 /* Checks `count` (1 to 4) of the item's four nearest storing nodes for a new version, in rotation. Each check is one
  * query, and a silent node is replaced with the next one. The poll performs a lookup instead if too few of the nodes
- * still respond, and at intervals that grow to 30 minutes. A missing item is not an error. */
+ * still respond, and at intervals that grow to 30 minutes. A missing item is not an error. The first poll of a node
+ * after a put reads the value back. */
 void gn_mainline_poll(struct gn_mainline *m, struct gn_mainline_target *t, unsigned count, gn_time_us now);
 
 struct gn_mainline_put {
@@ -159,6 +166,7 @@ struct gn_mainline_put {
      * clock's seconds, so that the number still increases after the storing nodes have dropped the item. */
     int64_t seq_min;
     /* If true, the put fails if the item has changed since this target last read it. Otherwise it replaces any version.
+     * Some nodes cannot protect a first version, or a version above INT32_MAX, so the writer must also poll the item.
      */
     bool cas;
 };

@@ -9,7 +9,8 @@
 #define BOOTSTRAP_QUERIES_MAX 15U
 #define GIVE_UP_AFTER GN_SECONDS(10) /* This leaves the owner enough time to resolve the bootstrap hosts. */
 #define OTHER_FAMILY_WAIT GN_SECONDS(3)
-#define ADDRESS_RESPONSES 8U /* Twice the quorum, because some nodes omit the `ip` field or lie. */
+#define ADDRESS_VOTES 8U          /* Twice the quorum, because some nodes lie. */
+#define ADDRESS_RESPONSES_MAX 32U /* Many nodes omit the `ip` field. */
 
 void gn_mainline_lookup_init(struct gn_mainline_lookup *l, const uint8_t target[GN_MAINLINE_ID])
 {
@@ -56,7 +57,7 @@ void gn_mainline_lookup_start(struct gn_mainline_lookup *l, struct gn_mainline_r
         gn_mainline_search_restart(&side->search);
         add_known_nodes(&side->search, &rpc->nodes, gn_mainline_rpc_family(f));
         choose_own_id(side, rpc->rng, &rpc->families[f].votes.agreed.addr);
-        side->bootstrap_queries = 0;
+        side->bootstrap_queries = side->votes = 0;
         side->bootstrap_at = now;
         side->bootstrapped = false;
     }
@@ -106,7 +107,7 @@ static void send_query(const struct step *step, size_t f, const struct gn_addr *
         .id = side->own_id,
         .target = side->search.target,
         .want = other_lacks_nodes ? GN_KRPC_WANT_BOTH : GN_KRPC_WANT_SAME_FAMILY,
-        .seq = c && !l->all_values ? c->seq : GN_KRPC_NO_SEQ,
+        .seq = c && !c->is_unread && !l->all_values ? c->seq : GN_KRPC_NO_SEQ,
     };
     const struct gn_mainline_pending pending = {
         .target = step->owner, .purpose = c ? GN_MAINLINE_FOR_LOOKUP : GN_MAINLINE_FOR_BOOTSTRAP, .to = *to};
@@ -147,7 +148,8 @@ static struct outcome step_family(const struct step *step, size_t f)
         s->len = 0;
         return out;
     }
-    if (step->lookup->method == GN_KRPC_FIND_NODE && s->responses >= ADDRESS_RESPONSES)
+    if (step->lookup->method == GN_KRPC_FIND_NODE &&
+        (side->votes >= ADDRESS_VOTES || s->responses >= ADDRESS_RESPONSES_MAX))
         return (struct outcome){.wake_at = GN_TIME_NEVER, .found = true};
     if (s->len == 0) /* Another lookup may have bootstrapped the client meanwhile. */
         add_known_nodes(s, &step->rpc->nodes, gn_mainline_rpc_family(f));
@@ -225,6 +227,7 @@ struct gn_mainline_candidate *gn_mainline_lookup_receive(struct gn_mainline_look
 {
     struct gn_mainline_side *side = &l->sides[gn_mainline_rpc_index(query->to.family)];
     gn_mainline_search_count_response(&side->search, query->sent_at);
+    side->votes += r->seen_as.family != GN_ADDR_NONE;
     add_listed_nodes(l, rpc, 0, r->nodes);
     add_listed_nodes(l, rpc, 1, r->nodes6);
     if (query->purpose == GN_MAINLINE_FOR_LOOKUP)

@@ -14,6 +14,7 @@ struct gn_mainline_side {
     unsigned bootstrap_queries;     /* Number of bootstrap queries in this lookup. */
     gn_time_us bootstrap_at;        /* Earliest time of the next bootstrap query. */
     bool bootstrapped;              /* A bootstrap address has responded in this lookup. */
+    unsigned votes;                 /* Number of responses in this lookup that reported the public address. */
 };
 
 struct gn_mainline_lookup {

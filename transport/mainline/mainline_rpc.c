@@ -6,6 +6,8 @@
 #include "base/check.h"
 
 #define TIMEOUT GN_SECONDS(GN_MAINLINE_TIMEOUT_S)
+/* A node that polls four nodes in 20 s needs no additional query if one of them reports the address. */
+#define VOTE_LASTS GN_SECONDS(18)
 
 static size_t bytes_on_wire(const struct gn_addr *addr, size_t payload)
 {
@@ -28,14 +30,33 @@ void gn_mainline_rpc_send(struct gn_mainline_rpc *rpc, struct gn_mainline_event 
     rpc->stats.bytes_sent += bytes_on_wire(&pending.to, ev->packet.len);
 }
 
+void gn_mainline_rpc_request_vote(struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev, gn_time_us now)
+{
+    for (struct gn_mainline_family *f = rpc->families; f < rpc->families + GN_MAINLINE_FAMILIES; f++) {
+        uint8_t ids[2][GN_MAINLINE_ID];
+        const bool is_due = f->needs_vote && f->vote_at <= now && f->votes.len > 0;
+        f->needs_vote = false;
+        const struct gn_addr *voter = is_due ? &f->votes.votes[gn_rng_below(rpc->rng, f->votes.len)].by : NULL;
+        if (!voter || now < gn_mainline_pace_ready(&rpc->pace, voter))
+            continue;
+        gn_rng_bytes(rpc->rng, ids, sizeof ids);
+        struct gn_krpc_query q = {
+            .method = GN_KRPC_FIND_NODE, .id = ids[0], .target = ids[1], .want = GN_KRPC_WANT_NONE};
+        gn_mainline_rpc_send(rpc, ev, &q, (struct gn_mainline_pending){.to = *voter}, now);
+        f->vote_at = now + TIMEOUT;
+        return;
+    }
+}
+
 static void remove_pending(struct gn_mainline_rpc *rpc, size_t at)
 {
     memmove(&rpc->pending[at], &rpc->pending[at + 1], (--rpc->pending_len - at) * sizeof rpc->pending[0]);
 }
 
-static void learn(struct gn_mainline_rpc *rpc, const struct gn_krpc_response *r, const struct gn_addr *from,
-                  gn_time_us now)
+static void learn(struct gn_mainline_rpc *rpc, const struct gn_krpc_response *r,
+                  const struct gn_mainline_pending *query, gn_time_us now)
 {
+    const struct gn_addr *from = &query->to;
     struct gn_mainline_family *family = &rpc->families[gn_mainline_rpc_index(from->family)];
     const bool was_known = family->votes.agreed.addr.family != GN_ADDR_NONE;
     if (gn_mainline_votes_add(&family->votes, from, &r->seen_as)) {
@@ -43,6 +64,13 @@ static void learn(struct gn_mainline_rpc *rpc, const struct gn_krpc_response *r,
         if (was_known)
             rpc->moved_at = now;
     }
+    /* uTorrent reports the address in its response to find_node, but not in its response to get. */
+    if (gn_mainline_votes_confirm(&family->votes.agreed, &r->seen_as))
+        family->vote_at = now + VOTE_LASTS;
+    else if (was_known)
+        family->needs_vote = true;
+    else if (query->method == GN_KRPC_GET && r->seen_as.family == GN_ADDR_NONE)
+        family->votes.doubt = GN_MAINLINE_QUORUM;
     if (!r->is_error) {
         struct gn_mainline_contact contact = {.addr = *from};
         memcpy(contact.id, r->id, GN_MAINLINE_ID);
@@ -68,7 +96,7 @@ bool gn_mainline_rpc_receive(struct gn_mainline_rpc *rpc, struct gn_krpc_respons
     rpc->stats.errors += r->is_error;
     rpc->stats.bytes_received += bytes_on_wire(from, datagram.len);
     gn_mainline_pace_measure(&rpc->pace, gn_time_min(gn_time_sub(now, query->sent_at), TIMEOUT));
-    learn(rpc, r, from, now);
+    learn(rpc, r, query, now);
     return true;
 }
 

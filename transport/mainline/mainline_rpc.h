@@ -27,6 +27,8 @@ struct gn_mainline_family {
     bool enabled;
     bool address_is_news; /* The agreed address has changed, and the owner has not been notified. */
     struct gn_mainline_votes votes;
+    bool needs_vote;    /* An earlier voter is to be queried for the public address. */
+    gn_time_us vote_at; /* Earliest time of that query. A vote for the agreed address postpones it. */
 };
 
 struct gn_mainline_rpc {
@@ -61,6 +63,8 @@ void gn_mainline_rpc_send(struct gn_mainline_rpc *rpc, struct gn_mainline_event 
 /* Returns true if `datagram` is the response to a pending query, and then fills `r` and `query`. */
 bool gn_mainline_rpc_receive(struct gn_mainline_rpc *rpc, struct gn_krpc_response *r, struct gn_mainline_pending *query,
                              struct gn_slice datagram, const struct gn_addr *from, gn_time_us now);
+/* Sets `ev` to a query for the public address, if a family needs a vote and the rate limits allow the query. */
+void gn_mainline_rpc_request_vote(struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev, gn_time_us now);
 /* Removes the queries that have timed out. Returns the time of the next timeout. */
 gn_time_us gn_mainline_rpc_expire(struct gn_mainline_rpc *rpc, gn_time_us now);
 /* Detaches the pending queries from `t`. Their responses still count for the known nodes and the public address. */

@@ -1,8 +1,11 @@
 /* transport/mainline/mainline_search.h - the nodes near one target in one address family, and the iterative lookup
  * that finds them (BEP 5).
  *
- * A storing node has returned a write token, has a valid id (BEP 42), and is the nearest such node in its /24 or /48.
+ * A storing node has returned a write token, and has a valid id (BEP 42).
  * A lookup is complete when no node before the eighth storing node is left to query or worth waiting for.
+ *
+ * Crawlers claim ids next to the target, and list each other. A search therefore admits one node of each /24 or /48,
+ * and no id that is too near to be random. Nodes with invalid ids only route, and get a third of the slots and queries.
  */
 #ifndef GN_TRANSPORT_MAINLINE_MAINLINE_SEARCH_H
 #define GN_TRANSPORT_MAINLINE_MAINLINE_SEARCH_H
@@ -29,6 +32,7 @@ struct gn_mainline_candidate {
     gn_time_us sent_at;
     int64_t seq; /* The verified version that the node has, or GN_KRPC_NO_SEQ. */
     bool valid_id;
+    bool is_unread;   /* The node has confirmed the put of `seq`, but has not returned that version yet. */
     bool routes_only; /* The node does not seem to support the lookup's method, so it receives find_node. */
     uint8_t misses;   /* Number of consecutive polls without a response. */
     uint8_t token_len, token[GN_KRPC_TOKEN_MAX];
@@ -39,6 +43,7 @@ struct gn_mainline_search {
     struct gn_mainline_candidate candidates[GN_MAINLINE_CANDIDATES_MAX]; /* The nearest node is first. */
     size_t len;
     unsigned queries, responses; /* Totals of the current lookup. */
+    unsigned invalid_queries;    /* The number of those queries that went to nodes with invalid ids. */
     gn_time_us first_query_at;
 };
 
@@ -50,7 +55,7 @@ struct gn_mainline_move {
 
 /* Starts a new lookup, which begins with the storing nodes of the previous one. */
 void gn_mainline_search_restart(struct gn_mainline_search *s);
-/* Adds a node, unless a node with its IP address is present. This invalidates all pointers to candidates. */
+/* Adds a node, if the search admits it. This invalidates all pointers to candidates. */
 void gn_mainline_search_add(struct gn_mainline_search *s, const struct gn_mainline_contact *c);
 /* Returns the node at `addr`, or NULL. */
 struct gn_mainline_candidate *gn_mainline_search_find(struct gn_mainline_search *s, const struct gn_addr *addr);

@@ -1,6 +1,8 @@
 /* transport/mainline/mainline_target.c - the operations on one item or swarm. */
 #include "transport/mainline/mainline_target.h"
 
+#include <string.h>
+
 #include "transport/mainline/bencode.h"
 
 #define OPERATION_TIMEOUT GN_SECONDS(30)
@@ -10,6 +12,8 @@
 #define SPARE_POLLS 2U
 #define IPV6_POLL_PERIOD 8U    /* With both families, one poll query in this many is for writers that lack IPv4. */
 #define PEERS_PER_RESPONSE 16U /* One lying node cannot fill the result. */
+#define FAILURE_BYTES_PER_S 16U
+#define FAILURE_BURST GN_SECONDS(200000U / FAILURE_BYTES_PER_S)
 
 /* A lookup that overlaps an outage can miss the nearest nodes, so polls repeat it soon at first. */
 static const gn_time_us refresh_after[] = {GN_SECONDS(20), GN_SECONDS(240), GN_SECONDS(1800)};
@@ -76,11 +80,41 @@ static void poll_next_node(struct gn_mainline_target *t)
         (void)poll_family(t, !f);
 }
 
-static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, unsigned count, gn_time_us now)
+static bool is_over_budget(const struct gn_mainline_target *t, const struct gn_mainline_rpc *rpc, gn_time_us now)
+{
+    const bool was_offline = t->lookup.sides[0].search.responses + t->lookup.sides[1].search.responses == 0;
+    return t->budget_full_at > now + FAILURE_BURST && !(was_offline && rpc->responded_at > t->looked_up_at);
+}
+
+/* Charges the operations that are repeated early, which are failures, scarce results and the first lookups of polls. */
+static void charge_budget(struct gn_mainline_target *t, gn_time_us now)
+{
+    const struct gn_mainline_operation *op = &t->current;
+    const bool has_failed = (op->err && op->err != GN_E_NOT_FOUND) ||
+                            (t->method != GN_KRPC_FIND_NODE && gn_mainline_lookup_is_scarce(&t->lookup));
+    if (op->request.op == GN_MAINLINE_POLL ? op->looked_up && (has_failed || t->refreshes < 2) : has_failed)
+        t->budget_full_at = gn_time_max(t->budget_full_at, now) + GN_SECONDS(op->bytes) / FAILURE_BYTES_PER_S;
+    else if (op->looked_up) /* A target that works again must be able to continue. */
+        t->budget_full_at = gn_time_min(t->budget_full_at, now + FAILURE_BURST);
+}
+
+static void poll_nodes(struct gn_mainline_target *t)
+{
+    start_task(t);
+    t->current.spare_polls = SPARE_POLLS;
+    for (unsigned i = 0; i < t->current.request.count; i++)
+        poll_next_node(t);
+}
+
+static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, gn_time_us now)
 {
     const bool failed_recently = t->has_lookup && t->storing == 0 && now < t->looked_up_at + RETRY_LOOKUP_AFTER;
     if (failed_recently && rpc->responded_at <= t->looked_up_at) {
         end(t, GN_E_UNREACHABLE);
+    } else if (is_over_budget(t, rpc, now)) {
+        /* A single query is enough to notice the end of an outage. */
+        rpc->families[rpc->families[0].votes.len == 0].needs_vote |= t->storing == 0;
+        poll_nodes(t);
     } else if (!t->has_lookup || 2 * gn_mainline_lookup_storing(&t->lookup) <= t->storing) {
         t->refreshes = 0;
         start_lookup(t, rpc, now);
@@ -88,10 +122,7 @@ static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc
         t->refreshes += t->refreshes + 1 < sizeof refresh_after / sizeof refresh_after[0];
         start_lookup(t, rpc, now);
     } else {
-        start_task(t);
-        t->current.spare_polls = SPARE_POLLS;
-        for (unsigned i = 0; i < count; i++)
-            poll_next_node(t);
+        poll_nodes(t);
     }
 }
 
@@ -109,7 +140,9 @@ void gn_mainline_target_start(struct gn_mainline_target *t, struct gn_mainline_r
     if (request->op == GN_MAINLINE_GET)
         gn_mainline_item_report_again(&t->versions);
     if (request->op == GN_MAINLINE_POLL)
-        start_poll(t, rpc, request->count, now);
+        start_poll(t, rpc, now);
+    else if (is_over_budget(t, rpc, now))
+        end(t, GN_E_UNREACHABLE);
     else if (request->op == GN_MAINLINE_PUT && t->tokens_valid && rpc->moved_at <= t->lookup.started_at &&
              now < t->lookup.started_at + TOKEN_LIFETIME && !gn_mainline_lookup_is_scarce(&t->lookup))
         start_write(t);
@@ -140,7 +173,7 @@ static void send_task(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc,
                               .target = side->search.target,
                               .want = t->current.request.op == GN_MAINLINE_POLL ? GN_KRPC_WANT_NONE
                                                                                 : GN_KRPC_WANT_SAME_FAMILY,
-                              .seq = c->seq,
+                              .seq = c->is_unread ? GN_KRPC_NO_SEQ : c->seq,
                               .token = gn_slice_of(c->token, c->token_len),
                               .port = t->current.request.port};
     if (t->current.request.op == GN_MAINLINE_ANNOUNCE) {
@@ -148,10 +181,11 @@ static void send_task(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc,
     } else if (t->current.request.op == GN_MAINLINE_PUT) {
         q.method = GN_KRPC_PUT;
         q.item = &t->versions.draft;
-        /* Every put has `cas`, because libtorrent confirms a put with another writer's sequence number and discards
+        /* A put has `cas`, because libtorrent confirms a put with another writer's sequence number and discards
          * the value. BEP 44 advises against the field for a node that had no item, but two first writers would then
-         * both succeed. A node that still has no item ignores the field, and this client never signs version 0. */
-        q.seq = c->seq == GN_KRPC_NO_SEQ ? 0 : c->seq;
+         * both succeed. A node that still has no item ignores the field, and this client never signs version 0.
+         * uTorrent reads only 32 bits of the field, and would never replace a higher version. */
+        q.seq = c->seq == GN_KRPC_NO_SEQ ? 0 : c->seq <= INT32_MAX ? c->seq : GN_KRPC_NO_SEQ;
     }
     c->task = GN_MAINLINE_SENT;
     c->sent_at = now;
@@ -246,6 +280,7 @@ static void report_result(struct gn_mainline_target *t, struct gn_mainline_rpc *
     t->current.phase = GN_MAINLINE_IDLE;
     *ev = event_of(t, GN_MAINLINE_DONE);
     ev->err = op->err;
+    ev->copies = op->copies;
     if (op->request.op == GN_MAINLINE_PUT || op->request.op == GN_MAINLINE_ANNOUNCE)
         ev->nodes = op->accepted[0] + op->accepted[1];
     else
@@ -253,8 +288,7 @@ static void report_result(struct gn_mainline_target *t, struct gn_mainline_rpc *
     ev->nodes_v6 = op->request.op == GN_MAINLINE_ANNOUNCE ? op->accepted[1] : 0;
     if (t->method != GN_KRPC_GET) {
         ev->peers = t->peers;
-        ev->peers_len = op->peers_len;
-        ev->peers_confirmed = op->peers_confirmed;
+        ev->peers_len = op->peers_confirmed;
     } else if (t->versions.newest_len > 0) {
         ev->item.seq = t->versions.newest_seq;
         ev->item.value = gn_slice_of(t->versions.newest, t->versions.newest_len);
@@ -266,6 +300,7 @@ bool gn_mainline_target_step(struct gn_mainline_target *t, struct gn_mainline_rp
 {
     while (t->current.phase != GN_MAINLINE_IDLE && ev->type == GN_MAINLINE_NOTHING) {
         if (t->current.phase == GN_MAINLINE_ENDED) {
+            charge_budget(t, now);
             report_result(t, rpc, ev);
         } else if (t->current.ends_at <= now) {
             end(t, GN_E_TIMEOUT);
@@ -326,6 +361,10 @@ static void receive_peers(struct gn_mainline_target *t, struct gn_slice peers)
 static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev,
                          struct gn_mainline_candidate *c, const struct gn_mainline_signed *item)
 {
+    if (c && c->is_unread && item->seq < c->seq && t->current.phase == GN_MAINLINE_TASK)
+        c->lookup = GN_MAINLINE_FAILED; /* The node has confirmed a put without storing the value. */
+    if (c)
+        c->is_unread = false;
     if (item->encoded.len == 0) {
         /* The node has the expected version, has dropped the item, or has stored an older version since then. */
         if (c && item->seq != c->seq)
@@ -341,6 +380,7 @@ static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *r
     }
     if (c)
         c->seq = item->seq;
+    t->current.copies += memcmp(item->signature, t->versions.draft_signature, GN_MAINLINE_SIGNATURE) == 0;
     if (novelty != GN_MAINLINE_UNREPORTED)
         return;
     t->current.found_item = true;
@@ -361,6 +401,7 @@ static void receive_write_result(struct gn_mainline_target *t, struct gn_mainlin
     t->current.accepted[f]++;
     if (t->current.request.op == GN_MAINLINE_PUT) {
         c->seq = t->versions.draft.seq;
+        c->is_unread = true;
         (void)gn_mainline_item_accept(&t->versions, &t->versions.draft);
     }
 }
@@ -397,6 +438,6 @@ void gn_mainline_target_receive(struct gn_mainline_target *t, struct gn_mainline
         for_task ? receive_task(t, &query->to, r) : gn_mainline_lookup_receive(&t->lookup, rpc, query, r);
     if (query->method == GN_KRPC_GET && !r->is_error)
         receive_item(t, rpc, ev, c, &r->item);
-    else if (query->method == GN_KRPC_GET_PEERS)
+    else if (query->method == GN_KRPC_GET_PEERS && c && c->valid_id)
         receive_peers(t, r->peers);
 }

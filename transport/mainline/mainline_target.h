@@ -29,6 +29,8 @@ struct gn_mainline_operation {
     bool found_item;      /* A node has returned a valid version. */
     unsigned spare_polls; /* Number of silent nodes that the poll may still replace. */
     unsigned responses;   /* Number of responses to the task. */
+    unsigned copies;      /* Number of nodes that have returned the value of the latest put. */
+    uint64_t bytes;       /* The traffic in both directions. */
     unsigned accepted[GN_MAINLINE_FAMILIES], conflicts[GN_MAINLINE_FAMILIES];
     size_t peers_len, peers_confirmed, peers_replaced;
 };
@@ -43,6 +45,7 @@ struct gn_mainline_target {
     unsigned storing;
     unsigned refreshes; /* Number of scheduled lookups since the polled nodes were last in doubt. */
     bool has_lookup, tokens_valid;
+    gn_time_us budget_full_at; /* Time at which the budget for failures has recovered completely. */
     unsigned polls, poll_next[GN_MAINLINE_FAMILIES];
     union {
         struct gn_mainline_versions versions;

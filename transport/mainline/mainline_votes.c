@@ -5,27 +5,26 @@
 
 #include "transport/mainline/mainline_id.h"
 
-static bool confirms(const struct gn_mainline_address *agreed, const struct gn_addr *addr)
+bool gn_mainline_votes_confirm(const struct gn_mainline_address *agreed, const struct gn_addr *addr)
 {
-    return agreed->ports_vary ? gn_addr_same_ip(&agreed->addr, addr) : gn_addr_eq(&agreed->addr, addr);
+    if (addr->family == GN_ADDR_NONE)
+        return false;
+    return gn_addr_same_ip(&agreed->second, addr) ||
+           (agreed->ports_vary ? gn_addr_same_ip(&agreed->addr, addr) : gn_addr_eq(&agreed->addr, addr));
 }
 
-/* Returns the IP address that reaches the quorum first when the votes are read from the newest, or NULL. */
-static const struct gn_addr *elect_ip(const struct gn_mainline_votes *v)
+/* Counts the votes for the IP address of `ip` among the `len` newest votes. */
+static unsigned count_votes(const struct gn_mainline_votes *v, const struct gn_addr *ip, size_t len)
 {
-    for (size_t i = 0; i < v->len; i++) {
-        unsigned count = 0;
-        for (size_t j = 0; j <= i; j++)
-            count += gn_addr_same_ip(&v->votes[i].addr, &v->votes[j].addr);
-        if (count == GN_MAINLINE_QUORUM)
-            return &v->votes[i].addr;
-    }
-    return NULL;
+    unsigned count = 0;
+    for (size_t i = 0; i < len; i++)
+        count += gn_addr_same_ip(&v->votes[i].addr, ip);
+    return count;
 }
 
-/* Reads the votes for `ip` from the newest, until a quorum of them has the same port or has different ports. Returns
- * false if neither happens. */
-static bool elect_port(const struct gn_mainline_votes *v, struct gn_mainline_address *out, const struct gn_addr *ip)
+/* Reads the votes from the newest, until a quorum for `ip` has the same port or has different ports. Returns the number
+ * of votes that were read, or 0 if there is no such quorum. */
+static size_t find_quorum(const struct gn_mainline_votes *v, struct gn_mainline_address *out, const struct gn_addr *ip)
 {
     unsigned ports = 0;
     for (size_t i = 0; i < v->len; i++) {
@@ -37,46 +36,77 @@ static bool elect_port(const struct gn_mainline_votes *v, struct gn_mainline_add
         ports += count == 1;
         *out = (struct gn_mainline_address){.addr = v->votes[i].addr, .ports_vary = ports == GN_MAINLINE_QUORUM};
         if (out->ports_vary || count == GN_MAINLINE_QUORUM)
-            return true;
+            return i + 1;
     }
-    return false;
+    return 0;
 }
 
-static void record(struct gn_mainline_votes *v, uint64_t network, const struct gn_addr *addr)
+static void record(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr)
 {
     size_t at = 0;
-    while (at < v->len && v->votes[at].network != network)
+    while (at < v->len && gn_addr_wide_group(&v->votes[at].by) != gn_addr_wide_group(by))
         at++;
-    if (confirms(&v->agreed, addr))
+    if (gn_mainline_votes_confirm(&v->agreed, addr))
         v->doubt -= v->doubt > 0;
-    else if (v->agreed.addr.family != GN_ADDR_NONE && (at == v->len || confirms(&v->agreed, &v->votes[at].addr)))
+    else if (v->agreed.addr.family != GN_ADDR_NONE &&
+             (at == v->len || gn_mainline_votes_confirm(&v->agreed, &v->votes[at].addr)))
         v->doubt = GN_MAINLINE_QUORUM;
     if (at == GN_MAINLINE_VOTES_MAX)
         at--;
     else if (at == v->len)
         v->len++;
     memmove(&v->votes[1], &v->votes[0], at * sizeof v->votes[0]);
-    v->votes[0] = (struct gn_mainline_vote){.network = network, .addr = *addr};
+    v->votes[0] = (struct gn_mainline_vote){.by = *by, .addr = *addr};
+}
+
+/* A quorum for another IP address shows a move if the agreed addresses got no vote meanwhile. If they got several
+ * votes, the router uses two uplinks at the same time. */
+static void elect(struct gn_mainline_votes *v, const struct gn_addr *ip)
+{
+    struct gn_mainline_address *agreed = &v->agreed, elected;
+    const size_t len = find_quorum(v, &elected, ip);
+    if (len == 0)
+        return;
+    const unsigned rivals = count_votes(v, &agreed->addr, len) + count_votes(v, &agreed->second, len);
+    if (gn_addr_same_ip(ip, &agreed->addr)) {
+        elected.second = agreed->second;
+        if (!elected.ports_vary || !agreed->ports_vary)
+            *agreed = elected;
+    } else if (rivals == 0) {
+        *agreed = elected;
+    } else if (gn_addr_same_ip(ip, &agreed->second) ? !elected.ports_vary
+                                                    : rivals > 1 && agreed->second.family == GN_ADDR_NONE) {
+        agreed->second = elected.addr;
+    }
+}
+
+static void drop_unused_uplink(struct gn_mainline_votes *v)
+{
+    struct gn_mainline_address *agreed = &v->agreed;
+    if (count_votes(v, &agreed->second, v->len) == 0)
+        agreed->second = (struct gn_addr){0};
+    else if (count_votes(v, &agreed->addr, v->len) == 0)
+        *agreed = (struct gn_mainline_address){.addr = agreed->second, .ports_vary = agreed->ports_vary};
 }
 
 bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr)
 {
-    struct gn_mainline_address elected;
+    const struct gn_mainline_address old = v->agreed;
     if (addr->family != by->family || !gn_mainline_id_is_public(addr))
         return false;
-    record(v, gn_addr_wide_group(by), addr);
-    const struct gn_addr *ip = elect_ip(v);
-    if (!ip || !elect_port(v, &elected, ip))
+    record(v, by, addr);
+    drop_unused_uplink(v);
+    elect(v, addr);
+    if (old.ports_vary == v->agreed.ports_vary && gn_addr_eq(&old.addr, &v->agreed.addr) &&
+        gn_addr_eq(&old.second, &v->agreed.second))
         return false;
-    if (elected.ports_vary == v->agreed.ports_vary && confirms(&v->agreed, &elected.addr))
-        return false;
-    v->agreed = elected;
     v->doubt = 0;
     /* Votes for an earlier address are dropped, so that their networks can raise the next doubt. */
     const size_t len = v->len;
     v->len = 0;
     for (size_t i = 0; i < len; i++)
-        if (confirms(&elected, &v->votes[i].addr))
+        if (gn_mainline_votes_confirm(&v->agreed, &v->votes[i].addr) ||
+            !gn_mainline_votes_confirm(&old, &v->votes[i].addr))
             v->votes[v->len++] = v->votes[i];
     return true;
 }

@@ -9,8 +9,7 @@
 #define GN_MAINLINE_VOTES_MAX 16U /* The oldest vote is dropped when another network votes. */
 
 struct gn_mainline_vote {
-    uint64_t network;
-    struct gn_addr addr;
+    struct gn_addr by, addr;
 };
 
 struct gn_mainline_votes {
@@ -22,6 +21,8 @@ struct gn_mainline_votes {
     unsigned doubt;
 };
 
+/* Returns true if `addr` matches one of the agreed addresses. */
+bool gn_mainline_votes_confirm(const struct gn_mainline_address *agreed, const struct gn_addr *addr);
 /* Records that the node at `by` sees this node at `addr`. Returns true if `agreed` has changed. */
 bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr);
 

@@ -19,7 +19,7 @@
 #define LASTS GN_SECONDS(14)
 #define LASTS_WITH_SEARCH GN_SECONDS(22)
 #define LASTS_AFTER_OPEN GN_SECONDS(5)
-#define TARGETS_MAX 3U
+#define TARGETS_MAX 4U
 
 static bool share_router(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b)
 {
@@ -38,6 +38,8 @@ static size_t list_targets(struct gn_addr out[TARGETS_MAX], const struct gn_meet
 
     if (peer->v4.family != GN_ADDR_NONE)
         out[len++] = peer->v4;
+    if (peer->second.family != GN_ADDR_NONE)
+        out[len++] = peer->second;
     if (share_family(&own->v6, &peer->v6))
         out[len++] = peer->v6;
     if (share_router(own, peer) && peer->lan.family != GN_ADDR_NONE)

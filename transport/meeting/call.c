@@ -10,12 +10,17 @@
 #define FORGET_FAILURES GN_SECONDS(60)
 #define WRITES_MAX 5U
 #define CHECK_AFTER GN_SECONDS(1) /* Delay before the check whether another caller has overwritten the request. */
+#define CHECK_EVERY GN_SECONDS(3)
+#define RENEWAL_DELAY_MAX_S 60U
 #define POLL_MIN GN_SECONDS(1)
 #define POLL_MAX GN_SECONDS(30)
 #define POLL_DIVISOR 8U /* The record's polling interval is the duration of the search divided by this number. */
 #define HOST_POLL_MAX_S 10U
 #define DIRECT_LASTS GN_SECONDS(10) /* Duration of a round if the peer does not poll its mailbox. */
 #define PAUSE_AFTER_OPEN GN_SECONDS(10)
+/* A round costs 30 to 150 kB, so further tries between the same addresses are rare. */
+#define TRIES_MAX 8U
+#define EXHAUSTED_PAUSE GN_MINUTES(120)
 #define CODE_LOOKUP_EVERY GN_SECONDS(4)
 
 /* The third pause is longer than the 30 s for which a router remembers an unsolicited packet. */
@@ -34,6 +39,7 @@ struct gn_meeting_call {
     gn_time_us next_at; /* The end of the pause, or of a round without a request. */
     gn_time_us poll_at, check_at;
     unsigned failures, writes;
+    unsigned tries; /* Number of rounds that have not reached the peer since either node has moved or restarted. */
     struct gn_meeting_slot record_slot, mailbox_slot;
     struct gn_meeting_record record;
     int64_t seq;                      /* The version of `record`. */
@@ -42,6 +48,8 @@ struct gn_meeting_call {
     bool is_current;                  /* A storing node has returned the record in this round. */
     bool is_reported;                 /* The current search has received the record, or the reason for the failure. */
     bool has_mailbox;                 /* The mailbox has been read in this round. */
+    int64_t mailbox_seq;              /* The newest known version of the mailbox since the request was written. */
+    bool is_overwritten;              /* That version lacks the request. */
     struct gn_meeting_mailbox others; /* The requests of other callers. */
     struct gn_meeting_sealed request;
     struct gn_meeting_attempt attempt;
@@ -68,10 +76,15 @@ static void set_failure(struct gn_meeting_call *c, const char *why, bool is_bloc
 
 /* ---- Rounds ---- */
 
+static bool is_exhausted(const struct gn_meeting_call *c)
+{
+    return c->has_record && c->tries >= TRIES_MAX;
+}
+
 static void pause_call(struct gn_meeting_call *c, gn_time_us pause)
 {
     c->state = PAUSED;
-    c->next_at = gn_time_add(c->env->now, pause);
+    c->next_at = gn_time_add(c->env->now, is_exhausted(c) ? EXHAUSTED_PAUSE : pause);
 }
 
 static void fail_round(struct gn_meeting_call *c, const char *why, bool is_blocked)
@@ -125,7 +138,7 @@ static void start_round(struct gn_meeting_call *c)
         gn_mainline_get(env->mainline, c->mailbox_slot.target, env->now);
 }
 
-void gn_meeting_call_restart(struct gn_meeting_call *c)
+static void restart_rounds(struct gn_meeting_call *c)
 {
     c->failures = 0;
     c->wanted_since = c->env->now;
@@ -134,6 +147,12 @@ void gn_meeting_call_restart(struct gn_meeting_call *c)
         gn_meeting_attempt_end(&c->attempt);
         pause_call(c, 0);
     }
+}
+
+void gn_meeting_call_restart(struct gn_meeting_call *c)
+{
+    c->tries = 0;
+    restart_rounds(c);
 }
 
 /* ---- The peer's record ---- */
@@ -148,6 +167,7 @@ static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_it
     const bool has_moved = !c->has_record || !gn_meeting_endpoint_eq(&record.endpoint, &c->record.endpoint) ||
                            !gn_id_eq(&record.id, &c->record.id) || record.poll_s != c->record.poll_s;
     const bool is_new = item->seq > c->seq;
+    const bool is_renewal = record.expires - c->record.expires - GN_MEETING_RECORD_RENEWAL_S <= RENEWAL_DELAY_MAX_S;
 
     if (!c->has_record || !gn_meeting_record_eq(&record, &c->record)) {
         set_failure(c, NULL, false);
@@ -160,7 +180,7 @@ static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_it
     c->status.peer = record.id;
     c->has_record = c->is_current = true;
     c->is_absent = false;
-    if (has_moved || (is_new && c->state == PAUSED))
+    if (has_moved || (is_new && c->state == PAUSED && !is_renewal))
         gn_meeting_call_restart(c);
 }
 
@@ -263,13 +283,18 @@ static void on_peer_mailbox(void *owner, const struct gn_mainline_event *ev)
 
     const bool has_own = merge_requests(c, ev->item.value);
 
+    if (ev->type == GN_MAINLINE_ITEM ? ev->item.seq >= c->mailbox_seq : ev->op == GN_MAINLINE_PUT) {
+        c->mailbox_seq = ev->item.seq;
+        c->is_overwritten = !has_own;
+    }
     if (ev->type != GN_MAINLINE_DONE)
         return;
     if (c->state == READING)
         c->has_mailbox = true;
     else if (c->state == WRITING && ev->op == GN_MAINLINE_PUT)
         on_request_written(c, ev->err);
-    else if (c->state == WRITING || (c->state == WAITING && c->attempt.is_active && !has_own && c->writes < WRITES_MAX))
+    else if (c->state == WRITING ||
+             (c->state == WAITING && c->attempt.is_active && c->is_overwritten && c->writes < WRITES_MAX))
         write_request(c);
 }
 
@@ -279,22 +304,23 @@ static void request_probes(struct gn_meeting_call *c)
     struct gn_meeting_env *env = c->env;
     struct gn_meeting_request request = {.caller = env->self.id, .endpoint = env->endpoint};
 
+    /* A port search and a host of release 0.2.0 use only the first address, so the uplinks alternate. */
+    if (c->tries % 2U == 1U && env->endpoint.second.family != GN_ADDR_NONE) {
+        request.endpoint.v4 = env->endpoint.second;
+        request.endpoint.second = env->endpoint.v4;
+    }
     gn_rng_bytes(env->rng, request.secret, sizeof request.secret);
     c->request.time = env->wall;
     if (gn_meeting_request_seal(&c->request, &request, &c->record.id, &env->self, env->rng)) {
         fail_round(c, "the peer's id is not a valid key", true);
         return;
     }
+    c->tries++;
     c->attempt.peer = c->record.id;
     c->attempt.endpoint = c->record.endpoint;
     c->attempt.is_trusted = c->status.is_code || env->calls->is_named(env->ctx, &c->record.id);
     gn_meeting_attempt_begin(&c->attempt, request.secret, true);
     write_request(c);
-}
-
-static bool has_public_addr(const struct gn_meeting_endpoint *e)
-{
-    return e->v4.family != GN_ADDR_NONE || e->v6.family != GN_ADDR_NONE;
 }
 
 static void tick_reading(struct gn_meeting_call *c)
@@ -312,7 +338,7 @@ static void tick_reading(struct gn_meeting_call *c)
     } else if (!c->has_mailbox) {
         if (gn_meeting_slot_is_idle(&c->mailbox_slot))
             gn_mainline_get(env->mainline, c->mailbox_slot.target, env->now);
-    } else if (has_public_addr(&env->endpoint) && has_public_addr(&c->record.endpoint)) {
+    } else if (gn_meeting_endpoint_is_public(&env->endpoint) && gn_meeting_endpoint_is_public(&c->record.endpoint)) {
         request_probes(c);
     } else if (gn_meeting_slot_is_idle(&c->record_slot)) {
         fail_round(c, "too few Mainline nodes have confirmed the public address of one of the two nodes", false);
@@ -335,8 +361,10 @@ static void tick_waiting(struct gn_meeting_call *c)
     const struct gn_meeting_record *r = &c->record;
 
     if (r->poll_s == 0) {
-        if (c->env->now >= c->next_at && is_wanted(c))
+        if (c->env->now >= c->next_at && is_wanted(c)) {
+            c->tries++;
             fail_round(c, "the peer has a record in Mainline, but neither its addresses nor its relays respond", false);
+        }
         return;
     }
     /* A port that the peer's router forwards can still respond, so the attempt and the search continue. */
@@ -346,8 +374,8 @@ static void tick_waiting(struct gn_meeting_call *c)
 
     if (obstacle)
         set_failure(c, obstacle, true);
-    if (c->env->now >= c->check_at) {
-        c->check_at = GN_TIME_NEVER;
+    if (c->env->now >= c->check_at && gn_meeting_slot_is_idle(&c->mailbox_slot)) {
+        c->check_at = gn_time_add(c->env->now, CHECK_EVERY);
         gn_mainline_poll(c->env->mainline, c->mailbox_slot.target, 2, c->env->now);
     }
     if (c->attempt.is_active)
@@ -362,8 +390,9 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
 {
     /* A request would use up the peer's port search, even if this node cannot take part. */
     const bool must_wait = c->failures > 0 && c->has_record && gn_meeting_attempt_must_wait(&c->attempt);
+    const bool is_new_day = c->mailbox_slot.target && c->mailbox_slot.day != c->env->wall / GN_MEETING_DAY_S;
 
-    if (c->state == PAUSED && is_wanted(c) && c->env->now >= c->next_at && !must_wait)
+    if (c->state == PAUSED && is_wanted(c) && (c->env->now >= c->next_at || is_new_day) && !must_wait)
         start_round(c);
     if (is_wanted(c) && !c->is_reported && c->search != 0 && (c->state != READING || c->is_current))
         report_to_search(c);
@@ -383,7 +412,7 @@ bool gn_meeting_call_receive(struct gn_meeting_call *c, const uint8_t probe[GN_P
     if (!gn_meeting_attempt_receive(&c->attempt, probe, from))
         return false;
     if (c->attempt.is_open && c->state != PAUSED) {
-        c->failures = 0;
+        c->failures = c->tries = 0;
         set_failure(c, NULL, false);
         pause_call(c, PAUSE_AFTER_OPEN);
     }
@@ -394,10 +423,10 @@ void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search)
 {
     const gn_time_us idle = gn_time_sub(c->env->now, c->status.wanted_at);
 
-    if (idle >= FORGET_FAILURES) {
+    if (idle >= FORGET_FAILURES && !is_exhausted(c)) {
         c->status.failure = NULL;
         c->status.is_blocked = false;
-        gn_meeting_call_restart(c);
+        restart_rounds(c);
     }
     c->is_reported = c->is_reported && search == c->search;
     c->search = search;

@@ -1,8 +1,8 @@
 /* transport/meeting/call.h - reaches one peer through its record and its mailbox.
  *
  * A call works in rounds. A round reads the record, writes a request and punches a hole. After a failed round, the call
- * pauses for up to five minutes and only polls the record. A new version of the record ends the pause. A call sends no
- * packet once the node has stopped searching for the peer.
+ * pauses for up to two hours and only polls the record. A new record ends the pause, unless it is the hourly renewal. A
+ * call sends no packet once the node has stopped searching for the peer.
  */
 #ifndef GN_TRANSPORT_MEETING_CALL_H
 #define GN_TRANSPORT_MEETING_CALL_H

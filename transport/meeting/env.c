@@ -25,9 +25,12 @@ bool gn_meeting_slot_is_idle(const struct gn_meeting_slot *slot)
 void gn_meeting_slot_put(const struct gn_meeting_slot *slot, const struct gn_meeting_env *env, struct gn_slice value,
                          bool cas)
 {
-    /* `cas` does not protect the first version of an item, and a node silently ignores a value with an equal number.
-     * Random low bits let concurrent writers notice each other. */
-    const uint64_t seq = (env->wall & 0xffffffffffU) << 16U | gn_rng_below(env->rng, 1U << 16U);
+    /* A node silently ignores a value with an equal number, so concurrent writers need random low bits. `cas` needs a
+     * number below 2^31, so a shared item counts from the first use of its key. A record counts from 1970 as in release
+     * 0.2.0, because its readers ignore lower numbers. */
+    const uint64_t age = env->wall + GN_MEETING_SKEW_S - slot->day * GN_MEETING_DAY_S;
+    const uint64_t seq =
+        (cas ? (age & 0x1ffffU) << 14U : (env->wall & 0xffffffffffU) << 16U) | gn_rng_below(env->rng, 1U << 14U);
     const struct gn_mainline_put put = {.value = value, .seq_min = (int64_t)seq, .cas = cas};
 
     gn_mainline_put(env->mainline, slot->target, &put, env->now);

@@ -114,7 +114,7 @@ static void write_endpoint(struct gn_writer *w, const struct gn_meeting_endpoint
     gn_writer_u8(w, (uint8_t)(flags | (e->ports_vary ? PORTS_VARY : 0U) | (e->may_search ? MAY_SEARCH : 0U)));
     write_fixed_addr(w, &e->v4, V4_BYTES);
     write_fixed_addr(w, &e->v6, GN_ADDR_WIRE_MAX);
-    write_fixed_addr(w, &e->lan, V4_BYTES);
+    write_fixed_addr(w, e->second.family != GN_ADDR_NONE ? &e->second : &e->lan, V4_BYTES);
 }
 
 /* Returns the byte of flags. */
@@ -126,6 +126,9 @@ static unsigned read_endpoint(struct gn_reader *r, struct gn_meeting_endpoint *o
     out->may_search = (flags & MAY_SEARCH) != 0;
     out->v4 = read_fixed_addr(r, V4_BYTES, false);
     out->v6 = read_fixed_addr(r, GN_ADDR_WIRE_MAX, false);
+    struct gn_reader same_field = *r;
+
+    out->second = read_fixed_addr(&same_field, V4_BYTES, false);
     out->lan = read_fixed_addr(r, V4_BYTES, true);
     return flags;
 }
@@ -133,7 +136,12 @@ static unsigned read_endpoint(struct gn_reader *r, struct gn_meeting_endpoint *o
 bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b)
 {
     return gn_addr_eq(&a->v4, &b->v4) && gn_addr_eq(&a->v6, &b->v6) && gn_addr_eq(&a->lan, &b->lan) &&
-           a->ports_vary == b->ports_vary && a->may_search == b->may_search;
+           gn_addr_eq(&a->second, &b->second) && a->ports_vary == b->ports_vary && a->may_search == b->may_search;
+}
+
+bool gn_meeting_endpoint_is_public(const struct gn_meeting_endpoint *e)
+{
+    return e->v4.family != GN_ADDR_NONE || e->v6.family != GN_ADDR_NONE;
 }
 
 /* ---- Records ---- */

@@ -14,6 +14,7 @@
 #define GN_MEETING_DAY_S 86400U
 #define GN_MEETING_SKEW_S 900U /* Largest difference between the clocks of two nodes that can still meet. */
 #define GN_MEETING_RECORD_LASTS_S 7200U
+#define GN_MEETING_RECORD_RENEWAL_S 3600U
 #define GN_MEETING_ADDRS_MAX 4U
 #define GN_MEETING_RELAYS_MAX 2U
 #define GN_MEETING_MAILBOX_REQUESTS 4U
@@ -41,6 +42,7 @@ struct gn_meeting_identity {
 struct gn_meeting_endpoint {
     struct gn_addr v4, v6; /* The public addresses. */
     struct gn_addr lan;    /* A private IPv4 address, for a peer behind the same router. */
+    struct gn_addr second; /* The public IPv4 address of a second uplink, which is encoded instead of `lan`. */
     bool ports_vary;       /* The IPv4 router uses a different port for each destination. */
     bool may_search;       /* The node takes part in port searches. */
 };
@@ -86,6 +88,7 @@ struct gn_meeting_roster {
 void gn_meeting_derive_keys(struct gn_meeting_keys *out, enum gn_meeting_kind kind, const uint8_t net_id[16],
                             const struct gn_id *topic, uint64_t day);
 bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b);
+bool gn_meeting_endpoint_is_public(const struct gn_meeting_endpoint *e);
 /* Returns true if the records differ at most in their expiry. */
 bool gn_meeting_record_eq(const struct gn_meeting_record *a, const struct gn_meeting_record *b);
 /* Returns true if two wall-clock times differ by at most GN_MEETING_SKEW_S. */

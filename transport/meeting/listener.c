@@ -11,10 +11,11 @@
 #define SEEN_BYTES 16U /* A request is recognized by the start of its ephemeral key. */
 #define POLL_S 5U
 #define CODE_POLL_S 2U /* A waiting user's mailbox is polled twice in this time, in case a packet is lost. */
-#define PUBLISH_EVERY GN_MINUTES(60)
+#define PUBLISH_EVERY GN_SECONDS(GN_MEETING_RECORD_RENEWAL_S)
 #define PUBLISH_GAP GN_SECONDS(1)
 #define RETRY_MIN GN_SECONDS(2)
-#define RETRY_MAX GN_MINUTES(2)
+#define RETRY_FAILED_MAX GN_MINUTES(2) /* The Mainline client limits the traffic of failed puts. */
+#define OUTAGE_POLLS 3U                /* This many failed polls in a row count as an outage. */
 /* After a start, older requests are ignored. They were meant for the previous run, and their callers have given up. */
 #define FIRST_READ_AGE_S 20U
 
@@ -41,7 +42,8 @@ struct gn_meeting_listener {
     gn_time_us reusable_at[REQUESTS_PER_MINUTE];
     uint8_t seen[SEEN_MAX][SEEN_BYTES];
     size_t seen_next;
-    gn_wall_s twin_until; /* The expiry of the record in which status.twin was found. */
+    unsigned failed_polls; /* Number of consecutive polls without a response. */
+    gn_wall_s twin_until;  /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
 };
 
@@ -124,10 +126,10 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
         read_requests(d, ev->item.value);
         return;
     }
-    if (l->status.err == GN_E_UNREACHABLE && ev->err != GN_E_UNREACHABLE)
+    if (!ev->err && l->failed_polls >= OUTAGE_POLLS)
         gn_meeting_listener_republish(l);
-    l->status.err = ev->err == GN_E_NOT_FOUND ? GN_OK : ev->err;
-    d->has_read = d->has_read || !l->status.err;
+    l->failed_polls = ev->err ? l->failed_polls + 1U : 0U;
+    d->has_read = d->has_read || !ev->err;
 }
 
 /* ---- The record ---- */
@@ -157,15 +159,25 @@ static void on_own_record(void *owner, const struct gn_mainline_event *ev)
         return;
     }
     d->has_looked_up = true;
-    l->status.err = ev->err == GN_E_NOT_FOUND ? GN_OK : ev->err;
-    if (ev->op != GN_MAINLINE_PUT)
+    if (ev->op == GN_MAINLINE_GET)
         return;
-    d->is_stored = !ev->err;
-    d->change_at = gn_time_add(l->env->now, PUBLISH_GAP);
-    if (ev->err || gn_mainline_is_scarce(ev->target))
-        d->publish_at = gn_time_add(l->env->now, gn_backoff_next(&d->retry, l->env->rng));
-    else
+    if (ev->op == GN_MAINLINE_PUT) {
+        l->status.accepted = ev->nodes;
+        d->change_at = gn_time_add(l->env->now, PUBLISH_GAP);
+    }
+    if (ev->op == GN_MAINLINE_PUT && !ev->err) {
+        gn_mainline_poll(l->env->mainline, ev->target, 4, l->env->now); /* Some nodes confirm a put and discard it. */
+        return;
+    }
+    l->status.copies = ev->copies;
+    d->is_stored = !ev->err && ev->copies > 0;
+    if (d->is_stored && !gn_mainline_is_scarce(ev->target)) {
         gn_backoff_reset(&d->retry);
+        return;
+    }
+    const gn_time_us pause = gn_backoff_next(&d->retry, l->env->rng);
+
+    d->publish_at = gn_time_add(l->env->now, ev->op == GN_MAINLINE_PUT ? gn_time_min(pause, RETRY_FAILED_MAX) : pause);
 }
 
 static bool is_polling(const struct gn_meeting_listener *l)
@@ -244,7 +256,7 @@ static void open_day(struct day *d, struct gn_meeting_listener *l, uint64_t day)
     *d = (struct day){.listener = l,
                       .record = {.on_event = on_own_record, .owner = d},
                       .mailbox = {.on_event = on_own_mailbox, .owner = d}};
-    gn_backoff_init(&d->retry, RETRY_MIN, RETRY_MAX);
+    gn_backoff_init(&d->retry, RETRY_MIN, PUBLISH_EVERY);
     if (gn_meeting_slot_open(&d->record, env, GN_MEETING_RECORD, &l->topic, day) &&
         gn_meeting_slot_open(&d->mailbox, env, GN_MEETING_MAILBOX, &l->topic, day))
         gn_mainline_get(env->mainline, d->record.target, env->now); /* This lookup also finds the public address. */
@@ -301,8 +313,11 @@ void gn_meeting_listener_republish(struct gn_meeting_listener *l)
 struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_meeting_listener *l)
 {
     struct gn_meeting_listener_status status = l->status;
+    const struct day *d = &l->days[l->env->wall / GN_MEETING_DAY_S % 2U];
 
-    status.is_published = l->days[l->env->wall / GN_MEETING_DAY_S % 2U].is_stored && status.err != GN_E_UNREACHABLE;
+    status.is_published =
+        d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(&l->env->endpoint) &&
+        gn_meeting_endpoint_eq(&d->published.endpoint, &l->env->endpoint) && (l->failed_polls == 0 || !is_polling(l));
     status.is_polling = is_polling(l);
     if (l->env->wall >= l->twin_until)
         status.twin.family = GN_ADDR_NONE;

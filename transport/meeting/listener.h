@@ -10,9 +10,10 @@
 struct gn_meeting_listener;
 
 struct gn_meeting_listener_status {
-    bool is_published; /* Mainline nodes have accepted the current record. */
+    bool is_published; /* A Mainline node has returned a record with this node's current public address. */
+    unsigned accepted; /* Number of nodes that have accepted the latest put of a record. */
+    unsigned copies;   /* Number of nodes that have then returned that record. */
     bool is_polling;
-    enum gn_err err;      /* The result of the latest operation. */
     uint64_t requests;    /* Number of requests that the listener has acted on. */
     uint64_t ignored;     /* Number of requests beyond the rate limit. */
     const char *obstacle; /* A string literal if hole punching cannot reach the latest caller, or NULL. */

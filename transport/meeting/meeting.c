@@ -46,6 +46,7 @@ static void set_public_addr(struct gn_meeting *m, const struct gn_mainline_addre
 
     if (address->addr.family == GN_ADDR_V4) {
         own->v4 = address->addr;
+        own->second = address->second;
         own->ports_vary = address->ports_vary;
     } else {
         own->v6 = address->addr;
@@ -63,7 +64,7 @@ static void describe_node(struct gn_meeting *m)
     if (m->volunteers.env && !m->volunteers.has_searched && own->relays_len == 0)
         env->node.seeks_relay = true;
     env->endpoint.lan = (struct gn_addr){.family = GN_ADDR_NONE};
-    for (size_t i = own->addrs_len; i-- > 0;)
+    for (size_t i = own->addrs_len; i-- > 0 && env->endpoint.second.family == GN_ADDR_NONE;)
         if (own->addrs[i].family == GN_ADDR_V4 && gn_addr_is_private(&own->addrs[i]) &&
             !gn_addr_is_loopback(&own->addrs[i]))
             env->endpoint.lan = own->addrs[i];
@@ -73,6 +74,7 @@ void gn_meeting_network_changed(struct gn_meeting *m, gn_time_us now)
 {
     m->env.now = now;
     m->check_address_at = now;
+    gn_mainline_forget_failures(m->env.mainline);
     if (m->listener)
         gn_meeting_listener_republish(m->listener);
     restart_modules(m);

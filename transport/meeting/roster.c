@@ -14,6 +14,7 @@ struct roster_day {
     struct gn_meeting_members *members;
     struct gn_meeting_slot slot;
     gn_time_us write_at;
+    gn_time_us check_at; /* Time of the poll that shows whether another member has overwritten the latest put. */
     struct gn_backoff retry;
 };
 
@@ -96,6 +97,7 @@ static void on_roster(void *owner, const struct gn_mainline_event *ev)
         write_roster(d);
     } else {
         gn_backoff_reset(&d->retry);
+        d->check_at = gn_time_add(env->now, SEARCH_MIN);
         d->write_at = gn_time_add(env->now, gn_rng_jitter(env->rng, WRITE_EVERY, 10));
     }
 }
@@ -116,8 +118,10 @@ static void tick_roster_day(struct gn_meeting_members *m, unsigned parity, bool 
         return;
     if (env->now >= d->write_at)
         gn_mainline_get(env->mainline, d->slot.target, env->now);
-    else if (polls)
+    else if (polls || env->now >= d->check_at)
         gn_mainline_poll(env->mainline, d->slot.target, 2, env->now);
+    if (env->now >= d->check_at)
+        d->check_at = GN_TIME_NEVER;
 }
 
 void gn_meeting_roster_tick(struct gn_meeting_members *m)

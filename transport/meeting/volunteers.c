@@ -9,6 +9,7 @@
 #define ANNOUNCE_RETRY GN_MINUTES(1)
 #define MERGE_EVERY GN_MINUTES(60)
 #define LOOKUP_MIN GN_SECONDS(10)
+#define LOOKUP_DIVISOR 5U /* The pause between lookups is the time without a network divided by this number. */
 /* One network must not fill the list, but a volunteer that has moved is listed with its old and its new address. */
 #define PER_NETWORK_MAX 2U
 
@@ -17,13 +18,12 @@ static bool is_own_addr(const struct gn_meeting_env *env, const struct gn_addr *
     return gn_addr_eq(addr, &env->endpoint.v4) || gn_addr_eq(addr, &env->endpoint.v6);
 }
 
-/* Contacts addresses until the limit is reached, and appends their networks to `groups`. The start is random, so that
- * the load spreads over all volunteers. */
-static void contact_volunteers(struct gn_meeting_volunteers *v, uint64_t groups[GN_MEETING_VOLUNTEERS_MAX],
-                               const struct gn_addr *addrs, size_t len)
+/* Contacts addresses until the limit is reached. The start is random, so that the load spreads over all volunteers. */
+static void contact_volunteers(struct gn_meeting_volunteers *v, const struct gn_addr *addrs, size_t len)
 {
     const struct gn_meeting_env *env = v->env;
     const size_t first = len > 0 ? (size_t)gn_rng_below(env->rng, len) : 0;
+    uint64_t groups[GN_MEETING_VOLUNTEERS_MAX];
 
     for (size_t i = 0; i < len && v->found < GN_MEETING_VOLUNTEERS_MAX; i++) {
         const struct gn_addr *addr = &addrs[(first + i) % len];
@@ -48,23 +48,22 @@ static void on_swarm(void *owner, const struct gn_mainline_event *ev)
 {
     struct gn_meeting_volunteers *v = owner;
     const struct gn_meeting_env *env = v->env;
-    uint64_t groups[GN_MEETING_VOLUNTEERS_MAX];
 
     v->has_searched = true;
     if (ev->op == GN_MAINLINE_ANNOUNCE) {
         v->is_announced = !ev->err;
         /* If the address has changed meanwhile, the next announcement is already due. */
         if (ev->err || lacks_family(env, ev))
-            v->announce_at = gn_time_min(v->announce_at, gn_time_add(env->now, ANNOUNCE_RETRY));
+            v->announce_at = gn_time_min(v->announce_at, gn_time_add(env->now, gn_backoff_next(&v->retry, env->rng)));
+        else
+            gn_backoff_reset(&v->retry);
         return;
     }
-    v->search_at = gn_time_add(env->now, gn_backoff_next(&v->retry, env->rng));
+    v->search_at =
+        gn_time_add(env->now, gn_time_max(LOOKUP_MIN, gn_time_sub(env->now, v->alone_since) / LOOKUP_DIVISOR));
     v->merge_at = gn_time_add(env->now, MERGE_EVERY);
     v->found = 0;
-    if (ev->peers_len == 0)
-        return;
-    contact_volunteers(v, groups, ev->peers, ev->peers_confirmed);
-    contact_volunteers(v, groups, ev->peers + ev->peers_confirmed, ev->peers_len - ev->peers_confirmed);
+    contact_volunteers(v, ev->peers, ev->peers_len);
 }
 
 void gn_meeting_volunteers_tick(struct gn_meeting_volunteers *v)
@@ -74,8 +73,8 @@ void gn_meeting_volunteers_tick(struct gn_meeting_volunteers *v)
     if (!gn_meeting_slot_is_idle(&v->slot))
         return;
     v->is_announced = v->is_announced && env->node.may_volunteer;
-    if (env->node.has_network)
-        gn_backoff_reset(&v->retry);
+    if (env->node.has_network || !v->has_searched)
+        v->alone_since = env->now;
     if (env->now >= v->merge_at || (!env->node.has_network && env->now >= v->search_at)) {
         gn_mainline_get_peers(env->mainline, v->slot.target, env->now);
     } else if (env->node.may_volunteer && env->now >= v->announce_at) {
@@ -89,6 +88,7 @@ void gn_meeting_volunteers_restart(struct gn_meeting_volunteers *v)
     if (!v->has_searched)
         return;
     gn_backoff_reset(&v->retry);
+    v->alone_since = v->env->now;
     v->search_at = v->announce_at = 0;
 }
 
@@ -104,7 +104,7 @@ enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct g
     GN_NETTLE_DIGEST(sha1_digest, &sha1, sizeof info_hash, info_hash);
     *v = (struct gn_meeting_volunteers){.env = env, .slot = {.on_event = on_swarm, .owner = v}};
     v->search_at = v->merge_at = gn_time_add(env->now, delay);
-    gn_backoff_init(&v->retry, LOOKUP_MIN, MERGE_EVERY);
+    gn_backoff_init(&v->retry, ANNOUNCE_RETRY, MERGE_EVERY);
     v->slot.target = gn_mainline_open_swarm(env->mainline, info_hash, &v->slot);
     return v->slot.target ? GN_OK : GN_E_NO_MEMORY;
 }

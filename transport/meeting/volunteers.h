@@ -13,9 +13,10 @@
 struct gn_meeting_volunteers {
     struct gn_meeting_env *env;
     struct gn_meeting_slot slot;
-    struct gn_backoff retry;
-    gn_time_us search_at; /* Time of the next lookup while the node has no publicly reachable peer. */
-    gn_time_us merge_at;  /* Time of the next lookup that joins separate parts of the network. */
+    struct gn_backoff retry; /* The pause after an incomplete announcement. */
+    gn_time_us alone_since;  /* The time since which the node has had no publicly reachable peer. */
+    gn_time_us search_at;    /* Time of the next lookup while the node has no publicly reachable peer. */
+    gn_time_us merge_at;     /* Time of the next lookup that joins separate parts of the network. */
     gn_time_us announce_at;
     bool has_searched; /* The first lookup has ended. */
     bool is_announced; /* Mainline nodes have accepted the latest announcement. */

@@ -20,6 +20,8 @@ struct client {
     struct gn_rng rng;
     struct gn_addr addrs[2]; /* The public addresses. Packets are lost in a family whose address is zero. */
     bool ports_vary;
+    bool has_two_uplinks;
+    size_t query_max; /* Larger queries are lost, unless this is 0. */
     struct {
         struct gn_addr to;
         gn_time_us at;
@@ -107,6 +109,10 @@ static void send_query(struct client *cl, const struct gn_mainline_event *ev)
     check_limits(cl, &ev->to);
     if (from.family == GN_ADDR_NONE || gn_rng_below(&net.rng, 100) < net.loss_percent)
         return;
+    if (cl->query_max > 0 && ev->packet.len > cl->query_max)
+        return;
+    if (cl->has_two_uplinks && ev->to.ip[3] % 2)
+        from.ip[2]++;
     if (cl->ports_vary)
         from.port = (uint16_t)(10000 + mainline_model_node_at(net.model, &ev->to));
     *f = (struct flight){.client = cl, .from = ev->to, .at = net.now + gn_rng_jitter(&net.rng, net.rtt, 30)};
@@ -459,13 +465,9 @@ static void announced_peers_are_found_with_their_public_port(void **state)
         mainline_model_set(net.model, nearest(rank), MAINLINE_MISLEADS);
     gn_mainline_get_peers(a->m, swarms[0], net.now);
     assert_int_equal(finish(a, swarms[0]), GN_OK);
-    unsigned real = 0;
-    for (size_t i = 0; i < a->result.peers_len; i++) {
-        assert_false(gn_addr_is_private(&a->result.peers[i]));
-        real += a->result.peers[i].port == 4747;
-        assert_true((a->result.peers[i].port == 4747) == (i < a->result.peers_confirmed));
-    }
-    assert_int_equal(real, CLIENTS);
+    assert_int_equal(a->result.peers_len, CLIENTS);
+    for (size_t i = 0; i < CLIENTS; i++)
+        assert_int_equal(a->result.peers[i].port, 4747);
 }
 
 static void saved_nodes_replace_the_bootstrap_hosts_until_they_die(void **state)
@@ -534,6 +536,95 @@ static void the_maximum_number_of_operations_ends_within_the_limits(void **state
     assert_int_equal(a->result.err, GN_E_TIMEOUT);
 }
 
+static void utorrent_nodes_replace_high_versions_and_a_poll_reveals_a_lost_write(void **state)
+{
+    (void)state;
+    open_net(30, 200, (struct mainline_mix){.utorrent = 100});
+    gn_mainline_put(c->m, c->item,
+                    &(struct gn_mainline_put){.value = gn_slice_str("old"), .seq_min = INT64_C(3) << 46 | 5}, net.now);
+    assert_int_equal(finish(c, c->item), GN_OK);
+    assert_int_equal(get(a), GN_OK);
+    assert_int_equal(get(b), GN_OK);
+    assert_int_equal(put(a, "from a", true), GN_OK);
+    assert_int_equal(put(b, "from b", true), GN_OK);
+    assert_int_equal(poll_once(a), GN_OK);
+    assert_int_equal(a->result.copies, 1);
+    assert_int_equal(poll_once(b), GN_OK);
+    assert_int_equal(b->result.copies, 0);
+    assert_int_equal(b->versions, 2);
+}
+
+static void a_new_address_is_noticed_although_no_polled_node_reports_it(void **state)
+{
+    (void)state;
+    open_net(31, 300, (struct mainline_mix){.dead = 30, .utorrent = 60, .transmission = 40});
+    for (unsigned poll = 0; poll < 18; poll++, pass(GN_SECONDS(5))) {
+        if (poll == 12)
+            a->addrs[0].ip[3]++;
+        assert_int_equal(poll_once(a), GN_OK);
+    }
+    const struct gn_addr seen = gn_mainline_address(a->m, GN_ADDR_V4).addr;
+    assert_true(gn_addr_eq(&seen, &a->addrs[0]));
+    assert_int_equal(a->addresses, 2);
+}
+
+static void crawlers_in_many_networks_cannot_fill_a_search(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        open_net(seed, 4000, (struct mainline_mix){.dead = 20, .crawlers = 20});
+        assert_int_equal(put(a, "one", false), GN_OK);
+        assert_int_equal(get(b), GN_OK);
+        assert_in_range(b->sent, 1, 80);
+    }
+}
+
+static void two_uplinks_are_both_reported_until_one_fails(void **state)
+{
+    (void)state;
+    open_net(32, 1000, (struct mainline_mix){0});
+    a->has_two_uplinks = true;
+    for (unsigned i = 0; i < 30; i++, pass(GN_SECONDS(2)))
+        gn_mainline_check_address(a->m, net.now);
+    struct gn_mainline_address seen = gn_mainline_address(a->m, GN_ADDR_V4);
+    assert_int_equal(seen.addr.ip[2] + seen.second.ip[2], 3);
+    assert_in_range(a->addresses, 2, 3);
+    a->has_two_uplinks = false;
+    for (unsigned i = 0; i < 3; i++, pass(GN_SECONDS(2)))
+        gn_mainline_check_address(a->m, net.now);
+    seen = gn_mainline_address(a->m, GN_ADDR_V4);
+    assert_true(gn_addr_eq(&seen.addr, &a->addrs[0]) && seen.second.family == GN_ADDR_NONE);
+}
+
+static void blocked_puts_cost_under_two_megabytes_a_day(void **state)
+{
+    (void)state;
+    open_net(33, 100, (struct mainline_mix){.dead = 30});
+    a->query_max = 200;
+    for (const gn_time_us end = net.now + GN_SECONDS(86400); net.now < end; pass(GN_SECONDS(30)))
+        assert_int_equal(put(a, "one", false), GN_E_UNREACHABLE);
+    assert_in_range(bytes_of(a), 1, 2000000);
+    a->query_max = 0;
+    gn_mainline_forget_failures(a->m);
+    assert_int_equal(put(a, "one", false), GN_OK);
+}
+
+static void a_day_without_responses_is_cheap_and_its_end_is_noticed(void **state)
+{
+    (void)state;
+    open_net(34, 100, (struct mainline_mix){.dead = 30});
+    assert_int_equal(poll_once(a), GN_OK);
+    a->query_max = 1;
+    for (const gn_time_us end = net.now + GN_SECONDS(86400); net.now < end; pass(GN_SECONDS(5)))
+        assert_int_equal(poll_once(a), GN_E_UNREACHABLE);
+    assert_in_range(bytes_of(a), 1, 4000000);
+    assert_in_range(a->bootstraps, 2, 380);
+    a->query_max = 0;
+    for (unsigned i = 0; i < 4; i++, pass(GN_SECONDS(5)))
+        (void)poll_once(a);
+    assert_int_equal(poll_once(a), GN_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -554,6 +645,12 @@ int main(void)
         cmocka_unit_test(saved_nodes_replace_the_bootstrap_hosts_until_they_die),
         cmocka_unit_test(only_the_response_to_a_pending_query_is_claimed),
         cmocka_unit_test(the_maximum_number_of_operations_ends_within_the_limits),
+        cmocka_unit_test(utorrent_nodes_replace_high_versions_and_a_poll_reveals_a_lost_write),
+        cmocka_unit_test(a_new_address_is_noticed_although_no_polled_node_reports_it),
+        cmocka_unit_test(crawlers_in_many_networks_cannot_fill_a_search),
+        cmocka_unit_test(two_uplinks_are_both_reported_until_one_fails),
+        cmocka_unit_test(blocked_puts_cost_under_two_megabytes_a_day),
+        cmocka_unit_test(a_day_without_responses_is_cheap_and_its_end_is_noticed),
     };
     return cmocka_run_group_tests(tests, NULL, close_net);
 }

@@ -14,6 +14,7 @@
 static struct {
     uint64_t seed;
     struct mainline_model *model;
+    struct mainline_mix mix;
     bool is_allowed[MACHINES_MAX];
     uint8_t secrets[SECRETS_MAX][SECRET_BYTES];
     size_t secrets_len;
@@ -88,11 +89,22 @@ void mainline_init(uint64_t seed)
     network_set_outside(inspect, respond);
 }
 
-void mainline_create(struct mainline_mix mix)
+void mainline_set_programs(struct mainline_mix mix)
 {
+    mainline.mix = mix;
+}
+
+void mainline_create(unsigned dead, unsigned old, unsigned lying)
+{
+    struct mainline_mix mix = mainline.mix;
     if (mainline.model)
         return;
-    mainline.model = mainline_model_new(mainline.seed, NODES, mix);
+    mix.dead = dead;
+    mix.old = old;
+    mix.lying = lying;
+    /* Nodes that store nothing are additional, so that the DHT still has enough storing nodes. */
+    mainline.model =
+        mainline_model_new(mainline.seed, NODES * 100 / (100 - mix.transmission - mix.crawlers - mix.churn), mix);
     network_publish_mainline(
         (const struct gn_addr[]){mainline_model_addr(0, GN_ADDR_V4), mainline_model_addr(0, GN_ADDR_V6)});
 }

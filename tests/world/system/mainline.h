@@ -8,8 +8,10 @@
 
 /* Starts the inspection of packets. No machine may use Mainline yet. */
 void mainline_init(uint64_t seed);
-/* Creates the DHT, unless it exists already. */
-void mainline_create(struct mainline_mix mix);
+/* Sets the programs, the churn and the load of a DHT that has not been created yet. */
+void mainline_set_programs(struct mainline_mix mix);
+/* Creates the DHT with these percentages of faulty nodes, unless it exists already. */
+void mainline_create(unsigned dead, unsigned old, unsigned lying);
 /* Records that the machine's user has enabled Mainline. */
 void mainline_allow(const struct machine *m);
 /* Ends the run if `name` is Mainline's bootstrap host, and the machine's user has not enabled Mainline. */

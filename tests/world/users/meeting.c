@@ -1,6 +1,8 @@
 /* tests/world/users/meeting.c - users who expect their homes to find each other again soon after a fault. */
 #include "tests/world/faults.h"
+#include "tests/world/system/mainline.h"
 #include "tests/world/users/spaces.h"
+#include "tests/world/users/trees.h"
 
 #define MEETING_TIME GN_SECONDS(60)
 #define READ_EVERY GN_SECONDS(2)
@@ -21,6 +23,8 @@ static bool is_promised(void)
         has_carrier = has_carrier || u->nat == GN_NAT_CARRIER;
         has_clash = has_clash || u->nat_clashes;
     }
+    if (nodes_server() == SERVER_VOLUNTEER && !nodes_was_started(SEED_NODE))
+        return false; /* The homes may have no IP version in common. */
     return nodes_server() != SERVER_BOOTSTRAP && !(has_carrier && has_clash);
 }
 
@@ -43,8 +47,44 @@ static void run_meet(struct action *a)
     }
 }
 
+static void run_compare_trees(struct action *a)
+{
+    if (is_promised() && trees_digest(a->args[0]) != trees_digest(a->args[1]))
+        world_fail("meeting", "the folder is not in sync: %s", trees_difference(a->args[0], a->args[1]));
+}
+
+/* The action must precede the action `mainline`. */
+static void run_programs(struct action *a)
+{
+    mainline_set_programs((struct mainline_mix){.utorrent = a->args[0],
+                                                .transmission = a->args[1],
+                                                .crawlers = a->args[2],
+                                                .churn = a->args[3],
+                                                .busy = a->args[4]});
+}
+
+static void run_mainline_traffic(struct action *a)
+{
+    const struct response *r = client_wait(&(struct call){.node = a->args[0]}, "GET /v1/nat");
+    const json_t *mainline = json_object_get(r->json, "mainline");
+    const unsigned kb = (unsigned)((number_field(mainline, "bytes_in") + number_field(mainline, "bytes_out")) / 1000);
+    world_trace("node %u has exchanged %u kB with Mainline", a->args[0], kb);
+    if (kb > a->args[1])
+        world_fail("mainline-traffic", "node %u has exchanged %u kB with Mainline, expected at most %u", a->args[0], kb,
+                   a->args[1]);
+}
+
 static const struct verb verbs[] = {
     {"meet", run_meet, {NODE_PARAMETER, {"peer", MACHINES_MAX - 1, NULL}, SPACE_PARAMETER}},
+    {"compare-trees", run_compare_trees, {NODE_PARAMETER, {"peer", MACHINES_MAX - 1, NULL}}},
+    {"programs",
+     run_programs,
+     {{"utorrent", 70, NULL},
+      {"transmission", 20, NULL},
+      {"crawlers", 10, NULL},
+      {"churn", 20, NULL},
+      {"busy", 10, NULL}}},
+    {"mainline-traffic", run_mainline_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
     {.name = NULL},
 };
 
