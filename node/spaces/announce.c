@@ -41,9 +41,11 @@ struct gn_announce_space {
     /* The subscription to the space's gossip topic, or NULL if the node is not subscribed. */
     struct gn_topics_subscription *subscription;
     gn_time_us suggested_at; /* When members were last suggested to the topic, or when the topic was joined. */
-    bool wrote;              /* True if a local write has not been published in the topic yet. */
-    bool skips_gossip;       /* True if the unpublished writes reach the members by push instead. */
-    uint64_t published;      /* The last change number that was published in the topic. */
+    gn_time_us rescue_at;    /* When rescue_topic next searches, or 0. */
+    unsigned rescues;
+    bool wrote;         /* True if a local write has not been published in the topic yet. */
+    bool skips_gossip;  /* True if the unpublished writes reach the members by push instead. */
+    uint64_t published; /* The last change number that was published in the topic. */
     bool is_public;
     unsigned puts;             /* Number of DHT puts in progress. */
     uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
@@ -61,7 +63,9 @@ struct gn_announce_space {
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
-#define DEPARTURE "\x01" /* This message is too short for an entry, so earlier releases ignore it. */
+#define DEPARTURE "\x01"           /* This message is too short for an entry, so earlier releases ignore it. */
+#define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
+#define RESCUE_PAUSE_MAX GN_MINUTES(2)
 #define PAD_TO 256U
 _Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
                "a group must fit into a message");
@@ -263,6 +267,26 @@ static void guide_topic(struct gn_announce_space *sp)
             gn_topics_suggest(sp->subscription, &(struct gn_contact){.id = m->id, .addr = m->addr});
     }
     sp->suggested_at = gn_os_clock_now();
+}
+
+/* Members that have joined during a partition have enough neighbours in each other, so their topic rarely searches. */
+static void rescue_topic(struct gn_announce_space *sp)
+{
+    const gn_time_us now = gn_os_clock_now();
+    bool has_incomplete_neighbour = false;
+    if (!sp->subscription || !gn_members_is_incomplete(sp->members) || now < sp->rescue_at)
+        return;
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        has_incomplete_neighbour |= m->is_neighbour && m->last.is_incomplete;
+    }
+    if (!has_incomplete_neighbour)
+        return;
+    if (sp->rescue_at)
+        gn_topics_rescue(sp->subscription);
+    const gn_time_us pause = gn_time_min(RESCUE_PAUSE + GN_SECONDS(sp->rescues), RESCUE_PAUSE_MAX);
+    sp->rescue_at = now + gn_rng_jitter(sp->announce->env->rng, pause, 25);
+    sp->rescues++;
 }
 
 static void join_topic(struct gn_announce_space *sp)
@@ -609,6 +633,7 @@ void gn_announce_tick(struct gn_announce *a)
     GN_LIST_FOR (n, &a->spaces) {
         struct gn_announce_space *sp = GN_CONTAINER_OF(n, struct gn_announce_space, node);
         guide_topic(sp);
+        rescue_topic(sp);
         if (sp->dht_cursor_unsaved && !sp->leaving)
             (void)!save_dht_cursor(sp);
     }

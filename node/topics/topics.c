@@ -305,11 +305,9 @@ static void defer_announcement(struct gn_topics_topic *topic, gn_time_us delay)
     topic->announce_at = gn_time_add(gn_os_clock_now(), delay);
 }
 
-/* All announcements of a topic are sent to the same few nodes, so most members of a large topic skip theirs. */
-static bool skips_announcement(struct gn_topics *t, const struct gn_topics_topic *topic)
+bool gn_topics_skips_announcement(enum gn_gossip_pace pace, size_t neighbours, struct gn_rng *rng)
 {
-    return topic->pace >= GN_GOSSIP_PACE_SLOW && gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) > 0 &&
-           gn_rng_below(&t->rng, LISTED_ONE_IN) > 0;
+    return pace >= GN_GOSSIP_PACE_SLOW && neighbours > 0 && gn_rng_below(rng, LISTED_ONE_IN) > 0;
 }
 
 /* Lists a node that only publishes for a short time, so that a subscriber that starts or restarts can find it. */
@@ -813,7 +811,9 @@ static void on_timer(void *data)
     topics_run_posts(t);
     GN_LIST_FOR_SAFE (n, after, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
-        if (topic->announce_at <= now && skips_announcement(t, topic))
+        if (topic->announce_at <= now &&
+            gn_topics_skips_announcement(topic->pace, gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0),
+                                         &t->rng))
             defer_announcement(topic, gn_rng_jitter(&t->rng, ANNOUNCE_EVERY, 50));
         if (topic->announce_at <= now) {
             /* Search before announcing, because the new announcement would overwrite the record of another node that
@@ -990,6 +990,12 @@ void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pa
         return;
     s->topic->pace = pace;
     gn_gossip_set_pace(s->topics->gossip, &s->topic->target, pace);
+    topics_arm(s->topics);
+}
+
+void gn_topics_rescue(struct gn_topics_subscription *s)
+{
+    gn_gossip_rescue(s->topics->gossip, &s->topic->target);
     topics_arm(s->topics);
 }
 

@@ -88,6 +88,10 @@ GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_top
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
 /* Sets the pace of the subscribed topic. Only some members of a slow topic are listed in the DHT. */
 void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pace);
+/* All announcements of a topic are sent to the same few nodes, so most members of a large topic skip theirs. */
+bool gn_topics_skips_announcement(enum gn_gossip_pace pace, size_t neighbours, struct gn_rng *rng);
+/* Works like gn_gossip_rescue for the subscribed topic. */
+void gn_topics_rescue(struct gn_topics_subscription *s);
 /* Offers a running member of the subscribed topic as a neighbour. */
 void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact *member);
 /* Publishes a copy of `data` immediately to a topic that the node has joined.

@@ -267,6 +267,13 @@ uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic)
     return t ? gn_gossip_view_outages(t->view) : 0;
 }
 
+void gn_gossip_rescue(struct gn_gossip *g, const struct gn_id *topic)
+{
+    const struct topic *t = find_topic(g, topic);
+    if (t)
+        gn_gossip_view_net_changed(t->view);
+}
+
 void gn_gossip_set_pace(struct gn_gossip *g, const struct gn_id *topic, enum gn_gossip_pace pace)
 {
     const struct topic *t = find_tag(g, gn_load_u64(topic->b));

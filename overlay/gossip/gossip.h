@@ -192,6 +192,8 @@ enum gn_gossip_pace {
 };
 
 void gn_gossip_set_pace(struct gn_gossip *g, const struct gn_id *topic, enum gn_gossip_pace pace);
+/* Searches the DHT soon, and links to a random member of the result, in case the topic is split. */
+void gn_gossip_rescue(struct gn_gossip *g, const struct gn_id *topic);
 /* Returns the engine's counters, which each step updates. */
 const struct gn_gossip_counters *gn_gossip_counters(const struct gn_gossip *g);
 /* Returns true if all internal invariants hold. This check is slow and is meant for tests, fuzzing and simulation. */

@@ -88,6 +88,22 @@ static void a_name_leads_only_to_this_node_until_it_gets_another_address(void **
     assert_true(gn_addr_eq(&chosen[0], &addrs[1]));
 }
 
+static void samples_cover_live_peers_but_not_this_node(void **state)
+{
+    const struct gn_peer_info peer = {.contact = contact_at(1, 1), .live = true};
+    unsigned used = 0;
+    (void)state;
+    assert_int_equal(gn_seeds_replace(&seeds, addrs, 4), GN_OK);
+    assert_true(gn_seeds_match(&seeds, &(struct gn_seeds_view){addrs, 1, &peer, 1}));
+    for (unsigned round = 0; round < 50; round++) {
+        assert_true(gn_seeds_choose_sample(&seeds, chosen, &rng));
+        used |= 1U << chosen[0].ip[2];
+    }
+    assert_int_equal(used, 0xe);
+    assert_int_equal(gn_seeds_replace(&seeds, addrs, 1), GN_OK);
+    assert_false(gn_seeds_choose_sample(&seeds, chosen, &rng));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +111,7 @@ int main(void)
         cmocka_unit_test_teardown(a_connected_node_contacts_a_silent_address_ever_more_rarely, tear_down),
         cmocka_unit_test_teardown(a_peer_with_several_addresses_counts_once, tear_down),
         cmocka_unit_test_teardown(a_name_leads_only_to_this_node_until_it_gets_another_address, tear_down),
+        cmocka_unit_test_teardown(samples_cover_live_peers_but_not_this_node, tear_down),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

@@ -96,8 +96,24 @@ static void a_stranger_that_ends_no_stream_is_answered_on_one(void **state)
     world_end(&w);
 }
 
+static void only_connected_members_of_a_slow_topic_skip_most_announcements(void **state)
+{
+    struct gn_rng rng;
+    unsigned listed = 0;
+    (void)state;
+    gn_rng_init_test(&rng, 1, 0);
+    for (unsigned member = 0; member < 1000; member++) {
+        assert_false(gn_topics_skips_announcement(GN_GOSSIP_PACE_QUIET, 3, &rng));
+        assert_false(gn_topics_skips_announcement(GN_GOSSIP_PACE_SLOW, 0, &rng));
+        listed += !gn_topics_skips_announcement(GN_GOSSIP_PACE_SLOW, 3, &rng);
+    }
+    assert_in_range(listed, 90, 160);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_stranger_that_ends_no_stream_is_answered_on_one)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stranger_that_ends_no_stream_is_answered_on_one),
+        cmocka_unit_test(only_connected_members_of_a_slow_topic_skip_most_announcements)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
