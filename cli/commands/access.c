@@ -39,23 +39,47 @@ static bool is_called(const json_t *device, const char *text)
            (strlen(text) >= PREFIX_MIN && strncmp(gn_cli_text(device, "id"), text, strlen(text)) == 0);
 }
 
-int gn_cli_find_device(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1U], const json_t *members, const char *text)
+/* A device whose removal is unfinished still has permissions. */
+static bool is_fully_removed(const json_t *device)
+{
+    return strcmp(gn_cli_text(device, "state"), "removed") == 0 ||
+           (json_is_true(json_object_get(device, "removed")) &&
+            json_array_size(json_object_get(device, "permissions")) == 0);
+}
+
+static size_t count_matches(char id[GN_ID_TEXT_LEN + 1U], const json_t *devices, const char *text, bool is_removed)
+{
+    size_t matches = 0;
+    for (size_t i = 0; i < json_array_size(devices) && *text; i++) {
+        const json_t *device = json_array_get(devices, i);
+        if (is_fully_removed(device) == is_removed && is_called(device, text) && matches++ == 0)
+            (void)snprintf(id, GN_ID_TEXT_LEN + 1U, "%s", gn_cli_text(device, "id"));
+    }
+    return matches;
+}
+
+static int find_device(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1U], const json_t *members, const char *text,
+                       bool prefers_removed)
 {
     json_t *response = NULL;
-    size_t matches = 0;
     int code = gn_cli_read_id(id, text) == GN_OK ? GN_EXIT_DONE : gn_cli_find_name(cli, id, gn_slice_str(text), "peer");
     if (code != GN_EXIT_NOT_FOUND)
         return code;
     code = members ? GN_EXIT_DONE : request_access(cli, &response);
     const json_t *devices = members ? members : json_object_get(response, "devices");
-    for (size_t i = 0; i < json_array_size(devices) && *text; i++)
-        if (is_called(json_array_get(devices, i), text) && matches++ == 0)
-            (void)snprintf(id, GN_ID_TEXT_LEN + 1U, "%s", gn_cli_text(json_array_get(devices, i), "id"));
+    size_t matches = count_matches(id, devices, text, prefers_removed);
+    if (matches == 0)
+        matches = count_matches(id, devices, text, !prefers_removed);
     json_decref(response);
     if (matches > 1)
         return gn_cli_fail(GN_EXIT_USAGE, "'%.60s' matches %zu devices. Give an id from 'ghostnet access' instead",
                            text, matches);
     return code || matches == 1 ? code : gn_cli_resolve_id(cli, id, text, &other_peers);
+}
+
+int gn_cli_find_device(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1U], const json_t *members, const char *text)
+{
+    return find_device(cli, id, members, text, false);
 }
 
 int gn_cli_collect_devices(struct gn_cli *cli, json_t *out, const json_t *members, const char *option)
@@ -210,7 +234,7 @@ const struct gn_cli_command gn_cli_cmd_access = {
 static int cmd_access_readmit(struct gn_cli *cli)
 {
     char id[GN_ID_TEXT_LEN + 1U], target[GN_ID_TEXT_LEN + 32U];
-    int code = gn_cli_find_device(cli, id, NULL, cli->args[0]);
+    int code = find_device(cli, id, NULL, cli->args[0], true);
     if (code)
         return code;
     (void)snprintf(target, sizeof target, "/v1/access/removed/%s", id);

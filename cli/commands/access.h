@@ -10,7 +10,8 @@
  */
 void gn_cli_describe_resource(char out[GN_CLI_RESOURCE_MAX], const json_t *resource);
 /* Fills `id` from an id, a local name, or else a label or id prefix that only one device has. `members` are those of a
- * rekey, or NULL for all devices that the node knows. Returns an exit code. */
+ * rekey, or NULL for all devices that the node knows. A removed device matches only if no other device does. Returns an
+ * exit code. */
 int gn_cli_find_device(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1U], const json_t *members, const char *text);
 /* Finds the devices that the repeatable `option` names in the same way, and appends their ids to the array `out`. */
 int gn_cli_collect_devices(struct gn_cli *cli, json_t *out, const json_t *members, const char *option);

@@ -18,6 +18,7 @@
 #define NAME_MAX_SHOWN 160U
 
 struct rekey {
+    bool readmits;
     struct gn_cli *cli;
     const char *group; /* "kv space" or "folder". */
     const char *id;
@@ -280,11 +281,25 @@ int gn_cli_rekey_add_options(const struct gn_cli *cli, json_t *body)
     return GN_EXIT_DONE;
 }
 
+/* Returns true if --with names a device that is not one of the current `members`. */
+static bool names_non_member(const json_t *with, const json_t *members)
+{
+    size_t found = 0;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        for (size_t k = 0; k < json_array_size(with) && !is_in_state(member, "removed"); k++)
+            found += json_equal(json_array_get(with, k), json_object_get(member, "id")) != 0;
+    }
+    return found < json_array_size(with);
+}
+
 static int post_rekey(const struct rekey *r, json_t **report, json_t *with, bool exact, bool dry_run)
 {
     json_t *body =
         json_pack("{s:O,s:O,s:b,s:b}", "without", r->without, "with", with, "exact", exact, "dry_run", dry_run);
     int code = gn_cli_rekey_add_options(r->cli, body);
+    if (!code && exact && !r->readmits && json_object_set_new(body, "skip_removed", json_true()) != 0)
+        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     if (!code)
         code = gn_cli_folder_post(r->cli, r->target, json_incref(body), report);
     json_decref(body);
@@ -354,6 +369,7 @@ static int run_rekey(struct gn_cli *cli, const char *group, const char *collecti
     if (!code)
         code = gn_cli_collect_devices(cli, r.with, json_object_get(state, "members"), "with");
     if (!code && changes) {
+        r.readmits = names_non_member(r.with, json_object_get(state, "members"));
         code = carry_out_rekey(&r);
     } else if (!code) {
         gn_cli_rekey_label_roles(cli, json_object_get(state, "members"), id);

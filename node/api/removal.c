@@ -234,6 +234,7 @@ static void start_rekey(struct removal *r, size_t index, const struct gn_api_acc
                                  .without = &r->peer,
                                  .without_len = 1,
                                  .keep = kept,
+                                 .skip_removed = true,
                                  .dry_run = r->dry_run,
                                  .force = req->force && !is_tentative,
                                  .joined_before = req->joined_before};

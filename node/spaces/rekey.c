@@ -13,7 +13,10 @@
                    */
 #define CHECK_DELAY_MAX GN_SECONDS(3)
 
+#define REQUESTS_MAX 8U
+
 struct request {
+    struct request *next;
     struct gn_api_call *call;
     struct gn_api_rekey req; /* Its lists point into `ids`. */
     bool is_public;
@@ -36,8 +39,8 @@ struct gn_rekeying {
     struct gn_roster *roster;
     struct gn_epoch_exchange *exchange; /* NULL after gn_rekeying_close. */
     struct listener listeners[2];
-    gn_time_us changed_at; /* When the records last changed, or 0 if they have not changed since the node started. */
-    struct request *request;
+    gn_time_us changed_at;   /* When the records last changed, or 0 if they have not changed since the node started. */
+    struct request *request; /* The queue of requests, of which only the first one runs. */
 };
 
 /* ---- Following a rekey ---- */
@@ -164,10 +167,10 @@ static const char *why_impossible(const struct gn_rekeying *r, bool is_public)
 {
     if (!gn_replica_ticket(r->replica)->is_owner)
         return "only the owner can rekey. Run the command on the owner's machine";
-    return is_public
-               ? "a public space cannot be rekeyed, because anyone who has a ticket can read it from the DHT. Copy "
-                 "the data to a space that is not public"
-               : NULL;
+    return is_public ? "a public space cannot be rekeyed, because anyone who has a ticket can read it from the DHT. A "
+                       "writer can write until you run 'ghostnet kv space revoke SPACE WRITER'. To hide the data, copy "
+                       "it to a space that is not public"
+                     : NULL;
 }
 
 static const char *why_refuse_rekey(const struct gn_rekeying *r, bool is_public, bool force)
@@ -233,12 +236,14 @@ void gn_rekeying_report(struct gn_rekeying *r, struct gn_api_call *call, bool is
 
 /* ---- The owner's request ---- */
 
-/* Finishes the request with an error, or with the report of `p`. Frees `p`, which may be NULL after an error. */
-static void end_request(struct gn_rekeying *r, struct gn_rekey_plan *p, enum gn_err err, const char *why)
+/* Finishes the request `*link` with an error, or with the report of `p`. Frees `p`, which may be NULL after an error.
+ */
+static void end_request(struct gn_rekeying *r, struct request **link, struct gn_rekey_plan *p, enum gn_err err,
+                        const char *why)
 {
     const struct gn_alloc *alloc = r->env->alloc;
-    struct request *q = r->request;
-    r->request = NULL;
+    struct request *q = *link;
+    *link = q->next;
     q->call->cancel = NULL;
     if (err)
         gn_api_fail(q->call, err, why && *why ? why : NULL);
@@ -251,7 +256,10 @@ static void end_request(struct gn_rekeying *r, struct gn_rekey_plan *p, enum gn_
 static void on_request_cancel(struct gn_api_call *call)
 {
     struct gn_rekeying *r = call->work;
-    end_request(r, r->request->done, GN_E_CANCELLED, NULL);
+    struct request **link = &r->request;
+    while ((*link)->call != call)
+        link = &(*link)->next;
+    end_request(r, link, (*link)->done, GN_E_CANCELLED, NULL);
 }
 
 static bool is_named_lost(const struct request *q, const struct gn_id *id)
@@ -266,14 +274,14 @@ static bool is_named_lost(const struct request *q, const struct gn_id *id)
 static bool waits_for_members(const struct gn_rekeying *r)
 {
     const struct request *q = r->request;
-    for (size_t i = 0; i < gn_members_len(r->members) && gn_os_clock_now() - q->step_at < STEP_MAX; i++) {
-        const struct gn_member *entry = gn_members_at(r->members, i);
-        const struct gn_member *m = gn_roster_find(r->roster, &entry->id);
-        if (!m || is_named_lost(q, &m->id) || entry->reach == GN_MEMBER_UNREACHABLE)
+    for (size_t i = 0; i < gn_roster_len(r->roster) && gn_os_clock_now() - q->step_at < STEP_MAX; i++) {
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        if ((m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) || is_named_lost(q, &m->id) ||
+            m->reach == GN_MEMBER_UNREACHABLE)
             continue;
         if (q->done
                 ? m->answered_at >= q->began_at && !(m->flags & GN_ROSTER_INFORMED) && m->release != GN_KV_RELEASE_OLDER
-                : m->answered_at < q->step_at || (entry->last.began_at < q->step_at && entry->failures == 0))
+                : m->answered_at < q->step_at || (m->is_active && m->last.began_at < q->step_at && m->failures == 0))
             return true;
     }
     return false;
@@ -306,13 +314,25 @@ static void notify_left_out(const struct gn_rekeying *r)
     }
 }
 
+static void skip_removed_recipients(const struct gn_rekeying *r, struct request *q)
+{
+    struct gn_id *keep = q->ids + q->req.without_len;
+    for (size_t i = q->req.keep_len; i-- > 0;) {
+        const struct gn_member *m = gn_roster_find(r->roster, &keep[i]);
+        if (gn_replica_refuses(r->replica, &keep[i]) || (m && (m->flags & GN_ROSTER_REMOVED)))
+            keep[i] = keep[--q->req.keep_len];
+    }
+}
+
 static void run_plan(struct gn_rekeying *r)
 {
     struct request *q = r->request;
+    if (q->req.skip_removed)
+        skip_removed_recipients(r, q);
     const char *why = why_refuse_rekey(r, q->is_public, q->req.force);
     struct gn_rekey_plan *p = why ? NULL : new_plan(r, &q->req);
     if (!p) {
-        end_request(r, NULL, why ? GN_E_REFUSED : GN_E_NO_MEMORY, why);
+        end_request(r, &r->request, NULL, why ? GN_E_REFUSED : GN_E_NO_MEMORY, why);
         return;
     }
     p->began_at = q->began_at;
@@ -320,7 +340,7 @@ static void run_plan(struct gn_rekeying *r)
     if (!err && !q->req.dry_run)
         err = commit_rekey(r, p);
     if (err || q->req.dry_run) {
-        end_request(r, p, err, *p->why ? p->why : gn_spaces_store_error(gn_replica_store(r->replica)));
+        end_request(r, &r->request, p, err, *p->why ? p->why : gn_spaces_store_error(gn_replica_store(r->replica)));
         return;
     }
     notify_left_out(r);
@@ -337,7 +357,7 @@ static void report_outcome(struct gn_rekeying *r)
             out->state = GN_API_REKEY_PENDING;
         out->needs_upgrade = m && gn_rekey_plan_needs_upgrade(gn_epochs_records(r->epochs), m);
     }
-    end_request(r, p, GN_OK, NULL);
+    end_request(r, &r->request, p, GN_OK, NULL);
 }
 
 static bool names_owner(const struct gn_rekeying *r, const struct gn_api_rekey *req)
@@ -358,9 +378,14 @@ void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const st
                     "data to a new space");
         return;
     }
-    if (why_impossible(r, is_public) || r->request) {
-        gn_api_fail(call, r->request ? GN_E_IN_USE : GN_E_REFUSED,
-                    r->request ? "another rekey is in progress. Try again" : why_impossible(r, is_public));
+    struct request **last = &r->request;
+    size_t queued = 0;
+    for (; *last; last = &(*last)->next)
+        queued++;
+    if (why_impossible(r, is_public) || queued == REQUESTS_MAX) {
+        gn_api_fail(call, queued ? GN_E_IN_USE : GN_E_REFUSED,
+                    queued ? "8 rekeys are already in progress, which is the limit. Try again"
+                           : why_impossible(r, is_public));
         return;
     }
     if (req->without_len > GN_API_REKEY_MEMBERS_MAX || req->keep_len > GN_API_REKEY_MEMBERS_MAX) {
@@ -373,15 +398,21 @@ void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const st
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *q = (struct request){.call = call, .req = *req, .is_public = is_public, .step_at = gn_os_clock_now()};
+    *q = (struct request){.call = call, .req = *req, .is_public = is_public};
     for (size_t i = 0; i < req->without_len + req->keep_len; i++)
         q->ids[i] = i < req->without_len ? req->without[i] : req->keep[i - req->without_len];
-    q->began_at = q->step_at;
     q->req.without = q->ids;
     q->req.keep = q->ids + req->without_len;
-    r->request = q;
+    *last = q;
     call->work = r;
     call->cancel = on_request_cancel;
+    gn_alarm_soon(r->env->tick);
+}
+
+static void survey_members(struct gn_rekeying *r)
+{
+    struct request *q = r->request;
+    q->began_at = q->step_at = gn_os_clock_now();
     gn_members_widen(r->members);
     gn_roster_update(r->roster);
     gn_epoch_exchange_ask_all(r->exchange);
@@ -395,6 +426,8 @@ void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const st
 void gn_rekeying_tick(struct gn_rekeying *r)
 {
     gn_roster_update(r->roster);
+    if (r->request && !r->request->began_at)
+        survey_members(r);
     if (r->request && !r->request->done && !waits_for_members(r))
         run_plan(r);
     if (r->request && r->request->done && !waits_for_members(r))
@@ -430,8 +463,8 @@ void gn_rekeying_close(struct gn_rekeying *r)
 {
     if (r->request && r->request->done)
         report_outcome(r);
-    else if (r->request)
-        end_request(r, NULL, GN_E_CLOSED, NULL);
+    while (r->request)
+        end_request(r, &r->request, NULL, GN_E_CLOSED, NULL);
     gn_epoch_exchange_free(r->exchange);
     r->exchange = NULL;
 }

@@ -25,14 +25,14 @@ struct gn_rekeying *gn_rekeying_new(struct gn_epoch_server *server, struct gn_re
 void gn_rekeying_resume(struct gn_rekeying *r);
 /* Sets a second callback of the same kind, or removes it if `rekeyed` is NULL. */
 void gn_rekeying_listen(struct gn_rekeying *r, void (*rekeyed)(void *owner), void *owner);
-/* Fails the waiting call with GN_E_CLOSED, and ends all streams. */
+/* Fails the waiting calls with GN_E_CLOSED, and ends all streams. */
 void gn_rekeying_close(struct gn_rekeying *r);
 void gn_rekeying_free(struct gn_rekeying *r); /* `r` may be NULL. */
 void gn_rekeying_tick(struct gn_rekeying *r);
 
 /* Syncs with the members for a few seconds, and then plans or performs the rekey. After a rekey, waits a few seconds
  * for the members to learn of it. Finishes `call` with a struct gn_api_rekey_report. Fails with GN_E_REFUSED if this
- * node cannot rekey, GN_E_IN_USE if another call is waiting, or an error of gn_rekey_plan_make. */
+ * node cannot rekey, GN_E_IN_USE if 8 calls are waiting, or an error of gn_rekey_plan_make. Calls run in turn. */
 void gn_rekeying_start(struct gn_rekeying *r, struct gn_api_call *call, const struct gn_api_rekey *req, bool is_public);
 /* Finishes `call` with a struct gn_api_rekey_report of the current state, before it returns. */
 void gn_rekeying_report(struct gn_rekeying *r, struct gn_api_call *call, bool is_public);

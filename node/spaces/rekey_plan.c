@@ -305,8 +305,15 @@ static bool removes_unknown_admission(const struct gn_rekey_plan *p)
     return false;
 }
 
-/* Scripts for 0.2.0 remove a writer although a later reader is left out, so such a reader causes only a warning.
- * A member counts as running if it has responded during the request, or if there was no time to ask it. */
+/* A member counts as running if it has responded during the request, or if it has had no time to respond. */
+static bool may_be_running(const struct gn_rekey_plan *p, const struct gn_member *m)
+{
+    const bool was_just_asked =
+        m->reach != GN_MEMBER_UNREACHABLE && gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE;
+    return m->answered_at >= p->began_at || ((m->wants_query || was_just_asked) && !(m->flags & GN_ROSTER_FORGOTTEN));
+}
+
+/* Scripts for 0.2.0 remove a writer although a later reader is left out, so such a reader causes only a warning. */
 static enum gn_err check_consent(struct gn_rekey_plan *p)
 {
     char id[GN_ID_TEXT_LEN + 1U] = "";
@@ -315,8 +322,8 @@ static enum gn_err check_consent(struct gn_rekey_plan *p)
     for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
         if (p->members[i].state == GN_API_REKEY_UNCONFIRMED &&
-            (counts_unknown || p->members[i].admission.kind != GN_API_ADMISSION_UNKNOWN) &&
-            (m->answered_at >= p->began_at || (m->wants_query && !p->members[i].is_forgotten)) && running++ == 0)
+            (counts_unknown || p->members[i].admission.kind != GN_API_ADMISSION_UNKNOWN) && may_be_running(p, m) &&
+            running++ == 0)
             gn_id_print(id, &m->id);
     }
     if (running == 0 || p->req->dry_run || p->req->exact || p->req->force)

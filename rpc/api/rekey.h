@@ -20,8 +20,9 @@ struct gn_api_rekey {
     size_t without_len;
     const struct gn_id *keep; /* Members that get the key even if they are unknown, unconfirmed or removed. */
     size_t keep_len;
-    bool exact;   /* Only the members in `keep` get the key. Set this after the user has confirmed a dry run. */
-    bool dry_run; /* Reports the plan, and changes nothing. */
+    bool exact;        /* Only the members in `keep` get the key. Set this after the user has confirmed a dry run. */
+    bool skip_removed; /* The removed members in `keep` stay removed, in case a removal has followed the dry run. */
+    bool dry_run;      /* Reports the plan, and changes nothing. */
     bool force; /* Proceeds although a running member gets no key, `without` has an unknown id, or the replica is full.
                  */
     gn_wall_s joined_before; /* If not 0, the members that this node has first seen up to this time get the key. */

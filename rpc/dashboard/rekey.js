@@ -64,7 +64,7 @@ export function rekeySection(path) {
     const lines = [...plan.members.map((m) => describe(m, PLAN)), ...plan.unused_tickets.map((t) => `The write ticket ${label(t)} stops working.`)];
     if (!confirm(`${lines.join(" ")} A thief can join under a new id, so check every member. Rekey, and end all old tickets?`)) return;
     const confirmed = plan.members.filter((m) => m.state === "member").map((m) => m.id);
-    show(await api.ask("POST", `${path}/rekey`, { ...request, with: confirmed, exact: true }));
+    show(await api.ask("POST", `${path}/rekey`, { ...request, with: confirmed, exact: true, skip_removed: !include.value }));
   }
   const form = h("form", { hidden: true, onsubmit: act(button, rekey) },
     field("Lost device", without, "The device receives no later changes. You see the list of members before anything changes."),

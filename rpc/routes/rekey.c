@@ -8,8 +8,8 @@
 #define REQUEST_FIELDS \
     GN_FIELD_VALUES("without", without, without_len, GN_OPTIONAL, .max = GN_API_REKEY_MEMBERS_MAX), \
         GN_FIELD_VALUES("with", keep, keep_len, GN_OPTIONAL, .max = GN_API_REKEY_MEMBERS_MAX), \
-        GN_FIELD(exact, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL), GN_FIELD(force, GN_OPTIONAL), \
-        GN_FIELD(joined_before, GN_OPTIONAL)
+        GN_FIELD(exact, GN_OPTIONAL), GN_FIELD(skip_removed, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL), \
+        GN_FIELD(force, GN_OPTIONAL), GN_FIELD(joined_before, GN_OPTIONAL)
 
 static GN_JSON_TABLE(space_rekey_json, struct gn_api_rekey, NULL, GN_FIELD(space, GN_IN_PATH), REQUEST_FIELDS);
 static GN_JSON_TABLE(folder_rekey_json, struct gn_api_rekey, NULL, GN_FIELD_AS("folder", space, GN_IN_PATH),

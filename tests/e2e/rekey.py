@@ -274,7 +274,7 @@ def slips_change_nothing_and_a_suspicious_member_gets_no_key():
         check("not a member" in say(owner, *command, "--without", thief.id, code=3), "a typo looks like success")
         check("only the owner" in say(lost, *command, "--without", owner.id, code=6), "a writer can rekey")
         public = say(owner, "kv", "space", "new", "--public", "--sealed")
-        check("public" in say(owner, "kv", "space", "rekey", public, "--old-tickets", code=6), "a public space")
+        check("space revoke" in say(owner, "kv", "space", "rekey", public, "--old-tickets", code=6), "a public space")
         invite(owner, space, "--write", "--name", "spare")
         lost.kill()
         join(thief, space, lost.ticket)
@@ -287,6 +287,7 @@ def slips_change_nothing_and_a_suspicious_member_gets_no_key():
         check(all(w["revoked"] for w in owner.json("GET", f"/v1/spaces/{space}/writers")["writers"]), "a ticket works")
         code, text = answer(owner, b"y\n", *command, "--with", thief.id)
         check(code == 0 and states(state(owner, space))[thief.id] != "removed", text)
+        check(states(rekey(owner, space, "--without", "n1", "--dry-run"))[thief.id] == "removed", "a removed device keeps its label")
 
 
 @extended

@@ -493,6 +493,37 @@ static void only_a_rekey_of_more_than_512_members_needs_an_upgrade(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, end)
 
+static void concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody(void **state)
+{
+    const struct gn_id first = add_synced(1, NULL), second = add_synced(2, NULL);
+    struct gn_api_call running = {.finish = spaces_ignore}, cancelled = running;
+    struct gn_api_rekey request = {.space = space,
+                                   .without = &first,
+                                   .without_len = 1,
+                                   .keep = &second,
+                                   .keep_len = 1,
+                                   .exact = true,
+                                   .skip_removed = true};
+    (void)state;
+    gn_spaces_rekey(sw.members[0].spaces, &running, &request);
+    gn_spaces_rekey(sw.members[0].spaces, &cancelled, &request);
+    cancelled.cancel(&cancelled);
+    request.without = &second;
+    request.keep = &first;
+    assert_int_equal(rekey(request), GN_OK);
+    assert_int_equal(gn_replica_ticket(parts(0).replica)->epoch, 2);
+    assert_true(gn_replica_refuses(parts(0).replica, &first) && gn_replica_refuses(parts(0).replica, &second));
+}
+
+static void a_running_member_needs_consent_even_if_it_is_inactive(void **state)
+{
+    (void)state;
+    const struct gn_id lost = add_synced(1, NULL);
+    join_and_sync(GN_API_SPACE_READ);
+    assert_true(gn_members_remove(parts(0).members, gn_host_id(sw.w.nodes[1].host)));
+    assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1}), GN_E_REFUSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -517,6 +548,8 @@ int main(void)
         TEST(a_slow_clock_does_not_backdate_a_new_member),
         TEST(a_running_member_is_left_out_only_with_consent_and_then_drops_its_key),
         TEST(only_a_rekey_of_more_than_512_members_needs_an_upgrade),
+        TEST(concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody),
+        TEST(a_running_member_needs_consent_even_if_it_is_inactive),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
