@@ -32,6 +32,7 @@
 #define LINGER GN_SECONDS(30)            /* A member stays active for this long after it was needed. */
 #define REPORT_AGE_MAX GN_HOURS(1)       /* A member is reported to other members for this long after a sync. */
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
+#define READER_REPORT_DELAY GN_SECONDS(2)
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
@@ -340,6 +341,31 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
+bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m)
+{
+    for (size_t i = 0; !m->is_active && ms->len == GN_MEMBERS_MAX && i < ms->len; i++) {
+        struct gn_member *other = ms->active[i];
+        const bool is_idle = !other->behind && !other->meeting && other->pushes == 0;
+        if (!other->is_neighbour && !other->must_sync && (is_idle || is_unresponsive(other)))
+            deactivate(ms, other);
+    }
+    if (m->is_active || ms->len == GN_MEMBERS_MAX)
+        return m->is_active;
+    if (m->failures > 0) { /* Earlier failures would cost the member its slot before it is dialled. */
+        m->failures = 0;
+        m->reach = GN_MEMBER_REPORTED;
+    }
+    activate(ms, m);
+    return true;
+}
+
+void gn_members_require_sync(struct gn_members *ms, struct gn_member *m)
+{
+    m->must_sync = true;
+    (void)gn_members_activate_now(ms, m); /* Otherwise a later tick activates the member. */
+    gn_members_want(ms, &m->id, false);
+}
+
 static struct gn_member *add_member(struct gn_members *ms, const struct gn_contact *contact, bool candidate)
 {
     const bool has_addr = gn_addr_is_usable(&contact->addr);
@@ -461,7 +487,8 @@ static void schedule_owner_syncs(struct gn_members *ms, gn_time_us now)
     ms->owner_sync_at = now + OWNER_SYNC_INTERVAL;
     for (size_t i = 0; ms->known_len > GN_MEMBERS_MAX && i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        m->must_sync |= (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER;
+        if ((m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER)
+            gn_members_require_sync(ms, m);
     }
 }
 
@@ -772,6 +799,9 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     }
     if (!m)
         return;
+    /* Any member can invite a reader. Unless an owner learns of the reader, a rekey would lock it out silently. */
+    if (sync->is_incomplete && !sync->initiated && !m->synced_at && gn_id_is_zero(&m->writer))
+        ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + READER_REPORT_DELAY);
     const bool was_settled = m->reach == GN_MEMBER_REACHED;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
     m->behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);

@@ -40,12 +40,13 @@ struct gn_probe;
 
 #define GN_MEMBERS_WRITERS_MAX (GN_MEMBERS_MAX * 2U * GN_ID_BYTES)
 
-/* The outcome of a completed sync session. Rejected entries of revoked writers are not counted as refused. */
+/* The outcome of a completed sync session. Only `refused_revoked` covers the entries of other, revoked writers. */
 struct gn_member_sync {
     gn_time_us began_at;
     bool initiated;                  /* True if this node opened the stream. */
     bool cut;                        /* True if the session reached a limit, so that another session is needed. */
     bool refused_there;              /* True if the member refused entries from this node. */
+    bool refused_revoked;            /* True if the member lacks entries of a revoked writer, and refused them. */
     bool withheld;                   /* True if the member lacks grouped entries, which its release does not accept. */
     bool is_incomplete;              /* True if the member has not had its own first sync. */
     enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
@@ -183,6 +184,10 @@ const struct gn_member *gn_members_find(const struct gn_members *ms, const struc
 void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
 /* Works like gn_members_add for a peer in a ticket. The peer stays active until a sync has shown this node to it. */
 void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *contact);
+/* Activates the member, if necessary in place of an idle one. Returns false if all slots are busy. */
+bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m);
+/* Schedules a sync with the member, which stays active until a sync has succeeded. */
+void gn_members_require_sync(struct gn_members *ms, struct gn_member *m);
 /* Records that a peer has become a gossip neighbour or has stopped being one, and schedules a sync with the peer. */
 void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour);
 void gn_members_clear_neighbours(struct gn_members *ms); /* Records that this node has left the topic. */

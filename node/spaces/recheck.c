@@ -64,6 +64,13 @@ static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry 
     return gn_kv_writers_check(gn_replica_writers(r), gn_replica_writer(r), e->version) ? INTACT : UNSENT;
 }
 
+static bool is_abandoned(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    const uint64_t grants = gn_replica_recheck(r)->abandoned_grants;
+    return grants != 0 && gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
+           grants == gn_kv_writers_mark(gn_replica_writers(r));
+}
+
 static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
 {
     if (gn_kv_writers_refuses(gn_replica_writers(r), e))
@@ -72,7 +79,7 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
         return REVOKED;
     if (gn_replica_inherits_from(r, &e->writer))
         return INHERITED;
-    if (!gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
+    if (!gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version) || is_abandoned(r, e))
         return REVOKED;
     const bool is_ours = gn_id_eq(&e->writer, gn_replica_writer(r)) &&
                          !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
@@ -169,6 +176,7 @@ static void end_check(struct gn_replica *r)
                GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", check->dropped),
                GN_F_STR("why", "their writer was revoked or removed"));
     check->dropped = 0;
+    check->ended = gn_os_clock_now();
     gn_replica_end_check(r);
 }
 

@@ -1,4 +1,4 @@
-/* node/spaces/revoke.c - the steps of a revocation on the owner's node. */
+/* node/spaces/revoke.c - the steps of a revocation on the owner's node, and the offer of uncollected entries. */
 #include "node/spaces/revoke.h"
 
 #include <stdio.h>
@@ -20,7 +20,9 @@
 #define REFUSAL_MAX GN_SECONDS(60) /* A member that refuses to sync for this long has left the space. */
 #define NOTE_NAME_MAX 17U
 #define NOTE_FORMAT 1U
-#define NOTE_MAX (2U + 8U + GN_MEMBERS_MAX * GN_ID_BYTES)
+#define SAVED_MAX 2000U /* A restart forgets further pending members, whose entries then become conflicts. */
+#define NOTE_MAX (2U + 8U + SAVED_MAX * GN_ID_BYTES)
+_Static_assert(NOTE_MAX <= GN_SPACE_INFO_MAX, "the pending members must fit into a note");
 
 enum step {
     SYNCING,    /* Step 1: syncing with the members before the writer's permission to write is suspended. */
@@ -36,19 +38,19 @@ struct revocation {
     struct gn_api_call *call; /* The API call that is waiting for the result, or NULL. */
     bool force;
     bool unsaved;
-    bool surveyed;            /* True if the initial sync (step 1) has run since the node started. */
-    bool writer_unidentified; /* True if the initial sync did not reveal which member uses the revoked writer's key. */
-    uint64_t lost;            /* Value of gn_spaces_store_lost when the call began. */
-    gn_time_us started_at;    /* When the revocation was started or resumed. */
-    gn_time_us step_at;       /* When the current step began. */
-    gn_time_us progress_at;   /* When a member that the step is waiting for last sent data. */
+    bool surveyed;          /* True if the initial sync (step 1) has run since the node started. */
+    bool missed_writer;     /* True if the initial sync did not fetch all entries of the writer's own node. */
+    uint64_t lost;          /* Value of gn_spaces_store_lost when the call began. */
+    gn_time_us started_at;  /* When the revocation was started or resumed. */
+    gn_time_us step_at;     /* When the current step began. */
+    gn_time_us progress_at; /* When a member that the step is waiting for last sent data. */
     /* Time at which this node finished signing the writer's entries again with a replacement key (the heir key), or
      * 0 until then. */
     gn_time_us signed_at;
     gn_time_us rtt;           /* The longest round-trip time among the members that the step is waiting for. */
     gn_time_us refused_since; /* Since when all pending members have refused to sync, or 0. */
     gn_wall_s deadline;       /* When the revocation stops waiting for pending members. */
-    struct gn_id pending[GN_MEMBERS_MAX];
+    struct gn_id pending[GN_MEMBERS_KNOWN_MAX];
     size_t pending_len;
 };
 
@@ -60,6 +62,7 @@ struct gn_revocations {
     struct gn_list list;
     /* When the space was loaded from disk, or 0 if it was created or joined after the node started. */
     gn_time_us loaded_at;
+    bool offers_again; /* True if the members must be synced after the running check of all entries. */
 };
 
 /* ---- The list of revocations ---- */
@@ -86,7 +89,9 @@ static struct revocation *add_revocation(struct gn_revocations *all, const struc
     struct revocation *r = gn_alloc_zeroed(all->env->alloc, 1, sizeof *r);
     if (!r)
         return NULL;
-    *r = (struct revocation){.all = all, .writer = *writer, .started_at = gn_os_clock_now()};
+    r->all = all;
+    r->writer = *writer;
+    r->started_at = gn_os_clock_now();
     begin_step(r, step);
     gn_list_push_back(&all->list, &r->node);
     return r;
@@ -128,17 +133,23 @@ static void remove_pending(struct revocation *r, size_t i)
 
 static bool is_writers_node(const struct revocation *r, const struct gn_id *member)
 {
-    const struct gn_member *m = gn_members_find(r->all->members, member);
+    const struct gn_member *m = gn_members_record(r->all->members, member);
     return m && gn_id_eq(&m->writer, &r->writer);
+}
+
+static bool has_departed(const struct gn_member *m)
+{
+    return (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) != 0;
 }
 
 static void list_pending(struct revocation *r)
 {
     r->deadline = gn_os_clock_wall() + PENDING_S;
     r->unsaved = true;
-    for (size_t i = 0; i < gn_members_len(r->all->members); i++) {
-        const struct gn_member *m = gn_members_at(r->all->members, i);
-        if (!m->candidate)
+    r->pending_len = 0;
+    for (size_t i = gn_members_known_len(r->all->members); i-- > 0;) {
+        const struct gn_member *m = gn_members_record_at(r->all->members, i);
+        if (!has_departed(m))
             r->pending[r->pending_len++] = m->id;
     }
 }
@@ -166,16 +177,20 @@ static void note_name(char out[NOTE_NAME_MAX], const struct gn_id *writer)
 static enum gn_err write_note(const struct revocation *r)
 {
     char name[NOTE_NAME_MAX];
-    uint8_t bytes[NOTE_MAX];
+    uint8_t *bytes = gn_alloc_resize(r->all->env->alloc, NULL, NOTE_MAX);
     struct gn_writer w;
-    gn_writer_init(&w, bytes, sizeof bytes);
+    if (!bytes)
+        return GN_E_NO_MEMORY;
+    gn_writer_init(&w, bytes, NOTE_MAX);
     gn_writer_u8(&w, NOTE_FORMAT);
     gn_writer_u8(&w, r->step == COLLECTING);
     gn_writer_u64(&w, r->deadline);
-    for (size_t i = 0; i < r->pending_len; i++)
+    for (size_t i = 0; i < r->pending_len && i < SAVED_MAX; i++)
         gn_writer_bytes(&w, r->pending[i].b, GN_ID_BYTES);
     note_name(name, &r->writer);
-    return gn_replica_set_urgent_note(r->all->replica, name, gn_slice_of(bytes, w.len));
+    const enum gn_err err = gn_replica_set_urgent_note(r->all->replica, name, gn_slice_of(bytes, w.len));
+    gn_alloc_free(r->all->env->alloc, bytes);
+    return err;
 }
 
 static enum gn_err save_revocation(struct revocation *r)
@@ -204,7 +219,7 @@ static enum gn_err load_revocation(struct gn_revocations *all, const struct gn_i
     if (!r)
         return GN_E_NO_MEMORY;
     r->deadline = gn_reader_u64(&in);
-    while (gn_reader_left(&in) >= GN_ID_BYTES && r->pending_len < GN_MEMBERS_MAX)
+    while (gn_reader_left(&in) >= GN_ID_BYTES && r->pending_len < SAVED_MAX)
         gn_reader_copy(&in, r->pending[r->pending_len++].b, GN_ID_BYTES);
     return GN_OK;
 }
@@ -280,22 +295,23 @@ static bool is_step_expired(const struct revocation *r)
 
 struct survey {
     size_t known, synced;
-    bool knows_writers_node;
+    bool knows_writers_node, has_writers_entries;
     bool writer_is_sending; /* True if the writer's node was reached, but no session with it has completed. */
 };
 
 static struct survey survey_members(struct revocation *r)
 {
     struct survey s = {0};
-    for (size_t i = 0; i < gn_members_len(r->all->members); i++) {
-        const struct gn_member *m = gn_members_at(r->all->members, i);
-        if (m->candidate)
+    for (size_t i = 0; i < gn_members_known_len(r->all->members); i++) {
+        const struct gn_member *m = gn_members_record_at(r->all->members, i);
+        if (!m->is_active && !m->meeting && m->last.began_at < r->started_at)
             continue;
         const bool synced = m->last.began_at >= r->started_at && !m->last.cut;
         const bool is_writer = gn_id_eq(&m->writer, &r->writer);
         s.known++;
         s.synced += synced;
         s.knows_writers_node |= is_writer;
+        s.has_writers_entries |= is_writer && synced && m->last.refused_here == GN_KV_REFUSALS;
         s.writer_is_sending |= is_writer && !synced && m->meeting && m->heard_at >= r->started_at;
         if (!synced)
             await_member(r, m);
@@ -348,12 +364,64 @@ static void tick_syncing(struct revocation *r)
     if (discovering || (s.synced < s.known && !is_step_expired(r)))
         return;
     r->surveyed = true;
-    r->writer_unidentified = !s.knows_writers_node;
+    r->missed_writer = !s.has_writers_entries;
     const char *why = r->force ? NULL : why_refuse(r, &s);
     if (why)
         fail_revocation(r, GN_E_REFUSED, why);
     else
         freeze_writer(r);
+}
+
+/* ---- Entries that no owner has collected from this node ---- */
+
+static bool has_frozen_writer(const struct gn_kv_writers *writers)
+{
+    for (size_t i = 0; i < writers->len; i++)
+        if (gn_kv_grant_is_frozen(&writers->items[i]))
+            return true;
+    return false;
+}
+
+bool gn_revocations_has_uncollected(const struct gn_revocations *all)
+{
+    for (size_t i = 0; i < gn_members_len(all->members); i++) {
+        const struct gn_member *m = gn_members_at(all->members, i);
+        if (m->reach == GN_MEMBER_REACHED && m->last.refused_revoked)
+            return has_frozen_writer(gn_replica_writers(all->replica));
+    }
+    return false;
+}
+
+/* Syncs with each owner that has not refused the entries since `since`. Returns false if there is no such owner. The
+ * issuer of this node's ticket counts as an owner until a sync has revealed its key. */
+static bool offer_to_owners(struct gn_members *members, gn_time_us since)
+{
+    bool has_offered = false;
+    for (size_t i = 0; i < gn_members_known_len(members); i++) {
+        struct gn_member *m = gn_members_record_at(members, i);
+        const bool may_collect = ((m->flags & GN_ROSTER_OWNER) || m->must_sync) && !has_departed(m);
+        if (!may_collect || (m->last.refused_revoked && !m->last.cut && m->last.began_at >= since))
+            continue;
+        gn_members_require_sync(members, m);
+        has_offered = true;
+    }
+    return has_offered;
+}
+
+static void handle_refusal(struct gn_revocations *all, const struct gn_member_sync *sync)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(all->replica);
+    struct gn_replica_recheck *check = gn_replica_recheck(all->replica);
+    const uint64_t grants = gn_kv_writers_mark(writers);
+    if (!has_frozen_writer(writers) || check->abandoned_grants == grants || sync->refused_here == GN_KV_REFUSED_SPACE)
+        return;
+    if (check->active || sync->began_at < check->ended) {
+        all->offers_again = true; /* The refusal may concern only entries that the check removes anyway. */
+    } else if (!offer_to_owners(all->members, check->ended)) {
+        check->abandoned_grants = grants;
+        gn_replica_check_again(all->replica);
+    }
+    gn_alarm_within(all->env->tick, GN_SPACES_SOON);
 }
 
 /* ---- Steps 3 and 4: collect the writer's entries, then end the grant ---- */
@@ -370,28 +438,46 @@ bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_i
  * sync that this node started guarantees the first condition. */
 void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *member, const struct gn_member_sync *sync)
 {
+    if (sync->refused_revoked)
+        handle_refusal(all, sync);
     GN_LIST_FOR (n, &all->list) {
         struct revocation *r = GN_CONTAINER_OF(n, struct revocation, node);
         const size_t i = pending_index(r, member);
         gn_alarm_within(all->env->tick, GN_SPACES_SOON);
         if (i == r->pending_len || !r->signed_at)
             continue;
-        if (!sync->initiated || sync->began_at < r->signed_at || sync->adopted > 0 || sync->cut)
+        r->progress_at = gn_os_clock_now();
+        if (r->step == WAITING && is_writers_node(r, member))
+            remove_pending(r, i);
+        else if (!sync->initiated || sync->began_at < r->signed_at || sync->adopted > 0 || sync->cut)
             gn_members_want(all->members, member, false);
         else if (!sync->refused_there && sync->refused_here == GN_KV_REFUSALS)
             remove_pending(r, i);
     }
 }
 
+/* In a large space, the pending members become active in turn. Returns true if a member still waits for a slot. */
+static bool activate_pending(const struct revocation *r)
+{
+    for (size_t i = gn_members_known_len(r->all->members); i-- > 0;) {
+        struct gn_member *m = gn_members_record_at(r->all->members, i);
+        const bool is_due = m->begun_at < r->started_at || (m->behind && !m->meeting && m->failures == 0);
+        if (!m->is_active && is_due && !has_departed(m) && is_pending(r, &m->id) &&
+            !gn_members_activate_now(r->all->members, m))
+            return true;
+    }
+    return false;
+}
+
 static bool is_collecting(struct revocation *r)
 {
-    bool waits = false;
-    for (size_t i = 0; i < r->pending_len; i++) {
-        const struct gn_member *m = gn_members_find(r->all->members, &r->pending[i]);
-        /* Skip members that have been unreachable since the revocation started, because the initial sync has already
-         * waited for them. That does not apply if the initial sync was skipped or the node has restarted. */
-        if (!m || (r->surveyed && m->heard_at < r->started_at))
-            continue;
+    gn_members_widen(r->all->members);
+    bool waits = activate_pending(r);
+    for (size_t i = 0; i < gn_members_len(r->all->members); i++) {
+        const struct gn_member *m = gn_members_at(r->all->members, i);
+        const bool was_awaited = r->surveyed && m->listed_at < r->signed_at;
+        if (!is_pending(r, &m->id) || (was_awaited && m->heard_at < r->started_at))
+            continue; /* The initial sync has already waited for a silent member. */
         await_member(r, m);
         waits = true;
     }
@@ -402,8 +488,7 @@ static void finish_collecting(struct revocation *r)
 {
     struct gn_api_space_revoked report = {.writer_unreached = exclude_writers_node(r)};
     report.pending = r->pending_len;
-    /* The writer's node may be a pending member whose key is unknown, or a node that this node has never met. */
-    report.writer_unreached |= r->writer_unidentified;
+    report.writer_unreached |= r->missed_writer;
     begin_step(r, WAITING);
     enum gn_err err = save_revocation(r);
     if (err) {
@@ -442,7 +527,6 @@ static bool have_all_left(struct revocation *r)
 
 static void tick_waiting(struct revocation *r)
 {
-    (void)exclude_writers_node(r);
     if (have_all_left(r) || gn_host_wall_past(r->all->env->host) > r->deadline)
         /* An error is ignored, because ending the writer's permission is repeated after a restart. */
         (void)!gn_replica_end_grant(r->all->replica, &r->writer);
@@ -485,6 +569,10 @@ static void tick_revocation(struct revocation *r)
 
 void gn_revocations_tick(struct gn_revocations *all)
 {
+    if (all->offers_again && !gn_replica_is_checking(all->replica)) {
+        all->offers_again = false;
+        gn_replica_request_sync(all->replica);
+    }
     GN_LIST_FOR_SAFE (n, after, &all->list) {
         struct revocation *r = GN_CONTAINER_OF(n, struct revocation, node);
         if (r->call)
@@ -498,11 +586,9 @@ static void activate_sources(struct gn_members *members, const struct gn_id *wri
 {
     size_t added = 0;
     for (size_t i = gn_members_known_len(members); i-- > 0 && added < GN_MEMBERS_MAX / 2U;) {
-        const struct gn_member *m = gn_members_record_at(members, i);
-        if (!gn_id_eq(&m->writer, writer) || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)))
-            continue;
-        gn_members_add(members, &(struct gn_contact){.id = m->id, .addr = m->addr});
-        added++;
+        struct gn_member *m = gn_members_record_at(members, i);
+        if (gn_id_eq(&m->writer, writer) && !has_departed(m))
+            added += gn_members_activate_now(members, m);
     }
     gn_members_widen(members);
 }

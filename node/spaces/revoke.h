@@ -9,6 +9,9 @@
  *      own node does not stay pending, because it could backdate entries.
  *   4. When no member is pending, or after 30 days, it ends the grant. A member that has left is not pending.
  *
+ * The owner may not know every member. A member whose peer refuses entries of a frozen writer therefore offers them to
+ * the owners. It turns the entries into conflicts if no owner that it knows accepts them.
+ *
  * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_REVOKE_H
@@ -41,6 +44,8 @@ void gn_revocations_tick(struct gn_revocations *all);
 
 /* Returns true if this node still accepts entries of `writer`, whose revocation is in progress, from `member`. */
 bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_id *writer, const struct gn_id *member);
+/* Returns true if this node has entries of a revoked writer that a reachable member lacks. */
+bool gn_revocations_has_uncollected(const struct gn_revocations *all);
 /* Reports that a session with `member` was completed and that the entries received in it are on disk. */
 void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *member, const struct gn_member_sync *sync);
 

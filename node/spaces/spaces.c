@@ -366,6 +366,9 @@ static const char *describe_problem(struct space *sp)
         return incomplete[why];
     if (*sync_error)
         return sync_error;
+    if (gn_revocations_has_uncollected(sp->revocations))
+        return "this node has entries of a revoked writer that other members lack, and waits for the owner to collect "
+               "them";
     return gn_older_describe(sp->members, sp->unreached, sizeof sp->unreached)
                ? sp->unreached
                : gn_unreached_explain(sp->unreached, &sp->spaces->env, sp->replica, sp->members, sp->opened_at);
@@ -398,7 +401,7 @@ static struct gn_api_space describe_space(struct space *sp)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
     }
     if (gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE ||
-        (!sp->reserved && gn_members_is_incomplete(sp->members)))
+        gn_revocations_has_uncollected(sp->revocations) || (!sp->reserved && gn_members_is_incomplete(sp->members)))
         out.equal_ago_us = GN_TIME_NEVER;
     return out;
 }

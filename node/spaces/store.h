@@ -270,7 +270,9 @@ struct gn_replica_recheck {
     bool redates;          /* True if gn_replica_redate has requested the check. */
     gn_wall_s renews_from; /* If this is not 0, the check renews this node's deletions since this time. */
     uint64_t dropped;      /* Number of entries that the check has turned into conflicts, and has not reported yet. */
-    gn_time_us began;
+    /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
+    uint64_t abandoned_grants;
+    gn_time_us began, ended;
     uint8_t from[GN_KV_PLACE];
     uint64_t lost;                              /* Value of gn_spaces_store_lost when the current check began. */
     struct gn_id former[GN_REPLICA_FORMER_MAX]; /* This node's earlier writer keys, which epochs.c maintains. */

@@ -84,14 +84,15 @@ struct exchange {
     /* True if this stream only receives new writes that a member has pushed (push.h), and does not compare the
      * replicas. */
     bool is_push;
-    bool superseded;   /* True if the exchange is being closed in favour of another exchange. */
-    bool more;         /* True if the exchange has yielded and has more data to write. */
-    bool refused;      /* True if the peer refused some of the entries that were sent. */
-    uint64_t change;   /* The last committed change number when the session started. */
-    uint64_t lost;     /* Value of gn_spaces_store_lost when the session started. */
-    uint64_t taken;    /* Number of received entries that were new and were stored. */
-    uint64_t adopted;  /* Number of stored entries that came from writers whose revocation is in progress. */
-    uint64_t unlisted; /* Value of gn_spaces_source_unlisted when the session started. */
+    bool superseded;      /* True if the exchange is being closed in favour of another exchange. */
+    bool more;            /* True if the exchange has yielded and has more data to write. */
+    bool refused;         /* True if the peer refused some of the entries that were sent. */
+    bool refused_revoked; /* See struct gn_member_sync. */
+    uint64_t change;      /* The last committed change number when the session started. */
+    uint64_t lost;        /* Value of gn_spaces_store_lost when the session started. */
+    uint64_t taken;       /* Number of received entries that were new and were stored. */
+    uint64_t adopted;     /* Number of stored entries of writers whose revocation is in progress. */
+    uint64_t unlisted;    /* Value of gn_spaces_source_unlisted when the session started. */
     gn_time_us began_at;
     struct gn_verify_batch *batch; /* The batch to which received entries are being added, or NULL. */
     gn_time_us authenticated_at;   /* When the peer proved its membership, or 0 if it has not done so. */
@@ -278,6 +279,7 @@ static void note_completed(struct exchange *m)
                                         .initiated = m->begins,
                                         .cut = gn_kv_session_was_cut(m->session),
                                         .refused_there = m->refused,
+                                        .refused_revoked = m->refused_revoked,
                                         .withheld = gn_kv_session_has_withheld(m->session),
                                         .is_incomplete =
                                             gn_first_sync_doubts(m->space->members, &m->peer.id, m->session),
@@ -431,6 +433,7 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     const bool has_withheld = gn_kv_session_has_withheld(m->session);
     const bool has_skipped = gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
     m->refused = has_withheld || has_skipped;
+    m->refused_revoked = result->refused[GN_KV_REFUSED_REVOKED] > 0;
     if (has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
         set_space_problem(m->space, "spaces.refused",
                           "this node has unsent writes, and a rekey has ended its write ticket. Join with a new one");

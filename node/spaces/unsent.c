@@ -116,13 +116,14 @@ bool gn_unsent_awaits_sync(const struct gn_members *members, gn_time_us since)
 
 static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *e, uint64_t change)
 {
-    if (gn_kv_writers_refuses(gn_replica_writers(u->replica), e))
-        return false; /* After a rekey, no sync carries this entry. */
+    if (gn_kv_writers_check_entry(gn_replica_writers(u->replica), e))
+        return false; /* After a rekey or a revocation, a successful sync does not deliver this entry. */
     if (change <= u->confirmed || gn_id_eq(&e->writer, gn_replica_writer(u->replica)))
         return change <= u->confirmed;
     for (size_t i = 0; i < gn_members_records_len(u->members); i++) {
         const struct gn_member *m = gn_members_record_at(u->members, i);
-        if (holds_replica(m, u->since) && gn_id_eq(&m->writer, &e->writer))
+        /* A member that has refused entries may only share its ticket with the author. */
+        if (holds_replica(m, u->since) && !m->last.refused_there && !m->last.cut && gn_id_eq(&m->writer, &e->writer))
             return true;
     }
     return false;

@@ -89,17 +89,26 @@ static void report_written(const struct write *w)
     gn_api_done(w->call, w->is_batch ? (const void *)&batch : &w->result);
 }
 
-/* Returns the number of replicas that have stored the write, including the local replica. */
-static uint32_t count_holders(const struct write *w)
-{
-    return 1U + (uint32_t)gn_members_have(w->space->members, w->change);
-}
-
 #define LEFT_OUT "no member will accept the write, because the space was rekeyed without this node"
 
 static bool is_left_out(const struct gn_writes_space *sp)
 {
     return gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
+}
+
+#define REVOKED "this node's write permission was revoked by the owner of the space"
+
+static bool is_revoked(const struct gn_writes_space *sp)
+{
+    return gn_kv_writers_check(gn_replica_writers(sp->replica), gn_replica_writer(sp->replica),
+                               gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
+}
+
+/* Returns the number of replicas that have stored the write, including the local replica. The syncs of a revoked
+ * writer confirm nothing, because they omit the writes that have become conflicts. */
+static uint32_t count_holders(const struct write *w)
+{
+    return is_revoked(w->space) ? 1U : 1U + (uint32_t)gn_members_have(w->space->members, w->change);
 }
 
 /* Finishes the call of a write that was waiting for replicas, and frees the write. */
@@ -115,9 +124,10 @@ static void end_write(struct write *w, enum gn_err err)
     w->result.replicas = count_holders(w);
     (void)snprintf(why, sizeof why, "%u of %llu replicas have stored the write%s", (unsigned)w->result.replicas,
                    (unsigned long long)w->wanted,
-                   is_left_out(w->space) ? ", and " LEFT_OUT
-                   : err == GN_E_TIMEOUT ? ". The other members will receive it when they next sync"
-                                         : "");
+                   is_left_out(w->space)  ? ", and " LEFT_OUT
+                   : is_revoked(w->space) ? ", and " REVOKED
+                   : err == GN_E_TIMEOUT  ? ". The other members will receive it when they next sync"
+                                          : "");
     if (err)
         gn_api_fail(call, err, why);
     else
@@ -278,9 +288,8 @@ static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *
         return LEFT_OUT ". See 'ghostnet doctor'";
     if (!ticket->can_write && !ticket->is_owner)
         return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space invite --write'";
-    if (gn_kv_writers_check(gn_replica_writers(sp->replica), gn_replica_writer(sp->replica),
-                            gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION)
-        return "this node's write permission was revoked by the owner of the space";
+    if (is_revoked(sp))
+        return REVOKED;
     if (gn_members_clock_off(sp->members) < 0)
         return "this node's clock is ahead of the other members' clocks, so they would refuse the entry. Correct the "
                "clock";

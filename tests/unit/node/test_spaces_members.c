@@ -220,6 +220,42 @@ static void a_sync_that_overlaps_the_completion_of_this_replica_is_repeated_once
     }
 }
 
+static size_t saved_roster_size(unsigned node)
+{
+    struct gn_slice note;
+    gn_rekeying_tick(gn_spaces_rekeying(sw.members[node].spaces, &space));
+    assert_int_equal(gn_replica_note(spaces_parts(&sw, node, &space).replica, &note, "roster"), GN_OK);
+    return note.len;
+}
+
+static void only_an_owner_or_a_user_saves_a_large_roster_without_a_pause(void **state)
+{
+    struct spaces_answer a;
+    (void)state;
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
+    for (unsigned node = 0; node < 2; node++) {
+        members = spaces_parts(&sw, node, &space).members;
+        report(0, 500);
+        const size_t before = saved_roster_size(node);
+        report(500, 1);
+        assert_int_equal(saved_roster_size(node) > before, node == 0);
+        assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[node].spaces, &space), &peer(0)->id));
+        assert_true(saved_roster_size(node) > before);
+    }
+}
+
+static void a_needed_member_replaces_an_idle_member_but_no_busy_one(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i <= GN_MEMBERS_MAX; i++)
+        sync_with(i);
+    struct gn_member *needed = gn_members_record(members, &peer(GN_MEMBERS_MAX)->id);
+    assert_false(gn_members_activate_now(members, needed));
+    gn_members_record(members, &peer(7)->id)->behind = false;
+    assert_true(gn_members_activate_now(members, needed) && !is_active(7));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -237,6 +273,8 @@ int main(void)
                                         start, end),
         cmocka_unit_test_setup_teardown(a_sync_that_overlaps_the_completion_of_this_replica_is_repeated_once, start,
                                         end),
+        cmocka_unit_test_setup_teardown(only_an_owner_or_a_user_saves_a_large_roster_without_a_pause, start, end),
+        cmocka_unit_test_setup_teardown(a_needed_member_replaces_an_idle_member_but_no_busy_one, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

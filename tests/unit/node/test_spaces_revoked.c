@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/heirs.h"
 #include "node/spaces/intake.h"
+#include "node/spaces/service.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -147,6 +149,93 @@ static void a_restart_goes_on_with_what_a_revocation_has_begun(void **state)
     assert_true(both_have_all(NULL));
 }
 
+static bool third_has_synced(void *data)
+{
+    (void)data;
+    const struct gn_members *members = spaces_parts(&sw, 2, &space).members;
+    for (unsigned i = 0; i < 2; i++) {
+        const struct gn_member *m = gn_members_find(members, gn_host_id(sw.w.nodes[i].host));
+        if (!m || !m->synced_at)
+            return false;
+    }
+    return true;
+}
+
+static bool third_awaits_owner(void *data)
+{
+    (void)data;
+    spaces_look(&sw, 2, &a, &space);
+    return strstr(a.trouble, "revoked writer") && a.space.equal_ago_us == GN_TIME_NEVER;
+}
+
+/* Only member 2 has an entry of the frozen writer. The owner is offline, and will not collect from that member. */
+static void strand_entry(void)
+{
+    assert_int_equal(world_node_start(&sw.w, 2, false), GN_OK);
+    spaces_member_start(&sw, 2);
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
+    assert_int_equal(spaces_join(&sw, 2, &a, a.ticket), GN_OK);
+    assert_true(world_run_until(&sw.w, third_has_synced, NULL));
+    assert_int_equal(date_back(2, "stranded"), GN_OK);
+    assert_int_equal(gn_replica_freeze(replica(0), &writer), GN_OK);
+    for (unsigned i = 1; i <= 2; i++)
+        assert_int_equal(gn_replica_take_grant(replica(i), gn_kv_writers_find(gn_replica_writers(replica(0)), &writer)),
+                         GN_OK);
+    spaces_member_stop(&sw, 0);
+    assert_true(world_run_until(&sw.w, third_awaits_owner, NULL));
+    assert_true(has(2, "stranded", "forged"));
+}
+
+static bool third_lists_conflict(void *data)
+{
+    return has(2, "stranded", NULL) && has(2, "of the writer", "2") && !third_awaits_owner(data) &&
+           gn_losers_count(gn_replica_losers(replica(2))) == 1;
+}
+
+static void an_entry_that_the_owner_does_not_collect_becomes_a_conflict(void **state)
+{
+    (void)state;
+    strand_entry();
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, third_lists_conflict, NULL));
+    spaces_member_stop(&sw, 2);
+}
+
+static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    (void)call;
+    (void)detail;
+    assert_int_equal(err, GN_OK);
+    assert_true(((const struct gn_api_space_left *)result)->writes > 0);
+    a.over = true;
+}
+
+static void leaving_saves_an_uncollected_entry(void **state)
+{
+    (void)state;
+    strand_entry();
+    a = (struct spaces_answer){.call = {.finish = on_left}};
+    gn_spaces_leave(sw.members[2].spaces, &a.call, &space);
+    assert_true(world_run(&sw.w, &a.over));
+    spaces_member_stop(&sw, 2);
+}
+
+static void a_sync_does_not_confirm_the_write_of_a_revoked_writer(void **state)
+{
+    struct world_answer put;
+    (void)state;
+    world_answer_init(&put);
+    put.call.finish = world_plain;
+    assert_int_equal(gn_replica_end_grant(replica(0), &writer), GN_OK);
+    gn_spaces_write(
+        sw.members[1].spaces, &put.call,
+        &(struct gn_api_kv_write){
+            .space = space, .key = gn_slice_str("new"), .value = gn_slice_str("3"), .wait = 2, .timeout_s = 1},
+        false);
+    assert_true(world_run(&sw.w, &put.over));
+    assert_int_equal(put.err, GN_E_TIMEOUT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +244,9 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(a_revoked_writer_can_be_erased_later, start, end),
         cmocka_unit_test_setup_teardown(a_restart_goes_on_with_what_a_revocation_has_begun, start, end),
+        cmocka_unit_test_setup_teardown(an_entry_that_the_owner_does_not_collect_becomes_a_conflict, start, end),
+        cmocka_unit_test_setup_teardown(leaving_saves_an_uncollected_entry, start, end),
+        cmocka_unit_test_setup_teardown(a_sync_does_not_confirm_the_write_of_a_revoked_writer, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

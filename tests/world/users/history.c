@@ -27,13 +27,13 @@ void history_check_condition(const struct history *h, const struct write *w)
 }
 
 /* A revocation collects entries from the members that the owner knows. The writer's own node counts only if the owner
- * reported that it had reached that node. An entry with a later date becomes a conflict unless the owner has it. */
+ * reported that it had reached that node. On other members, an entry with a later date may become a conflict. */
 static bool is_collected(const struct history *h, const struct write *w, unsigned holder)
 {
     const struct revocation *r = &h->revocations[w->node];
-    if (holder != h->owner && w->version > r->earliest)
-        return false;
-    return holder == w->node ? r->reached_writer : holder == h->owner || r->knew_members;
+    if (holder == w->node)
+        return r->reached_writer;
+    return holder == h->owner || (r->knew_members && w->version <= r->earliest);
 }
 
 /* A write must be kept if some replica that still exists has held it. If its writer was revoked, that replica must have

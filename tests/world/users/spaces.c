@@ -250,14 +250,11 @@ static void on_revoked(void *context, const struct response *r)
 static void on_members_counted(void *context, const struct response *r)
 {
     const struct member *m = context;
-    const json_t *list = json_object_get(r->json, "spaces");
     uint64_t invited = 0;
     for (unsigned node = 0; node < MACHINES_MAX; node++)
         invited += m->space->members[node].ticket != NULL;
-    for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(text_field(json_array_get(list, i), "id"), m->space->id) == 0)
-            m->space->history.revocations[m->node].knew_members =
-                number_field(json_array_get(list, i), "members") >= invited;
+    m->space->history.revocations[m->node].knew_members =
+        json_array_size(json_object_get(r->json, "members")) >= invited;
 }
 
 static void run_revoke(struct action *a)
@@ -269,7 +266,7 @@ static void run_revoke(struct action *a)
     *r = (struct revocation){.state = MAYBE_REVOKED, .requested_at = scheduler_now(), .erase = a->args[2]};
     r->earliest = clock_version(m->space->history.owner);
     client_send(&(struct call){.node = m->space->history.owner, .on_done = on_members_counted, .context = m},
-                "GET /v1/spaces");
+                "GET /v1/spaces/%s/rekey", m->space->id);
     client_send(&(struct call){.node = m->space->history.owner, .on_done = on_revoked, .context = m},
                 "DELETE /v1/spaces/%s/writers/%s?report=1&erase=%u&force=%u", m->space->id, m->writer, a->args[2],
                 a->args[3]);
