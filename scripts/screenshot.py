@@ -3,7 +3,6 @@
 
 Requires Chromium, Node.js and playwright-core, which `./dev deps` installs. PROGRAM defaults to build/dev/ghostnet."""
 import contextlib
-import os
 import pathlib
 import shutil
 import subprocess
@@ -13,16 +12,17 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 PICTURE = ROOT / "docs/images/dashboard.png"
 DEVICES = ["desk", "laptop", "nas"]
-FOLDERS = {"Documents": (214, 40_000), "Photos": (96, 300_000), "Projects": (38, 9_000)}  # The number of files, and their size.
+FOLDERS = ["Documents", "Photos", "Projects"]
 BROWSER = """
 const { chromium } = require("playwright-core");
 const [, executablePath, url, path] = process.argv;
 (async () => {
   const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-background-networking"] });
-  const page = await browser.newPage({ viewport: { width: 1200, height: 640 } });
+  const page = await browser.newPage({ viewport: { width: 1200, height: 530 } });
   await page.goto(url);
-  await page.getByRole("heading", { name: "All folders are in sync" }).waitFor({ timeout: 120000 });
-  await page.getByText(/ s left$/).waitFor();
+  await page.getByRole("link", { name: "Devices", exact: true }).click();
+  await page.getByText("offers the folder").waitFor();
+  await page.getByRole("row", { name: /nas Connected.*Projects .read only/ }).waitFor();
   await page.screenshot({ path });
   await browser.close();
 })();
@@ -50,20 +50,16 @@ def main() -> None:
         for device in others:
             start_node(stack, program, f"{top}/{device}", ["--bootstrap", first_line(desk, "id")])
             first_line(desk, "peers", "name", device, first_line(device, "id")[:52])
-        for index, (name, (files, size)) in enumerate(FOLDERS.items()):
+            first_line(device, "peers", "name", desk, first_line(desk, "id")[:52])
+        for index, name in enumerate(FOLDERS):
             directory = pathlib.Path(top, name)
             directory.mkdir()
-            for number in range(files):
-                (directory / str(number)).write_bytes(os.urandom(size))
             folder = first_line(desk, "folder", "add", str(directory))
             for device in others[index % 2:]:
-                first_line(device, "folder", "join", first_line(desk, "folder", "invite", folder, "--write"), f"{top}/{device}-{name}")
-        video = pathlib.Path(top, "holiday.mp4")
-        video.write_bytes(os.urandom(80_000_000))
-        link = first_line(others[0], "share", str(video))
-        first_line(desk, "limits", "down=2MB")
-        fetch = stack.enter_context(subprocess.Popen([program, "fetch", "-q", link, "-o", f"{top}/copy.mp4", "--data-dir", f"{top}/{desk}"]))
-        stack.callback(fetch.kill)
+                first_line(desk, "folder", "offer", folder, device, *(["--write"] if device == others[0] else []))
+                first_line(device, "folder", "accept", name, f"{top}/{device}-{name}")
+        pathlib.Path(top, "Music").mkdir()
+        first_line(others[0], "folder", "offer", first_line(others[0], "folder", "add", f"{top}/Music"), desk, "--write")
         subprocess.run(["node", "-e", BROWSER, chromium, first_line(desk, "dashboard"), PICTURE], cwd=ROOT / "build/tools", check=True)
     print(f"wrote {PICTURE.relative_to(ROOT)}")
 

@@ -74,6 +74,9 @@ export function part(name) {
   return encodeURIComponent(name);
 }
 
+// Encodes the path of a listed file as a query parameter. An escaped path already has %XX for its unprintable bytes.
+export const pathQuery = ({ path, escaped }) => `?path=${escaped ? encodeURIComponent(path).replaceAll("%25", "%") : encodeURIComponent(path)}`;
+
 /* ---- Sessions ---- */
 
 // Starts a session. `secret` is a login pass, a session pass or the API token.

@@ -35,13 +35,15 @@ function ofHealth() {
   return (state.nat?.checks ?? []).filter((check) => check.status === "fail").map((check) => item(`${check.name}: ${check.text}`));
 }
 
+const ofReadiness = () => [state.node?.not_ready && { status: "warn", subject: "Not ready", words: sentence(state.node.not_ready), href: "#/overview" }];
+
 const ofExchanges = () => state.codes.filter((e) => e.state === "asking" || e.restart).map((e) => ({ status: "warn", subject: titleOf(e),
   words: e.question ?? "Restart the node to join the new network.", href: e.action === "pair" ? "#/devices" : "#/send" }));
 
 const ofPendingMembers = () => ofRekeys((state.folders ?? []).map((f) => ({ path: `/v1/folders/${f.id}`, subject: folderName(f), href: folderUrl(f) })));
 
 // Each source returns a list of {status, subject, words, href}, or a promise of such a list. False elements are ignored.
-const SOURCES = [ofHealth, ofExchanges, ofFolders, ofPendingMembers, ofSpaceConflicts, ofFiles];
+const SOURCES = [ofReadiness, ofHealth, ofExchanges, ofFolders, ofPendingMembers, ofSpaceConflicts, ofFiles];
 
 // Returns the current problems. A source that fails, for example because the token may not read its route, adds none.
 export async function collectProblems() {

@@ -1,56 +1,81 @@
-// devices.js - the Devices page, which lists the named peers and the members of synced folders, and pairs new devices.
+// devices.js - the Devices page, which has one row for each device that has a name or a permission, and pairs new devices.
 
+import { otherAccess } from "./access.js";
 import * as api from "./api.js";
-import { h, act, attribute, field, toast } from "./dom.js";
+import { h, act, actionButton, attribute, confirm, field, sentence, toast } from "./dom.js";
 import { codeInput, exchangeList, reachOptions, startExchange } from "./exchanges.js";
-import { folderName } from "./folders.js";
 import { ago, short } from "./format.js";
 import { namedPeers, renameButton } from "./names.js";
+import { offerList, showShareDialog } from "./offers.js";
+import { baseName } from "./picker.js";
+import { describe, planRemoval } from "./removal.js";
 import { rotationSection } from "./rotation.js";
-import { state, watch, repeat, since, loadFolders, loadPeers } from "./state.js";
+import { state, watch, poll, since, loadAccess, loadFolders, loadPeers, loadReplicas } from "./state.js";
 import { Table } from "./table.js";
 
-function presenceOf(peer, isReached) {
+const RIGHTS = { own: "owner", write: "read and write", read: "read only", "rotate-key": "can change the key" };
+
+function presenceOf({ removed }, peer, isReached) {
+  if (removed) return ["fail", "Removed"];
   if (peer?.connected || isReached) return ["ok", peer?.path === "relayed" ? "Connected through a relay" : "Connected"];
-  if (peer?.state === "good") return ["ok", "Online"];
-  return ["gone", peer?.seen_ago_ms ? `Last seen ${ago(peer.seen_ago_ms + since(peer.asked))}` : "Not connected"];
+  return peer?.state === "good" ? ["ok", "Online"] : ["gone", "Not connected"];
 }
 
-// Returns {id, name, label, folders, status, words} for each device, sorted by the label. `name` is the local name, if any.
+// Returns a map from ids to the milliseconds since the last contact in the DHT, a folder or a space.
+function lastContacts(members) {
+  const contacts = [...[...state.peers.values()].map((p) => [p.id, p.seen_ago_ms && p.seen_ago_ms + since(p.asked)]),
+    ...members.map((m) => [m.id, m.last_contact_ms]), ...state.replicas.flatMap((r) => r.members).map((m) => [m.id, m.contact_ago_ms])];
+  return new Map(contacts.filter(([, ms]) => Number.isFinite(ms)).sort((a, b) => b[1] - a[1]));
+}
+
+// Returns {id, name, label, removed, permissions, status, words, silence} for each device. Named devices are first, and removed ones last.
 export function listDevices() {
-  const devices = new Map(namedPeers().map(({ id, name }) => [id, { id, name, label: name, folders: [] }]));
-  for (const folder of state.folders ?? []) {
-    for (const { id, name, reached } of folder.members) {
-      if (!devices.has(id)) devices.set(id, { id, label: name ? `${short(id)} (${name})` : short(id), folders: [] });
-      devices.get(id).folders.push(folderName(folder));
-      devices.get(id).isReached ||= reached;
-    }
-  }
-  return [...devices.values()].filter((device) => device.id !== state.node?.id).map((device) => {
-    const [status, words] = presenceOf(state.peers.get(device.id), device.isReached);
-    return { ...device, status, words };
-  }).sort((a, b) => a.label.localeCompare(b.label));
+  const devices = state.access?.devices ?? namedPeers(); // A read-only token cannot list the permissions.
+  const members = (state.folders ?? []).flatMap((folder) => folder.members), contacts = lastContacts(members);
+  const reached = new Set(members.filter((m) => m.reached).map((m) => m.id)), offers = state.access?.tickets.filter((t) => t.offered_to) ?? [];
+  return devices.filter(({ id }) => id !== state.node?.id).map((d) => {
+    const [status, words] = presenceOf(d, state.peers.get(d.id), reached.has(d.id));
+    const label = d.name ?? short(d.id) + (d.label && !d.id.startsWith(d.label) ? ` (${d.label})` : "");
+    const offered = offers.filter((t) => t.offered_to === d.id && !d.removed).map((t) => ({ ...t.for, right: t.right, invitation: t.id }));
+    return { ...d, label, status, words, permissions: [...d.permissions ?? [], ...offered], order: `${d.removed ? 2 : d.name ? 0 : 1}${label.toLowerCase()}`,
+      silence: words.startsWith("Connected") ? 0 : contacts.get(d.id) ?? Infinity };
+  }).sort((a, b) => a.order.localeCompare(b.order));
 }
 
 // Keeps the data of listDevices up to date, because no event reports it. Returns a function that stops the updates.
 export function pollDevices() {
-  const stops = [repeat(loadFolders, 2000), repeat(loadPeers, 5000)];
-  loadFolders().catch(() => {});
+  const stops = [poll(loadFolders, 2000), poll(loadAccess, 3000), poll(loadPeers, 5000)];
   return () => stops.forEach((stop) => stop());
 }
 
+export const resourceName = (p) => (p.kind === "folder" ? baseName(p.name) : describe(p));
+
+function permissionList({ permissions, removed }) {
+  const admission = ({ kind = "unknown", id, label } = {}) => (kind === "unknown" ? "" : `, admitted by the ${kind} ${label ?? id}`);
+  const withdraw = (p) => actionButton("Withdraw", () => api.ask("DELETE", `/v1/invitations/${p.invitation}`).then(loadAccess), { class: "quiet" });
+  if (permissions.length === 0) return h("span", { class: "note" }, !state.access ? "" : removed ? "No permissions" : "Nothing is shared yet");
+  return h("ul", {}, permissions.map((p) => h("li", { title: sentence(describe(p) + admission(p.admission)) }, resourceName(p), " ",
+    h("span", { class: "note" }, "(", RIGHTS[p.right] ?? p.right, p.invitation && ", offered", removed && ", not ended yet", ")"), p.invitation && withdraw(p))));
+}
+
 function actions(device) {
-  const connect = h("button", { type: "button", class: "quiet", "aria-label": `Connect to ${device.label}`, onclick: act(null, async () => {
-    const peer = await api.ask("POST", "/v1/connect", { peer: device.id });
-    toast(`Connected to ${device.label}${peer.path === "relayed" ? ", through a relay" : ""}.`);
+  const { id, label, removed } = device;
+  const button = (words, action, link = " ") => actionButton(words, action, { class: "quiet", "aria-label": words + link + label });
+  async function connect() {
+    const peer = await api.ask("POST", "/v1/connect", { peer: id });
+    toast(`Connected to ${label}${peer.path === "relayed" ? ", through a relay" : ""}.`);
     await loadPeers();
-  }) }, "Connect");
-  return h("span", { class: "actions" }, device.status !== "ok" && connect, renameButton("peer", device, loadPeers));
+  }
+  const readmit = () => confirm(`Stop refusing ${label}? Each folder or space needs a rekey that gives it the key.`)
+    && api.ask("DELETE", `/v1/access/removed/${id}`).then(loadAccess);
+  return h("span", { class: "actions" }, device.status === "gone" && button("Connect", connect, " to "),
+    removed ? button("Readmit", readmit) : device.name && button("Share a folder", () => showShareDialog({ device: id }), " with "),
+    renameButton("peer", device, loadAccess), button(removed ? "Review" : "Remove", () => planRemoval(id, loadAccess)));
 }
 
 function pairForm(isHost) {
   const button = h("button", { class: isHost && "main" }, isHost ? "Show a code" : "Pair"), reach = reachOptions(isHost), code = !isHost && codeInput();
-  const name = h("input", { type: "text", maxlength: 32, spellcheck: "false", autocomplete: "off", placeholder: "the host name" });
+  const name = h("input", { type: "text", maxlength: 32, spellcheck: "false", autocomplete: "off", placeholder: state.node?.host?.split(".")[0] || "the host name" });
   const title = isHost ? "Pair a new device" : "Pair with the code of another device";
   return h("form", { "aria-label": title, onsubmit: act(button, async () => {
     const request = { action: "pair", ...(code && { code: code.value }), ...(name.value.trim() && { name: name.value.trim() }), ...reach.values() };
@@ -65,20 +90,24 @@ export default {
   title: "Devices",
   show(main) {
     const table = new Table("Devices", [
-      { name: "Device", kind: "wrap", sort: (d) => d.label.toLowerCase(), stamp: (d) => d.label, cell: (d) => h("b", { title: d.id }, d.label) },
-      { name: "State", sort: (d) => d.words, cell: (d) => d.words },
-      { name: "Synced folders", kind: "most wrap", cell: (d) => d.folders.join(", ") },
+      { name: "Device", sort: (d) => d.order, stamp: (d) => d.label, cell: (d) => h("b", { title: d.id }, d.label) },
+      { name: "State", sort: (d) => d.words, stamp: (d) => d.words, cell: (d) => h("span", { class: "state", "data-status": d.status }, h("span", { class: "mark" }), d.words) },
+      { name: "Last contact", sort: (d) => d.silence, cell: (d) => (d.silence === Infinity ? "unknown" : ago(d.silence)) },
+      { name: "Permissions", kind: "most wrap", stamp: (d) => JSON.stringify([d.removed, d.permissions]), cell: permissionList },
       { name: "", stamp: (d) => d.label + d.status, cell: actions },
-    ], (d) => d.id, "cards");
+    ], (d) => d.id, "cards devices");
+    table.onRow = (tr, device) => tr.classList.toggle("removed", device.removed === true);
     const none = h("p", { class: "empty" }, "No devices yet. A device appears here after you pair it, name it or sync a folder with it.");
-    const rotation = rotationSection();
+    const rotation = rotationSection(), access = otherAccess(), offers = offerList();
+    access.element.append(rotation.element);
     const pairings = exchangeList("Pairings", (exchange) => exchange.action === "pair");
-    main.append(h("h1", {}, "Devices"), pairings.element, h("section", { "aria-label": "Known devices" }, table.element, none),
-      h("div", { class: "halves" }, pairForm(true), pairForm(false)), rotation.element);
-    const stops = [pollDevices(), pairings.stop, watch("peers folders node", () => {
+    main.append(h("h1", {}, "Devices"), pairings.element, offers.element, h("section", { "aria-label": "Known devices" }, table.element, none),
+      h("div", { class: "halves" }, pairForm(true), pairForm(false)), access.element);
+    const stops = [pollDevices(), poll(loadReplicas, 5000), pairings.stop, offers.stop, watch("peers folders node access replicas", () => {
       const devices = listDevices();
       table.show(devices);
       rotation.show(devices);
+      access.show(state.access);
       none.hidden = devices.length > 0;
       attribute(table.element, "hidden", devices.length === 0);
     })];

@@ -81,27 +81,37 @@ export function copyButton(value, what, label = "Copy") {
 }
 
 // Returns an event handler that marks `button` as busy while `action` runs, and shows any error as a toast.
+// A dialog covers the toasts, so it shows the errors of its own buttons.
 export function act(button, action) {
   return async (event) => {
     event?.preventDefault();
     const target = button ?? event.currentTarget;
     if (target.getAttribute("aria-busy")) return;
     target.setAttribute("aria-busy", "true");
+    const problem = target.closest("dialog")?.querySelector("[role=alert]");
+    problem?.replaceChildren();
     clearToasts();
     try {
       await action(event);
     } catch (error) {
-      toast(sentence(error.message), true);
+      if (problem?.isConnected) text(problem, sentence(error.message));
+      else toast(sentence(error.message), true);
     } finally {
       target.removeAttribute("aria-busy");
     }
   };
 }
 
+export const actionButton = (label, action, attributes) => h("button", { type: "button", ...attributes, onclick: act(null, action) }, label);
+
+// Creates the options of a <select> from [value, label] pairs. False elements are ignored.
+export const options = (pairs) => pairs.filter(Boolean).map(([value, label]) => h("option", { value }, label));
+
 // Shows a modal dialog, which is removed when it closes or when the user opens another page. `kind` is a class name.
 export function showDialog(title, kind, ...children) {
   const dialog = h("dialog", { class: `viewer ${kind}`, "aria-label": title, onclose: () => dialog.remove() },
-    h("header", {}, h("h2", {}, title), h("button", { type: "button", onclick: () => dialog.close() }, "Close")), children);
+    h("header", {}, h("h2", {}, title), h("button", { type: "button", onclick: () => dialog.close() }, "Close")),
+    h("p", { class: "problem", role: "alert" }), children);
   document.querySelector("main").append(dialog);
   dialog.showModal();
   return dialog;

@@ -5,7 +5,7 @@ import { h, text, attribute, keyed, act, confirm, copyButton, field, sentence, t
 import { bytes, count } from "./format.js";
 import { nameOf, loadNames } from "./names.js";
 import { baseName } from "./picker.js";
-import { state, watch, repeat, loadCodes } from "./state.js";
+import { state, watch, repeat, loadAccess, loadCodes } from "./state.js";
 
 const MAINLINE = "The public BitTorrent Mainline DHT then sees this machine's address, but no data.";
 export const isOpen = (exchange) => ["running", "asking"].includes(exchange.state);
@@ -82,7 +82,7 @@ function card(first) {
   const commands = h("ul", { class: "remarks" }), terminal = h("details", {}, h("summary", {}, "The other side uses a terminal"), commands);
   const element = h("li", {}, title, codeLine, lines, terminal, status, bar, h("p", { class: "buttons" }, accept, decline, restart, end));
   element.update = (newer) => {
-    if (newer.peer && !exchange.peer) loadNames().catch(() => {});
+    if (newer.peer && !exchange.peer) Promise.all([loadNames(), loadAccess()]).catch(() => {});
     exchange = newer;
     const isAsking = exchange.state === "asking";
     attribute(element, "data-state", exchange.state);

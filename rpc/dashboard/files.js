@@ -26,11 +26,14 @@ async function share(files, to) {
     uploads.push(job);
     redraw();
     try {
+      const before = state.files ?? [];
       const shared = await api.upload(file, (done, total) => {
         Object.assign(job, { done, total });
         redraw();
       }, to);
-      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.${exposureOf(shared)}`, shared.exposed);
+      const twin = before.find((f) => f.root === shared.root && f.name !== file.name);
+      const merged = twin ? ` ${twin.name} has the same content, so the list has one row for both.` : "";
+      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.${merged}${exposureOf(shared)}`, shared.exposed);
     } catch (error) {
       toast(`${file.name}: ${sentence(error.message)}`, true);
     }
@@ -47,13 +50,13 @@ function drop(event, to) {
   share(files.filter((_, i) => !entries[i]?.isDirectory), to);
 }
 
-function peersField() {
-  const input = h("input", { type: "text", spellcheck: "false", autocomplete: "off", placeholder: "everyone who has the link" });
+function peersField(names = []) {
+  const input = h("input", { type: "text", spellcheck: "false", autocomplete: "off", placeholder: "everyone who has the link", value: names.join(", ") });
   return { element: field("Share only with these peers (names or ids)", input), values: () => input.value.split(/[\s,]+/).filter(Boolean) };
 }
 
-function dropZone() {
-  const peers = peersField(), to = peers.values;
+function dropZone(peers) {
+  const to = peers.values;
   const input = h("input", { type: "file", multiple: true, class: "unseen", id: "pick", onchange: () => {
     share([...input.files], to());
     input.value = "";
@@ -80,9 +83,9 @@ async function sharePaths(paths, to) {
   }
 }
 
-function shareButton() {
+function shareButton(typed) {
   return h("button", { type: "button", onclick: act(null, () => {
-    const peers = peersField();
+    const peers = peersField(typed.values());
     return pick({ title: "Share by link", verb: "Share", selects: true, fields: peers.element, onChoose: (paths) => sharePaths(paths, peers.values()),
       note: "The files stay in place, and a folder includes its hidden files. A large folder takes a while." });
   }) }, "Share from the node's disk");
@@ -249,7 +252,7 @@ export default {
       { name: "", stamp: (f) => f.state + f.link + f.path + f.pinned + f.exposed, cell: actions },
     ], (f) => f.root, "cards");
     const none = h("p", { class: "empty", hidden: true }, "Nothing is shared yet.");
-    const transfers = transferList(ENDED_SHOWN);
+    const transfers = transferList(ENDED_SHOWN), peers = peersField();
     browser = new Browser();
     redraw = () => {
       transfers.update();
@@ -259,7 +262,7 @@ export default {
       table.show(files);
       browser.refresh();
     };
-    main.append(h("div", { class: "title" }, h("h1", {}, "Files"), shareButton()), h("div", { class: "halves" }, dropZone(), fetchForm()), browser.element, transfers.element,
+    main.append(h("div", { class: "title" }, h("h1", {}, "Files"), shareButton(peers)), h("div", { class: "halves" }, dropZone(peers), fetchForm()), browser.element, transfers.element,
       h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and downloaded"), table.element, none, care()));
     const end = watch("files transfers", redraw), stop = repeat(loadFiles, 10000); // No event reports the bytes sent to peers, so poll.
     return () => {

@@ -1,15 +1,17 @@
 // folders.js - the Folders page, which shows synced folders with their problems and members, and controls them.
 
 import * as api from "./api.js";
-import { addFolderControls } from "./add_folder.js";
-import { h, text, attribute, act, copyButton, field, sentence, toast, confirm } from "./dom.js";
-import { ago, bytes, count } from "./format.js";
+import { addFolderButton, joinFolderButton } from "./add_folder.js";
+import { h, text, attribute, act, actionButton, field, sentence, showDialog, toast, confirm } from "./dom.js";
+import { conflictList } from "./folder_conflicts.js";
+import { ago, bytes, count, date } from "./format.js";
 import { peerName } from "./names.js";
+import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
-import { qrButton } from "./qr.js";
 import { rekeySection } from "./rekey.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
+import { ticketButton } from "./ticket.js";
 import { browseTrash } from "./trash.js";
 
 const STATES = {
@@ -21,50 +23,49 @@ export const folderState = (folder) => (folder.blocked_by ? ["warn", "A member i
 export const folderUrl = (folder) => `#/folders?id=${folder.id}`;
 export const folderName = (folder) => baseName(folder.path);
 
-function inviteForm(folder) {
-  const right = h("select", {}, h("option", { value: "read" }, "Read only"), folder.role === "owner" && h("option", { value: "write" }, "Read and write"));
-  const who = h("input", { type: "text", autocomplete: "off" }), whom = field("Writer's name", who);
-  const button = h("button", {}, "Create a ticket"), ticket = h("code", { class: "long" });
-  const result = h("div", { hidden: true }, h("div", { class: "copyable" }, ticket, copyButton(() => ticket.textContent, "the ticket"), qrButton(() => ticket.textContent, "the ticket")),
-    h("p", { class: "note" }, "The ticket is a secret. On the other machine, click Join a folder, or run ghostnet folder join TICKET DIRECTORY."));
-  whom.hidden = true;
-  right.addEventListener("change", () => { whom.hidden = right.value !== "write"; });
-  return h("form", { onsubmit: act(button, async () => {
-    const write = right.value === "write", name = who.value.trim();
-    text(ticket, (await api.ask("POST", `/v1/folders/${folder.id}/tickets`, { write, ...(write && name && { name }) })).ticket);
-    result.hidden = false;
-  }) }, h("div", { class: "invite" }, field("Invite a member", right), whom, button), h("div", { role: "status" }, result));
-}
-
-function settingsForm(folder, refresh) {
-  const GIB = 2 ** 30, DAY_S = 86400;
-  const number = (value) => h("input", { type: "number", min: "1e-9", step: "any", required: true, value: String(value) });
-  const days = number(folder.settings.trash_age_s / DAY_S), size = number(folder.settings.trash_size / GIB);
-  const only = h("textarea", { rows: "2" }, folder.settings.only.join("\n")), button = h("button", {}, "Save the settings");
-  const force = h("input", { type: "checkbox" });
-  return h("form", { onsubmit: act(button, async () => {
-    const { warning } = await api.ask("POST", `/v1/folders/${folder.id}/settings`, { force: force.checked,
-      trash_age_s: Math.round(days.value * DAY_S), trash_size: Math.round(size.value * GIB),
-      only: only.value.trim() ? only.value.split("\n").filter(Boolean) : [""] });
+// Creates the form for a folder's settings. A field follows the node until the user edits it, and only edited fields are saved.
+function settingsForm(id, refresh) {
+  const number = (key, label, unit) => ({ key, label, input: h("input", { type: "number", min: "1e-9", step: "any", required: true }),
+    format: (value) => String(value / unit), parse: (words) => Math.max(1, Math.round(words * unit)) });
+  const fields = [number("trash_age_s", "Days in the trash", 86400), number("trash_size", "Size of the trash in GiB", 2 ** 30),
+    { key: "only", label: "Keep only these paths", input: h("textarea", { rows: "2" }),
+      format: (paths) => paths.join("\n"), parse: (words) => (words.trim() ? words.split("\n").filter(Boolean) : [""]) }];
+  const force = h("input", { type: "checkbox" }), button = h("button", {}, "Save the settings");
+  const isEdited = (f) => f.input.value !== (f.shown ?? "");
+  const element = h("form", { onsubmit: act(button, async () => {
+    const edits = fields.filter(isEdited).map((f) => [f, f.input.value]);
+    const { warning } = await api.ask("POST", `/v1/folders/${id}/settings`, { force: force.checked, ...Object.fromEntries(edits.map(([f, words]) => [f.key, f.parse(words)])) });
+    for (const [f, words] of edits) f.shown = words;
+    force.checked = false;
     toast(`The settings are saved.${warning ? ` ${sentence(warning)}` : ""}`, Boolean(warning));
     await refresh();
-  }) }, h("div", { class: "invite" }, field("Days in the trash", days), field("Size of the trash in GiB", size),
-    field("Keep only these paths", only), h("label", { class: "entry" }, force, h("span", {}, "Force, even if files are unsent")), button));
+  }) }, h("div", { class: "invite" }, fields.map((f) => field(f.label, f.input)), h("label", { class: "entry" }, force, h("span", {}, "Force, even if files are unsent")), button));
+  function update(settings) {
+    for (const f of fields.filter((other) => !isEdited(other) && other.shown !== other.format(settings[other.key]))) {
+      f.input.value = f.format(settings[f.key]);
+      f.shown = f.input.value;
+    }
+  }
+  return { element, update };
 }
 
 function restoreForm(folder, refresh) {
   const when = h("input", { type: "datetime-local", step: "1", required: true }), path = h("input", { type: "text", autocomplete: "off" });
-  const force = h("input", { type: "checkbox" }), button = h("button", {}, "Restore that state");
-  const restore = (dryRun) => api.ask("POST", `/v1/folders/${folder.id}/restore`,
-    { path: path.value, at: Math.floor(new Date(when.value) / 1000), force: force.checked, dry_run: dryRun });
-  const failures = ({ skipped, problems }) => (skipped ? ` Cannot restore ${count(skipped, "path")}. ${problems[0].path}: ${problems[0].reason}.` : "");
+  const force = h("input", { type: "checkbox" }), button = h("button", {}, "Preview");
+  const restore = (request) => api.ask("POST", `/v1/folders/${folder.id}/restore`, request);
+  const failures = ({ skipped }) => (skipped ? ` Cannot restore ${count(skipped, "path")}.` : "");
   return h("form", { onsubmit: act(button, async () => {
-    const plan = await restore(true), examples = plan.changes.slice(0, 10).map((change) => `${change.action} ${change.path}`);
-    if (!confirm(`Return ${path.value || "the whole folder"} to that state on all members? This restores ${count(plan.files, "file")}, and moves `
-      + `${count(plan.removed, "newer file")} to the trash.${failures(plan)}${examples.length ? ` The first changes are: ${examples.join("; ")}.` : ""}`)) return;
-    const done = await restore(false);
-    toast(`Restored ${count(done.files, "file")}, and moved ${count(done.removed, "newer file")} to the trash.${failures(done)}`, done.skipped > 0);
-    await refresh();
+    const request = { path: path.value, at: Math.floor(new Date(when.value) / 1000), force: force.checked }, plan = await restore({ ...request, dry_run: true });
+    const lines = [...plan.problems.map((p) => `skip ${p.path}: ${p.reason}`), ...plan.changes.map((change) => `${change.action} ${change.path}`)];
+    const dialog = showDialog(`Return to ${date(request.at)}`, "small",
+      h("p", {}, `On all members, this restores ${count(plan.files, "file")}, and moves ${count(plan.removed, "newer file")} to the trash.${failures(plan)}`),
+      lines.length > 0 && h("pre", { class: "value", tabindex: "0", role: "group", "aria-label": "Changes" }, lines.join("\n")),
+      actionButton("Restore that state", async () => {
+        const done = await restore(request);
+        dialog.close();
+        toast(`Restored ${count(done.files, "file")}, and moved ${count(done.removed, "newer file")} to the trash.${failures(done)}`, done.skipped > 0);
+        await refresh();
+      }, { class: "main" }));
   }) }, h("div", { class: "invite" }, field("Earlier time", when), field("Path to restore (optional)", path),
     h("label", { class: "entry" }, force, h("span", {}, "Force, even if this machine was not in sync then")), button));
 }
@@ -103,29 +104,6 @@ function controls(id, current, refresh) {
   ];
 }
 
-// Creates the list of conflict copies. The result's `update` function reloads it when their number has changed.
-function conflictList(id, refresh) {
-  let shown = 0;
-  const keep = (conflict, side) => h("button", { type: "button", class: "quiet", onclick: act(null, async () => {
-    await api.ask("POST", `/v1/folders/${id}/conflicts`, { path: conflict.path, keep: side });
-    toast(`The ${side} is kept, and the other version is in the trash.`);
-    await refresh();
-  }) }, `Keep the ${side}`);
-  const table = new Table("Conflicts", [
-    { name: "Original and its copy", kind: "most wrap", sort: (c) => c.path, stamp: (c) => c.path,
-      cell: (c) => h("span", {}, h("span", { class: "long" }, c.original), h("span", { class: "label long" }, c.path)) },
-    { name: "", label: "Decision", stamp: (c) => c.path, cell: (c) => h("span", { class: "actions" }, keep(c, "original"), keep(c, "copy")) },
-  ], (c) => c.path, "cards");
-  const element = h("div", { hidden: true }, h("h2", {}, "Conflicts"), table.element);
-  async function update(folder) {
-    element.hidden = folder.conflicts === 0 || folder.state === "paused";
-    if (element.hidden || folder.conflicts === shown) return;
-    table.show((await api.get(`/v1/folders/${id}/conflicts`)).conflicts);
-    shown = folder.conflicts;
-  }
-  return { element, update: (folder) => update(folder).catch(() => { shown = 0; }).then(() => { if (element.hidden) shown = 0; }) };
-}
-
 // Creates the details of one folder. The result's `update` function shows a newer status.
 function details(folder, refresh) {
   const facts = [
@@ -149,14 +127,15 @@ function details(folder, refresh) {
   ], (m) => m.id);
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
   const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);
-  const alone = h("p", { class: "empty" }, "No other members yet. Create a ticket to invite one.");
-  const buttons = controls(folder.id, () => folder, refresh), conflicts = conflictList(folder.id, refresh);
-  const element = h("section", { class: "space", "aria-label": "The folder" }, h("h2", { class: "long" }, folderName(folder)),
-    detail, conflicts.element, problemList, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element))),
+  const alone = h("p", { class: "empty" }, "No other members yet.");
+  const buttons = controls(folder.id, () => folder, refresh), conflicts = conflictList(refresh), settings = settingsForm(folder.id, refresh);
+  const element = h("section", { class: "space", "aria-label": "The folder" }, h("div", { class: "title" }, h("div", {}, h("h2", { class: "long" }, folderName(folder)), detail),
+    h("p", { class: "buttons" }, actionButton("Share with a device", () => showShareDialog({ folder: folder.id })), ticketButton("folder", folder, folderName(folder)))),
+    conflicts.element, problemList, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element))),
     h("div", { class: "buttons" }, buttons.map((b) => b.button)),
-    h("div", {}, h("h2", {}, "Members"), members.element, alone), inviteForm(folder), rekeySection(`/v1/folders/${folder.id}`),
+    h("div", {}, h("h2", {}, "Members"), members.element, alone), rekeySection(`/v1/folders/${folder.id}`),
     h("details", {}, h("summary", {}, "Return to an earlier state"), restoreForm(folder, refresh)),
-    h("details", {}, h("summary", {}, "Settings"), settingsForm(folder, refresh)));
+    h("details", {}, h("summary", {}, "Settings"), settings.element));
   function update(newer) {
     folder = newer;
     text(detail, sentence(folder.detail ?? folderState(folder)[1]));
@@ -164,6 +143,7 @@ function details(folder, refresh) {
     for (const { button, applies } of buttons) button.hidden = !applies(folder);
     problems.show(folder.problems);
     conflicts.update(folder);
+    settings.update(folder.settings);
     problemList.hidden = folder.problems.length === 0;
     text(more, folder.problems_total > folder.problems.length ? `${count(folder.problems_total - folder.problems.length, "more path")} not shown.` : "");
     members.show(folder.members);
@@ -190,7 +170,7 @@ export default {
     ], (f) => f.id, "cards");
     table.onRow = (tr, folder) => tr.classList.toggle("pointed", folder.id === chosen);
     const none = h("p", { class: "empty", hidden: true },
-      "No synced folders yet. Add a directory of this machine and invite your other devices, or join a folder with a ticket from one of them.");
+      "No synced folders yet. Add a directory of this machine and share it with your other devices. A folder that another device offers appears here.");
     const slot = h("div");
     function choose(id) {
       const folder = folders.find((f) => f.id === id) ?? folders[0];
@@ -208,12 +188,15 @@ export default {
       attribute(table.element, "hidden", folders.length === 0);
       choose(chosen);
     }
-    const adding = addFolderControls((folder) => {
+    function onAdded(folder) {
       chosen = folder.id;
       return refresh();
-    });
-    main.append(h("div", { class: "title" }, h("h1", {}, "Folders"), adding), h("section", { "aria-label": "Folders" }, table.element, none), slot);
+    }
+    const offers = offerList();
+    main.append(h("div", { class: "title" }, h("h1", {}, "Folders"), h("p", { class: "buttons" }, addFolderButton(onAdded, { class: "main" }), joinFolderButton(onAdded))),
+      offers.element, h("section", { "aria-label": "Folders" }, table.element, none), slot);
     refresh().catch((error) => toast(sentence(error.message), true));
-    return repeat(refresh, 1000);
+    const stops = [repeat(refresh, 1000), offers.stop];
+    return () => stops.forEach((stop) => stop());
   },
 };

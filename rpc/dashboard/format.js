@@ -28,6 +28,7 @@ export function span(n) {
 export const ago = (n) => (n === null ? "never" : n < 1500 ? "just now" : `${span(n)} ago`);
 export const until = (second) => (second * 1000 > Date.now() ? `in ${span(second * 1000 - Date.now())}` : "expired");
 export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
+export const date = (second) => new Date(second * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" });
 export const count = (n, one, many = `${one}s`) => `${n.toLocaleString("en")} ${n === 1 ? one : many}`;
 export const short = (id) => `${id.slice(0, 8)}…`;
 

@@ -1,15 +1,17 @@
 // home.js - the first page, which shows the problems, the synced folders, the devices and the running transfers.
 
 import { collectProblems } from "./attention.js";
-import { listDevices, pollDevices } from "./devices.js";
+import { listDevices, pollDevices, resourceName } from "./devices.js";
 import { h, text, attribute, keyed } from "./dom.js";
 import { exchangeList, isOpen } from "./exchanges.js";
 import { transferList } from "./files.js";
 import { folderName, folderState, folderUrl } from "./folders.js";
 import { bytes, clock, count } from "./format.js";
+import { offerList } from "./offers.js";
 import { addressToShare } from "./overview.js";
 import { state, watch, repeat } from "./state.js";
 
+const DEVICES_SHOWN = 10;
 const ERRANDS = [
   ["#/folders", "Sync a folder", "Keep a directory equal on several devices."],
   ["#/send", "Send or receive", "Copy files once, with a short code."],
@@ -44,7 +46,8 @@ function folderItem(folder) {
     note: `${count(folder.files, "file")}, ${bytes(folder.bytes)}${folder.members.length ? `, ${count(folder.members.length, "other member")}, ${reached} reached` : ""}` };
 }
 
-const deviceItem = (device) => ({ ...device, title: device.label, href: "#/devices", note: device.folders.join(", ") });
+const deviceItem = (device) => ({ ...device, title: device.label, href: "#/devices",
+  note: device.permissions.filter((p) => p.kind !== "network" && !p.invitation).map(resourceName).join(", ") });
 
 const isUnused = (devices) => (state.folders?.length ?? 0) + devices.length + (state.files?.length ?? 0) === 0;
 
@@ -56,6 +59,7 @@ function headlineOf(problems, devices) {
     return ["gone", "The node does not respond", `This page shows its state at ${clock(state.heard ?? Date.now())}. After a restart, run ghostnet dashboard to get a new link.`];
   if (problems.length > 0)
     return [problems.some((p) => p.status === "fail") ? "fail" : "warn", `${count(problems.length, "thing needs", "things need")} attention`, lead];
+  if (state.offers.length > 0) return ["ok", `${count(state.offers.length, "folder is", "folders are")} offered to you`, lead];
   if (isUnused(devices))
     return ["ok", "Welcome to ghostnet", "This node is running. Choose a task to begin."];
   if (folders.some((folder) => ["syncing", "scanning"].includes(folder.state))) return ["ok", "Syncing", lead];
@@ -68,17 +72,17 @@ export default {
   show(main) {
     const dot = mark(), title = h("h1", {}, "…"), lead = h("p", { class: "lead" });
     const attention = panel("Needs attention"), folders = panel("Folders", "No folder is synced yet."), devices = panel("Devices", "No device is paired yet.");
-    const transfers = transferList(0), exchanges = exchangeList("Running exchanges", isOpen);
+    const transfers = transferList(0), exchanges = exchangeList("Running exchanges", isOpen), offers = offerList();
     let problems = [];
     attention.element.classList.add("attention");
     function show() {
-      const known = listDevices(), [status, heading, words] = headlineOf(problems, known);
+      const known = listDevices().filter((device) => !device.removed), [status, heading, words] = headlineOf(problems, known);
       attention.element.hidden = problems.length === 0;
       attention.show(problems.map((p) => ({ ...p, id: p.href + p.subject + p.words, title: p.subject })));
       folders.element.hidden = state.folders === null; // A read-only token cannot list the folders.
       folders.element.parentElement.hidden = isUnused(known);
       folders.show((state.folders ?? []).map(folderItem));
-      devices.show(known.map(deviceItem));
+      devices.show(known.slice(0, DEVICES_SHOWN).map(deviceItem));
       transfers.update();
       if (!state.node && state.live !== false) return;
       attribute(dot, "data-status", status);
@@ -90,11 +94,11 @@ export default {
       show();
     }
     const stops = [];
-    main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), attention.element,
+    main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), offers.element, attention.element,
       h("div", { class: "halves" }, folders.element, devices.element), transfers.element, exchanges.element,
       h("ul", { class: "errands", "aria-label": "Tasks" }, ERRANDS.map(([href, name, words]) => h("li", {}, h("a", { href }, h("b", {}, name), h("span", {}, words))))),
       h("section", { "aria-label": "This device" }, h("h2", {}, "This device"), ...addressToShare(stops)));
-    stops.push(pollDevices(), exchanges.stop, watch("node peers live transfers", show), watch("folders files nat codes", check), repeat(check, 5000));
+    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers access offers", show), watch("folders files nat codes", check), repeat(check, 5000));
     return () => stops.forEach((stop) => stop());
   },
 };

@@ -95,9 +95,10 @@ class Editor {
 // Creates the key browser for `space`, which is "own" or a space id, and returns {element, end}.
 // `empty` is the text for a space without keys. The optional `changes` list receives every change.
 export function keys(space, empty, writable = true, changes = null) {
-  let most = 100, asked = 0, timer = null;
+  let most = 100, asked = 0, timer = null, previews = new Map();
+  const previewOf = (entry) => previews.get(`${entry.version} ${entry.key}`);
   const table = new Table("Keys", [
-    { name: "Key", kind: "most", sort: (e) => e.key, cell: (e) => e.key },
+    { name: "Key", kind: "most", sort: (e) => e.key, stamp: previewOf, cell: (e) => h("span", {}, e.key, h("code", { class: "label preview" }, previewOf(e))) },
     { name: "Size", kind: "number", sort: (e) => e.size, cell: (e) => bytes(e.size) },
     { name: "Version", kind: "number extra", sort: (e) => e.version, cell: (e) => e.version },
     { name: "Expires", kind: "number extra", sort: (e) => e.expires, cell: (e) => (e.expires ? until(e.expires) : "never") },
@@ -130,7 +131,7 @@ export function keys(space, empty, writable = true, changes = null) {
   }));
   const incomplete = h("p", { class: "note", hidden: true }, "This replica has never synced or was damaged, so keys may be missing.");
   async function load() {
-    const turn = ++asked, answer = await api.get(`/v1/kv/${space}?limit=${most}&prefix=${encodeURIComponent(begin.value)}`);
+    const turn = ++asked, query = `?limit=${most}&prefix=${encodeURIComponent(begin.value)}`, answer = await api.get(`/v1/kv/${space}${query}`);
     if (turn !== asked) return; // A newer request has replaced this one.
     const shown = answer.entries.length;
     table.show(answer.entries);
@@ -143,6 +144,11 @@ export function keys(space, empty, writable = true, changes = null) {
     attribute(incomplete, "hidden", !answer.incomplete);
     text(note, `Showing the first ${count(shown, "key")}. `);
     attribute(all, "hidden", most === 1000);
+    if (space === "own") return; // Own keys have no listing with values.
+    const { entries } = await api.get(`/v1/spaces/${space}/entries${query}`);
+    if (turn !== asked) return;
+    previews = new Map(entries.map((e) => [`${e.version} ${e.key}`, textOf(Uint8Array.from(atob(e.value_base64), (c) => c.charCodeAt(0)))?.slice(0, 200) ?? "binary data"]));
+    table.show(answer.entries);
   }
   const editor = new Editor(`/v1/kv/${space}/`, space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.", load);
   if (!writable) editor.readOnly();

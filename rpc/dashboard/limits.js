@@ -52,28 +52,42 @@ function editor(limit, keep, onChanged) {
   }) }, value, save);
 }
 
+// Returns the settings that come from the node's environment. A read-only token cannot list them.
+const loadEnvironment = () => api.get("/v1/config").then(({ settings }) => settings.filter((s) => s.source === "environment"), () => []);
+const settingOf = (limit) => (limit.name === "connections" ? "connections-max" : limit.name);
+
+const environmentSection = (settings) => h("section", { class: "narrow", "aria-label": "Environment", hidden: settings.length === 0 }, h("h2", {}, "Settings from the environment"),
+  h("p", { class: "note" }, "The dashboard and config.ini cannot change these settings. Change their GHOSTNET_SET_ variables, and restart the node."),
+  h("dl", { class: "facts" }, settings.map((s) => h("div", {}, h("dt", {}, `${s.section}.${s.name}`), h("dd", { class: "long" }, s.value)))));
+
 export default {
   path: "/limits",
   needs: "/v1/limits",
   title: "Limits",
   show(main) {
+    let environment = null;
+    const isFixed = (limit) => environment.some((s) => s.name === settingOf(limit) && (s.section === "limits" || s.name.endsWith("-max")));
     const idle = h("p", { class: "note" }), keep = h("input", { type: "checkbox", checked: true });
     const table = new Table("Limits", [
       { name: "Limit", kind: "most wrap", stamp: (l) => l.name, cell: (l) => h("span", {}, h("b", {}, WORDS[l.name]?.[0] ?? l.name), " ", h("small", { class: "label" }, WORDS[l.name]?.[1] ?? l.help)) },
       { name: "Now", kind: "number", sort: (l) => l.value, cell: (l) => (l.value ? amount(l.value, l.unit) + (l.scheduled ? " (scheduled)" : "") : "none") },
       { name: "Used", kind: "number extra", sort: (l) => l.used ?? -1, cell: (l) => (l.used === null ? "" : amount(l.used, l.unit)) },
       { name: "", label: "State", stamp: (l) => l.binds, cell: (l) => h("span", { "data-status": l.binds && "warn" }, l.binds ? "reached" : "") },
-      { name: "New limit", stamp: (l) => l.value, cell: (l) => editor(l, keep, show) },
+      { name: "New limit", stamp: (l) => l.value, cell: (l) => (isFixed(l) ? "Set by the environment" : editor(l, keep, show)) },
     ], (l) => l.name, "cards");
     function show({ limits, idle_month: month }) {
       table.show(limits);
       text(idle, month === null ? "Idle traffic has not been measured yet. The measurement needs two minutes without transfers." : `Idle traffic is about ${bytes(month)} per month.`);
       attribute(idle, "hidden", false);
     }
-    const load = async () => show(await api.get("/v1/limits"));
+    const fixed = h("div");
+    async function load() {
+      if (!environment) fixed.replaceChildren(environmentSection(environment = await loadEnvironment()));
+      show(await api.get("/v1/limits"));
+    }
     main.append(h("h1", {}, "Limits"), h("div", {}, h("p", {}, "Enter a size such as 200kB, 2MB or 50GB, or leave a field empty for no limit."),
       h("label", { class: "entry" }, keep, h("span", {}, "Save changes, so that they survive a restart"))),
-      table.element, idle);
+      table.element, idle, fixed);
     load().catch((error) => toast(error.message, true));
     return repeat(load, 3000);
   },

@@ -8,7 +8,12 @@ import { buildNavigation, selectPage } from "./nav.js";
 import { state, watch, follow, repeat } from "./state.js";
 
 const main = document.getElementById("main"), nav = document.getElementById("nav"), live = document.getElementById("live");
-let leave = null;
+let leave = null, title = null;
+
+function showHost() {
+  text(document.getElementById("host"), state.node?.host);
+  document.title = [title, state.node?.host, "ghostnet"].filter(Boolean).join(" – ");
+}
 
 function show() {
   const [path] = location.hash.slice(1).split("?");
@@ -16,7 +21,8 @@ function show() {
   leave?.();
   clearToasts();
   main.replaceChildren();
-  document.title = page.path === "/" ? "ghostnet" : `${page.title} – ghostnet`;
+  title = page.path !== "/" && page.title;
+  showHost();
   leave = page.show(main);
   scrollTo(0, 0);
 }
@@ -66,6 +72,7 @@ async function start() {
   if (started) return;
   started = true;
   watch("live", showState);
+  watch("node", showHost);
   follow();
   repeat(loadNames, 5000); // No event reports a change of names.
 }

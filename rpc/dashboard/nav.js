@@ -1,7 +1,6 @@
 // nav.js - the list of pages, and the navigation that shows them in one row and a menu.
 
 import { h, attribute } from "./dom.js";
-import access from "./access.js";
 import devices from "./devices.js";
 import files from "./files.js";
 import folders from "./folders.js";
@@ -24,7 +23,7 @@ const ROW = [home, folders, files, send, devices]; // A phone has room for five 
 const MENU = {
   Data: [spaces, topics, streams],
   DHT: [overview, peers, swarm, lookup, values],
-  Node: [access, limits, tokens, logs],
+  Node: [limits, tokens, logs],
 };
 
 const nav = document.getElementById("nav"), summary = h("summary", {}, "More"), menu = h("details", { class: "menu" }, summary);

@@ -1,6 +1,6 @@
 // overview.js - the Overview page, which shows the node's health, reachability and recent activity.
 
-import { h, text, attribute, keyed, copyButton } from "./dom.js";
+import { h, text, attribute, keyed, copyButton, sentence } from "./dom.js";
 import { bytes, ms, span, count, short, clock, until } from "./format.js";
 import { Chart } from "./chart.js";
 import { nameOf, peerName } from "./names.js";
@@ -20,7 +20,7 @@ const MAINLINE = { off: "Off", publishing: "Publishing", published: "Peers can f
 
 function healthOf(node, nat) {
   if (state.live === false) return ["gone", "The node does not respond"];
-  if (!node.ready) return ["warn", "Joining the network"];
+  if (node.not_ready) return ["warn", "Not ready"];
   if (node.health?.isolated) return ["fail", "Isolated: no peer responds"];
   if (nat.checks.some((c) => c.status === "fail")) return ["fail", "A health check has failed"];
   if (node.peers === 0) return ["warn", "No peers known"];
@@ -52,7 +52,7 @@ function headline(stop) {
       return;
     }
     const size = state.node.network_size > state.node.peers + 1 ? ` The network has about ${count(state.node.network_size, "node")}.` : "";
-    text(more, REACH[state.nat.reachability] + size);
+    text(more, state.node.not_ready ? sentence(state.node.not_ready) : REACH[state.nat.reachability] + size);
   }));
   return h("div", { class: "headline" }, mark, h("div", {}, title, more));
 }
@@ -108,9 +108,17 @@ function activity(stop) {
   return h("section", { "aria-labelledby": "activity" }, h("h2", { id: "activity" }, "Recent activity"), none, list);
 }
 
-function finding(check) {
-  return h("li", { "data-status": check.status }, h("span", { class: "mark", "aria-hidden": "true" }),
-    h("div", {}, h("p", {}, h("b", {}, check.name), " ", check.text), check.advice && h("p", { class: "advice" }, "Advice: ", check.advice)));
+const CHECKS = { udp4: "IPv4", udp6: "IPv6", nat: "NAT", mtu: "Packet size", portmap: "Port mapping" };
+const SUBJECTS = { folder: "a synced folder", offer: "a folder offer", spaces: "a space", files: "a file", store: "the database", bootstrap: "joining the network",
+  kad: "the DHT", gossip: "a topic", reach: "a connection", udp: "the UDP socket", clock: "the clock", api: "the API", config: "the settings" };
+
+// The check "recently" quotes a log line, which is shown only on request.
+function finding({ name, status, text: words, advice }) {
+  const [, when, line, area] = (name === "recently" && /^(.*?): ((\w+).*)$/s.exec(words)) || [];
+  const title = line ? `A problem with ${SUBJECTS[area] ?? "the node"}` : CHECKS[name] ?? name[0].toUpperCase() + name.slice(1);
+  return h("li", { "data-status": status }, h("span", { class: "mark", "aria-hidden": "true" }),
+    h("div", {}, h("b", {}, title), h("p", {}, sentence(when ?? words)), advice && h("p", { class: "advice" }, sentence(advice)),
+      line && h("details", {}, h("summary", {}, "Log line"), h("code", { class: "long" }, line))));
 }
 
 function findings(stop) {

@@ -23,10 +23,10 @@ function actions(peer) {
     const pong = await api.ask("POST", `/v1/peers/${peer.id}/ping`);
     toast(`${nameOf(peer.id)} responded in ${ms(pong.rtt_ms)}.`);
   }));
-  const forget = h("button", { type: "button", class: "quiet" }, "Forget");
+  const forget = h("button", { type: "button", class: "quiet" }, "Drop route");
   forget.addEventListener("click", act(forget, async () => {
     await api.ask("DELETE", `/v1/peers/${peer.id}`);
-    toast(`Forgot ${nameOf(peer.id)}. The peer is added again if it contacts this node.`);
+    toast(`${nameOf(peer.id)} has left the routing table until its next contact. To end its access, remove it on the page Devices.`);
   }));
   return h("span", { class: "actions flexible" }, ping, renameButton("peer", peer, loadPeers), peer.in_table && forget, copyButton(`${peer.id}@${peer.address}`, "the peer's address"));
 }

@@ -21,10 +21,10 @@ class Picker {
     this.list = h("ul", { class: "picks", "aria-label": "Entries" });
     this.note = h("div", { class: "note" });
     this.problem = h("p", { class: "problem", role: "alert" });
-    this.name = options.name !== undefined && h("input", { type: "text", required: true, pattern: "[^\\/]+", autocomplete: "off", value: options.name });
+    this.name = options.name !== undefined && h("input", { type: "text", required: !options.optional, pattern: "[^\\/]+", autocomplete: "off", value: options.name });
     this.submit = h("button", { class: "main" });
     this.create = h("button", { type: "button", hidden: options.selects, onclick: () => this.run(() => this.createDirectory()) }, "New directory");
-    this.choice = h("div", { class: "choice" }, this.name && field("Save under this name", this.name), options.fields, options.note && h("p", { class: "note" }, options.note));
+    this.choice = h("div", { class: "choice" }, this.name && field("Save under this name", this.name, options.optional && "Leave the name empty to use the open directory itself."), options.fields, options.note && h("p", { class: "note" }, options.note));
     this.buttons = h("p", { class: "buttons" }, this.submit, this.create);
     this.form = h("form", { onsubmit: (event) => {
       event.preventDefault();
@@ -99,14 +99,14 @@ class Picker {
 
   async choose() {
     if (this.root === null) return;
-    const names = this.name ? [this.name.value] : [...this.selected];
+    const names = this.name ? [this.name.value].filter(Boolean) : [...this.selected];
     const paths = names.length ? names.map((name) => join(this.path, name)) : [this.path];
     if (await this.options.onChoose(paths, this.entries) !== false) this.dialog.close();
   }
 }
 
-// Shows the dialog. The options are {title, verb, onChoose, selects, name, fields, note}. With `selects`, the user can select
-// entries. With `name`, the user enters the name of a new entry. Otherwise the choice is the directory that is shown.
+// Shows the dialog. The options are {title, verb, onChoose, selects, name, optional, fields, note}. With `selects`, the user can select
+// entries. With `name`, the user enters the name of a new entry, which may be `optional`. Otherwise the choice is the directory that is shown.
 // onChoose(paths, entries) carries out the choice. If it throws an error or returns false, the dialog stays open.
 export async function pick(options) {
   const picker = new Picker(options);

@@ -1,7 +1,7 @@
-// removal.js - the dialogue that shows the plan for removing a device, carries it out, and offers a new network key.
+// removal.js - the dialog that shows the plan for removing a device, carries it out, and offers a new network key.
 
 import * as api from "./api.js";
-import { h, act } from "./dom.js";
+import { h, act, showDialog } from "./dom.js";
 import { short } from "./format.js";
 import { nameOf } from "./names.js";
 import { rotateKey } from "./rotation.js";
@@ -23,21 +23,21 @@ function memberLine(step, member) {
 
 function stepList(report) {
   if (report.steps.length === 0) return h("p", {}, "This node knows of no permission of that device.");
-  return h("ul", { class: "steps" }, report.steps.map((step) => h("li", {}, h("b", {}, `${STATES[step.state]}: `), `${describe(step)}: ${step.detail}`,
+  return h("ul", { class: "steps" }, report.steps.map((step) => h("li", {}, h("b", { class: "long" }, describe(step)), `${STATES[step.state]}: ${step.detail}`,
     h("ul", {}, step.members.filter((member) => member.state !== "removed").map((member) => memberLine(step, member)),
       step.holders.map((holder) => h("li", {}, `${labelOf(holder)} also loses the ticket`))))));
 }
 
 function showResult(output, result) {
   const rotation = h("div");
-  output.replaceChildren(h("h2", {}, result.complete ? `Removed ${nameOf(result.peer)}` : `${nameOf(result.peer)} still has some access`), stepList(result),
+  output.replaceChildren(h("h3", {}, result.complete ? `Removed ${nameOf(result.peer)}` : `${nameOf(result.peer)} still has some access`), stepList(result),
     h("p", {}, "The device keeps the data that it already has. Tickets and tokens that this node has not seen it use stay valid. Repeat the removal on each of your other nodes."),
     ...(result.network_key ? [h("p", {}, "The device still has the network key. ",
       h("button", { type: "button", onclick: act(null, () => rotateKey([result.peer], rotation)) }, "Rotate the network key")), rotation] : []));
 }
 
-// Shows the plan in `output`, and calls `onRemoved` after the user has confirmed it.
-export async function planRemoval(peer, output, onRemoved) {
+// Shows the plan in a dialog, and calls `onRemoved` after the user has confirmed it.
+export async function planRemoval(peer, onRemoved) {
   const plan = await api.ask("POST", "/v1/access/remove", { peer, dry_run: true });
   const rekeys = plan.steps.filter((step) => step.members.length > 0);
   for (const step of rekeys) step.chosen = new Set(step.members.filter(isRecipient).map((member) => member.id));
@@ -46,7 +46,6 @@ export async function planRemoval(peer, output, onRemoved) {
     showResult(output, await api.ask("POST", "/v1/access/remove", { peer, confirmed }));
     await onRemoved();
   }) }, "Remove the device");
-  output.replaceChildren(h("h2", {}, `Plan for ${nameOf(peer)}`), stepList(plan),
-    h("p", {}, remove, " ", h("button", { type: "button", onclick: () => output.replaceChildren() }, "Cancel")));
-  output.focus();
+  const output = h("div", { class: "choice" }, stepList(plan), h("p", {}, remove));
+  showDialog(`Remove ${nameOf(peer)}`, "small", output);
 }

@@ -53,7 +53,7 @@ export async function rotateKey(without, output) {
 // Returns {element, show}. `show` receives the known devices as {id, label}.
 export function rotationSection() {
   const without = h("select"), button = h("button", {}, "Rotate the key"), output = h("div", { role: "status" });
-  const element = h("section", { class: "narrow", "aria-label": "Network key", hidden: true }, h("h2", {}, "Network key"),
+  const element = h("details", { class: "narrow", hidden: true }, h("summary", {}, "Network key"),
     h("form", { onsubmit: act(button, () => rotateKey(without.value ? [without.value] : [], output)) },
       field("Device to lock out", without, "The other named devices get a new key. You see the list before anything changes."), button, output));
   const show = (devices) => {

@@ -3,14 +3,14 @@
 import * as api from "./api.js";
 import { Changes } from "./changes.js";
 import { conflicts } from "./conflicts.js";
-import { h, text, attribute, act, copyButton, field, toast, confirm, showDialog } from "./dom.js";
+import { h, text, attribute, act, field, toast, confirm, showDialog } from "./dom.js";
 import { ago, short, span } from "./format.js";
 import { keys } from "./keys.js";
 import { renameButton } from "./names.js";
-import { qrButton } from "./qr.js";
 import { rekeySection } from "./rekey.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
+import { ticketButton } from "./ticket.js";
 
 const ROLES = { owner: "owner", writer: "writer", reader: "reader", keeper: "storage only" };
 
@@ -37,21 +37,6 @@ function newForms(onNew) {
     ticket.value = "";
     toast(`Joined the space. Its keys will arrive when a member responds.${unnamed}`);
   }) }, field("Join with a ticket", ticket), join), h("div", { class: "invite" }, field("Access", kind), make));
-}
-
-function inviteForm(space, onMade) {
-  const right = h("select", {}, space.role !== "keeper" && h("option", { value: "read" }, "Read"), space.role === "owner" && [h("option", { value: "write" }, "Write"), h("option", { value: "owner" }, "Owner")], space.sealed && h("option", { value: "keep" }, "Storage only"));
-  const who = h("input", { type: "text", autocomplete: "off" }), whom = field("Writer's name", who, "The name identifies the writer if you revoke the permission later.");
-  const button = h("button", {}, "Create a ticket"), ticket = h("code", { class: "long" });
-  whom.hidden = true;
-  right.addEventListener("change", () => { whom.hidden = right.value !== "write"; });
-  const result = h("div", { class: "copyable", hidden: true }, ticket, copyButton(() => ticket.textContent, "the ticket"), qrButton(() => ticket.textContent, "the ticket"));
-  return h("form", { onsubmit: act(button, async () => {
-    const made = await api.ask("POST", `/v1/spaces/${space.id}/tickets`, { right: right.value, ...(right.value === "write" && who.value.trim() && { name: who.value.trim() }) });
-    text(ticket, made.ticket);
-    onMade();
-    result.hidden = false;
-  }) }, h("div", { class: "invite" }, field("Ticket permission", right), whom, button), h("div", { role: "status" }, result));
 }
 
 // Creates the list of a space's writers. The owner also gets buttons that revoke a writer.
@@ -136,7 +121,7 @@ class View {
     this.conflicts = closed ? null : conflicts(space);
     this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, space.name ?? short(space.id))),
       ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, this.conflicts.element, changes.element]),
-      this.members.element, inviteForm(space, who.load), who.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
+      this.members.element, h("p", {}, ticketButton("space", space, space.name ?? short(space.id), who.load)), who.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
   }
 
   close() {

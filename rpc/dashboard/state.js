@@ -14,6 +14,9 @@ export const state = {
   transfers: new Map(),
   files: null,
   folders: null, // No event reports the synced folders, so the pages that show them call loadFolders.
+  access: null, // The devices, permissions and tickets, which loadAccess updates.
+  offers: [], // The folders that other devices have offered, which loadOffers updates.
+  replicas: [],
   codes: [], // The exchanges with a code, oldest first, which loadCodes updates.
   samples: [],
   lookups: [], // Newest first. Each element is {number, id, kind, target, at, hops: [], done}
@@ -58,10 +61,19 @@ export function repeat(load, ms) {
   return () => clearInterval(timer);
 }
 
+// Works like repeat, and also calls `load` immediately.
+export function poll(load, ms) {
+  load().catch(() => {});
+  return repeat(load, ms);
+}
+
 export const loadNode = async () => set("node", { ...await api.get("/v1/node"), asked: Date.now() });
 export const loadNat = async () => set("nat", await api.get("/v1/nat"));
 export const loadFiles = async () => set("files", (await api.get("/v1/files")).files);
 export const loadFolders = async () => set("folders", (await api.get("/v1/folders")).folders);
+export const loadAccess = async () => set("access", await api.get("/v1/access"));
+export const loadOffers = async () => set("offers", (await api.get("/v1/offers")).offers);
+export const loadReplicas = async () => set("replicas", (await api.get("/v1/replicas")).replicas);
 export const loadCodes = async () => set("codes", (await api.get("/v1/codes")).codes);
 export const loadPeers = async () => set("peers", new Map((await api.get("/v1/peers")).peers.map((p) => [p.id, { ...p, asked: Date.now() }])));
 
@@ -168,5 +180,6 @@ export function follow() {
     setLive(live);
   });
   repeat(loadNat, 30000);
+  repeat(async () => state.node?.not_ready && loadNode(), 2000);
   repeat(loadNode, 30000); // The feed does not report changes of the node's health.
 }

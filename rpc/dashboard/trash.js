@@ -1,53 +1,62 @@
-// trash.js - the dialog that lists the trash of a synced folder, and restores its files.
+// trash.js - the dialog that lists the trash of a synced folder, and restores a directory or a version of a file.
 
 import * as api from "./api.js";
-import { h, text, field, sentence, showDialog } from "./dom.js";
-import { bytes, count } from "./format.js";
+import { h, act, actionButton, text, field, showDialog } from "./dom.js";
+import { bytes, count, date } from "./format.js";
 import { Table } from "./table.js";
 
-// The node restores the newest version of a path, so the list has one row for each path.
-function newestVersions(files) {
+// Returns a row for each directory that contains some of `files`. The path of such a row ends with a slash.
+function directoriesOf(files) {
   const rows = new Map();
-  for (const file of [...files].sort((a, b) => a.trashed_at - b.trashed_at)) rows.set(file.path, { ...file, versions: (rows.get(file.path)?.versions ?? 0) + 1 });
+  for (const file of files.filter((f) => !f.damaged))
+    for (const { index } of file.path.matchAll(/\//g)) {
+      const path = file.path.slice(0, index + 1), row = rows.get(path) ?? { path, escaped: file.escaped, files: 0, size: 0 };
+      rows.set(path, { ...row, files: row.files + 1, size: row.size + file.size, trashed_at: file.trashed_at });
+    }
   return [...rows.values()];
 }
 
 // `folder` is {id}, and `onRestored` is called after a file has been restored.
 export async function browseTrash(folder, onRestored) {
-  const status = h("p", { role: "status" }), note = h("p", { class: "note" });
-  const filter = h("input", { type: "search", spellcheck: "false", autocomplete: "off" });
-  const report = (words, isProblem = false) => {
-    text(status, sentence(words));
-    status.classList.toggle("problem", isProblem);
-  };
-  async function restore(path) {
-    const url = `/v1/folders/${folder.id}/restore`;
-    // The listing escapes a path that has unprintable bytes, but does not mark such a path.
-    const done = await api.ask("POST", url, { path }).catch((error) => {
-      if (error.code !== "NOT_FOUND" || !/%[0-9A-F]{2}/.test(path)) throw error;
-      return api.ask("POST", url, { path, escaped: true });
+  let rows = [], isPartial = false;
+  const status = h("p", { role: "status" }), note = h("p", { class: "note" }), older = h("button", {}, "Search older files");
+  const filter = h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: show });
+  const list = (path) => api.get(`/v1/folders/${folder.id}/trash${api.pathQuery({ path })}`);
+  async function restore({ path, escaped, version }) {
+    text(status, "");
+    const { files } = await api.ask("POST", `/v1/folders/${folder.id}/restore`, { path, escaped, version }).catch((error) => {
+      throw error.code === "NOT_FOUND" && !version ? new Error(`no file is missing from ${path}. Open the directory to restore an earlier version`) : error;
     });
-    report(done.files > 0 ? `Restored ${path}` : `${path} was not restored`, done.files === 0);
+    text(status, version ? `Restored ${path}.` : `Restored ${count(files, "file")} in ${path}`);
     await Promise.all([load(), onRestored()]);
   }
+  const nameOf = (row) => (row.version ? row.path + (row.damaged ? " (damaged)" : "") : actionButton(`${row.path} (${count(row.files, "file")})`, () => {
+    filter.value = row.path;
+    return load();
+  }, { class: "quiet" }));
   const table = new Table("Files in the trash", [
-    { name: "File", kind: "most wrap", sort: (f) => f.path, cell: (f) => f.path + (f.versions > 1 ? ` (${count(f.versions, "version")})` : "") + (f.damaged ? " (damaged)" : "") },
-    { name: "Size", kind: "number", sort: (f) => f.size, cell: (f) => bytes(f.size) },
-    { name: "Removed", sort: (f) => -f.trashed_at, cell: (f) => new Date(f.trashed_at * 1000).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "short" }) },
-    { name: "", stamp: (f) => f.path, cell: (f) => h("span", { class: "actions" }, h("button", { type: "button", class: "quiet", "aria-label": `Restore ${f.path}`,
-      onclick: () => restore(f.path).catch((error) => report(error.message, true)) }, "Restore")) },
-  ], (f) => f.path, "cards");
+    { name: "Name", kind: "most wrap", sort: (r) => r.path, stamp: (r) => r.files, cell: nameOf },
+    { name: "Size", kind: "number", sort: (r) => r.size, cell: (r) => bytes(r.size) },
+    { name: "Deleted or replaced", sort: (r) => -r.trashed_at, cell: (r) => date(r.trashed_at) },
+    { name: "", cell: (r) => h("span", { class: "actions" }, actionButton("Restore", () => restore(r), { class: "quiet", "aria-label": `Restore ${r.path}` })) },
+  ], (r) => r.version ?? r.path, "cards");
   table.by = 2;
+  function show() {
+    const words = filter.value.trim().toLowerCase();
+    table.show(rows.filter((row) => (words ? row.path.toLowerCase().includes(words) : !/\/./.test(row.path))));
+    table.element.hidden = table.rows.length === 0;
+    older.hidden = !isPartial;
+    text(note, (table.element.hidden ? "No files were found. A file that you delete on this machine is in the trash of the other members."
+      : "A directory gets back its deleted files. If a file still exists, the version is restored beside it, with “restored” in its name.")
+      + (isPartial ? " Only the newest files are listed. To find older files, enter the full path of a directory or file." : ""));
+  }
   async function load() {
-    const { files, more } = await api.get(`/v1/folders/${folder.id}/trash?path=${encodeURIComponent(filter.value.trim())}`);
-    table.show(newestVersions(files));
-    table.element.hidden = files.length === 0;
-    text(note, files.length === 0 ? `The trash has no files${filter.value ? " under this path" : ""}. A file that you delete on this machine is in the trash of the other members.`
-      : `If a file still exists, its previous version is restored beside it.${more ? " Not all files are shown. Enter a directory to narrow the list." : ""}`);
+    const newest = await list(""), path = filter.value.trim(), below = newest.more && path ? (await list(path)).files : [];
+    const files = [...new Map([...below, ...newest.files].map((file) => [file.version, file])).values()];
+    rows = [...directoriesOf(files), ...files.reverse()];
+    isPartial = newest.more;
+    show();
   }
   await load();
-  showDialog("Trash", "trash", h("form", { class: "line", onsubmit: (event) => {
-    event.preventDefault();
-    load().catch((error) => report(error.message, true));
-  } }, field("Only this directory or file", filter), h("button", {}, "Filter")), status, table.element, note);
+  showDialog("Trash", "trash", h("form", { class: "line", onsubmit: act(older, load) }, field("Search", filter), older), status, table.element, note);
 }

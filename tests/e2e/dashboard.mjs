@@ -134,7 +134,7 @@ async function aSpaceIsMadeAndFilled() {
   await editor.getByLabel("Key").fill("menu/monday");
   await editor.getByLabel("Value").fill("soup");
   await button("Save").click();
-  await row("menu/monday").waitFor();
+  await row("menu/monday").getByText("soup").waitFor();
   await page.getByRole("log", { name: "Latest changes" }).getByText(/^menu\/monday (= soup|set)$/).waitFor(); // "set": before the page listened
   const [{ id }] = (await (await ask("GET", "/v1/spaces")).json()).spaces;
   await Promise.all(Array.from({ length: 12 }, (_, i) => ask("PUT", `/v1/kv/${id}/guest-${i}.`, "x")));
@@ -157,14 +157,20 @@ async function aSpaceIsMadeAndFilled() {
   assert.equal(await (await ask("GET", `/v1/kv/${id}/menu/tuesday`)).text(), "rice\n");
   assert.equal(await (await ask("GET", `/v1/kv/${id}/menu/colour`)).text(), "#fff");
   assert.equal((await ask("GET", `/v1/kv/${id}/menu/friday`)).status, 404);
-  await page.getByLabel("Ticket permission").selectOption("write");
   await button("Create a ticket").click();
-  await sees(/^ghostspace:/);
+  await page.getByLabel("Permission").selectOption("write");
+  await page.getByLabel("Writer's name").fill("Anna");
+  await button("Create the ticket").click();
+  await sees(/^Read and write: .*, for Anna$/);
   await button("QR code of the ticket").click();
   await page.getByRole("img", { name: "QR code of the ticket" }).waitFor();
+  await button("Close").last().click();
+  await page.getByLabel("Permission").selectOption("read");
+  await page.getByText(/^ghostspace:/).first().waitFor({ state: "detached" });
+  await page.getByRole("dialog").getByLabel("Expires").selectOption("3600");
+  await button("Create the ticket").click();
+  await sees(/^ghostspace:invite=/);
   await button("Close").click();
-  await page.getByLabel("Writer's name").fill("Anna");
-  await button("Create a ticket").click();
   await page.getByText("Writers", { exact: true }).click();
   await button("Revoke: Anna").click();
   await sees("Anna can no longer write.");
@@ -320,6 +326,7 @@ async function aLimitIsSetAndLifted() {
   await row("total for all peers").getByText("195 KiB/s").waitFor();
   assert.equal(await focused(), "Set Upload rate");
   assert.match(await readFile(process.env.GN_CONFIG, "utf8"), /^up = 200kB$/m);
+  await row("New peers").getByText("Set by the environment").waitFor();
   await page.getByLabel("Save changes").uncheck();
   await page.getByLabel("New limit: Upload rate", { exact: true }).fill("fast");
   await button("Set Upload rate").click();
@@ -345,14 +352,14 @@ async function aTokenIsCreatedAndRevoked() {
 async function aDeviceIsRemovedAndAnInvitationRevoked() {
   const { peers } = await (await ask("GET", "/v1/peers")).json();
   await ask("POST", `/v1/files?name=private&to=${peers[0].id}`, "for one device");
-  await open("Access");
+  await open("Devices");
   await row("share private").getByRole("button", { name: /^Remove / }).click();
-  await sees("share private: stop sharing with the device");
+  await sees("Planned: stop sharing with the device");
   await button("Remove the device").click();
   await page.getByRole("heading", { name: /still has some access$/ }).waitFor();
-  await row("share private").waitFor({ state: "hidden" });
-  await button("Create an invitation").click();
-  await sees(/^ghost(space|folder):invite=/);
+  await button("Close").click();
+  await row("Removed").getByText("No permissions").waitFor();
+  await page.locator("summary").getByText("Tickets and tokens").click();
   await row("for one device").getByRole("button", { name: /^Revoke the invitation/ }).click();
   await row("for one device").waitFor({ state: "hidden" });
 }
@@ -367,11 +374,9 @@ async function aSyncedFolderIsControlled() {
   await open("Folders");
   await row("<b>notes").getByText("No member is reachable").waitFor();
   await row("<i>pipe").waitFor();
-  await row("<u>plan.conflict-").getByRole("button", { name: "Keep the copy" }).click();
-  await button("Keep the copy").waitFor({ state: "hidden" });
-  await page.getByLabel("Invite a member").selectOption("write");
-  await button("Create a ticket").click();
-  await sees(/^ghostfolder:/);
+  await sees("<u>plan.conflict-");
+  await button("Keep this version").click();
+  await button("Keep the deletion").waitFor({ state: "hidden" });
   await page.getByText("Lock out a device").click();
   await button("Rekey").click();
   await sees(/^A removed device keeps what it already has/);

@@ -36,7 +36,7 @@ def people_click_through_the_dashboard():
     if missing():
         return f"SKIPPED: {missing()} (./dev test --all installs it)"
     with Swarm() as swarm:
-        node, other, *_ = swarm.start(4)
+        node, other, *_ = swarm.start(4, env=dict(os.environ, GHOSTNET_SET_LIMITS_NEW_PEERS="500"))
         theirs = json.loads(other.ask("POST", "/v1/files?name=theirs.txt", b"a file of another node\n" * 999, BYTES)[2])
         album = os.path.join(swarm.dir, "album")
         os.mkdir(album)

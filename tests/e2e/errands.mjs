@@ -1,7 +1,7 @@
 // errands.mjs WIDTH SIDES - does every errand by clicking in the dashboards of two nodes. liberrands.py starts this script.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFile, rm, writeFile } from "node:fs/promises";
+import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { axeProblems, layoutProblems, openPage } from "./dashboard_layout.mjs";
 
@@ -22,7 +22,8 @@ async function openSide({ link, data, root }, colorScheme) {
     form: (name) => page.getByRole("form", { name, exact: true }),
     row: (text) => page.getByRole("row").filter({ hasText: text }),
     dialog: page.getByRole("dialog"),
-    allow: () => execFileSync(process.env.GN_PROGRAM, ["dashboard", "-q", "--data-dir", data, "--allow", root]),
+    run: (...words) => execFileSync(process.env.GN_PROGRAM, [...words, "-q", "--data-dir", data]).toString(),
+    allow: () => side.run("dashboard", "--allow", root),
     // Waits until the file has the expected content.
     async has(path, content) {
       for (const end = Date.now() + 60000; await readFile(`${root}/${path}`, "utf8").catch(() => null) !== content; await page.waitForTimeout(100))
@@ -41,7 +42,8 @@ async function openSide({ link, data, root }, colorScheme) {
 }
 
 const [deskSide, laptopSide] = JSON.parse(process.argv[3]);
-const desk = await openSide(deskSide, "light"), laptop = await openSide(laptopSide, "dark");
+const schemes = width > 640 ? ["light", "dark"] : ["dark", "light"]; // Each step is checked in both themes.
+const desk = await openSide(deskSide, schemes[0]), laptop = await openSide(laptopSide, schemes[1]);
 
 async function enterNewDirectory(side, name) {
   side.reply = name;
@@ -77,8 +79,6 @@ async function aDeviceIsPaired() {
   await desk.inspect("pair-code");
   await form.getByLabel("Code", { exact: true }).fill(code);
   await form.getByLabel("Name of this device").fill("laptop");
-  await form.getByText("The other device is in another network").click();
-  await form.getByLabel("A public node that both devices can reach").fill(deskSide.listen);
   await laptop.click("Pair");
   await desk.sees("Give the key of the network 'home' to laptop");
   await desk.inspect("pair-question");
@@ -94,63 +94,102 @@ async function aDeviceIsPaired() {
   await laptop.row("desk").getByText(/^(Online|Connected)$/).waitFor();
 }
 
-async function aFolderIsAddedAndJoined() {
-  await Promise.all([desk.open("Folders"), laptop.open("Folders")]);
+async function aFolderIsOfferedAndAccepted() {
+  await laptop.open("Home");
+  await desk.click("Share a folder with laptop");
   await desk.click("Add a folder");
   await desk.click("Notes/");
   await desk.click("Sync Notes/");
-  await desk.page.getByLabel("Invite a member").selectOption("write");
-  await desk.click("Create a ticket");
-  const ticket = await desk.page.getByText(/^ghostfolder:/).textContent();
-  await laptop.click("Join a folder");
-  await enterNewDirectory(laptop, "Notes");
-  await laptop.page.getByLabel("Ticket", { exact: true }).fill(ticket.slice(0, 40));
-  await laptop.click("Sync into Notes/");
-  await laptop.dialog.getByRole("alert").getByText(/ticket/).waitFor();
-  await laptop.inspect("join");
-  await laptop.page.getByLabel("Ticket", { exact: true }).fill(ticket);
-  await laptop.click("Sync into Notes/");
-  await laptop.has("Notes/todo.txt", "milk");
+  await desk.page.getByRole("dialog", { name: "Add a synced folder" }).waitFor({ state: "detached" });
+  await desk.inspect("share-folder");
+  await desk.click("Share");
+  await desk.row("laptop").getByText("read and write, offered").waitFor();
+  await desk.inspect("devices");
+  await laptop.sees("desk offers the folder Notes");
+  await laptop.inspect("offered");
+  await laptop.click("Accept");
+  await laptop.dialog.waitFor();
+  await laptop.inspect("accept");
+  await laptop.click("Sync in laptop/");
   await laptop.has("Notes/plan.txt", "first");
+  for (const name of ["shop", "work"]) await laptop.has(`Notes/lists/${name}.txt`, name);
+  await laptop.page.getByRole("heading", { name: "All folders are in sync" }).waitFor();
+  await desk.row("laptop").getByText("(read and write)").waitFor();
 }
 
-async function aDeletedFileIsRestoredFromTheTrash() {
-  await rm(`${desk.root}/Notes/todo.txt`);
-  await laptop.has("Notes/todo.txt", null);
+async function aDirectoryAndAVersionAreRestored() {
+  await rm(`${desk.root}/Notes/lists`, { recursive: true });
+  for (const content of ["second", "the third"]) {
+    await writeFile(`${desk.root}/Notes/plan.txt`, content);
+    await laptop.has("Notes/plan.txt", content);
+  }
+  for (const name of ["shop", "work"]) await laptop.has(`Notes/lists/${name}.txt`, null);
+  await laptop.open("Folders");
   await laptop.click("Browse the trash");
-  await laptop.row("todo.txt").waitFor();
+  await laptop.click("Restore plan.txt", laptop.row("5 B"));
+  await laptop.sees("Restored plan.txt.");
   await laptop.inspect("trash");
-  await laptop.click("Restore todo.txt");
-  await laptop.sees("Restored todo.txt.");
+  await laptop.page.getByLabel("Search").fill("LIST");
+  await laptop.click("Restore lists/");
+  await laptop.sees("Restored 2 files in lists/");
   await laptop.click("Close");
-  await desk.has("Notes/todo.txt", "milk");
+  await desk.has("Notes/lists/work.txt", "work");
+  await desk.has(`Notes/${(await readdir(`${laptop.root}/Notes`)).find((name) => name.startsWith("plan.restored-"))}`, "first");
 }
 
 async function aConflictIsResolved() {
+  const plan = (vehicle) => `Monday\nTake the ${vehicle}\nTuesday\nReturn by ${vehicle}\n`;
   await laptop.click("Pause");
   await laptop.row("Paused").waitFor();
-  await Promise.all([writeFile(`${desk.root}/Notes/plan.txt`, "by the desk"), writeFile(`${laptop.root}/Notes/plan.txt`, "by the laptop")]);
+  await Promise.all([writeFile(`${desk.root}/Notes/plan.txt`, plan("train")), writeFile(`${laptop.root}/Notes/plan.txt`, plan("<b>ferry"))]);
   await laptop.click("Resume");
   await desk.open("Home");
   const attention = desk.page.getByRole("region", { name: "Needs attention" });
   await attention.getByText("1 file was changed on two devices.").waitFor();
   await desk.inspect("home");
   await attention.getByRole("link", { name: "Notes" }).click();
-  const copy = await desk.page.getByText(/^plan\.conflict-/).textContent(), content = await readFile(`${desk.root}/Notes/${copy}`, "utf8");
+  const copy = await desk.page.getByText(/^plan\.conflict-/).textContent();
+  const version = desk.page.getByRole("group", { name: "laptop", exact: true }), sign = await version.getAttribute("data-sign");
+  assert.deepEqual(await desk.page.locator(`.diff [data-sign="${sign}"]`).allTextContents(), [`${sign} Take the <b>ferry`, `${sign} Return by <b>ferry`]);
   await desk.inspect("conflict");
-  await desk.click("Keep the copy");
+  await desk.click("Keep this version", version);
   for (const side of [desk, laptop]) {
-    await side.has("Notes/plan.txt", content);
+    await side.has("Notes/plan.txt", plan("<b>ferry"));
     await side.has(`Notes/${copy}`, null);
   }
 }
 
+async function onlyEditedSettingsAreSaved() {
+  await desk.page.getByText("Settings", { exact: true }).click();
+  await desk.page.getByLabel("Size of the trash").fill("20");
+  desk.run("folder", "set", `${desk.root}/Notes`, "trash-age=365d");
+  await desk.click("Save the settings");
+  await desk.sees("The settings are saved.");
+  assert.deepEqual(JSON.parse(desk.run("folder", "status", `${desk.root}/Notes`, "--json")).settings, { trash_age_s: 365 * 86400, trash_size: 20 * 2 ** 30, only: [] });
+}
+
+async function anEarlierStateIsPreviewed() {
+  const moment = new Date(Date.now() + 1000);
+  await laptop.page.waitForFunction((end) => Date.now() > end, moment.getTime() + 1500); // The history has a resolution of one second.
+  await writeFile(`${desk.root}/Notes/spam.txt`, "spam");
+  await laptop.has("Notes/spam.txt", "spam");
+  await laptop.page.getByText("Return to an earlier state").click();
+  await laptop.page.getByLabel("Earlier time").fill(moment.toLocaleString("sv").replace(" ", "T").replace(/:00$/, ""));
+  await laptop.click("Preview");
+  await laptop.sees("remove spam.txt");
+  await laptop.inspect("preview");
+  await laptop.click("Restore that state");
+  await desk.has("Notes/spam.txt", null);
+}
+
 async function aFolderIsSharedFetchedAndSaved() {
   await Promise.all([desk.open("Files"), laptop.open("Files")]);
+  await desk.page.getByLabel("Share only with").fill("laptop");
   await desk.click("Share from the node's disk");
   await desk.page.getByLabel("Select Photos").check();
   await desk.inspect("share");
   await desk.click("Share Photos");
+  await desk.row("Photos/").getByText("shared with named peers").waitFor();
   await desk.click("QR code of the link", desk.row("Photos/"));
   await laptop.page.getByLabel("Fetch by link").fill(await desk.dialog.getByText(/^ghost:/).textContent());
   await desk.click("Close");
@@ -195,9 +234,44 @@ async function aSendIsCancelled() {
   await desk.inspect("sent");
 }
 
+async function aFolderIsJoinedWithATicket() {
+  await Promise.all([desk.open("Folders"), laptop.open("Folders")]);
+  await desk.click("Add a folder");
+  await desk.click("Documents/");
+  await desk.click("Sync Documents/");
+  await desk.page.getByRole("heading", { name: "Documents" }).waitFor();
+  await desk.click("Create a ticket");
+  await desk.click("Create the ticket");
+  const ticket = await desk.page.getByText(/^ghostfolder:/).textContent();
+  await desk.inspect("ticket");
+  await desk.click("Close");
+  await laptop.click("Join a folder");
+  await enterNewDirectory(laptop, "Documents");
+  await laptop.page.getByLabel("Ticket", { exact: true }).fill(ticket.slice(0, 40));
+  await laptop.click("Sync into Documents/");
+  await laptop.dialog.getByRole("alert").getByText(/ticket/).waitFor();
+  await laptop.inspect("join");
+  await laptop.page.getByLabel("Ticket", { exact: true }).fill(ticket);
+  await laptop.click("Sync into Documents/");
+  await laptop.has("Documents/letter.txt", "hello");
+}
+
+async function aDeviceIsRemoved() {
+  await desk.open("Devices");
+  await desk.click("Remove laptop");
+  await desk.sees("rekey without the device");
+  await desk.inspect("removal");
+  await desk.click("Remove the device");
+  await desk.sees("The device still has the network key.");
+  await desk.click("Close");
+  await desk.row("Removed").getByText("No permissions").waitFor();
+  await desk.inspect("removed");
+}
+
 let failed = false;
-for (const test of [aNewUserIsToldHowToAllowADirectory, aDeviceIsPaired, aFolderIsAddedAndJoined, aDeletedFileIsRestoredFromTheTrash, aConflictIsResolved,
-  aFolderIsSharedFetchedAndSaved, filesAreSentWithACode, aSendIsCancelled]) {
+for (const test of [aNewUserIsToldHowToAllowADirectory, aDeviceIsPaired, aFolderIsOfferedAndAccepted, aDirectoryAndAVersionAreRestored, aConflictIsResolved,
+  onlyEditedSettingsAreSaved, anEarlierStateIsPreviewed, aFolderIsSharedFetchedAndSaved, filesAreSentWithACode, aSendIsCancelled,
+  aFolderIsJoinedWithATicket, aDeviceIsRemoved]) {
   try {
     await test();
     console.log(`ok   ${test.name}`);

@@ -1,30 +1,37 @@
 #!/usr/bin/env python3
 """liberrands.py - `./dev errands`: errands.mjs does every errand of the dashboard by clicking, at desktop and at phone width.
 
+The script runs in its own network namespace, in whose LAN the nodes find each other by mDNS. That needs root or user namespaces.
 Set GN_SHOTS to a folder to get a picture of each step. The arguments select tests by name."""
 import json
 import os
 import pathlib
 import shutil
 import subprocess
+import sys
 
 from dashboard import SOURCE, TOOLS, missing
 from libswarm import PATIENCE, Swarm, check, main
 from roots import accepted, allow_pairing, answer, private_env, start_private_and_new_node, wait_exchange
+
+LAN = """ip link set lo up && ip link add lan type veth peer name switch && ip address add 192.168.77.2/24 dev lan &&
+ip link set switch up && ip link set lan up && exec "$@"
+"""
 
 
 def do_errands(width):
     check(not missing(), missing())
     with Swarm() as swarm:
         top, env = pathlib.Path(swarm.dir).resolve(), private_env(swarm)
-        desk, laptop = start_private_and_new_node(swarm, env)
+        desk, laptop = start_private_and_new_node(swarm, env, ["--listen", "0.0.0.0:0", "--no-portmap"])
         allow_pairing(desk)
-        for name, content in {"desk/Notes/todo.txt": "milk", "desk/Notes/plan.txt": "first", "desk/Photos/2026/beach.jpg": "sand" * 9999,
+        for name, content in {"desk/Notes/lists/shop.txt": "shop", "desk/Notes/lists/work.txt": "work",
+                              "desk/Notes/plan.txt": "first", "desk/Photos/2026/beach.jpg": "sand" * 9999,
                               "desk/Documents/<b>tax report.pdf": "numbers" * 9999, "desk/Documents/letter.txt": "hello"}.items():
             (top / name).parent.mkdir(parents=True, exist_ok=True)
             (top / name).write_text(content)
         (top / "laptop").mkdir()
-        sides = [{"link": node.cli("dashboard").stdout.decode().strip(), "data": node.dir, "listen": node.listen, "root": str(top / name)}
+        sides = [{"link": node.cli("dashboard").stdout.decode().strip(), "data": node.dir, "root": str(top / name)}
                  for node, name in ((desk, "desk"), (laptop, "laptop"))]
         run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/errands.mjs"), str(width), json.dumps(sides)], timeout=400 * PATIENCE,
                              env=dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium")))
@@ -63,4 +70,7 @@ def a_network_key_moves_only_after_both_sides_have_agreed():
 
 
 if __name__ == "__main__":
+    if os.environ.get("GN_ERRANDS_PID") != str(os.getpid()):
+        os.execvpe("unshare", ["unshare", "-n" if os.getuid() == 0 else "-rn", "sh", "-c", LAN, "sh", sys.executable, *sys.argv],
+                   dict(os.environ, GN_ERRANDS_PID=str(os.getpid())))
     main(every_errand_works_on_a_desktop, every_errand_works_on_a_phone, a_network_key_moves_only_after_both_sides_have_agreed)

@@ -211,11 +211,11 @@ def files_are_sent_with_a_code_and_nothing_outlives_the_node():
         wait_for("the end of the orphan", lambda: not os.listdir(top / "tmp"))
 
 
-def start_private_and_new_node(swarm, env):
+def start_private_and_new_node(swarm, env, options=()):
     key = pathlib.Path(swarm.dir, "home.key")
     key.write_text("0123456789abcdef0123456789abcdef")
     key.chmod(0o600)
-    return swarm.start(1, ["--network", "home", "--network-key", str(key)], env)[0], Node(swarm, 1, env=env).start().wait_ready()
+    return swarm.start(1, ["--network", "home", "--network-key", str(key), *options], env)[0], Node(swarm, 1, options, env).start().wait_ready()
 
 
 def allow_pairing(node):

@@ -1,0 +1,33 @@
+// diff.js - compares two texts line by line.
+
+const CELLS_MAX = 4e6; // A larger changed region is reported as removed and added in full.
+const CONTEXT = 2;
+
+const marked = (sign, lines) => lines.map((line) => ({ sign, line }));
+
+// Aligns two lists of lines along their longest common subsequence.
+function align(a, b) {
+  if (a.length * b.length > CELLS_MAX) return [...marked("-", a), ...marked("+", b)];
+  const width = b.length + 1, common = new Uint16Array((a.length + 1) * width), at = (i, j) => common[i * width + j], result = [];
+  for (let i = a.length - 1; i >= 0; i--)
+    for (let j = b.length - 1; j >= 0; j--) common[i * width + j] = a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
+    const sign = a[i] === b[j] ? " " : j === b.length || (i < a.length && at(i + 1, j) >= at(i, j + 1)) ? "-" : "+";
+    result.push({ sign, line: sign === "+" ? b[j] : a[i] });
+    if (sign !== "+") i++;
+    if (sign !== "-") j++;
+  }
+  return result;
+}
+
+// Returns {sign, line} for the changed lines and their context. The sign is "-" for a line of only the first text, "+" for a
+// line of only the second, " " for a common line, and "…" for omitted lines. Line endings are ignored.
+export function diff(first, second) {
+  const [a, b] = [first, second].map((text) => text.replace(/\r?\n$/, "").split(/\r?\n/)), shorter = Math.min(a.length, b.length);
+  let head = 0, tail = 0;
+  while (head < shorter && a[head] === b[head]) head++;
+  while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
+  const all = [...marked(" ", a.slice(0, head)), ...align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)), ...marked(" ", a.slice(a.length - tail))];
+  const shown = all.map((_, i) => all.slice(Math.max(0, i - CONTEXT), i + CONTEXT + 1).some(({ sign }) => sign !== " "));
+  return all.flatMap((row, i) => (shown[i] ? row : shown[i - 1] ? { sign: "…", line: "" } : []));
+}
