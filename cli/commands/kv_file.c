@@ -9,6 +9,8 @@
 #include "base/plain.h"
 #include "base/utf8.h"
 #include "cli/commands/kv_json.h"
+#include "rpc/api/call.h"
+#include "rpc/api/kv_batch.h"
 
 /* The escape sequences inside double quotes. A backslash followed by ESCAPES[i] is decoded to ESCAPED[i]. */
 #define ESCAPES "nrt\"\\$`"
@@ -516,4 +518,56 @@ void gn_kv_file_print_pair(FILE *out, struct gn_slice key, struct gn_slice value
     (void)fputc('=', out);
     print_word(out, value, !is_plain(value, UNQUOTED));
     (void)fputc('\n', out);
+}
+
+/* ---- Batches ---- */
+
+/* Adds the item's warning to `warnings`, and its operation to the object `by_key`. */
+static enum gn_err collect_item(struct gn_kv_file *f, json_t *by_key, json_t *warnings,
+                                const struct gn_kv_file_item *item, gn_wall_s now)
+{
+    const char *key = (const char *)item->key.data, *warning = item->warning;
+    const bool has_expired = item->expires && item->expires <= now;
+    const uint64_t ttl_s = item->expires ? item->expires - now : item->ttl_s;
+    if (has_expired)
+        warning = "the key has expired, and is skipped";
+    else if (!warning && json_object_getn(by_key, key, item->key.len))
+        warning = "the key is repeated, and its last value is stored";
+    if (warning && json_array_append_new(warnings, json_sprintf("line %u: %s", item->line, warning)))
+        return GN_E_NO_MEMORY;
+    if (json_array_size(warnings) > GN_API_KV_BATCH_MAX)
+        return reject(f, "the text causes more than 4,096 warnings. Use 'ghostnet kv import'");
+    if (has_expired || item->key.len == 0)
+        return GN_OK;
+    json_t *operation = gn_kv_file_json(item->key, item->value);
+    if (json_object_setn_new(by_key, key, item->key.len, operation) ||
+        (ttl_s && json_object_set_new(operation, "ttl", json_integer((json_int_t)ttl_s))))
+        return GN_E_NO_MEMORY;
+    return json_object_size(by_key) > GN_API_KV_BATCH_MAX
+               ? reject(f, "a batch can have at most 4,096 keys. Use 'ghostnet kv import' for larger files")
+               : GN_OK;
+}
+
+json_t *gn_kv_file_batch(char *why, struct gn_slice text, gn_wall_s now)
+{
+    json_t *by_key = json_object(), *batch = json_pack("{s[]s[]}", "operations", "warnings");
+    struct gn_kv_file_item item = {.line = 1};
+    uint8_t *copy = malloc(text.len + 1U);
+    struct gn_kv_file f = {.at = copy, .end = copy ? copy + text.len : NULL};
+    enum gn_err err = copy && by_key && batch ? GN_OK : GN_E_NO_MEMORY;
+    if (!err && text.len > 0)
+        memcpy(copy, text.data, text.len);
+    while (!err && (err = gn_kv_file_next(&f, &item)) == GN_OK)
+        err = collect_item(&f, by_key, json_object_get(batch, "warnings"), &item, now);
+    for (void *at = json_object_iter(by_key); at && err == GN_E_NOT_FOUND; at = json_object_iter_next(by_key, at))
+        if (json_array_append(json_object_get(batch, "operations"), json_object_iter_value(at)))
+            err = GN_E_NO_MEMORY;
+    json_decref(by_key);
+    free(copy);
+    if (err == GN_E_NOT_FOUND)
+        return batch;
+    (void)snprintf(why, GN_API_DETAIL_MAX, "line %u: %s", item.line,
+                   err == GN_E_MALFORMED ? f.problem : gn_err_text(err));
+    json_decref(batch);
+    return NULL;
 }

@@ -50,6 +50,9 @@ GN_MUST_CHECK enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_fil
 bool gn_kv_file_is_text(struct gn_slice bytes);
 /* Returns a new JSON object with "key" and either "value" or "value_base64", or NULL if there is no memory. */
 json_t *gn_kv_file_json(struct gn_slice key, struct gn_slice value);
+/* Converts an import file with LF line endings to a new JSON object, which has the "operations" of one batch and the
+ * "warnings". After an error, returns NULL and writes a message to `why`, which has GN_API_DETAIL_MAX bytes. */
+json_t *gn_kv_file_batch(char *why, struct gn_slice text, gn_wall_s now);
 /* Prints a KEY=VALUE line, with quotes where they are needed. Both slices must satisfy gn_kv_file_is_text. */
 void gn_kv_file_print_pair(FILE *out, struct gn_slice key, struct gn_slice value);
 

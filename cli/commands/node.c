@@ -9,6 +9,7 @@
 #include "base/units.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/gateway.h"
+#include "cli/commands/kv_file.h"
 #include "cli/commands/rekey.h"
 #include "cli/commands/replicas.h"
 #include "cli/commands/roots.h"
@@ -67,7 +68,8 @@ static int cmd_run(struct gn_cli *cli)
         if (!code && gn_cli_value(cli, "save"))
             code = gn_cli_run_save_prepare(cli, &s.config);
         if (!code)
-            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir, &(struct gn_daemon_started){on_started, &s}));
+            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir,
+                                      &(struct gn_daemon_started){on_started, &s, gn_kv_file_batch}));
         code = code ? code : s.save_code;
         gn_config_fini(&s.config);
     }

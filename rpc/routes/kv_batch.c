@@ -1,12 +1,15 @@
 /* rpc/routes/kv_batch.c - the routes that write and read many keys of a replicated space in one request. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/base64.h"
+#include "base/os_clock.h"
 #include "rpc/api/kv_batch.h"
 #include "rpc/api/kv_prefix.h"
 #include "rpc/routes/common.h"
 #include "rpc/routes/kv_batch.h"
+#include "rpc/server/state.h"
 
 #define PAGE_MAX 1000U
 #define NO_VERSION UINT64_MAX /* Marks an absent version field. No JSON integer can have this value. */
@@ -83,6 +86,31 @@ static void begin_batch(struct gn_rpc_task *t, void *request)
     free(items);
 }
 
+void gn_rpc_set_import_parser(struct gn_rpc_server *s, gn_rpc_import_parser_fn parser)
+{
+    s->import_parser = parser;
+}
+
+static GN_JSON_TABLE(import_json, struct gn_slice, NULL, GN_FIELD_SELF("text"));
+static GN_JSON_TABLE(parsed_json, struct batch, NULL, GN_FIELD_LIST("operations", operations, base.len, operation_json),
+                     GN_FIELD_COMPUTED("warnings", GN_TYPE_STRING, .list = true));
+
+static void begin_parsing(struct gn_rpc_task *t, void *request)
+{
+    char why[GN_API_DETAIL_MAX] = "a node inside another program cannot parse import files. Use 'ghostnet kv import'";
+    const gn_rpc_import_parser_fn parser = t->server->import_parser;
+    const struct gn_slice *text = request;
+    if (memchr(text->data, '\r', text->len)) {
+        gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"text\": expected LF line endings, got a CR");
+        return;
+    }
+    json_t *batch = parser ? parser(why, *text, gn_os_clock_wall()) : NULL;
+    if (batch)
+        gn_rpc_task_json(t, 200, batch, NULL, 0);
+    else
+        gn_rpc_task_fail(t, parser ? GN_E_INVALID : GN_E_UNSUPPORTED, why);
+}
+
 json_t *gn_rpc_write_base64(const void *member)
 {
     const struct gn_slice *value = member;
@@ -136,6 +164,8 @@ const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
      "public",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_batch), .request = batch_json,
      .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json, .begin = begin_batch},
+    {GN_HTTP_POST, "/v1/import/parse", "Convert an import file to the operations of a batch, and write nothing",
+     .request = import_json, .json_max = GN_API_KV_BATCH_BYTES, .response = parsed_json, .begin = begin_parsing},
     {GN_HTTP_GET, "/v1/spaces/{space}/entries", "List the keys of a replicated space with their values",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_page), .request = page_request_json, .response = listing_json,
      .on_result = on_page},

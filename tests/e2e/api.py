@@ -114,6 +114,8 @@ def ask_about_values(api):
 def ask_about_spaces(api):
     space = api.ask("POST", "/v1/spaces", {})["id"]
     check(space in [x["id"] for x in api.ask("GET", "/v1/spaces")["spaces"]], "it is not listed")
+    parsed = api.ask("POST", "/v1/import/parse", {"text": 'a=0\n{"key": "a", "value": "1", "ttl": 9}\n{"key": "b", "value": "", "expires": 1}'})
+    check(parsed["operations"] == [{"key": "a", "value": "1", "ttl": 9}] and len(parsed["warnings"]) == 2, str(parsed))
     check(len(api.ask("POST", "/v1/kv/{space}", {"operations": [{"key": "a", "value": "1"}]}, space=space)["versions"]) == 1, "one version")
     check(api.ask("GET", "/v1/spaces/{space}/entries", space=space)["entries"][0]["value_base64"] == "MQ==", "another value")
     api.ask("GET", "/v1/spaces/{space}/synced", space=space)

@@ -148,12 +148,13 @@ async function aSpaceIsMadeAndFilled() {
   await sees(/^Line 2: expected KEY=VALUE/);
   await page.getByLabel("Lines").fill("menu/friday=fish\n\nurl: http://host/?a=b");
   await button("Write all").click();
-  await sees(/^Line 3: the line may be a title/);
-  const imported = '\ufeff# week\r\nexport menu/tuesday = "rice\\n" # hot\r\nmenu/colour = #fff # white\r\n{"key": "menu/monday", "delete": true}\r\n';
+  await sees(/^Line 3: the line looks like YAML/);
+  assert.deepEqual(problems.splice(0).filter((problem) => !problem.includes("status of 400")), []); // The browser logs the two refusals.
+  const imported = '\ufeff# week\r\nexport menu/tuesday = "rice\\n" # hot\r\nmenu/colour = #fff # white\r\n{"key": "menu/monday", "value": "stew"}\r\n';
   await page.getByLabel("File to import").setInputFiles({ name: "menu.env", mimeType: "text/plain", buffer: Buffer.from(imported) });
   await page.waitForFunction(() => document.querySelector("details textarea").value.includes("week"));
   await button("Write all").click();
-  await row("menu/monday").waitFor({ state: "detached" });
+  await row("menu/monday").getByText("stew").waitFor();
   assert.equal(await (await ask("GET", `/v1/kv/${id}/menu/tuesday`)).text(), "rice\n");
   assert.equal(await (await ask("GET", `/v1/kv/${id}/menu/colour`)).text(), "#fff");
   assert.equal((await ask("GET", `/v1/kv/${id}/menu/friday`)).status, 404);

@@ -69,8 +69,7 @@ def people_click_through_the_dashboard():
             token = file.read().strip()
         env = dict(os.environ, GN_TOOLS=TOOLS, GN_CHROMIUM=shutil.which("chromium"), GN_CONFIG=os.path.join(node.dir, "config.ini"))
         run = subprocess.run(["node", os.path.join(SOURCE, "tests/e2e/dashboard.mjs"), link, token, theirs["link"], folder["link"], gallery_link],
-                             env=env, capture_output=True, timeout=200 * PATIENCE)
-        print(run.stdout.decode(), end="", flush=True)
+                             env=env, stderr=subprocess.PIPE, timeout=200 * PATIENCE)
         check(run.returncode == 0, run.stderr.decode()[-2000:] + node.tail())
         swarm.drain()
 

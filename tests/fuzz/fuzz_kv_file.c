@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "cli/commands/kv_file.h"
+#include "rpc/api/call.h"
 #include "tests/support/fuzz.h"
 
 static void check_printed(const struct gn_kv_file_item *item, bool as_json)
@@ -53,6 +54,10 @@ static void parse_all(const uint8_t *data, size_t size, enum gn_kv_file_mode mod
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    char why[GN_API_DETAIL_MAX] = "";
+    json_t *batch = gn_kv_file_batch(why, gn_slice_of(data, size), 1000);
+    GN_CHECK(batch || *why);
+    json_decref(batch);
     parse_all(data, size, GN_KV_FILE_STRICT);
     parse_all(data, size, GN_KV_FILE_LENIENT);
     parse_all(data, size, GN_KV_FILE_LITERAL);
