@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "base/os_file.h"
 #include "cli/code/supervisor.h"
 #include "cli/commands/prompt.h"
 #include "node/config/edit.h"
@@ -28,6 +29,22 @@ int gn_internet_enable(struct gn_config *settings, const struct gn_cli *cli, con
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     gn_cli_say(cli, "using the BitTorrent Mainline DHT to find the other machine. It sees this address, but no data");
     return GN_EXIT_DONE;
+}
+
+void gn_internet_load_contacts(const struct gn_node *node, const struct gn_cli *cli)
+{
+    char cache[PATH_MAX];
+    if (node->mainline && gn_datadir_cache(cache) == GN_OK)
+        gn_node_mainline_load(node->mainline, cache);
+    if (node->mainline && cli->data_dir[0])
+        gn_node_mainline_load(node->mainline, cli->data_dir);
+}
+
+void gn_internet_save_contacts(const struct gn_node *node)
+{
+    char cache[PATH_MAX];
+    if (node->mainline && gn_datadir_cache(cache) == GN_OK && gn_os_file_mkdirs(cache, 0700) == GN_OK)
+        gn_node_mainline_save(node->mainline, cache);
 }
 
 static void warn_host(struct gn_internet_search *s, const struct gn_node_mainline_status *status,

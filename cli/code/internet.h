@@ -20,6 +20,10 @@ struct gn_internet_search {
 /* Turns on Mainline and the public network in the settings of a temporary node, and prints a notice. Fails if the
  * user's network is hidden. */
 int gn_internet_enable(struct gn_config *settings, const struct gn_cli *cli, const struct gn_config *user);
+/* Adds the Mainline nodes that the user's node and earlier commands have saved. */
+void gn_internet_load_contacts(const struct gn_node *node, const struct gn_cli *cli);
+/* Saves the node's Mainline contacts in the user's cache folder, if there are any and the folder is writable. */
+void gn_internet_save_contacts(const struct gn_node *node);
 /* Passes the host that Mainline has named to the rendezvous, and warns a waiting host of problems. Returns true if a
  * guest should give up because of s->failure. Call this function after each iteration of the event loop. */
 bool gn_internet_poll(struct gn_internet_search *s, const struct gn_node *node, struct gn_rendezvous *rendezvous,

@@ -30,17 +30,13 @@ static void print_digest(char out[GN_ID_TEXT_LEN + 1U], const char *text, const 
 
 void gn_resume_open(struct gn_resume *r, const char *destination)
 {
-    char digest[GN_ID_TEXT_LEN + 1U];
+    char digest[GN_ID_TEXT_LEN + 1U], cache[PATH_MAX];
     struct stat st;
-    const char *cache = getenv("XDG_CACHE_HOME");
-    const bool has_cache = cache && cache[0] == '/';
-    const char *base = has_cache ? cache : getenv("HOME");
     r->fd = -1;
-    if (!base || base[0] != '/' || sodium_init() < 0)
+    if (gn_datadir_cache(cache) || sodium_init() < 0)
         return;
     print_digest(digest, destination, NULL);
-    const int len =
-        snprintf(r->path, sizeof r->path, "%s%s/ghostnet/receive-%.16s", base, has_cache ? "" : "/.cache", digest);
+    const int len = snprintf(r->path, sizeof r->path, "%s/receive-%.16s", cache, digest);
     /* Another process may delete the folder before this process has locked it. */
     for (unsigned i = 0; i < OPEN_TRIES && len < PATH_MAX && gn_os_file_mkdirs(r->path, 0700) == GN_OK; i++) {
         const int fd = open(r->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -153,11 +153,14 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
                                           .crypto = &n->crypto,
                                           .purpose = t->purpose,
                                           .code = code,
-                                          .is_long = t->uses_mainline};
+                                          .is_long = t->uses_mainline,
+                                          .trusts_dht = gn_cli_value(t->cli, "via") != NULL};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     enum gn_err err = gn_rendezvous_new(&t->rendezvous, &config);
     if (!err && t->uses_mainline)
         err = gn_node_apply_mainline(n, &gn_rendezvous_status(t->rendezvous)->topic, t->is_host);
+    if (!err && t->uses_mainline)
+        gn_internet_load_contacts(n, t->cli);
     return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot start the search for %s: %s", t->peer_role, gn_err_text(err))
                : GN_EXIT_DONE;
 }
@@ -261,8 +264,11 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
     int exit_code = gn_user_settings_load(&t->user, t->cli);
     /* A machine that is being paired does not have the key of the user's network yet, and a long code needs no option.
      */
-    const bool use_network = !exit_code && ((t->purpose == GN_CODE_SEND && !t->uses_mainline) ||
-                                            !gn_user_settings_has_network(&t->user.config));
+    bool use_network = !exit_code && ((t->purpose == GN_CODE_SEND && !t->uses_mainline) ||
+                                      !gn_user_settings_has_network(&t->user.config));
+    /* A running node of the public network would introduce a waiting sender to the volunteers. */
+    if (use_network && t->uses_mainline && t->user.is_own_bootstrap)
+        use_network = strcmp(gn_config_text(&t->user.config, GN_CONF_PUBLIC), "off") == 0;
     if (!exit_code)
         exit_code = gn_user_settings_derive(&t->settings, t->cli, &t->user.config, use_network);
     if (!exit_code && t->uses_mainline)
@@ -293,6 +299,7 @@ void gn_temp_node_close(struct gn_temp_node *t)
 {
     gn_progress_end(&t->bar);
     if (t->node) {
+        gn_internet_save_contacts(t->node);
         gn_lobby_proxy_close(t->lobby);
         gn_rendezvous_close(t->rendezvous);
         uv_close((uv_handle_t *)&t->tick, NULL);

@@ -7,14 +7,15 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_file.h"
 #include "base/os_random.h"
 #include "node/limits/saved.h"
 #include "node/loop/loop.h"
 #include "node/mainline/holes.h"
-#include "node/mainline/hosts.h"
 #include "node/mainline/presence.h"
+#include "node/system/os_datadir.h"
 
-#define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store. */
+#define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store and in a folder. */
 #define SAVE_FIRST GN_SECONDS(30)
 #define SAVE_EVERY GN_MINUTES(60)
 #define PEERS_SAMPLED 32U
@@ -378,6 +379,31 @@ static void on_mainline_tick(void *data)
     gn_alarm_at(&m->tick, gn_time_max(next, gn_time_add(now, GN_MS(1))));
 }
 
+/* ---- Saved nodes ---- */
+
+void gn_node_mainline_load(struct gn_node_mainline *m, const char *folder)
+{
+    char path[PATH_MAX];
+    uint8_t *bytes = NULL;
+    size_t len = 0;
+
+    if (!gn_datadir_join(path, folder, SAVED_NODES) &&
+        !gn_os_file_read(gn_alloc_default(), &bytes, &len, path, GN_MAINLINE_SAVED_MAX))
+        (void)!gn_mainline_load(gn_meeting_client(m->meeting), gn_slice_of(bytes, len));
+    gn_alloc_free(gn_alloc_default(), bytes);
+}
+
+void gn_node_mainline_save(const struct gn_node_mainline *m, const char *folder)
+{
+    char path[PATH_MAX];
+    uint8_t bytes[GN_MAINLINE_SAVED_MAX];
+    const size_t len = gn_mainline_save(gn_meeting_client(m->meeting), bytes);
+
+    if (len > 0 && !gn_datadir_join(path, folder, SAVED_NODES))
+        (void)!gn_os_file_write(path, bytes, len, 0600);
+}
+
+/* The file is a copy for `send`, `receive` and `pair`, which cannot open the node's store. */
 static void save_nodes(void *data)
 {
     const struct gn_node_mainline *m = data;
@@ -386,6 +412,8 @@ static void save_nodes(void *data)
 
     if (len > 0)
         gn_saved_put(m->config.host, m->config.store, m->config.log, SAVED_NODES, gn_slice_of(bytes, len));
+    if (m->config.role == GN_MEETING_NODE)
+        gn_node_mainline_save(m, m->config.data_dir);
 }
 
 /* ---- Startup, status and shutdown ---- */
@@ -477,6 +505,7 @@ void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_ma
     out->members = gn_presence_list(&m->presence, members, GN_ARRAY_LEN(members));
     /* A hole outlasts a restart, so a member may also use a hole that is not in the table. */
     out->has_holes = !m->is_declared && (m->has_punched || out->members > 0);
+    out->hosts = &m->hosts;
     out->problem = m->problem;
 }
 

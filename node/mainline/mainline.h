@@ -9,6 +9,7 @@
 
 #include "node/config/config.h"
 #include "node/host/bootstrap.h"
+#include "node/mainline/hosts.h"
 #include "node/names/names.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
@@ -24,6 +25,7 @@ struct gn_node_mainline_config {
     const struct gn_config *settings; /* The settings are needed only during gn_node_mainline_new. */
     struct gn_host *host;
     struct gn_store *store;
+    const char *data_dir;
     struct gn_traversal *traversal;
     struct gn_topics *topics;
     const struct gn_traversal_nat *nat;
@@ -37,7 +39,8 @@ struct gn_node_mainline_config {
 
 struct gn_node_mainline_status {
     struct gn_meeting_status meeting;
-    size_t members;      /* Number of connected members of a private network. */
+    const struct gn_mainline_hosts *hosts; /* The bootstrap hosts, which the service owns. */
+    size_t members;                        /* Number of connected members of a private network. */
     bool has_holes;      /* Peers may have arrived through holes that this node has punched in its firewall. */
     const char *problem; /* A string literal that explains why Mainline cannot be used, or NULL. */
 };
@@ -45,6 +48,10 @@ struct gn_node_mainline_status {
 /* Starts the service. Returns GN_E_NO_MEMORY, or the error of the system's random number generator. */
 GN_MUST_CHECK enum gn_err gn_node_mainline_new(struct gn_node_mainline **out,
                                                const struct gn_node_mainline_config *config);
+/* These two functions read and write the known Mainline nodes as the file mainline.nodes in `folder`. They ignore
+ * errors, because the bootstrap hosts can replace that file. */
+void gn_node_mainline_load(struct gn_node_mainline *m, const char *folder);
+void gn_node_mainline_save(const struct gn_node_mainline *m, const char *folder);
 /* Fills `out`, with zeros if `m` is NULL. */
 void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_mainline_status *out);
 /* Saves the known Mainline nodes and stops the service. The event loop frees `m` later. `m` may be NULL. */

@@ -46,6 +46,7 @@ struct gn_rendezvous {
     struct gn_alarm timer;
     gn_op_id op; /* The announcement or lookup in flight. */
     bool has_op;
+    unsigned ops; /* Number of announcements or lookups so far. */
     gn_time_us next_op_at, pause;
     gn_time_us rejected_at; /* The time of the first failed handshake. */
 };
@@ -252,12 +253,25 @@ static void on_channel_event(void *data, const struct gn_op_event *ev)
     gn_group_release(&r->group);
 }
 
+/* The keys of a long code's Mainline items follow from its topic, so DHT nodes get only a hash of the topic. Release
+ * 0.2.0 uses the topic itself, as does every second operation in a trusted DHT. */
+static struct gn_id next_provider_key(struct gn_rendezvous *r)
+{
+    static const char label[] = "ghostnet provider";
+    const struct gn_id *topic = &r->status.topic;
+    struct gn_id key = *topic;
+    if (r->party.code.is_long && (r->ops++ % 2U == 0 || !r->config.trusts_dht))
+        (void)crypto_generichash(key.b, sizeof key.b, (const uint8_t *)label, sizeof label - 1U, topic->b,
+                                 sizeof topic->b);
+    return key;
+}
+
 static void start_channel_op(struct gn_rendezvous *r)
 {
     struct gn_command command = {.type = r->party.is_host ? GN_CMD_PROVIDE : GN_CMD_GET_PROVIDERS,
                                  .flags = GN_CMDF_STRETCH,
                                  .ttl_s = RECORD_TTL_S};
-    command.target = r->status.topic;
+    command.target = next_provider_key(r);
     r->has_op = gn_host_command(r->config.host, &r->op, &command, on_channel_event, r) == GN_OK;
     if (r->has_op)
         gn_group_hold(&r->group);
@@ -327,6 +341,7 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
     }
     if (!config->code)
         gn_links_serve(gn_host_links(config->host), GN_LINK_CODE, accept_guest, r);
+    r->party.channel_key = r->status.topic;
     r->status.code = r->party.code;
     gn_group_init(&r->group, config->loop, NULL, free_rendezvous, r);
     gn_alarm_init(&r->timer, &r->group, on_rendezvous_tick, r);

@@ -25,6 +25,7 @@ struct gn_rendezvous_config {
     enum gn_code_purpose purpose;
     const struct gn_code *code; /* The code that the guest has entered, or NULL to be the host of a new code. */
     bool is_long;               /* Makes the host draw a code for the Internet. */
+    bool trusts_dht;            /* The user has chosen the DHT's nodes, so they may learn the topic of a long code. */
 };
 
 enum gn_rendezvous_state {
@@ -39,7 +40,7 @@ enum gn_rendezvous_state {
 struct gn_rendezvous_status {
     enum gn_rendezvous_state state;
     struct gn_code code;
-    struct gn_id topic;     /* The key under which the host is announced. */
+    struct gn_id topic;     /* The key of the code's channel. */
     unsigned failed;        /* Number of handshakes that used a guess and did not succeed. */
     bool is_announced;      /* True if a DHT node stores the host's announcement. */
     bool has_unreachable;   /* True if the guest found an announced host and could not connect to it. */

@@ -49,6 +49,14 @@ enum gn_err gn_datadir_default(char path[PATH_MAX])
     return GN_E_INVALID;
 }
 
+enum gn_err gn_datadir_cache(char out[PATH_MAX])
+{
+    const char *cache = getenv("XDG_CACHE_HOME"), *home = getenv("HOME");
+    if (cache && cache[0] == '/')
+        return gn_datadir_join(out, cache, "ghostnet");
+    return home && home[0] == '/' ? gn_datadir_join(out, home, ".cache/ghostnet") : GN_E_INVALID;
+}
+
 static enum gn_err fail_datadir(char why[GN_DATADIR_WHY_MAX], enum gn_err err, const char *what, const char *path,
                                 const char *advice)
 {

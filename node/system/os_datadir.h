@@ -26,6 +26,8 @@ struct gn_datadir {
 /* Stores the default data folder in `path`: $XDG_DATA_HOME/ghostnet, or else $HOME/.local/share/ghostnet. Returns
  * GN_E_INVALID if neither variable holds an absolute path, and GN_E_LIMIT if the result is too long. */
 GN_MUST_CHECK enum gn_err gn_datadir_default(char path[PATH_MAX]);
+/* Writes the path of ghostnet's cache folder, which may not exist. Fails if the environment names no home. */
+GN_MUST_CHECK enum gn_err gn_datadir_cache(char out[PATH_MAX]);
 /* Writes "DIR/NAME" to `out`. Returns GN_E_LIMIT if the path is too long. */
 GN_MUST_CHECK enum gn_err gn_datadir_join(char out[PATH_MAX], const char *dir, const char *name);
 

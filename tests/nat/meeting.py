@@ -41,6 +41,7 @@ def nothing_is_sent_to_mainline_by_default():
         wait_for("the new reachability", lambda: "peers find this node through Mainline" in alice.run("status"), 40)
         report = alice.run("doctor")
         check(f"seen as       {homes.lab.address('a')}:" in report and "the same port for all" in report, report)
+        check(all(f"ok    mainline-{step} " in report for step in ("dns", "udp", "ip", "put", "get")) and "--no-mdns" in report, report)
         bob = homes.machine("b", "mainline = on\n")
         start_node(bob)
         bob.run("put", "hello", code=1, text="only on this node")

@@ -15,6 +15,7 @@
 #define PUBLISH_GAP GN_SECONDS(1)
 #define RETRY_MIN GN_SECONDS(2)
 #define RETRY_FAILED_MAX GN_MINUTES(2) /* The Mainline client limits the traffic of failed puts. */
+#define RELAY_AFTER GN_SECONDS(8)      /* Most port searches have succeeded this long after the request was read. */
 #define OUTAGE_POLLS 3U                /* This many failed polls in a row count as an outage. */
 /* After a start, older requests are ignored. They were meant for the previous run, and their callers have given up. */
 #define FIRST_READ_AGE_S 20U
@@ -42,6 +43,8 @@ struct gn_meeting_listener {
     gn_time_us reusable_at[REQUESTS_PER_MINUTE];
     uint8_t seen[SEEN_MAX][SEEN_BYTES];
     size_t seen_next;
+    const struct gn_meeting_attempt *latest; /* The attempt of the latest request, or NULL. */
+    gn_time_us requested_at;
     unsigned failed_polls; /* Number of consecutive polls without a response. */
     gn_wall_s twin_until;  /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
@@ -70,9 +73,9 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
         return;
     }
     l->status.requests++;
-    l->status.obstacle = env->node.candidates.relays_len > 0 || env->node.seeks_relay
-                             ? NULL
-                             : gn_meeting_attempt_obstacle(&env->endpoint, &request->endpoint);
+    l->status.obstacle = NULL;
+    l->latest = a;
+    l->requested_at = env->now;
     l->reusable_at[at] = gn_time_add(env->now, GN_MINUTES(1));
     /* A caller runs one attempt at a time, so its earlier attempt must not keep the port search occupied. */
     for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
@@ -319,6 +322,14 @@ struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_mee
         d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(&l->env->endpoint) &&
         gn_meeting_endpoint_eq(&d->published.endpoint, &l->env->endpoint) && (l->failed_polls == 0 || !is_polling(l));
     status.is_polling = is_polling(l);
+    status.needs_relay = status.is_published && l->env->endpoint.v4.family == GN_ADDR_NONE;
+    if (l->latest && !l->latest->is_open) {
+        const char *obstacle = gn_meeting_attempt_obstacle(&l->env->endpoint, &l->latest->endpoint);
+
+        status.needs_relay |= obstacle || gn_time_sub(l->env->now, l->requested_at) >= RELAY_AFTER;
+        if (obstacle && l->env->node.candidates.relays_len == 0 && !l->env->node.seeks_relay)
+            status.obstacle = obstacle;
+    }
     if (l->env->wall >= l->twin_until)
         status.twin.family = GN_ADDR_NONE;
     return status;

@@ -14,6 +14,7 @@ struct gn_meeting_listener_status {
     unsigned accepted; /* Number of nodes that have accepted the latest put of a record. */
     unsigned copies;   /* Number of nodes that have then returned that record. */
     bool is_polling;
+    bool needs_relay;     /* Hole punching has not reached the latest caller, or most callers cannot read the record. */
     uint64_t requests;    /* Number of requests that the listener has acted on. */
     uint64_t ignored;     /* Number of requests beyond the rate limit. */
     const char *obstacle; /* A string literal if hole punching cannot reach the latest caller, or NULL. */

@@ -127,6 +127,15 @@ static bool is_unwanted_for(const struct gn_meeting *m, size_t index, gn_time_us
     return !status.is_code && gn_time_sub(m->env.now, status.wanted_at) >= duration;
 }
 
+/* A volunteer can list the nodes that use it, so the two sides of a code first try to meet without one. */
+static bool needs_volunteers(const struct gn_meeting *m)
+{
+    if (m->role == GN_MEETING_NODE)
+        return true;
+    return m->listener ? gn_meeting_listener_status(m->listener).needs_relay
+                       : gn_meeting_call_status(m->calls[0]).failure != NULL;
+}
+
 static gn_time_us tick_modules(struct gn_meeting *m)
 {
     gn_time_us next = gn_time_add(m->env.now, TICK);
@@ -143,7 +152,8 @@ static gn_time_us tick_modules(struct gn_meeting *m)
         next = gn_time_min(next, gn_meeting_listener_tick(m->listener));
     if (m->roster)
         gn_meeting_roster_tick(m->roster);
-    gn_meeting_volunteers_tick(&m->volunteers);
+    if (needs_volunteers(m))
+        gn_meeting_volunteers_tick(&m->volunteers);
     return next;
 }
 

@@ -111,6 +111,28 @@ static void write_hello_head(uint8_t out[HELLO_HEAD], const struct gn_handshake_
     gn_store_u16(out + 2, p->code.channel);
 }
 
+/* The second half of a guest's nonce proves that the guest knows the key of a long code. */
+static void complete_nonce(uint8_t nonce[NONCE], const struct gn_handshake *h)
+{
+    const struct gn_handshake_party *p = h->party;
+    uint8_t input[GN_ID_BYTES + NONCE / 2U], hash[TAG];
+    memcpy(input, p->is_host ? h->peer.b : p->self.b, GN_ID_BYTES);
+    memcpy(input + GN_ID_BYTES, nonce, NONCE / 2U);
+    (void)crypto_generichash(hash, sizeof hash, input, sizeof input, p->channel_key.b, sizeof p->channel_key.b);
+    memcpy(nonce + NONCE / 2U, hash, NONCE / 2U);
+}
+
+/* A relay could try all channels and void the code, so half of the guesses are reserved for guests with the key. Guests
+ * of release 0.2.0 send no proof, and use the other half. */
+static bool admits_guest(const struct gn_handshake *h)
+{
+    uint8_t expected[NONCE];
+    memcpy(expected, h->session, NONCE);
+    complete_nonce(expected, h);
+    return !h->party->code.is_long || h->party->guesses < GN_HANDSHAKE_GUESSES_MAX / 2U ||
+           sodium_memcmp(expected, h->session, NONCE) == 0;
+}
+
 /* Each of the next four functions handles the message in h->in, and returns the length of the reply in h->out. */
 
 static size_t on_hello(struct gn_handshake *h)
@@ -120,7 +142,7 @@ static size_t on_hello(struct gn_handshake *h)
     memcpy(h->session, h->in + HELLO_HEAD, NONCE);
     gn_rng_bytes(&h->party->rng, h->session + NONCE, NONCE);
     h->state = GN_HANDSHAKE_REFUSED;
-    if (memcmp(head, h->in, sizeof head) != 0 || !spend_guess(h))
+    if (memcmp(head, h->in, sizeof head) != 0 || !admits_guest(h) || !spend_guess(h))
         return 0;
     h->state = GN_HANDSHAKE_SHARE_SENT;
     memcpy(h->out, h->session + NONCE, NONCE);
@@ -162,6 +184,8 @@ struct gn_slice gn_handshake_start(struct gn_handshake *h, struct gn_handshake_p
     if (party->is_host)
         return gn_slice_of(h->out, 0);
     gn_rng_bytes(&party->rng, h->session, NONCE);
+    if (party->code.is_long)
+        complete_nonce(h->session, h);
     write_hello_head(h->out, party);
     memcpy(h->out + HELLO_HEAD, h->session, NONCE);
     return gn_slice_of(h->out, HELLO_HEAD + NONCE);

@@ -25,8 +25,9 @@ struct gn_handshake_party {
     bool is_host;
     uint8_t net_id[16];
     struct gn_id self;
-    struct gn_rng rng; /* The generator must have a secret seed. */
-    unsigned guesses;  /* Number of handshakes in which this side has sent its share. */
+    struct gn_rng rng;        /* The generator must have a secret seed. */
+    unsigned guesses;         /* Number of handshakes in which this side has sent its share. */
+    struct gn_id channel_key; /* The result of gn_handshake_channel_key. Only a long code needs it. */
 };
 
 enum gn_handshake_state {

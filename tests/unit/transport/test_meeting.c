@@ -197,6 +197,30 @@ static void the_key_of_a_long_code_depends_only_on_its_first_words(void **state)
     assert_true(gn_id_eq(&keys[0], &keys[1]) && !gn_id_eq(&keys[0], &keys[2]));
 }
 
+static enum gn_handshake_state greet(struct gn_handshake_party *host, struct gn_handshake_party *guest)
+{
+    struct gn_handshake at_host, at_guest;
+    struct gn_slice hello = gn_handshake_start(&at_guest, guest, &host->self);
+    (void)gn_handshake_start(&at_host, host, &guest->self);
+    (void)gn_handshake_feed(&at_host, &hello);
+    return at_host.state;
+}
+
+static void a_guest_without_the_key_cannot_void_a_long_code(void **state)
+{
+    char why[GN_CODE_WHY_MAX];
+    struct gn_handshake_party host = {.purpose = GN_CODE_SEND, .channel_key = {{7}}};
+    (void)state;
+    assert_int_equal(gn_code_parse(&host.code, why, gn_slice_str("4821-violin-maple-maple-otter-violin")), GN_OK);
+    gn_rng_init_test(&host.rng, 1, 0);
+    struct gn_handshake_party guest = host, relay = host;
+    host.is_host = true;
+    relay.channel_key.b[0]++;
+    for (unsigned i = 0; i < GN_HANDSHAKE_GUESSES_MAX; i++)
+        assert_int_equal(greet(&host, &relay), i < 4 ? GN_HANDSHAKE_SHARE_SENT : GN_HANDSHAKE_REFUSED);
+    assert_int_equal(greet(&host, &guest), GN_HANDSHAKE_SHARE_SENT);
+}
+
 /* Returns the port to which the node sends a packet in reaction, or 0 if it sends none. */
 static unsigned serve(struct gn_lobbies *l, enum gn_lobby_type type, uint16_t from, gn_wall_s sent, gn_wall_s now)
 {
@@ -235,6 +259,7 @@ int main(void)
         cmocka_unit_test(a_stranger_cannot_cause_a_port_search),
         cmocka_unit_test(the_host_falls_back_to_the_spare_port_of_the_caller),
         cmocka_unit_test(the_key_of_a_long_code_depends_only_on_its_first_words),
+        cmocka_unit_test(a_guest_without_the_key_cannot_void_a_long_code),
         cmocka_unit_test(a_lobby_responds_only_while_a_member_keeps_it_open),
     };
     return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
