@@ -491,7 +491,8 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
         return GN_OK;
     }
     const bool with_proof = (e->flags & GN_FILE_WIRE_WANT_PROOF) != 0;
-    if (!with_proof && !is_same_group(&c->proved, e)) {
+    const struct gn_merkle_hash *proof = is_same_group(&c->proved, e) ? c->proof : gn_files_part_proof(g, e->first);
+    if (!with_proof && !proof) {
         skip_unproved_range(c);
         return GN_OK;
     }
@@ -504,7 +505,7 @@ static enum gn_err begin_range_reply(struct gn_files_channel *c)
     if (((c->reply.flags & GN_FILE_WIRE_HAS_PROOF) != 0) != with_proof || c->reply.len != want)
         return GN_E_MALFORMED;
     if (!with_proof) {
-        memcpy(c->range->hashes, c->proof, proof_bytes(r));
+        memcpy(c->range->hashes, proof, proof_bytes(r));
         c->step = STEP_DATA;
         accept_proof(c->range);
         return GN_OK;
@@ -765,7 +766,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
                        .first = (uint32_t)first,
                        .count = (uint32_t)(last - first),
                        .serial = gn_files_part_serial(g)};
-    const bool has_proof = is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e));
+    const bool has_proof = gn_files_part_proof(g, first) ||
+                           (is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e)));
     unsigned flags = has_proof && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
     if (!c->reveal && !tail && gn_files_part_is_in_blocks(g))
         flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);

@@ -32,6 +32,9 @@ struct gn_files_parts {
     bool closing;
 };
 
+/* The proofs of this many groups are kept, in about 0.5 MiB. Larger files have blocks that dwarf their proofs. */
+#define PROOFS_MAX 64U
+
 struct gn_files_part {
     struct gn_list_node node;
     struct gn_files_parts *all;
@@ -55,6 +58,7 @@ struct gn_files_part {
      * been reported yet. */
     bool placed;
     bool checkpointing;
+    struct gn_merkle_hash *proofs[PROOFS_MAX];
     uint64_t unsaved; /* Bytes written since the last checkpoint. */
     gn_time_us saved_at, retry_at;
     gn_time_us awaited_until; /* The time until which a reader counts as waiting, or 0 if none has ever waited. */
@@ -364,10 +368,30 @@ static void run_accept(struct gn_job *w)
     accept_now(GN_CONTAINER_OF(w, struct gn_files_accept, work));
 }
 
+const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf)
+{
+    return leaf / GN_MERKLE_GROUP_LEAVES < PROOFS_MAX ? g->proofs[leaf / GN_MERKLE_GROUP_LEAVES] : NULL;
+}
+
+static void keep_proof(struct gn_files_part *g, const struct gn_files_accept *a)
+{
+    const uint64_t group = a->first / GN_MERKLE_GROUP_LEAVES;
+    if (group >= PROOFS_MAX || g->proofs[group] || gn_files_part_range_leaves(g) == GN_MERKLE_GROUP_LEAVES)
+        return;
+    struct gn_merkle_hash *proof = gn_alloc_zeroed(g->all->env->alloc, a->uncles_len + (size_t)a->count, sizeof *proof);
+    if (!proof)
+        return;
+    memcpy(proof, a->uncles, a->uncles_len * sizeof *proof);
+    memcpy(proof + a->uncles_len, a->leaves, (size_t)a->count * sizeof *proof);
+    g->proofs[group] = proof;
+}
+
 static void on_range_accepted(struct gn_job *w)
 {
     struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
     struct gn_files_part *g = a->part;
+    if (!a->err)
+        keep_proof(g, a);
     a->done(a);
     end_work(g);
 }
@@ -587,6 +611,8 @@ static void free_if_idle(struct gn_files_part *g)
     gn_blob_part_close(part);
     release_content(g);
     gn_list_remove(&g->node);
+    for (unsigned i = 0; i < PROOFS_MAX; i++)
+        gn_alloc_free(all->env->alloc, g->proofs[i]);
     gn_alloc_free(all->env->alloc, g);
     gn_files_parts_start(all, gn_os_clock_now());
     gn_files_ended(all->env);

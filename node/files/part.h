@@ -110,6 +110,9 @@ struct gn_files_accept {
     void (*done)(struct gn_files_accept *a);
 };
 void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
+/* Returns the verified uncle hashes and leaf hashes of the group that contains `leaf`, or NULL. The other blocks of
+ * that group then need no proof from any provider. */
+const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf);
 /* Returns true if the file is requested in blocks, which can be smaller than the usual 4 MiB groups
  * (overlay/files/wire.h). The files of a folder are always requested in whole groups. */
 bool gn_files_part_is_in_blocks(const struct gn_files_part *g);
