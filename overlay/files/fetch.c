@@ -9,6 +9,7 @@
 
 #define GN_FETCH_NONE UINT32_MAX
 #define REQUERY_AGE_PARTS 10U
+#define REQUERIES_PER_RANGE 4U
 /* The value in a file's `state` array for a finished range. Any other value is the number of requests in flight for
  * the range. */
 #define GN_FETCH_RANGE_DONE 0xffU
@@ -138,11 +139,13 @@ static bool has_small_ranges(const struct gn_fetch *f)
 }
 
 /* Returns how long to wait before asking the provider again which ranges it has. The interval grows while the reply
- * stays the same. */
-static gn_time_us requery_interval(const struct gn_fetch *f, const struct gn_fetch_have *h, gn_time_us now)
+ * stays the same. A slow provider is asked only a few times for each range, because the replies share its uplink. */
+static gn_time_us requery_interval(const struct gn_fetch *f, const struct gn_fetch_provider *p,
+                                   const struct gn_fetch_have *h, gn_time_us now)
 {
     const gn_time_us by_age = gn_time_max(GN_FETCH_REQUERY_SWARM, gn_time_sub(now, h->changed_at) / REQUERY_AGE_PARTS);
-    return has_small_ranges(f) ? gn_time_min(by_age, GN_FETCH_REQUERY) : GN_FETCH_REQUERY;
+    const gn_time_us by_rate = p->rate > 0 ? f->range_bytes * GN_SECONDS(1) / p->rate / REQUERIES_PER_RANGE : 0;
+    return has_small_ranges(f) ? gn_time_min(gn_time_max(by_age, by_rate), GN_FETCH_REQUERY) : GN_FETCH_REQUERY;
 }
 
 /* ---- choosing the next range ---- */
@@ -235,7 +238,7 @@ static bool is_requested_from(const struct gn_fetch_provider *p, uint32_t file, 
 
 /* Returns true if the idle provider `p` would deliver a range in less than half the time that provider `owes` needs.
  * The range is that of the request at index `last` of `owes`. The margin is needed because a redundant copy wastes
- * the provider's uplink. */
+ * the provider's uplink. An unknown rate justifies a copy only if no other downloader needs that uplink. */
 static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, const struct gn_fetch_provider *owes,
                        uint32_t last)
 {
@@ -247,7 +250,9 @@ static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, co
         ahead += bytes;
     }
     ahead -= owes->partial < ahead ? owes->partial : ahead;
-    return owes->rate == 0 || p->rate == 0 || 2U * bytes * owes->rate < ahead * p->rate;
+    if (owes->rate == 0 || p->rate == 0)
+        return !f->in_swarm;
+    return 2U * bytes * owes->rate < ahead * p->rate;
 }
 
 /* Picks the range with the fewest requests among those in flight at other providers. With `only_late`, only overdue
@@ -349,7 +354,7 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
 #define MEASURE_FIRST ((uint64_t)256 * 1024U)
 #define BACKOFF_FIRST GN_MS(250)
 #define BACKOFF_MAX GN_SECONDS(15)
-#define BUSY_PAUSE GN_MS(500)
+#define BUSY_PAUSE GN_MS(300)
 #define FAILURES_MAX 6U /* A provider is dropped after this many consecutive connection failures. */
 #define LATE_TIMES 4U
 #define LATE_AT_LEAST GN_SECONDS(1)
@@ -611,7 +616,7 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     if (bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0))
         h->changed_at = now;
     h->querying = false;
-    h->query_at = gn_time_add(now, requery_interval(f, h, now));
+    h->query_at = gn_time_add(now, requery_interval(f, p, h, now));
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
@@ -1233,7 +1238,7 @@ static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out
             struct gn_fetch_have *h = &p->have[j];
             if (!f->files[j].used || h->querying || now < h->query_at)
                 continue;
-            h->query_at = gn_time_add(now, requery_interval(f, h, now));
+            h->query_at = gn_time_add(now, requery_interval(f, p, h, now));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
             h->querying = true;
