@@ -11,12 +11,23 @@
 #include "rpc/api/folders.h"
 
 #define FILE_MAX 4096U
+#define SECRET_LOOK_MIN 32U
 #define SPACE_PREFIX "ghostspace:"
 
 bool gn_secret_file_is_exposed(const char *path)
 {
     struct stat st;
     return stat(path, &st) == 0 && (st.st_mode & S_IRWXO) != 0;
+}
+
+const char *gn_secret_file_shown_path(const char *path)
+{
+    struct stat st;
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const bool may_be_secret = strstr(path, SPACE_PREFIX) || strstr(path, GN_API_FOLDER_TICKET_PREFIX) ||
+                               strcspn(name, "._-") >= SECRET_LOOK_MIN;
+    return may_be_secret && stat(path, &st) != 0 ? "(a value that looks like the secret itself instead of its path)"
+                                                 : path;
 }
 
 /* Reads a file without its final line ending. A file that is too long is read as empty, which no caller accepts. */
@@ -27,7 +38,7 @@ static enum gn_err read_secret_line(char out[FILE_MAX + 1U], char why[GN_WHY_MAX
     const enum gn_err err = gn_os_file_read(gn_alloc_default(), &data, &len, path, FILE_MAX);
     out[0] = '\0';
     if (err)
-        return err == GN_E_LIMIT ? GN_OK : gn_why_fail(why, err, "cannot read", path, NULL);
+        return err == GN_E_LIMIT ? GN_OK : gn_why_fail(why, err, "cannot read", gn_secret_file_shown_path(path), NULL);
     while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '\r'))
         len--;
     (void)snprintf(out, FILE_MAX + 1U, "%.*s", (int)len, (const char *)data);

@@ -109,7 +109,8 @@ enum gn_err gn_settings_read_secret(uint8_t **out, size_t *len, char why[GN_WHY_
 {
     enum gn_err err = gn_os_file_read(gn_alloc_default(), out, len, path, SECRET_MAX);
     if (err)
-        return gn_why_fail(why, err, "cannot read the network key", path, "check the path of --network-key");
+        return gn_why_fail(why, err, "cannot read the network key", gn_secret_file_shown_path(path),
+                           "check the path of --network-key");
     while (*len > 0 && ((*out)[*len - 1] == '\n' || (*out)[*len - 1] == '\r'))
         --*len;
     const char *damage = *len >= SECRET_MIN ? find_damage(*out, *len) : NULL;
