@@ -35,6 +35,7 @@ services:
   node:
     <<: *service
     scale: 2
+    depends_on: [owner] # The owner stops last, because only its volume survives `down`.
     environment:
       <<: *settings
       GHOSTNET_SET_JOIN_SPACE: /run/secrets/write.ticket

@@ -15,7 +15,7 @@ ticket: write.ticket
 tokens: true # All nodes accept api.token and read.token, and the Service RELEASE-api leads to the ready nodes.
 podMonitor: false # Lets the Prometheus Operator scrape /metrics with read.token.
 
-settings: # Any key of `ghostnet config set`, with a value or a list of values.
+settings: # Any key of `ghostnet config set`, with a value or a list of values. Keep the spelling of these two keys.
   network: team
   api: 0.0.0.0:4780 # In an IPv6 cluster, use "[::]:4780".
 

@@ -46,6 +46,7 @@ spec:
           env:
             {{- range $key, $value := mergeOverwrite $settings $v.settings }}
             {{- if kindIs "float64" $value }}{{ $value = toJson $value }}{{ end }}
+            {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}{{/* YAML reads off as false. */}}
             - {name: GHOSTNET_SET_{{ regexReplaceAll "[.-]" $key "_" | upper }}, value: {{ join "\n" $value | quote }}}
             {{- end }}
           ports: [{containerPort: 4747, protocol: UDP}, {name: api, containerPort: {{ splitList ":" $v.settings.api | last }}}]
