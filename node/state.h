@@ -75,10 +75,13 @@ struct gn_node {
     struct gn_rotation_member *rotation;        /* NULL without a network key, and once the shutdown has started. */
     struct gn_rotation_sender *rotation_sender; /* The key rotation that this node's user has requested, or NULL. */
     struct gn_list activities;
-    size_t holds_len;                              /* Number of keys that kv_hold calls are currently renewing. */
-    size_t delayed_bytes;                          /* Memory of the requests that wait for the first sync of a space. */
-    struct gn_id awaited[2U * GN_CONF_VALUES_MAX]; /* The declared spaces and folders that are not complete yet. */
-    size_t awaited_len;
+    size_t holds_len;     /* Number of keys that kv_hold calls are currently renewing. */
+    size_t delayed_bytes; /* Memory of the requests that wait for the first sync of a space. */
+    struct gn_declared {
+        struct gn_id id;
+        bool was_complete;
+    } declared[2U * GN_CONF_VALUES_MAX]; /* The spaces and folders of `join-space` and `join-folder`. */
+    size_t declared_len;
     uint8_t net_id[16];
     struct gn_id key_digest; /* Identifies the network key in use. */
     struct gn_crypto crypto; /* Signs records with the node's identity key. */

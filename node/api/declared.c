@@ -56,6 +56,21 @@ static bool is_superseded(struct gn_node *n, const struct gn_kv_ticket *ticket)
            ticket->epoch < gn_replica_ticket(parts.replica)->epoch;
 }
 
+/* Clients of a fleet use the ticket's name on every node, so the name must not lead to an earlier space. */
+static enum gn_err check_space_name(struct gn_node *n, char detail[GN_API_DETAIL_MAX],
+                                    const struct gn_kv_ticket *ticket)
+{
+    struct gn_api_name other;
+    if (gn_names_of(n->names, &ticket->space).len > 0 || !gn_names_find(n->names, &other, gn_slice_str(ticket->name)))
+        return GN_OK;
+    (void)snprintf(
+        detail, GN_API_DETAIL_MAX,
+        "the name '%s' belongs to another space or to a peer. Use the earlier secrets or an empty data folder, "
+        "or first remove the name on a node without join-space",
+        ticket->name);
+    return GN_E_EXISTS;
+}
+
 /* `path` is NULL for a space. An existing folder gets only the ticket's permissions, so that it stays paused. */
 static enum gn_err apply_ticket(struct gn_node *n, struct outcome *out, const struct gn_kv_ticket *ticket,
                                 const char *path)
@@ -63,7 +78,8 @@ static enum gn_err apply_ticket(struct gn_node *n, struct outcome *out, const st
     char text[GN_SECRET_TICKET_MAX];
     const struct gn_api_folder_add folder = {.path = path, .ticket = text};
     const bool is_new_folder = path && !has_synced_folder(n, &ticket->space);
-    const enum gn_err err = path ? gn_folders_check_join(n->folders, out->detail, &ticket->space, &folder) : GN_OK;
+    const enum gn_err err = path ? gn_folders_check_join(n->folders, out->detail, &ticket->space, &folder)
+                                 : check_space_name(n, out->detail, ticket);
     if (err || is_superseded(n, ticket))
         return err;
     struct join_call *j = malloc(sizeof *j);
@@ -121,22 +137,22 @@ static enum gn_err join_from_file(struct gn_node *n, struct gn_id *id, char why[
 enum gn_err gn_api_declared_join(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[GN_CONF_PATH_MAX];
-    struct gn_id ids[GN_ARRAY_LEN(n->awaited)];
+    struct gn_declared declared[GN_ARRAY_LEN(n->declared)] = {0};
     size_t len = 0;
     const struct gn_config *c = n->config;
     enum gn_err err = GN_OK;
     for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_SPACE); i++)
-        err = join_from_file(n, &ids[len++], why, gn_config_text_at(c, GN_CONF_JOIN_SPACE, i), NULL);
+        err = join_from_file(n, &declared[len++].id, why, gn_config_text_at(c, GN_CONF_JOIN_SPACE, i), NULL);
     for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_FOLDER); i++) {
         const char *given = gn_config_text_at(c, GN_CONF_FOLDER_PATH, i);
         err = gn_config_resolve_path(path, ".", given);
         err = err ? gn_why_fail(why, err, "cannot use --folder-path", given, NULL)
-                  : join_from_file(n, &ids[len++], why, gn_config_text_at(c, GN_CONF_JOIN_FOLDER, i), path);
+                  : join_from_file(n, &declared[len++].id, why, gn_config_text_at(c, GN_CONF_JOIN_FOLDER, i), path);
     }
     if (err)
         return err;
-    memcpy(n->awaited, ids, len * sizeof *ids);
-    n->awaited_len = len;
+    memcpy(n->declared, declared, sizeof declared);
+    n->declared_len = len;
     return GN_OK;
 }
 
@@ -166,17 +182,65 @@ static bool is_replica_ready(struct gn_node *n, const struct gn_id *id)
     return (!state.incomplete || state.offline) && !gn_spaces_state(n->spaces, id).damaged && !check.lacks_files;
 }
 
-bool gn_api_declared_are_ready(struct gn_node *n)
+static bool is_left_out(struct gn_node *n, const struct gn_id *id)
 {
-    for (size_t i = n->awaited_len; i-- > 0;)
-        if (is_replica_ready(n, &n->awaited[i]))
-            n->awaited[i] = n->awaited[--n->awaited_len];
-    return n->awaited_len == 0;
+    struct gn_spaces_parts parts;
+    return gn_spaces_parts(n->spaces, id, &parts) && gn_replica_key_state(parts.replica) == GN_REPLICA_KEY_WITHHELD;
+}
+
+static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const struct gn_id *id)
+{
+    char text[GN_ID_TEXT_LEN + 1];
+    const struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, id);
+    const size_t missing = first_sync ? gn_first_sync_missing_founders(first_sync) : 0;
+    gn_id_print(text, id);
+    if (is_left_out(n, id))
+        (void)snprintf(out, GN_API_DETAIL_MAX, "%.8s was rekeyed without this node, which needs a new ticket", text);
+    else if (missing > 0)
+        (void)snprintf(out, GN_API_DETAIL_MAX,
+                       "the node waits for a member that has a copy of %.8s, or for %zu more of its founders", text,
+                       missing);
+    else
+        (void)snprintf(
+            out, GN_API_DETAIL_MAX,
+            "the node has no complete copy of %.8s yet, which the setting join-space or join-folder requires", text);
+}
+
+const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MAX])
+{
+    const char *why = NULL;
+    for (struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++) {
+        d->was_complete = !is_left_out(n, &d->id) && (d->was_complete || is_replica_ready(n, &d->id));
+        if (!d->was_complete) {
+            explain_wait(n, buffer, &d->id);
+            why = buffer;
+        }
+    }
+    return why;
+}
+
+/* A node that has met only removed members learns of their rekey from the ticket alone. */
+static bool has_newer_ticket(struct gn_node *n, enum gn_config_key key)
+{
+    char why[GN_WHY_MAX];
+    struct gn_kv_ticket ticket;
+    struct gn_spaces_parts parts;
+    bool is_newer = false;
+    for (size_t i = 0; !is_newer && i < gn_config_len(n->config, key); i++)
+        is_newer = !gn_secret_file_read_ticket(&ticket, why, gn_config_text_at(n->config, key, i),
+                                               key == GN_CONF_JOIN_FOLDER) &&
+                   gn_spaces_parts(n->spaces, &ticket.space, &parts) &&
+                   ticket.epoch > gn_replica_ticket(parts.replica)->epoch;
+    gn_kv_ticket_wipe(&ticket);
+    return is_newer;
 }
 
 void gn_api_declared_upkeep(struct gn_node *n)
 {
-    char why[GN_WHY_MAX];
-    if (!n->draining && !gn_api_declared_are_ready(n) && gn_api_declared_join(n, why))
+    char why[GN_WHY_MAX], reason[GN_API_DETAIL_MAX];
+    const bool is_due =
+        !n->draining && (gn_api_declared_why_not_ready(n, reason) || has_newer_ticket(n, GN_CONF_JOIN_SPACE) ||
+                         has_newer_ticket(n, GN_CONF_JOIN_FOLDER));
+    if (is_due && gn_api_declared_join(n, why))
         GN_LOG(&n->log, GN_LOG_WARN, "config.not_reloaded", GN_F_STR("why", why));
 }

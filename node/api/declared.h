@@ -7,9 +7,10 @@
 /* Joins the declared spaces and folders. Call this before gn_node_start. After an error, `why` holds a message.
  */
 GN_MUST_CHECK enum gn_err gn_api_declared_join(struct gn_node *n, char why[GN_WHY_MAX]);
-/* Returns true if each declared space and folder is complete, or was complete at an earlier call. */
-bool gn_api_declared_are_ready(struct gn_node *n);
-/* Joins again while the node is not ready, because an orchestrator may have replaced an outdated ticket. */
+/* Returns NULL if each declared space and folder has been complete, and has not been rekeyed without this node.
+ * Otherwise writes the reason to `buffer` and returns the buffer. */
+const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MAX]);
+/* Joins again if the node is not ready, or if an orchestrator has replaced a ticket with one of a later rekey. */
 void gn_api_declared_upkeep(struct gn_node *n);
 
 #endif

@@ -15,18 +15,11 @@
 /* Returns NULL if the node is ready. The result may point into `buffer`. */
 static const char *why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MAX])
 {
-    char id[GN_ID_TEXT_LEN + 1];
     if (n->draining)
         return "the node is stopping";
     if (!n->bootstrap || !gn_bootstrap_check_ready(n->bootstrap))
         return "the node has not joined the network yet";
-    if (gn_api_declared_are_ready(n))
-        return NULL;
-    gn_id_print(id, &n->awaited[0]);
-    (void)snprintf(buffer, GN_API_DETAIL_MAX,
-                   "the node has no complete copy of %.8s yet, which the setting join-space or join-folder requires",
-                   id);
-    return buffer;
+    return gn_api_declared_why_not_ready(n, buffer);
 }
 
 static bool is_ready(void *node)

@@ -10,6 +10,7 @@
 #define NOTE "first-sync"      /* The note has one byte, an enum phase. A replica without the note is complete. */
 #define NOTE_REFUSED "refused" /* The id of a member whose entries this replica lacks, or an empty value. */
 #define SILENCE GN_SECONDS(4)
+#define RECOUNT GN_SECONDS(15)
 #define WAIT_MAX_S 86400U
 
 enum phase { COMPLETE, AWAITED, OFFLINE };
@@ -22,7 +23,10 @@ struct gn_first_sync {
     enum phase phase;
     bool is_leaving;
     gn_time_us opened_at;
-    size_t founders;       /* See gn_first_sync_set_founders. */
+    size_t founders;                      /* See gn_first_sync_set_founders. */
+    struct gn_id counted[GN_MEMBERS_MAX]; /* The members that seemed to be running at `counted_at`. */
+    size_t counted_len;
+    gn_time_us counted_at;
     struct gn_id refused;  /* The value of NOTE_REFUSED, or zero. */
     gn_time_us tracked_at; /* The time of the last sync that has shown or ended a refusal. */
     struct gn_list waiters;
@@ -176,7 +180,20 @@ void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders)
     f->founders = founders < GN_MEMBERS_MAX ? founders : GN_MEMBERS_MAX;
 }
 
-/* Returns true if enough members have reported that they have never synced, and no member remains to be tried. */
+/* Lists the members that seem to be running, and syncs with them again if they are enough. */
+static void count_founders(struct gn_first_sync *f)
+{
+    f->counted_at = gn_os_clock_now();
+    f->counted_len = 0;
+    for (size_t i = 0; i < gn_members_known_len(f->members) && f->counted_len < GN_MEMBERS_MAX; i++)
+        if (gn_members_record_at(f->members, i)->reach == GN_MEMBER_REACHED)
+            f->counted[f->counted_len++] = gn_members_record_at(f->members, i)->id;
+    for (size_t i = 0; f->counted_len + 1U >= f->founders && i < f->counted_len; i++)
+        gn_members_require_sync(f->members, gn_members_record(f->members, &f->counted[i]));
+}
+
+/* Returns true if enough members have reported that they have never synced, and no member remains to be tried. Each
+ * must respond both before and after one count, because a replaced node would otherwise count under two ids. */
 static bool have_founders_met(struct gn_first_sync *f)
 {
     size_t met = 1;
@@ -185,10 +202,20 @@ static bool have_founders_met(struct gn_first_sync *f)
         const struct gn_member *m = gn_members_record_at(f->members, i);
         if (m->synced_at ? !m->last.is_incomplete : m->is_active && m->reach == GN_MEMBER_REPORTED)
             return false;
-        met += m->reach == GN_MEMBER_REACHED;
     }
+    for (size_t i = 0; i < f->counted_len; i++) {
+        const struct gn_member *m = gn_members_record(f->members, &f->counted[i]);
+        met += m && m->synced_at > f->counted_at;
+    }
+    if (met < f->founders && (f->counted_len + 1U < f->founders || gn_os_clock_now() - f->counted_at > RECOUNT))
+        count_founders(f);
     /* A member that has the data gets some time to appear, in case the fleet has more members than founders. */
     return met >= f->founders && gn_os_clock_now() - f->opened_at > SILENCE;
+}
+
+size_t gn_first_sync_missing_founders(const struct gn_first_sync *f)
+{
+    return f->phase == AWAITED && f->founders > f->counted_len ? f->founders - f->counted_len - 1U : 0;
 }
 
 /* ---- Waiting calls ---- */

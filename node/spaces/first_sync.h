@@ -27,6 +27,7 @@ GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
 /* Also completes the replica when `founders` members, including this node, have met and are all incomplete, because the
  * space is then new. At most GN_MEMBERS_MAX members are required. 0 turns this rule off. */
 void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders);
+size_t gn_first_sync_missing_founders(const struct gn_first_sync *f);
 /* A leaving replica reports itself as incomplete, so that two members that leave together do not rely on each other. */
 void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);

@@ -57,6 +57,13 @@ def secrets_from_files_are_used_and_checked() -> None:
                                          ("--join-folder", "read.ticket", 2, b"invalid ticket")):
             result = node.cli("run", "--listen", "127.0.0.1:0", option, str(keys / file))
             check(result.returncode == code and text in result.stderr, f"{option} {file}: {result}")
+        for option, file in (("--api-token", "api.token"), ("--network-key", "network.key"), ("--join-space", "owner.ticket")):
+            result = node.cli("run", "--listen", "127.0.0.1:0", option, contents[keys / file])
+            check(b"the secret itself" in result.stderr and contents[keys / file][:30].encode() not in result.stderr, f"{option}: {result}")
+        start(swarm, 0, join_space=keys / "read.ticket").stop()
+        keys.rename(keys.with_name("earlier"))
+        result = node.cli("run", "--listen", "127.0.0.1:0", "--join-space", str(create_secrets(swarm) / "read.ticket"))
+        check(result.returncode != 0 and b"belongs to another space" in result.stderr, f"new secrets on an old disk: {result}")
 
 
 def a_setup_script_can_be_repeated() -> None:
@@ -116,6 +123,22 @@ def a_ticket_from_before_a_rekey_does_not_replace_the_new_keys() -> None:
         writer = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address)
         output(writer, "kv", "put", "fleet/after", "restart")
         wait_for("the write", lambda: owner.cli("kv", "get", "fleet/after").stdout == b"restart", 60)
+        output(owner, "access", "remove", writer.id, "--yes")
+        wait_for("the removed node to be unready", lambda: not is_ready(writer), 60)
+
+
+@extended
+def a_replaced_node_is_only_one_founder() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=3)
+        first = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("the first founder", lambda: "1 more of its founders" in output(owner, "status", "--json"), 100)
+        first.kill()
+        start(swarm, 2, join_space=keys / "write.ticket", bootstrap=owner.address)
+        check(owner.cli("kv", "space", "wait", "fleet", "--timeout", "6s").returncode != 0, "two running nodes do not found the space")
+        start(swarm, 3, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("the third founder", lambda: is_ready(owner), 100)
 
 
 @extended
@@ -134,4 +157,4 @@ def members_forget_an_ephemeral_node_when_it_stops() -> None:
 
 if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
-         a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, members_forget_an_ephemeral_node_when_it_stops)
+         a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops)
