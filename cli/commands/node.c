@@ -88,7 +88,7 @@ const struct gn_cli_command gn_cli_cmd_run = {
         "Runs a node until it receives Ctrl-C, SIGTERM or 'ghostnet stop'. The log goes to stderr.\n"
         "When the node is ready, it prints one line to stdout:\n"
         "  ready id=<id> listen=<host:port> api=<http url>\n"
-        "With --api-tls, the line ends with api-tls=<https url>.\n\n"
+        "With --api-tls, the line also has api-tls=<https url>, and with --redis, redis=<address>.\n\n"
         "Nodes on one LAN find each other automatically. To connect nodes on different networks, use\n"
         "'ghostnet pair --internet'. If one node is publicly reachable, you can instead run 'ghostnet id'\n"
         "there, and pass the result to --bootstrap on the others.\n\n"

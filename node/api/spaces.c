@@ -73,6 +73,21 @@ void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_k
     gn_spaces_watch(spaces_of(node), call, req);
 }
 
+static void kv_timed_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
+{
+    gn_spaces_write_timed_batch(spaces_of(node), call, req);
+}
+
+static void kv_count_replicas(void *node, struct gn_api_call *call, const struct gn_api_kv_count_replicas *req)
+{
+    gn_spaces_count_replicas(spaces_of(node), call, req);
+}
+
+static void kv_scan(void *node, struct gn_api_call *call, const struct gn_api_kv_scan *req)
+{
+    gn_spaces_scan(spaces_of(node), call, req);
+}
+
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
     .space_new = gn_api_space_new,
@@ -83,4 +98,7 @@ const struct gn_api_ops gn_api_spaces_ops = {
     .space_leave = space_leave,
     .space_leave_with = space_leave_with,
     .kv_watch = gn_api_kv_watch,
+    .kv_timed_batch = kv_timed_batch,
+    .kv_count_replicas = kv_count_replicas,
+    .kv_scan = kv_scan,
 };

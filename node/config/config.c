@@ -200,6 +200,21 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
                          .max = 4095,
                          .help =
                              "private key of the TLS certificate (PEM); key and certificate are read again on SIGHUP"},
+    [GN_CONF_REDIS] = {.section = "redis",
+                       .name = "listen",
+                       .flag = "redis",
+                       .metavar = "ADDRESS",
+                       .type = GN_CONF_SOCKET,
+                       .max = 107,
+                       .help =
+                           "serve spaces to Redis clients on HOST:PORT, or on the Unix socket with this absolute path"},
+    [GN_CONF_REDIS_SPACE] = {.section = "redis",
+                             .name = "space",
+                             .flag = "redis-space",
+                             .metavar = "SPACE",
+                             .type = GN_CONF_TEXT,
+                             .max = 64,
+                             .help = "name or id of the space for Redis clients that send no user name"},
     [GN_CONF_LOG_LEVEL] = {.section = "log",
                            .name = "level",
                            .flag = "log-level",
@@ -524,6 +539,7 @@ void gn_config_show_allowed(char out[GN_CONF_WHY_MAX], const struct gn_config_ro
         [GN_CONF_TEXT] = "text",
         [GN_CONF_PATH] = "path of a file or directory",
         [GN_CONF_ADDR] = "numeric HOST:PORT",
+        [GN_CONF_SOCKET] = "numeric HOST:PORT, or absolute path",
         [GN_CONF_HOST] = "HOST:PORT",
         [GN_CONF_PEER] = "ID@HOST:PORT or HOST:PORT",
         [GN_CONF_DURATION] = "duration",
@@ -677,6 +693,12 @@ static enum gn_err check_value(char why[GN_CONF_WHY_MAX], const struct gn_config
         return gn_addr_parse(&addr, text, strlen(text))
                    ? reject_value(why, text, "a numeric address such as 127.0.0.1:4747, 0.0.0.0:4747 or [::1]:4747")
                    : GN_OK;
+    case GN_CONF_SOCKET:
+        if (text[0] == '/')
+            return check_text(why, row, text);
+        return gn_addr_parse(&addr, text, strlen(text))
+                   ? reject_value(why, text, "a numeric address such as 127.0.0.1:6379, or an absolute path")
+                   : GN_OK;
     case GN_CONF_HOST:
         return is_host_port(text) ? GN_OK : reject_value(why, text, "HOST:PORT, with a port from 1 to 65535");
     case GN_CONF_PEER:
@@ -816,6 +838,8 @@ enum gn_err gn_config_set(struct gn_config *c, char why[GN_CONF_WHY_MAX], enum g
     char peer[PEER_MAX];
     if (rows[key].type == GN_CONF_ADDR)
         return set_listener(c, why, key, text, source);
+    if (key == GN_CONF_REDIS && gn_typed_listener(peer, text, "127.0.0.1:6379") == GN_OK)
+        return set_complete(c, why, key, peer, source);
     if (rows[key].type == GN_CONF_PEER && gn_typed_peer(peer, sizeof peer, text) == GN_OK)
         return set_complete(c, why, key, peer, source);
     return set_complete(c, why, key, text, source);

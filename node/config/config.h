@@ -38,6 +38,8 @@ enum gn_config_key {
     GN_CONF_API_TLS,
     GN_CONF_API_CERT,
     GN_CONF_API_KEY,
+    GN_CONF_REDIS,
+    GN_CONF_REDIS_SPACE,
     GN_CONF_LOG_LEVEL,
     GN_CONF_LOG_FORMAT,
     GN_CONF_LOG_FILE,
@@ -86,9 +88,10 @@ enum gn_config_type {
     GN_CONF_PATH,
     /* The value is one of the words in the setting's `choices` string, where they are separated by '|'. */
     GN_CONF_CHOICE,
-    GN_CONF_ADDR, /* HOST:PORT with a numeric IP address. */
-    GN_CONF_HOST, /* HOST:PORT, where HOST may be a name. */
-    GN_CONF_PEER, /* ID@HOST:PORT or HOST:PORT, where HOST may be a name. */
+    GN_CONF_ADDR,   /* HOST:PORT with a numeric IP address. */
+    GN_CONF_SOCKET, /* Like GN_CONF_ADDR, or the absolute path of a Unix socket. */
+    GN_CONF_HOST,   /* HOST:PORT, where HOST may be a name. */
+    GN_CONF_PEER,   /* ID@HOST:PORT or HOST:PORT, where HOST may be a name. */
     GN_CONF_DURATION,
     GN_CONF_SIZE,
     GN_CONF_COUNT,

@@ -377,11 +377,9 @@ static enum gn_err check_port_conflicts(char why[GN_WHY_MAX], const struct gn_co
     static const struct {
         enum gn_config_key key;
         bool tcp, udp;
-    } listeners[] = {{GN_CONF_LISTEN, false, true},
-                     {GN_CONF_API, true, false},
-                     {GN_CONF_API_TLS, true, true},
-                     {GN_CONF_RELAY_LISTEN, true, false},
-                     {GN_CONF_WEB_GATEWAY, true, false}};
+    } listeners[] = {{GN_CONF_LISTEN, false, true},       {GN_CONF_API, true, false},
+                     {GN_CONF_API_TLS, true, true},       {GN_CONF_REDIS, true, false},
+                     {GN_CONF_RELAY_LISTEN, true, false}, {GN_CONF_WEB_GATEWAY, true, false}};
     struct gn_addr ours, theirs;
     size_t at = 0;
     while (at < GN_ARRAY_LEN(listeners) && listeners[at].key != key)
@@ -473,7 +471,9 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
         return check_record(why, gn_config_text(c, key));
     if (key == GN_CONF_TURN_LOGIN)
         return check_login(why, gn_config_text(c, key));
-    if (key == GN_CONF_API || key == GN_CONF_API_TLS || key == GN_CONF_RELAY_LISTEN)
+    if (key == GN_CONF_REDIS_SPACE && strcmp(gn_config_text(c, key), "own") == 0)
+        return reject_value(why, "--redis-space", "own", "expected a replicated space from 'kv space new'");
+    if (key == GN_CONF_API || key == GN_CONF_API_TLS || key == GN_CONF_REDIS || key == GN_CONF_RELAY_LISTEN)
         return check_port_conflicts(why, c, key);
     return GN_OK;
 }

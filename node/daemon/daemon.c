@@ -22,6 +22,7 @@
 #include "node/state.h"
 #include "node/streams/streams.h"
 #include "node/system/os_notify.h"
+#include "rpc/redis/uv_listener.h"
 
 #define API_DRAIN_TIMEOUT GN_MS(2000) /* How long a shutdown waits for pending API requests. */
 /* Time limit for the shutdown, chosen so that the process exits within five seconds of a stop request. */
@@ -32,6 +33,7 @@ static const int signal_numbers[] = {SIGINT, SIGTERM, SIGHUP};
 struct gn_daemon {
     struct gn_node *node;
     struct gn_rpc_server *api;
+    struct gn_redis_listener *redis; /* NULL unless the setting is used. */
     const struct gn_daemon_started *started;
     struct gn_https https;
     struct gn_reload reload;
@@ -123,8 +125,9 @@ static void on_ready(void *data)
     (void)gn_host_listen(d->node->host, listen);
     gn_addr_print(text, &listen[0]);
     gn_id_print(id, gn_host_id(d->node->host));
-    (void)printf("ready id=%s listen=%s api=%s%s%s\n", id, text, d->node->api_url, d->https.url[0] ? " api-tls=" : "",
-                 d->https.url);
+    (void)printf("ready id=%s listen=%s api=%s%s%s%s%s\n", id, text, d->node->api_url,
+                 d->https.url[0] ? " api-tls=" : "", d->https.url, d->redis ? " redis=" : "",
+                 d->redis ? gn_redis_listener_address(d->redis) : "");
     (void)fflush(stdout);
     notify_manager(d, "READY=1");
     const uint64_t half_interval_ms = gn_os_notify_watchdog() / 2000U;
@@ -212,6 +215,7 @@ static void drain_daemon(struct gn_daemon *d)
 {
     gn_node_drain(d->node);
     (void)uv_timer_start(&d->deadline, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
+    gn_redis_listener_close(d->redis);
     gn_rpc_server_drain(d->api, API_DRAIN_TIMEOUT, on_api_drained, d->node);
 }
 
@@ -302,6 +306,19 @@ static enum gn_err open_api(struct gn_daemon *d, char why[GN_WHY_MAX])
     return gn_https_open(&d->https, why, n, d->api);
 }
 
+static enum gn_err open_redis(struct gn_daemon *d, char why[GN_WHY_MAX])
+{
+    const struct gn_node *n = d->node;
+    const char *address = gn_config_text(n->config, GN_CONF_REDIS),
+               *group = gn_config_text(n->config, GN_CONF_API_GROUP);
+    if (!*address)
+        return GN_OK;
+    enum gn_err err = gn_redis_listener_new(&d->redis, d->api, address, gn_config_text(n->config, GN_CONF_REDIS_SPACE));
+    if (!err && *group && address[0] == '/')
+        err = gn_datadir_admit_group(&n->dir, address, group);
+    return err ? gn_why_fail(why, err, "cannot listen on", address, "choose another address with --redis") : GN_OK;
+}
+
 static enum gn_err open_codes(struct gn_daemon *d, char why[GN_WHY_MAX])
 {
     size_t len = sizeof d->program;
@@ -337,6 +354,8 @@ static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
     }
     enum gn_err err = open_api(d, why);
     if (!err)
+        err = open_redis(d, why);
+    if (!err)
         err = open_codes(d, why);
     if (!err)
         err = watch_signals(d, why);
@@ -350,6 +369,7 @@ static enum gn_err serve(struct gn_daemon *d, char why[GN_WHY_MAX])
         gn_node_run(d->node);
     else if (d->api)
         gn_rpc_server_drain(d->api, 0, on_api_drained, d->node);
+    gn_redis_listener_close(d->redis);
     for (size_t i = 0; i < GN_ARRAY_LEN(handles); i++)
         uv_close(handles[i], NULL);
     return err;
@@ -381,6 +401,7 @@ enum gn_err gn_daemon_run(char why[GN_WHY_MAX], struct gn_daemon_restart *restar
     if (!err)
         err = serve(&d, why);
     gn_node_free(d.node);
+    gn_redis_listener_free(d.redis);
     gn_rpc_server_free(d.api);
     gn_reload_fini(&d.reload);
     gn_os_log_fini(&d.log_sink);

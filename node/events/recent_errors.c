@@ -52,6 +52,7 @@ static const struct {
     {"kad.publish.failed",
      "the node retries automatically. If the error repeats, see the 'peers' line of 'ghostnet doctor'"},
     {"api.certificate", "renew the --api-cert certificate, then send SIGHUP"},
+    {"redis.clear_text", "give --redis a loopback address or a Unix socket"},
     {"api.clear_text", "use --api-tls, or listen on a loopback address"},
     {"log.lost", "no action needed. Log lines were dropped because the program that reads the log was too slow"},
 };

@@ -100,11 +100,14 @@ static enum gn_err check_operation(char why[GN_API_DETAIL_MAX], const struct gn_
     return err;
 }
 
-static enum gn_err add_operation(struct gn_batch *b, struct gn_replica *replica, const struct gn_api_kv_operation *op)
+static enum gn_err add_operation(struct gn_batch *b, struct gn_replica *replica, const struct gn_api_kv_operation *op,
+                                 struct gn_api_kv_expiry expiry)
 {
     struct item *item = &b->items[b->len];
     struct gn_kv_entry *e = &item->entry;
     item->change = gn_batch_change_of(op);
+    item->change.expires = expiry.at;
+    item->change.is_renewal = expiry.is_renewal;
     e->flags = op->del ? GN_KV_TOMBSTONE : 0;
     if (!b->is_grouped)
         gn_replica_stamp(replica, e, &item->change, NULL);
@@ -166,8 +169,9 @@ struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op)
 }
 
 enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], const struct gn_spaces_env *env,
-                         struct gn_replica *replica, const struct gn_api_kv_batch *req)
+                         struct gn_replica *replica, const struct gn_api_kv_timed_batch *timed)
 {
+    const struct gn_api_kv_batch *req = &timed->base;
     const struct gn_kv_ticket *ticket = gn_replica_ticket(replica);
     const bool sealed = ticket->seal != GN_KV_SEAL_NONE;
     size_t cap = 1;
@@ -194,7 +198,8 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
     gn_sodium_crypto_init(&b->crypto, &b->writer);
     err = b->items && b->bytes ? GN_OK : GN_E_NO_MEMORY;
     for (size_t i = 0; i < req->len && !err; i++)
-        err = add_operation(b, replica, &req->items[i]);
+        err = add_operation(b, replica, &req->items[i],
+                            timed->expiries ? timed->expiries[i] : (struct gn_api_kv_expiry){0});
     if (!err)
         err = check_unique(b, why);
     if (err)
@@ -300,7 +305,7 @@ static enum gn_err store_operation(struct item *item, struct gn_replica *replica
     }
     slot.is_seen = true;
     /* An entry that was signed in advance needs a later version if the other members would prefer the stored entry. */
-    if (e->bytes.len > 0 && (!slot.found || slot.entry.version < e->version))
+    if (e->bytes.len > 0 && !item->change.is_renewal && (!slot.found || slot.entry.version < e->version))
         return gn_replica_put(replica, &slot, e, &item->hash, 0);
     gn_replica_stamp(replica, e, &item->change, slot.found ? &slot.entry : NULL);
     return gn_replica_put_own(replica, &slot, e);

@@ -10,7 +10,7 @@
 #include "node/spaces/env.h"
 #include "node/spaces/store.h"
 #include "rpc/api/call.h"
-#include "rpc/api/kv_batch.h"
+#include "rpc/api/kv_replica.h"
 
 struct gn_batch;
 
@@ -18,12 +18,12 @@ struct gn_batch;
  * uses. */
 struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op);
 
-/* Copies and encrypts the operations of `req`, and gives them timestamps. The batch borrows `env`, but keeps no
+/* Copies and encrypts the operations of `timed`, and gives them timestamps. The batch borrows `env`, but keeps no
  * pointer to `replica`. Returns GN_E_INVALID or GN_E_LIMIT with a message in `why` if an operation is invalid.
  * Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX],
                                        const struct gn_spaces_env *env, struct gn_replica *replica,
-                                       const struct gn_api_kv_batch *req);
+                                       const struct gn_api_kv_timed_batch *timed);
 /* Frees the batch, which must not happen while it is being signed. `b` may be NULL. */
 void gn_batch_free(struct gn_batch *b);
 

@@ -102,3 +102,36 @@ enum gn_err gn_page_report_keys(struct gn_api_call *call, struct gn_replica *rep
     free(l.items);
     return err;
 }
+
+/* ---- Keys in the order of their hashes ---- */
+
+#define CURSOR_SHIFT 16U /* A cursor is the first 48 bits of a key's hash. */
+
+enum gn_err gn_page_scan(struct gn_api_call *call, struct gn_replica *replica, const struct gn_api_kv_scan *req)
+{
+    const gn_wall_s wall = gn_os_clock_wall();
+    uint8_t from[GN_KV_PLACE] = {0};
+    uint64_t cursor = req->cursor;
+    struct gn_space_entry row;
+    struct gn_kv_entry e;
+    enum gn_err err;
+    gn_store_u64(from, cursor << CURSOR_SHIFT);
+    for (size_t examined = 0; (err = gn_replica_next_row(replica, &row, from)) == GN_OK; examined++) {
+        const uint64_t previous = cursor;
+        cursor = gn_load_u64(row.place) >> CURSOR_SHIFT;
+        if (examined >= req->limit && cursor != previous)
+            break;
+        err = gn_replica_read(replica, &e, &row);
+        if (err == GN_E_CORRUPT)
+            return err;
+        if (!err && gn_kv_entry_is_live(&e, wall) && gn_utf8_is_text(row.key.data, row.key.len))
+            gn_api_part(call, &row.key);
+        const uint64_t low = gn_load_u64(row.place + 8) + 1U;
+        gn_store_u64(from, gn_load_u64(row.place) + (low == 0));
+        gn_store_u64(from + 8, low);
+    }
+    if (err && err != GN_E_NOT_FOUND)
+        return err;
+    gn_api_done(call, &(uint64_t){err ? 0 : cursor});
+    return GN_OK;
+}

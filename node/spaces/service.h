@@ -8,6 +8,7 @@
 #include "node/spaces/rekey_plan.h"
 #include "node/spaces/spaces.h"
 #include "rpc/api/kv_conflicts.h"
+#include "rpc/api/kv_replica.h"
 #include "rpc/api/rekey.h"
 #include "rpc/api/replicas.h"
 
@@ -72,5 +73,12 @@ void gn_spaces_announce_departure(struct gn_spaces *s);
 /* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all earlier writes of this
  * node. */
 void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req);
+
+/* These three functions serve the requests of rpc/api/kv_replica.h. */
+void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call,
+                                 const struct gn_api_kv_timed_batch *req);
+void gn_spaces_count_replicas(struct gn_spaces *s, struct gn_api_call *call,
+                              const struct gn_api_kv_count_replicas *req);
+void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_scan *req);
 
 #endif

@@ -166,6 +166,7 @@ static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum 
 static struct gn_api_replica_state replica_state_of(const struct space *sp)
 {
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
+    state.is_member = true;
     state.damaged = gn_repair_is_damaged(&sp->repair);
     if (state.damaged) {
         state.offline = !state.incomplete && gn_repair_is_usable(&sp->repair);
@@ -252,6 +253,17 @@ void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const st
         fail_call(s, call, err);
 }
 
+void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_scan *req)
+{
+    const struct space *sp = need_open_space(s, call, &req->space);
+    if (!sp)
+        return;
+    (void)gn_spaces_store_commit(s->store);
+    const enum gn_err err = gn_page_scan(call, sp->replica, req);
+    if (err)
+        fail_call(s, call, err);
+}
+
 void gn_spaces_list_conflicts(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_conflict_list *req)
 {
     const struct space *sp = need_open_space(s, call, &req->base.space);
@@ -298,16 +310,28 @@ void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, con
         gn_writes_confirm(writes, call, req);
 }
 
-void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req)
+void gn_spaces_count_replicas(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_count_replicas *req)
+{
+    struct gn_writes_space *writes = need_writes(s, call, &req->space);
+    if (writes)
+        gn_writes_count_replicas(writes, call, req);
+}
+
+void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
 {
     _Static_assert(GN_API_KV_BATCH_MAX <= GN_SPACE_BATCH, "a batch from the API must fit into one commit");
-    if (req->len > GN_API_KV_BATCH_MAX) {
+    if (req->base.len > GN_API_KV_BATCH_MAX) {
         gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
         return;
     }
-    struct gn_writes_space *writes = need_writes(s, call, &req->space);
+    struct gn_writes_space *writes = need_writes(s, call, &req->base.space);
     if (writes)
         gn_writes_start_batch(writes, call, req);
+}
+
+void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req)
+{
+    gn_spaces_write_timed_batch(s, call, &(struct gn_api_kv_timed_batch){.base = *req});
 }
 
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)

@@ -126,6 +126,7 @@ static bool read_change(const struct gn_watches *all, struct gn_api_kv_event *ou
                                           .writer = e.writer,
                                           .at_ms = gn_os_clock_wall_ms(),
                                           .cursor = row->change};
+    out->expired = out->base.deleted && !(e.flags & GN_KV_TOMBSTONE);
     return true;
 }
 

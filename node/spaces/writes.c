@@ -72,6 +72,7 @@ struct write {
     uint64_t wanted;   /* Number of replicas that must store the write. With 0 or 1, the local replica is enough. */
     uint64_t within_s; /* Timeout in seconds for reaching that many replicas, or 0 for the default. */
     gn_time_us until;
+    bool only_counts;  /* True if a timeout is not an error. */
     bool skips_gossip; /* True if the write is pushed to every member instead of being gossiped. */
     /* The remaining fields are used only by a batch. */
     bool is_batch;
@@ -215,6 +216,14 @@ static void fail_uncommitted_write(struct gn_writes *s, const struct write *w)
         fail_call(s, w->call, w->waiter.err);
 }
 
+static void keep_waiting(const struct write *w, gn_time_us now)
+{
+    if (w->wanted > GN_MEMBERS_MIN + 1U)
+        gn_members_widen(w->space->members);
+    if (w->only_counts) /* This timeout is given in milliseconds. */
+        gn_alarm_within(w->space->writes->env->tick, w->until - now);
+}
+
 /* Finishes the waiting writes that have enough replicas or have timed out. Also fails the writes to the space
  * `leaving`, which may be NULL. */
 static void check_awaiting(struct gn_writes *s, const struct gn_writes_space *leaving)
@@ -227,9 +236,9 @@ static void check_awaiting(struct gn_writes *s, const struct gn_writes_space *le
         else if (gn_group_is_closing(s->env->group) || w->space == leaving)
             end_write(w, GN_E_CLOSED);
         else if (now >= w->until)
-            end_write(w, GN_E_TIMEOUT);
-        else if (w->wanted > GN_MEMBERS_MIN + 1U)
-            gn_members_widen(w->space->members);
+            end_write(w, w->only_counts ? GN_OK : GN_E_TIMEOUT);
+        else
+            keep_waiting(w, now);
     }
 }
 
@@ -390,24 +399,26 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
     await_commit(w, sp, 1);
 }
 
-void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req)
+/* Returns the waiting request. On an error, fails the call and returns NULL. */
+static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_api_call *call,
+                                          const struct gn_api_kv_write *req)
 {
     struct gn_writes *s = sp->writes;
     const enum gn_err err = gn_spaces_store_commit(s->store);
     if (!admit_write(sp, call, req->wait, false))
-        return;
+        return NULL;
     if (err) {
         fail_call(s, call, err);
-        return;
+        return NULL;
     }
     if (s->awaiting_len >= AWAITING_MAX) {
         gn_api_fail(call, GN_E_FULL, "too many writes are already waiting for replicas. Try again");
-        return;
+        return NULL;
     }
     struct write *w = gn_alloc_zeroed(s->env->alloc, 1, sizeof *w);
     if (!w) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-        return;
+        return NULL;
     }
     const uint64_t change = gn_spaces_store_last_durable(s->store);
     *w = (struct write){.space = sp,
@@ -419,6 +430,24 @@ void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, con
     await_members(w);
     deliver_writes(sp, w->first_change, change);
     gn_alarm_soon(s->env->tick); /* Enough members may have the writes already. */
+    return w;
+}
+
+void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    (void)await_earlier_writes(sp, call, req);
+}
+
+void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
+                              const struct gn_api_kv_count_replicas *req)
+{
+    struct write *w =
+        await_earlier_writes(sp, call, &(struct gn_api_kv_write){.wait = req->wait, .timeout_s = WAIT_MAX_S});
+    if (!w)
+        return;
+    w->only_counts = true;
+    if (req->timeout_ms > 0 && req->timeout_ms / 1000U < WAIT_MAX_S)
+        w->until = gn_os_clock_now() + GN_MS(req->timeout_ms);
 }
 
 static void store_batch(struct gn_list_node *node)
@@ -471,14 +500,16 @@ static void on_batch_signed(void *data)
         store_batch(&w->waiter.node);
 }
 
-void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_batch *req)
+void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
+                           const struct gn_api_kv_timed_batch *timed)
 {
+    const struct gn_api_kv_batch *req = &timed->base;
     struct gn_writes *s = sp->writes;
     char why[GN_API_DETAIL_MAX];
     struct gn_batch *batch = NULL;
     if (!admit_write(sp, call, req->wait, false))
         return;
-    const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, req);
+    const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, timed);
     struct write *w = err ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *w + req->len * sizeof *w->versions);
     if (!w) {
         gn_batch_free(batch);

@@ -10,7 +10,7 @@
 
 #include "node/spaces/announce.h"
 #include "node/spaces/push.h"
-#include "rpc/api/kv_batch.h"
+#include "rpc/api/kv_replica.h"
 #include "rpc/api/spaces.h"
 
 struct gn_writes;       /* The pending writes of all spaces. */
@@ -38,9 +38,12 @@ void gn_writes_remove(struct gn_writes_space *sp); /* Frees `sp`, which may be N
 void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                      bool is_held);
 /* Applies a batch of at most GN_API_KV_BATCH_MAX operations. */
-void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_batch *req);
+void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
+                           const struct gn_api_kv_timed_batch *timed);
 /* Finishes `call` when req->wait replicas have stored all earlier writes. */
 void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req);
+void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
+                              const struct gn_api_kv_count_replicas *req);
 /* Pushes all local writes, and calls `done` when the members have confirmed them, or after 1.5 seconds. */
 void gn_writes_flush(struct gn_writes *s, void (*done)(void *data), void *data);
 

@@ -23,7 +23,11 @@ struct gn_kv_change {
     bool del;
     enum gn_kv_if cond;
     uint64_t version;
-    uint64_t ttl_s; /* Lifetime of the key in seconds, or 0 if the key never expires. */
+    uint64_t ttl_s;    /* Lifetime of the key in seconds, or 0 if the key never expires. */
+    gn_wall_s expires; /* The time at which the key expires, if `ttl_s` is 0. */
+    /* The write changes only the expiry. It gets the lowest possible version instead of the current time, so that it
+     * cannot undo a write or deletion that this replica has not received yet. */
+    bool is_renewal;
 };
 
 /* Returns the current version of a key whose entry is `stored`, which may be NULL. Returns 0 if the key is missing,
@@ -37,7 +41,7 @@ void gn_kv_write_explain(char out[GN_KV_CONFLICT_MAX], const struct gn_kv_change
 
 /* Sets the flags, version, expiry and version vector of `e` for a local write. `stored` is the current entry for the
  * key, or NULL. The new version is always higher than the stored version. It also exceeds `*seen` and replaces it,
- * unless one of the two is too far in the future. */
+ * unless one of the two is too far in the future, or the write is a renewal. */
 void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv_change *change,
                        const struct gn_kv_entry *stored, uint64_t wall_ms);
 /* Checks the condition in `change`. Returns GN_E_CONFLICT if the condition is not met. Returns GN_E_NOT_FOUND if

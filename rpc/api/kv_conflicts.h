@@ -40,6 +40,7 @@ struct gn_api_kv_dismissed {
 struct gn_api_kv_event {
     struct gn_api_kv_change base;
     bool conflict; /* This node lists a conflict for the key. */
+    bool expired;  /* The key of a replicated space has expired, and was not deleted by a write. */
 };
 
 #endif

@@ -204,7 +204,11 @@
     REQUEST(offer_send, struct gn_api_offer_send, struct gn_api_invitation) \
     PLAIN(offers, struct gn_api_offers) \
     REQUEST(offer_accept, struct gn_api_offer_accept, struct gn_api_folder) \
-    REQUEST(offer_decline, struct gn_slice, void)
+    REQUEST(offer_decline, struct gn_slice, void) \
+    REQUEST(kv_timed_batch, struct gn_api_kv_timed_batch, struct gn_api_kv_batch_result) \
+    REQUEST(kv_count_replicas, struct gn_api_kv_count_replicas, struct gn_api_kv_value) \
+    /* Reports each key as a struct gn_slice. The result is the next cursor, or 0 after the last key. */ \
+    REQUEST(kv_scan, struct gn_api_kv_scan, uint64_t)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

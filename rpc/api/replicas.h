@@ -7,6 +7,7 @@
 #define GN_API_FIRST_SYNC_S 10U /* Default time in seconds for which a request waits for the first sync. */
 
 struct gn_api_replica_state {
+    bool is_member;
     /* The space was joined, and its replica has not yet synced with a complete replica. Keys may be missing. */
     bool incomplete;
     bool offline;    /* The replica is incomplete, and the user has chosen to use it anyway. */

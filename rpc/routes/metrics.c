@@ -100,22 +100,26 @@ static void emit_own(struct page *p, const struct gn_rpc_server *s)
         enum gn_api_metric_type type;
         uint64_t value;
     } own[] = {
-        {"ghostnet_api_requests_total", "Requests that the control API has received.", GN_API_COUNTER, c->requests},
+        {"ghostnet_api_requests_total", "Requests that the control API has received.", GN_API_COUNTER,
+         c->requests + s->redis.requests},
         {"ghostnet_api_denied_total", "Requests that were denied because of their token, Host or Origin.",
          GN_API_COUNTER, s->denied},
-        {"ghostnet_api_malformed_total", "Requests that were not valid HTTP or were too large.", GN_API_COUNTER,
-         c->refused},
+        {"ghostnet_api_malformed_total", "Requests that were malformed or too large.", GN_API_COUNTER,
+         c->refused + s->redis.refused},
         {"ghostnet_api_timeouts_total", "API connections that were closed because they were slow or idle.",
-         GN_API_COUNTER, c->timeouts},
+         GN_API_COUNTER, c->timeouts + s->redis.timeouts},
         {"ghostnet_api_gone_total", "API clients that disconnected before their response was complete.", GN_API_COUNTER,
-         c->gone},
-        {"ghostnet_api_connections", "Open connections of the control API.", GN_API_GAUGE, c->connections},
+         c->gone + s->redis.gone},
+        {"ghostnet_api_connections", "Open connections of the control API.", GN_API_GAUGE,
+         c->connections + s->redis.connections},
         {"ghostnet_api_streams", "Open watches, held keys, subscriptions and streams.", GN_API_GAUGE,
          s->lasting[0] + s->lasting[1]},
         {"ghostnet_api_streams_max", "Limit on watches, held keys, subscriptions and streams.", GN_API_GAUGE,
          s->lasting_max},
-        {"ghostnet_api_received_bytes_total", "Bytes received by the control API.", GN_API_COUNTER, c->bytes_in},
-        {"ghostnet_api_sent_bytes_total", "Bytes sent by the control API.", GN_API_COUNTER, c->bytes_out},
+        {"ghostnet_api_received_bytes_total", "Bytes received by the control API.", GN_API_COUNTER,
+         c->bytes_in + s->redis.bytes_in},
+        {"ghostnet_api_sent_bytes_total", "Bytes sent by the control API.", GN_API_COUNTER,
+         c->bytes_out + s->redis.bytes_out},
     };
     for (size_t i = 0; i < GN_ARRAY_LEN(own); i++) {
         const struct gn_api_metric m = {

@@ -48,23 +48,11 @@ struct gn_auth_secret gn_rpc_access_secret(const struct gn_rpc_task *t)
 
 /* ---- Permissions ---- */
 
-static bool reads_everything(const struct gn_token *token)
-{
-    return token->spaces_len == 0 && token->topics_len == 0;
-}
-
-static bool lists_space(const struct gn_token *token, const struct gn_id *space)
-{
-    for (size_t i = 0; i < token->spaces_len; i++)
-        if (gn_id_eq(&token->spaces[i], space))
-            return true;
-    return false;
-}
-
-static bool lists_path_space(const struct gn_rpc_task *t, const struct gn_token *token)
+static bool allows_path_space(const struct gn_rpc_task *t, const struct gn_token *token, bool writes)
 {
     struct gn_id space;
-    return gn_rpc_request_space(t, &space, gn_rpc_request_segment(t, "space")) && lists_space(token, &space);
+    return gn_rpc_request_space(t, &space, gn_rpc_request_segment(t, "space")) &&
+           gn_tokens_allows_space(token, &space, writes);
 }
 
 static bool lists_path_topic(const struct gn_rpc_task *t, const struct gn_token *token)
@@ -90,13 +78,13 @@ bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right)
     case GN_RPC_RIGHT_ANY:
         return true;
     case GN_RPC_RIGHT_READ:
-        return reads_everything(token);
+        return gn_tokens_reads_everything(token);
     case GN_RPC_RIGHT_SPACE_READ:
-        return reads_everything(token) || lists_path_space(t, token);
+        return gn_tokens_reads_everything(token) || allows_path_space(t, token, false);
     case GN_RPC_RIGHT_SPACE_WRITE:
-        return !token->read_only && lists_path_space(t, token);
+        return allows_path_space(t, token, true);
     case GN_RPC_RIGHT_TOPIC_READ:
-        return reads_everything(token) || lists_path_topic(t, token);
+        return gn_tokens_reads_everything(token) || lists_path_topic(t, token);
     case GN_RPC_RIGHT_TOPIC_WRITE:
         return !token->read_only && lists_path_topic(t, token);
     case GN_RPC_RIGHT_HOLD:
@@ -108,7 +96,7 @@ bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right)
 bool gn_rpc_access_may_read(const struct gn_rpc_task *t, const struct gn_id *space)
 {
     const struct gn_token *token = t->limited ? valid_token(t) : NULL;
-    return !t->limited || (token && (reads_everything(token) || lists_space(token, space)));
+    return !t->limited || (token && gn_tokens_allows_space(token, space, false));
 }
 
 static const char *why_refused(const struct gn_rpc_task *t)

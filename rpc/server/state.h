@@ -1,4 +1,4 @@
-/* rpc/server/state.h - the server's internal state. Only rpc/server/ and rpc/routes/ include this header. */
+/* rpc/server/state.h - the server's internal state. Only files in rpc/ include this header. */
 #ifndef GN_RPC_SERVER_STATE_H
 #define GN_RPC_SERVER_STATE_H
 
@@ -7,8 +7,7 @@
 #include "rpc/server/route.h"
 #include "rpc/server/server.h"
 #include "rpc/server/tokens.h"
-
-struct gn_uv_http_server;
+#include <ghostnet/http_server.h>
 
 struct gn_rpc_server {
     struct gn_rpc_server_config config;
@@ -27,6 +26,7 @@ struct gn_rpc_server {
     size_t routes_len;
     char name[64]; /* Value of the Server header, such as "ghostnet/0.1.0". */
     json_t *(*import_parser)(char *why, struct gn_slice text, gn_wall_s now); /* May be NULL. */
+    struct gn_uv_http_server_counters redis; /* The traffic of rpc/redis/, which the metrics add to that of HTTP. */
     uint64_t requests;
     uint64_t denied; /* Requests that failed the Host, Origin, token or permission check. */
 };

@@ -164,3 +164,16 @@ void gn_tokens_secret(struct gn_auth_secret *out, const struct gn_token *token, 
     gn_hash_pieces(out->pass_key.b, sizeof out->pass_key.b, node->pass_key.b, sizeof node->pass_key.b, pieces,
                    GN_ARRAY_LEN(pieces));
 }
+
+bool gn_tokens_reads_everything(const struct gn_token *token)
+{
+    return token->spaces_len == 0 && token->topics_len == 0;
+}
+
+bool gn_tokens_allows_space(const struct gn_token *token, const struct gn_id *space, bool writes)
+{
+    for (size_t i = 0; i < token->spaces_len; i++)
+        if (gn_id_eq(&token->spaces[i], space))
+            return !writes || !token->read_only;
+    return !writes && gn_tokens_reads_everything(token);
+}

@@ -62,6 +62,9 @@ GN_MUST_CHECK enum gn_err gn_tokens_configure(const char *path, const char *text
 GN_MUST_CHECK enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struct gn_token *token, const char *path);
 
 bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now);
+bool gn_tokens_reads_everything(const struct gn_token *token);
+/* Returns true if the token may read the space, and also write to it if `writes` is true. */
+bool gn_tokens_allows_space(const struct gn_token *token, const struct gn_id *space, bool writes);
 
 /* These functions return NULL if there is no such token. */
 const struct gn_token *gn_tokens_by_name(const struct gn_tokens *tokens, struct gn_slice name);

@@ -53,7 +53,7 @@ class Node:
         self.env = env
         self.own_session = getattr(swarm, "own_sessions", False)
         self.process = None
-        self.id = self.listen = self.api = self.api_tls = None
+        self.id = self.listen = self.api = self.api_tls = self.redis = None
         self.conn = None
 
     def default_options(self):
@@ -79,9 +79,9 @@ class Node:
             if not byte:
                 raise Failure(f"node {self.index} is not ready: {self.tail()}")
             line += byte
-        found = re.match(r"ready id=(\S{52}) listen=(\S+) api=(http://\S+)(?: api-tls=(https://\S+))?$", line.decode())
+        found = re.match(r"ready id=(\S{52}) listen=(\S+) api=(http://\S+)(?: api-tls=(https://\S+))?(?: redis=(.+))?$", line.decode())
         check(found, f"not a ready line: {line!r}")
-        self.id, self.listen, self.api, self.api_tls = found.groups()
+        self.id, self.listen, self.api, self.api_tls, self.redis = found.groups()
         return self
 
     @property

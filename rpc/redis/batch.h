@@ -1,0 +1,46 @@
+/* rpc/redis/batch.h - collects the writes of several commands for one commit, and lets later commands read them.
+ *
+ * A batch is filled and submitted without returning to the event loop, so no other write can intervene. The first
+ * failure is recorded in `error`, and the caller then discards the batch and the replies of its commands.
+ */
+#ifndef GN_RPC_REDIS_BATCH_H
+#define GN_RPC_REDIS_BATCH_H
+
+#include "rpc/api/kv_replica.h"
+#include "rpc/redis/backend.h"
+
+/* The owner sets `backend` and `space`, and zeroes the other fields. */
+struct gn_redis_batch {
+    const struct gn_redis_backend *backend;
+    const struct gn_id *space;
+    struct gn_redis_write *writes; /* At most GN_API_KV_BATCH_MAX writes, with GN_API_KV_BATCH_BYTES of values. */
+    size_t len, cap, bytes;
+    struct gn_buffer value;              /* The last value that was read from the replica. */
+    char error[GN_API_DETAIL_MAX + 16U]; /* An error reply, or "". */
+};
+
+struct gn_redis_value {
+    bool exists;
+    struct gn_slice bytes; /* Valid until the next read. */
+    gn_wall_s expires;     /* 0 if the key never expires. */
+    uint64_t version;      /* The stored version, or 0 if the batch has replaced the value. */
+};
+
+/* Discards the writes and the error. */
+void gn_redis_batch_clear(struct gn_redis_batch *b);
+void gn_redis_batch_fini(struct gn_redis_batch *b);
+/* Records a failure, unless one is recorded already. `detail` may be NULL. */
+void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail);
+/* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
+bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
+
+struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);
+/* These three functions borrow `key` and `value` until the batch is submitted. `old` is the key's existing value. */
+void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires);
+void gn_redis_batch_delete(struct gn_redis_batch *b, struct gn_slice key);
+void gn_redis_batch_renew(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
+                          gn_wall_s expires);
+/* Starts the commit, which finishes `call` before or after this function returns. */
+void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *call);
+
+#endif

@@ -1,0 +1,52 @@
+/* rpc/redis/command.h - the tables of commands, and the data that a command receives. */
+#ifndef GN_RPC_REDIS_COMMAND_H
+#define GN_RPC_REDIS_COMMAND_H
+
+#include "rpc/redis/batch.h"
+
+#define GN_REDIS_NAME_MAX 128U
+#define GN_REDIS_SYNTAX_ERROR "ERR syntax error"
+#define GN_REDIS_INTEGER_ERROR "ERR value is not an integer or out of range"
+#define GN_REDIS_ARITY_ERROR "ERR wrong number of arguments for '%s' command"
+#define GN_REDIS_NOT_ATOMIC \
+    "members of a space write concurrently, so counters, locks and conditions would give false results"
+
+enum gn_redis_flag {
+    GN_REDIS_BATCHED = 1U, /* The command changes nothing but the batch, so it can be repeated, or be part of MULTI. */
+    GN_REDIS_WRITES = 2U,
+    GN_REDIS_BEFORE_AUTH = 4U,
+    GN_REDIS_WHILE_SUBSCRIBED = 8U, /* The command is allowed for a RESP2 subscriber. */
+    GN_REDIS_NOT_QUEUED = 16U,      /* The command also runs immediately after MULTI. */
+    /* The remaining flags distinguish the commands that share a function. */
+    GN_REDIS_MILLISECONDS = 32U,
+    GN_REDIS_ABSOLUTE = 64U,
+    GN_REDIS_PATTERNS = 128U,
+};
+
+struct gn_redis_context {
+    const struct gn_redis_command *command;
+    const struct gn_slice *args; /* args[0] is the command's name. */
+    size_t len;
+    struct gn_resp_writer reply;
+    struct gn_redis_batch batch;
+    struct gn_redis_backend *backend;
+    struct gn_redis_login login;
+    int64_t id;
+    char name[GN_REDIS_NAME_MAX + 1U]; /* The name from CLIENT SETNAME. */
+};
+
+struct gn_redis_command {
+    const char *name; /* NULL ends a table. */
+    void (*run)(struct gn_redis_context *c);
+    unsigned min, max; /* The number of words, including the name. A `max` of 0 means any number. */
+    unsigned flags;
+};
+
+extern const struct gn_redis_command gn_redis_string_commands[];
+extern const struct gn_redis_command gn_redis_listing_commands[];
+extern const struct gn_redis_command gn_redis_handshake_commands[];
+
+/* Replies to a command that is in no table, and gives the reason if Redis has that command. */
+void gn_redis_refuse(struct gn_resp_writer *reply, struct gn_slice name);
+
+#endif

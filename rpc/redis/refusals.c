@@ -1,0 +1,49 @@
+/* rpc/redis/refusals.c - explains why a space cannot offer a command of Redis. */
+#include <string.h>
+
+#include "rpc/redis/command.h"
+#include "rpc/redis/pattern.h"
+
+/* The names are patterns, and the first matching row applies. */
+static const struct {
+    const char *names, *reason;
+} refusals[] = {
+    {"incr* decr* setnx msetnx getset getdel append setrange setbit bitfield bitop rename* copy watch unwatch eval* "
+     "script fcall* function",
+     GN_REDIS_NOT_ATOMIC},
+    {"flushdb flushall", "it would empty the space on every member. Use 'ghostnet kv del --prefix'"},
+    {"publish spublish ssubscribe pubsub", "its channels carry only keyspace notifications. Use 'ghostnet publish'"},
+    {"acl bgsave bgrewriteaof cluster debug lastsave monitor move psync replicaof save sentinel shutdown slaveof "
+     "swapdb sync",
+     "the node is managed with the ghostnet program"},
+    {"hget* hset* hm[gs]et hdel hexists hincr* hkeys hlen hscan hvals [lr]push* *pop* *lmove lindex linsert llen lpos "
+     "lrange lrem lset ltrim sadd scard sdiff* sinter* s*member* smove sort* srem sscan sunion* z* x* pf* geo* json.*",
+     "a space stores only strings"},
+};
+
+static bool lists_command(const char *names, struct gn_slice name)
+{
+    while (*names) {
+        const size_t len = strcspn(names, " ");
+        if (gn_redis_pattern_matches(gn_slice_of(names, len), name))
+            return true;
+        names += len + (names[len] == ' ');
+    }
+    return false;
+}
+
+void gn_redis_refuse(struct gn_resp_writer *reply, struct gn_slice name)
+{
+    uint8_t lower[32];
+    const size_t len = name.len < sizeof lower ? name.len : sizeof lower;
+    for (size_t i = 0; i < len; i++)
+        lower[i] = name.data[i] | 0x20U;
+    for (size_t i = 0; i < GN_ARRAY_LEN(refusals); i++) {
+        if (!lists_command(refusals[i].names, gn_slice_of(lower, len)))
+            continue;
+        gn_resp_error(reply, "ERR ghostnet refuses '%.*s', because %s", GN_RESP_QUOTE(name), refusals[i].reason);
+        return;
+    }
+    gn_resp_error(reply, "ERR unknown command '%.*s'. ghostnet supports the commands for strings and expiry",
+                  GN_RESP_QUOTE(name));
+}

@@ -1,0 +1,424 @@
+/* rpc/redis/session.c - admits and dispatches commands, and releases their replies after the commit.
+ *
+ * The commands that share a commit form a group. If a group fails, its commands run again one at a time, so that each
+ * error reaches only the command that caused it.
+ */
+#include "rpc/redis/session.h"
+
+#include "rpc/redis/subscriber.h"
+
+#define ANONYMOUS_BYTES_MAX 16384U /* The limit on input and on output before authentication. */
+#define GROUP_KEYS 512U            /* A group accepts no further command when it has this many writes. */
+#define GROUP_BYTES ((size_t)1 << 20)
+#define TURN_COMMANDS 1024U /* After this many commands, the session lets the event loop do other work. */
+
+struct transaction {
+    enum { NO_TRANSACTION, QUEUING, REJECTED } state;
+    struct gn_buffer requests;
+    size_t len;
+};
+
+struct gn_redis_session {
+    struct gn_redis_context context;
+    struct gn_redis_subscriber subscriber;
+    struct transaction transaction;
+    enum gn_redis_state state;
+    bool is_ending;
+    struct gn_api_call call;
+    struct gn_buffer input;
+    struct gn_resp_writer output;
+    size_t group_len, group_size; /* The group's commands, and their bytes at the start of `input`. */
+    size_t repeats;               /* The number of commands of a failed group that have yet to run alone. */
+    void (*wake)(void *owner);
+    void *owner;
+};
+
+static const struct gn_redis_command *find_command(struct gn_slice name);
+
+static struct gn_redis_session *session_of(struct gn_redis_context *c)
+{
+    return GN_CONTAINER_OF(c, struct gn_redis_session, context);
+}
+
+static bool is_resp2_subscriber(const struct gn_redis_session *s)
+{
+    return s->subscriber.len > 0 && !s->context.reply.is_resp3;
+}
+
+/* ---- Calls that finish later ---- */
+
+static void on_call_finished(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_session *s = call->asker;
+    GN_CHECK(s->state == GN_REDIS_COMMITTING || s->state == GN_REDIS_WAITING);
+    if (err)
+        gn_redis_batch_fail(&s->context.batch, err, detail);
+    else if (s->state == GN_REDIS_WAITING)
+        gn_resp_integer(&s->context.reply, ((const struct gn_api_kv_value *)result)->replicas - 1U);
+    s->state = GN_REDIS_READY;
+    s->wake(s->owner);
+}
+
+static struct gn_api_call *begin_call(struct gn_redis_session *s, enum gn_redis_state state)
+{
+    GN_CHECK(s->state == GN_REDIS_READY);
+    s->state = state;
+    s->call = (struct gn_api_call){.finish = on_call_finished, .asker = s};
+    return &s->call;
+}
+
+/* ---- The commands that use the session's state ---- */
+
+static void run_wait(struct gn_redis_context *c)
+{
+    int64_t others = 0, timeout_ms = 0;
+    if (!gn_resp_parse_integer(&others, c->args[1]) || !gn_resp_parse_integer(&timeout_ms, c->args[2]) || others < 0 ||
+        timeout_ms < 0) {
+        gn_resp_error(&c->reply, GN_REDIS_INTEGER_ERROR);
+        return;
+    }
+    const struct gn_api_kv_count_replicas req = {c->login.space, (uint64_t)others + 1U, (uint64_t)timeout_ms};
+    c->backend->ops.kv_count_replicas(c->backend->node, begin_call(session_of(c), GN_REDIS_WAITING), &req);
+}
+
+static void run_multi(struct gn_redis_context *c)
+{
+    struct transaction *t = &session_of(c)->transaction;
+    if (t->state != NO_TRANSACTION) {
+        gn_resp_error(&c->reply, "ERR MULTI calls can not be nested");
+        return;
+    }
+    GN_CHECK(t->requests.len == 0);
+    t->state = QUEUING;
+    t->len = 0;
+    gn_resp_status(&c->reply, "OK");
+}
+
+static void dispatch_request(struct gn_redis_context *c, const struct gn_redis_command *command)
+{
+    GN_CHECK(command != NULL);
+    c->command = command;
+    c->args = c->backend->request.args;
+    c->len = c->backend->request.len;
+    command->run(c);
+}
+
+static void run_queued_commands(struct gn_redis_context *c, struct transaction *t)
+{
+    struct gn_resp_request *request = &c->backend->request;
+    gn_resp_array(&c->reply, t->len);
+    while (t->requests.len > 0 && !c->batch.error[0] && !c->reply.overflow) {
+        const enum gn_err err = gn_resp_parse(request, gn_buffer_slice(&t->requests), SIZE_MAX);
+        GN_CHECK(err == GN_OK);
+        gn_buffer_consume(&t->requests, request->size); /* The bytes stay valid until the group ends. */
+        dispatch_request(c, find_command(request->args[0]));
+    }
+}
+
+static void run_exec(struct gn_redis_context *c)
+{
+    struct transaction *t = &session_of(c)->transaction;
+    if (t->state == NO_TRANSACTION)
+        gn_resp_error(&c->reply, "ERR EXEC without MULTI");
+    else if (t->state == REJECTED)
+        gn_resp_error(&c->reply, "EXECABORT Transaction discarded because of previous errors.");
+    else
+        run_queued_commands(c, t);
+    t->state = NO_TRANSACTION;
+}
+
+static void run_discard(struct gn_redis_context *c)
+{
+    struct transaction *t = &session_of(c)->transaction;
+    if (t->state == NO_TRANSACTION)
+        gn_resp_error(&c->reply, "ERR DISCARD without MULTI");
+    else
+        gn_resp_status(&c->reply, "OK");
+    t->state = NO_TRANSACTION;
+}
+
+static void run_subscribe(struct gn_redis_context *c)
+{
+    gn_redis_subscriber_add(&session_of(c)->subscriber);
+}
+
+static void run_unsubscribe(struct gn_redis_context *c)
+{
+    gn_redis_subscriber_remove(&session_of(c)->subscriber);
+}
+
+static void run_ping(struct gn_redis_context *c)
+{
+    if (is_resp2_subscriber(session_of(c))) {
+        gn_resp_array(&c->reply, 2);
+        gn_resp_text(&c->reply, "pong");
+        gn_resp_string(&c->reply, c->len > 1U ? c->args[1] : gn_slice_str(""));
+    } else if (c->len > 1U) {
+        gn_resp_string(&c->reply, c->args[1]);
+    } else {
+        gn_resp_status(&c->reply, "PONG");
+    }
+}
+
+static void run_quit(struct gn_redis_context *c)
+{
+    gn_resp_status(&c->reply, "OK");
+    session_of(c)->is_ending = true;
+}
+
+static const struct gn_redis_command session_commands[] = {
+    {"wait", run_wait, 3, 3, GN_REDIS_WRITES},
+    {"multi", run_multi, 1, 1, GN_REDIS_NOT_QUEUED},
+    {"exec", run_exec, 1, 1, GN_REDIS_NOT_QUEUED},
+    {"discard", run_discard, 1, 1, GN_REDIS_NOT_QUEUED},
+    {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
+    {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
+    {"unsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED},
+    {"punsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
+    {"ping", run_ping, 1, 2, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_BATCHED},
+    {"quit", run_quit, 1, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_BEFORE_AUTH | GN_REDIS_NOT_QUEUED},
+    {.name = NULL},
+};
+
+/* ---- One command ---- */
+
+static const struct gn_redis_command *find_command(struct gn_slice name)
+{
+    static const struct gn_redis_command *const tables[] = {gn_redis_string_commands, session_commands,
+                                                            gn_redis_listing_commands, gn_redis_handshake_commands};
+    for (size_t i = 0; i < GN_ARRAY_LEN(tables); i++)
+        for (const struct gn_redis_command *command = tables[i]; command->name; command++)
+            if (gn_resp_is(name, command->name))
+                return command;
+    return NULL;
+}
+
+/* Replies with an error if it returns false. `command` is NULL if the name is unknown. */
+static bool admit_command(struct gn_redis_session *s, const struct gn_redis_command *command)
+{
+    struct gn_redis_context *c = &s->context;
+    const struct gn_resp_request *request = &c->backend->request;
+    const unsigned flags = command ? command->flags : 0;
+    /* A new login would apply the permissions of one space to the watch of another. */
+    const bool disturbs_watch = s->subscriber.len > 0 && (flags & GN_REDIS_BEFORE_AUTH);
+    if (!c->login.is_authenticated && !(flags & GN_REDIS_BEFORE_AUTH)) {
+        c->backend->api->denied++;
+        gn_resp_error(&c->reply,
+                      "NOAUTH Authentication required. The user name is a space, and the password is an API token");
+    } else if (!command) {
+        gn_redis_refuse(&c->reply, request->args[0]);
+    } else if (request->len < command->min || (command->max > 0 && request->len > command->max)) {
+        gn_resp_error(&c->reply, GN_REDIS_ARITY_ERROR, command->name);
+    } else if ((flags & GN_REDIS_WRITES) && !gn_redis_backend_allows(c->backend, &c->login, true)) {
+        c->backend->api->denied++;
+        gn_resp_error(&c->reply, "NOPERM this token is read-only");
+    } else if ((is_resp2_subscriber(s) || disturbs_watch) && !(flags & GN_REDIS_WHILE_SUBSCRIBED)) {
+        gn_resp_error(&c->reply, "ERR '%s' is not allowed while the connection has subscriptions", command->name);
+    } else if (s->transaction.state != NO_TRANSACTION && !(flags & (GN_REDIS_BATCHED | GN_REDIS_NOT_QUEUED))) {
+        gn_resp_error(&c->reply, "ERR '%s' is not allowed in a transaction", command->name);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static void run_request(struct gn_redis_session *s, const struct gn_redis_command *command, struct gn_slice bytes)
+{
+    struct transaction *t = &s->transaction;
+    if (!admit_command(s, command)) {
+        t->state = t->state == QUEUING ? REJECTED : t->state;
+    } else if (t->state == NO_TRANSACTION || (command->flags & GN_REDIS_NOT_QUEUED)) {
+        dispatch_request(&s->context, command);
+    } else if (t->requests.len + bytes.len <= GN_API_KV_BATCH_BYTES &&
+               gn_buffer_append(&t->requests, NULL, bytes.data, bytes.len)) {
+        t->len++;
+        gn_resp_status(&s->context.reply, "QUEUED");
+    } else {
+        t->state = REJECTED;
+        gn_resp_error(&s->context.reply, "ERR the transaction is too large: expected at most 4 MiB");
+    }
+}
+
+/* ---- Groups ---- */
+
+static size_t request_size_max(const struct gn_redis_session *s)
+{
+    return s->context.login.is_authenticated ? GN_API_KV_BATCH_BYTES : ANONYMOUS_BYTES_MAX;
+}
+
+static void reject_input(struct gn_redis_session *s, enum gn_err err)
+{
+    s->context.backend->api->redis.refused++;
+    s->is_ending = true;
+    if (err == GN_E_MALFORMED)
+        gn_resp_error(&s->output, "ERR Protocol error: %s", s->context.backend->request.why);
+    else if (err == GN_E_LIMIT)
+        gn_resp_error(&s->output, "ERR Protocol error: expected a command of at most %zu bytes%s", request_size_max(s),
+                      s->context.login.is_authenticated ? "" : " before authentication");
+}
+
+/* Runs the next command as a part of the group. Returns true if another command may follow. */
+static bool extend_group(struct gn_redis_session *s)
+{
+    const struct gn_redis_context *c = &s->context;
+    struct gn_resp_request *request = &c->backend->request;
+    if (s->group_size == s->input.len)
+        return false;
+    const uint8_t *next = gn_buffer_slice(&s->input).data + s->group_size;
+    const enum gn_err err =
+        gn_resp_parse(request, gn_slice_of(next, s->input.len - s->group_size), request_size_max(s));
+    const struct gn_redis_command *command = !err && request->len > 0 ? find_command(request->args[0]) : NULL;
+    const bool is_batched = command && (command->flags & GN_REDIS_BATCHED);
+    if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched))
+        return false;
+    if (err) {
+        reject_input(s, err);
+        return false;
+    }
+    s->group_len++;
+    s->group_size += request->size;
+    if (request->len > 0)
+        run_request(s, command, gn_slice_of(next, request->size));
+    return is_batched && s->repeats == 0 && c->batch.len > 0 && c->batch.len < GROUP_KEYS && !c->batch.error[0] &&
+           s->group_len < TURN_COMMANDS && c->batch.bytes + c->reply.bytes.len < GROUP_BYTES;
+}
+
+static void start_group(struct gn_redis_session *s)
+{
+    struct gn_redis_context *c = &s->context;
+    GN_CHECK(s->group_len == 0 && c->batch.len == 0 && c->reply.bytes.len == 0);
+    while (extend_group(s))
+        continue;
+    if (c->reply.overflow)
+        gn_redis_batch_fail(&c->batch, GN_E_LIMIT, "the reply is too large: the limit is 16 MiB. Nothing was written");
+    if (c->batch.len > 0 && !c->batch.error[0])
+        gn_redis_batch_submit(&c->batch, begin_call(s, GN_REDIS_COMMITTING));
+}
+
+static void release_replies(struct gn_redis_session *s)
+{
+    struct gn_redis_context *c = &s->context;
+    if (c->batch.error[0])
+        gn_resp_error(&s->output, "%s", c->batch.error);
+    else if (c->reply.overflow || !gn_buffer_append(&s->output.bytes, NULL, c->reply.bytes.data, c->reply.bytes.len))
+        s->output.overflow = true;
+    s->output.is_resp3 = c->reply.is_resp3;
+    s->repeats -= s->repeats > 0;
+    c->backend->api->redis.requests += s->group_len;
+    gn_buffer_consume(&s->input, s->group_size);
+}
+
+static void finish_group(struct gn_redis_session *s)
+{
+    struct gn_redis_context *c = &s->context;
+    if (c->batch.error[0] && s->group_len > 1U)
+        s->repeats = s->group_len;
+    else
+        release_replies(s);
+    s->group_len = s->group_size = 0;
+    c->reply.overflow = false;
+    gn_buffer_clear(&c->reply.bytes, NULL);
+    gn_redis_batch_clear(&c->batch);
+    if (s->transaction.state == NO_TRANSACTION)
+        gn_buffer_clear(&s->transaction.requests, NULL);
+    if (s->input.len == 0)
+        gn_buffer_clear(&s->input, NULL);
+}
+
+/* Many clients send a whole pipeline before they read, so an authenticated client may have much unsent output. */
+static bool has_output_space(const struct gn_redis_session *s)
+{
+    return s->output.bytes.len <
+           (s->context.login.is_authenticated ? GN_RESP_REPLY_MAX - GROUP_BYTES : ANONYMOUS_BYTES_MAX);
+}
+
+enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
+{
+    const struct gn_redis_context *c = &s->context;
+    const bool is_revoked = c->login.is_authenticated && !gn_redis_backend_allows(c->backend, &c->login, false);
+    if (s->state == GN_REDIS_WAITING && (s->is_ending || is_revoked)) {
+        s->call.gone = true;
+        s->call.cancel(&s->call);
+    }
+    for (size_t count = 0; s->state == GN_REDIS_READY; count++) {
+        if (s->group_len > 0)
+            finish_group(s);
+        if (is_revoked)
+            gn_resp_error(&s->output, "NOAUTH the token has expired or has been revoked");
+        if (is_revoked || s->is_ending || s->output.overflow || s->subscriber.has_ended) {
+            gn_redis_subscriber_clear(&s->subscriber);
+            s->state = GN_REDIS_ENDED;
+        } else if (count == TURN_COMMANDS) {
+            s->wake(s->owner);
+        } else if (has_output_space(s)) {
+            start_group(s);
+        }
+        if (s->group_len == 0 && !s->is_ending)
+            break;
+    }
+    return s->state;
+}
+
+/* ---- The owner's calls ---- */
+
+bool gn_redis_session_wants_input(const struct gn_redis_session *s)
+{
+    return s->state == GN_REDIS_ENDED || s->input.len < request_size_max(s);
+}
+
+void gn_redis_session_receive(struct gn_redis_session *s, struct gn_slice input)
+{
+    if (s->state != GN_REDIS_ENDED && !gn_buffer_append(&s->input, NULL, input.data, input.len))
+        s->is_ending = true;
+}
+
+void gn_redis_session_sent(struct gn_redis_session *s, size_t len)
+{
+    if (!has_output_space(s))
+        s->wake(s->owner);
+    gn_buffer_consume(&s->output.bytes, len);
+    if (s->output.bytes.len == 0)
+        gn_buffer_clear(&s->output.bytes, NULL);
+    gn_redis_subscriber_resume(&s->subscriber);
+}
+
+const struct gn_buffer *gn_redis_session_output(const struct gn_redis_session *s)
+{
+    return &s->output.bytes;
+}
+
+bool gn_redis_session_is_authenticated(const struct gn_redis_session *s)
+{
+    return s->context.login.is_authenticated;
+}
+
+void gn_redis_session_end(struct gn_redis_session *s)
+{
+    s->is_ending = true;
+}
+
+struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner), void *owner)
+{
+    struct gn_redis_session *s = gn_alloc_zeroed(NULL, 1, sizeof *s);
+    if (!s)
+        return NULL;
+    s->context.backend = backend;
+    s->context.id = ++backend->last_session_id;
+    s->context.batch = (struct gn_redis_batch){.backend = backend, .space = &s->context.login.space};
+    s->subscriber =
+        (struct gn_redis_subscriber){.context = &s->context, .output = &s->output, .wake = wake, .owner = owner};
+    s->wake = wake;
+    s->owner = owner;
+    return s;
+}
+
+void gn_redis_session_free(struct gn_redis_session *s)
+{
+    GN_CHECK(s->state == GN_REDIS_ENDED);
+    gn_redis_batch_fini(&s->context.batch);
+    gn_buffer_fini(&s->context.reply.bytes, NULL);
+    gn_buffer_fini(&s->transaction.requests, NULL);
+    gn_buffer_fini(&s->output.bytes, NULL);
+    gn_buffer_fini(&s->input, NULL);
+    gn_alloc_free(NULL, s);
+}

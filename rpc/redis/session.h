@@ -1,0 +1,37 @@
+/* rpc/redis/session.h - runs the commands of one Redis connection in order, without any I/O.
+ *
+ * Consecutive commands of a pipeline share one commit, and their replies are held back until it has succeeded.
+ */
+#ifndef GN_RPC_REDIS_SESSION_H
+#define GN_RPC_REDIS_SESSION_H
+
+#include "rpc/redis/backend.h"
+
+struct gn_redis_session;
+
+enum gn_redis_state {
+    GN_REDIS_READY,
+    GN_REDIS_COMMITTING,
+    GN_REDIS_WAITING, /* WAIT is counting replicas. */
+    GN_REDIS_ENDED,   /* No more commands run. The owner sends the remaining output, and closes the connection. */
+};
+
+/* Borrows `backend`. After `wake`, the owner must call gn_redis_session_run from the event loop. Returns NULL if there
+ * is no memory. */
+struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner), void *owner);
+/* The state must be GN_REDIS_ENDED. */
+void gn_redis_session_free(struct gn_redis_session *s);
+
+/* Returns false while enough input is buffered. */
+bool gn_redis_session_wants_input(const struct gn_redis_session *s);
+void gn_redis_session_receive(struct gn_redis_session *s, struct gn_slice input);
+/* Runs buffered commands, and ends the session if its token is no longer valid. */
+enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s);
+/* Returns the bytes for the client. The session pauses while too many of them are unsent. */
+const struct gn_buffer *gn_redis_session_output(const struct gn_redis_session *s);
+void gn_redis_session_sent(struct gn_redis_session *s, size_t len);
+bool gn_redis_session_is_authenticated(const struct gn_redis_session *s);
+/* Makes gn_redis_session_run end the session, as soon as no commit is pending. */
+void gn_redis_session_end(struct gn_redis_session *s);
+
+#endif

@@ -1,0 +1,190 @@
+/* rpc/redis/subscriber.c - keeps the channels of a session, and matches each change against them. */
+#include "rpc/redis/subscriber.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "rpc/api/kv_conflicts.h"
+#include "rpc/redis/pattern.h"
+
+#define KEYSPACE "__keyspace@0__:"
+#define KEYEVENT "__keyevent@0__:"
+#define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
+
+struct gn_redis_channel {
+    bool is_pattern;
+    size_t len;
+    uint8_t name[GN_REDIS_PATTERN_MAX];
+};
+
+static struct gn_slice channel_name(const struct gn_redis_channel *channel)
+{
+    return gn_slice_of(channel->name, channel->len);
+}
+
+/* ---- The watch ---- */
+
+static void notify_channel(struct gn_redis_subscriber *s, const char *prefix, struct gn_slice suffix,
+                           struct gn_slice message)
+{
+    char text[sizeof KEYSPACE + GN_API_KV_KEY_MAX];
+    (void)snprintf(text, sizeof text, "%s%.*s", prefix, (int)suffix.len, (const char *)suffix.data);
+    const struct gn_slice name = gn_slice_str(text);
+    for (size_t i = 0; i < s->len; i++) {
+        const struct gn_redis_channel *channel = &s->channels[i];
+        if (!(channel->is_pattern ? gn_redis_pattern_matches : gn_slice_eq)(channel_name(channel), name))
+            continue;
+        gn_resp_push(s->output, channel->is_pattern ? 4U : 3U);
+        gn_resp_text(s->output, channel->is_pattern ? "pmessage" : "message");
+        if (channel->is_pattern)
+            gn_resp_string(s->output, channel_name(channel));
+        gn_resp_string(s->output, name);
+        gn_resp_string(s->output, message);
+        s->wake(s->owner);
+    }
+}
+
+static void on_key_changed(struct gn_api_call *call, const void *part)
+{
+    struct gn_redis_subscriber *s = call->asker;
+    const struct gn_api_kv_event *change = part;
+    const struct gn_slice event = gn_slice_str(change->expired ? "expired" : change->base.deleted ? "del" : "set");
+    call->full = s->output->bytes.len >= UNSENT_MAX;
+    if (call->full || !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
+        return;
+    notify_channel(s, KEYSPACE, change->base.key, event);
+    notify_channel(s, KEYEVENT, event, change->base.key);
+}
+
+static void on_watch_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_subscriber *s = call->asker;
+    (void)result;
+    GN_CHECK(s->is_watching);
+    s->is_watching = false;
+    if (call->gone)
+        return;
+    gn_resp_error(s->output, "ERR cannot watch the space: %s",
+                  detail ? detail
+                  : err  ? gn_err_text(err)
+                         : "this node has left it");
+    s->has_ended = true;
+    s->wake(s->owner);
+}
+
+static void start_watching(struct gn_redis_subscriber *s)
+{
+    const struct gn_redis_context *c = s->context;
+    s->is_watching = true;
+    s->watch = (struct gn_api_call){.finish = on_watch_ended, .part = on_key_changed, .asker = s};
+    c->backend->ops.kv_watch(c->backend->node, &s->watch, &(struct gn_api_kv_watch){.space = c->login.space});
+}
+
+void gn_redis_subscriber_resume(struct gn_redis_subscriber *s)
+{
+    if (!s->is_watching || !s->watch.full || s->output->bytes.len >= UNSENT_MAX)
+        return;
+    s->watch.full = false;
+    s->watch.on_room(&s->watch);
+}
+
+void gn_redis_subscriber_clear(struct gn_redis_subscriber *s)
+{
+    s->watch.gone = true;
+    if (s->is_watching)
+        s->watch.cancel(&s->watch);
+    GN_CHECK(!s->is_watching);
+    gn_alloc_free(NULL, s->channels);
+    s->channels = NULL;
+    s->len = s->cap = 0;
+}
+
+/* ---- The commands ---- */
+
+static bool uses_patterns(const struct gn_redis_subscriber *s)
+{
+    return (s->context->command->flags & GN_REDIS_PATTERNS) != 0;
+}
+
+/* Returns the index of the channel, or s->len. If `name` is NULL, any channel of the command's kind matches. */
+static size_t find_channel(const struct gn_redis_subscriber *s, const struct gn_slice *name)
+{
+    for (size_t i = 0; i < s->len; i++)
+        if (s->channels[i].is_pattern == uses_patterns(s) &&
+            (!name || gn_slice_eq(channel_name(&s->channels[i]), *name)))
+            return i;
+    return s->len;
+}
+
+static void confirm_channel(struct gn_redis_context *c, const struct gn_slice *name, size_t remaining)
+{
+    gn_resp_push(&c->reply, 3);
+    gn_resp_text(&c->reply, c->command->name);
+    if (name)
+        gn_resp_string(&c->reply, *name);
+    else
+        gn_resp_null(&c->reply);
+    gn_resp_integer(&c->reply, (int64_t)remaining);
+}
+
+/* Returns false for a channel on which the client would wait forever. */
+static bool can_notify(struct gn_slice name, bool is_pattern)
+{
+    const size_t literal = is_pattern ? gn_redis_pattern_prefix(name).len : name.len;
+    const size_t len = literal < strlen(KEYSPACE) ? literal : strlen(KEYSPACE);
+    return name.len > len && (memcmp(name.data, KEYSPACE, len) == 0 || memcmp(name.data, KEYEVENT, len) == 0);
+}
+
+void gn_redis_subscriber_add(struct gn_redis_subscriber *s)
+{
+    struct gn_redis_context *c = s->context;
+    for (size_t i = 1; i < c->len; i++) {
+        if (c->args[i].len <= GN_REDIS_PATTERN_MAX && can_notify(c->args[i], uses_patterns(s)))
+            continue;
+        gn_resp_error(&c->reply,
+                      "ERR invalid channel '%.*s': expected " KEYSPACE "KEY or " KEYEVENT
+                      "EVENT, with at most 512 bytes",
+                      GN_RESP_QUOTE(c->args[i]));
+        return;
+    }
+    const enum gn_err err =
+        GN_ARRAY_RESERVE(NULL, &s->channels, &s->cap, s->len + c->len - 1U, 2, GN_REDIS_CHANNELS_MAX);
+    if (err) {
+        gn_resp_error(&c->reply, "ERR %s",
+                      err == GN_E_FULL ? "a connection can subscribe to at most 256 channels" : gn_err_text(err));
+        return;
+    }
+    if (!s->is_watching)
+        start_watching(s);
+    for (size_t i = 1; i < c->len && s->is_watching; i++) {
+        if (find_channel(s, &c->args[i]) == s->len) {
+            s->channels[s->len] = (struct gn_redis_channel){.is_pattern = uses_patterns(s), .len = c->args[i].len};
+            memcpy(s->channels[s->len++].name, c->args[i].data, c->args[i].len);
+        }
+        confirm_channel(c, &c->args[i], s->len);
+    }
+}
+
+static void remove_channel(struct gn_redis_subscriber *s, const struct gn_slice *name)
+{
+    const size_t at = find_channel(s, name);
+    if (at == s->len) {
+        confirm_channel(s->context, name, s->len);
+        return;
+    }
+    const struct gn_slice found = channel_name(&s->channels[at]);
+    confirm_channel(s->context, &found, --s->len);
+    memmove(&s->channels[at], &s->channels[at + 1U], (s->len - at) * sizeof *s->channels);
+}
+
+void gn_redis_subscriber_remove(struct gn_redis_subscriber *s)
+{
+    const struct gn_redis_context *c = s->context;
+    for (size_t i = 1; i < c->len; i++)
+        remove_channel(s, &c->args[i]);
+    for (bool more = c->len == 1U; more; more = find_channel(s, NULL) < s->len)
+        remove_channel(s, NULL);
+    if (s->len == 0)
+        gn_redis_subscriber_clear(s);
+}
