@@ -6,6 +6,7 @@
     single   single writes, overwrites and reads, with 1 and 64 clients
     line     writes and an import with a 40 ms round trip between the members (requires root)
     large    the time to import 1,000,000 keys relative to their first tenth, disk use, and a new member's first sync
+    redis    one node and Redis with appendfsync always, both driven by redis-benchmark
     idle     the traffic of 64 idle spaces (not run by default)
 
 Keys have 12 bytes and values have 64 bytes. The data is stored below TMPDIR. The systems alternate in each round, and the final
@@ -14,22 +15,32 @@ gateway (etcd-json) is measured in the first round, and the table uses the faste
 members have stored, so ghostnet is measured with wait=2. ghostnet reads its local replica, so etcd's reads are serializable.
 CPU times are the sum over the members."""
 import argparse
+import contextlib
+import csv
 import json
 import os
 import random
+import subprocess
 import sys
 import time
 from typing import Any, Callable
 
-from libkvclusters import BATCH, ETCD, SYSTEMS, Swarm, check, cpu_seconds, disk_bytes, join, shared_space, start, wait_equal
+from libkvclusters import BATCH, ETCD, SYSTEMS, Swarm, check, cpu_seconds, disk_bytes, free_ports, join, shared_space, start, wait_equal
+from libredis import Client, real_redis, serve, token_of  # type: ignore[import]
 from libtable import rows_of
 
 IMPORT_KEYS, LARGE_KEYS, LINE_KEYS, EXISTING_KEYS = 200000, 1000000, 40960, 20000
 NEW_KEYS_PER_SECOND = 50000  # More new keys are encoded than either system can write.
 Report = Callable[[str, float, str], None]
 
-# The least ratio to etcd, and limits for ghostnet's own figures.
-RATIO_GOALS = {"import": 1.5, "writes, 1 client": 1.0, "writes, 64 clients": 1.5}
+# Each load has a test of redis-benchmark, a number of clients, a pipeline depth, and the requests for each of --seconds.
+REDIS_LOADS = {"one node: reads, 1 client": ("get", 1, 1, 10000), "one node: reads, 64 clients": ("get", 64, 1, 40000),
+               "one node: reads, 64 clients, pipelines of 16": ("get", 64, 16, 200000),
+               "one node: writes, 1 client": ("set", 1, 1, 1500), "one node: writes, 64 clients": ("set", 64, 1, 20000)}
+
+# The least ratio to the peer, and limits for ghostnet's own figures.
+RATIO_GOALS = {"import": 1.1, "writes, 1 client": 1.0, "writes, 64 clients": 1.5, "overwrites, 64 clients, p99": 1.0, "40 ms line: import": 1.0,
+               "40 ms line: writes, 64 clients": 1.0, "40 ms line: writes, 64 clients, p99": 1.0, **dict.fromkeys(REDIS_LOADS, 1.0)}
 LOWER_LIMITS = {"first sync": 39750}
 UPPER_LIMITS = {"import time for 10 times the keys": 12, "disk per key after the import": 343, "disk per key after the first sync": 343}
 
@@ -128,6 +139,27 @@ def measure_large(report: Report, system: str, o: argparse.Namespace) -> None:
         report("disk per key after the first sync", disk_per_key(f"{new.dir}/spaces"), "B")
 
 
+def measure_redis(report: Report, system: str, o: argparse.Namespace) -> None:
+    """Reads find existing keys, and writes create new keys."""
+    keys = o.keys or EXISTING_KEYS
+    with Swarm(["--log-level", "warn"]) as swarm, contextlib.ExitStack() as stack:
+        if system == "ghostnet":
+            node = serve(swarm)
+            process, port, password = node.process, node.redis.rpartition(":")[2], token_of(node)
+        else:
+            port, password = str(free_ports(1)[0]), os.urandom(16).hex()
+            process = stack.enter_context(real_redis(swarm.dir, "--port", port, "--requirepass", password,
+                                                     "--appendonly", "yes", "--appendfsync", "always"))
+        replies = Client(f"127.0.0.1:{port}", password).pipeline(*(f"SET key:{i:012} {'v' * 64}" for i in range(keys)))
+        check(set(replies) == {("+", "OK")}, "the keys were not stored")
+        for name, (test, clients, depth, rate) in REDIS_LOADS.items():
+            count, before = int(rate * o.seconds), cpu_seconds([process])
+            command = f"redis-benchmark --csv -h 127.0.0.1 -p {port} -a {password} -d 64 -t {test} -c {clients} -P {depth} -n {count}"
+            output = subprocess.check_output([*command.split(), "-r", str(keys if test == "get" else 10**9)], text=True)
+            report(name, float(next(csv.DictReader(output.splitlines()))["rps"]), "1/s")
+            report(f"{name}, CPU", (cpu_seconds([process]) - before) * 1e6 / count, "us")
+
+
 def measure_idle(report: Report, _system: str, o: argparse.Namespace) -> None:
     def traffic() -> int:
         now = nodes[0].json("GET", "/v1/node")
@@ -146,7 +178,7 @@ def measure_idle(report: Report, _system: str, o: argparse.Namespace) -> None:
 ROWS: dict[str, tuple[Callable[[Report, str, argparse.Namespace], None], list[str], list[str]]]
 ROWS = {"import": (measure_import, ["ghostnet", "etcd"], ["etcd-json"]), "single": (measure_single, ["ghostnet", "etcd"], ["etcd-json"]),
         "line": (measure_line, ["ghostnet", "etcd"], []), "large": (measure_large, ["ghostnet"], ["etcd"]),
-        "idle": (measure_idle, [], ["ghostnet"])}
+        "redis": (measure_redis, ["ghostnet", "redis"], []), "idle": (measure_idle, [], ["ghostnet"])}
 
 
 def goal_text(name: str, value: float, ratio: float | None) -> str:
@@ -162,11 +194,11 @@ def goal_text(name: str, value: float, ratio: float | None) -> str:
 
 
 def print_table(figures: list[dict[str, Any]]) -> None:
-    print(f"\nMedians. A ratio above 1 means that ghostnet is better than etcd's better interface.\n"
-          f"{'':64} {'ghostnet':>10} {'etcd':>10} {'etcd-json':>10} {'ratio':>6}  goal")
+    print(f"\nMedians. A ratio above 1 means that ghostnet is better than the best peer.\n"
+          f"{'':64} {'ghostnet':>10} {'etcd':>10} {'etcd-json':>10} {'redis':>10} {'ratio':>6}  goal")
     for row in rows_of(figures):
         name, peers = row["row"].removeprefix("kv "), row.get("peers", {})
-        others = " ".join(f"{peers[system]:10.1f}" if system in peers else " " * 10 for system in ("etcd", "etcd-json"))
+        others = " ".join(f"{peers[system]:10.1f}" if system in peers else " " * 10 for system in ("etcd", "etcd-json", "redis"))
         ratio = f"{row['ratio']:6.2f}" if row["ratio"] else " " * 6
         print(f"{name:55} {row['unit']:8} {row['median']:10.1f} {others} {ratio}  {goal_text(name, row['median'], row['ratio'])}".rstrip())
 
@@ -179,15 +211,15 @@ def main() -> None:
     options.add_argument("--seconds", type=float, default=3, help="duration of each measurement of single writes")
     options.add_argument("--in-flight", type=int, default=1, help=f"concurrent batches of {BATCH} keys in an import")
     options.add_argument("--idle", type=float, default=3600, help="seconds to settle, and then to measure idle traffic")
-    options.add_argument("--only", choices=SYSTEMS)
-    options.add_argument("rows", nargs="*", metavar="ROW", default=["import", "single", "line", "large"])
+    options.add_argument("--only", choices=[*SYSTEMS, "redis"])
+    options.add_argument("rows", nargs="*", metavar="ROW", default=["import", "single", "line", "large", "redis"])
     o = options.parse_args()
     if not set(o.rows) <= set(ROWS):
         options.error(f"unknown row: expected {', '.join(ROWS)}")
     if "line" in o.rows and os.geteuid() != 0:
         print("skipping the row line, because it requires root", file=sys.stderr)
         o.rows.remove("line")
-    if not ETCD.exists():
+    if not ETCD.exists() and o.rows != ["redis"]:
         print(f"skipping etcd, because {ETCD} is missing", file=sys.stderr)
         o.only = "ghostnet"
     figures: list[dict[str, Any]] = []

@@ -1,0 +1,229 @@
+"""Redis clients use a space with the permissions and limits of the control API, and get the replies of a real Redis."""
+import contextlib
+import http.client
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+from typing import Any
+
+from kv_conflicts import make_team, restart, write_apart
+from libredis import OK, QUEUED, Client, encode, is_error, real_redis, serve, token_of
+from libswarm import PATIENCE, SANITIZED, Swarm, check, extended, main, wait_for
+
+HERE = pathlib.Path(__file__).resolve().parent
+NODE_MODULES = HERE.parents[1] / "build/tools/redis-clients/node_modules"
+NO_TOOLS = "SKIPPED: redis-tools is missing (./dev test installs it)"
+LISTEN = ["--redis", "127.0.0.1:0"]
+FUTURE = 4000000000
+PATTERNS = ["*", "k?", "k[0-2]", "k[^1]", "*a*b", "a\\*b", "k[3-1]*", "ü*", "k1", "??", "[ak]*[b2]"]
+
+
+def random_command(rng: random.Random) -> list[Any]:
+    """Lifetimes are at least 1,000 s apart, so no key expires during the test."""
+    def key() -> str:
+        return rng.choice(["k1", "k2", "k3", "a*b", "a b", "ü/x"])
+
+    def value() -> bytes:
+        return rng.choice([b"", b"\r\n", rng.randbytes(rng.randrange(12)), rng.randbytes(3000)])
+
+    def time(unit: str) -> Any:
+        valid = (rng.randrange(1, 9) * 1000 + FUTURE * unit.endswith("AT")) * (1000 if unit[0] == "P" else 1)
+        return rng.choice([valid] * 8 + [0, -5, "x", "01", 7 if unit.endswith("AT") else valid])
+
+    unit, expire = rng.choice(["EX", "PX", "EXAT", "PXAT"]), rng.choice(["EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"])
+    keys = [key() for _ in range(rng.randrange(4))]
+    return rng.choice([
+        ["SET", key(), value()], ["set", key(), value(), unit, time(unit)], ["SET", key(), value(), rng.choice(["KEEPTTL", "EX"])],
+        ["SETEX", key(), time("EX"), value()], ["PSETEX", key(), time("PX"), value()], [expire, key(), time(expire)],
+        ["MSET", *(word for k in keys for word in (k, value()))], ["MSET", *keys], ["GET", *keys],
+        [rng.choice(["DEL", "UNLINK"]), *keys], [rng.choice(["MGET", "EXISTS", "TOUCH"]), *keys],
+        [rng.choice(["GET", "STRLEN", "TYPE", "PERSIST"]), key()], [rng.choice(["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"]), key()],
+        ["GETEX", key(), *rng.choice([[], ["PERSIST"], ["EX", 5000], ["EXAT", FUTURE], ["PXAT", 7]])],
+        ["GETRANGE", key(), rng.randrange(-14, 14), rng.randrange(-14, 14)], rng.choice([["PING"], ["ECHO", value()], ["SELECT", 0]])])
+
+
+def agree(name: str, ours: Any, theirs: Any) -> bool:
+    """The servers run a command at different moments, so only the times that the test has chosen must be exactly equal."""
+    unit = {"TTL": 1, "EXPIRETIME": 1, "PTTL": 1000, "PEXPIRETIME": 1000}.get(name)
+    if unit and isinstance(theirs, int) and isinstance(ours, int) and 0 < theirs < FUTURE * unit:
+        return abs(ours - theirs) < 300 * unit
+    return ours == theirs
+
+
+def compare_sequence(seed: int, clients: list[Client]) -> None:
+    rng = random.Random(seed)
+    for client in clients:
+        client.call(["HELLO", 2 + seed % 2])
+    for _ in range(60):
+        commands = sent = [random_command(rng) for _ in range(rng.choice([1, 3, 20]))]
+        if rng.random() < 0.3:
+            sent = [["MULTI"], *commands, rng.choice([["EXEC"]] * 4 + [["DISCARD"]])]
+        ours, theirs = (client.pipeline(*sent) for client in clients)
+        rows = list(zip(sent, ours, theirs))
+        if sent[-1] == ["EXEC"] and isinstance(theirs[-1], list):
+            rows[-1:] = zip(commands, ours[-1], theirs[-1], strict=True)
+        pattern = rng.choice(PATTERNS)
+        rows.append((["KEYS", pattern], *((sorted(c.call(["KEYS", pattern])), set(c.scan("MATCH", pattern))) for c in clients)))
+        for command, our, their in rows:
+            check(agree(command[0], our, their), f"seed {seed}, {command!r:.200}: expected {their!r:.200}, got {our!r:.200}")
+
+
+def random_commands_get_the_replies_of_a_real_redis() -> str:
+    if not shutil.which("redis-cli"):
+        return NO_TOOLS
+    seeds = int(os.environ.get("GN_SEEDS", "4"))
+    with Swarm() as swarm, real_redis(swarm.dir):
+        node = serve(swarm, f"{swarm.dir}/ghostnet.sock", sealed=True)
+        clients = [Client(node.redis, token_of(node)), Client(f"{swarm.dir}/redis.sock")]
+        for seed in range(seeds):
+            compare_sequence(seed, clients)
+        swarm.drain()
+        check(not os.path.exists(node.redis), "the socket file remains")
+    return f"{seeds} seeds"
+
+
+def output_of(*command: Any, stdin: bytes = b"") -> str:
+    done = subprocess.run(list(map(str, command)), input=stdin, capture_output=True, timeout=120 * PATIENCE, check=False)
+    check(done.returncode == 0 and not done.stderr, f"{command[0]} exited with {done.returncode}: {done.stdout + done.stderr!r:.900}")
+    return done.stdout.decode()
+
+
+PYTHON_CLIENT = """
+import sys, redis
+r = redis.Redis.from_url(sys.argv[1], client_name="test")
+print(r.pipeline().set("p", 1, ex=900).get("p").execute(), r.client_getname(), r.info()["loading"], len(list(r.scan_iter("bulk:*"))))
+"""
+
+
+def real_clients_need_only_an_address_and_credentials() -> str:
+    if not shutil.which("redis-cli"):
+        return NO_TOOLS
+    with Swarm() as swarm:
+        node = serve(swarm)
+        url = f"redis://app:{token_of(node)}@{node.redis}"
+        cli = ["redis-cli", "--no-auth-warning", "-u", url]
+        check("errors: 0, replies: 1100" in output_of(*cli, "--pipe", stdin=b"".join(encode(f"SET bulk:{i} {i}") for i in range(1100))), "--pipe")
+        check(output_of(*cli, "-3", "dbsize") == "1100\n", "DBSIZE")
+        check(node.ask("GET", "/v1/kv/app/bulk:7")[2] == b"7", "the control API reads another value")
+        printed = output_of("/usr/bin/python3", "-c", PYTHON_CLIENT, url)
+        check(printed == "[True, b'1'] test 0 1100\n", printed)
+        printed = output_of("redis-benchmark", "-u", url, "-t", "set,get,mset", "-n", 200, "--csv")
+        check(len(printed.splitlines()) == 4, printed)
+        swarm.drain()
+    return ""
+
+
+def tokens_keep_their_limits() -> None:
+    with Swarm() as swarm:
+        node = serve(swarm)
+        other = node.json("POST", "/v1/spaces", {})["id"]
+        reader = node.json("POST", "/v1/tokens", {"name": "reader", "spaces": ["app"], "read_only": True})["token"]
+        client = Client(node.redis)
+        for command in "GET a", "HELLO 3", "PSUBSCRIBE *":
+            client.refuses(command, "NOAUTH")
+        for credentials in ("wrong",), ("own", token_of(node)), (node.id, token_of(node)), (other, reader), ("missing", reader):
+            client.refuses(["AUTH", *credentials], "WRONGPASS")
+        check(client.call(["HELLO", 3, "AUTH", "default", reader])[0] == "%", "HELLO")
+        client.expect("EXISTS a", 0)
+        client.refuses("SET a 1", "NOPERM")
+        client.call("PSUBSCRIBE *")
+        client.refuses(["AUTH", other, token_of(node)], "subscriptions")
+        node.json("DELETE", "/v1/tokens/reader", expect=(204,))
+        Client(node.redis, token_of(node)).expect("SET secret 1", OK)
+        check(client.input.read() == b"-NOAUTH the token has expired or has been revoked\r\n", "the revoked token was not disconnected")
+        check(re.search(rb"\nghostnet_api_denied_total 8\n", node.ask("GET", "/metrics")[2]), "the refusals were not counted")
+        swarm.drain()
+
+
+def bad_commands_fail_alone_and_give_the_reason() -> None:
+    with Swarm() as swarm:
+        node = serve(swarm)
+        client = Client(node.redis, token_of(node))
+        for command in "INCR n", "SET n 1 PX 900 NX", "GETDEL n", "WATCH n", "EVAL return 0", "EXPIRE n 5 GT":
+            client.refuses(command, "write concurrently")
+        client.refuses("HSET n a 1", "only strings")
+        client.refuses("SUBSCRIBE chat", "invalid channel")
+        client.refuses([b"no\r\n+OK"], "'no??+OK'")
+        client.refuses(["SET", "k" * 256, 1], "the limit is 255")
+        client.refuses(["MSET", "n", 1, b"\xff", 1], "UTF-8")
+        replies = client.pipeline("SET a 1", ["SET", "", 1], "DEL a", "SET b 2")
+        check(is_error(replies.pop(1)) and replies == [OK, 1, OK], replies)
+        replies = client.pipeline("MULTI", "SET n 1", ["SET", "large", b"v" * 65537], "EXEC", "KEYS *")
+        check("the limit is 65536" in replies.pop(3)[1] and replies == [OK, QUEUED, QUEUED, [b"b"]], replies)
+        client.expect(["SET", "large", b"v" * 65536], OK)
+        client.refuses(["MGET", *["large"] * 300], "16 MiB")
+        check(client.pipeline(*["GET large"] * 400) == [b"v" * 65536] * 400, "a pipeline with much output")
+        client.refuses(["SET", "huge", b"v" * (5 << 20)], "at most 4194304 bytes")
+        commands = f"AUTH {token_of(node)}\r\nDEL b\r\n".encode()
+        for start, expected in (b"POST / HTTP/1.1\r\n\r\n", b""), (b"GET / HTTP/1.1\r\n\r\n", b""), (b"", b"+OK\r\n:1\r\n"):
+            client = Client(node.redis)
+            client.socket.sendall(start + commands)
+            client.socket.shutdown(1)
+            check(client.input.read() == expected, f"the replies after {start!r}")
+        swarm.drain()
+
+
+def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
+    def connect(node: Any) -> Client:
+        return Client(node.redis, space, token_of(node))
+
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        writer, watcher = connect(a), connect(b)
+        writer.expect("MSET logout 1 changed 1 renewed 1", OK)
+        writer.expect("WAIT 1 0", 1)
+        wait_for("a count below the request", lambda: writer.call("WAIT 2 50") == 1)
+        watcher.expect("SUBSCRIBE __keyspace@0__:k", [b"subscribe", b"__keyspace@0__:k", 1])
+        for command, event in ("SET k 1", b"set"), ("DEL k", b"del"):
+            writer.call(command)
+            check(watcher.read() == [b"message", b"__keyspace@0__:k", event], f"the notification of {command}")
+        watcher.call("PSUBSCRIBE __keyevent@*__:expired")
+        writer.expect("SET brief 1 PX 1", OK)
+        check(watcher.read()[2:] == [b"__keyevent@0__:expired", b"brief"], "the notification of the expiry")
+        writer.socket.sendall(encode("WAIT 5 0"))
+        b.kill()
+        a.stop()
+        write_apart([a, b], (a, lambda node: connect(node).pipeline("DEL logout", "SET changed 2")),
+                    (b, lambda node: [connect(node).expect(["EXPIREAT", key, FUTURE], 1) for key in ("logout", "changed", "renewed")]))
+        restart([a, b], space)
+        for node in a, b:
+            connect(node).expect("MGET logout changed renewed", [None, b"2", b"1"])
+            connect(node).expect("EXPIRETIME renewed", FUTURE)
+
+
+@extended
+def express_keeps_its_sessions_when_a_member_is_killed() -> str:
+    def visit(server: int, path: str, cookie: str = "") -> tuple[str, str]:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", ports[server], timeout=60)) as connection:
+            connection.request("GET", path, headers={"Cookie": cookie})
+            response = connection.getresponse()
+            return response.read().decode(), response.headers.get("Set-Cookie", "").partition(";")[0]
+
+    if SANITIZED or not NODE_MODULES.exists():
+        return "SKIPPED: this case needs the plain build and the npm packages of ./dev test --all"
+    with Swarm(LISTEN) as swarm, contextlib.ExitStack() as stack:
+        nodes, space = make_team(swarm, ["write", "write"], sealed=True)
+        for node in nodes:
+            wait_for("all members", lambda: node.json("GET", "/v1/spaces")["spaces"][0]["reached"] == 2, 90)
+        app = stack.enter_context(subprocess.Popen(["node", HERE / "redis_sessions.cjs", *(f"redis://{space}:{token_of(n)}@{n.redis}" for n in nodes)],
+                                                   stdout=subprocess.PIPE, env={**os.environ, "NODE_PATH": str(NODE_MODULES)}))
+        stack.callback(app.kill)
+        ports = [int(app.stdout.readline()) for _ in nodes]
+        cookies = {f"user{i}": visit(i % 3, f"/login/user{i}")[1] for i in range(6)}
+        nodes[0].kill()
+        cookies["late"] = visit(1, "/login/late")[1]
+        for server in 1, 2:
+            wait_for("all sessions", lambda: all(visit(server, "/", cookie)[0] == user for user, cookie in cookies.items()), 90)
+        visit(1, "/logout", cookies["user0"])
+        wait_for("the logout", lambda: visit(2, "/", cookies["user0"])[0] == "nobody", 90)
+        check([visit(server, "/count")[0] for server in (1, 2)] == ["6", "6"], "the number of sessions")
+    return ""
+
+
+if __name__ == "__main__":
+    main(random_commands_get_the_replies_of_a_real_redis, real_clients_need_only_an_address_and_credentials, tokens_keep_their_limits,
+         bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
+         express_keeps_its_sessions_when_a_member_is_killed)

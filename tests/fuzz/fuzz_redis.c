@@ -1,0 +1,171 @@
+/* tests/fuzz/fuzz_redis.c - a Redis session survives any input and failing operations, always sends well-formed
+ * replies, and reaches no key before authentication. The first byte selects the chunk size and the failures. */
+#include <string.h>
+
+#include "rpc/api/kv_conflicts.h"
+#include "rpc/api/kv_replica.h"
+#include "rpc/redis/session.h"
+#include "tests/support/fuzz.h"
+
+struct rig {
+    struct gn_redis_session *session;
+    struct gn_api_call *pending, *watch;
+    unsigned calls, failure_period;
+    bool is_woken;
+};
+
+static bool fails(struct rig *r, struct gn_api_call *call)
+{
+    GN_CHECK(gn_redis_session_is_authenticated(r->session));
+    if (++r->calls % r->failure_period != 0)
+        return false;
+    gn_api_fail(call, GN_E_IO, NULL);
+    return true;
+}
+
+static bool name_find(void *self, struct gn_api_name *out, struct gn_slice name)
+{
+    (void)self;
+    out->id = (struct gn_id){{1}};
+    return name.len == 3;
+}
+
+static struct gn_api_replica_state replica_state(void *self, const struct gn_id *space)
+{
+    return (struct gn_api_replica_state){.is_member = space->b[0] == 1,
+                                         .incomplete = ((struct rig *)self)->calls > 100};
+}
+
+static void kv_get(void *self, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    if (fails(self, call))
+        return;
+    if (req->key.data[0] % 2U == 0)
+        gn_api_fail(call, GN_E_NOT_FOUND, NULL);
+    else
+        gn_api_done(call, &(struct gn_api_kv_value){.value = req->key, .version = 1, .expires = UINT64_MAX});
+}
+
+static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    const struct gn_api_kv_entry entry = {.key = gn_slice_str("abc")};
+    if (!fails(self, call))
+        gn_api_done(call, &(struct gn_api_kv_entries){&entry, 1, req->after.len == 0});
+}
+
+static void kv_scan(void *self, struct gn_api_call *call, const struct gn_api_kv_scan *req)
+{
+    const struct gn_slice key = gn_slice_str("abc");
+    gn_api_part(call, &key);
+    if (!fails(self, call))
+        gn_api_done(call, &req->cursor);
+}
+
+static void on_cancel(struct gn_api_call *call)
+{
+    *(struct gn_api_call **)call->work = NULL;
+    gn_api_fail(call, GN_E_CANCELLED, NULL);
+}
+
+static void on_room(struct gn_api_call *call)
+{
+    GN_CHECK(!call->full);
+}
+
+static void defer(struct rig *r, struct gn_api_call **slot, struct gn_api_call *call)
+{
+    GN_CHECK(!*slot);
+    call->work = slot;
+    call->cancel = on_cancel;
+    call->on_room = on_room;
+    *slot = fails(r, call) ? NULL : call;
+}
+
+static void kv_timed_batch(void *self, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
+{
+    for (size_t i = 1; i < req->base.len; i++)
+        GN_CHECK(!gn_slice_eq(req->base.items[0].key, req->base.items[i].key));
+    defer(self, &((struct rig *)self)->pending, call);
+}
+
+static void kv_count_replicas(void *self, struct gn_api_call *call, const struct gn_api_kv_count_replicas *req)
+{
+    GN_CHECK(req->wait > 0);
+    defer(self, &((struct rig *)self)->pending, call);
+}
+
+static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_kv_watch *req)
+{
+    GN_CHECK(req->space.b[0] == 1);
+    defer(self, &((struct rig *)self)->watch, call);
+}
+
+static void on_wake(void *owner)
+{
+    ((struct rig *)owner)->is_woken = true;
+}
+
+static void check_replies(struct gn_slice output)
+{
+    int64_t missing = 0;
+    for (size_t at = 0; at < output.len;) {
+        const uint8_t *line = output.data + at, *end = memchr(line, '\n', output.len - at);
+        int64_t number = 0;
+        GN_CHECK(end && end >= line + 2 && end[-1] == '\r' && strchr("+-_:$*%>", *line));
+        GN_CHECK(strchr("+-_", *line) ||
+                 gn_resp_parse_integer(&number, gn_slice_of(line + 1, (size_t)(end - line) - 2U)));
+        at += (size_t)(end - line) + 1U + (*line == '$' && number >= 0 ? (size_t)number + 2U : 0);
+        GN_CHECK(at <= output.len);
+        missing += (strchr("*>", *line) ? number : *line == '%' ? 2 * number : 0) - (missing > 0);
+    }
+    GN_CHECK(missing == 0);
+}
+
+static void run_session(struct rig *r)
+{
+    if (r->watch)
+        gn_api_part(r->watch, &(struct gn_api_kv_event){.base.key = gn_slice_str("abc")});
+    do {
+        r->is_woken = false;
+        (void)gn_redis_session_run(r->session);
+        const struct gn_slice output = gn_buffer_slice(gn_redis_session_output(r->session));
+        check_replies(output);
+        gn_redis_session_sent(r->session, output.len);
+        if (r->pending && !fails(r, r->pending))
+            gn_api_done(r->pending, &(struct gn_api_kv_value){.replicas = 1});
+        r->pending = NULL;
+    } while (r->is_woken);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static const struct gn_api_ops ops = {.name_find = name_find,
+                                          .replica_state = replica_state,
+                                          .kv_get = kv_get,
+                                          .kv_list = kv_list,
+                                          .kv_scan = kv_scan,
+                                          .kv_timed_batch = kv_timed_batch,
+                                          .kv_count_replicas = kv_count_replicas,
+                                          .kv_watch = kv_watch};
+    static const struct gn_api_service services[] = {{.ops = &ops}, {.ops = NULL}};
+    static struct gn_redis_backend backend;
+    if (size == 0)
+        return 0;
+    const size_t chunk = (size_t)1 << (data[0] & 15U);
+    struct rig r = {.failure_period = 1U + (data[0] >> 4U)};
+    struct gn_rpc_server api = {.config = {.services = services, .node = &r}};
+    gn_auth_secret(&api.secret, gn_slice_str("t"));
+    gn_redis_backend_init(&backend, &api, "app");
+    r.session = gn_redis_session_new(&backend, on_wake, &r);
+    GN_CHECK(r.session != NULL);
+    for (size_t at = 1; at < size; at += chunk) {
+        GN_CHECK(gn_redis_session_wants_input(r.session));
+        gn_redis_session_receive(r.session, gn_slice_of(data + at, size - at < chunk ? size - at : chunk));
+        run_session(&r);
+    }
+    gn_redis_session_end(r.session);
+    run_session(&r);
+    GN_CHECK(!r.watch);
+    gn_redis_session_free(r.session);
+    return 0;
+}
