@@ -278,10 +278,12 @@ const struct gn_cli_command gn_cli_cmd_folder_confirm = {
     .name = "folder confirm",
     .args = "FOLDER",
     .summary = "confirm a mass deletion or a replaced directory",
-    .help = "If the folder's state is 'held', sends the held deletions to the other members. To get the files\n"
-            "back instead, use 'ghostnet folder restore'.\n\n"
-            "If the state is 'missing' because the directory was replaced, accepts the new directory. Its files\n"
-            "are merged with the folder as in a join, and nothing is deleted.\n\n" GN_CLI_FOLDER_HELP,
+    .help =
+        "If the folder's state is 'held', sends the held deletions to the other members. To get the files\n"
+        "back instead, use 'ghostnet folder restore'.\n\n"
+        "If the state is 'missing' because the directory was replaced, accepts the new directory. Its files\n"
+        "are merged with the folder as in a join, and nothing is deleted.\n\n"
+        "Otherwise, keeps the files that 'folder status' lists after a repair of the database.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_confirm,

@@ -21,7 +21,6 @@
 #define SCAN_VALID GN_SECONDS(5)
 #define COMMAND_WAIT GN_SECONDS(10) /* A command waits at most this long for the index or for a scan. */
 #define TRIM_AFTER GN_SECONDS(3)    /* Time after a step at which the mapped pages of the database are released. */
-#define VERIFY_PAUSE_FACTOR 200U    /* The pause after a verification of the database, as a multiple of its duration. */
 
 struct gn_folders_driver {
     const struct gn_alloc *alloc;
@@ -35,7 +34,7 @@ struct gn_folders_driver {
     bool has_newer_batch;    /* True if a batch was skipped because of its format. */
     bool loaded;
     struct gn_buffer keys; /* Keys of the batches that were received before GN_FOLDERS_LOADED. */
-    gn_time_us retry_at, root_check_at, trim_at, verify_at;
+    gn_time_us retry_at, root_check_at, trim_at;
     gn_time_us scan_started_at, scanning_at; /* The start and the latest step of the last scan. */
     bool was_scanning;
     gn_time_us commands_due; /* The time at which the waiting commands run, or GN_TIME_NEVER if none waits. */
@@ -308,6 +307,12 @@ static void run_rewind(struct gn_folders_driver *d, struct gn_folders_message *m
     rewind->skipped_total = result.skipped;
 }
 
+static void start_check(struct gn_folders_driver *d)
+{
+    gn_lmdb_folder_verify(d->db);
+    gn_folder_engine_check(d->engine);
+}
+
 static void run_command(struct gn_folders_driver *d, struct gn_folders_message *m, gn_time_us now)
 {
     if (!d->loaded)
@@ -315,7 +320,7 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
     else if (m->type == GN_FOLDERS_CONFIRM)
         m->err = gn_folder_engine_confirm(d->engine, now, &m->number);
     else if (m->type == GN_FOLDERS_VERIFY)
-        gn_folder_engine_check(d->engine);
+        start_check(d);
     else if (m->type == GN_FOLDERS_TRASH)
         list_trash(d, m->data, m->number);
     else if (m->type == GN_FOLDERS_CONFLICTS)
@@ -352,6 +357,17 @@ static void list_unsent(void *data, const char *path, const struct gn_folder_roo
         m->number = length;
 }
 
+static void list_deletion(void *data, const char *path, bool is_published)
+{
+    const struct survey *s = data;
+    if (gn_folder_path_within_any(path, s->only))
+        return;
+    struct gn_folders_message *m =
+        send_request(s->driver, GN_FOLDERS_DELETED, (uint8_t[GN_ID_BYTES]){0}, gn_slice_str(path));
+    if (m)
+        m->number = is_published;
+}
+
 static void list_unpublished(void *data, const struct gn_folder_problem *p)
 {
     if (p->reason == GN_FOLDER_BUSY || p->reason == GN_FOLDER_LOCAL_CHANGE || p->reason == GN_FOLDER_UNREADABLE)
@@ -366,6 +382,8 @@ static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m
     m->err = status.state == GN_FOLDER_SCANNING
                  ? GN_E_CHANGED
                  : gn_folder_engine_undelivered(d->engine, m->number != 0, list_unsent, &s);
+    if (!m->err && s.only.len > 0)
+        m->err = gn_folder_engine_deletions(d->engine, list_deletion, &s);
     if (!m->err)
         gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
     gn_list_push_back(d->out, &m->node);
@@ -430,34 +448,12 @@ static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_
     d->commands_due = gn_list_is_empty(in) ? GN_TIME_NEVER : gn_time_min(d->commands_due, now + COMMAND_WAIT);
 }
 
-static void postpone_verification(struct gn_folders_driver *d, gn_time_us began_at)
-{
-    d->verify_at = began_at + VERIFY_PAUSE_FACTOR * (gn_os_clock_now() - began_at);
-}
-
-/* The engine trusts its rows, but the disk can change them while the database is open. The rows are therefore verified
- * before the engine works, as often as the cost allows, and always for a check that the user has requested. */
-static bool find_database_damage(struct gn_folders_driver *d, const struct gn_list *in, gn_time_us now)
-{
-    bool is_due = now >= d->verify_at && (!gn_list_is_empty(in) || gn_folder_engine_deadline(d->engine) <= now);
-    GN_LIST_FOR (n, in)
-        is_due |= GN_CONTAINER_OF(n, struct gn_folders_message, node)->type == GN_FOLDERS_VERIFY;
-    if (!is_due || !d->loaded)
-        return false;
-    const bool is_damaged = gn_lmdb_folder_is_damaged(d->db);
-    postpone_verification(d, now);
-    d->trim_at = gn_time_min(d->trim_at, now + TRIM_AFTER);
-    return is_damaged;
-}
-
 enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *in, struct gn_list *out)
 {
     struct gn_folder_status status;
     gn_time_us now = gn_os_clock_now();
     d->out = out;
     gn_folders_watch_read(d->disk.watch, on_event, d);
-    if (find_database_damage(d, in, gn_os_clock_now()))
-        return GN_E_CORRUPT;
     handle_messages(d, in, now);
     work_off_backlog(d, now);
     if (now >= d->root_check_at)
@@ -479,7 +475,7 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
     gn_folder_engine_status(d->engine, &status);
     d->was_scanning = status.state == GN_FOLDER_SCANNING;
     gn_os_tree_detach(&d->disk.tree);
-    return d->lost_message ? GN_E_NO_MEMORY : GN_OK;
+    return gn_lmdb_folder_is_damaged(d->db) ? GN_E_CORRUPT : d->lost_message ? GN_E_NO_MEMORY : GN_OK;
 }
 
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
@@ -494,6 +490,7 @@ gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
 void gn_folders_driver_status(const struct gn_folders_driver *d, struct gn_folder_status *out)
 {
     gn_folder_engine_status(d->engine, out);
+    out->was_repaired = gn_lmdb_folder_was_repaired(d->db);
     if (d->backlog_err) {
         out->state = GN_FOLDER_BLOCKED;
         out->reason = "cannot store the changes of other members in the data folder";
@@ -544,10 +541,8 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
                                       .trash_age_s = config->trash_age_s,
                                       .trash_bytes_max = config->trash_size};
     enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);
-    const gn_time_us opened_at = gn_os_clock_now();
     if (!err)
         err = gn_lmdb_folder_open(&d->db, why, config->alloc, config->db_path);
-    postpone_verification(d, opened_at);
     engine.db = gn_folders_db_writer(d->db);
     if (!err)
         err = gn_folder_engine_new(&d->engine, &engine);

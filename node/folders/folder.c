@@ -25,10 +25,10 @@
 #define SEND_WAIT GN_SECONDS(20)  /* A smaller selection waits this long for running transfers of unsent files. */
 #define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
-#define DELETIONS_WARNING "leaving discards unsent deletions"
-#define MERGE_WARNING \
-    "the directory is merged as in a join, so files that were deleted on any member since this machine last synced " \
-    "will return"
+#define UNCHECKED_WARNING \
+    "the paths that have left the selection may have changes that no other member has. Check that before you delete " \
+    "them"
+#define HELD_WARNING "the unsent deletions outside the selection were discarded, so the other members keep those files"
 
 /* A call that is finished with the folder's description. */
 struct waiter {
@@ -45,6 +45,7 @@ struct deselection {
     bool is_query;      /* The call only asks for the unsent files, and changes no setting. */
     bool is_surveyed;   /* The running survey belongs to this change. */
     bool was_sending;   /* Transfers were running when that survey started. */
+    bool needs_index;   /* The node is leaving, and no member is known to have its published deletions. */
     bool is_conclusive; /* That survey includes the received files, or a synced member keeps all paths. */
 };
 
@@ -64,14 +65,16 @@ struct gn_synced_folder {
     struct gn_folders_settings worker_settings; /* The worker borrows these. */
     bool worker_writes;
 
+    bool is_new;      /* True from adding or joining until the first worker starts. */
     bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
     enum gn_err err;  /* Why the last worker could not start or has ended. */
     char fault[GN_API_DETAIL_MAX];
-    gn_time_us restart_at;
+    gn_time_us restart_at, repair_due;
     struct gn_folder_status last;             /* The last status of a worker. */
     uint64_t received, sent;                  /* Bytes that earlier workers have transferred. */
     enum gn_folders_state logged;             /* The last lasting state that was written to the log. */
     uint64_t logged_damage, logged_conflicts; /* The counts of `last` that the log has seen. */
+    bool logged_repair;
     struct waiter waiters[WAITERS_MAX];
     size_t waiters_len;
 
@@ -143,7 +146,7 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
     if (f->is_restored) {
         l->state = GN_FOLDERS_PAUSED;
         l->reason = "the folder has no database, for example because the node was restored from a backup. Check the "
-                    "path, then run 'ghostnet folder resume', which undoes unsynced deletions";
+                    "path, then run 'ghostnet folder resume'";
     } else if (f->settings.paused) {
         l->state = GN_FOLDERS_PAUSED;
     } else if (f->index) {
@@ -156,9 +159,7 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
         l->cause = NULL;
     } else if (f->err && l->state == GN_FOLDERS_SCANNING) {
         l->state = GN_FOLDERS_BLOCKED;
-        l->reason = f->err == GN_E_CORRUPT ? "the folder's database must be rebuilt with 'ghostnet folder confirm', "
-                                             "which undoes unsynced deletions"
-                                           : "cannot start the folder";
+        l->reason = "cannot start the folder";
         l->cause = f->fault;
     }
 }
@@ -231,7 +232,7 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
     *blocked_by = is_held_up ? members.stuck : (struct gn_id){{0}};
     detail[0] = '\0';
     const bool is_unsure = may_have_unsent(f, l, &members);
-    const bool has_unsent = is_unsure && f->surveyed == f->last.undelivered && f->unsent.files > 0;
+    const bool has_unsent = is_unsure && f->surveyed == f->last.undelivered && f->unsent.files.count > 0;
     if (l->reason)
         (void)snprintf(detail, cap, "%s%s%s", l->reason, l->cause ? ": " : "", l->cause ? l->cause : "");
     else if (l->state == GN_FOLDERS_HELD)
@@ -255,7 +256,9 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
         (void)snprintf(detail, cap, "waiting for the member %s", member);
     else if (has_unsent)
         (void)snprintf(detail, cap, "no reachable member keeps some files of this machine, such as %s",
-                       f->unsent.names);
+                       f->unsent.files.names);
+    else if (f->last.was_repaired)
+        (void)snprintf(detail, cap, "the folder's database was damaged or lost, and has been repaired");
     else if (f->last.polling)
         (void)snprintf(detail, cap, "some directories cannot be watched, so the folder is scanned once a minute");
     if (is_held_up)
@@ -351,6 +354,9 @@ static void log_state(struct gn_synced_folder *f, const struct local *l)
 
 static void log_findings(struct gn_synced_folder *f)
 {
+    if (f->last.was_repaired && !f->logged_repair)
+        GN_LOG(f->env->log, GN_LOG_WARN, "folder.repair", GN_F_ID("folder", &f->id));
+    f->logged_repair = f->last.was_repaired;
     if (f->last.damage_found > f->logged_damage)
         GN_LOG(f->env->log, GN_LOG_WARN, "folder.damage", GN_F_ID("folder", &f->id),
                GN_F_U64("files", f->last.damage_found - f->logged_damage));
@@ -449,7 +455,7 @@ static const char *why_undoing_failed(enum gn_err err)
 {
     return err == GN_E_NOT_FOUND ? "the folder has never had this path"
            : err == GN_E_EXPIRED ? "this machine has no history for that time: expected a past time since it began to "
-                                   "sync the folder with this release"
+                                   "sync the folder with this release, or last rebuilt its database"
            : err == GN_E_REFUSED ? "only a read-only member has local changes to revert. To undo edits, use 'ghostnet "
                                    "folder restore --at TIME'"
                                  : NULL;
@@ -458,7 +464,7 @@ static const char *why_undoing_failed(enum gn_err err)
 static const char *why_command_failed(const struct gn_folders_message *m)
 {
     if (m->err == GN_E_AGAIN)
-        return "the folder is still starting. Try again";
+        return "the folder is still starting, or is rebuilding its database. See 'ghostnet folder status'";
     if (m->err == GN_E_UNREACHABLE)
         return "the folder's directory is missing. Mount its disk, or create the directory and run 'ghostnet folder "
                "confirm'";
@@ -509,27 +515,10 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     gn_alloc_free(f->env->alloc, m);
 }
 
-/* Deletes a damaged database. The next worker then merges the directory with the folder, as in a join. */
-static void discard_database(struct gn_synced_folder *f, struct gn_api_call *call)
-{
-    const enum gn_err err = gn_lmdb_folder_remove(f->db_path);
-    if (err) {
-        gn_api_fail(call, err, "cannot delete the folder's damaged database");
-        return;
-    }
-    f->err = GN_OK;
-    f->restart_at = 0;
-    add_waiter(f, call, 0, MERGE_WARNING);
-}
-
 void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *call, const char *path,
                               struct gn_folders_command command)
 {
     const enum gn_folders_message_type type = command.type;
-    if (type == GN_FOLDERS_CONFIRM && f->err == GN_E_CORRUPT && !f->worker) {
-        discard_database(f, call);
-        return;
-    }
     if (!f->index) {
         gn_api_fail(call, GN_E_REFUSED,
                     f->settings.paused || f->is_restored ? "the folder is paused. Run 'ghostnet folder resume' first"
@@ -567,29 +556,25 @@ static enum gn_err store_settings(const struct gn_synced_folder *f, const struct
     return gn_spaces_reserve(f->env->spaces, &f->id, gn_folders_settings_encode(bytes, settings));
 }
 
+/* The call gets the `warning`, which may be NULL, only if paths leave the selection. */
 static void apply_settings(struct gn_synced_folder *f, struct gn_api_call *call,
-                           const struct gn_folders_settings *settings, bool is_checked)
+                           const struct gn_folders_settings *settings, const char *warning)
 {
-    const bool warns = !is_checked && gn_folders_settings_deselects(&f->settings, settings);
-    const bool merges = f->is_restored && !settings->paused;
+    const bool warns = gn_folders_settings_deselects(&f->settings, settings);
     f->settings = *settings;
     f->is_restored &= settings->paused;
     f->restart_at = 0;
-    add_waiter(f, call, 0,
-               warns ? "the paths that have left the selection may have changes that no other member has. Check that "
-                       "before you delete them"
-               : merges ? MERGE_WARNING
-                        : NULL);
+    add_waiter(f, call, 0, warns ? warning : NULL);
 }
 
 static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
-                          const struct gn_folders_settings *settings, bool is_checked)
+                          const struct gn_folders_settings *settings, const char *warning)
 {
     const enum gn_err err = store_settings(f, settings);
     if (err)
         gn_api_fail(call, err, "cannot save the folder's settings. Check the disk that holds the data folder");
     else
-        apply_settings(f, call, settings, is_checked);
+        apply_settings(f, call, settings, warning);
 }
 
 static void start_deselection(struct gn_synced_folder *f, struct gn_api_call *call,
@@ -608,7 +593,7 @@ void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings, bool force)
 {
     if (force || !f->index || !gn_folders_settings_deselects(&f->settings, settings))
-        save_settings(f, call, settings, false);
+        save_settings(f, call, settings, UNCHECKED_WARNING);
     else if (f->deselection.call)
         gn_api_fail(call, GN_E_IN_USE, "another change of the selection is running. Try again");
     else
@@ -628,7 +613,7 @@ void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
     /* The unchanged root of a running folder may be a mount point whose disk is absent. */
     f->forget = (f->settings.paused || strcmp(f->settings.root, settings->root) != 0) &&
                 lacks_file(settings->root, GN_FOLDER_MARKER);
-    apply_settings(f, call, settings, f->forget);
+    apply_settings(f, call, settings, f->forget ? NULL : UNCHECKED_WARNING);
 }
 
 static void follow_move(struct gn_synced_folder *f, struct gn_folders_message *m)
@@ -658,31 +643,27 @@ static struct gn_folders_contents_config contents_config(const struct gn_synced_
                                                .root = f->worker_settings.root};
 }
 
-static bool has_only_absent_members(const struct gn_api_folder *folder)
-{
-    for (size_t i = 0; i < folder->members_len; i++)
-        if (folder->members[i].reached)
-            return false;
-    return folder->members_len > 0;
-}
-
 static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, const struct gn_folders_unsent *unsent)
 {
     struct gn_synced_folder_texts texts;
     struct gn_api_folder folder;
-    char warning[GN_API_DETAIL_MAX];
+    const struct gn_folders_paths *files = &unsent->files, *deletions = &unsent->deletions;
+    char warning[512] = "";
     (void)describe_folder(f, &folder, &texts, 0);
-    const bool is_alone = has_only_absent_members(&folder);
-    (void)snprintf(warning, sizeof warning, "%s machine has %llu file%s that no reachable member has: %s",
-                   is_alone ? DELETIONS_WARNING ". This" : "this", (unsigned long long)unsent->files,
-                   unsent->files == 1 ? "" : "s", unsent->names);
-    if (unsent->err)
-        folder.warning =
-            "this machine may have files that no other member has, because the folder is paused, stopped or busy";
-    else if (unsent->files > 0)
+    if (files->count > 0)
+        (void)snprintf(warning, sizeof warning, "this machine has %llu file%s that no reachable member has: %s",
+                       (unsigned long long)files->count, files->count == 1 ? "" : "s", files->names);
+    const size_t len = strlen(warning);
+    if (deletions->count > 0)
+        (void)snprintf(warning + len, sizeof warning - len,
+                       "%s discards %llu deletion%s that no member has confirmed: %s",
+                       len > 0 ? ". Leaving also" : "leaving", (unsigned long long)deletions->count,
+                       deletions->count == 1 ? "" : "s", deletions->names);
+    if (unsent->err || (f->last.reason && !*warning))
+        folder.warning = "this machine may have files or deletions that no other member has, because the folder is "
+                         "paused, stopped or busy";
+    else if (*warning)
         folder.warning = warning;
-    else if (is_alone)
-        folder.warning = DELETIONS_WARNING;
     gn_api_done(call, &folder);
 }
 
@@ -706,7 +687,7 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
     (void)snprintf(why, sizeof why,
                    "cannot deselect %llu file%s that no reachable member has. Try again when the folder is synced, or "
                    "force the change: %s",
-                   (unsigned long long)unsent->files, unsent->files == 1 ? "" : "s", unsent->names);
+                   (unsigned long long)unsent->files.count, unsent->files.count == 1 ? "" : "s", unsent->files.names);
     if (call->gone)
         gn_api_fail(call, GN_E_CANCELLED, NULL);
     else if (f->deselection.is_query)
@@ -715,10 +696,13 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
         gn_api_fail(call, unsent->err,
                     "cannot check for unsent files, because the folder is scanning or has stopped. Try again, or force "
                     "the change");
-    else if (unsent->files > 0)
+    else if (unsent->files.count > 0)
         gn_api_fail(call, GN_E_REFUSED, why);
     else
-        save_settings(f, call, &f->deselection.settings, f->deselection.is_conclusive);
+        save_settings(f, call, &f->deselection.settings,
+                      !f->deselection.is_conclusive ? UNCHECKED_WARNING
+                      : unsent->held.count > 0      ? HELD_WARNING
+                                                    : NULL);
 }
 
 static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unsent)
@@ -728,13 +712,16 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
     gn_folders_survey_free(f->survey);
     f->survey = NULL;
     f->survey_due = now + SURVEY_PAUSE + (d->call ? 0 : 10U * (now - f->survey_began_at));
+    if (!d->needs_index)
+        unsent.deletions = unsent.held;
+    const bool is_sent = unsent.files.count == 0 && (!d->is_query || unsent.deletions.count == 0);
     if (!d->is_surveyed) {
         f->unsent = unsent;
         if (unsent.err)
             f->surveyed = 0;
-        else if (unsent.files == 0)
+        else if (unsent.files.count == 0)
             (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->surveyed);
-    } else if (unsent.files == 0 || !d->was_sending || now >= d->deadline) {
+    } else if (is_sent || !d->was_sending || now >= d->deadline) {
         end_deselection(f, &unsent);
     }
 }
@@ -765,14 +752,16 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         /* Without a complete member, this node may have the last copy of any file. An absent member probably has
          * the received files, so its absence causes a warning instead of a refusal. */
         const bool all = members.complete == 0 && (d->is_query || d->was_sending || members.partial == members.known);
-        d->is_conclusive = all || members.complete > 0;
+        d->needs_index = d->is_query && members.known > 0 && members.complete == 0 &&
+                         (members.reached == 0 || members.stuck_reason || d->was_sending);
+        d->is_conclusive = (all || members.complete > 0) && !f->last.reason; /* A stuck engine does not scan. */
         start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all);
     } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
         (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
     } else if (!d->call && may_have_unsent(f, l, &members) &&
                (f->waiters_len > 0 ? is_new || is_due : is_new && is_due)) {
         if (is_new)
-            f->unsent.files = 0;
+            f->unsent.files.count = 0;
         f->surveyed = f->last.undelivered;
         start_survey(f, gn_slice_str(""), false);
     }
@@ -783,8 +772,7 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
 static void note_failure(struct gn_synced_folder *f, enum gn_err err, const char *why)
 {
     f->err = err;
-    /* Checking a database reads the entire file, and a damaged database does not heal. */
-    f->restart_at = err == GN_E_CORRUPT || err == GN_E_VERSION ? GN_TIME_NEVER : gn_os_clock_now() + RESTART_AFTER;
+    f->restart_at = err == GN_E_VERSION ? GN_TIME_NEVER : gn_os_clock_now() + RESTART_AFTER;
     (void)snprintf(f->fault, sizeof f->fault, "%s", why);
 }
 
@@ -817,7 +805,7 @@ static void on_worker_wake(void *data)
             gn_alloc_free(f->env->alloc, m);
         else if (m->type == GN_FOLDERS_PUBLISH || m->type == GN_FOLDERS_RETRACT)
             gn_folders_index_queue(f->index, m);
-        else if (m->type == GN_FOLDERS_UNSENT || m->type == GN_FOLDERS_SURVEY)
+        else if (m->type == GN_FOLDERS_UNSENT || m->type == GN_FOLDERS_DELETED || m->type == GN_FOLDERS_SURVEY)
             gn_folders_survey_receive(f->survey, m);
         else
             gn_folders_contents_request(f->contents, m);
@@ -830,7 +818,10 @@ static void on_worker_ended(void *data, enum gn_err err, const char *why)
     struct gn_synced_folder *f = data;
     stop_worker(f);
     f->worker = NULL;
-    if (err)
+    /* The next worker repairs a damaged database. It starts immediately, unless the damage keeps returning. */
+    if (err == GN_E_CORRUPT && gn_os_clock_now() >= f->repair_due)
+        f->repair_due = gn_os_clock_now() + RESTART_AFTER;
+    else if (err)
         note_failure(f, err, why);
     update_soon(f);
     gn_group_release(&f->group);
@@ -864,6 +855,10 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
     f->forget &= err != GN_OK;
     if (!err)
         err = gn_os_file_mkdirs(f->db_path, 0700);
+    /* The marker is created after the database, so a marker without a database shows a loss. */
+    if (!err && !f->is_new && !lacks_file(f->settings.root, GN_FOLDER_MARKER))
+        err = gn_lmdb_folder_mark_lost(f->db_path);
+    f->is_new &= err != GN_OK;
     if (!err)
         err = gn_folders_worker_start(&f->worker, env->loop, &config, &owner);
     if (err) {
@@ -986,9 +981,8 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         (void)!gn_lmdb_folder_remove(f->db_path);
         (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
     }
-    /* The marker is created after the database, so a crash during the first start leaves no marker. */
-    const bool lost_file = lacks_file(f->db_path, "data.mdb") && !lacks_file(settings->root, GN_FOLDER_MARKER);
-    f->is_restored = !is_new && (lost_file || access(f->db_path, F_OK) != 0);
+    f->is_new = is_new;
+    f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
     gn_group_init(&f->group, env->loop, NULL, destroy_folder, f);
     gn_alarm_init(&f->update, &f->group, update_folder, f);
     update_soon(f);

@@ -37,6 +37,7 @@ enum gn_folders_message_type {
     GN_FOLDERS_SELECT, /* A selected path was moved to `data`. */
     /* The file `data`, with the root `key` and the length `number`, may be unsent. With the length 0, it is unsent. */
     GN_FOLDERS_UNSENT,
+    GN_FOLDERS_DELETED, /* The deletion of `data` may be unsent. `number` is 1 if the space has the deletion. */
     /* Requests of the user. The worker sets `err`, and sets `number` to the number of files. */
     GN_FOLDERS_CONFIRM,
     GN_FOLDERS_VERIFY,    /* Start to read all files. */

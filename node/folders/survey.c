@@ -20,10 +20,10 @@ struct gn_folders_survey {
     struct gn_folders_unsent result;
 };
 
-static void add_unsent(struct gn_folders_unsent *u, const char *path)
+static void add_unsent(struct gn_folders_paths *u, const char *path)
 {
     const size_t len = strlen(u->names);
-    if (u->files++ == 0)
+    if (u->count++ == 0)
         memcpy(u->names, path, gn_folder_path_cut(gn_slice_str(path), sizeof u->names - 1U));
     else if (len + strlen(", ") + strlen(path) < sizeof u->names)
         (void)snprintf(u->names + len, sizeof u->names - len, ", %s", path);
@@ -36,14 +36,14 @@ static void start_query(struct gn_folders_survey *s, size_t tag)
     for (struct gn_folders_message *m; (m = gn_folders_message_pop(&s->waiting)); gn_alloc_free(s->config.alloc, m)) {
         struct gn_folder_pull_want want = {.tag = tag, .length = m->number, .staging = ""};
         memcpy(want.root.b, m->key.b, sizeof want.root.b);
-        if (s->ends_early && s->result.files > 0)
+        if (s->ends_early && s->result.files.count > 0)
             continue;
         if (want.length > 0 && gn_folder_pull_add(s->pull, &want) == GN_OK) {
             s->queries[tag] = m;
             s->queries_len++;
             return;
         }
-        add_unsent(&s->result, m->data);
+        add_unsent(&s->result.files, m->data);
     }
 }
 
@@ -53,7 +53,7 @@ static void on_query_done(void *data, uint64_t tag, enum gn_folder_pull_outcome 
     (void)err;
     GN_CHECK(tag < QUERIES_MAX && s->queries[tag]);
     if (outcome != GN_FOLDER_PULL_STAGED)
-        add_unsent(&s->result, s->queries[tag]->data);
+        add_unsent(&s->result.files, s->queries[tag]->data);
     gn_alloc_free(s->config.alloc, s->queries[tag]);
     s->queries[tag] = NULL;
     s->queries_len--;
@@ -70,6 +70,13 @@ void gn_folders_survey_receive(struct gn_folders_survey *s, struct gn_folders_me
     GN_CHECK(!s->is_listed);
     if (m->type == GN_FOLDERS_UNSENT) {
         gn_list_push_back(&s->waiting, &m->node);
+        return;
+    }
+    if (m->type == GN_FOLDERS_DELETED) {
+        add_unsent(&s->result.deletions, m->data);
+        if (m->number == 0)
+            add_unsent(&s->result.held, m->data);
+        gn_alloc_free(s->config.alloc, m);
         return;
     }
     s->is_listed = true;

@@ -10,10 +10,16 @@
 
 struct gn_folders_survey;
 
+struct gn_folders_paths {
+    uint64_t count;
+    char names[120]; /* The first paths, separated by commas. */
+};
+
 struct gn_folders_unsent {
     enum gn_err err; /* GN_E_CHANGED if the folder is still being scanned. */
-    uint64_t files;
-    char names[120]; /* The first paths, separated by commas. */
+    struct gn_folders_paths files;
+    struct gn_folders_paths deletions; /* Deletions that no member has confirmed. An empty selection omits them. */
+    struct gn_folders_paths held;      /* Those of the deletions that are not even published. */
 };
 
 /* Starts a survey of the paths outside the selection `only`. If `only` is empty, the survey covers all paths, and ends
@@ -23,7 +29,7 @@ struct gn_folders_survey *gn_folders_survey_new(const struct gn_folders_contents
                                                 bool all);
 /* Frees `s`, which may be NULL. An unfinished survey may be freed only if its worker is stopping. */
 void gn_folders_survey_free(struct gn_folders_survey *s);
-/* Takes a GN_FOLDERS_UNSENT or GN_FOLDERS_SURVEY message of the worker. */
+/* Takes a GN_FOLDERS_UNSENT, GN_FOLDERS_DELETED or GN_FOLDERS_SURVEY message of the worker. */
 void gn_folders_survey_receive(struct gn_folders_survey *s, struct gn_folders_message *m);
 /* Returns the result, or NULL if the survey has not finished. */
 const struct gn_folders_unsent *gn_folders_survey_result(const struct gn_folders_survey *s);

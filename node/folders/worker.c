@@ -125,7 +125,8 @@ static void *run_worker(void *data)
     }
     lock_worker(w);
     w->db = NULL;
-    move_messages(&w->inbox, &in); /* The event loop fails the commands that were still waiting. */
+    move_messages(&w->inbox, &in);  /* The event loop fails the commands that were still waiting. */
+    move_messages(&w->inbox, &out); /* These results may stem from a damaged database. */
     unlock_worker(w);
     gn_folders_driver_free(d);
     lock_worker(w);
@@ -153,7 +154,10 @@ static void on_worker_closed(uv_handle_t *handle)
     struct gn_folders_worker *w = handle->data;
     move_messages(&w->outbox, &w->inbox);
     for (struct gn_folders_message *m; (m = gn_folders_message_pop(&w->outbox));) {
-        if (m->call)
+        if (m->call && w->err == GN_E_CORRUPT)
+            gn_api_fail(m->call, GN_E_CORRUPT,
+                        "the folder's database is damaged, and the node is repairing it. Run the command again");
+        else if (m->call)
             gn_api_fail(m->call, GN_E_CLOSED, "the folder has stopped. See 'ghostnet folder status'");
         gn_alloc_free(w->config.alloc, m);
     }

@@ -23,18 +23,6 @@ static bool count_base(struct gn_folder_index *x, struct gn_folder_row *row, voi
     return true;
 }
 
-static uint64_t count_entries(struct gn_folder_store *s, enum gn_folder_table table)
-{
-    const uint64_t stored = s->meta.entries[table];
-    uint64_t count = 0;
-    s->meta.entries[table] = 1; /* The store skips a table that it believes to be empty. */
-    for (struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(table));
-         gn_folder_store_next(s, &c);)
-        count++;
-    s->meta.entries[table] = stored;
-    return count;
-}
-
 bool gn_folder_audit(struct gn_folder_index *x)
 {
     struct gn_folder_store *s = x->store;
@@ -47,7 +35,7 @@ bool gn_folder_audit(struct gn_folder_index *x)
         meta->entries[GN_FOLDER_T_TRASH] > ENTRIES_MAX)
         return true;
     for (unsigned table = GN_FOLDER_T_ROWS; table < GN_FOLDER_TABLES; table++)
-        agrees = agrees && count_entries(s, (enum gn_folder_table)table) == meta->entries[table];
+        agrees = agrees && gn_folder_store_recount(s, (enum gn_folder_table)table) == meta->entries[table];
     for (struct gn_folder_cursor c = gn_folder_trashed_from(s, 0); gn_folder_trashed_next(s, &c, &e);)
         trash_bytes += e.content.length;
     gn_folder_index_walk(x, "", count_base, &t);

@@ -23,7 +23,7 @@ void gn_folder_author_reset(struct gn_folder_author *a)
 static struct gn_folder_stamp last_stamp(const struct gn_folder_author *a)
 {
     const struct gn_folder_meta *meta = &a->groups->index->store->meta;
-    return (struct gn_folder_stamp){.actor = meta->last_actor, .counter = meta->last_counter};
+    return (struct gn_folder_stamp){.actor = meta->last_actor, .counter = meta->last_actor ? meta->last_counter : 0};
 }
 
 /* Every run is a new actor, so a database that was restored or cloned never reuses a stamp. */
@@ -56,16 +56,6 @@ bool gn_folder_author_is_undelivered(const struct gn_folder_author *a, const str
         const struct gn_folder_row_record *r = &row->records[i];
         if (r->record.stamp.counter > a->groups->index->store->meta.delivered && is_own(a, r) &&
             gn_folder_content_eq(&r->record.content, content))
-            return true;
-    }
-    return false;
-}
-
-static bool base_replaces_live(const struct gn_folder_author *a, const struct gn_folder_row *row)
-{
-    for (size_t i = 0; i < row->records_len; i++) {
-        if (row->records[i].live &&
-            gn_folder_vector_covers(&a->groups->index->actors, row->base.vector, row->records[i].record.stamp))
             return true;
     }
     return false;
@@ -139,7 +129,8 @@ static bool can_adopt(const struct gn_folder_author *a, const struct gn_folder_r
     const struct gn_folder_record *same = gn_folder_plan_find(row, content);
     if (!same || !a->writable)
         return same != NULL;
-    return a->groups->index->store->meta.joining && !base_replaces_live(a, row) &&
+    return a->groups->index->store->meta.joining &&
+           !gn_folder_plan_covers_live(&a->groups->index->actors, row, row->base.vector) &&
            (content->mode & ~same->content.mode & GN_FOLDER_MODE_PRIVATE) == 0;
 }
 
@@ -180,7 +171,8 @@ void gn_folder_author_remove(struct gn_folder_author *a, struct gn_folder_row *r
     const struct gn_folder_record removal = {.replaces = row->base.vector};
     row->base = (struct gn_folder_base){.vector = removal.replaces};
     row->is_own_change = true;
-    if (a->writable && base_replaces_live(a, row)) {
+    if (a->writable && gn_folder_plan_covers_live(&a->groups->index->actors, row, row->base.vector)) {
+        (void)next_stamp(a); /* A removal has no stamp, but the counter tracks its delivery. */
         send_record(a, row, &removal);
         send_parents(a, row->path);
     } else {

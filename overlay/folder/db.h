@@ -13,6 +13,8 @@
 #include "base/slice.h"
 
 #define GN_FOLDER_DB_KEY_MAX 300U /* Keys have 1 to this many bytes. Values may be empty, and have up to 4 MiB. */
+/* A store that has lost entries adds this one-byte key before the engine starts. The engine then rebuilds its index. */
+#define GN_FOLDER_DB_LOSS_KEY 0xffU
 
 struct gn_folder_db {
     void *ctx; /* First argument of every operation. */

@@ -17,6 +17,7 @@
 #include "overlay/folder/path.h"
 #include "overlay/folder/plan.h"
 #include "overlay/folder/problems.h"
+#include "overlay/folder/rebuild.h"
 #include "overlay/folder/retention.h"
 #include "overlay/folder/scan.h"
 #include "overlay/folder/undo.h"
@@ -123,6 +124,7 @@ static void begin(struct gn_folder_engine *e)
     gn_folder_store_begin(&e->store);
     if (e->loaded)
         return;
+    gn_folder_rebuild_start(&e->store);
     gn_folder_actors_load(&e->index.actors);
     gn_folder_groups_reset(&e->groups);
     gn_folder_author_reset(&e->author);
@@ -226,11 +228,14 @@ static bool claim_tree(struct gn_folder_engine *e)
 /* Checks the marker and reads the rules. Returns false if the disk cannot be used. */
 static bool open_tree(struct gn_folder_engine *e)
 {
-    if ((e->store.meta.epoch == 0 && !claim_tree(e)) || !gn_folder_tree_open(&e->tree)) {
+    const bool is_new = e->store.meta.epoch == 0 && e->store.meta.rebuild == GN_FOLDER_REBUILD_NONE;
+    if ((is_new && !claim_tree(e)) || !gn_folder_tree_open(&e->tree)) {
         e->recovered = false;
         e->tree_due = e->tree.now + RESUME_AFTER;
         return false;
     }
+    if (e->store.meta.rebuild == GN_FOLDER_REBUILD_RECORDS)
+        gn_folder_rebuild_restore(&e->scan.local);
     if (!e->recovered || !e->tree.probed)
         gn_folder_tree_probe(&e->tree);
     if (!e->recovered || e->tree.newer) {
@@ -267,6 +272,8 @@ static bool has_rules(const struct gn_folder_engine *e)
 static void scan_tree(struct gn_folder_engine *e)
 {
     GN_CHECK(e->recovered);
+    if (e->store.meta.rebuild == GN_FOLDER_REBUILD_DOUBTS)
+        gn_folder_rebuild_settle(&e->scan.local);
     const bool finished = gn_folder_scan_step(&e->scan);
     GN_CHECK_SLOW(!finished || e->scan.full_at != e->tree.now || gn_folder_audit(&e->index));
     const bool found = finished && (e->scan.found_missing || e->scan.found_moves);
@@ -490,9 +497,9 @@ enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct 
 
 bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key)
 {
-    gn_folder_store_begin(&e->store);
+    begin(e); /* A rebuild discards the batches. */
     const bool known = gn_folder_groups_has(&e->groups, key);
-    return gn_folder_store_end(&e->store) && known;
+    return commit(e) && known;
 }
 
 void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key)
@@ -552,6 +559,16 @@ enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, g
     begin(e);
     if (all || e->store.meta.last_counter > e->store.meta.delivered)
         gn_folder_index_walk(&e->index, "", list_undelivered, &(struct file_listing){e, all, fn, data});
+    return !commit(e) ? e->failure : e->store.meta.rebuild != GN_FOLDER_REBUILD_NONE ? GN_E_AGAIN : GN_OK;
+}
+
+enum gn_err gn_folder_engine_deletions(struct gn_folder_engine *e, gn_folder_deletion_fn fn, void *data)
+{
+    begin(e);
+    struct gn_folder_cursor c = gn_folder_store_cursor(&e->store, gn_folder_key_table(GN_FOLDER_T_MISSING));
+    while (e->config.writable && gn_folder_store_next(&e->store, &c))
+        fn(data, (const char *)c.value.data, false);
+    gn_folder_groups_list_removals(&e->groups, fn, data);
     return commit(e) ? GN_OK : e->failure;
 }
 
@@ -567,9 +584,10 @@ static enum gn_err accept_directory(struct gn_folder_engine *e)
                                                                                          : e->tree.missing_error;
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_INTENTS));
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_SHELVED));
+    gn_folder_rebuild_end(s);
     gn_folder_index_forget(&e->index, "");
     gn_folder_author_reset(&e->author);
-    s->meta.last_actor = s->meta.last_counter = s->meta.delivered = s->meta.held = 0;
+    s->meta.last_actor = s->meta.held = 0;
     return GN_OK;
 }
 
@@ -580,28 +598,30 @@ static enum gn_err end_command(struct gn_folder_engine *e, enum gn_err result)
     return commit(e) ? result : e->failure;
 }
 
-enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now, uint64_t *count)
-{
-    *count = 0;
-    e->tree.now = now;
-    begin(e);
-    if (awaits_first_sync(e))
-        return end_command(e, GN_E_NOT_FOUND);
-    if (!open_tree(e))
-        return end_command(e, accept_directory(e));
-    *count = e->store.meta.held;
-    if (*count > 0)
-        gn_folder_deletions_confirm(&e->deletions);
-    return end_command(e, *count > 0 ? GN_OK : GN_E_NOT_FOUND);
-}
-
 /* Starts a command that needs the directory. The caller ends the command after any result. */
 static enum gn_err begin_command(struct gn_folder_engine *e, gn_time_us now, uint64_t *count)
 {
     *count = 0;
     e->tree.now = now;
     begin(e);
+    if (e->store.meta.rebuild == GN_FOLDER_REBUILD_RECORDS) /* Only a step knows that all batches are merged. */
+        return e->tree.missing && !gn_folder_tree_open(&e->tree) ? GN_E_UNREACHABLE : GN_E_AGAIN;
     return awaits_first_sync(e) ? GN_E_NOT_FOUND : open_tree(e) ? GN_OK : GN_E_UNREACHABLE;
+}
+
+enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now, uint64_t *count)
+{
+    const enum gn_err err = begin_command(e, now, count);
+    if (err != GN_OK)
+        return end_command(e, err == GN_E_UNREACHABLE ? accept_directory(e) : err);
+    *count = e->store.meta.held;
+    if (*count > 0)
+        gn_folder_deletions_confirm(&e->deletions);
+    else if (count_of(e, GN_FOLDER_T_RETURNED) > 0)
+        gn_folder_store_del_prefix(&e->store, gn_folder_key_table(GN_FOLDER_T_RETURNED));
+    else
+        return end_command(e, GN_E_NOT_FOUND);
+    return end_command(e, GN_OK);
 }
 
 enum gn_err gn_folder_engine_restore(struct gn_folder_engine *e, gn_time_us now, const char *path, uint64_t version,
@@ -703,7 +723,8 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .held = meta->held,
         .conflicts = count_of(e, GN_FOLDER_T_CONFLICTS),
         .problems = count_blocked(e) + count_of(e, GN_FOLDER_T_SKIPPED) + count_of(e, GN_FOLDER_T_REPAIRED) +
-                    count_of(e, GN_FOLDER_T_OVERFULL) + e->rules.notices + (meta->held > 0 ? missing : 0),
+                    count_of(e, GN_FOLDER_T_OVERFULL) + count_of(e, GN_FOLDER_T_RETURNED) + e->rules.notices +
+                    (meta->held > 0 ? missing : 0),
         .trash_files = count_of(e, GN_FOLDER_T_TRASH),
         .trash_bytes = meta->trash_bytes,
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
@@ -719,7 +740,12 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
     else if (e->failure != GN_OK)
         set_state(out, GN_FOLDER_BLOCKED, "the folder's database or marker cannot be read or written", e->failure);
     else if (e->loaded && awaits_first_sync(e))
-        set_state(out, GN_FOLDER_SYNCING, "the folder is waiting for its first sync with another member", GN_OK);
+        set_state(
+            out, GN_FOLDER_SYNCING,
+            meta->rebuild
+                ? "the folder's database was damaged or lost, and is waiting for its first sync with another member"
+                : "the folder is waiting for its first sync with another member",
+            GN_OK);
     else if (e->rules.state == GN_FOLDER_RULES_UNREADABLE)
         set_state(out, GN_FOLDER_PAUSED, e->rules.refusal, e->rules.error);
     else if (e->rules.state == GN_FOLDER_RULES_EXPECTED && e->rules.expected_failed)
@@ -731,9 +757,9 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
 
 void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data)
 {
-    static const enum gn_folder_table tables[] = {GN_FOLDER_T_DAMAGED,  GN_FOLDER_T_FAILED,  GN_FOLDER_T_UNREADABLE,
-                                                  GN_FOLDER_T_LOCAL,    GN_FOLDER_T_MISSING, GN_FOLDER_T_REPAIRED,
-                                                  GN_FOLDER_T_OVERFULL, GN_FOLDER_T_SKIPPED};
+    static const enum gn_folder_table tables[] = {GN_FOLDER_T_DAMAGED,  GN_FOLDER_T_FAILED,   GN_FOLDER_T_UNREADABLE,
+                                                  GN_FOLDER_T_LOCAL,    GN_FOLDER_T_MISSING,  GN_FOLDER_T_REPAIRED,
+                                                  GN_FOLDER_T_OVERFULL, GN_FOLDER_T_RETURNED, GN_FOLDER_T_SKIPPED};
     struct gn_folder_store *s = &e->store;
     size_t count = gn_folder_dirty_list_busy(&e->dirty, max, fn, data);
     gn_folder_store_begin(s);

@@ -152,15 +152,21 @@ void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered
 
 typedef void (*gn_folder_file_fn)(void *data, const char *path, const struct gn_folder_root *root, uint64_t length);
 /* Calls `fn` for each non-empty file that was published here since the last gn_folder_engine_delivered, or with
- * `all` for each one that is synced here. Returns the database's error. `fn` must not call the engine. */
+ * `all` for each one that is synced here. Returns the database's error, or GN_E_AGAIN during a rebuild. `fn` must not
+ * call the engine. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, gn_folder_file_fn fn,
                                                        void *data);
+
+typedef void (*gn_folder_deletion_fn)(void *data, const char *path, bool is_published);
+/* Works like gn_folder_engine_undelivered for the paths that were deleted here, including the held deletions. */
+GN_MUST_CHECK enum gn_err gn_folder_engine_deletions(struct gn_folder_engine *e, gn_folder_deletion_fn fn, void *data);
 
 /* ---- Commands of the user. These functions use the disk and the database before they return. ---- */
 
 /* Publishes the held deletions, and sets `*count` to their number. In the state GN_FOLDER_MISSING, accepts the
  * directory that is now at the folder's path, and merges it as in a join. Returns GN_E_NOT_FOUND if nothing awaits
- * confirmation, and GN_E_UNREACHABLE if the root does not exist. */
+ * confirmation, and GN_E_UNREACHABLE if the root does not exist. Without held deletions, clears the notices
+ * GN_FOLDER_MAYBE_DELETED. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_confirm(struct gn_folder_engine *e, gn_time_us now, uint64_t *count);
 /* If `path` is NULL, cancels the held deletions, so that the files are fetched again. Otherwise restores the newest
  * trashed version of every deleted file at or below `path`, which may be "". If `path` names a file that exists, its
@@ -237,8 +243,9 @@ struct gn_folder_status {
     uint64_t trash_files, trash_bytes;
     uint64_t damaged;      /* Files that are damaged and not repaired yet. */
     uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
-    uint64_t undelivered;  /* The counter of the latest own version, or 0 if other members have its content. */
+    uint64_t undelivered;  /* The counter of the latest own change, or 0 if other members have that change. */
     struct gn_folder_check check;
+    bool was_repaired;    /* The owner sets this if it has repaired the database for this run. */
     bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
     bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */
@@ -261,11 +268,12 @@ enum gn_folder_reason {
     GN_FOLDER_NESTED_RULES,
     GN_FOLDER_BAD_PATTERN,
     GN_FOLDER_RULES_CONFLICT,
-    GN_FOLDER_NO_SUCH_PATH, /* A selected path exists on no member. */
-    GN_FOLDER_UNSELECTED,   /* The path is on the disk, but outside the selection. This blocks nothing. */
-    GN_FOLDER_DOUBTFUL,     /* Like GN_FOLDER_DAMAGED, but the bytes may also be an edit. */
-    GN_FOLDER_KEPT_BOTH,    /* The path is a conflict copy with doubtful bytes. This blocks nothing. */
-    GN_FOLDER_OVERFULL,     /* The path has had too many concurrent records. This blocks nothing. */
+    GN_FOLDER_NO_SUCH_PATH,  /* A selected path exists on no member. */
+    GN_FOLDER_UNSELECTED,    /* The path is on the disk, but outside the selection. This blocks nothing. */
+    GN_FOLDER_DOUBTFUL,      /* Like GN_FOLDER_DAMAGED, but the bytes may also be an edit. */
+    GN_FOLDER_KEPT_BOTH,     /* The path is a conflict copy with doubtful bytes. This blocks nothing. */
+    GN_FOLDER_OVERFULL,      /* The path has had too many concurrent records. This blocks nothing. */
+    GN_FOLDER_MAYBE_DELETED, /* A rebuild may have undone a deletion of the path. This blocks nothing. */
     /* These reasons occur only in the result of gn_folder_engine_rewind. */
     GN_FOLDER_NO_VERSION,
     GN_FOLDER_MAYBE_RENAMED,

@@ -24,6 +24,7 @@ struct group {
     bool merged;
     bool own;               /* True if this database created the group, and the group holds records. */
     gn_wall_s published_at; /* 0 if the time is unknown. */
+    uint64_t counter;       /* The value of meta.last_counter when this database sealed the group, or 0. */
 };
 
 /* The value of GN_FOLDER_T_KEYS. */
@@ -91,6 +92,7 @@ static struct group load_group(struct gn_folder_store *s, uint64_t id)
         group.merged = gn_reader_u8(&r) != 0;
         group.own = gn_reader_u8(&r) != 0;
         group.published_at = gn_reader_left(&r) > 0 ? gn_reader_u64(&r) : 0;
+        group.counter = gn_reader_left(&r) > 0 ? gn_reader_u64(&r) : 0;
         (void)gn_folder_store_decoded(s, &r);
     }
     return group;
@@ -99,10 +101,11 @@ static struct group load_group(struct gn_folder_store *s, uint64_t id)
 static void save_group(struct gn_folder_store *s, const struct group *group)
 {
     const struct gn_folder_key key = gn_folder_key_number(GN_FOLDER_T_GROUPS, group->id);
-    uint8_t value[14] = {[4] = group->merged, [5] = group->own};
+    uint8_t value[22] = {[4] = group->merged, [5] = group->own};
     gn_store_u16(value, group->total);
     gn_store_u16(value + 2, group->present);
     gn_store_u64(value + 6, group->published_at);
+    gn_store_u64(value + 14, group->counter);
     gn_folder_store_put(s, &key, gn_slice_of(value, sizeof value));
 }
 
@@ -424,7 +427,7 @@ void gn_folder_groups_seal(struct gn_folder_groups *g)
         (void)gn_folder_store_del(s, &c.key);
     }
     qsort(records, len, sizeof *records, compare_unsent);
-    struct group group = {.id = gn_rng_u64(g->rng), .merged = true, .own = true};
+    struct group group = {.id = gn_rng_u64(g->rng), .merged = true, .own = true, .counter = s->meta.last_counter};
     group.total = group.present = pack(s, &group, records, len);
     (void)pack(s, &group, records, len);
     save_group(s, &group);
@@ -473,6 +476,26 @@ void gn_folder_groups_acknowledge(struct gn_folder_groups *g, const struct gn_id
         g->unacked--;
     at.serial = 0;
     save_location(s, key, at);
+}
+
+void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deletion_fn fn, void *data)
+{
+    struct gn_folder_store *s = g->index->store;
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_GROUPS));
+    while (s->meta.last_counter > s->meta.delivered && gn_folder_store_next(s, &c)) {
+        const struct group group = load_group(s, last_number(&c));
+        struct records it;
+        struct gn_folder_row row;
+        if (group.counter <= s->meta.delivered || is_in(s, GN_FOLDER_T_RETIRED, group.id))
+            continue;
+        for (start_records(s, &it, group.id); next_record(s, &it);) {
+            if (it.batch.record.content.kind != GN_FOLDER_ABSENT)
+                continue;
+            gn_folder_index_load(g->index, &row, it.batch.path);
+            if (!row.stored_live && gn_folder_index_find(g->index, &row, &it.batch.record))
+                fn(data, row.path, true);
+        }
+    }
 }
 
 /* ---- Maintenance ---- */

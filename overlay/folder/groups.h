@@ -48,6 +48,8 @@ void gn_folder_groups_seal(struct gn_folder_groups *g);
 void gn_folder_groups_output(struct gn_folder_groups *g, const struct gn_folder_output *output);
 bool gn_folder_groups_has_output(const struct gn_folder_groups *g);
 void gn_folder_groups_acknowledge(struct gn_folder_groups *g, const struct gn_id *key);
+/* Calls `fn` for each path that this database has removed after meta.delivered, and that is still removed. */
+void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deletion_fn fn, void *data);
 
 /* ---- Maintenance. The first two functions do a bounded amount of work, and return true when they are done. ---- */
 

@@ -196,18 +196,30 @@ static void encode_removed(struct gn_writer *w, const struct gn_folder_row *row)
     gn_folder_vector_write(w, row->records[0].record.replaces);
 }
 
-void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path)
+static void load_row_from(struct gn_folder_index *x, struct gn_folder_row *row, const char *path,
+                          enum gn_folder_table rows, enum gn_folder_table removed)
 {
-    struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, path);
+    struct gn_folder_key key = gn_folder_key_entry(rows, path);
     struct gn_slice value;
     *row = (struct gn_folder_row){.path = path};
     if (gn_folder_store_get(x->store, &key, &value)) {
         decode_row(x, row, value);
         return;
     }
-    key.b[0] = GN_FOLDER_T_REMOVED;
+    key.b[0] = (uint8_t)removed;
     if (gn_folder_store_get(x->store, &key, &value))
         decode_removed(x, row, value);
+}
+
+void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path)
+{
+    load_row_from(x, row, path, GN_FOLDER_T_ROWS, GN_FOLDER_T_REMOVED);
+}
+
+bool gn_folder_index_load_old(struct gn_folder_index *x, struct gn_folder_row *row, const char *path)
+{
+    load_row_from(x, row, path, GN_FOLDER_T_OLD_ROWS, GN_FOLDER_T_OLD_REMOVED);
+    return row->stored_full || row->stored_short;
 }
 
 static void encode_row(struct gn_writer *w, const struct gn_folder_row *row)
@@ -383,6 +395,8 @@ static void update_derived(struct gn_folder_store *s, const struct gn_folder_row
     }
     if (!same_content || old->content.mode != base->content.mode || old->content.mtime_ns != base->content.mtime_ns)
         s->base_changed = true;
+    if (!same_content && old->content.kind != GN_FOLDER_ABSENT)
+        gn_folder_problems_clear(s, GN_FOLDER_T_RETURNED, row->path);
     if (old->missing && !base->missing) {
         gn_folder_problems_clear(s, GN_FOLDER_T_MISSING, row->path);
     } else if (base->missing && !old->missing) {
@@ -502,6 +516,26 @@ void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
                           bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data)
 {
     walk(x, path, true, fn, data);
+}
+
+void gn_folder_index_walk_rows(struct gn_folder_index *x, const char *path,
+                               void (*fn)(void *data, const struct gn_folder_row *row), void *data)
+{
+    static const enum gn_folder_table tables[] = {GN_FOLDER_T_ROWS, GN_FOLDER_T_REMOVED};
+    struct gn_buffer stack = {0};
+    const size_t mark = x->store->scratch_used;
+    for (; path; path = gn_folder_store_pop(x->store, &stack, NULL)) {
+        struct gn_folder_row row;
+        gn_folder_index_load(x, &row, path);
+        fn(data, &row);
+        for (size_t i = 0; i < GN_ARRAY_LEN(tables); i++) {
+            struct gn_folder_cursor c = gn_folder_store_cursor(x->store, gn_folder_key_children(tables[i], path));
+            while (gn_folder_store_next(x->store, &c))
+                gn_folder_store_push(x->store, &stack, gn_folder_index_child(x, path, &c), 0);
+        }
+        gn_folder_store_release(x->store, mark);
+    }
+    gn_buffer_fini(&stack, x->store->alloc);
 }
 
 static bool mark_missing(struct gn_folder_index *x, struct gn_folder_row *row, void *data)

@@ -35,6 +35,8 @@ struct gn_folder_index {
 
 /* Loads the row of `path`, which the row borrows. An unknown path has an empty row. */
 void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path);
+/* Loads the row that a rebuild has set aside, which must not be saved. Returns false if there is none. */
+bool gn_folder_index_load_old(struct gn_folder_index *x, struct gn_folder_row *row, const char *path);
 /* Stores a changed row, and queues every path that may need an action as a result. */
 void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row);
 
@@ -57,6 +59,9 @@ bool gn_folder_index_by_inode(struct gn_folder_index *x, struct gn_folder_row *r
 /* Calls `fn` for `path` and every path below it that has a base, parents first, until `fn` returns false. */
 void gn_folder_index_walk(struct gn_folder_index *x, const char *path,
                           bool (*fn)(struct gn_folder_index *x, struct gn_folder_row *row, void *data), void *data);
+/* Calls `fn` for the rows at and below `path`, parents first, including those of removed paths. */
+void gn_folder_index_walk_rows(struct gn_folder_index *x, const char *path,
+                               void (*fn)(void *data, const struct gn_folder_row *row), void *data);
 /* Marks the bases of `path` and everything below it as missing. Directories that are missing already are skipped. */
 void gn_folder_index_mark_missing(struct gn_folder_index *x, const char *path);
 /* Erases the bases of `path` and everything below it, without publishing anything. `path` may be the root. */

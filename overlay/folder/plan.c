@@ -38,6 +38,32 @@ struct gn_folder_vector gn_folder_plan_vector(const struct gn_folder_actors *act
     return v;
 }
 
+bool gn_folder_plan_covers_live(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
+                                struct gn_folder_vector v)
+{
+    for (size_t i = 0; i < row->records_len; i++) {
+        if (row->records[i].live && gn_folder_vector_covers(actors, v, row->records[i].record.stamp))
+            return true;
+    }
+    return false;
+}
+
+bool gn_folder_plan_knows(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
+                          struct gn_folder_vector v)
+{
+    bool is_known = true;
+    for (size_t i = 0; is_known && i < v.len; i++) {
+        const struct gn_folder_stamp stamp = gn_folder_vector_at(v, i);
+        is_known = false;
+        for (size_t k = 0; !is_known && k < row->records_len; k++) {
+            const struct gn_folder_record *r = &row->records[k].record;
+            is_known =
+                gn_folder_stamp_covers(actors, r->stamp, stamp) || gn_folder_vector_covers(actors, r->replaces, stamp);
+        }
+    }
+    return is_known;
+}
+
 /* Returns true if a live version with `content` has never been on this disk. */
 static bool has_new_version(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
                             const struct gn_folder_content *content)
@@ -91,9 +117,12 @@ static enum gn_folder_action choose_action(const struct gn_folder_plan *plan, co
     }
     if (base->content.kind == GN_FOLDER_ABSENT)
         return plan->goal.kind == GN_FOLDER_ABSENT ? GN_FOLDER_DO_NOTHING : GN_FOLDER_DO_INSTALL;
-    if (has_new_version(actors, row, &base->content))
+    /* The disk holds a private version only once the mode is set. An earlier edit must not replace that version. */
+    const bool is_equal = gn_folder_content_eq(&base->content, &plan->goal);
+    const bool lacks_privacy = is_equal && (plan->goal.mode & ~base->content.mode & GN_FOLDER_MODE_PRIVATE) != 0;
+    if (!lacks_privacy && has_new_version(actors, row, &base->content))
         return GN_FOLDER_DO_ADOPT;
-    if (gn_folder_content_eq(&base->content, &plan->goal))
+    if (is_equal)
         return plan_equal(plan, base);
     /* A read-only member's change stays in place until another member changes the path. */
     if (base->unpublished && plan->goal.kind != GN_FOLDER_DIR &&

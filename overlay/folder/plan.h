@@ -34,6 +34,12 @@ const struct gn_folder_record *gn_folder_plan_find(const struct gn_folder_row *r
 /* Returns the base's vector, extended by all live versions that have `content`. */
 struct gn_folder_vector gn_folder_plan_vector(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
                                               const struct gn_folder_content *content);
+/* Returns true if `v` covers a live version of the row. */
+bool gn_folder_plan_covers_live(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
+                                struct gn_folder_vector v);
+/* Returns true if the row's records contain or replace every version in `v`. */
+bool gn_folder_plan_knows(const struct gn_folder_actors *actors, const struct gn_folder_row *row,
+                          struct gn_folder_vector v);
 
 /* Returns the mode that a path with the synced `mode` gets on this disk. A path that is private only on this machine
  * stays private. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/plan.h"
 
 static bool shelve_base(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
 {
@@ -52,7 +53,8 @@ bool gn_folder_shelf_take(const struct gn_folder_local *local, struct gn_folder_
     if (!gn_folder_store_get(local->store, &key, &value) || !decode_base(local->store, &shelved, value))
         return false;
     (void)gn_folder_store_del(local->store, &key);
-    if (!gn_folder_content_eq(&shelved.content, content) || !gn_folder_stat_eq_moved(&shelved.stat, st))
+    if (!gn_folder_content_eq(&shelved.content, content) || !gn_folder_stat_eq_moved(&shelved.stat, st) ||
+        !gn_folder_plan_knows(&local->index->actors, row, shelved.vector))
         return false;
     row->base.content = shelved.content;
     row->base.vector = shelved.vector;

@@ -264,6 +264,26 @@ void gn_folder_store_del_prefix(struct gn_folder_store *s, struct gn_folder_key 
         (void)gn_folder_store_del(s, &c.key);
 }
 
+uint64_t gn_folder_store_recount(struct gn_folder_store *s, enum gn_folder_table table)
+{
+    const uint64_t stored = s->meta.entries[table];
+    uint64_t count = 0;
+    s->meta.entries[table] = 1; /* The store skips a table that it believes to be empty. */
+    for (struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(table));
+         gn_folder_store_next(s, &c);)
+        count++;
+    s->meta.entries[table] = stored;
+    return count;
+}
+
+bool gn_folder_store_take_loss(struct gn_folder_store *s)
+{
+    const uint8_t key = GN_FOLDER_DB_LOSS_KEY;
+    struct gn_slice value;
+    return s->error == GN_OK && found(s, s->db.get(s->db.ctx, gn_slice_of(&key, 1), &value)) &&
+           found(s, s->db.del(s->db.ctx, gn_slice_of(&key, 1)));
+}
+
 bool gn_folder_store_decoded(struct gn_folder_store *s, const struct gn_reader *r)
 {
     if (r->failed)

@@ -17,41 +17,44 @@
 /* The first byte of every key. These numbers are part of the stored format. An entry key consists of the id of the
  * path's parent and the path's name, so the entries of a directory are adjacent. */
 enum gn_folder_table {
-    GN_FOLDER_T_META,       /* Holds struct gn_folder_meta. */
-    GN_FOLDER_T_ROWS,       /* Maps an entry key to the path's base and records. */
-    GN_FOLDER_T_ROOTS,      /* Maps a root to the paths in the trash and the tree that have this content. */
-    GN_FOLDER_T_INODES,     /* Maps an inode number to a path. */
-    GN_FOLDER_T_ACTORS,     /* Maps an actor's id to its introduction. */
-    GN_FOLDER_T_QUEUE,      /* Paths that must be planned, in order of priority. */
-    GN_FOLDER_T_WAITING,    /* Paths that wait for a scan or for content. */
-    GN_FOLDER_T_FETCHING,   /* Maps a root to the paths that wait for this content. */
-    GN_FOLDER_T_FAILED,     /* Paths that could not be changed. */
-    GN_FOLDER_T_UNREADABLE, /* Paths that could not be scanned. */
-    GN_FOLDER_T_SKIPPED,    /* Paths that are listed in the status, but block nothing. */
-    GN_FOLDER_T_MISSING,    /* Paths that left the disk, and whose removal is not published yet. */
-    GN_FOLDER_T_INTENTS,    /* Changes of the disk that may be in progress. */
-    GN_FOLDER_T_TRASH,      /* Maps a serial number to a file in the trash. */
-    GN_FOLDER_T_UNSENT,     /* Own records that belong to no batch yet. */
-    GN_FOLDER_T_OUTBOX,     /* Keys of own batches that the space has not acknowledged. */
-    GN_FOLDER_T_GROUPS,     /* Maps a group's id to its state. */
-    GN_FOLDER_T_BATCHES,    /* Maps a group's id and a part number to a batch. */
-    GN_FOLDER_T_KEYS,       /* Maps the key of a batch that is in the space or the outbox to its group and part. */
-    GN_FOLDER_T_READY,      /* Complete groups that are not merged yet. */
-    GN_FOLDER_T_DEFERRED,   /* Maps an unknown actor to the groups that mention it. */
-    GN_FOLDER_T_BROKEN,     /* Merged groups of which a batch has left the space. */
-    GN_FOLDER_T_RETIRED,    /* Own groups that a compaction has replaced. */
-    GN_FOLDER_T_LOCAL,      /* Paths that a read-only member has changed. */
-    GN_FOLDER_T_DAMAGED,    /* Paths whose base is damaged. */
-    GN_FOLDER_T_REPAIRED,   /* Paths whose damaged bytes are in the trash, and copies of doubtful bytes. */
-    GN_FOLDER_T_REMOVED,    /* Maps an entry key to the short form of a row that holds only a removal. */
-    GN_FOLDER_T_VERSIONS,   /* Maps a path to the serial numbers of its replaced versions in the trash. */
-    GN_FOLDER_T_CONFLICTS,  /* Paths of the conflict copies on this disk. */
-    GN_FOLDER_T_SHELVED,    /* Maps an entry key to the base that the path had when it became ignored. */
-    GN_FOLDER_T_DELETED,    /* Maps an entry key to the serial number of the path's last removed file in the trash. */
-    GN_FOLDER_T_ORPHANED,   /* Paths with a record that no batch contains, and that this member cannot publish. */
-    GN_FOLDER_T_HISTORY,    /* Maps a time and a serial number to a period that ended then. */
-    GN_FOLDER_T_OVERFULL,   /* Paths of which a record was dropped, because the row was full. */
-    GN_FOLDER_TABLES = 40,  /* The number of counters that the stored format has for tables. */
+    GN_FOLDER_T_META,        /* Holds struct gn_folder_meta. */
+    GN_FOLDER_T_ROWS,        /* Maps an entry key to the path's base and records. */
+    GN_FOLDER_T_ROOTS,       /* Maps a root to the paths in the trash and the tree that have this content. */
+    GN_FOLDER_T_INODES,      /* Maps an inode number to a path. */
+    GN_FOLDER_T_ACTORS,      /* Maps an actor's id to its introduction. */
+    GN_FOLDER_T_QUEUE,       /* Paths that must be planned, in order of priority. */
+    GN_FOLDER_T_WAITING,     /* Paths that wait for a scan or for content. */
+    GN_FOLDER_T_FETCHING,    /* Maps a root to the paths that wait for this content. */
+    GN_FOLDER_T_FAILED,      /* Paths that could not be changed. */
+    GN_FOLDER_T_UNREADABLE,  /* Paths that could not be scanned. */
+    GN_FOLDER_T_SKIPPED,     /* Paths that are listed in the status, but block nothing. */
+    GN_FOLDER_T_MISSING,     /* Paths that left the disk, and whose removal is not published yet. */
+    GN_FOLDER_T_INTENTS,     /* Changes of the disk that may be in progress. */
+    GN_FOLDER_T_TRASH,       /* Maps a serial number to a file in the trash. */
+    GN_FOLDER_T_UNSENT,      /* Own records that belong to no batch yet. */
+    GN_FOLDER_T_OUTBOX,      /* Keys of own batches that the space has not acknowledged. */
+    GN_FOLDER_T_GROUPS,      /* Maps a group's id to its state. */
+    GN_FOLDER_T_BATCHES,     /* Maps a group's id and a part number to a batch. */
+    GN_FOLDER_T_KEYS,        /* Maps the key of a batch that is in the space or the outbox to its group and part. */
+    GN_FOLDER_T_READY,       /* Complete groups that are not merged yet. */
+    GN_FOLDER_T_DEFERRED,    /* Maps an unknown actor to the groups that mention it. */
+    GN_FOLDER_T_BROKEN,      /* Merged groups of which a batch has left the space. */
+    GN_FOLDER_T_RETIRED,     /* Own groups that a compaction has replaced. */
+    GN_FOLDER_T_LOCAL,       /* Paths that a read-only member has changed. */
+    GN_FOLDER_T_DAMAGED,     /* Paths whose base is damaged. */
+    GN_FOLDER_T_REPAIRED,    /* Paths whose damaged bytes are in the trash, and copies of doubtful bytes. */
+    GN_FOLDER_T_REMOVED,     /* Maps an entry key to the short form of a row that holds only a removal. */
+    GN_FOLDER_T_VERSIONS,    /* Maps a path to the serial numbers of its replaced versions in the trash. */
+    GN_FOLDER_T_CONFLICTS,   /* Paths of the conflict copies on this disk. */
+    GN_FOLDER_T_SHELVED,     /* Maps an entry key to the base that the path had when it became ignored. */
+    GN_FOLDER_T_DELETED,     /* Maps an entry key to the serial number of the path's last removed file in the trash. */
+    GN_FOLDER_T_ORPHANED,    /* Paths with a record that no batch contains, and that this member cannot publish. */
+    GN_FOLDER_T_HISTORY,     /* Maps a time and a serial number to a period that ended then. */
+    GN_FOLDER_T_OVERFULL,    /* Paths of which a record was dropped, because the row was full. */
+    GN_FOLDER_T_OLD_ROWS,    /* During a rebuild, the surviving entries of GN_FOLDER_T_ROWS. */
+    GN_FOLDER_T_OLD_REMOVED, /* During a rebuild, the surviving entries of GN_FOLDER_T_REMOVED. */
+    GN_FOLDER_T_RETURNED,    /* Paths whose deletion a rebuild may have undone. */
+    GN_FOLDER_TABLES = 40,   /* The number of counters that the stored format has for tables. */
 };
 
 /* The durable counters and flags. Every field is a uint64_t, and the order is part of the stored format. Format 1 ends
@@ -76,7 +79,9 @@ struct gn_folder_meta {
     uint64_t trash_clock, trash_wall; /* The trash's own clock, and the wall-clock time at which it last advanced. */
     uint64_t history_from;            /* The wall-clock time since which the rows have their times. */
     uint64_t periods_from;            /* The wall-clock time since which GN_FOLDER_T_HISTORY is complete. */
-    uint64_t delivered; /* Other members have the contents of this database's versions up to this counter. */
+    uint64_t delivered;      /* Other members have the contents of this database's versions up to this counter. */
+    uint64_t rebuild;        /* An enum gn_folder_rebuild. */
+    uint64_t has_lost_paths; /* Non-zero if the rebuild may lack the old rows of some paths. */
 };
 
 struct gn_folder_scratch;
@@ -134,6 +139,10 @@ void gn_folder_store_put(struct gn_folder_store *s, const struct gn_folder_key *
 bool gn_folder_store_del(struct gn_folder_store *s, const struct gn_folder_key *key);
 void gn_folder_store_del_prefix(struct gn_folder_store *s, struct gn_folder_key prefix);
 uint64_t gn_folder_store_count(const struct gn_folder_store *s, enum gn_folder_table table);
+/* Counts a table's entries by reading them. */
+uint64_t gn_folder_store_recount(struct gn_folder_store *s, enum gn_folder_table table);
+/* Deletes GN_FOLDER_DB_LOSS_KEY, and returns true if that key existed. */
+bool gn_folder_store_take_loss(struct gn_folder_store *s);
 /* Reports GN_E_CORRUPT if a stored value could not be decoded. Returns true if the store has no error. */
 bool gn_folder_store_decoded(struct gn_folder_store *s, const struct gn_reader *r);
 

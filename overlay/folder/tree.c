@@ -71,7 +71,7 @@ static bool check_marker(struct gn_folder_tree *t)
 {
     struct gn_folder_meta *meta = &t->store->meta;
     char expected[MARKER_LEN + 1U], text[MARKER_LEN];
-    uint8_t number[8];
+    uint8_t numbers[16];
     size_t len = 0;
     if (!attach(t))
         return false;
@@ -79,10 +79,11 @@ static bool check_marker(struct gn_folder_tree *t)
     if (err != GN_OK)
         return report_missing(t, "the marker " GN_FOLDER_MARKER " cannot be read, so the disk may not be mounted", err);
     format_marker(t, expected);
-    if (len != MARKER_LEN || memcmp(text, expected, MARKER_NUMBERS + 16U) != 0 ||
-        gn_hex_decode(number, sizeof number, &len, text + MARKER_NUMBERS + 16U, 16) != GN_OK)
+    /* A database that has lost its epoch accepts any marker of this folder. */
+    if (len != MARKER_LEN || memcmp(text, expected, MARKER_NUMBERS + (meta->epoch != 0 ? 16U : 0U)) != 0 ||
+        gn_hex_decode(numbers, sizeof numbers, &len, text + MARKER_NUMBERS, 32) != GN_OK)
         return report_missing(t, "the marker " GN_FOLDER_MARKER " belongs to another folder or another copy", GN_OK);
-    const uint64_t generation = gn_load_u64(number);
+    const uint64_t generation = gn_load_u64(numbers + 8);
     if (generation < meta->generation)
         return report_missing(t, "the directory is older than the database, as after a restore from a backup", GN_OK);
     /* A crash just before a commit leaves the marker one step ahead. */
@@ -90,6 +91,9 @@ static bool check_marker(struct gn_folder_tree *t)
         t->newer = true;
         meta->joining = 1;
     }
+    if (meta->rebuild && generation > meta->generation) /* The repair has lost the last commit. */
+        meta->has_lost_paths = 1;
+    meta->epoch = gn_load_u64(numbers);
     meta->generation = generation;
     return true;
 }

@@ -404,8 +404,9 @@ static bool is_new_path(const struct rewind *r, const struct gn_folder_row *row)
 }
 
 /* Reports a path whose earlier content is unknown, or whose deletion is held. */
-static void survey_row(struct rewind *r, const struct gn_folder_row *row)
+static void survey_row(void *data, const struct gn_folder_row *row)
 {
+    struct rewind *r = data;
     const enum gn_folder_kind kind = row->base.content.kind;
     const uint8_t role = role_of(r, row->path);
     const bool is_held = row->base.missing && kind != GN_FOLDER_DIR;
@@ -435,8 +436,9 @@ static enum gn_err remove_file(struct gn_folder_trash *t, struct gn_folder_row r
     return err;
 }
 
-static void remove_new_row(struct rewind *r, const struct gn_folder_row *row)
+static void remove_new_row(void *data, const struct gn_folder_row *row)
 {
+    struct rewind *r = data;
     const struct gn_folder_content *content = &row->base.content;
     if (content->kind == GN_FOLDER_ABSENT || row->base.missing || !is_new_path(r, row) ||
         gn_folder_rules_ignore(r->trash->local.rules, row->path, content->kind))
@@ -455,27 +457,6 @@ static void remove_new_row(struct rewind *r, const struct gn_folder_row *row)
         else
             skip_path(r, row->path, GN_FOLDER_UNWRITABLE, err);
     }
-}
-
-/* Calls `fn` for the rows at and below `path`, including those of removed paths. */
-static void walk_rows(struct rewind *r, const char *path, void (*fn)(struct rewind *r, const struct gn_folder_row *row))
-{
-    static const enum gn_folder_table tables[] = {GN_FOLDER_T_ROWS, GN_FOLDER_T_REMOVED};
-    struct gn_folder_index *x = r->trash->local.index;
-    struct gn_buffer stack = {0};
-    const size_t mark = r->store->scratch_used;
-    for (; path; path = gn_folder_store_pop(r->store, &stack, NULL)) {
-        struct gn_folder_row row;
-        gn_folder_index_load(x, &row, path);
-        fn(r, &row);
-        for (size_t i = 0; i < GN_ARRAY_LEN(tables); i++) {
-            struct gn_folder_cursor c = gn_folder_store_cursor(r->store, gn_folder_key_children(tables[i], path));
-            while (gn_folder_store_next(r->store, &c))
-                gn_folder_store_push(r->store, &stack, gn_folder_index_child(x, path, &c), 0);
-        }
-        gn_folder_store_release(r->store, mark);
-    }
-    gn_buffer_fini(&stack, r->store->alloc);
 }
 
 /* A directory is listed with a final slash, and does not count as a file. */
@@ -501,8 +482,9 @@ static enum gn_err create_dir(struct rewind *r, const struct gn_folder_row *row,
     return gn_folder_tree_set_attributes(tree, row->path, NULL, mode, 0);
 }
 
-static void restore_dir(struct rewind *r, const struct gn_folder_row *row)
+static void restore_dir(void *data, const struct gn_folder_row *row)
 {
+    struct rewind *r = data;
     const struct old_dir *dir = find_old_dir(r, row->path);
     const bool exists = gn_folder_base_is_dir(&row->base);
     if (!dir || (exists && row->base.content.mode == dir->mode) || role_of(r, row->path) == IS_RESTORED ||
@@ -567,11 +549,11 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     gn_map_init(&r.dirs, s->alloc, sizeof(struct gn_folder_path_id), sizeof(struct old_dir), 0);
     survey_history(&r);
     restore_versions(&r, last, 0);
-    walk_rows(&r, path, survey_row);
-    walk_rows(&r, path, remove_new_row);
+    gn_folder_index_walk_rows(t->local.index, path, survey_row, &r);
+    gn_folder_index_walk_rows(t->local.index, path, remove_new_row, &r);
     remove_new_dirs(&r);
     restore_versions(&r, last, IS_OBSTRUCTED);
-    walk_rows(&r, path, restore_dir);
+    gn_folder_index_walk_rows(t->local.index, path, restore_dir, &r);
     (void)t->local.tree->disk.remove_file(t->local.tree->disk.ctx, RESTORED);
     gn_buffer_fini(&r.targets, s->alloc);
     gn_map_fini(&r.dirs);

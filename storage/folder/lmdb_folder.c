@@ -2,18 +2,22 @@
 #include "storage/folder/lmdb_folder.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/os_file.h"
+#include "storage/folder/lmdb_salvage.h"
 #include "storage/store/lmdb_env.h"
 
 #define LIMIT_BYTES (UINT64_C(64) << 30U)
-#define SUM_KEY "sum" /* This row of TABLE_META holds the sum of all row hashes. Release 0.2.0 did not write it. */
+#define COPY_BYTES ((size_t)16 << 20U) /* A repair commits after this many bytes, so that the map can grow. */
+#define FILE_NAME_SIZE (PATH_MAX + 32)
 
 enum { TABLE_META, TABLE_ROWS };
 
@@ -26,7 +30,9 @@ struct gn_lmdb_folder {
     pthread_mutex_t mutex; /* Guards `shared`, and is held while the file may be remapped or reopened. */
     MDB_txn *shared;       /* A snapshot of the last commit, or NULL if the environment has failed. */
     MDB_cursor *cursor;    /* NULL until the write transaction uses it. LMDB frees it with the transaction. */
-    uint64_t sum_change;   /* The amount that the write transaction adds to the sum of the row hashes. */
+    size_t written;        /* Bytes that the write transaction has stored. */
+    atomic_bool is_damaged;
+    bool was_repaired;
 };
 
 static void drop_snapshot(struct gn_lmdb_folder *db)
@@ -42,85 +48,96 @@ static void take_snapshot(struct gn_lmdb_folder *db)
         db->shared = NULL;
 }
 
-static uint64_t hash_folder_row(MDB_val key, MDB_val value)
+static enum gn_err open_unverified(struct gn_lmdb_folder **out, char why[GN_LMDB_STORE_WHY_MAX],
+                                   const struct gn_alloc *alloc, const char *path)
 {
-    uint8_t seed[16] = {0};
-    gn_store_u64(seed, gn_hash_table(key.mv_data, key.mv_size));
-    return gn_hash_short(seed, value.mv_data, value.mv_size);
+    static const char *const tables[] = {[TABLE_META] = "meta", [TABLE_ROWS] = "rows"};
+    static const struct gn_lmdb_schema schema = {
+        .format = "ghostnet folder", .version = GN_LMDB_FOLDER_FORMAT, .oldest = 1, .tables = tables, .tables_len = 2};
+    const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = LIMIT_BYTES};
+    struct gn_lmdb_folder *db = gn_alloc_zeroed(alloc, 1, sizeof *db);
+    const enum gn_err err = db ? gn_lmdb_env_open(&db->env, alloc, &options, &schema) : GN_E_NO_MEMORY;
+    (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", !err ? "" : db ? db->env.why : gn_err_text(err));
+    *out = err ? NULL : db;
+    if (err) {
+        gn_alloc_free(alloc, db);
+        return err;
+    }
+    db->alloc = alloc;
+    atomic_init(&db->is_damaged, false);
+    GN_CHECK(pthread_mutex_init(&db->mutex, NULL) == 0);
+    gn_lmdb_folder_trim(db); /* This also takes the first snapshot. */
+    return GN_OK;
 }
 
-static int compute_row_sum(const struct gn_lmdb_folder *db, uint64_t *sum, MDB_txn *txn)
+static const char *name_db_file(char out[FILE_NAME_SIZE], const char *path, const char *name)
 {
-    MDB_cursor *cursor = NULL;
-    MDB_val key, value;
-    int rc = mdb_cursor_open(txn, db->env.tables[TABLE_ROWS], &cursor);
-    if (rc != 0)
-        return rc;
-    for (*sum = 0; (rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0;)
-        *sum += hash_folder_row(key, value);
-    mdb_cursor_close(cursor);
-    return rc == MDB_NOTFOUND ? 0 : rc;
+    (void)snprintf(out, FILE_NAME_SIZE, "%s/%s", path, name);
+    return out;
 }
 
-static int load_row_sum(const struct gn_lmdb_folder *db, uint64_t *sum, MDB_txn *txn)
+static enum gn_err copy_salvaged_row(void *data, struct gn_slice key, struct gn_slice value)
 {
-    MDB_val key = gn_lmdb_env_val(SUM_KEY, strlen(SUM_KEY)), value;
-    const int rc = mdb_get(txn, db->env.tables[TABLE_META], &key, &value);
-    *sum = rc == 0 && value.mv_size == sizeof *sum ? gn_load_u64(value.mv_data) : 0;
-    return rc;
+    struct gn_lmdb_folder *copy = data;
+    const enum gn_err err = gn_lmdb_folder_put(copy, key, value);
+    return err || copy->written < COPY_BYTES ? err : gn_lmdb_folder_commit(copy);
 }
 
-static int save_row_sum(struct gn_lmdb_folder *db)
+/* Replaces the closed database with a copy of its intact rows. A failure changes nothing. */
+static enum gn_err rewrite_database(char why[GN_LMDB_STORE_WHY_MAX], const struct gn_alloc *alloc, const char *path,
+                                    bool lacks_checksums)
 {
-    uint64_t sum = 0;
-    uint8_t bytes[sizeof sum];
-    MDB_val key = gn_lmdb_env_val(SUM_KEY, strlen(SUM_KEY));
-    int rc = load_row_sum(db, &sum, db->env.write);
-    sum += db->sum_change;
-    if (rc == MDB_NOTFOUND)
-        rc = compute_row_sum(db, &sum, db->env.write);
-    gn_store_u64(bytes, sum);
-    MDB_val value = gn_lmdb_env_val(bytes, sizeof bytes);
-    return rc != 0 ? rc : mdb_put(db->env.write, db->env.tables[TABLE_META], &key, &value, 0);
+    char dir[FILE_NAME_SIZE], file[FILE_NAME_SIZE], copied[FILE_NAME_SIZE];
+    const uint8_t loss = GN_LMDB_FOLDER_LOSS_KEY;
+    struct gn_lmdb_folder *copy = NULL;
+    enum gn_err err = gn_lmdb_folder_remove(name_db_file(dir, path, "repair"));
+    if (!err)
+        err = open_unverified(&copy, why, alloc, dir);
+    struct gn_lmdb_salvage salvage = {.lacks_checksums = lacks_checksums, .on_row = copy_salvaged_row, .data = copy};
+    if (!err)
+        err = gn_lmdb_salvage_read(&salvage, alloc, name_db_file(file, path, "data.mdb"));
+    if (!err && (salvage.has_loss || (!lacks_checksums && salvage.intact + salvage.damaged == 0)))
+        err = gn_lmdb_folder_put(copy, gn_slice_of(&loss, 1), gn_slice_str(""));
+    if (!err)
+        err = gn_lmdb_folder_commit(copy);
+    gn_lmdb_folder_close(copy);
+    if (!err)
+        err = rename(name_db_file(copied, path, "repair/data.mdb"), file) == 0 ? gn_os_file_sync_dir(path)
+                                                                               : gn_err_from_errno(errno);
+    (void)!gn_lmdb_folder_remove(dir);
+    if (err)
+        (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "cannot %s the database in %.140s: %s",
+                       lacks_checksums ? "upgrade" : "repair", path, gn_err_text(err));
+    return err;
 }
 
-/* The check of the file's structure cannot notice a changed bit in a key or a value. */
-static enum gn_err verify_row_sum(struct gn_lmdb_folder *db, MDB_txn *txn)
+/* Returns true if the file has rows of this format, whatever number its format row holds. */
+static bool has_current_rows(const struct gn_alloc *alloc, const char *path)
 {
-    uint64_t stored = 0, actual = 0;
-    enum gn_err err = GN_OK;
-    if (load_row_sum(db, &stored, txn) != MDB_NOTFOUND)
-        err = gn_lmdb_env_error(&db->env, compute_row_sum(db, &actual, txn), "reading");
-    return !err && stored != actual ? gn_lmdb_env_damaged(&db->env, "a row") : err;
+    char file[FILE_NAME_SIZE];
+    struct gn_lmdb_salvage found = {0};
+    return gn_lmdb_salvage_read(&found, alloc, name_db_file(file, path, "data.mdb")) == GN_OK && found.intact > 0;
 }
 
 enum gn_err gn_lmdb_folder_open(struct gn_lmdb_folder **out, char why[GN_LMDB_STORE_WHY_MAX],
                                 const struct gn_alloc *alloc, const char *path)
 {
-    static const char *const tables[] = {[TABLE_META] = "meta", [TABLE_ROWS] = "rows"};
-    static const struct gn_lmdb_schema schema = {
-        .format = "ghostnet folder", .version = GN_LMDB_FOLDER_FORMAT, .tables = tables, .tables_len = 2};
-    const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = LIMIT_BYTES};
-    struct gn_lmdb_folder *db = gn_alloc_zeroed(alloc, 1, sizeof *db);
-    enum gn_err err = db ? gn_lmdb_env_open(&db->env, alloc, &options, &schema) : GN_E_NO_MEMORY;
-    const bool is_open = !err;
-    MDB_txn *txn = NULL;
-    if (!err)
-        err = gn_lmdb_env_read(&db->env, &txn);
-    if (!err)
-        err = verify_row_sum(db, txn);
-    (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", !err ? "" : db ? db->env.why : gn_err_text(err));
-    *out = err ? NULL : db;
-    if (err) {
-        if (is_open)
-            gn_lmdb_env_close(&db->env);
-        gn_alloc_free(alloc, db);
+    enum gn_err err = open_unverified(out, why, alloc, path);
+    const bool is_old = !err && (*out)->env.opened_version == 1U && !has_current_rows(alloc, path);
+    if (!err && !is_old)
+        gn_lmdb_folder_verify(*out);
+    const bool is_damaged = err ? err == GN_E_CORRUPT || (err == GN_E_VERSION && has_current_rows(alloc, path))
+                                : gn_lmdb_folder_is_damaged(*out);
+    if (!is_old && !is_damaged)
         return err;
-    }
-    db->alloc = alloc;
-    GN_CHECK(pthread_mutex_init(&db->mutex, NULL) == 0);
-    gn_lmdb_folder_trim(db); /* This also takes the first snapshot. */
-    return GN_OK;
+    gn_lmdb_folder_close(*out);
+    *out = NULL;
+    err = rewrite_database(why, alloc, path, is_old);
+    if (!err)
+        err = open_unverified(out, why, alloc, path);
+    if (!err)
+        (*out)->was_repaired = is_damaged;
+    return err;
 }
 
 void gn_lmdb_folder_close(struct gn_lmdb_folder *db)
@@ -135,13 +152,23 @@ void gn_lmdb_folder_close(struct gn_lmdb_folder *db)
 
 enum gn_err gn_lmdb_folder_remove(const char *path)
 {
-    static const char *const names[] = {"new/data.mdb", "new", "data.mdb", ""};
-    char file[PATH_MAX + 16];
+    static const char *const names[] = {"repair/new/data.mdb", "repair/new", "repair/data.mdb", "repair",
+                                        "new/data.mdb",        "new",        "data.mdb",        ""};
+    char file[FILE_NAME_SIZE];
     for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
-        (void)snprintf(file, sizeof file, "%s/%s", path, names[i]);
-        if (remove(file) != 0 && errno != ENOENT)
+        if (remove(name_db_file(file, path, names[i])) != 0 && errno != ENOENT)
             return gn_err_from_errno(errno);
     }
+    return GN_OK;
+}
+
+enum gn_err gn_lmdb_folder_mark_lost(const char *path)
+{
+    char file[FILE_NAME_SIZE];
+    const int fd = open(name_db_file(file, path, "data.mdb"), O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return gn_err_from_errno(errno);
+    (void)close(fd); /* An empty file counts as damaged. */
     return GN_OK;
 }
 
@@ -155,6 +182,7 @@ static enum gn_err begin_read(struct gn_lmdb_folder *db, MDB_txn **txn)
     const enum gn_err err = gn_lmdb_env_read(&db->env, txn);
     take_snapshot(db);
     gn_lmdb_folder_unlock(db);
+    db->env.is_damaged |= err == GN_E_CORRUPT;
     return err == GN_E_NOT_FOUND ? GN_E_IO : err;
 }
 
@@ -162,52 +190,82 @@ static enum gn_err begin_write(struct gn_lmdb_folder *db)
 {
     if (db->env.write)
         return GN_OK;
-    db->sum_change = 0;
+    db->written = 0;
     db->cursor = NULL;
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
     const enum gn_err err = gn_lmdb_env_begin(&db->env, false);
     take_snapshot(db);
     gn_lmdb_folder_unlock(db);
+    db->env.is_damaged |= err == GN_E_CORRUPT;
     return err == GN_E_NOT_FOUND ? GN_E_IO : err;
 }
 
-static int seek_row(MDB_txn *txn, MDB_dbi table, struct gn_slice from, struct gn_slice *key, struct gn_slice *value)
+static struct gn_slice slice_of_val(MDB_val v)
+{
+    return gn_slice_of(v.mv_data, v.mv_size);
+}
+
+/* Finds the first row at or after `from`. A damaged key can mislead the search, so a gap counts only if the keys on
+ * both sides are intact and enclose `from`. */
+static int search_rows(MDB_cursor *cursor, MDB_val from, MDB_val *key, MDB_val *stored)
+{
+    MDB_txn *txn = mdb_cursor_txn(cursor);
+    const MDB_dbi table = mdb_cursor_dbi(cursor);
+    MDB_val before, before_stored;
+    *key = from;
+    const int rc = mdb_cursor_get(cursor, key, stored, from.mv_size > 0 ? MDB_SET_RANGE : MDB_FIRST);
+    if (from.mv_size == 0 || (rc != 0 && rc != MDB_NOTFOUND))
+        return rc;
+    if (rc == 0) {
+        const int order = mdb_cmp(txn, table, key, &from);
+        if (order == 0)
+            return 0;
+        if (order < 0 || !gn_row_check_key(slice_of_val(*key), slice_of_val(*stored)))
+            return MDB_CORRUPTED;
+    }
+    const int before_rc = mdb_cursor_get(cursor, &before, &before_stored, rc == 0 ? MDB_PREV : MDB_LAST);
+    if (before_rc != 0)
+        return before_rc == MDB_NOTFOUND ? rc : before_rc;
+    return mdb_cmp(txn, table, &before, &from) < 0 &&
+                   gn_row_check_key(slice_of_val(before), slice_of_val(before_stored))
+               ? rc
+               : MDB_CORRUPTED;
+}
+
+/* Reads and verifies the first row at or after `from`. If `key` is NULL, only the row `from` itself matches. */
+static int read_checked_row(MDB_cursor *cursor, struct gn_slice from, struct gn_slice *key, struct gn_slice *value)
+{
+    MDB_val found, stored;
+    const int rc = search_rows(cursor, gn_lmdb_env_val(from.data, from.len), &found, &stored);
+    if (rc != 0 || (!key && !gn_slice_eq(slice_of_val(found), from)))
+        return rc != 0 ? rc : MDB_NOTFOUND;
+    if (!gn_row_check_all(slice_of_val(found), slice_of_val(stored)))
+        return MDB_CORRUPTED;
+    if (key)
+        *key = slice_of_val(found);
+    *value = gn_slice_of(stored.mv_data, stored.mv_size - GN_ROW_CHECK_LEN);
+    return 0;
+}
+
+static int read_snapshot(struct gn_lmdb_folder *db, MDB_txn *txn, struct gn_slice from, struct gn_slice *key,
+                         struct gn_slice *value)
 {
     MDB_cursor *cursor = NULL;
-    MDB_val k = gn_lmdb_env_val(from.data, from.len), v = {0};
-    int rc = mdb_cursor_open(txn, table, &cursor);
+    int rc = mdb_cursor_open(txn, db->env.tables[TABLE_ROWS], &cursor);
     if (rc != 0)
         return rc;
-    rc = mdb_cursor_get(cursor, &k, &v, from.len > 0 ? MDB_SET_RANGE : MDB_FIRST);
+    rc = read_checked_row(cursor, from, key, value);
     mdb_cursor_close(cursor);
-    if (rc == 0) {
-        *key = gn_slice_of(k.mv_data, k.mv_size);
-        *value = gn_slice_of(v.mv_data, v.mv_size);
-    }
+    if (rc == MDB_CORRUPTED)
+        atomic_store(&db->is_damaged, true);
     return rc;
 }
 
 /* A row is usually read just before it is written. The cursor stays on its page, which saves searches from the root. */
-static int find_row(struct gn_lmdb_folder *db, MDB_txn *txn, MDB_val key, MDB_val *value)
+static int open_write_cursor(struct gn_lmdb_folder *db)
 {
-    const MDB_dbi table = db->env.tables[TABLE_ROWS];
-    if (txn != db->env.write)
-        return mdb_get(txn, table, &key, value);
-    const int rc = db->cursor ? 0 : mdb_cursor_open(txn, table, &db->cursor);
-    return rc != 0 ? rc : mdb_cursor_get(db->cursor, &key, value, MDB_SET);
-}
-
-enum gn_err gn_lmdb_folder_get(struct gn_lmdb_folder *db, struct gn_slice key, struct gn_slice *value)
-{
-    MDB_txn *txn = NULL;
-    MDB_val k = gn_lmdb_env_val(key.data, key.len), v = {0};
-    enum gn_err err = begin_read(db, &txn);
-    if (!err)
-        err = gn_lmdb_env_error(&db->env, find_row(db, txn, k, &v), "reading");
-    if (!err)
-        *value = gn_slice_of(v.mv_data, v.mv_size);
-    return err;
+    return db->cursor ? 0 : mdb_cursor_open(db->env.write, db->env.tables[TABLE_ROWS], &db->cursor);
 }
 
 enum gn_err gn_lmdb_folder_seek(struct gn_lmdb_folder *db, struct gn_slice from, struct gn_slice *key,
@@ -215,21 +273,34 @@ enum gn_err gn_lmdb_folder_seek(struct gn_lmdb_folder *db, struct gn_slice from,
 {
     MDB_txn *txn = NULL;
     const enum gn_err err = begin_read(db, &txn);
-    return err ? err
-               : gn_lmdb_env_error(&db->env, seek_row(txn, db->env.tables[TABLE_ROWS], from, key, value), "reading");
+    if (err)
+        return err;
+    int rc = db->env.write ? open_write_cursor(db) : read_snapshot(db, txn, from, key, value);
+    if (rc == 0 && db->env.write)
+        rc = read_checked_row(db->cursor, from, key, value);
+    return gn_lmdb_env_error(&db->env, rc, "reading");
 }
 
-static int write_summed_row(struct gn_lmdb_folder *db, MDB_val key, MDB_val *value)
+enum gn_err gn_lmdb_folder_get(struct gn_lmdb_folder *db, struct gn_slice key, struct gn_slice *value)
 {
-    MDB_val old = {0};
-    int rc = find_row(db, db->env.write, key, &old);
-    if (rc != 0 && (rc != MDB_NOTFOUND || !value))
-        return rc;
-    const uint64_t change = (value ? hash_folder_row(key, *value) : 0) - (rc == 0 ? hash_folder_row(key, old) : 0);
-    rc = value ? mdb_cursor_put(db->cursor, &key, value, 0) : mdb_cursor_del(db->cursor, 0);
+    return gn_lmdb_folder_seek(db, key, NULL, value);
+}
+
+static int write_checked_row(struct gn_lmdb_folder *db, MDB_val key, const MDB_val *value)
+{
+    MDB_val stored = {.mv_size = value ? value->mv_size + GN_ROW_CHECK_LEN : 0};
+    int rc = open_write_cursor(db);
     if (rc == 0)
-        db->sum_change += change;
-    return rc;
+        rc = value ? mdb_cursor_put(db->cursor, &key, &stored, MDB_RESERVE)
+                   : mdb_cursor_get(db->cursor, &key, &stored, MDB_SET);
+    if (rc != 0 || !value)
+        return rc != 0 ? rc : mdb_cursor_del(db->cursor, 0);
+    if (value->mv_size > 0)
+        memcpy(stored.mv_data, value->mv_data, value->mv_size);
+    gn_store_u64((uint8_t *)stored.mv_data + value->mv_size,
+                 gn_row_check_compute(slice_of_val(key), slice_of_val(*value)));
+    db->written += key.mv_size + stored.mv_size;
+    return 0;
 }
 
 /* Writes a row, or deletes it if `value` is NULL. The arguments are copied first if this write starts the transaction,
@@ -248,7 +319,7 @@ static enum gn_err change_row(struct gn_lmdb_folder *db, struct gn_slice key, co
     }
     enum gn_err err = begin_write(db);
     if (!err)
-        err = gn_lmdb_env_error(&db->env, write_summed_row(db, k, value ? &v : NULL), "writing");
+        err = gn_lmdb_env_error(&db->env, write_checked_row(db, k, value ? &v : NULL), "writing");
     gn_alloc_free(db->alloc, copy);
     return err;
 }
@@ -267,11 +338,7 @@ enum gn_err gn_lmdb_folder_commit(struct gn_lmdb_folder *db)
 {
     if (!db->env.write)
         return GN_OK;
-    enum gn_err err = gn_lmdb_env_error(&db->env, save_row_sum(db), "writing");
-    if (err)
-        gn_lmdb_env_abort(&db->env);
-    else
-        err = gn_lmdb_env_commit(&db->env);
+    const enum gn_err err = gn_lmdb_env_commit(&db->env);
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
     take_snapshot(db);
@@ -284,11 +351,23 @@ void gn_lmdb_folder_abort(struct gn_lmdb_folder *db)
     gn_lmdb_env_abort(&db->env);
 }
 
-bool gn_lmdb_folder_is_damaged(struct gn_lmdb_folder *db)
+void gn_lmdb_folder_verify(struct gn_lmdb_folder *db)
 {
-    MDB_txn *txn = NULL;
+    char file[FILE_NAME_SIZE];
+    struct gn_lmdb_salvage found = {0};
     GN_CHECK(!db->env.write);
-    return begin_read(db, &txn) == GN_OK && verify_row_sum(db, txn) == GN_E_CORRUPT;
+    if (gn_lmdb_salvage_read(&found, db->alloc, name_db_file(file, db->env.path, "data.mdb")) == GN_OK)
+        db->env.is_damaged |= found.has_loss || found.damaged > 0;
+}
+
+bool gn_lmdb_folder_is_damaged(const struct gn_lmdb_folder *db)
+{
+    return db->env.is_damaged || db->is_damaged;
+}
+
+bool gn_lmdb_folder_was_repaired(const struct gn_lmdb_folder *db)
+{
+    return db->was_repaired;
 }
 
 void gn_lmdb_folder_trim(struct gn_lmdb_folder *db)
@@ -313,6 +392,6 @@ void gn_lmdb_folder_unlock(struct gn_lmdb_folder *db)
 enum gn_err gn_lmdb_folder_seek_locked(struct gn_lmdb_folder *db, struct gn_slice from, struct gn_slice *key,
                                        struct gn_slice *value)
 {
-    const int rc = db->shared ? seek_row(db->shared, db->env.tables[TABLE_ROWS], from, key, value) : EIO;
+    const int rc = db->shared ? read_snapshot(db, db->shared, from, key, value) : EIO;
     return rc == 0 ? GN_OK : rc == MDB_NOTFOUND ? GN_E_NOT_FOUND : GN_E_IO;
 }

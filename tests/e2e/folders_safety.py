@@ -316,7 +316,7 @@ def a_partial_member_counts_only_for_its_paths_and_follows_their_move():
 
 
 @extended
-def a_damaged_or_lost_database_stops_the_folder_and_its_rebuild_warns():
+def a_damaged_or_lost_database_is_repaired_without_the_user():
     with Swarm() as swarm:
         a, = start(swarm)
         (a.root / "document-1").write_text("text")
@@ -325,16 +325,15 @@ def a_damaged_or_lost_database_stops_the_folder_and_its_rebuild_warns():
         with open(database, "r+b", buffering=0) as file:
             for match in re.finditer(b"document-1", file.read()):
                 os.pwrite(file.fileno(), b"e", match.start())
-        check(a.node.cli("folder", "check", str(a.root)).returncode != 0, "the check has missed the damage")
-        wait_for("the advice", lambda: "undoes unsynced deletions" in a.reach("blocked")["detail"])
-        check(b"will return" in a.node.cli("folder", "confirm", str(a.root)).stderr, "confirm does not warn")
-        a.reach("alone")
+        done = a.node.cli("folder", "check", str(a.root))  # An earlier read may have started the repair.
+        check(b"may be stopping" not in done.stderr, f"{done}")
+        wait_for("the repair", lambda: b"eocument-1" not in database.read_bytes())
+        check(a.reach("alone")["files"] == 1, f"{a.status()}")
         a.node.stop()
         database.unlink()
+        (a.root / "document-1").unlink()
         a.node.start().wait_ready()
-        a.reach("paused")
-        check(b"will return" in a.node.cli("folder", "resume", str(a.root)).stderr, "resume does not warn")
-        wait_for("the merge", lambda: a.reach("alone")["files"] == 1)
+        wait_for("the notice", lambda: any("lost its deletion" in p["reason"] for p in a.status()["problems"]))
 
 
 @extended
@@ -363,16 +362,18 @@ def the_last_copy_of_a_received_file_is_not_dropped_silently():
         a, b, c = start(swarm, "write", "write")
         wait_for("the members", lambda: sum(m["reached"] for m in c.status()["members"]) == 2, 30)
         a.node.stop()
-        for name in "one", "two":
+        for name in "one", "two", "three":
             (b.root / name).write_text(name)
-        wait_for("the files", lambda: c.status()["files"] == 2, 30)
+        wait_for("the files", lambda: c.status()["files"] == 3, 30)
         b.folder("leave")
         c.reach("alone")
-        done = c.node.cli("folder", "set", str(c.root), "only=one")
+        done = c.node.cli("folder", "set", str(c.root), "only=one", "only=three")
         check(done.returncode == 0 and b"no other member has" in done.stderr, f"{done}")
         c.reach("alone")
+        (c.root / "three").unlink()
+        wait_for("the deletion", lambda: c.status()["files"] == 1)
         done = c.node.cli("folder", "leave", str(c.root))
-        check(b"no reachable member has: one" in done.stderr and b"unsent deletions" in done.stderr, f"{done}")
+        check(b"no reachable member has: one" in done.stderr and b"no member has confirmed: three" in done.stderr, f"{done}")
 
 
 def members_have_names_and_disappear_when_they_leave():
@@ -402,7 +403,7 @@ if __name__ == "__main__":
         restore_at_undoes_a_bad_hour_on_all_members,
         a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
         a_partial_member_counts_only_for_its_paths_and_follows_their_move,
-        a_damaged_or_lost_database_stops_the_folder_and_its_rebuild_warns,
+        a_damaged_or_lost_database_is_repaired_without_the_user,
         changes_that_the_space_has_lost_are_sent_before_the_folder_is_synced,
         the_last_copy_of_a_received_file_is_not_dropped_silently,
         members_have_names_and_disappear_when_they_leave,

@@ -361,6 +361,86 @@ TEST(joining_with_existing_files_gives_the_union_and_fetches_no_equal_file)
     assert_int_equal(b->fetched, 2);
 }
 
+/* Leaves `b` stopped, with an edit and a deletion that it has not sent, and two more that it has not received. */
+static void diverge_while_stopped(void)
+{
+    put(a, "d/edited-here", "1");
+    put(a, "d/edited-there", "2");
+    put(a, "d/removed-here", "3");
+    put(a, "d/removed-there", "4");
+    settle();
+    gn_fmember_stop(b);
+    put(b, "d/edited-here", "5");
+    put(a, "d/edited-there", "6");
+    rm(b, "d/removed-here");
+    rm(a, "d/removed-there");
+    settle();
+}
+
+TEST(a_rebuild_keeps_the_unsynced_changes_of_intact_rows)
+{
+    const struct gn_folder_key parent = gn_folder_key_entry(GN_FOLDER_T_ROWS, "d");
+    diverge_while_stopped();
+    gn_fdb_del(&b->db, gn_slice_of(parent.b, parent.len));
+    gn_fdb_lose(&b->db, 5, 2); /* The counters and the rows of the four files precede all other entries. */
+    gn_fmember_start(b);
+    settle();
+    EXPECT_EVERYWHERE("d/ d/edited-here=5 d/edited-there=6");
+    assert_string_equal(problems(b), "");
+}
+
+TEST(a_rebuild_lists_each_deletion_that_it_may_have_lost)
+{
+    uint64_t count = 0;
+    diverge_while_stopped();
+    gn_fdb_lose(&b->db, 0, 1);
+    gn_fmember_start(b);
+    settle();
+    expect_texts("1 2 3 4 5 6", 6);
+    assert_non_null(strstr(listing(a), "d/removed-there~=4"));
+    assert_string_equal(problems(b), "d/removed-here:maybe_deleted");
+    assert_int_equal(gn_fmember_confirm(b, &count), GN_OK);
+    assert_string_equal(problems(b), "");
+}
+
+TEST(a_lost_database_does_not_claim_an_empty_mount_point)
+{
+    uint64_t count = 0;
+    put(a, "x", "1");
+    settle();
+    gn_fmember_stop(b);
+    gn_fdisk_restore(&b->disk, NULL);
+    gn_fdb_lose(&b->db, 0, 1000);
+    gn_fmember_start(b);
+    settle();
+    EXPECT_STATE(b, "missing");
+    assert_int_equal(gn_fmember_confirm(b, &count), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("x=1");
+}
+
+static void count_deletion(void *data, const char *path, bool is_published)
+{
+    assert_true(is_published && strcmp(path, "y") == 0);
+    ++*(unsigned *)data;
+}
+
+TEST(deletions_are_listed_until_they_are_delivered)
+{
+    unsigned count = 0;
+    put(a, "x", "1");
+    put(a, "y", "2");
+    settle();
+    rm(b, "x");
+    settle();
+    gn_folder_engine_delivered(b->engine, status(b).undelivered);
+    rm(b, "y");
+    settle();
+    restart(b);
+    assert_int_equal(gn_folder_engine_deletions(b->engine, count_deletion, &count), GN_OK);
+    assert_int_equal(count, 1);
+}
+
 TEST(edits_after_a_restore_or_a_lost_database_are_concurrent)
 {
     struct gn_fdb disk = {0}, db = {0};
@@ -1977,6 +2057,10 @@ static const struct CMUnitTest tests[] = {
     CASE(the_deletion_of_most_files_is_held_until_the_user_decides),
     CASE(a_slow_deletion_of_most_files_is_held_too),
     CASE(joining_with_existing_files_gives_the_union_and_fetches_no_equal_file),
+    CASE(a_rebuild_keeps_the_unsynced_changes_of_intact_rows),
+    CASE(a_rebuild_lists_each_deletion_that_it_may_have_lost),
+    CASE(a_lost_database_does_not_claim_an_empty_mount_point),
+    CASE(deletions_are_listed_until_they_are_delivered),
     CASE(edits_after_a_restore_or_a_lost_database_are_concurrent),
     CASE(a_full_disk_keeps_the_old_file_and_resumes_unaided),
     CASE(a_directory_that_cannot_be_listed_is_unknown_and_not_deleted),

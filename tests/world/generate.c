@@ -857,7 +857,7 @@ static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add
     add_writes(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
 }
 
-/* A member without its index merges its files as in a join, so those plans discard no drafts. */
+/* A member that rejoins merges its files as in a join, so those plans discard no drafts. */
 static void add_folder_history(struct generator *g)
 {
     enum { ABSENCE, CLOCKS, LEAVING, DAMAGE, KINDS };
@@ -868,7 +868,7 @@ static void add_folder_history(struct generator *g)
         if (node > 0)
             add(g, node == 1 ? 6000 : 7000, "sync node=%u", node);
     }
-    if (kind == ABSENCE || kind == CLOCKS)
+    if (kind == ABSENCE || kind == CLOCKS || (kind == DAMAGE && chance(g, 50)))
         add_file_updates(g, 20, 10000, 50000);
     else
         add_team_changes(g, 20, 10000, 50000, 0);

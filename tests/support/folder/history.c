@@ -206,9 +206,15 @@ static void run_restart(struct participant *p, struct gn_rng *rng)
             return;
         gn_fmember_stop(m);
     }
+    const bool is_damaged = p->trial->destructive && gn_rng_below(rng, 3) == 0;
+    if (is_damaged) {
+        const size_t first = (size_t)gn_rng_below(rng, 8);
+        gn_fdb_lose(&m->db, first, 1U + (size_t)gn_rng_below(rng, 20));
+        p->user.open_inode = 0; /* As after a restore, a file in the trash may have lost its entry. */
+    }
     m->disk.unmounted = false;
     gn_fmember_start(m);
-    count(p, GN_FHISTORY_RESTART, "start");
+    count(p, GN_FHISTORY_RESTART, is_damaged ? "start with a damaged database" : "start");
 }
 
 static void run_event(struct participant *p, enum gn_fhistory_event event, struct gn_rng *rng)

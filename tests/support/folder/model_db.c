@@ -192,3 +192,19 @@ struct gn_folder_db gn_fdb_interface(struct gn_fdb *db)
 {
     return (struct gn_folder_db){db, db_begin, db_commit, db_abort, db_get, db_seek, db_put, db_del};
 }
+
+void gn_fdb_lose(struct gn_fdb *db, size_t first, size_t step)
+{
+    uint8_t from[GN_FOLDER_DB_KEY_MAX + 1U] = {0};
+    struct gn_slice key, value;
+    for (size_t i = 0, len = 1; gn_fdb_seek(db, gn_slice_of(from, len), &key, &value); i++) {
+        memcpy(from, key.data, key.len);
+        from[key.len] = 0;
+        len = key.len + 1U;
+        if (i >= first && (i - first) % step == 0)
+            gn_fdb_del(db, gn_slice_of(from, key.len));
+    }
+    from[0] = GN_FOLDER_DB_LOSS_KEY;
+    gn_fdb_put(db, gn_slice_of(from, 1), gn_slice_str(""));
+    gn_fdb_settle(db, gn_fdb_changes(db));
+}

@@ -31,6 +31,8 @@ bool gn_fdb_get(const struct gn_fdb *db, struct gn_slice key, struct gn_slice *v
 bool gn_fdb_seek(const struct gn_fdb *db, struct gn_slice from, struct gn_slice *key, struct gn_slice *value);
 void gn_fdb_put(struct gn_fdb *db, struct gn_slice key, struct gn_slice value);
 void gn_fdb_del(struct gn_fdb *db, struct gn_slice key);
+/* Deletes every `step`-th entry, starting at the index `first`, and reports the loss as a repair does. */
+void gn_fdb_lose(struct gn_fdb *db, size_t first, size_t step);
 
 /* Returns the number of changes in the log. */
 size_t gn_fdb_changes(const struct gn_fdb *db);

@@ -1,4 +1,5 @@
 /* tests/unit/storage/test_folder.c - the tree and the database of a synced folder. */
+#include "base/check.h"
 #include "storage/folder/lmdb_folder.h"
 #include "storage/folder/os_tree.h"
 #include "storage/store/lmdb_env.h"
@@ -108,27 +109,70 @@ static void a_database_of_a_newer_format_is_refused(void **state)
     temp_dir_remove(&dir);
 }
 
-static void a_changed_bit_in_a_row_is_detected(void **state)
+static struct gn_lmdb_folder *open_db(const struct temp_dir *dir)
 {
-    static char file[1U << 16U];
     struct gn_lmdb_folder *db = NULL;
+    char why[GN_LMDB_STORE_WHY_MAX];
+    assert_int_equal(gn_lmdb_folder_open(&db, why, gn_alloc_default(), dir->path), GN_OK);
+    return db;
+}
+
+static bool has_row(struct gn_lmdb_folder *db, const char *key, const char *text)
+{
+    struct gn_slice value;
+    return gn_lmdb_folder_get(db, gn_slice_str(key), &value) == GN_OK && gn_slice_eq(value, gn_slice_str(text));
+}
+
+static void a_damaged_row_is_never_read_and_is_corrected_or_dropped(void **state)
+{
+    static const char *const damage[] = {"oametext", "lametext", "nametexu", "nameXXXX"};
+    static char file[1U << 16U];
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(damage); i++) {
+        const bool is_lost = i == 3U;
+        struct temp_dir dir;
+        struct gn_slice value;
+        char path[512];
+        temp_dir_make(&dir);
+        struct gn_lmdb_folder *db = open_db(&dir);
+        assert_int_equal(gn_lmdb_folder_put(db, gn_slice_str("name"), gn_slice_str("text")), GN_OK);
+        assert_int_equal(gn_lmdb_folder_put(db, gn_slice_str("z"), gn_slice_str("intact")), GN_OK);
+        assert_int_equal(gn_lmdb_folder_commit(db), GN_OK);
+        const int fd = open(temp_dir_join(&dir, path, "data.mdb"), O_RDWR | O_CLOEXEC);
+        assert_true(read(fd, file, sizeof file) > 0);
+        const char *row = memmem(file, sizeof file, "nametext", 8);
+        assert_non_null(row);
+        assert_int_equal(pwrite(fd, damage[i], 8, row - file), 8);
+        assert_int_equal(close(fd), 0);
+        assert_int_equal(gn_lmdb_folder_get(db, gn_slice_str("name"), &value), GN_E_CORRUPT);
+        assert_true(gn_lmdb_folder_is_damaged(db));
+        gn_lmdb_folder_close(db);
+        db = open_db(&dir);
+        assert_true(gn_lmdb_folder_was_repaired(db) && has_row(db, "z", "intact"));
+        assert_true(has_row(db, "name", "text") == !is_lost && has_row(db, "\xff", "") == is_lost);
+        gn_lmdb_folder_close(db);
+        temp_dir_remove(&dir);
+    }
+}
+
+static void a_database_of_format_1_keeps_its_rows(void **state)
+{
+    static const char *const tables[] = {"meta", "rows"};
+    const struct gn_lmdb_schema old = {.format = "ghostnet folder", .version = 1, .tables = tables, .tables_len = 2};
+    MDB_val key = gn_lmdb_env_val("name", 4), value = gn_lmdb_env_val("text", 4);
+    struct gn_lmdb_env env;
     struct temp_dir dir;
-    char path[512], why[GN_LMDB_STORE_WHY_MAX];
     (void)state;
     temp_dir_make(&dir);
-    assert_int_equal(gn_lmdb_folder_open(&db, why, gn_alloc_default(), dir.path), GN_OK);
-    assert_int_equal(gn_lmdb_folder_put(db, gn_slice_str("name"), gn_slice_str("text")), GN_OK);
-    assert_int_equal(gn_lmdb_folder_commit(db), GN_OK);
+    assert_int_equal(
+        gn_lmdb_env_open(&env, gn_alloc_default(), &(struct gn_lmdb_store_options){.path = dir.path}, &old), GN_OK);
+    assert_int_equal(gn_lmdb_env_begin(&env, false), GN_OK);
+    assert_int_equal(mdb_put(env.write, env.tables[1], &key, &value, 0), 0);
+    assert_int_equal(gn_lmdb_env_commit(&env), GN_OK);
+    gn_lmdb_env_close(&env);
+    struct gn_lmdb_folder *db = open_db(&dir);
+    assert_true(has_row(db, "name", "text") && !has_row(db, "\xff", "") && !gn_lmdb_folder_was_repaired(db));
     gn_lmdb_folder_close(db);
-    const int fd = open(temp_dir_join(&dir, path, "data.mdb"), O_RDWR | O_CLOEXEC);
-    assert_true(read(fd, file, sizeof file) > 0);
-    const char *row = memmem(file, sizeof file, "nametext", 8);
-    assert_non_null(row);
-    for (unsigned i = 0; i < 2U; i++) {
-        assert_int_equal(pwrite(fd, i ? "oametext" : "nametexu", 8, row - file), 8);
-        assert_int_equal(gn_lmdb_folder_open(&db, why, gn_alloc_default(), dir.path), GN_E_CORRUPT);
-    }
-    assert_int_equal(close(fd), 0);
     temp_dir_remove(&dir);
 }
 
@@ -138,7 +182,8 @@ int main(void)
         cmocka_unit_test(no_path_leads_through_a_symbolic_link),
         cmocka_unit_test(the_reader_sees_only_the_last_commit),
         cmocka_unit_test(a_database_of_a_newer_format_is_refused),
-        cmocka_unit_test(a_changed_bit_in_a_row_is_detected),
+        cmocka_unit_test(a_damaged_row_is_never_read_and_is_corrected_or_dropped),
+        cmocka_unit_test(a_database_of_format_1_keeps_its_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

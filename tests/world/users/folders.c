@@ -16,7 +16,7 @@
 struct member {
     unsigned node;
     char *ticket;
-    bool invited, is_reader, was_checked;
+    bool invited, is_reader, was_checked, was_damaged;
     gn_time_us blocked_since;
     uint64_t removed; /* The nodes of whose removal the member is known to have learned. */
     /* The state of `folder status --wait`. */
@@ -29,7 +29,7 @@ struct member {
 static struct {
     char id[ID_MAX]; /* Empty until the folder has been added. */
     bool requested, was_restored;
-    bool lost_index;       /* A member has left, or has rebuilt its database. */
+    bool lost_index;       /* A member has left, or its database was damaged. */
     bool owner_forgot;     /* The owner was restored from a backup that is older than the folder. */
     gn_time_us drafted_at; /* When the members wrote their last files after a rekey, or 0. */
     struct member members[MACHINES_MAX];
@@ -134,6 +134,7 @@ bool folders_database(char out[DISK_PATH_MAX], unsigned node)
     char name[2 * ID_MAX];
     snprintf(name, sizeof name, "data/folders/%s/data.mdb", folder.id);
     nodes_path(out, node, name);
+    folder.lost_index = folder.members[node].was_damaged = true;
     return access(out, F_OK) == 0;
 }
 
@@ -309,10 +310,20 @@ static bool is_stranded(const struct response *r)
            strstr(text_field(r->json, "detail"), "waiting for its first sync");
 }
 
+static void excuse_conflicts(const struct member *m)
+{
+    const json_t *list = json_object_get(
+        client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s/conflicts", folder.id)->json, "conflicts");
+    for (size_t i = 0; i < json_array_size(list); i++)
+        trees_excuse_draft(text_field(json_array_get(list, i), "original"));
+}
+
 /* Follows the guide's advice for the folder's state. Returns false if the member is not ready yet. */
 static bool attend(struct member *m, struct problem *out)
 {
     struct member observer = {.node = m->node, .scanned_at = scheduler_now()};
+    if (m->was_damaged)
+        excuse_conflicts(m);
     if (!m->was_checked && trees_has_damage(m->node))
         m->was_checked =
             client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/check", folder.id)->status == 200;
@@ -321,8 +332,10 @@ static bool attend(struct member *m, struct problem *out)
     const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     const char *state = text_field(r->json, "state");
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
-    const bool is_damaged = strstr(text_field(r->json, "detail"), "must be rebuilt") != NULL;
-    folder.lost_index = folder.lost_index || is_damaged;
+    const json_t *notices = json_object_get(r->json, "problems");
+    for (size_t i = 0; m->was_damaged && i < json_array_size(notices); i++)
+        if (strstr(text_field(json_array_get(notices, i), "reason"), "lost its deletion"))
+            trees_excuse_draft(text_field(json_array_get(notices, i), "path"));
     if (accept_status(&observer, r))
         return true;
     replace_unavailable(m, json_object_get(r->json, "problems"));
@@ -331,7 +344,7 @@ static bool attend(struct member *m, struct problem *out)
         add(m);
     else if ((r->status == 404 && folder.was_restored) || is_stranded(r))
         m->invited = false;
-    else if (is_paused || is_damaged || (is_missing && folder.was_restored))
+    else if (is_paused || (is_missing && folder.was_restored))
         client_send(&(struct call){.node = m->node}, "POST /v1/folders/%s/%s", folder.id,
                     is_paused ? "resume" : "confirm");
     else if (m->is_reader && (lockout.has_rekeyed || (folder.was_restored && can_be_synced())) && !has_local_edits(m) &&

@@ -342,6 +342,15 @@ static void name_draft(char out[ENTRY_NAME_MAX], unsigned version)
     snprintf(out, ENTRY_NAME_MAX, "draft-%u-%08x", version, (unsigned)gn_hash_table(&version, sizeof version));
 }
 
+void trees_excuse_draft(const char *name)
+{
+    char draft[ENTRY_NAME_MAX];
+    for (unsigned i = 1; i <= latest_version; i++) {
+        name_draft(draft, i);
+        versions[i].is_discarded = versions[i].is_discarded && strcmp(draft, name) != 0;
+    }
+}
+
 void trees_check_secrecy(unsigned node)
 {
     char machine[DISK_PATH_MAX], name[ENTRY_NAME_MAX], header[HEADER_MAX];

@@ -43,7 +43,10 @@ bool trees_check_versions(struct problem *out, unsigned author, unsigned holder)
 /* Returns false if the node has a draft that a user has discarded. */
 bool trees_check_deletions(struct problem *out, unsigned node);
 
-/* Fills `out` with the path of the folder's database on the node. Returns false if the file does not exist. */
+/* Allows a discarded draft to exist, because a node has listed it as a conflict or as possibly deleted. */
+void trees_excuse_draft(const char *name);
+/* Fills `out` with the path of the folder's database on the node. The caller will damage that file. Returns false if it
+ * does not exist. */
 bool folders_database(char out[DISK_PATH_MAX], unsigned node);
 
 #endif
