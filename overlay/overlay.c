@@ -603,13 +603,17 @@ static void learn_from_overdue_reply(struct gn_overlay *o, const struct gn_input
 }
 
 /* Removes the private addresses that the peer at `source` is too remote to know. That peer could otherwise direct this
- * node's queries at the hosts of its LAN, or at its loopback ports. */
-static void drop_contacts_out_of_scope(struct gn_msg_reply *reply, const struct gn_addr *source)
+ * node's queries at the hosts of its LAN, or at its loopback ports. A configured server of a network with a key
+ * assumes that the network's private addresses are routed. */
+static void drop_contacts_out_of_scope(const struct gn_kad *k, struct gn_msg_reply *reply, const struct gn_addr *source)
 {
+    const bool is_routed = k->table.has_network_key && k->mode == GN_MODE_SERVER;
     size_t kept = 0;
 
     for (size_t i = 0; i < reply->contacts_len; i++) {
-        if (gn_addr_is_in_scope(&reply->contacts[i].addr, source) && kept++ != i) {
+        const struct gn_addr *addr = &reply->contacts[i].addr;
+
+        if ((gn_addr_is_in_scope(addr, source) || (is_routed && !gn_addr_is_loopback(addr))) && kept++ != i) {
             reply->contacts[kept - 1U] = reply->contacts[i];
         }
     }
@@ -642,7 +646,7 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
         err = GN_E_MALFORMED;
     }
     if (err == GN_OK) {
-        drop_contacts_out_of_scope(&reply, &gn_book_get(k->book, to)->addr);
+        drop_contacts_out_of_scope(k, &reply, &gn_book_get(k->book, to)->addr);
         learn_from_answer(o, &copy, r);
     } else {
         k->counters->malformed++;

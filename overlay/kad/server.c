@@ -310,8 +310,12 @@ enum gn_err gn_server_new(struct gn_server **out, const struct gn_overlay_config
     if (!s) {
         return GN_E_NO_MEMORY;
     }
-    s->context = (struct gn_server_context){
-        .env = env, .counters = counters, .view = *view, .allow_private = config->allow_private};
+    s->context = (struct gn_server_context){.env = env,
+                                            .counters = counters,
+                                            .view = *view,
+                                            .allow_private = config->allow_private,
+                                            .has_network_key = (config->without & GN_WITHOUT_SUBNET_LIMITS) != 0,
+                                            .is_configured_server = config->mode == GN_MODE_SERVER};
     gn_server_writes_init(&s->writes, &s->context, &s->waits, config);
     gn_token_init(&s->token, env->rng, now);
     gn_query_limit_init(&s->limit, env->alloc, env->rng, config->allow_private, now);
@@ -503,6 +507,8 @@ enum gn_err gn_server_query(struct gn_server *s, struct gn_outbox *box, struct g
     if (s->context.view.calls->is_foreign && s->context.view.calls->is_foreign(s->context.view.ctx, &query.q.dialled)) {
         return GN_E_LIMIT;
     }
+    query.is_private = query.is_private || (s->context.has_network_key &&
+                                            (s->context.is_configured_server || gn_addr_is_private(&query.q.dialled)));
     *heard = (struct gn_server_query_info){.method = query.q.method,
                                            .flags = query.q.flags,
                                            .has_nonce = query.q.has_nonce,

@@ -14,6 +14,7 @@ struct gn_server_context {
     struct gn_overlay_counters *counters;
     struct gn_server_view view;
     bool allow_private; /* The routing table may contain private addresses, which must not be sent to public peers. */
+    bool has_network_key, is_configured_server;
 };
 
 /* A decoded query, with the information that is needed to reply to it. */
@@ -23,7 +24,7 @@ struct gn_server_request {
     bool has_self;
     struct gn_id self; /* The requester's id, which is omitted from the returned contacts. */
     bool is_loopback;  /* The source address is a loopback address. */
-    bool is_private;   /* The source address is private or loopback. */
+    bool is_private;   /* The requester may be given private addresses. */
     bool has_token;
     uint8_t token[GN_TOKEN_BYTES];
     struct gn_msg_query q;

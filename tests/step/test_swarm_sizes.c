@@ -118,12 +118,23 @@ static void one_subnet_stores_more_keys_than_the_quota_of_a_subnet(void **state)
     }
 }
 
+static void routed_private_and_public_addresses_form_one_dht(void **state)
+{
+    struct step_net_config config = {.nodes = 36, .one_subnet = 18, .is_subnet_private = true, .has_network_key = true};
+
+    (void)state;
+    assert_full_dht(config, false);
+    config.first_auto = config.one_subnet;
+    assert_full_dht(config, false);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_subnet_forms_a_full_dht_just_above_each_limit),
         cmocka_unit_test(a_data_centre_and_other_subnets_share_their_values),
         cmocka_unit_test(one_subnet_stores_more_keys_than_the_quota_of_a_subnet),
+        cmocka_unit_test(routed_private_and_public_addresses_form_one_dht),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,7 +18,7 @@ static bool start(struct step_net *n, struct node *node)
     struct gn_input in = {.type = GN_IN_SELF};
     enum gn_err err;
 
-    config.allow_private = n->config.local;
+    config.allow_private = n->config.local || n->config.is_subnet_private;
     config.without = n->config.has_network_key ? GN_WITHOUT_SUBNET_LIMITS : 0;
     config.keys_per_group_max = n->config.keys_per_group_max;
     config.book = n->config.shared_book ? &n->book : NULL;
@@ -56,6 +56,7 @@ static void set_addr(const struct step_net *n, struct node *node, unsigned numbe
     }
     if (number < n->config.one_subnet) {
         *a = (struct gn_addr){.family = n->config.ipv6 ? GN_ADDR_V6 : GN_ADDR_V4, .ip = {42, 200}, .port = 4000};
+        a->ip[0] = n->config.is_subnet_private ? 10 : a->ip[0];
         a->ip[n->config.ipv6 ? 15 : 3] = (uint8_t)(number + 1U);
         return;
     }
