@@ -52,7 +52,7 @@ function editor(limit, keep, onChanged) {
   }) }, value, save);
 }
 
-// Returns the settings that come from the node's environment. A read-only token cannot list them.
+// Returns the settings that the node's environment defines. A read-only token cannot list them.
 const loadEnvironment = () => api.get("/v1/config").then(({ settings }) => settings.filter((s) => s.source === "environment"), () => []);
 const settingOf = (limit) => (limit.name === "connections" ? "connections-max" : limit.name);
 
