@@ -77,6 +77,8 @@ const struct gn_cli_command gn_cli_cmd_folder_offers = {
 static int cmd_folder_decline(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
+    if (!*cli->args[0])
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid offer '': expected a name or an id from 'ghostnet folder offers'");
     gn_rpc_target_init(&target, "/v1/offers/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
     const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},

@@ -150,6 +150,8 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
 static int cmd_folder_accept(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
+    if (!*cli->args[0])
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid offer '': expected a name or an id from 'ghostnet folder offers'");
     gn_rpc_target_init(&target, "/v1/offers/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
     return add_folder(cli, cli->args[1], NULL, target.text);

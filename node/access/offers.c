@@ -157,7 +157,7 @@ enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const str
     const bool is_valid = gn_folder_offer_decode(&offer, message) && gn_id_eq(&offer.sender, sender);
     offer.expires = gn_os_clock_wall() + (gn_wall_s)GN_API_INVITATION_TTL_S;
     enum gn_err err = is_valid ? gn_offers_load(offers, &list) : GN_E_MALFORMED;
-    if (!err)
+    if (!err || err == GN_E_CORRUPT) /* Senders can repeat lost offers, so damage must not block new ones. */
         err = insert_offer(list, &offer) ? save_offers(offers, list) : GN_E_LIMIT;
     free(list);
     GN_LOG(offers->log, err ? GN_LOG_WARN : GN_LOG_INFO, "offer.received", GN_F_ID("peer", sender),

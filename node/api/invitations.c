@@ -100,7 +100,8 @@ static void folder_add(void *node, struct gn_api_call *call, const struct gn_api
                                .run = req->is_on_tcp ? join_allowed_folder : join_folder,
                                .check = check_folder,
                                .texts = texts,
-                               .len = 1};
+                               .len = 1,
+                               .must_be_reader = req->must_be_reader};
     GN_CHECK(req->only_len <= GN_API_FOLDER_ONLY_MAX);
     for (size_t i = 0; i < req->only_len; i++)
         texts[join.len++] = req->only[i];

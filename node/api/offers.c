@@ -242,9 +242,11 @@ static void accept_offer(void *node, struct gn_api_call *call, const struct gn_a
     *a = (struct acceptance){.join.finish = on_offer_joined, .call = call, .node = node, .offer = offer};
     call->work = &a->join;
     call->cancel = on_acceptance_cancel;
-    gn_api_invitations_ops.folder_add(
-        node, &a->join,
-        &(struct gn_api_folder_add){.path = req->path, .ticket = offer.invitation, .is_on_tcp = req->is_on_tcp});
+    gn_api_invitations_ops.folder_add(node, &a->join,
+                                      &(struct gn_api_folder_add){.path = req->path,
+                                                                  .ticket = offer.invitation,
+                                                                  .is_on_tcp = req->is_on_tcp,
+                                                                  .must_be_reader = !offer.write});
 }
 
 static void decline_offer(void *node, struct gn_api_call *call, const struct gn_slice *text)

@@ -81,6 +81,8 @@ static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, 
             "this node's id was removed there. Ask to be readmitted, or use 'restore --new-identity' on a new machine");
     else if (status == GN_INVITATION_FAILED)
         fail_redemption(r, GN_E_REFUSED, "that node cannot create the ticket. Its log names the cause");
+    else if (r->join.must_be_reader && (ticket.can_write || ticket.is_owner))
+        fail_redemption(r, GN_E_REFUSED, "the offer was read-only, but its ticket would send this node's files");
     else
         join_with(r, &ticket);
 }

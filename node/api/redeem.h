@@ -14,6 +14,7 @@ struct gn_api_join {
                   size_t len);
     const char *const *texts; /* The other strings of the request, which are passed to `run`. */
     size_t len;
+    bool must_be_reader; /* The user has agreed only to receive, so a ticket that can write is refused. */
 };
 
 /* Returns false and does nothing unless `text` is an invitation. Otherwise takes over `call`, copies `join`, and

@@ -78,6 +78,7 @@ struct gn_api_folder_add {
     const char *const *only; /* As in struct gn_api_folder_set. */
     size_t only_len;
     bool is_on_tcp; /* The request did not arrive on the Unix socket, so the path must stay under an allowed root. */
+    bool must_be_reader; /* An invitation fails if its ticket can write. */
 };
 
 enum gn_api_folder_action {

@@ -100,6 +100,8 @@ static void offers_of_format_1_load_until_they_expire(void **state)
     memcpy(value + 11, message.data, message.len);
     assert_int_equal(count_stored(value, 11U + message.len, GN_OK), 1);
     assert_int_equal(count_stored(value, 10U + message.len, GN_E_CORRUPT), 0);
+    assert_int_equal(receive(2, 1, "Other"), GN_OFFER_STORED);
+    assert_int_equal(count_offers(GN_OK), 1);
     value[1] = 0;
     assert_int_equal(count_stored(value, 11U + message.len, GN_OK), 0);
     value[0] = 2;
