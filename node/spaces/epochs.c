@@ -394,8 +394,13 @@ enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *tic
         return GN_OK;
     if (ticket->epoch >= ours->epoch && !gn_hash_equal(ticket->read_key, ours->read_key, sizeof ours->read_key)) {
         memcpy(ep->offered.b, ticket->read_key, sizeof ticket->read_key);
-        if (gn_epochs_is_removed(ep))
+        /* The ticket reveals a rekey. It has no signature, so a restart ends this suspension of the old key. */
+        const bool suspends =
+            ticket->epoch > ours->epoch && gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_CURRENT;
+        if (suspends || gn_epochs_is_removed(ep))
             gn_replica_set_key_state(ep->replica, GN_REPLICA_KEY_AWAITED);
+        if (suspends)
+            ep->changed(ep->owner, NULL, true);
     }
     if (ticket->can_write || ticket->is_owner)
         gn_replica_check_again(ep->replica);
