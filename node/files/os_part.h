@@ -17,8 +17,8 @@ struct gn_os_part {
     struct gn_blob_dir *dir;
     struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
     bool folder;               /* Only an empty folder is created at the target. */
-    /* A repair uses GN_PLACE_KEEP_COPY, because it cannot tell damage from an edit that preserved the file's size and
-     * time. It replaces only a file that has not been modified since known_at. */
+    /* A repair uses GN_PLACE_KEEP_COPY, because it cannot distinguish damage from an edit that preserved the file's
+     * size and time. It replaces only a file that has not been modified since known_at. */
     enum gn_place_policy policy;
     atomic_bool is_cancelled; /* Any thread may set this field to stop the verification of a resumed download. */
     gn_wall_s known_at;       /* When the content was added to the index, or 0 if it is not indexed. */

@@ -32,14 +32,18 @@ def secret_files_are_left_out_and_named():
             refused = node.cli("share", str(key), *flags)
             check(refused.returncode != 0 and b"team.key" in refused.stderr, refused)
 
+        foreign = "second/identity.key", "second/lock", "second/store/data.mdb"  # The data folder of another node.
+        for name in (*foreign, ".video.ghostnet-part"):
+            write(work / name, b"private")
         folder = say(node, "folder", "add", work)
         check("secret file" in node.said, node.said)
         copy = pathlib.Path(swarm.dir, "copy")
         say(peer, "folder", "join", say(node, "folder", "invite", folder), copy)
         wait_for("the notes", (copy / "notes").exists, 30)
         settle(node, folder)
-        check(sorted(os.listdir(copy)) == [".ghostnet", "notes"], os.listdir(copy))
-        check({p["path"] for p in node.json("GET", f"/v1/folders/{folder}")["problems"]} == set(secrets), "the status omits a file")
+        check(set(os.listdir(copy)) <= {".ghostnet", "notes", "second"} and not any((copy / name).exists() for name in foreign), os.listdir(copy))
+        check(node.json("GET", f"/v1/folders/{folder}")["files"] == 1, "more than the notes were published")
+        check({p["path"] for p in node.json("GET", f"/v1/folders/{folder}")["problems"]} == {*secrets, *foreign}, "the status omits a file")
 
         node.stop()  # The key was given only on the command line of the stopped node.
         with Machine(swarm, "sender") as sender:

@@ -8,7 +8,7 @@ const POLL_MS = 400;
 const RETRY_MAX_MS = 5000;
 const LISTED_MAX = 200;
 const EMPTY_CHECKSUM = "0".repeat(16);
-// These statuses come from a busy receiver or from a gateway that has lost it. 0 means a network error, and 409 a wrong offset.
+// A busy receiver, or a gateway without its receiver, returns these statuses. 0 is a network error, and 409 a wrong offset.
 const TEMPORARY = [0, 404, 408, 409, 502, 503, 504];
 
 const element = (id) => document.getElementById(id);
