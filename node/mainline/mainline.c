@@ -191,23 +191,11 @@ static bool is_named_peer(void *ctx, const struct gn_id *peer)
     return m->presence.host || gn_names_of(m->config.names, peer).len > 0;
 }
 
-static void hold_ports(void *ctx, const struct gn_punch_packet *packet)
+static bool use_extra_ports(void *ctx, const struct gn_punch_request *request)
 {
     const struct gn_node_mainline *m = ctx;
 
-    gn_traversal_hold_ports(m->config.traversal, packet);
-}
-
-static void release_ports(void *ctx)
-{
-    hold_ports(ctx, NULL);
-}
-
-static void use_spare_port(void *ctx, uint16_t port, const struct gn_punch_packet *packet)
-{
-    const struct gn_node_mainline *m = ctx;
-
-    gn_traversal_spare_port(m->config.traversal, port, packet);
+    return gn_traversal_request_ports(m->config.traversal, request);
 }
 
 static void note_meeting_step(void *ctx, enum gn_traversal_what what, const struct gn_id *peer,
@@ -265,9 +253,7 @@ static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
                                                       .record = pass_record,
                                                       .path = use_path,
                                                       .is_named = is_named_peer,
-                                                      .hold = hold_ports,
-                                                      .release = release_ports,
-                                                      .spare = use_spare_port,
+                                                      .ports = use_extra_ports,
                                                       .note = note_meeting_step,
                                                       .member = dial_member,
                                                       .volunteer = join_volunteer};

@@ -139,7 +139,7 @@ void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_trave
     gn_list_init(&p->ports);
 }
 
-bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet)
+static void send_from_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet)
 {
     while (p->probing < GN_PUNCH_PORTS && open_port(p, packet->to.family, 0))
         ;
@@ -148,10 +148,9 @@ bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_p
         if (is_search_port(port))
             gn_uv_udp_send_now(port->udp, &packet->to, 0, packet->bytes, sizeof packet->bytes);
     }
-    return p->probing > 0;
 }
 
-void gn_traversal_ports_end(struct gn_traversal_ports *p)
+static void close_search_ports(struct gn_traversal_ports *p)
 {
     GN_LIST_FOR_SAFE (n, after, &p->ports) {
         struct port *port = GN_CONTAINER_OF(n, struct port, node);
@@ -170,7 +169,7 @@ static struct port *find_spare(const struct gn_traversal_ports *p, uint16_t spar
     return NULL;
 }
 
-void gn_traversal_ports_send_spare(struct gn_traversal_ports *p, uint16_t spare, const struct gn_punch_packet *packet)
+static void send_from_spare(struct gn_traversal_ports *p, uint16_t spare, const struct gn_punch_packet *packet)
 {
     const struct port *port = find_spare(p, spare);
 
@@ -179,7 +178,7 @@ void gn_traversal_ports_send_spare(struct gn_traversal_ports *p, uint16_t spare,
         gn_uv_udp_send_now(port->udp, &packet->to, packet->ttl, packet->bytes, sizeof packet->bytes);
 }
 
-void gn_traversal_ports_end_spare(struct gn_traversal_ports *p, uint16_t spare)
+static void close_spare(struct gn_traversal_ports *p, uint16_t spare)
 {
     struct port *port = find_spare(p, spare);
 
@@ -187,10 +186,21 @@ void gn_traversal_ports_end_spare(struct gn_traversal_ports *p, uint16_t spare)
         close_port(port);
 }
 
+bool gn_traversal_ports_request(struct gn_traversal_ports *p, const struct gn_punch_request *request)
+{
+    if (request->action == GN_PUNCH_SEND_FROM_ALL)
+        send_from_all(p, &request->packet);
+    else if (request->action == GN_PUNCH_END_SEARCH)
+        close_search_ports(p);
+    else if (request->action == GN_PUNCH_SEND_FROM_SPARE)
+        send_from_spare(p, request->spare, &request->packet);
+    else if (request->action == GN_PUNCH_CLOSE_SPARE)
+        close_spare(p, request->spare);
+    return gn_punch_attempt_admit(&p->limit, request);
+}
+
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet)
 {
-    if (p->probing + p->connected == 0)
-        return false;
     GN_LIST_FOR (n, &p->ports) {
         const struct port *port = GN_CONTAINER_OF(n, struct port, node);
         if (!gn_addr_eq(&port->remote, &packet->remote))

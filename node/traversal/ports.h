@@ -15,7 +15,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "transport/link/link_paths.h"
-#include "transport/nat/punch.h"
+#include "transport/nat/punch_attempt.h"
 #include "transport/udp/uv_udp.h"
 
 /* Maximum number of peers that can be connected at the same time through the extra ports that hole punching opens. */
@@ -38,19 +38,12 @@ struct gn_traversal_ports {
     struct gn_list ports;
     size_t probing; /* The number of open ports of a search that no peer has reached yet. */
     size_t connected;
+    struct gn_punch_limit limit;
 };
 
 void gn_traversal_ports_init(struct gn_traversal_ports *p, const struct gn_traversal_ports_config *config);
-/* Opens the extra ports if necessary and sends `packet` from each unassigned port. Returns false if no port could be
- * opened. */
-bool gn_traversal_ports_send_all(struct gn_traversal_ports *p, const struct gn_punch_packet *packet);
-/* Closes the ports of the search that no peer has reached. */
-void gn_traversal_ports_end(struct gn_traversal_ports *p);
-/* Sends `packet` from the single local port `spare`, which must not be 0. The port is opened if necessary. Nothing is
- * sent if another socket uses that port. */
-void gn_traversal_ports_send_spare(struct gn_traversal_ports *p, uint16_t spare, const struct gn_punch_packet *packet);
-/* Closes the spare port unless a peer has reached it. */
-void gn_traversal_ports_end_spare(struct gn_traversal_ports *p, uint16_t spare);
+/* Works like `ports` in struct gn_punch_calls. A port that cannot be opened is skipped. */
+bool gn_traversal_ports_request(struct gn_traversal_ports *p, const struct gn_punch_request *request);
 /* Sends `packet` from the port that is assigned to its destination. Returns false if there is no such port. */
 bool gn_traversal_ports_send(struct gn_traversal_ports *p, const struct gn_udp_packet *packet);
 /* Closes the port that is assigned to `remote` if that port receives nothing. Call this when a valid probe from

@@ -343,18 +343,11 @@ static bool needs_relay(void *ctx)
     return gn_dual_stack_needs_relay(&r->dual_stack) || gn_overlay_is_presumed(gn_host_overlay(r->config.host));
 }
 
-static bool send_from_many_ports(void *ctx, const struct gn_punch_packet *packet)
+bool gn_traversal_request_ports(void *traversal, const struct gn_punch_request *request)
 {
-    struct gn_traversal *r = ctx;
+    struct gn_traversal *r = traversal;
 
-    return gn_traversal_ports_send_all(&r->ports, packet);
-}
-
-static void close_many_ports(void *ctx)
-{
-    struct gn_traversal *r = ctx;
-
-    gn_traversal_ports_end(&r->ports);
+    return !gn_group_is_closing(&r->group) && gn_traversal_ports_request(&r->ports, request);
 }
 
 static enum gn_traversal_meeting meet_through_mainline(void *ctx, const struct gn_id *peer, gn_time_us search)
@@ -372,8 +365,7 @@ static enum gn_traversal_meeting meet_through_mainline(void *ctx, const struct g
     .meet = meet_through_mainline
 
 static const struct gn_traversal_calls calls = {CALLS};
-static const struct gn_traversal_calls calls_with_search = {CALLS, .hold = send_from_many_ports,
-                                                            .release = close_many_ports};
+static const struct gn_traversal_calls calls_with_search = {CALLS, .ports = gn_traversal_request_ports};
 
 /* ---- Callbacks of the host ---- */
 
@@ -487,22 +479,6 @@ void gn_traversal_add_record(struct gn_traversal *r, const struct gn_id *peer, s
 void gn_traversal_add_step(struct gn_traversal *r, const struct gn_traversal_step *step)
 {
     gn_traversal_engine_add_step(r->engine, step);
-}
-
-void gn_traversal_hold_ports(struct gn_traversal *r, const struct gn_punch_packet *packet)
-{
-    if (packet)
-        (void)gn_traversal_ports_send_all(&r->ports, packet); /* The search can succeed with fewer ports. */
-    else
-        gn_traversal_ports_end(&r->ports);
-}
-
-void gn_traversal_spare_port(struct gn_traversal *r, uint16_t port, const struct gn_punch_packet *packet)
-{
-    if (packet)
-        gn_traversal_ports_send_spare(&r->ports, port, packet);
-    else
-        gn_traversal_ports_end_spare(&r->ports, port);
 }
 
 /* ---- Startup and shutdown ---- */

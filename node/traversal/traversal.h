@@ -86,10 +86,8 @@ void gn_traversal_send(struct gn_traversal *r, const struct gn_addr *to, uint8_t
 /* Passes the encoded addresses and relays of a peer to the search for that peer, if one is running. */
 void gn_traversal_add_record(struct gn_traversal *r, const struct gn_id *peer, struct gn_slice candidates);
 void gn_traversal_add_step(struct gn_traversal *r, const struct gn_traversal_step *step);
-/* Sends `packet` from many ports. If `packet` is NULL, closes the ports that no peer has reached. */
-void gn_traversal_hold_ports(struct gn_traversal *r, const struct gn_punch_packet *packet);
-/* Sends `packet` from the local port `port`. If `packet` is NULL, closes that port unless a peer has reached it. */
-void gn_traversal_spare_port(struct gn_traversal *r, uint16_t port, const struct gn_punch_packet *packet);
+/* Works like `ports` in struct gn_punch_calls. `traversal` is a struct gn_traversal. */
+bool gn_traversal_request_ports(void *traversal, const struct gn_punch_request *request);
 
 /* Stops the service. Call this before gn_host_close. `r` may be NULL. */
 void gn_traversal_close(struct gn_traversal *r);

@@ -26,6 +26,7 @@ struct side {
     struct gn_meeting *meeting;
     struct gn_meeting_identity self;
     struct side *peer;
+    struct gn_punch_limit limit;
     struct gn_addr addr;
     gn_wall_s wall_at_start;
     gn_time_us search; /* The start of the search for the peer, or 0. */
@@ -108,20 +109,11 @@ static bool is_named(void *ctx, const struct gn_id *peer)
     return true;
 }
 
-static void ignore_hold(void *ctx, const struct gn_punch_packet *packet)
+static bool check_ports(void *ctx, const struct gn_punch_request *r)
 {
-    (void)ctx, (void)packet;
-}
-
-static void ignore_release(void *ctx)
-{
-    (void)ctx;
-}
-
-static void check_spare(void *ctx, uint16_t port, const struct gn_punch_packet *packet)
-{
-    (void)ctx;
-    GN_CHECK(port >= 49152U && (!packet || packet->ttl == GN_PUNCH_TTL));
+    struct side *s = ctx;
+    GN_CHECK(r->action != GN_PUNCH_SEND_FROM_SPARE || (r->spare >= 49152U && r->packet.ttl == GN_PUNCH_TTL));
+    return gn_punch_attempt_admit(&s->limit, r);
 }
 
 static void check_step(void *ctx, enum gn_traversal_what what, const struct gn_id *peer, const struct gn_addr *addr,
@@ -143,9 +135,7 @@ static const struct gn_meeting_calls calls = {.send = send_datagram,
                                               .record = check_record,
                                               .path = check_path,
                                               .is_named = is_named,
-                                              .hold = ignore_hold,
-                                              .release = ignore_release,
-                                              .spare = check_spare,
+                                              .ports = check_ports,
                                               .note = check_step,
                                               .member = check_peer,
                                               .volunteer = check_volunteer};

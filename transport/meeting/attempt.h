@@ -2,11 +2,7 @@
  *
  * The caller first opens its own NAT with probes that do not reach the host. The host starts to probe when it has read
  * the request. The caller sends ordinary probes only after that time, because some routers change their port after an
- * unsolicited packet. A port search follows if the ports of exactly one router vary.
- *
- * An earlier packet may already have made such a router change its port, and each further probe between the same two
- * ports prolongs that state. The caller therefore also opens a spare port, whose number both sides derive from the
- * secret. The host probes the spare port if the usual port does not respond.
+ * unsolicited packet.
  */
 #ifndef GN_TRANSPORT_MEETING_ATTEMPT_H
 #define GN_TRANSPORT_MEETING_ATTEMPT_H
@@ -19,23 +15,14 @@ struct gn_meeting_attempt {
     struct gn_id peer;
     struct gn_meeting_endpoint endpoint; /* The peer's addresses. */
     bool is_trusted;                     /* The peer is named or knows a code, so a port search is allowed. */
-    bool is_active;
-    bool is_open; /* A path has been reported to the node. The flag outlasts the attempt. */
-    struct gn_punch punch;
-    bool has_spare; /* This node is the caller, and has opened the spare port. */
-    gn_time_us opener_at, probe_at, spare_at, search_at, hold_at, ends_at;
+    bool is_open;                        /* A path has been reported to the node. The flag outlasts the attempt. */
+    struct gn_punch_attempt schedule;    /* The owner ticks and ends the schedule, and passes probes to it. */
 };
 
 /* Ends the previous attempt, and starts to open this node's NAT. */
 void gn_meeting_attempt_begin(struct gn_meeting_attempt *a, const uint8_t secret[GN_PUNCH_SECRET], bool is_caller);
 /* Schedules the ordinary probes after `delay`. The attempt ends by itself at most 25 s later. */
 void gn_meeting_attempt_probe_after(struct gn_meeting_attempt *a, gn_time_us delay);
-void gn_meeting_attempt_end(struct gn_meeting_attempt *a);
-/* Sends the probes that are due, and returns the time of the next call. */
-gn_time_us gn_meeting_attempt_tick(struct gn_meeting_attempt *a);
-/* Returns true if `probe` is an authentic probe or response that has an effect on this attempt. */
-bool gn_meeting_attempt_receive(struct gn_meeting_attempt *a, const uint8_t probe[GN_PUNCH_BYTES],
-                                const struct gn_addr *from);
 /* Returns a string literal that explains why no probe can pass between two endpoints, or NULL if one may pass. */
 const char *gn_meeting_attempt_obstacle(const struct gn_meeting_endpoint *own, const struct gn_meeting_endpoint *peer);
 /* Returns true if another attempt with the same peer would need a port search, which this node cannot start yet. */

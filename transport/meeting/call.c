@@ -92,7 +92,7 @@ static void fail_round(struct gn_meeting_call *c, const char *why, bool is_block
     const size_t last = GN_ARRAY_LEN(round_pauses) - 1U;
     const bool awaits_code = c->status.is_code && !c->has_record;
 
-    gn_meeting_attempt_end(&c->attempt);
+    gn_punch_attempt_end(&c->attempt.schedule);
     set_failure(c, why, is_blocked);
     pause_call(c, awaits_code ? CODE_LOOKUP_EVERY : round_pauses[c->failures < last ? c->failures : last]);
     c->failures++;
@@ -111,6 +111,7 @@ static void start_round(struct gn_meeting_call *c)
     const struct gn_meeting_env *env = c->env;
     const uint64_t day = env->wall / GN_MEETING_DAY_S;
 
+    GN_CHECK(c->state == PAUSED);
     if (!c->mailbox_slot.target || c->mailbox_slot.day != day) {
         c->seq = 0;
         c->is_absent = false;
@@ -121,7 +122,7 @@ static void start_round(struct gn_meeting_call *c)
             return;
         }
     }
-    gn_meeting_attempt_end(&c->attempt);
+    gn_punch_attempt_end(&c->attempt.schedule);
     c->state = READING;
     c->is_current = c->has_mailbox = false;
     c->others.len = 0;
@@ -144,7 +145,7 @@ static void restart_rounds(struct gn_meeting_call *c)
     c->wanted_since = c->env->now;
     c->poll_at = 0;
     if (c->state != READING) {
-        gn_meeting_attempt_end(&c->attempt);
+        gn_punch_attempt_end(&c->attempt.schedule);
         pause_call(c, 0);
     }
 }
@@ -257,6 +258,7 @@ static void write_request(struct gn_meeting_call *c)
     gn_meeting_mailbox_add(&box, &c->request);
     gn_meeting_mailbox_encode(item, &box, &c->mailbox_slot.keys, c->env->rng);
     gn_meeting_slot_put(&c->mailbox_slot, c->env, gn_slice_of(item, sizeof item), true);
+    GN_CHECK(c->state != PAUSED && c->writes < WRITES_MAX);
     c->state = WRITING;
     c->writes++;
 }
@@ -294,7 +296,7 @@ static void on_peer_mailbox(void *owner, const struct gn_mainline_event *ev)
     else if (c->state == WRITING && ev->op == GN_MAINLINE_PUT)
         on_request_written(c, ev->err);
     else if (c->state == WRITING ||
-             (c->state == WAITING && c->attempt.is_active && c->is_overwritten && c->writes < WRITES_MAX))
+             (c->state == WAITING && c->attempt.schedule.is_active && c->is_overwritten && c->writes < WRITES_MAX))
         write_request(c);
 }
 
@@ -304,6 +306,7 @@ static void request_probes(struct gn_meeting_call *c)
     struct gn_meeting_env *env = c->env;
     struct gn_meeting_request request = {.caller = env->self.id, .endpoint = env->endpoint};
 
+    GN_CHECK(c->state == READING && c->has_mailbox);
     /* A port search and a host of release 0.2.0 use only the first address, so the uplinks alternate. */
     if (c->tries % 2U == 1U && env->endpoint.second.family != GN_ADDR_NONE) {
         request.endpoint.v4 = env->endpoint.second;
@@ -378,7 +381,7 @@ static void tick_waiting(struct gn_meeting_call *c)
         c->check_at = gn_time_add(c->env->now, CHECK_EVERY);
         gn_mainline_poll(c->env->mainline, c->mailbox_slot.target, 2, c->env->now);
     }
-    if (c->attempt.is_active)
+    if (c->attempt.schedule.is_active)
         return;
     if (is_wanted(c) || obstacle)
         fail_round(c, obstacle ? obstacle : explain_silence(c), obstacle != NULL);
@@ -398,7 +401,7 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
         report_to_search(c);
     if (c->state == READING)
         tick_reading(c);
-    const gn_time_us next = gn_meeting_attempt_tick(&c->attempt);
+    const gn_time_us next = gn_punch_attempt_tick(&c->attempt.schedule, c->env->now);
 
     if (c->state == WAITING)
         tick_waiting(c);
@@ -409,7 +412,7 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
 
 bool gn_meeting_call_receive(struct gn_meeting_call *c, const uint8_t probe[GN_PUNCH_BYTES], const struct gn_addr *from)
 {
-    if (!gn_meeting_attempt_receive(&c->attempt, probe, from))
+    if (!gn_punch_attempt_receive(&c->attempt.schedule, probe, from, c->env->now))
         return false;
     if (c->attempt.is_open && c->state != PAUSED) {
         c->failures = c->tries = 0;
@@ -438,6 +441,7 @@ struct gn_meeting_call_status gn_meeting_call_status(const struct gn_meeting_cal
     struct gn_meeting_call_status status = c->status;
     const bool is_running = c->state != PAUSED || c->env->now >= c->next_at || !status.failure;
 
+    status.is_searching = c->attempt.schedule.is_searching;
     status.state = is_running && !status.is_blocked ? GN_TRAVERSAL_MEETING_RUNNING
                    : c->has_record                  ? GN_TRAVERSAL_MEETING_PAUSED
                                                     : GN_TRAVERSAL_MEETING_NONE;
@@ -465,7 +469,7 @@ void gn_meeting_call_free(struct gn_meeting_call *c)
 {
     if (!c)
         return;
-    gn_meeting_attempt_end(&c->attempt);
+    gn_punch_attempt_end(&c->attempt.schedule);
     gn_meeting_slot_close(&c->record_slot, c->env);
     gn_meeting_slot_close(&c->mailbox_slot, c->env);
     gn_alloc_free(c->env->alloc, c);

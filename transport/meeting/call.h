@@ -15,6 +15,7 @@ struct gn_meeting_call;
 struct gn_meeting_call_status {
     struct gn_id peer; /* The peer's id. For a code, it is zero until the record has been found. */
     bool is_code;
+    bool is_searching;    /* The call is running a port search. */
     gn_time_us wanted_at; /* When a search last asked for the peer. */
     enum gn_traversal_meeting state;
     const char *failure; /* A string literal that explains why the peer has not been reached, or NULL. */
@@ -30,7 +31,7 @@ void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search);
 void gn_meeting_call_restart(struct gn_meeting_call *c);
 /* Advances the call, and returns the time of the next tick. */
 gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c);
-/* Works like gn_meeting_attempt_receive. */
+/* Works like gn_punch_attempt_receive. */
 bool gn_meeting_call_receive(struct gn_meeting_call *c, const uint8_t probe[GN_PUNCH_BYTES],
                              const struct gn_addr *from);
 struct gn_meeting_call_status gn_meeting_call_status(const struct gn_meeting_call *c);

@@ -5,6 +5,7 @@
 
 #include "transport/mainline/mainline.h"
 #include "transport/meeting/items.h"
+#include "transport/nat/punch_attempt.h"
 #include "transport/traversal/trace.h"
 
 /* Facts about the node that change while it runs. */
@@ -31,12 +32,8 @@ struct gn_meeting_calls {
     void (*path)(void *ctx, const struct gn_contact *peer, bool is_caller);
     /* Returns true if the user has named the peer. Only then may the peer take part in a port search. */
     bool (*is_named)(void *ctx, const struct gn_id *peer);
-    /* These two work like their namesakes in struct gn_traversal_calls. */
-    void (*hold)(void *ctx, const struct gn_punch_packet *packet);
-    void (*release)(void *ctx);
-    /* Sends a probe from the spare local port `port`, which is opened if necessary. If `packet` is NULL, closes that
-     * port unless the peer has reached it. */
-    void (*spare)(void *ctx, uint16_t port, const struct gn_punch_packet *packet);
+    /* Works like its namesake in struct gn_punch_calls. */
+    bool (*ports)(void *ctx, const struct gn_punch_request *request);
     /* Adds a step to the trace. `addr` and `why` may be NULL, and `why` is a string literal. */
     void (*note)(void *ctx, enum gn_traversal_what what, const struct gn_id *peer, const struct gn_addr *addr,
                  const char *why);
@@ -59,9 +56,6 @@ struct gn_meeting_env {
     gn_wall_s wall;
     struct gn_meeting_endpoint endpoint;
     struct gn_meeting_node node;
-    /* attempt.c owns the following fields. */
-    const void *searcher; /* The only attempt that is running a port search, or NULL. */
-    gn_time_us search_at; /* Earliest time for the next port search. */
 };
 
 /* One key in the Mainline DHT. The owner zeroes the struct, and sets the first two fields. */

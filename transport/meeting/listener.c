@@ -80,7 +80,7 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     /* A caller runs one attempt at a time, so its earlier attempt must not keep the port search occupied. */
     for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
         if (gn_id_eq(&l->attempts[i].peer, &request->caller))
-            gn_meeting_attempt_end(&l->attempts[i]);
+            gn_punch_attempt_end(&l->attempts[i].schedule);
     a->env = env;
     a->peer = request->caller;
     a->endpoint = request->endpoint;
@@ -295,7 +295,7 @@ gn_time_us gn_meeting_listener_tick(struct gn_meeting_listener *l)
 
     next = gn_time_min(next, tick_day(l, 1));
     for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
-        next = gn_time_min(next, gn_meeting_attempt_tick(&l->attempts[i]));
+        next = gn_time_min(next, gn_punch_attempt_tick(&l->attempts[i].schedule, l->env->now));
     return next;
 }
 
@@ -303,7 +303,7 @@ bool gn_meeting_listener_receive(struct gn_meeting_listener *l, const uint8_t pr
                                  const struct gn_addr *from)
 {
     for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
-        if (gn_meeting_attempt_receive(&l->attempts[i], probe, from))
+        if (gn_punch_attempt_receive(&l->attempts[i].schedule, probe, from, l->env->now))
             return true;
     return false;
 }
@@ -352,7 +352,7 @@ void gn_meeting_listener_free(struct gn_meeting_listener *l)
     if (!l)
         return;
     for (size_t i = 0; i < REQUESTS_PER_MINUTE; i++)
-        gn_meeting_attempt_end(&l->attempts[i]);
+        gn_punch_attempt_end(&l->attempts[i].schedule);
     close_day(&l->days[0], l->env);
     close_day(&l->days[1], l->env);
     gn_alloc_free(l->env->alloc, l);

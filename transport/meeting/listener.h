@@ -27,7 +27,7 @@ struct gn_meeting_listener *gn_meeting_listener_new(struct gn_meeting_env *env, 
 void gn_meeting_listener_free(struct gn_meeting_listener *l); /* `l` may be NULL. */
 /* Starts the operations that are due, and returns the time of the next call. */
 gn_time_us gn_meeting_listener_tick(struct gn_meeting_listener *l);
-/* Works like gn_meeting_attempt_receive for all of the listener's attempts. */
+/* Works like gn_punch_attempt_receive for all of the listener's attempts. */
 bool gn_meeting_listener_receive(struct gn_meeting_listener *l, const uint8_t probe[GN_PUNCH_BYTES],
                                  const struct gn_addr *from);
 /* Stores the record again even if it is unchanged, so that callers that have given up try again. */

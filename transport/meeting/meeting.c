@@ -124,7 +124,7 @@ static bool is_unwanted_for(const struct gn_meeting *m, size_t index, gn_time_us
 {
     const struct gn_meeting_call_status status = gn_meeting_call_status(m->calls[index]);
 
-    return !status.is_code && gn_time_sub(m->env.now, status.wanted_at) >= duration;
+    return !status.is_code && !status.is_searching && gn_time_sub(m->env.now, status.wanted_at) >= duration;
 }
 
 /* A volunteer can list the nodes that use it, so the two sides of a code first try to meet without one. */
@@ -215,7 +215,7 @@ static struct gn_meeting_call *add_call(struct gn_meeting *m, const struct gn_id
     while (at < GN_MEETING_CALLS_MAX && m->calls[at])
         at++;
     for (size_t i = 0; at == GN_MEETING_CALLS_MAX && i < GN_MEETING_CALLS_MAX; i++)
-        if (is_unwanted_for(m, i, CALL_REPLACEABLE) && m->env.searcher == NULL)
+        if (is_unwanted_for(m, i, CALL_REPLACEABLE))
             at = i;
     if (at == GN_MEETING_CALLS_MAX)
         return NULL;

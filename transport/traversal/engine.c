@@ -395,7 +395,7 @@ static enum gn_err make_engine(struct gn_traversal_engine **out, const struct re
 enum gn_err gn_traversal_engine_new(struct gn_traversal_engine **out, const struct gn_traversal_engine_config *config)
 {
     const struct recording_header b = {
-        .config = *config, .now = gn_links_now(config->links), .searches = config->calls->hold != NULL};
+        .config = *config, .now = gn_links_now(config->links), .searches = config->calls->ports != NULL};
 
     if (config->sink.put)
         write_recording_header(&b);

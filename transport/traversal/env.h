@@ -12,7 +12,7 @@
 #include "base/rng.h"
 #include "transport/link/link_paths.h"
 #include "transport/nat/candidates.h"
-#include "transport/nat/punch.h"
+#include "transport/nat/punch_attempt.h"
 #include "transport/nat/relay/circuits.h"
 #include "transport/traversal/trace.h"
 #include "transport/udp/packet.h"
@@ -62,10 +62,8 @@ struct gn_traversal_calls {
     /* Publishes this node's addresses and relays, and later calls gn_traversal_engine_published. Returns false if
      * publishing cannot start. */
     bool (*publish)(void *ctx, struct gn_slice candidates);
-    /* `hold` opens many local ports and sends the hole punching probe from each, so that the peer can find one by
-     * probing random ports. `release` closes those ports. If both are NULL, this technique is disabled. */
-    bool (*hold)(void *ctx, const struct gn_punch_packet *packet);
-    void (*release)(void *ctx);
+    /* Works like its namesake in struct gn_punch_calls. If this is NULL, hole punching uses no extra ports. */
+    bool (*ports)(void *ctx, const struct gn_punch_request *request);
     /* Requests a call of gn_traversal_engine_tick as soon as possible. */
     void (*wake)(void *ctx);
 };

@@ -4,23 +4,19 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "base/list.h"
 #include "base/ratelimit.h"
 #include "transport/nat/candidates.h"
-#include "transport/nat/punch.h"
+#include "transport/nat/punch_attempt.h"
 #include "transport/traversal/io.h"
 
 #define ATTEMPTS_MAX 128U
 #define VERSION 1U
 #define REQUEST_HEADER (1U + GN_PUNCH_SECRET)
 #define MESSAGE_MAX (REQUEST_HEADER + GN_NAT_CANDIDATES_BYTES_MAX)
-#define SEARCH_EVERY GN_SECONDS(60)
-/* Time limit for simple hole punching, which normally succeeds within a second. After this time, random ports are
- * probed. */
-#define SIMPLE_PUNCH_TIMEOUT GN_MS(1500)
-/* Interval at which packets are sent again from the ports that are kept open for the peer's random probes, because
- * some packets are lost. */
-#define HOLD_EVERY GN_SECONDS(3)
+/* The responder starts before the initiator, and therefore responds to probes for this much longer. */
+#define RESPONDER_LINGERS GN_SECONDS(2)
 /* Interval between attempts to migrate the connection. An attempt fails if QUIC has no spare connection id yet. */
 #define MIGRATE_RETRY GN_MS(100)
 /* A peer can name any host as its address in the other IP family. After a burst, a node therefore probes only one such
@@ -32,8 +28,9 @@
 #define EXCHANGE_TIMEOUT GN_SECONDS(12)
 
 /* Delays between hole punching attempts. The third delay is longer than the 30 s for which a router remembers the
- * failed probes. */
-static const gn_time_us pauses[] = {GN_SECONDS(2), GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60)};
+ * failed probes. The delays start again when either node moves. */
+static const gn_time_us pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), GN_SECONDS(35), GN_SECONDS(60),
+                                    GN_SECONDS(60), GN_MINUTES(2),  GN_MINUTES(10), GN_MINUTES(60)};
 
 enum state { EXCHANGING, PROBING, RESTING };
 
@@ -43,52 +40,35 @@ struct attempt {
     struct gn_id peer;
     struct gn_addr name; /* The virtual address of the relay circuit that the connection uses. */
     struct gn_addr seen; /* The peer's address as the relay sees it. */
+    struct gn_addr own;  /* This node's address as its newest relay saw it before the latest attempt. */
     enum state state;
     bool initiator;
     bool was_direct;      /* True if the connection has been direct since the last attempt. */
-    bool heard;           /* True if a probe from the peer has arrived. */
     bool exchange_failed; /* True if the initiator's previous request got no response; see open_early. */
-    /* True if this side offers or performs a port search, in which one peer keeps many ports open and the other
-     * probes random ports. */
-    bool search;
-    bool holds; /* True if this side holds many ports open during the port search. */
+    bool search;          /* True if this side offers a port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
-    bool search_next; /* True if the next attempt starts immediately and probes random ports. */
-    gn_time_us hold_at;
-    gn_time_us opened_at; /* Time at which a direct path was found. */
     unsigned tries;
-    /* In the state RESTING, the time at which the next attempt starts. In other states, the time at which the
-     * current attempt times out. */
+    /* The timeout while EXCHANGING, the next migration while PROBING, and the next attempt while RESTING. */
     gn_time_us next_at;
     struct gn_traversal_stream *stream;
     uint8_t secret[GN_PUNCH_SECRET];
     uint8_t message[MESSAGE_MAX]; /* The message in which the peer sent its candidate addresses. */
     size_t message_len;
-    struct gn_punch punch;
+    struct gn_punch_attempt schedule;
 };
 
 struct gn_traversal_hole_punch {
     struct gn_traversal_hole_punch_config config;
     struct gn_list attempts;
     size_t attempts_len;
-    struct attempt *searcher; /* The only attempt that is running a port search, or NULL. */
-    gn_time_us search_at;     /* Earliest time for the next port search. */
     struct gn_ratelimit other_family;
 };
-
-static void end_port_search(const struct attempt *a)
-{
-    if (a->hole_punch->searcher != a)
-        return;
-    a->hole_punch->searcher = NULL;
-    gn_traversal_io_release(a->hole_punch->config.env->io);
-}
 
 static void remove_attempt(struct attempt *a)
 {
     struct gn_traversal_hole_punch *d = a->hole_punch;
 
-    end_port_search(a);
+    gn_punch_attempt_end(&a->schedule);
     gn_list_remove(&a->node);
     d->attempts_len--;
     sodium_memzero(a, sizeof *a);
@@ -134,16 +114,94 @@ static void note_attempt_step(const struct attempt *a, enum gn_traversal_what wh
                             &a->peer, &via, why);
 }
 
+/* ---- Callbacks of the schedule ---- */
+
+static void send_probe(void *owner, const struct gn_punch_packet *p)
+{
+    const struct attempt *a = owner;
+
+    gn_traversal_io_send(a->hole_punch->config.env->io, p);
+}
+
+static bool request_extra_ports(void *owner, const struct gn_punch_request *request)
+{
+    const struct attempt *a = owner;
+
+    return gn_traversal_io_ports(a->hole_punch->config.env->io, request);
+}
+
+static void move_to_found_path(struct attempt *a, gn_time_us now)
+{
+    gn_traversal_io_way(a->hole_punch->config.env->io, &a->peer, &a->schedule.punch.found);
+    a->next_at = gn_time_add(now, MIGRATE_RETRY);
+}
+
+static void on_open(struct attempt *a, const struct gn_addr *addr)
+{
+    const struct gn_traversal_env *env = a->hole_punch->config.env;
+    const gn_time_us now = gn_traversal_io_now(env->io);
+    struct gn_traversal_link link;
+
+    GN_LOG(env->log, GN_LOG_DEBUG, "reach.direct", GN_F_ID("peer", &a->peer), GN_F_ADDR("addr", addr),
+           GN_F_U64("took_us", gn_time_sub(now, a->schedule.punch.began_at)));
+    if (gn_traversal_io_link(env->io, &link, &a->peer) && gn_addr_is_relayed(&link.addr))
+        gn_traversal_trace_took(env->trace, GN_TRAVERSAL_DIRECT, gn_time_sub(now, link.path_since));
+    gn_traversal_trace_tried(env->trace, a->own_port, a->peer_port, true);
+    if (a->initiator)
+        move_to_found_path(a, now);
+}
+
+/* Continues without the peer's response, because an authentic probe has shown the peer's address. */
+static void skip_exchange(struct attempt *a)
+{
+    a->state = PROBING;
+    a->next_at = GN_TIME_NEVER;
+    if (a->stream)
+        gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
+    gn_traversal_io_wake(a->hole_punch->config.env->io);
+}
+
+static void on_punch_event(void *owner, enum gn_punch_event event, const struct gn_addr *addr)
+{
+    static const enum gn_traversal_what steps[] = {[GN_PUNCH_PROBED] = GN_TRAVERSAL_PROBED,
+                                                   [GN_PUNCH_SEARCHING] = GN_TRAVERSAL_SEARCH,
+                                                   [GN_PUNCH_HEARD] = GN_TRAVERSAL_HEARD,
+                                                   [GN_PUNCH_FOUND] = GN_TRAVERSAL_OPEN};
+    struct attempt *a = owner;
+
+    GN_CHECK(a->state != RESTING);
+    if (a->state == EXCHANGING)
+        skip_exchange(a);
+    note_attempt_step(a, steps[event], addr, NULL);
+    if (event == GN_PUNCH_SEARCHING)
+        GN_LOG(a->hole_punch->config.env->log, GN_LOG_DEBUG, "reach.direct.search", GN_F_ID("peer", &a->peer),
+               GN_F_BOOL("holds", a->schedule.plan.fallback == GN_PUNCH_HOLD));
+    if (event == GN_PUNCH_FOUND)
+        on_open(a, addr);
+}
+
+/* Returns a plan that probes only the address at which the relay sees the peer. */
+static struct gn_punch_plan basic_plan(struct attempt *a)
+{
+    static const struct gn_punch_calls calls = {
+        .send = send_probe, .ports = request_extra_ports, .notify = on_punch_event};
+
+    return (struct gn_punch_plan){.calls = &calls,
+                                  .owner = a,
+                                  .rng = a->hole_punch->config.env->rng,
+                                  .is_initiator = a->initiator,
+                                  .targets = {a->seen},
+                                  .targets_len = 1};
+}
+
 /* ---- Candidate exchange ---- */
 
-/* Returns true if random ports may be probed now. Such a port search costs thousands of packets, so it is
- * rate-limited and is used only after simple hole punching has failed. */
 static bool may_search(const struct attempt *a)
 {
-    const struct gn_traversal_hole_punch *d = a->hole_punch;
+    struct gn_traversal_io *io = a->hole_punch->config.env->io;
 
-    return gn_traversal_io_searches(d->config.env->io) && !d->searcher &&
-           gn_traversal_io_now(d->config.env->io) >= d->search_at && (!a->initiator || a->tries > 0);
+    return gn_traversal_io_ports(
+        io, &(struct gn_punch_request){.action = GN_PUNCH_MAY_SEARCH, .now = gn_traversal_io_now(io)});
 }
 
 static void collect_candidates(const struct attempt *a, struct gn_nat_candidates *out)
@@ -176,41 +234,25 @@ static enum gn_err send_candidates(const struct attempt *a)
     return gn_traversal_stream_write(a->stream, gn_slice_of(bytes, at), true);
 }
 
-/* Starts a port search if exactly one NAT has an endpoint-dependent mapping. The node behind that NAT holds many
- * ports open, and the other node probes random ports. */
-static void begin_search(struct attempt *a, const struct gn_nat_candidates *peer, gn_time_us now)
+/* Records the mapping behaviour of both NATs, and returns the fallback that suits them. */
+static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn_nat_candidates *peer,
+                                              bool shares_router)
 {
-    struct gn_traversal_hole_punch *d = a->hole_punch;
     struct gn_nat_candidates own;
     int step = 0;
 
     collect_candidates(a, &own);
-    const enum gn_nat_candidates_port ours = gn_nat_candidates_port(&own, &step),
-                                      theirs = gn_nat_candidates_port(peer, &step);
-
-    a->own_port = ours;
-    a->peer_port = theirs;
-    const bool sensible =
-        ours != theirs && ours != GN_NAT_CANDIDATES_PORT_UNKNOWN && theirs != GN_NAT_CANDIDATES_PORT_UNKNOWN;
-
-    a->search = a->search && peer->search && sensible;
-    a->search_next = sensible && a->tries == 0 && gn_traversal_io_searches(d->config.env->io);
-    if (a->search_next)
-        a->next_at = gn_time_add(now, SIMPLE_PUNCH_TIMEOUT);
-    if (!a->search)
-        return;
-    GN_LOG(d->config.env->log, GN_LOG_DEBUG, "reach.direct.search", GN_F_ID("peer", &a->peer),
-           GN_F_BOOL("holds", ours == GN_NAT_CANDIDATES_PORT_CHANGES));
-    note_attempt_step(a, GN_TRAVERSAL_SEARCH, NULL, NULL);
-    d->searcher = a;
-    d->search_at = gn_time_add(now, SEARCH_EVERY);
-    a->holds = ours == GN_NAT_CANDIDATES_PORT_CHANGES;
-    a->hold_at = now;
-    if (a->holds)
-        gn_punch_hold(&a->punch, now);
-    else
-        gn_punch_guess(&a->punch, &a->seen, now);
-    a->next_at = gn_time_add(now, GN_PUNCH_SEARCH_LASTS);
+    a->own_port = gn_nat_candidates_port(&own, &step);
+    a->peer_port = gn_nat_candidates_port(peer, &step);
+    if (!gn_traversal_io_searches(a->hole_punch->config.env->io))
+        return GN_PUNCH_NO_FALLBACK;
+    if (a->own_port != GN_NAT_CANDIDATES_PORT_CHANGES && a->peer_port != GN_NAT_CANDIDATES_PORT_CHANGES)
+        return a->seen.family == GN_ADDR_V4 && !shares_router ? GN_PUNCH_SPARE : GN_PUNCH_NO_FALLBACK;
+    if (!a->search || !peer->search)
+        return GN_PUNCH_NO_FALLBACK;
+    if (a->own_port == GN_NAT_CANDIDATES_PORT_KEPT)
+        return GN_PUNCH_GUESS;
+    return a->peer_port == GN_NAT_CANDIDATES_PORT_KEPT ? GN_PUNCH_HOLD : GN_PUNCH_NO_FALLBACK;
 }
 
 /* A relay reports a new address sooner than the DHT's vote does, which may never end in a small network. */
@@ -232,32 +274,30 @@ static bool begin_probing(struct attempt *a)
     struct gn_traversal_hole_punch *d = a->hole_punch;
     const gn_time_us now = gn_traversal_io_now(d->config.env->io);
     const size_t head = a->initiator ? 1U : REQUEST_HEADER; /* The initiator's message also contains the secret. */
-    struct gn_addr targets[GN_PUNCH_TARGETS_MAX];
+    struct gn_punch_plan plan = basic_plan(a);
     struct gn_nat_candidates candidates;
 
     if (a->message_len <= head || a->message[0] != VERSION ||
         gn_nat_candidates_decode(&candidates, gn_slice_of(a->message + head, a->message_len - head)))
         return false;
-    if (!a->initiator)
+    if (!a->initiator) {
         memcpy(a->secret, a->message + 1, sizeof a->secret);
-    gn_punch_begin(&a->punch, a->secret, a->initiator, d->config.env->rng, now);
-    const struct gn_addr own = own_public_addr(a);
-    const size_t targets_len = gn_nat_candidates_targets(targets, GN_PUNCH_TARGETS_MAX, &candidates, &a->seen, &own);
-
-    for (size_t i = 0; i < targets_len; i++)
-        gn_punch_add(&a->punch, &targets[i], now);
-    const struct gn_addr *other = gn_nat_candidates_other_family(&candidates, &a->seen);
-
-    if (other && gn_ratelimit_take(&d->other_family, OTHER_FAMILY_EVERY_S, now))
-        gn_punch_add(&a->punch, other, now);
-    for (size_t i = 0; i < a->punch.targets_len; i++)
-        note_attempt_step(a, GN_TRAVERSAL_PROBED, &a->punch.targets[i].addr, NULL);
-    a->heard = a->exchange_failed = false;
-    a->state = PROBING;
-    a->next_at = gn_time_add(now, GN_PUNCH_LASTS);
-    if (!a->initiator)
         a->search = candidates.search && may_search(a);
-    begin_search(a, &candidates, now);
+    }
+    const struct gn_addr own = own_public_addr(a), *other = gn_nat_candidates_other_family(&candidates, &a->seen);
+
+    plan.targets_len = gn_nat_candidates_targets(plan.targets, GN_PUNCH_TARGETS_MAX - 1U, &candidates, &a->seen, &own);
+    if (other && gn_ratelimit_take(&d->other_family, OTHER_FAMILY_EVERY_S, now))
+        plan.targets[plan.targets_len++] = *other;
+    plan.fallback = choose_fallback(a, &candidates, gn_addr_same_ip(&own, &a->seen));
+    const gn_time_us lasts =
+        gn_punch_attempt_searches(&plan) ? GN_PUNCH_FALLBACK_AFTER + GN_PUNCH_SEARCH_LASTS : GN_PUNCH_LASTS;
+
+    a->exchange_failed = false;
+    a->state = PROBING;
+    a->next_at = GN_TIME_NEVER;
+    gn_punch_attempt_begin(&a->schedule, &plan, a->secret, now);
+    gn_punch_attempt_probe(&a->schedule, now, a->initiator ? lasts : lasts + RESPONDER_LINGERS);
     gn_traversal_io_wake(d->config.env->io);
     return true;
 }
@@ -266,10 +306,10 @@ static void rest_attempt(struct attempt *a)
 {
     const size_t last = GN_ARRAY_LEN(pauses) - 1;
 
-    end_port_search(a);
+    gn_punch_attempt_end(&a->schedule);
     a->state = RESTING;
-    a->next_at = gn_time_add(gn_traversal_io_now(a->hole_punch->config.env->io),
-                             a->search_next ? MIGRATE_RETRY : pauses[a->tries < last ? a->tries : last]);
+    a->next_at =
+        gn_time_add(gn_traversal_io_now(a->hole_punch->config.env->io), pauses[a->tries < last ? a->tries : last]);
     a->tries++;
 }
 
@@ -327,25 +367,16 @@ static void *accept_attempt(void *owner, struct gn_traversal_stream *stream, con
     return a;
 }
 
-static void send_probe(const struct gn_traversal_hole_punch *d, const struct gn_punch_packet *p)
-{
-    const struct gn_traversal_env *env = d->config.env;
-
-    gn_traversal_io_send(env->io, p);
-}
-
 /* Opens this node's NAT before the peer has responded, so that the peer's probes can replace its response.
  *
  * QUIC sends retransmissions before new data. After a fast direct path has failed, the response can therefore wait
  * behind megabytes that a relay forwards slowly. */
 static void open_early(struct attempt *a, gn_time_us now)
 {
-    struct gn_punch_packet opener;
+    struct gn_punch_plan plan = basic_plan(a);
 
-    gn_punch_begin(&a->punch, a->secret, true, a->hole_punch->config.env->rng, now);
-    gn_punch_probe(&a->punch, &opener, &a->seen);
-    opener.ttl = GN_PUNCH_TTL;
-    send_probe(a->hole_punch, &opener);
+    plan.opens_early = true;
+    gn_punch_attempt_begin(&a->schedule, &plan, a->secret, now);
 }
 
 static void propose_attempt(struct attempt *a)
@@ -370,75 +401,13 @@ static void propose_attempt(struct attempt *a)
         gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
 }
 
-/* ---- Probes ---- */
-
-static void move_to_found_path(struct attempt *a, gn_time_us now)
-{
-    gn_traversal_io_way(a->hole_punch->config.env->io, &a->peer, &a->punch.found);
-    a->next_at = gn_time_add(now, MIGRATE_RETRY);
-}
-
-static void note_path_open(const struct attempt *a, gn_time_us now)
-{
-    struct gn_traversal_link link;
-
-    note_attempt_step(a, GN_TRAVERSAL_OPEN, &a->punch.found, NULL);
-    if (gn_traversal_io_link(a->hole_punch->config.env->io, &link, &a->peer) && gn_addr_is_relayed(&link.addr))
-        gn_traversal_trace_took(a->hole_punch->config.env->trace, GN_TRAVERSAL_DIRECT,
-                                gn_time_sub(now, link.path_since));
-}
-
-static void on_open(struct attempt *a, gn_time_us now)
-{
-    GN_LOG(a->hole_punch->config.env->log, GN_LOG_DEBUG, "reach.direct", GN_F_ID("peer", &a->peer),
-           GN_F_ADDR("addr", &a->punch.found), GN_F_U64("took_us", gn_time_sub(now, a->punch.began_at)));
-    note_path_open(a, now);
-    gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, true);
-    a->opened_at = now;
-    end_port_search(a);
-    if (a->initiator)
-        move_to_found_path(a, now);
-}
-
-/* Starts probing without the peer's response, because an authentic probe has shown the peer's address. */
-static void skip_exchange(struct attempt *a, gn_time_us now)
-{
-    a->state = PROBING;
-    a->heard = a->search_next = false;
-    a->next_at = a->punch.until = gn_time_add(now, GN_PUNCH_LASTS);
-    if (a->stream)
-        gn_traversal_stream_abort(a->stream, GN_LINK_DONE);
-    gn_traversal_io_wake(a->hole_punch->config.env->io);
-}
-
-/* Handles a probe or its response. Returns false if the packet is invalid or has no effect. */
-static bool handle_probe(struct attempt *a, const struct gn_udp_packet *packet, gn_time_us now)
-{
-    const bool found = a->punch.found.family != GN_ADDR_NONE;
-    struct gn_punch_packet answer;
-    const bool probed = gn_punch_receive(&a->punch, &answer, &packet->remote, packet->data, now);
-    const bool opened = !found && a->punch.found.family != GN_ADDR_NONE;
-
-    if (a->state == EXCHANGING && (probed || opened))
-        skip_exchange(a, now);
-    if (probed) {
-        send_probe(a->hole_punch, &answer);
-        if (!a->heard && !found)
-            note_attempt_step(a, GN_TRAVERSAL_HEARD, &packet->remote, NULL);
-        a->heard = true;
-    }
-    if (opened)
-        on_open(a, now);
-    return probed || opened;
-}
-
 bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const struct gn_udp_packet *packet)
 {
     GN_LIST_FOR (n, &d->attempts) {
         struct attempt *a = GN_CONTAINER_OF(n, struct attempt, node);
-        if ((a->state != EXCHANGING || a->exchange_failed) &&
-            memcmp(gn_punch_name_of(packet->data), a->punch.name, sizeof a->punch.name) == 0)
-            return handle_probe(a, packet, gn_traversal_io_now(d->config.env->io));
+        if (gn_punch_attempt_receive(&a->schedule, packet->data, &packet->remote,
+                                     gn_traversal_io_now(d->config.env->io)))
+            return true;
     }
     return false;
 }
@@ -447,12 +416,12 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 
 static void end_probing(struct attempt *a)
 {
-    if (a->punch.found.family == GN_ADDR_NONE && !a->search_next) {
-        /* Do not count this attempt as a failure if an attempt with random ports follows immediately. */
+    if (a->schedule.punch.found.family == GN_ADDR_NONE) {
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
-                          a->heard ? "the peer's probes arrived, but it did not respond to this node's probes"
-                                   : "none of the peer's probes arrived");
+                          a->schedule.has_heard
+                              ? "the peer's probes arrived, but it did not respond to this node's probes"
+                              : "none of the peer's probes arrived");
     }
     rest_attempt(a);
 }
@@ -466,29 +435,20 @@ static void follow_moved_peer(struct attempt *a, gn_time_us now)
     if (!circuit || gn_addr_eq(&circuit->seen, &a->seen))
         return;
     a->seen = circuit->seen;
-    gn_punch_add(&a->punch, &a->seen, now);
+    gn_punch_add(&a->schedule.punch, &a->seen, now);
     note_attempt_step(a, GN_TRAVERSAL_PROBED, &a->seen, NULL);
 }
 
 static gn_time_us probe_peer(struct attempt *a, gn_time_us now)
 {
-    struct gn_punch_packet packet;
-
     follow_moved_peer(a, now);
-    while (gn_punch_next(&a->punch, &packet, now))
-        send_probe(a->hole_punch, &packet);
-    if (a->hole_punch->searcher == a && a->holds && now >= a->hold_at) {
-        gn_punch_probe(&a->punch, &packet, &a->seen);
-        gn_traversal_io_hold(a->hole_punch->config.env->io, &packet);
-        a->hold_at = gn_time_add(now, HOLD_EVERY);
-    }
-    if (now >= a->next_at) {
-        if (a->punch.found.family != GN_ADDR_NONE && a->initiator && gn_time_sub(now, a->opened_at) < GN_PUNCH_LASTS)
-            move_to_found_path(a, now);
-        else
-            end_probing(a);
-    }
-    return gn_time_min(gn_punch_deadline(&a->punch), a->next_at);
+    const gn_time_us next = gn_punch_attempt_tick(&a->schedule, now);
+
+    if (!a->schedule.is_active)
+        end_probing(a);
+    else if (now >= a->next_at)
+        move_to_found_path(a, now);
+    return gn_time_min(next, a->next_at);
 }
 
 static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
@@ -510,6 +470,8 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
         a->next_at = now;
     }
     a->was_direct = a->was_direct || (a->initiator && !relayed);
+    if (!relayed) /* A long pause must not keep the slot of an ended connection occupied. */
+        a->next_at = gn_time_min(a->next_at, gn_time_add(now, GN_SECONDS(60)));
     if (now < a->next_at)
         return a->next_at;
     if (a->initiator && relayed) {
@@ -519,6 +481,23 @@ static gn_time_us tick_attempt(struct attempt *a, gn_time_us now)
     if (!a->stream)
         remove_attempt(a); /* The connection is now direct, or has ended. */
     return GN_TIME_NEVER;
+}
+
+/* Updates a resting attempt, because the connection may have moved to another relay or another address. */
+static void follow_circuit(struct attempt *a, const struct gn_addr *name, const struct gn_circuit *circuit)
+{
+    const struct gn_traversal_hole_punch_config *c = &a->hole_punch->config;
+    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX];
+    const size_t len = c->seen(c->owner, seen);
+    const struct gn_addr own = len > 0 ? seen[len - 1] : a->own;
+
+    if (!gn_addr_eq(&own, &a->own) || !gn_addr_eq(&circuit->seen, &a->seen)) {
+        a->tries = 0;
+        a->next_at = gn_time_min(a->next_at, gn_time_add(gn_traversal_io_now(c->env->io), pauses[0]));
+    }
+    a->name = *name;
+    a->seen = circuit->seen;
+    a->own = own;
 }
 
 /* Creates an attempt for each outbound connection that uses a circuit. */
@@ -535,10 +514,8 @@ static void begin_attempts(struct gn_traversal_hole_punch *d)
         struct attempt *a = find_attempt(d, &circuit->peer, true);
         if (!a)
             a = add_path_attempt(d, &circuit->peer, &name, true);
-        if (a && a->state == RESTING) { /* The connection may have moved to another relay. */
-            a->name = name;
-            a->seen = circuit->seen;
-        }
+        if (a && a->state == RESTING)
+            follow_circuit(a, &name, circuit);
     }
 }
 

@@ -1,7 +1,7 @@
 /* transport/traversal/hole_punch.h - upgrades relayed connections to direct paths.
  *
- * Both peers exchange candidates over the relayed connection and then send probes (transport/nat/punch.h). When a
- * path responds, the connection migrates to it with all its streams.
+ * Both peers exchange candidates over the relayed connection and then send probes (transport/nat/punch_attempt.h). When
+ * a path responds, the connection migrates to it with all its streams.
  *
  * Probes go only to the IP address at which the relay sees the peer, although the port may differ. LAN addresses are
  * probed only if both peers have the same public address.

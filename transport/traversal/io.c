@@ -44,8 +44,7 @@ enum entry {
     IS_DIALLED,
     LOOK_UP,
     PUBLISH,
-    HOLD,
-    RELEASE,
+    PORTS,
     VERIFIED,
     FIND_NODE,
     NEEDS_RELAY,
@@ -596,24 +595,14 @@ bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidat
 
 bool gn_traversal_io_searches(const struct gn_traversal_io *n)
 {
-    return io_is_live(n) ? n->config.calls->hold != NULL : n->config.searches;
+    return io_is_live(n) ? n->config.calls->ports != NULL : n->config.searches;
 }
 
-void gn_traversal_io_hold(struct gn_traversal_io *n, const struct gn_punch_packet *packet)
+bool gn_traversal_io_ports(struct gn_traversal_io *n, const struct gn_punch_request *request)
 {
-    if (io_is_live(n))
-        /* Ignore a failure, because the peer's random probes can succeed even if only some ports were opened. */
-        (void)n->config.calls->hold(n->config.ctx, packet);
-    (void)code_number(n, HOLD, hash_call(n, NULL, &packet->to, empty_slice(), 0), 0);
-}
-
-void gn_traversal_io_release(struct gn_traversal_io *n)
-{
-    if (!gn_traversal_io_searches(n))
-        return;
-    if (io_is_live(n))
-        n->config.calls->release(n->config.ctx);
-    (void)code_number(n, RELEASE, 0, 0);
+    return gn_traversal_io_searches(n) &&
+           code_number(n, PORTS, hash_call(n, NULL, &request->packet.to, empty_slice(), request->action),
+                       io_is_live(n) && n->config.calls->ports(n->config.ctx, request)) != 0;
 }
 
 void gn_traversal_io_wake(struct gn_traversal_io *n)

@@ -127,8 +127,7 @@ enum gn_traversal_meeting gn_traversal_io_meet(struct gn_traversal_io *n, const 
 bool gn_traversal_io_publish(struct gn_traversal_io *n, struct gn_slice candidates);
 /* Returns true if the node can open many ports for hole punching, so that the peer can probe random ports. */
 bool gn_traversal_io_searches(const struct gn_traversal_io *n);
-void gn_traversal_io_hold(struct gn_traversal_io *n, const struct gn_punch_packet *packet);
-void gn_traversal_io_release(struct gn_traversal_io *n);
+bool gn_traversal_io_ports(struct gn_traversal_io *n, const struct gn_punch_request *request);
 void gn_traversal_io_wake(struct gn_traversal_io *n);
 
 #endif

@@ -90,6 +90,7 @@ struct sent {
     unsigned openers, probes, guesses;
     uint16_t other_port; /* The last destination port that was not the peer's usual port. */
     uint16_t spare;      /* The spare port while it is open. */
+    struct gn_punch_limit limit;
 };
 
 static void count_sent(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
@@ -106,14 +107,23 @@ static void ignore_step(void *ctx, enum gn_traversal_what what, const struct gn_
     (void)ctx, (void)what, (void)peer, (void)via, (void)why;
 }
 
-static void ignore_release(void *ctx)
+static bool note_ports(void *ctx, const struct gn_punch_request *r)
 {
-    (void)ctx;
+    struct sent *sent = ctx;
+    if (r->action == GN_PUNCH_SEND_FROM_SPARE) {
+        assert_int_equal(r->packet.ttl, GN_PUNCH_TTL);
+        sent->spare = r->spare;
+    } else if (r->action == GN_PUNCH_CLOSE_SPARE) {
+        assert_int_equal(r->spare, sent->spare);
+        sent->spare = 0;
+    }
+    return gn_punch_attempt_admit(&sent->limit, r);
 }
+
+static const struct gn_meeting_calls calls = {.send = count_sent, .note = ignore_step, .ports = note_ports};
 
 static struct sent run_caller(bool is_trusted, gn_time_us until)
 {
-    static const struct gn_meeting_calls calls = {.send = count_sent, .note = ignore_step, .release = ignore_release};
     static const uint8_t secret[GN_PUNCH_SECRET];
     struct sent sent = {0};
     struct gn_rng rng;
@@ -126,7 +136,7 @@ static struct sent run_caller(bool is_trusted, gn_time_us until)
     gn_meeting_attempt_begin(&a, secret, true);
     gn_meeting_attempt_probe_after(&a, GN_SECONDS(6));
     while (env.now < until)
-        env.now = gn_meeting_attempt_tick(&a);
+        env.now = gn_punch_attempt_tick(&a.schedule, env.now);
     return sent;
 }
 
@@ -147,16 +157,35 @@ static void a_stranger_cannot_cause_a_port_search(void **state)
     assert_int_equal(run_caller(true, GN_TIME_NEVER).guesses, GN_PUNCH_GUESSES);
 }
 
-static void note_spare(void *ctx, uint16_t port, const struct gn_punch_packet *packet)
+static void an_attempt_cannot_end_the_port_search_of_another_attempt(void **state)
 {
-    struct sent *sent = ctx;
-    assert_true(packet ? packet->ttl == GN_PUNCH_TTL : port == sent->spare);
-    sent->spare = packet ? port : 0;
+    static const uint8_t secret[GN_PUNCH_SECRET];
+    struct sent sent = {0};
+    struct gn_rng rng;
+    struct gn_meeting_env env = {.rng = &rng,
+                                 .calls = &calls,
+                                 .ctx = &sent,
+                                 .endpoint = {.v4 = addr("81.1.1.1:1"), .ports_vary = true, .may_search = true}};
+    struct gn_meeting_attempt both[2];
+    (void)state;
+    gn_rng_init_test(&rng, 1, 0);
+    for (size_t i = 0; i < 2; i++) {
+        both[i] = (struct gn_meeting_attempt){
+            .env = &env, .endpoint = {.v4 = addr("82.1.1.1:1"), .may_search = true}, .is_trusted = true};
+        gn_meeting_attempt_begin(&both[i], secret, false);
+        gn_meeting_attempt_probe_after(&both[i], 0);
+        (void)gn_punch_attempt_tick(&both[i].schedule, GN_PUNCH_FALLBACK_AFTER);
+        assert_int_equal(both[i].schedule.is_searching, i == 0);
+    }
+    gn_punch_attempt_end(&both[1].schedule);
+    assert_true(sent.limit.is_searching);
+    gn_punch_attempt_end(&both[0].schedule);
+    assert_false(sent.limit.is_searching);
+    assert_true(gn_meeting_attempt_must_wait(&both[1]));
 }
 
 static struct sent run_between_stable_ports(bool is_caller, gn_time_us until)
 {
-    static const struct gn_meeting_calls calls = {.send = count_sent, .note = ignore_step, .spare = note_spare};
     static const uint8_t secret[GN_PUNCH_SECRET];
     struct sent sent = {0};
     struct gn_rng rng;
@@ -166,7 +195,7 @@ static struct sent run_between_stable_ports(bool is_caller, gn_time_us until)
     gn_meeting_attempt_begin(&a, secret, is_caller);
     gn_meeting_attempt_probe_after(&a, 0);
     while (env.now < until)
-        env.now = gn_meeting_attempt_tick(&a);
+        env.now = gn_punch_attempt_tick(&a.schedule, env.now);
     return sent;
 }
 
@@ -257,6 +286,7 @@ int main(void)
         cmocka_unit_test(full_mailboxes_and_rosters_keep_the_newest_entries),
         cmocka_unit_test(no_probe_reaches_the_host_before_it_has_polled),
         cmocka_unit_test(a_stranger_cannot_cause_a_port_search),
+        cmocka_unit_test(an_attempt_cannot_end_the_port_search_of_another_attempt),
         cmocka_unit_test(the_host_falls_back_to_the_spare_port_of_the_caller),
         cmocka_unit_test(the_key_of_a_long_code_depends_only_on_its_first_words),
         cmocka_unit_test(a_guest_without_the_key_cannot_void_a_long_code),
