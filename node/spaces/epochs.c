@@ -21,6 +21,7 @@
 
 #define NOTE_EPOCHS "epochs"
 #define NOTE_REJOIN "rejoin"
+#define NOTE_OFFERED "offered-epoch" /* The note is the epoch of the last ticket, as a u64. */
 #define NOTE_FORMAT 1U
 #define NOTE_NAME_MAX 32U
 #define PART ((size_t)GN_SPACE_INFO_MAX)
@@ -34,6 +35,7 @@ struct gn_epochs {
     void *owner;
     struct gn_kv_epochs set;
     uint8_t bank;
+    uint64_t offered_epoch;
     struct gn_id withheld, offered; /* Each is zero if there is none. */
     struct gn_id unsaved;           /* A record that has arrived but could not be stored, or zero. */
 };
@@ -171,6 +173,8 @@ static void load_rejoin(struct gn_epochs *ep)
     struct gn_replica_recheck *check = gn_replica_recheck(ep->replica);
     struct gn_slice note;
     struct gn_reader in;
+    if (gn_replica_note(ep->replica, &note, NOTE_OFFERED) == GN_OK && note.len == 8U)
+        ep->offered_epoch = gn_load_u64(note.data);
     if (gn_replica_note(ep->replica, &note, NOTE_REJOIN) || note.len != 1U + 2U * GN_ID_BYTES + sizeof check->former)
         return;
     gn_reader_init(&in, note);
@@ -266,9 +270,10 @@ static bool update_key_state(struct gn_epochs *ep)
     /* A member of release 0.2.0 passes a record on even to a node that the record removes. */
     const bool is_left_out =
         lacks_record(ep, &ep->withheld) || gn_kv_epochs_remove(&ep->set, gn_host_id(ep->env->host));
-    const enum gn_replica_key_state state = is_left_out                      ? GN_REPLICA_KEY_WITHHELD
-                                            : lacks_record(ep, &ep->unsaved) ? GN_REPLICA_KEY_AWAITED
-                                                                             : GN_REPLICA_KEY_CURRENT;
+    const bool is_behind = lacks_record(ep, &ep->unsaved) || ep->offered_epoch > gn_replica_ticket(ep->replica)->epoch;
+    const enum gn_replica_key_state state = is_left_out ? GN_REPLICA_KEY_WITHHELD
+                                            : is_behind ? GN_REPLICA_KEY_AWAITED
+                                                        : GN_REPLICA_KEY_CURRENT;
     gn_replica_set_key_state(ep->replica, state);
     return was_current != (state == GN_REPLICA_KEY_CURRENT);
 }
@@ -387,20 +392,29 @@ bool gn_epochs_is_removed_by(const struct gn_kv_epochs *set, const struct gn_id 
     return gn_kv_epochs_remove(set, device) && gn_kv_epochs_find(set, GN_KV_EPOCH_SUPERSEDED, mark.b);
 }
 
+/* A ticket with a later epoch suspends the old key. That number has no signature, so the next ticket replaces it. */
+static enum gn_err note_offered_epoch(struct gn_epochs *ep, uint64_t epoch)
+{
+    uint8_t note[8];
+    if (epoch == ep->offered_epoch)
+        return GN_OK;
+    ep->offered_epoch = epoch;
+    if (update_key_state(ep))
+        ep->changed(ep->owner, NULL, true);
+    gn_store_u64(note, epoch);
+    return gn_replica_set_urgent_note(ep->replica, NOTE_OFFERED, gn_slice_of(note, sizeof note));
+}
+
 enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *ticket)
 {
     const struct gn_kv_ticket *ours = gn_replica_ticket(ep->replica);
-    if (ticket->epoch == 0 && ours->epoch == 0)
-        return GN_OK;
+    const enum gn_err err = note_offered_epoch(ep, ticket->epoch);
+    if (err || (ticket->epoch == 0 && ours->epoch == 0))
+        return err;
     if (ticket->epoch >= ours->epoch && !gn_hash_equal(ticket->read_key, ours->read_key, sizeof ours->read_key)) {
         memcpy(ep->offered.b, ticket->read_key, sizeof ticket->read_key);
-        /* The ticket reveals a rekey. It has no signature, so a restart ends this suspension of the old key. */
-        const bool suspends =
-            ticket->epoch > ours->epoch && gn_replica_key_state(ep->replica) == GN_REPLICA_KEY_CURRENT;
-        if (suspends || gn_epochs_is_removed(ep))
+        if (gn_epochs_is_removed(ep))
             gn_replica_set_key_state(ep->replica, GN_REPLICA_KEY_AWAITED);
-        if (suspends)
-            ep->changed(ep->owner, NULL, true);
     }
     if (ticket->can_write || ticket->is_owner)
         gn_replica_check_again(ep->replica);
