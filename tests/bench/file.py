@@ -265,7 +265,7 @@ def make_source(folder):
 
 
 def main():
-    base = "/dev/shm" if shutil.disk_usage("/dev/shm").free > 7 * MIB << 20 else None
+    base = "/dev/shm" if "TMPDIR" not in os.environ and shutil.disk_usage("/dev/shm").free > 7 * MIB << 20 else None
     folder = pathlib.Path(tempfile.mkdtemp(prefix="gn-bench-", dir=base))
     if base:
         tempfile.tempdir = base  # the nodes' folders too

@@ -8,6 +8,7 @@ The data folders are in memory, because the members would otherwise wait for one
 import argparse
 import contextlib
 import json
+import os
 import pathlib
 import resource
 import selectors
@@ -190,7 +191,7 @@ def main() -> int:
     if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3:
         parser.error("expected at least 3 minutes and 3 members")
     libswarm.PROGRAM = args.program
-    tempfile.tempdir = "/dev/shm"
+    tempfile.tempdir = os.environ.get("TMPDIR", "/dev/shm")
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     report = Report(args.json)
