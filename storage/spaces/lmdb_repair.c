@@ -304,7 +304,7 @@ static bool has_unknown_loss(const struct repair *r)
 /* A watcher may hold the change number of a lost log record, so more numbers are skipped than a log can contain. */
 static enum gn_err derive_rows(struct repair *r)
 {
-    const uint64_t lost_changes = may_lack_commits(r) ? UINT64_C(1) << 22U : 0;
+    const uint64_t lost_changes = may_lack_commits(r) || has_unknown_loss(r) ? UINT64_C(1) << 22U : 0;
     enum gn_err err = each_row(r, GN_SPACE_CHANGES, 0, index_entry_row);
     if (!err)
         err = each_row(r, GN_SPACE_ENTRIES, 0, check_place_row);
