@@ -18,7 +18,7 @@
 #define NAME_MAX_SHOWN 160U
 
 struct rekey {
-    bool readmits;
+    bool skips_removed;
     struct gn_cli *cli;
     const char *group; /* "kv space" or "folder". */
     const char *id;
@@ -298,7 +298,7 @@ static int post_rekey(const struct rekey *r, json_t **report, json_t *with, bool
     json_t *body =
         json_pack("{s:O,s:O,s:b,s:b}", "without", r->without, "with", with, "exact", exact, "dry_run", dry_run);
     int code = gn_cli_rekey_add_options(r->cli, body);
-    if (!code && exact && !r->readmits && json_object_set_new(body, "skip_removed", json_true()) != 0)
+    if (!code && exact && r->skips_removed && json_object_set_new(body, "skip_removed", json_true()) != 0)
         code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     if (!code)
         code = gn_cli_folder_post(r->cli, r->target, json_incref(body), report);
@@ -369,7 +369,10 @@ static int run_rekey(struct gn_cli *cli, const char *group, const char *collecti
     if (!code)
         code = gn_cli_collect_devices(cli, r.with, json_object_get(state, "members"), "with");
     if (!code && changes) {
-        r.readmits = names_non_member(r.with, json_object_get(state, "members"));
+        const json_t *members = json_object_get(state, "members");
+        /* A running node of 0.2.0 reports no admissions, and rejects `skip_removed`. */
+        r.skips_removed =
+            json_object_get(json_array_get(members, 0), "admission") && !names_non_member(r.with, members);
         code = carry_out_rekey(&r);
     } else if (!code) {
         gn_cli_rekey_label_roles(cli, json_object_get(state, "members"), id);
