@@ -11,9 +11,10 @@ import pathlib
 import random
 import shutil
 import subprocess
+import tempfile
 
 from libnat import HERE
-from libswarm import check
+from libswarm import check, wait_for
 
 PORT = 6881
 BOOTSTRAP_NODES = 3
@@ -88,9 +89,10 @@ class Mainline:
 
     `bootstrap` and `bootstrap6` list the HOST:PORT addresses of nodes that stay alive, and `options` has the matching options of
     ghostnet. libtorrent keeps its limits, and removes dead nodes from its tables within about 15 minutes. The implementation
-    "bittorrent-dht" has no IPv6, and does not report the client's address."""
+    "bittorrent-dht" has no IPv6, and does not report the client's address. `aria2` is the number of additional aria2 nodes, which
+    have random ids, store no items and do not report the client's address."""
 
-    def __init__(self, lab, nodes=40, dead=0, ipv6=False, implementation="libtorrent", seed=1):
+    def __init__(self, lab, nodes=40, dead=0, ipv6=False, implementation="libtorrent", seed=1, aria2=0):
         check(8 <= nodes <= 250 and 0 <= dead <= 70, "expected 8 to 250 nodes, of which at most 70% are dead")
         self.lab, self.ipv6, self.implementation = lab, ipv6, implementation
         self.addresses = [addresses_of(number, ipv6) for number in range(nodes)]
@@ -98,7 +100,8 @@ class Mainline:
         self.bootstrap = [f"{addresses[0]}:{PORT}" for addresses in self.addresses[:BOOTSTRAP_NODES]]
         self.bootstrap6 = [f"[{addresses[1]}]:{PORT}" for addresses in self.addresses[:BOOTSTRAP_NODES] if ipv6]
         self.options = [word for address in self.bootstrap + self.bootstrap6 for word in ("--mainline-bootstrap", address)]
-        self.process = None
+        self.aria2 = [addresses_of(nodes + number, False)[0] for number in range(aria2)]
+        self.process, self.others, self.folder = None, [], None
 
     def __enter__(self):
         reason = why_no_mainline(self.implementation)
@@ -107,21 +110,37 @@ class Mainline:
         shell(self.lab, "inet", "nft", "-f", "-", text=NO_QUERIES_BETWEEN_HOMES)
         if self.ipv6:
             connect_ipv6(self.lab, "dht", "2a40:1")
-        every = [address for addresses in self.addresses for address in addresses]
+        every = [address for addresses in self.addresses for address in addresses] + self.aria2
         ip(self.lab, "dht", *(f"addr add {address} dev wan{' nodad' if ':' in address else ''}" for address in every))
         ip(self.lab, "inet", *(f"route add {address} via {'2a40:1::2' if ':' in address else GATEWAY}" for address in every))
         self.process = self.lab.popen("dht", *command_of(self.implementation), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         try:
             self.request({"port": PORT, "nodes": self.addresses, "dead": self.dead})
             self.silence(self.dead)
+            for address in self.aria2:
+                self.start_aria2(address)
         except BaseException:
             self.__exit__()
             raise
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.communicate()
+        for process in self.process, *self.others:
+            process.kill()
+            process.communicate()
+        if self.folder:
+            shutil.rmtree(self.folder)
+
+    def start_aria2(self, address: str) -> None:
+        """aria2 has no built-in bootstrap host. It runs a DHT node only during a download, so it waits for a torrent that does not exist."""
+        self.folder = self.folder or tempfile.mkdtemp(prefix="ghostnet-aria2-")
+        self.others.append(self.lab.popen(
+            "dht", "aria2c", "--no-conf", "--quiet", "--disable-ipv6",
+            f"--interface={address}", f"--dht-listen-port={PORT}", f"--dht-entry-point={self.bootstrap[0]}",
+            f"--dht-file-path={self.folder}/{address}", f"--dir={self.folder}", f"magnet:?xt=urn:btih:{random.randbytes(20).hex()}"))
+        sockets = [*self.lab.inside("dht"), "ss", "-Huan", "src", f"{address}:{PORT}"]
+        wait_for("the DHT port of aria2", lambda: subprocess.check_output(sockets), 30)
+        self.request({"introduce": address})
 
     def request(self, message):
         print(json.dumps(message), file=self.process.stdin, flush=True)

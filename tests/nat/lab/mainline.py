@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""mainline.py - homes that meet through a private Mainline DHT of libtorrent nodes: ./dev nat mainline
+"""mainline.py - homes that meet through a private Mainline DHT of libtorrent and aria2 nodes: ./dev nat mainline
 
 Without a NAME, all checks run, which takes about 20 minutes."""
 import argparse
@@ -59,7 +59,7 @@ def every_pair_that_can_be_punched_transfers_a_file():
 
     def run(pair):
         types = pair.split("/")
-        with Homes(pair, nodes=24) as homes:
+        with Homes(pair, nodes=24, aria2=2) as homes:
             if set(types) <= VARYING:
                 alice, bob = homes.machine("a"), homes.machine("b")
                 _, code = alice.host("send", "--internet", "--text", "hello")
@@ -73,6 +73,45 @@ def every_pair_that_can_be_punched_transfers_a_file():
                 check(not pairs[pair] and "clash" in types and "port was not found" in str(error), str(error))
                 return "the port search failed"
     return for_all(list(pairs), run)
+
+
+def lookups_pass_through_aria2_nodes() -> str:
+    with Homes("portres/portres/portres", nodes=16, aria2=12) as homes:
+        packets = homes.capture("a")
+        homes.dht.options = [word for address in homes.dht.aria2[:3] for word in ("--mainline-bootstrap", f"{address}:6881")]
+        host, *callers = [homes.node(name, *ON) for name in "abc"]
+        wait_until_published(host, *callers)
+        for caller in callers:
+            fetch(homes, host, caller, caller.host)
+        homes.send()
+        responders = {".".join(map(str, packet[12:16])) for packet in packets() if packet.endswith(b"1:y1:re")} & set(homes.dht.aria2)
+        check(len(responders) > 3, f"expected responses from more aria2 nodes than the bootstrap hosts, got {responders}")
+        return f"{len(responders)} aria2 nodes responded"
+
+
+def codes_and_nodes_of_release_0_2_0_meet_in_both_directions() -> str:
+    old = os.environ.get("GN_OLD_PROGRAM")
+    if not old:
+        return "SKIPPED: GN_OLD_PROGRAM is not set"
+
+    def run(case: str) -> str:
+        pair, old_host = case.split(", old ")
+        needs_relay = pair == "symmetric/symmetric"
+        with Homes(pair, pubs=int(needs_relay), nodes=24, aria2=2) as homes:
+            if needs_relay:
+                volunteer = homes.node("pub1", "--public", "volunteer")
+                wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
+            alice, bob = (homes.machine(host, "mainline = on\n") for host in "ab")
+            (alice if old_host == "a" else bob).program = old
+            sender, code = alice.host("send", "--internet", "--text", "hello")
+            check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
+            alice.ends(sender)
+            if "symmetric" in pair:
+                return "by code"
+            start_node(bob)
+            bob.run("connect", start_node(alice), "--timeout", "45s")
+            return "by code and by id"
+    return for_all([f"{pair}, old {host}" for pair in ("portres/clash", "portres/symmetric", "symmetric/symmetric") for host in "ab"], run)
 
 
 def one_volunteer_connects_the_other_pairs():
@@ -393,6 +432,7 @@ if __name__ == "__main__":
     sys.argv[1:] = options.names
     main(*TESTS, paired_nodes_meet_and_mainline_sees_no_id_or_code, pairing_saves_the_mainline_options,
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
+         lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
          a_punched_hole_does_not_make_a_member_public, members_join_through_a_public_member,

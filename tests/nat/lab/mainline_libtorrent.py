@@ -79,6 +79,10 @@ def main():
         request = json.loads(line)
         if "get" in request:
             response = {"seq": await_item(live[-1], request["get"], request["seq"])}
+        elif "introduce" in request:
+            for node in live:
+                node.add_dht_node((request["introduce"], network["port"]))
+            response = {}
         else:
             each = [counters_of(node) for node in live]
             response = {name: sum(counters[name] for counters in each) for name in each[0]}
