@@ -279,7 +279,7 @@ static int cmd_status(struct gn_cli *cli)
     json_t *info = NULL, *nat = NULL, *limits = NULL;
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
                               &info);
-    if (!code && !cli->json)
+    if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
                               &nat);
     if (!code && !cli->json) {
@@ -293,8 +293,10 @@ static int cmd_status(struct gn_cli *cli)
     if (!code && cli->json)
         (void)json_object_set_new(info, "gateway", gn_cli_gateway(cli));
     if (code || cli->json) {
+        (void)json_object_set(info, "mainline", json_object_get(nat, "mainline"));
         if (!code)
             gn_cli_print_json(info);
+        json_decref(nat);
         json_decref(info);
         return code;
     }
