@@ -146,7 +146,7 @@ static void send_from_all(struct gn_traversal_ports *p, const struct gn_punch_pa
     GN_LIST_FOR (n, &p->ports) {
         const struct port *port = GN_CONTAINER_OF(n, struct port, node);
         if (is_search_port(port))
-            gn_uv_udp_send_now(port->udp, &packet->to, 0, packet->bytes, sizeof packet->bytes);
+            gn_uv_udp_send_now(port->udp, &packet->to, packet->ttl, packet->bytes, sizeof packet->bytes);
     }
 }
 

@@ -14,6 +14,9 @@
 #define SEARCH_RETRY GN_MS(500)
 #define SEARCH_LEAST GN_SECONDS(10) /* No search starts with less than this time left in its attempt. */
 #define HOLD_EVERY GN_SECONDS(3)
+/* The held ports first use a low TTL, so that the peer's router keeps its port. Later probes also open a distant NAT.
+ */
+#define LOW_TTL_HOLDS 3U
 
 bool gn_punch_attempt_admit(struct gn_punch_limit *limit, const struct gn_punch_request *request)
 {
@@ -64,7 +67,7 @@ static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action
                                        .has_succeeded = gn_addr_same_ip(&a->punch.found, &a->plan.targets[0])};
 
     gn_punch_probe(&a->punch, &request.packet, &a->plan.targets[0]);
-    request.packet.ttl = action == GN_PUNCH_SEND_FROM_SPARE ? GN_PUNCH_TTL : 0;
+    request.packet.ttl = a->holds < LOW_TTL_HOLDS ? GN_PUNCH_TTL : 0;
     return a->plan.calls->ports(a->plan.owner, &request);
 }
 
@@ -166,6 +169,7 @@ void gn_punch_attempt_begin(struct gn_punch_attempt *a, const struct gn_punch_pl
     a->plan = *plan;
     a->is_active = true;
     a->has_heard = false;
+    a->holds = 0;
     a->ends_at = GN_TIME_NEVER;
     if (plan->is_initiator)
         send_openers(a, now);
@@ -199,6 +203,7 @@ gn_time_us gn_punch_attempt_tick(struct gn_punch_attempt *a, gn_time_us now)
         start_fallback(a, now);
     if (now >= a->hold_at) {
         (void)request_ports(a, GN_PUNCH_SEND_FROM_ALL, now);
+        a->holds++;
         a->hold_at = gn_time_add(now, HOLD_EVERY);
     }
     while (gn_punch_next(&a->punch, &packet, now))

@@ -73,6 +73,7 @@ struct gn_punch_attempt {
     struct gn_punch_plan plan;
     struct gn_punch punch;
     bool is_active, is_searching, has_spare, has_heard;
+    unsigned holds; /* Number of times that the held ports have sent a probe. */
     gn_time_us opener_at, probe_at, fallback_at, hold_at, ends_at;
 };
 

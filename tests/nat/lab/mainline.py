@@ -66,12 +66,7 @@ def every_pair_that_can_be_punched_transfers_a_file():
                 began = time.monotonic()
                 bob.run("receive", code, "--yes", code=1, text="both routers use a different port")
                 return f"impossible, as reported after {time.monotonic() - began:.1f} s"
-            try:
-                return f"{homes.send()[1]:.1f} s"
-            except Failure as error:
-                # The probes of a port search make a `clash` router change its own ports.
-                check(not pairs[pair] and "clash" in types and "port was not found" in str(error), str(error))
-                return "the port search failed"
+            return f"{homes.send()[1]:.1f} s"
     return for_all(list(pairs), run)
 
 
