@@ -2,6 +2,7 @@
 #include "node/spaces/page.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/os_clock.h"
 #include "base/utf8.h"
@@ -126,9 +127,10 @@ enum gn_err gn_page_scan(struct gn_api_call *call, struct gn_replica *replica, c
             return err;
         if (!err && gn_kv_entry_is_live(&e, wall) && gn_utf8_is_text(row.key.data, row.key.len))
             gn_api_part(call, &row.key);
-        const uint64_t low = gn_load_u64(row.place + 8) + 1U;
-        gn_store_u64(from, gn_load_u64(row.place) + (low == 0));
-        gn_store_u64(from + 8, low);
+        memcpy(from, row.place, sizeof from);
+        err = GN_E_NOT_FOUND;
+        if (!gn_sync_next_place(from))
+            break;
     }
     if (err && err != GN_E_NOT_FOUND)
         return err;

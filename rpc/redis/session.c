@@ -5,12 +5,13 @@
  */
 #include "rpc/redis/session.h"
 
+#include "base/os_clock.h"
 #include "rpc/redis/subscriber.h"
 
 #define ANONYMOUS_BYTES_MAX 16384U /* The limit on input and on output before authentication. */
-#define GROUP_KEYS 512U            /* A group accepts no further command when it has this many writes. */
+#define GROUP_MAX 512U             /* A group is complete when it has this many writes or commands. */
 #define GROUP_BYTES ((size_t)1 << 20)
-#define TURN_COMMANDS 1024U /* After this many commands, the session lets the event loop do other work. */
+#define TURN_TIME GN_MS(5) /* After this time, the session lets the event loop do other work. */
 
 struct transaction {
     enum { NO_TRANSACTION, QUEUING, REJECTED } state;
@@ -279,8 +280,8 @@ static bool extend_group(struct gn_redis_session *s)
     s->group_size += request->size;
     if (request->len > 0)
         run_request(s, command, gn_slice_of(next, request->size));
-    return is_batched && s->repeats == 0 && c->batch.len > 0 && c->batch.len < GROUP_KEYS && !c->batch.error[0] &&
-           s->group_len < TURN_COMMANDS && c->batch.bytes + c->reply.bytes.len < GROUP_BYTES;
+    return is_batched && s->repeats == 0 && c->batch.len > 0 && c->batch.len < GROUP_MAX && !c->batch.error[0] &&
+           s->group_len < GROUP_MAX && c->batch.bytes + c->reply.bytes.len < GROUP_BYTES;
 }
 
 static void start_group(struct gn_redis_session *s)
@@ -340,7 +341,8 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
         s->call.gone = true;
         s->call.cancel(&s->call);
     }
-    for (size_t count = 0; s->state == GN_REDIS_READY; count++) {
+    const gn_time_us turn_end = gn_os_clock_now() + TURN_TIME;
+    while (s->state == GN_REDIS_READY) {
         if (s->group_len > 0)
             finish_group(s);
         if (is_revoked)
@@ -348,7 +350,7 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
         if (is_revoked || s->is_ending || s->output.overflow || s->subscriber.has_ended) {
             gn_redis_subscriber_clear(&s->subscriber);
             s->state = GN_REDIS_ENDED;
-        } else if (count == TURN_COMMANDS) {
+        } else if (gn_os_clock_now() > turn_end) {
             s->wake(s->owner);
         } else if (has_output_space(s)) {
             start_group(s);

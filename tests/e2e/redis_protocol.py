@@ -138,6 +138,24 @@ def tokens_keep_their_limits() -> None:
         swarm.drain()
 
 
+def a_missing_replica_is_not_reported_as_missing_keys() -> None:
+    with Swarm(LISTEN) as swarm:
+        owner, node = swarm.start(2)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        ticket = owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "read"})["ticket"]
+        client, watcher = (Client(owner.redis, space, token_of(owner)) for _ in range(2))
+        watcher.call("PSUBSCRIBE *")
+        owner.json("DELETE", f"/v1/spaces/{space}", expect=(200, 204))
+        check(b"has left" in watcher.input.read(), "the subscriber was not disconnected")
+        client.refuses("GET a", "has left")
+        owner.stop()
+        node.json("POST", "/v1/spaces", {"ticket": ticket})
+        client = Client(node.redis, space, token_of(node))
+        for command in "GET a", "DEL a", "KEYS *", "SCAN 0":
+            client.refuses(command, "LOADING")
+        client.refuses("SET a 1", "read-only")
+
+
 def bad_commands_fail_alone_and_give_the_reason() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
@@ -180,6 +198,7 @@ def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
         for command, event in ("SET k 1", b"set"), ("DEL k", b"del"):
             writer.call(command)
             check(watcher.read() == [b"message", b"__keyspace@0__:k", event], f"the notification of {command}")
+        watcher = connect(b)
         watcher.call("PSUBSCRIBE __keyevent@*__:expired")
         writer.expect("SET brief 1 PX 1", OK)
         check(watcher.read()[2:] == [b"__keyevent@0__:expired", b"brief"], "the notification of the expiry")
@@ -226,4 +245,4 @@ def express_keeps_its_sessions_when_a_member_is_killed() -> str:
 if __name__ == "__main__":
     main(random_commands_get_the_replies_of_a_real_redis, real_clients_need_only_an_address_and_credentials, tokens_keep_their_limits,
          bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
-         express_keeps_its_sessions_when_a_member_is_killed)
+         a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
