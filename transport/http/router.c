@@ -33,6 +33,10 @@ static bool is_param(struct gn_slice segment)
 static bool shape_fits(struct gn_slice raw[GN_ROUTER_PARAMS_MAX], size_t *raw_len, const char *pattern,
                        struct gn_slice path)
 {
+    /* Most routes of a large table differ from the path within a few bytes. */
+    for (size_t i = 0; pattern[i] && pattern[i] != '{'; i++)
+        if (i == path.len || path.data[i] != (uint8_t)pattern[i])
+            return false;
     struct gn_slice p = gn_slice_of(pattern, strlen(pattern));
     struct gn_slice want;
     struct gn_slice have;
