@@ -193,7 +193,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
                            .writer = *gn_replica_identity(replica),
                            .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
                            .is_grouped = gn_replica_writes_groups(replica),
-                           .bytes = gn_alloc_zeroed(env->alloc, 1, cap),
+                           .bytes = gn_alloc_resize(env->alloc, NULL, cap),
                            .bytes_cap = cap};
     gn_sodium_crypto_init(&b->crypto, &b->writer);
     err = b->items && b->bytes ? GN_OK : GN_E_NO_MEMORY;

@@ -198,8 +198,7 @@ void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wan
 {
     GN_CHECK(log->fd >= 0);
     /* Many small batches use a block each, and would be slower if the file had to grow again in each epoch. */
-    const size_t blocks = (log->number * GN_WAL_BLOCK / STEP + 1U) * STEP;
-    const size_t kept = blocks < GN_SPACE_LOG_MIN ? blocks : GN_SPACE_LOG_MIN;
+    const size_t kept = (log->number * GN_WAL_BLOCK / STEP + 1U) * STEP;
     const bool keeps_size = log->allocated > 0 && log->allocated <= kept;
     gn_buffer_fini(&log->records, log->alloc);
     log->epoch = epoch;
