@@ -217,7 +217,7 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
     struct space *sp = need_open_space(s, call, &req->space);
     if (!sp)
         return;
-    (void)gn_spaces_store_commit(s->store);
+    gn_replica_commit_key(sp->replica, req->key);
     enum gn_err err = gn_replica_get(sp->replica, &e, req->key);
     if (err == GN_E_NOT_FOUND)
         gn_api_fail(call, err, "no such key");

@@ -328,6 +328,18 @@ enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struc
     return GN_OK;
 }
 
+void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name)
+{
+    uint8_t hidden[GN_KV_ENTRY_KEY_MAX], place[GN_KV_PLACE];
+    struct gn_space_entry row;
+    struct gn_slice key;
+    if (!gn_spaces_store_in_batch(r->store) || gn_sealing_hide_name(cipher_of(r), hidden, &key, name))
+        return;
+    gn_kv_entry_place(place, &r->ticket.space, key, &r->crypto);
+    if (gn_lmdb_space_get(r->store->db, &row, r->number, place) || row.change > gn_spaces_store_last_durable(r->store))
+        (void)gn_spaces_store_commit(r->store);
+}
+
 enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name)
 {
     uint8_t hidden[GN_KV_ENTRY_KEY_MAX];

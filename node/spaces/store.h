@@ -167,6 +167,9 @@ GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_gr
 /* Returns the number of entries, including tombstones. Sets `*mark` to a fingerprint that is the same for equal
  * replicas. */
 uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark);
+/* Commits the open batch, unless the entry for `name` is already on disk. Readers must see only durable entries, but a
+ * commit for every read would keep concurrent writes from sharing one. */
+void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name);
 /* Reads and decrypts the entry for `name`. Returns GN_E_NOT_FOUND if there is none. Returns GN_E_AUTH if the value
  * cannot be decrypted, in which case the other fields of `*out` are valid. */
 GN_MUST_CHECK enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name);

@@ -249,6 +249,19 @@ static void a_group_stays_provable_when_an_expired_entry_is_discarded(void **sta
     assert_int_equal(check_groups(0), 1);
 }
 
+static void a_read_closes_the_open_group_only_if_its_key_is_in_the_batch(void **state)
+{
+    static struct gn_api_call write = {.finish = spaces_ignore}, read = {.finish = spaces_ignore};
+    struct gn_spaces *spaces = sw.members[0].spaces;
+    (void)state;
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "old", "1"), GN_OK);
+    gn_spaces_write(spaces, &write, &(struct gn_api_kv_write){.space = space, .key = gn_slice_str("new")}, false);
+    gn_spaces_get(spaces, &read, &(struct gn_api_kv_key){.space = space, .key = gn_slice_str("old")});
+    assert_true(gn_spaces_store_in_batch(gn_replica_store(replica(0))));
+    gn_spaces_get(spaces, &read, &(struct gn_api_kv_key){.space = space, .key = gn_slice_str("new")});
+    assert_false(gn_spaces_store_in_batch(gn_replica_store(replica(0))));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -256,6 +269,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_revoked_writer_cannot_reveal_the_rest_of_a_group, start, end),
         cmocka_unit_test_setup_teardown(a_group_with_a_wrong_signature_stores_nothing, start, end),
         cmocka_unit_test_setup_teardown(a_group_stays_provable_when_an_expired_entry_is_discarded, start, end),
+        cmocka_unit_test_setup_teardown(a_read_closes_the_open_group_only_if_its_key_is_in_the_batch, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
