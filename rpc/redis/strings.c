@@ -2,7 +2,7 @@
 #include "base/os_clock.h"
 #include "rpc/redis/command.h"
 
-#define PAST 1U /* Stands for any expiry time that has already passed. */
+#define PAST 1U /* Represents any expiry time that has already passed. */
 #define READ GN_REDIS_BATCHED
 #define WRITE (GN_REDIS_BATCHED | GN_REDIS_WRITES)
 
