@@ -1,13 +1,13 @@
 # A private network of ghostnet nodes that share a space. The manual's recipe "Deploy a fleet" has the details.
 #
 #   ghostnet secrets keys
-#   KEYS_UID=$(id -u) NODES=30 docker compose up -d --scale node=29
+#   KEYS_UID=$(id -u) NODES=30 docker compose up -d --scale node=28
 name: ghostnet
 
 x-settings: &settings
   GHOSTNET_SET_NETWORK: team
   GHOSTNET_SET_NETWORK_KEY: /run/secrets/network.key
-  GHOSTNET_SET_BOOTSTRAP: owner:4747,node:4747
+  GHOSTNET_SET_BOOTSTRAP: owner:4747,keeper:4747,node:4747
   GHOSTNET_SET_API: 0.0.0.0:4780
   GHOSTNET_SET_API_TOKEN: /run/secrets/api.token
   GHOSTNET_SET_API_READ_TOKEN: /run/secrets/read.token
@@ -19,6 +19,7 @@ x-service: &service
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped
+  stop_grace_period: 10s # Podman otherwise kills the node immediately.
 
 services:
   owner:
@@ -28,14 +29,22 @@ services:
       <<: *settings
       GHOSTNET_SET_IDENTITY: /run/secrets/identity.key
       GHOSTNET_SET_JOIN_SPACE: /run/secrets/owner.ticket
-      GHOSTNET_SET_FOUNDERS: ${NODES:-3} # The number of nodes, including the owner.
+      GHOSTNET_SET_FOUNDERS: ${NODES:-3} # The number of nodes, including the owner and the keeper.
     secrets: [network.key, api.token, read.token, identity.key, owner.ticket]
     volumes: [owner:/data]
 
+  keeper: # Only named volumes survive `down`. This node keeps the writes that arrive while the owner is not running.
+    <<: *service
+    container_name: ${COMPOSE_PROJECT_NAME}-keeper
+    environment:
+      <<: *settings
+      GHOSTNET_SET_JOIN_SPACE: /run/secrets/write.ticket
+    secrets: [network.key, api.token, read.token, write.ticket]
+    volumes: [keeper:/data]
+
   node:
     <<: *service
-    scale: 2
-    depends_on: [owner] # The owner stops last, because only its volume survives `down`.
+    depends_on: [owner, keeper] # The nodes with named volumes stop last.
     environment:
       <<: *settings
       GHOSTNET_SET_JOIN_SPACE: /run/secrets/write.ticket
@@ -45,6 +54,7 @@ services:
 
 volumes:
   owner:
+  keeper:
 
 secrets:
   network.key: {file: keys/network.key}

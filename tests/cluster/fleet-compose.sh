@@ -13,3 +13,9 @@ scale() { deploy "$1"; }
 
 [[ $(docker run --rm --network none ghostnet:1 version) = ghostnet* ]] || fail "the image does not run other commands"
 run_fleet Compose /run/containers/networks/aardvark-dns/ghostnet_default
+
+docker stop "$owner" >>/var/log/deploy.log
+on "$(nodes | grep node | head -n 1)" kv put -q fleet/last last --wait 2 >>/var/log/deploy.log
+echo last >>acknowledged
+{ docker compose down && deploy "$count"; } >>/var/log/deploy.log
+expect_no_loss

@@ -6,7 +6,7 @@
 count=${GN_NODES:-4}
 wipe() {
     ssh "$1" 'systemctl stop ghostnet && rm -r /var/lib/ghostnet/*'
-    [ "$1" != host1 ] || ssh "$1" install -o ghostnet -m 600 /dev/stdin /var/lib/ghostnet/identity.key <keys/identity.key
+    [ "$1" != host1 ] || ssh "$1" install -o ghostnet -m 600 /dev/stdin /var/lib/ghostnet/identity.key <keys/host1.key
 }
 restart_in_turn() { for node in $(nodes); do ssh "$node" 'systemctl restart ghostnet && systemctl reload ghostnet'; done; }
 scale() {
