@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "cli/commands/table.h"
+#include "cli/crash.h"
 #include "cli/sim/cli_sim.h"
 
 /* The container image starts the program as ghostnet-container. Arguments without a command then go to `run`. */
@@ -17,6 +18,7 @@ static bool implies_run(int argc, char **argv)
 int main(int argc, char **argv)
 {
     struct gn_cli_table table;
+    gn_cli_crash_report(argc, argv);
     gn_cli_table_init(&table, gn_cli_sim_commands);
     if (!implies_run(argc, argv))
         return gn_cli_main(argc, argv, table.commands, GN_COMMIT);

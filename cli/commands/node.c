@@ -14,6 +14,7 @@
 #include "cli/commands/replicas.h"
 #include "cli/commands/roots.h"
 #include "cli/commands/run_save.h"
+#include "cli/crash.h"
 #include "cli/os_compat.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
@@ -63,6 +64,7 @@ static int cmd_run(struct gn_cli *cli)
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
     int code = GN_EXIT_DONE;
+    gn_cli_crash_watch(cli->data_dir);
     for (struct gn_daemon_restart restart = {.is_requested = true}; restart.is_requested && !code;) {
         code = gn_cli_load_config(cli, &s.config);
         if (!code && gn_cli_value(cli, "save"))

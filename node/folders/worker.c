@@ -178,11 +178,14 @@ static void on_worker_async(uv_async_t *async)
     uv_close((uv_handle_t *)async, on_worker_closed);
 }
 
-/* Starts the thread with all signals blocked, so that they reach the threads that handle them. */
+/* Starts the thread with signals blocked, so that they reach the threads that handle them. A blocked memory fault would
+ * bypass the handler for crashes. */
 static int create_thread(struct gn_folders_worker *w)
 {
     sigset_t all, before;
     (void)sigfillset(&all);
+    (void)sigdelset(&all, SIGSEGV);
+    (void)sigdelset(&all, SIGBUS);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     const int rc = pthread_create(&w->thread, NULL, run_worker, w);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
