@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
+#include "base/map.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/utf8.h"
@@ -345,12 +346,15 @@ static void run_command(struct gn_folders_driver *d, struct gn_folders_message *
 struct survey {
     struct gn_folders_driver *driver;
     struct gn_slice only;
+    struct gn_map unpublished; /* The ids of the paths that were listed because of a problem. */
 };
 
 static void list_unsent(void *data, const char *path, const struct gn_folder_root *root, uint64_t length)
 {
     const struct survey *s = data;
-    if (gn_folder_path_within_any(path, s->only) || (s->only.len > 0 && gn_folder_path_is_rules(path)))
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    if (gn_map_get(&s->unpublished, &id) || gn_folder_path_within_any(path, s->only) ||
+        (s->only.len > 0 && gn_folder_path_is_rules(path)))
         return;
     struct gn_folders_message *m = send_request(s->driver, GN_FOLDERS_UNSENT, root->b, gn_slice_str(path));
     if (m)
@@ -370,22 +374,29 @@ static void list_deletion(void *data, const char *path, bool is_published)
 
 static void list_unpublished(void *data, const struct gn_folder_problem *p)
 {
-    if (p->reason == GN_FOLDER_BUSY || p->reason == GN_FOLDER_LOCAL_CHANGE || p->reason == GN_FOLDER_UNREADABLE)
-        list_unsent(data, p->path, &(struct gn_folder_root){{0}}, 0);
+    struct survey *s = data;
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(p->path));
+    void *unused;
+    if (p->reason != GN_FOLDER_BUSY && p->reason != GN_FOLDER_LOCAL_CHANGE && p->reason != GN_FOLDER_UNREADABLE)
+        return;
+    list_unsent(s, p->path, &(struct gn_folder_root){{0}}, 0);
+    s->driver->lost_message |= gn_map_add(&s->unpublished, &unused, &id) == GN_E_NO_MEMORY;
 }
 
 static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m)
 {
-    struct survey s = {d, gn_slice_of(m->data, m->len)};
+    struct survey s = {.driver = d, .only = gn_slice_of(m->data, m->len)};
     struct gn_folder_status status;
     gn_folders_driver_status(d, &status);
-    m->err = status.state == GN_FOLDER_SCANNING
-                 ? GN_E_CHANGED
-                 : gn_folder_engine_undelivered(d->engine, m->number != 0, list_unsent, &s);
+    gn_map_init(&s.unpublished, d->alloc, sizeof(struct gn_folder_path_id), 0, 0);
+    m->err = GN_E_CHANGED;
+    if (status.state != GN_FOLDER_SCANNING) {
+        gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
+        m->err = gn_folder_engine_undelivered(d->engine, m->number != 0, list_unsent, &s);
+    }
     if (!m->err && s.only.len > 0)
         m->err = gn_folder_engine_deletions(d->engine, list_deletion, &s);
-    if (!m->err)
-        gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
+    gn_map_fini(&s.unpublished);
     gn_list_push_back(d->out, &m->node);
 }
 
@@ -560,6 +571,10 @@ void gn_folders_driver_free(struct gn_folders_driver *d)
     for (struct gn_folders_message *m; (m = gn_folders_message_pop(&d->backlog));)
         gn_alloc_free(d->alloc, m);
     gn_buffer_fini(&d->keys, d->alloc);
+    if (d->loaded && !gn_lmdb_folder_is_damaged(d->db)) {
+        gn_folders_watch_read(d->disk.watch, on_event, d);
+        gn_folder_engine_stop(d->engine);
+    }
     gn_folder_engine_free(d->engine);
     gn_lmdb_folder_close(d->db);
     gn_os_tree_detach(&d->disk.tree);

@@ -37,16 +37,18 @@ struct waiter {
     const char *warning; /* A static sentence, or NULL. */
 };
 
-/* A change of the settings that waits until other members have the files that leave the selection. */
+/* A change of the settings that waits until other members have the files that leave the selection. The node
+ * reports that it is busy before it asks the members, so two members never rely on each other's copies. */
 struct deselection {
     struct gn_api_call *call; /* NULL if no change waits. */
     struct gn_folders_settings settings;
-    gn_time_us deadline;
-    bool is_query;      /* The call only asks for the unsent files, and changes no setting. */
-    bool is_surveyed;   /* The running survey belongs to this change. */
-    bool was_sending;   /* Transfers were running when that survey started. */
-    bool needs_index;   /* The node is leaving, and no member is known to have its published deletions. */
-    bool is_conclusive; /* That survey includes the received files, or a synced member keeps all paths. */
+    gn_time_us began_at, asked_at; /* When the call arrived, and when the members were last asked. */
+    bool is_query;                 /* The call only asks for the unsent files, and changes no setting. */
+    bool is_surveyed;              /* The running survey belongs to this change. */
+    bool was_sending;              /* Transfers were running when that survey started. */
+    bool needs_index;              /* The node is leaving, and no member is known to have its published deletions. */
+    bool is_contested;             /* That survey may rely on a busy member, which may be dropping the same files. */
+    bool is_conclusive;            /* That survey includes the received files, or a synced member keeps all paths. */
 };
 
 struct gn_synced_folder {
@@ -99,7 +101,8 @@ struct local {
     struct gn_attachment_view space;
     struct gn_folders_worker_view worker;
     enum gn_folders_state state;
-    bool is_partial;  /* True if this node keeps only selected paths. */
+    bool is_partial; /* True if this node keeps only selected paths. */
+    bool is_deselecting;
     bool is_settling; /* True if the engine has no work, but has not seen all of its inputs yet. */
     const char *reason, *cause;
 };
@@ -141,7 +144,9 @@ static void examine_running(struct gn_synced_folder *f, struct local *l)
 
 static void examine_folder(struct gn_synced_folder *f, struct local *l)
 {
-    *l = (struct local){.state = GN_FOLDERS_SCANNING, .is_partial = f->settings.only_len > 0};
+    *l = (struct local){.state = GN_FOLDERS_SCANNING,
+                        .is_partial = f->settings.only_len > 0,
+                        .is_deselecting = f->deselection.call != NULL};
     gn_attachment_view(f->space, &l->space);
     if (f->is_restored) {
         l->state = GN_FOLDERS_PAUSED;
@@ -167,7 +172,9 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
 static struct gn_probe_report make_report(const struct local *l, enum gn_folders_state state)
 {
     struct gn_probe_report report = {.mark = l->space.mark, .state = state};
-    if (state == GN_FOLDERS_BLOCKED && l->worker.status.error == GN_E_NO_SPACE)
+    if (l->is_deselecting)
+        report.state = GN_FOLDERS_SYNCING;
+    else if (state == GN_FOLDERS_BLOCKED && l->worker.status.error == GN_E_NO_SPACE)
         report.cause = GN_FOLDERS_CAUSE_DISK_FULL;
     else if (state == GN_FOLDERS_BLOCKED && !l->reason && l->worker.problems)
         report.cause = l->worker.problems->cause;
@@ -581,10 +588,9 @@ static void start_deselection(struct gn_synced_folder *f, struct gn_api_call *ca
                               const struct gn_folders_settings *settings, bool is_query)
 {
     GN_CHECK(f->index && !f->deselection.call);
-    f->deselection = (struct deselection){
-        .call = call, .settings = *settings, .deadline = gn_os_clock_now() + SEND_WAIT, .is_query = is_query};
-    gn_probes_refresh(f->probes, false); /* A member may have changed its own selection. */
-    f->survey_due = 0;
+    f->deselection =
+        (struct deselection){.call = call, .settings = *settings, .began_at = gn_os_clock_now(), .is_query = is_query};
+    f->survey_due = f->deselection.began_at;
     scan_unwatched(f);
     update_soon(f);
 }
@@ -664,6 +670,9 @@ static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, 
                          "paused, stopped or busy";
     else if (*warning)
         folder.warning = warning;
+    else if (f->deselection.is_contested)
+        folder.warning =
+            "another member is busy, and may be dropping its copies too. Check that before you delete the files";
     gn_api_done(call, &folder);
 }
 
@@ -700,9 +709,9 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
         gn_api_fail(call, GN_E_REFUSED, why);
     else
         save_settings(f, call, &f->deselection.settings,
-                      !f->deselection.is_conclusive ? UNCHECKED_WARNING
-                      : unsent->held.count > 0      ? HELD_WARNING
-                                                    : NULL);
+                      !f->deselection.is_conclusive || f->deselection.is_contested ? UNCHECKED_WARNING
+                      : unsent->held.count > 0                                     ? HELD_WARNING
+                                                                                   : NULL);
 }
 
 static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unsent)
@@ -715,13 +724,14 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
     if (!d->needs_index)
         unsent.deletions = unsent.held;
     const bool is_sent = unsent.files.count == 0 && (!d->is_query || unsent.deletions.count == 0);
+    const gn_time_us wait = is_sent ? (d->is_contested ? STATUS_WAIT : 0) : d->was_sending ? SEND_WAIT : 0;
     if (!d->is_surveyed) {
         f->unsent = unsent;
         if (unsent.err)
             f->surveyed = 0;
         else if (unsent.files.count == 0)
             (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->surveyed);
-    } else if (is_sent || !d->was_sending || now >= d->deadline) {
+    } else if (now >= d->began_at + wait) {
         end_deselection(f, &unsent);
     }
 }
@@ -741,10 +751,15 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
     struct gn_probe_summary members;
     if (!f->index || f->survey)
         return;
-    gn_probes_summarize(f->probes, &members, l->space.mark, 0);
     const bool is_due = gn_os_clock_now() >= f->survey_due, is_new = f->surveyed != f->last.undelivered;
+    if (d->call && is_due && d->asked_at < f->survey_due) {
+        d->asked_at = gn_os_clock_now();
+        gn_probes_refresh(f->probes, false);
+    }
+    gn_probes_summarize(f->probes, &members, l->space.mark, d->call ? d->began_at : 0);
     if (d->call && is_due &&
-        (!gn_probes_are_pending(f->probes, d->deadline - SEND_WAIT) || gn_os_clock_now() >= d->deadline)) {
+        (!gn_probes_are_pending(f->probes, d->asked_at) || gn_os_clock_now() >= d->began_at + SEND_WAIT)) {
+        d->is_contested = members.complete == 0 && members.waiting;
         d->is_surveyed = true;
         d->was_sending =
             members.waiting || (members.reached > 0 &&

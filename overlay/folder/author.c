@@ -47,6 +47,13 @@ static bool is_own(const struct gn_folder_author *a, const struct gn_folder_row_
     return r->live && gn_folder_stamp_covers(&a->groups->index->actors, last_stamp(a), r->record.stamp);
 }
 
+void gn_folder_author_adopt(struct gn_folder_author *a)
+{
+    struct gn_folder_meta *meta = &a->groups->index->store->meta;
+    meta->adoptions++;
+    meta->has_adopted = 1;
+}
+
 bool gn_folder_author_is_undelivered(const struct gn_folder_author *a, const struct gn_folder_row *row)
 {
     const struct gn_folder_content *content = &row->base.content;
@@ -143,12 +150,14 @@ void gn_folder_author_change(struct gn_folder_author *a, struct gn_folder_row *r
     const bool yields =
         x->store->meta.joining && row->base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(row, NULL);
     const bool adopts = can_adopt(a, row, content);
-    gn_folder_history_expect(row, x->store->wall_s);
+    gn_folder_history_expect_own(x->store, row);
     gn_folder_problems_clear(x->store, GN_FOLDER_T_OVERFULL, row->path);
     row->is_own_change = true;
     row->base.content = *content;
     row->base.missing = false;
     row->base.unpublished = !adopts && !a->writable;
+    if (adopts && content->kind == GN_FOLDER_FILE)
+        gn_folder_author_adopt(a);
     if (adopts) {
         row->base.vector = gn_folder_plan_vector(&x->actors, row, content);
         /* A reader cannot publish that a path is private, but the path stays private on its disk. */

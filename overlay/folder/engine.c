@@ -12,6 +12,7 @@
 #include "overlay/folder/apply.h"
 #include "overlay/folder/audit.h"
 #include "overlay/folder/deletions.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/inbox.h"
 #include "overlay/folder/move.h"
 #include "overlay/folder/path.h"
@@ -26,6 +27,7 @@
 #define COMPACT_AFTER_DEFAULT 1000U
 #define RESUME_AFTER GN_SECONDS(2)     /* The pause after a failed step, and between checks of an unusable disk. */
 #define INCOMPLETE_WAIT GN_SECONDS(30) /* An incomplete group delays GN_FOLDER_SYNCED for at most this long. */
+#define CATCH_UP_MAX GN_SECONDS(30)    /* Paths that a full scan has postponed count as unwatched for this long. */
 #define RETRY_MIN GN_SECONDS(1)
 #define RETRY_MAX GN_SECONDS(60)
 #define REREAD_MAX (UINT64_C(16) << 20U)
@@ -225,6 +227,11 @@ static bool claim_tree(struct gn_folder_engine *e)
     return gn_folder_tree_claim(&e->tree, gn_rng_u64(&e->rng) | 1U);
 }
 
+static void begin_unwatched(struct gn_folder_store *s)
+{
+    s->unwatched_since = s->meta.watched_until ? (uint32_t)s->meta.watched_until : GN_FOLDER_LONG_AGO;
+}
+
 /* Checks the marker and reads the rules. Returns false if the disk cannot be used. */
 static bool open_tree(struct gn_folder_engine *e)
 {
@@ -243,12 +250,15 @@ static bool open_tree(struct gn_folder_engine *e)
         gn_folder_trash_recover(&e->trash);
         gn_folder_retention_restart(&e->retention);
         gn_folder_scan_reset(&e->scan);
+        begin_unwatched(&e->store);
         retry_problems(e, true);
         e->tree.newer = e->rules.has_listed = false;
         e->dirty.everything = e->wants.has_litter = e->wants.has_abandoned = e->recovered = true;
         e->deletions.due = e->deletions.since = 0;
     }
     gn_folder_rules_update(&e->rules);
+    if (e->rules.state == GN_FOLDER_RULES_UNREADABLE || e->rules.state == GN_FOLDER_RULES_EXPECTED)
+        begin_unwatched(&e->store);
     if (e->rules.state == GN_FOLDER_RULES_CHANGED) {
         e->dirty.everything = true;
         e->store.meta.joining = 1;
@@ -267,6 +277,22 @@ static bool awaits_first_sync(const struct gn_folder_engine *e)
 static bool has_rules(const struct gn_folder_engine *e)
 {
     return e->rules.state == GN_FOLDER_RULES_READY || e->rules.state == GN_FOLDER_RULES_CHANGED;
+}
+
+static bool has_scanned_all(const struct gn_folder_engine *e)
+{
+    return e->scan.stack.len == 0 && !e->dirty.everything && gn_folder_dirty_count(&e->dirty) == 0 &&
+           (count_of(e, GN_FOLDER_T_MISSING) == 0 || e->store.meta.held > 0);
+}
+
+/* Ends the unwatched period when the scanner has caught up. An idle folder does not write its database for that. */
+static void track_watching(struct gn_folder_engine *e)
+{
+    struct gn_folder_store *s = &e->store;
+    if (has_scanned_all(e) || (e->scan.stack.len == 0 && e->tree.now >= e->scan.full_at + CATCH_UP_MAX))
+        s->unwatched_since = e->tree.polling ? e->scan.full_wall_s : 0;
+    if (has_scanned_all(e) && memcmp(&s->meta, &s->committed, sizeof s->meta) != 0)
+        s->meta.watched_until = s->unwatched_since ? s->unwatched_since : s->wall_s;
 }
 
 static void scan_tree(struct gn_folder_engine *e)
@@ -360,6 +386,8 @@ static void step_tree(struct gn_folder_engine *e)
         e->deletions.due = e->tree.now;
     if (!has_rules(e))
         await_rules(e);
+    else
+        track_watching(e);
     if (count_of(e, GN_FOLDER_T_QUEUE) == 0)
         gn_folder_wants_tidy(&e->wants);
     schedule_retry(e);
@@ -527,11 +555,32 @@ void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder
     gn_folder_wants_answer(&e->wants, root, result);
 }
 
+void gn_folder_engine_stop(struct gn_folder_engine *e)
+{
+    if (!e->recovered || e->store.unwatched_since != 0 || !has_scanned_all(e))
+        return;
+    begin(e);
+    if (gn_folder_tree_open(&e->tree) && !e->tree.newer)
+        e->store.meta.watched_until = e->store.wall_s;
+    else
+        gn_folder_store_fail(&e->store, GN_E_CANCELLED);
+    (void)commit(e);
+}
+
+static uint64_t count_undelivered(const struct gn_folder_meta *meta)
+{
+    return meta->last_counter > meta->delivered || meta->has_adopted ? meta->last_counter + meta->adoptions : 0;
+}
+
 void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered)
 {
+    struct gn_folder_meta *meta = &e->store.meta;
     begin(e);
-    if (undelivered > e->store.meta.delivered && undelivered <= e->store.meta.last_counter)
-        e->store.meta.delivered = undelivered;
+    const uint64_t latest = count_undelivered(meta);
+    if (undelivered > meta->delivered + meta->adoptions && undelivered <= latest)
+        meta->delivered = undelivered - meta->adoptions;
+    if (undelivered == latest)
+        meta->has_adopted = 0;
     (void)commit(e);
 }
 
@@ -557,6 +606,7 @@ static bool list_undelivered(struct gn_folder_index *x, struct gn_folder_row *ro
 enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, gn_folder_file_fn fn, void *data)
 {
     begin(e);
+    all = all || e->store.meta.has_adopted;
     if (all || e->store.meta.last_counter > e->store.meta.delivered)
         gn_folder_index_walk(&e->index, "", list_undelivered, &(struct file_listing){e, all, fn, data});
     return !commit(e) ? e->failure : e->store.meta.rebuild != GN_FOLDER_REBUILD_NONE ? GN_E_AGAIN : GN_OK;
@@ -729,7 +779,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .trash_bytes = meta->trash_bytes,
         .damaged = count_of(e, GN_FOLDER_T_DAMAGED),
         .damage_found = e->tree.damage_found,
-        .undelivered = meta->last_counter > meta->delivered ? meta->last_counter : 0,
+        .undelivered = count_undelivered(meta),
         .check = e->scan.check,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .lacks_batches = !e->has_met && count_of(e, GN_FOLDER_T_BROKEN) > 0,

@@ -147,13 +147,16 @@ void gn_folder_engine_synced(struct gn_folder_engine *e);
  * deletes staging files that it no longer needs. */
 void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder_root *root, enum gn_err result);
 
+/* Records that the disk was watched until now. Call this after the last event, before the engine is freed. */
+void gn_folder_engine_stop(struct gn_folder_engine *e);
+
 /* Reports that other members have all contents that were published up to the status's `undelivered`. */
 void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered);
 
 typedef void (*gn_folder_file_fn)(void *data, const char *path, const struct gn_folder_root *root, uint64_t length);
 /* Calls `fn` for each non-empty file that was published here since the last gn_folder_engine_delivered, or with
- * `all` for each one that is synced here. Returns the database's error, or GN_E_AGAIN during a rebuild. `fn` must not
- * call the engine. */
+ * `all` for each one that is synced here. A merge of existing files implies `all` until the next delivery. Returns the
+ * database's error, or GN_E_AGAIN during a rebuild. `fn` must not call the engine. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, gn_folder_file_fn fn,
                                                        void *data);
 
@@ -243,7 +246,7 @@ struct gn_folder_status {
     uint64_t trash_files, trash_bytes;
     uint64_t damaged;      /* Files that are damaged and not repaired yet. */
     uint64_t damage_found; /* Files that were found to be damaged since the engine started. */
-    uint64_t undelivered;  /* The counter of the latest own change, or 0 if other members have that change. */
+    uint64_t undelivered;  /* Counts own changes and merged files. It is 0 if other members have them all. */
     struct gn_folder_check check;
     bool was_repaired;    /* The owner sets this if it has repaired the database for this run. */
     bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */

@@ -26,6 +26,11 @@ void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at)
         earlier(row->pending_since ? row->pending_since : UINT32_MAX, made_at ? made_at : GN_FOLDER_LONG_AGO);
 }
 
+void gn_folder_history_expect_own(const struct gn_folder_store *s, struct gn_folder_row *row)
+{
+    gn_folder_history_expect(row, s->unwatched_since ? earlier(s->wall_s, s->unwatched_since) : s->wall_s);
+}
+
 void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at)
 {
     GN_CHECK(row->pending_since != 0 && row->base.content.kind == GN_FOLDER_ABSENT);
@@ -71,8 +76,10 @@ static void record_change(struct gn_folder_store *s, struct gn_folder_row *row)
                                                    .since = later(row->created_at, row->changed_at),
                                                    .until = latest});
     if (old->kind == GN_FOLDER_ABSENT && row->changed_at == 0 &&
-        (row->created_at == 0 || content->kind == GN_FOLDER_DIR))
+        (row->created_at == 0 || content->kind == GN_FOLDER_DIR)) {
         row->created_at = latest;
+        row->made_at = row->pending_since && earliest < latest ? earliest : 0;
+    }
     /* A first content with an older mtime may be a renamed file. An edit must not erase that evidence. */
     const int64_t first_s = old->mtime_ns / 1000000000;
     if (old->kind == GN_FOLDER_FILE && content->kind == GN_FOLDER_FILE && row->created_at == row->changed_at &&
@@ -96,7 +103,8 @@ void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *r
 {
     if (!is_same_state(&row->stored_base.content, &row->base.content))
         record_change(s, row);
-    if (row->pending_since != 0 && (row->base.unpublished || is_same_state(goal, &row->base.content))) {
+    if (row->pending_since != 0 && !row->base.missing &&
+        (row->base.unpublished || is_same_state(goal, &row->base.content))) {
         row->made_at = earlier(row->made_at, row->pending_since); /* A record can arrive after its successor. */
         row->pending_since = 0;
     }

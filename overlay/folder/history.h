@@ -23,6 +23,8 @@ struct gn_folder_period {
 
 /* Notes that a change of the row was made at `made_at`. The caller then saves the row. */
 void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at);
+/* Works like gn_folder_history_expect for a change that a scan has just found on this disk. */
+void gn_folder_history_expect_own(const struct gn_folder_store *s, struct gn_folder_row *row);
 /* Notes a removal of a path that this disk has never had. The path's state is unknown from its first record until then.
  */
 void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at);

@@ -543,6 +543,7 @@ static bool mark_missing(struct gn_folder_index *x, struct gn_folder_row *row, v
     (void)data;
     if (!row->base.missing) {
         row->base.missing = true;
+        gn_folder_history_expect_own(x->store, row);
         gn_folder_index_save(x, row);
     }
     return true;

@@ -137,6 +137,7 @@ void gn_folder_rebuild_restore(struct gn_folder_local *local)
     if (!gn_folder_actors_find(&local->index->actors, meta->last_actor))
         meta->last_actor = 0;
     gn_folder_index_walk_rows(local->index, "", restore_row, local);
+    gn_folder_author_adopt(local->author);
     meta->rebuild = GN_FOLDER_REBUILD_DOUBTS;
 }
 

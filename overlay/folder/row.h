@@ -36,7 +36,7 @@ struct gn_folder_row {
     /* When this disk first had the path, and when a file or link at the path last arrived, changed or left. The times
      * are seconds since 1970, or 0 if they are unknown. They serve only to restore an earlier state. */
     uint32_t created_at, changed_at;
-    uint32_t made_at;       /* When the change of `changed_at` was made, on whichever member. */
+    uint32_t made_at;       /* When the change of `changed_at`, or else of `created_at`, was made on any member. */
     uint32_t pending_since; /* When the oldest change that this disk lacks was made, or 0. */
     bool is_own_change;     /* The unsaved change was made on this disk, so no second clock has dated it. */
 

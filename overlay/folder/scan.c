@@ -254,7 +254,8 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
     /* A power cut must not undo a published change, because the next scan would publish the old state as an edit. */
     gn_folder_tree_touch(tree, gn_slice_str(row->path));
     gn_folder_tree_touch_parent(tree, row->path);
-    if (s->full && st->ctime_ns > 0) /* No event has reported this change, so it may be old. */
+    /* A merged file, or a change that caused no event on a watched disk, may be old. */
+    if (s->full && st->ctime_ns > 0 && (tree->store->meta.joining || tree->store->unwatched_since == 0))
         gn_folder_history_expect(row, (uint64_t)st->ctime_ns / 1000000000U);
     gn_folder_author_change(s->local.author, row, &content, gn_slice_str(target));
     return true;
@@ -489,6 +490,7 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
     }
     if (!s->full && tree->now >= next_full_scan(s)) {
         s->full = true;
+        s->full_wall_s = store->wall_s;
         gn_map_fini(&s->reached);
         s->check_started = s->check.state == GN_FOLDER_CHECK_RUNNING;
         if (s->check_started)

@@ -22,6 +22,7 @@ struct gn_folder_scan {
     uint64_t files_before; /* Number of files when the pass started. */
     gn_time_us moves_due;  /* Until this time, a renamed file waits to be read, and needs the base of its old path. */
     gn_time_us full_at;    /* The time at which the latest full pass ended. */
+    uint32_t full_wall_s;  /* The wall-clock time at which the latest full pass started. */
     struct gn_folder_check check; /* While the check runs, the full pass reads every file. */
     bool check_started;           /* The current full pass belongs to the check. */
 };

@@ -58,6 +58,7 @@ bool gn_folder_shelf_take(const struct gn_folder_local *local, struct gn_folder_
         return false;
     row->base.content = shelved.content;
     row->base.vector = shelved.vector;
+    gn_folder_author_adopt(local->author);
     return true;
 }
 

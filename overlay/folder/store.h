@@ -82,6 +82,9 @@ struct gn_folder_meta {
     uint64_t delivered;      /* Other members have the contents of this database's versions up to this counter. */
     uint64_t rebuild;        /* An enum gn_folder_rebuild. */
     uint64_t has_lost_paths; /* Non-zero if the rebuild may lack the old rows of some paths. */
+    uint64_t adoptions;      /* Counts the merges of existing files with published versions. */
+    uint64_t has_adopted;    /* Non-zero from an adoption until other members are known to have all files. */
+    uint64_t watched_until;  /* The bases include all changes of the disk before this wall-clock time. */
 };
 
 struct gn_folder_scratch;
@@ -92,10 +95,11 @@ struct gn_folder_store {
     struct gn_folder_meta meta;
     struct gn_folder_meta committed; /* The value of `meta` in the database. */
     enum gn_err error;
-    bool open;          /* True during a transaction. */
-    bool base_changed;  /* True if the transaction has changed a base, so that the marker must advance. */
-    uint32_t wall_s;    /* The wall-clock time of the step that uses the disk. */
-    uint32_t setback_s; /* The amount by which the clock was recently set back. Either time may be right. */
+    bool open;                /* True during a transaction. */
+    bool base_changed;        /* True if the transaction has changed a base, so that the marker must advance. */
+    uint32_t wall_s;          /* The wall-clock time of the step that uses the disk. */
+    uint32_t setback_s;       /* The amount by which the clock was recently set back. Either time may be right. */
+    uint32_t unwatched_since; /* If this is not 0, a change that a scan finds may be as old as this wall-clock time. */
     struct gn_folder_scratch *scratch;
     size_t scratch_used;
 };

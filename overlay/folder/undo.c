@@ -444,7 +444,11 @@ static void remove_new_row(void *data, const struct gn_folder_row *row)
         gn_folder_rules_ignore(r->trash->local.rules, row->path, content->kind))
         return;
     if (content->kind == GN_FOLDER_DIR) {
-        if (!find_old_dir(r, row->path))
+        if (find_old_dir(r, row->path))
+            return;
+        if (row->made_at != 0 && is_late(r, row->made_at, row->created_at))
+            skip_path(r, row->path, GN_FOLDER_WAS_BEHIND, GN_OK);
+        else
             gn_folder_store_push(r->store, &r->new_dirs, row->path, 0);
     } else if (gn_folder_path_is_rules(row->path)) { /* The rules protect secrets. */
         skip_path(r, row->path, GN_FOLDER_NO_VERSION, GN_OK);

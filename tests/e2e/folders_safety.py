@@ -8,6 +8,7 @@ import shutil
 import struct
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from disks import enter_namespace
 from folders import Member, say, settle, start, tree
@@ -376,6 +377,62 @@ def the_last_copy_of_a_received_file_is_not_dropped_silently():
         check(b"no reachable member has: one" in done.stderr and b"no member has confirmed: three" in done.stderr, f"{done}")
 
 
+@extended
+def two_members_cannot_both_deselect_a_file_without_a_warning():
+    with Swarm() as swarm, ThreadPoolExecutor() as pool:
+        a, b = start(swarm, "write")
+        (a.root / "x").write_text("1")
+        b.reach("synced")
+        settle(a, b)
+        results = list(pool.map(lambda m: m.node.cli("folder", "set", str(m.root), "only=other"), (a, b)))
+        check(any(b"member has" in done.stderr for done in results), f"{results}")
+
+
+@extended
+def warnings_name_held_deletions_a_stuck_folder_and_each_file_once():
+    with Swarm() as swarm:
+        a, b, reader = start(swarm, "write", "read")
+        for name in "x", "y", "z":
+            (a.root / name).write_text(name)
+        wait_for("the files", lambda: b.status()["files"] == reader.status()["files"] == 3, 30)
+        b.folder("set", "only=x", "only=y", "only=z")
+        b.reach("synced")
+        (b.root / "x").rename(b.root / "outside")
+        b.reach("held")
+        done = b.node.cli("folder", "set", str(b.root), "only=y", "only=z")
+        check(b"deletions outside the selection were discarded" in done.stderr, f"{done}")
+        b.reach("synced")
+        (b.root / ".ghostnet/ignore").write_text("x\n" * 40000)
+        b.reach("paused")
+        done = b.node.cli("folder", "set", str(b.root), "only=y")
+        check(b"may have changes" in done.stderr, f"{done}")
+        b.reach("paused")
+        done = b.node.cli("folder", "leave", str(b.root))
+        check(b"paused, stopped or busy" in done.stderr, f"{done}")
+        a.folder("pause")
+        (reader.root / "thesis").write_text("local")
+        wait_for("the scan", lambda: reader.status()["files"] == 4)
+        done = reader.node.cli("folder", "leave", str(reader.root))
+        check(done.stderr.count(b"thesis") == 1, f"{done}")
+
+
+@extended
+def a_crash_names_the_damaged_database_and_a_restart_repairs_it():
+    with Swarm() as swarm:
+        a, = start(swarm)
+        (a.root / "x").write_text("1")
+        wait_for("the scan", lambda: a.reach("alone")["files"] == 1)
+        database = pathlib.Path(a.node.dir, "folders", a.id, "data.mdb")
+        os.truncate(database, 2 * os.sysconf("SC_PAGESIZE"))  # Only the headers remain, so the next read causes SIGBUS.
+        (a.root / "y").write_text("2")
+        wait_for("the crash", lambda: a.node.process.poll() is not None)
+        log = a.node.tail()
+        check(f"{database} is damaged" in log and "A restart repairs" in log and "spaces/data.mdb" not in log, log)
+        a.node.kill()
+        a.node.start().wait_ready()
+        wait_for("the repair", lambda: a.reach("alone")["files"] == 2)
+
+
 def members_have_names_and_disappear_when_they_leave():
     with Swarm() as swarm:
         a, b, c = start(swarm, "write", "write")
@@ -406,5 +463,8 @@ if __name__ == "__main__":
         a_damaged_or_lost_database_is_repaired_without_the_user,
         changes_that_the_space_has_lost_are_sent_before_the_folder_is_synced,
         the_last_copy_of_a_received_file_is_not_dropped_silently,
+        two_members_cannot_both_deselect_a_file_without_a_warning,
+        warnings_name_held_deletions_a_stuck_folder_and_each_file_once,
+        a_crash_names_the_damaged_database_and_a_restart_repairs_it,
         members_have_names_and_disappear_when_they_leave,
     )

@@ -2049,6 +2049,60 @@ TEST(no_failed_allocation_loses_a_change_or_leaks)
         survive_failed_allocation(&fa, n);
 }
 
+static void expect_undelivered_once(struct gn_fmember *m, const char *expected)
+{
+    char text[LISTING_SIZE] = "";
+    settle();
+    restart(m);
+    settle();
+    assert_int_not_equal(status(m).undelivered, 0);
+    assert_int_equal(gn_folder_engine_undelivered(m->engine, false, list_file, text), GN_OK);
+    assert_string_equal(text, expected);
+    gn_folder_engine_delivered(m->engine, status(m).undelivered);
+    assert_int_equal(status(m).undelivered, 0);
+}
+
+TEST(merged_files_are_undelivered_after_a_lost_database_a_confirmation_or_a_larger_selection)
+{
+    uint64_t count = 0;
+    put(b, "d/x", "1");
+    settle();
+    gn_fmember_stop(b);
+    gn_fdb_lose(&b->db, 0, 1000);
+    gn_fmember_start(b);
+    expect_undelivered_once(b, "d/x:1 ");
+    rm(b, GN_FOLDER_OWN_DIR);
+    settle();
+    assert_int_equal(gn_fmember_confirm(b, &count), GN_OK);
+    expect_undelivered_once(b, "d/x:1 ");
+    select_only(b, "e");
+    select_only(b, "d");
+    expect_undelivered_once(b, "d/x:1 ");
+}
+
+TEST(a_rewind_leaves_the_paths_that_changed_while_the_disk_was_not_watched)
+{
+    put(a, "x", "1");
+    put(a, "copy", "1");
+    put(a, "q/y", "2");
+    settle();
+    const gn_wall_s watched = wall_time(b);
+    gn_folder_engine_stop(b->engine);
+    gn_fmember_stop(b);
+    put(b, "new", "early");
+    rm(b, "copy");
+    mv(b, "q", "r");
+    assert_int_equal(ops(b).make_dir(&b->disk, "empty", 0), GN_OK);
+    const gn_wall_s unwatched = wall_time(b);
+    put(b, "new", "late");
+    gn_fmember_start(b);
+    settle();
+    assert_int_equal(rewind_to(b, "", unwatched).skipped, 7);
+    EXPECT_EVERYWHERE("empty/ new=late r/ r/y=2 x=1");
+    assert_int_equal(rewind_to(b, "", watched).skipped, 0);
+    EXPECT_EVERYWHERE("copy=1 q/ q/y=2 x=1");
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start_members, stop_members)
 
 static const struct CMUnitTest tests[] = {
@@ -2140,6 +2194,8 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy),
     CASE(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart),
+    CASE(merged_files_are_undelivered_after_a_lost_database_a_confirmation_or_a_larger_selection),
+    CASE(a_rewind_leaves_the_paths_that_changed_while_the_disk_was_not_watched),
     CASE(a_database_of_a_newer_format_is_left_alone),
     cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
 };
