@@ -197,7 +197,8 @@ struct gn_input_self {
      * addresses, either mapped by a router or configured. Peers test them with dial-backs; see gn_overlay_is_proved. */
     const struct gn_addr *known;
     size_t own_len, outer_len;
-    bool local; /* The node listens only on loopback, or has no route out of its local network. */
+    bool local;     /* The node listens only on loopback, or has no route out of its local network. */
+    bool is_listed; /* A bootstrap name has an address of this node, so all nodes are meant to reach that address. */
 };
 
 /* One input. `now` is monotonic time, `wall` is in seconds since 1970, and `type` selects the member of `u`. */

@@ -603,11 +603,12 @@ static void learn_from_overdue_reply(struct gn_overlay *o, const struct gn_input
 }
 
 /* Removes the private addresses that the peer at `source` is too remote to know. That peer could otherwise direct this
- * node's queries at the hosts of its LAN, or at its loopback ports. A configured server of a network with a key
- * assumes that the network's private addresses are routed. */
+ * node's queries at the hosts of its LAN, or at its loopback ports. A configured or listed server of a network with a
+ * key assumes that the network's private addresses are routed. */
 static void drop_contacts_out_of_scope(const struct gn_kad *k, struct gn_msg_reply *reply, const struct gn_addr *source)
 {
-    const bool is_routed = k->table.has_network_key && k->mode == GN_MODE_SERVER;
+    const bool is_routed =
+        k->table.has_network_key && (k->mode == GN_MODE_SERVER || (k->all_private && k->probe->is_listed));
     size_t kept = 0;
 
     for (size_t i = 0; i < reply->contacts_len; i++) {

@@ -149,6 +149,11 @@ static void end_attempt(struct joining *j)
     free_joining(j);
 }
 
+static bool may_be_balanced(const struct configured *c, const struct gn_addr *addr)
+{
+    return !strchr(c->text, '@') && !gn_addr_is_loopback(addr) && !gn_host_is_own_ip(c->bootstrap->config.host, addr);
+}
+
 static void note_responder(struct joining *j, const struct gn_contact *from)
 {
     for (struct attempt *a = j->attempts; a < j->attempts + j->len; a++) {
@@ -159,6 +164,8 @@ static void note_responder(struct joining *j, const struct gn_contact *from)
         if (j->configured) {
             a->loops_back = is_own_id(j->bootstrap, &from->id);
             gn_seeds_note_reply(&j->configured->seeds, from, a->loops_back, gn_os_clock_now());
+            if (a->loops_back && !may_be_balanced(j->configured, &from->addr))
+                (void)gn_seeds_note_echoes(&j->configured->seeds, &from->addr, GN_SEEDS_ECHOES);
         }
     }
 }
@@ -248,6 +255,8 @@ static void match_configured(struct configured *c, const struct gn_id *id)
     c->is_connected =
         gn_seeds_match(&c->seeds, &view) && c->has_joined && (gn_os_clock_now() >= b->records_until || !is_minority(b));
     free(peers);
+    if (gn_seeds_has_own(&c->seeds))
+        gn_host_note_listed(b->config.host);
 }
 
 static void choose_attempts(struct joining *j, struct gn_seeds *seeds)
@@ -487,6 +496,9 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
 {
     struct gn_bootstrap *b = owner;
     struct gn_addr known;
+    for (size_t i = 0; is_own_id(b, &from->id) && i < b->peers_len; i++)
+        if (gn_seeds_note_echoes(&b->peers[i].seeds, &from->addr, 1))
+            b->peers[i].sample_at = 0;
     if (is_own_id(b, &from->id) || gn_host_table_addr(b->config.host, &known, &from->id))
         return;
     join_through(b, &(struct gn_contact){.addr = from->addr});

@@ -103,6 +103,7 @@ struct gn_host {
      * is first needed. */
     struct gn_uv_udp *second_port;
     struct gn_uv_udp *sample_port; /* The socket of the latest gn_host_sample, or NULL. */
+    bool is_listed;                /* See gn_host_note_listed. */
     /* Addresses that recently exchanged packets other than DHT queries with this host. */
     struct gn_recent_sends contacted;
     struct gn_addr contacted_last;
@@ -466,7 +467,8 @@ static void update_self(struct gn_host *h)
                                        .known = known,
                                        .own_len = h->addrs.own_len,
                                        .outer_len = h->addrs.outer_len,
-                                       .local = h->addrs.is_local};
+                                       .local = h->addrs.is_local,
+                                       .is_listed = h->is_listed};
     in.u.self.contact.id = *gn_seal_id(h->seal);
     gn_seal_epoch_key(h->seal, in.u.self.contact.epk);
     if (h->addrs.advertised_len > 0)
@@ -919,6 +921,14 @@ void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr
     h->sample_port = open_extra_port(h, NULL, on_sample_port_packet);
     if (h->sample_port)
         send_probe(h, h->sample_port, &query, &(struct gn_contact){.addr = *addr});
+}
+
+void gn_host_note_listed(struct gn_host *h)
+{
+    if (h->is_listed)
+        return;
+    h->is_listed = true;
+    update_self(h);
 }
 
 /* ---- Effects of the overlay ---- */

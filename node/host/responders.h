@@ -21,5 +21,7 @@ void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders
  * query leaves from a new port, because a load balancer sends all packets of one port to the same node. `txid` must be
  * random. */
 void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
+/* Records that a bootstrap name has an address of this host. */
+void gn_host_note_listed(struct gn_host *h);
 
 #endif

@@ -12,6 +12,8 @@ struct gn_seed {
     bool loops_back; /* The latest responder was this node. */
     bool is_live;    /* The routing table has a live peer with this address. */
     bool is_alias;   /* The latest responder is a live peer with another address. */
+    bool is_sampled; /* The latest sample has not looped back. */
+    unsigned echoes; /* The number of consecutive samples that have looped back. */
     unsigned attempts;
     gn_time_us paused_until;
 };
@@ -26,7 +28,7 @@ static struct gn_seed *find_seed(const struct gn_seeds *s, const struct gn_addr 
 
 static bool leads_to_self(const struct gn_seed *seed)
 {
-    return seed->is_own || seed->loops_back;
+    return seed->is_own || (seed->loops_back && seed->echoes >= GN_SEEDS_ECHOES);
 }
 
 void gn_seeds_fini(struct gn_seeds *s)
@@ -115,13 +117,37 @@ size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MA
     return len;
 }
 
-bool gn_seeds_choose_sample(const struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng)
+bool gn_seeds_choose_sample(struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng)
 {
     uint64_t found = 0;
+    struct gn_seed *seed = NULL;
     for (size_t i = 0; i < s->len; i++)
         if (!s->items[i].is_own && gn_rng_below(rng, ++found) == 0)
-            *out = s->items[i].addr;
-    return found > 0;
+            seed = &s->items[i];
+    if (!seed)
+        return false;
+    seed->echoes = seed->is_sampled ? 0 : seed->echoes;
+    seed->is_sampled = true;
+    *out = seed->addr;
+    return true;
+}
+
+bool gn_seeds_note_echoes(struct gn_seeds *s, const struct gn_addr *addr, unsigned count)
+{
+    struct gn_seed *seed = find_seed(s, addr);
+    if (!seed)
+        return false;
+    seed->is_sampled = false;
+    seed->echoes += count;
+    return seed->echoes < GN_SEEDS_ECHOES;
+}
+
+bool gn_seeds_has_own(const struct gn_seeds *s)
+{
+    for (size_t i = 0; i < s->len; i++)
+        if (s->items[i].is_own)
+            return true;
+    return false;
 }
 
 bool gn_seeds_are_self(const struct gn_seeds *s)
@@ -135,7 +161,7 @@ bool gn_seeds_are_self(const struct gn_seeds *s)
 bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr)
 {
     const struct gn_seed *seed = find_seed(s, addr);
-    return seed && !gn_id_is_zero(&seed->id) && !leads_to_self(seed);
+    return seed && !gn_id_is_zero(&seed->id) && !seed->is_own && !seed->loops_back;
 }
 
 static bool repeats_responder(const struct gn_seeds *s, const struct gn_seed *seed)

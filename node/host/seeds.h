@@ -12,6 +12,9 @@
 /* The pause after an address was contacted. It doubles while the address is silent, and is longest after a reply. */
 #define GN_SEEDS_PAUSE_MIN GN_SECONDS(15)
 #define GN_SEEDS_PAUSE_MAX GN_MINUTES(10)
+/* An address leads only to this node after this many consecutive samples have looped back. One reply proves nothing,
+ * because a load balancer also chooses this node at times. */
+#define GN_SEEDS_ECHOES 3U
 
 struct gn_seed;
 
@@ -40,8 +43,11 @@ void gn_seeds_note_reply(struct gn_seeds *s, const struct gn_contact *from, bool
 size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MAX], struct gn_rng *rng,
                        bool is_connected, gn_time_us now);
 /* Chooses a random address that this node does not advertise. Returns false if there is none. */
-bool gn_seeds_choose_sample(const struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng);
+bool gn_seeds_choose_sample(struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng);
+/* Counts samples that have looped back. Returns true if the address needs further samples. */
+bool gn_seeds_note_echoes(struct gn_seeds *s, const struct gn_addr *addr, unsigned count);
 
+bool gn_seeds_has_own(const struct gn_seeds *s); /* Returns true if this node advertises one of the addresses. */
 /* Returns true if the list is not empty, and every address leads to this node. */
 bool gn_seeds_are_self(const struct gn_seeds *s);
 /* Returns true if `addr` is in the list, and another node has responded there. */

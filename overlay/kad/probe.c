@@ -182,7 +182,8 @@ static void classify_network(struct gn_kad *k)
     const struct gn_probe *p = k->probe;
     bool was_private = k->all_private;
 
-    k->all_private = p->own_private && !p->among_public && (p->local || (p->unheard ? was_private : p->among_private));
+    k->all_private = p->own_private && !p->among_public &&
+                     (p->among_routed ? p->is_listed : p->local || (p->unheard ? was_private : p->among_private));
     k->table.exempt_private = k->all_private;
     if (k->all_private != was_private) {
         GN_LOG(k->env->log, GN_LOG_INFO, "kad.network", GN_F_BOOL("private", k->all_private));
@@ -332,6 +333,7 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
     }
     forget_lost_addresses(p, self->known, own_len);
     p->local = self->local;
+    p->is_listed = self->is_listed && k->table.has_network_key;
     p->own_len = (uint8_t)own_len;
     p->own_private = k->table.allow_private && own_len > 0;
     for (size_t i = 0; i < own_len; i++) {
@@ -355,6 +357,7 @@ void gn_probe_reset(struct gn_kad *k)
     p->unheard = true; /* The network stays classified as private or public until the next reply arrives. */
     p->is_used = false;
     p->among_public = false;
+    p->among_routed = false;
     p->among_private = false;
     memset(p->is_direct, 0, sizeof p->is_direct);
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
@@ -376,7 +379,9 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
 
     p->has_joined = p->has_joined || joins;
     p->unheard = false;
-    if (!gn_addr_is_private(from)) {
+    if (!gn_addr_is_private(from) && gn_addr_is_private(observed)) {
+        p->among_routed = true;
+    } else if (!gn_addr_is_private(from)) {
         p->among_public = true;
     } else if (gn_addr_is_private(observed)) {
         p->among_private = true;

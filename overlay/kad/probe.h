@@ -2,7 +2,8 @@
  * server.
  *
  * On a private network a node is a server immediately. A network is private if private addresses are allowed, all
- * local addresses are private, and no peer has replied from a public address.
+ * local addresses are private, and no peer has replied from a public address. For a node that a bootstrap name lists,
+ * in a network with a key, a public peer counts only if a NAT separates the two.
  *
  * Elsewhere, each address must be proved by dial-backs. The node sends PROBE_ME with a nonce, and another node sends
  * a PING with that nonce to the address. The PING counts only if a restrictive NAT or firewall would have dropped
@@ -100,7 +101,9 @@ struct gn_probe {
     bool own_private;   /* There is at least one interface address, and all of them are private. */
     bool local;         /* There is no route out of the local network. */
     bool among_private; /* A peer with a private address has seen this node at a private address. */
-    bool among_public;  /* A peer has replied from a public address. */
+    bool among_public;  /* A peer has replied from a public address, and not as described for among_routed. */
+    bool among_routed;  /* A public peer has seen this node at a private address, so there is no NAT. */
+    bool is_listed;     /* The network has a key, and a bootstrap name has an address of this node. */
     bool has_joined;    /* A server with a public address has replied since this node started. */
     /* A node that is configured as a server runs no test. This is true once a peer has sent it an unsolicited request.
      */

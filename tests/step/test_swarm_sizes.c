@@ -123,6 +123,9 @@ static void routed_private_and_public_addresses_form_one_dht(void **state)
     struct step_net_config config = {.nodes = 36, .one_subnet = 18, .is_subnet_private = true, .has_network_key = true};
 
     (void)state;
+    config.mode = GN_MODE_SERVER;
+    assert_full_dht(config, false);
+    config.mode = GN_MODE_AUTO;
     assert_full_dht(config, false);
     config.first_auto = config.one_subnet;
     assert_full_dht(config, false);

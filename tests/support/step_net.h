@@ -29,7 +29,8 @@ struct step_net_config {
     uint64_t fail_at;          /* the n-th allocation of node `fail_node` fails; 0 = none */
     unsigned fail_node;
     unsigned one_subnet;    /* This many of the first nodes share one public /24, or one /64 with `ipv6`. */
-    bool is_subnet_private; /* That subnet is private instead, and is routed without NAT. */
+    bool is_subnet_private; /* That subnet is private instead, and is routed without NAT. A bootstrap name lists all
+                               nodes. */
     bool ipv6;
     bool has_network_key;
     uint32_t keys_per_group_max;

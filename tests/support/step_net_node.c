@@ -22,7 +22,7 @@ static bool start(struct step_net *n, struct node *node)
     config.without = n->config.has_network_key ? GN_WITHOUT_SUBNET_LIMITS : 0;
     config.keys_per_group_max = n->config.keys_per_group_max;
     config.book = n->config.shared_book ? &n->book : NULL;
-    if (n->config.local) {
+    if (n->config.local || (n->config.is_subnet_private && node->index < n->config.one_subnet)) {
         config.mode = n->config.mode;
     } else if (n->config.first_auto > 0 && node->index >= n->config.first_auto) {
         config.mode = GN_MODE_AUTO;
@@ -37,6 +37,7 @@ static bool start(struct step_net *n, struct node *node)
     in.u.self.addrs = in.u.self.known = &node->contact.addr;
     in.u.self.addrs_len = in.u.self.own_len = 1;
     in.u.self.local = n->config.local;
+    in.u.self.is_listed = n->config.is_subnet_private;
     err = step_net_step(n, node, &in);
     GN_CHECK(err == GN_OK || err == GN_E_NO_MEMORY);
     return true;

@@ -80,6 +80,12 @@ static void a_name_leads_only_to_this_node_until_it_gets_another_address(void **
     assert_false(gn_seeds_are_self(&seeds));
     assert_int_equal(gn_seeds_replace(&seeds, addrs, 1), GN_OK);
     gn_seeds_note_reply(&seeds, &self, true, 0);
+    for (unsigned i = 1; i <= 2U * GN_SEEDS_ECHOES; i++) {
+        assert_false(gn_seeds_are_self(&seeds));
+        assert_true(gn_seeds_choose_sample(&seeds, chosen, &rng));
+        if (i != GN_SEEDS_ECHOES) /* A load balancer has sent this sample to a node with another key. */
+            (void)gn_seeds_note_echoes(&seeds, chosen, 1);
+    }
     assert_true(gn_seeds_are_self(&seeds));
     assert_false(gn_seeds_has_peer(&seeds, &addrs[0]));
     assert_int_equal(gn_seeds_replace(&seeds, addrs, 2), GN_OK);
