@@ -69,7 +69,7 @@ static void a_file_that_reads_as_zeros_after_a_failed_sync_is_fetched_again(void
     get.what.again = true;
     assert_int_equal(gn_os_part_open(&get), GN_OK);
     assert_non_null(get.part);
-    assert_true(get.overwrite);
+    assert_int_equal(get.policy, GN_PLACE_REPLACE);
     gn_blob_part_discard(get.part);
     gn_blob_part_close(get.part);
 }
