@@ -11,7 +11,7 @@
 #define LAN_DELAY 200U
 #define INTERNET_HOPS 8U  /* A packet with a lower TTL leaves its router but does not reach another site. */
 #define QUEUE_MS 200U     /* The capacity of an uplink's queue, as the time that it takes to drain. */
-#define FLOWS_MAX 256U    /* Sockets per router. A further socket replaces the oldest one. */
+#define FLOWS_MAX 1024U   /* Sockets per router. A further socket replaces the one that has been idle the longest. */
 #define RETIRED_MAX 1024U /* Addresses that are remembered after a machine or a site has lost them. */
 #define FIRST_OCTET 20U   /* Site N has the public IPv4 addresses (20 + N).generation.0.host. */
 #define ROUTER_HOST 1U
@@ -21,6 +21,7 @@ struct flow {
     struct gn_addr inside;
     struct gn_nat *nat;
     struct gn_nat_rules rules;
+    gn_time_us sent_at;
 };
 
 struct site {
@@ -197,7 +198,11 @@ static struct flow *flow_of(unsigned site, const struct gn_addr *inside)
         if (!v6 && s->flows[i].inside.family == GN_ADDR_V4 && s->flows[i].inside.port == inside->port)
             preserve = false; /* Only the first machine gets its own port as the external port. */
     }
-    struct flow *f = &s->flows[s->flows_len < FLOWS_MAX ? s->flows_len++ : s->flows_created % FLOWS_MAX];
+    const bool is_full = s->flows_len == FLOWS_MAX;
+    struct flow *f = &s->flows[is_full ? 0 : s->flows_len++];
+    for (size_t i = 1; is_full && i < FLOWS_MAX; i++)
+        if (s->flows[i].sent_at < f->sent_at)
+            f = &s->flows[i];
     gn_nat_free(f->nat);
     *f = (struct flow){.inside = *inside,
                        .rules = {.timeout_us = s->uplink.nat_timeout_s * 1000000U, .preserve = preserve}};
@@ -212,6 +217,7 @@ static bool translate_outbound(unsigned site, struct packet *p)
     if (network.sites[site].uplink.nat == GN_NAT_NONE)
         return true;
     struct flow *f = flow_of(site, &p->from);
+    f->sent_at = scheduler_now();
     if (gn_nat_out(f->nat, &port, remote_of(&p->to), &f->rules, scheduler_now()) != GN_OK)
         return false;
     if (p->from.family == GN_ADDR_V4) {
