@@ -104,7 +104,7 @@ static void forget_silence(struct gn_traversal_relay_client *client, const struc
 {
     for (size_t i = 0; i < REFUSED_MAX; i++)
         if (gn_id_eq(&client->refused[i].id, id))
-            client->refused[i].was_silent = false;
+            client->refused[i] = (struct refused){.until = 0};
 }
 
 /* The long delays for silent relays apply only while another relay works. */
