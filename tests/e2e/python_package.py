@@ -32,7 +32,7 @@ import ghostnet  # noqa: E402
 from ghostnet import Delete, Put, _http, aio  # noqa: E402
 
 # The package has a method for every route in these areas.
-COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics", "folders")
+COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics", "folders", "offers")
 # For each model, the route whose response contains it, and the path to the object inside the response.
 MODELS = {
     ghostnet.SpaceInfo: ("get", "/v1/spaces", "spaces"),
@@ -48,6 +48,8 @@ MODELS = {
     ghostnet.Transfer: ("get", "/v1/transfers", "transfers"),
     ghostnet.FolderInfo: ("get", "/v1/folders", "folders"),
     ghostnet.TrashedFile: ("get", "/v1/folders/{folder}/trash", "files"),
+    ghostnet.ConflictSide: ("get", "/v1/folders/{folder}/comparison", "copy"),
+    ghostnet.Offer: ("get", "/v1/offers", "offers"),
     ghostnet.TopicInfo: ("get", "/v1/topics", "topics"),
     ghostnet.Status: ("get", "/v1/node", None),
     ghostnet.PeerInfo: ("get", "/v1/peers", "peers"),
@@ -297,6 +299,12 @@ def a_folder_is_synced_and_a_deleted_file_is_restored():
         check(joined.pause().state == "paused", "the state")
         joined.leave()
         check(second.folders() == [] and first.folders()[0].id == folder.id, "the lists")
+        for node, peer in swarm.nodes, reversed(swarm.nodes):
+            node.cli("peers", "name", "other", peer.id)
+        folder.offer("other")
+        second.decline_offer("ours")
+        folder.offer("other")
+        check(second.accept_offer(second.offers()[0].id, theirs).id == folder.id, "the accepted offer")
 
 
 def install_wheel(folder):

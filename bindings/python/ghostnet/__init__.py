@@ -11,8 +11,8 @@ from . import aio
 from ._blocking import Client, Folder, Hold, Mirror, Peer, Space, Stream
 from ._channel import Channel, Server
 from .errors import Conflict, Denied, Error, Exists, Incomplete, Invalid, NotFound, Stale, Timeout, Unavailable
-from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
-                     Message, Name, PeerInfo, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
+                     Message, Name, Offer, PeerInfo, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
                      Writer, Written)
 
 __version__ = "0.2.0"
@@ -22,4 +22,5 @@ __all__ = [
     "Change", "Delete", "Entry", "File", "FolderEntry", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
     "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",
     "Listing", "LostWrite", "Member", "FolderInfo", "FolderMember", "FolderProblem", "TrashedFile", "Rekey", "RekeyMember",
+    "ConflictSide", "Offer",
 ]

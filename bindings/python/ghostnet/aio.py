@@ -15,8 +15,8 @@ from ._http import Connection, Request, Transport, deadline_after, whole_seconds
 from ._mirror import Mirror
 from ._native import NativePeer, Options
 from ._streams import Server
-from .models import (Change, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
-                     Message, Name, PeerInfo, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
+from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
+                     Message, Name, Offer, PeerInfo, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
                      Writer, Written, decode)
 
 __all__ = ["Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
@@ -420,6 +420,11 @@ class Folder:
         request = Request("POST", "/v1/folders/{folder}/tickets", self.id, body={"write": write, "name": name})
         return str((await self._http.call(request))["ticket"])
 
+    async def offer(self, device: str, *, write: bool = False) -> str:
+        """Offers the folder to the paired device with this name or id. Returns the id of the offer's invitation."""
+        request = Request("POST", "/v1/folders/{folder}/offers", self.id, body={"device": device, "write": write})
+        return str((await self._http.call(request))["invitation"])
+
     async def writers(self) -> list[Writer]:
         """Returns the writers that the owner has admitted."""
         response = await self._http.call(Request("GET", "/v1/folders/{folder}/writers", self.id))
@@ -480,12 +485,12 @@ class Folder:
         response = await self._http.call(Request("GET", "/v1/folders/{folder}/trash", self.id))
         return [decode(TrashedFile, file) for file in response["files"]]
 
-    async def restore(self, path: Path | None = None) -> int:
+    async def restore(self, path: Path | None = None, *, version: int | None = None) -> int:
         """Restores the trashed files at or below `path`, which is relative to the folder. Returns their number.
 
-        Without `path`, cancels the held deletions, so that the files are downloaded again.
+        Without `path`, cancels the held deletions, so that the files are downloaded again. `version` selects a file from `trash`.
         """
-        request = Request("POST", "/v1/folders/{folder}/restore", self.id, body=_relative_path_fields(path))
+        request = Request("POST", "/v1/folders/{folder}/restore", self.id, body={**_relative_path_fields(path), "version": version})
         return int((await self._http.call(request))["files"])
 
     async def revert(self, path: Path | None = None) -> int:
@@ -497,6 +502,11 @@ class Folder:
         """Maps the paths of up to 1,000 conflict copies to the paths of their originals."""
         response = await self._http.call(Request("GET", "/v1/folders/{folder}/conflicts", self.id))
         return {item["path"]: item["original"] for item in response["conflicts"]}
+
+    async def compare(self, path: Path) -> tuple[ConflictSide, ConflictSide]:
+        """Returns the original and the copy of the conflict whose copy is at `path`."""
+        response = await self._http.call(Request("GET", "/v1/folders/{folder}/comparison", self.id, query={"path": os.fsencode(path)}))
+        return decode(ConflictSide, response["original"]), decode(ConflictSide, response["copy"])
 
     async def resolve(self, path: Path, keep: Literal["original", "copy"]) -> FolderInfo:
         """Keeps one side of the conflict whose copy is at `path`, and moves the other side to the trash."""
@@ -781,6 +791,18 @@ class Client:
     async def folders(self) -> list[FolderInfo]:
         """Returns the synced folders, without contacting their members."""
         return [_folder_info(item) for item in (await self._http.call(Request("GET", "/v1/folders")))["folders"]]
+
+    async def offers(self) -> list[Offer]:
+        """Returns the folders that paired devices have offered to this node."""
+        return [decode(Offer, item) for item in (await self._http.call(Request("GET", "/v1/offers")))["offers"]]
+
+    async def accept_offer(self, offer: str, path: Path) -> Folder:
+        """Joins the folder of the offer with this id or name. With write access, every member can read the files at `path`."""
+        return self.folder((await self._http.call(Request("POST", "/v1/offers/{offer}", offer, body=_path_fields(path))))["id"])
+
+    async def decline_offer(self, offer: str) -> None:
+        """Deletes the offer with this id or name."""
+        await self._http.call(Request("DELETE", "/v1/offers/{offer}", offer))
 
     # ---- Topics ----
 

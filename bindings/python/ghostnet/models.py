@@ -326,6 +326,30 @@ class TrashedFile:
     size: int
     trashed_at: int
     damaged: bool = False
+    version: int = 0
+    escaped: bool = False
+
+
+@dataclass(frozen=True)
+class ConflictSide:
+    """One version of a file in a conflict. `text` is None unless the file is UTF-8 text of at most 256 KiB."""
+    exists: bool
+    device: str
+    size: int
+    modified: int
+    text: str | None
+
+
+@dataclass(frozen=True)
+class Offer:
+    """A synced folder that a paired device has offered to this node."""
+    id: str
+    folder: str
+    name: str
+    device: str
+    device_name: str
+    write: bool
+    expires: int
 
 
 @dataclass(frozen=True)
