@@ -542,7 +542,7 @@ enum gn_err gn_traversal_hole_punch_new(struct gn_traversal_hole_punch **out,
         return GN_E_NO_MEMORY;
     d->config = *config;
     gn_list_init(&d->attempts);
-    gn_ratelimit_init(&d->other_family, 1, OTHER_FAMILY_BURST * OTHER_FAMILY_EVERY_S,
+    gn_ratelimit_init(&d->other_family, 1, (uint64_t)OTHER_FAMILY_BURST * OTHER_FAMILY_EVERY_S,
                       gn_traversal_io_now(config->env->io));
     gn_traversal_io_serve(config->env->io, GN_LINK_PUNCH, accept_attempt, d);
     return GN_OK;
