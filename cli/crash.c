@@ -14,15 +14,14 @@
 
 #define REPORTER "ghostnet-crash"
 #define RESTART_ADVICE "A restart repairs the database"
-
-static char watched_dir[PATH_MAX]; /* A signal handler has no argument for user data. */
+#define DIR_VARIABLE "GHOSTNET_CRASH_DIR" /* A signal handler has no argument for user data. */
 
 static void on_crash(int number)
 {
     char name[] = REPORTER, digits[] = {(char)('0' + number / 10), (char)('0' + number % 10), '\0'};
     struct rlimit core;
     if (getrlimit(RLIMIT_CORE, &core) == 0 && core.rlim_cur == 0) /* A core dump needs the original process. */
-        gn_os_exec_self((char *[]){name, digits, watched_dir, NULL});
+        gn_os_exec_self((char *[]){name, digits, NULL});
     (void)signal(number, SIG_DFL);
     (void)raise(number);
 }
@@ -30,7 +29,8 @@ static void on_crash(int number)
 void gn_cli_crash_watch(const char *data_dir)
 {
     struct sigaction action = {.sa_handler = on_crash}, old;
-    (void)snprintf(watched_dir, sizeof watched_dir, "%s", data_dir);
+    if (setenv(DIR_VARIABLE, data_dir, 1) != 0)
+        return;
     (void)sigemptyset(&action.sa_mask);
     (void)sigaction(SIGBUS, &action, NULL);
     (void)sigaction(SIGABRT, &action, NULL);
@@ -59,13 +59,14 @@ void gn_cli_crash_report(int argc, char **argv)
 {
     char folders[PATH_MAX];
     sigset_t none;
-    if (argc != 3 || strcmp(argv[0], REPORTER) != 0)
+    const char *data_dir = getenv(DIR_VARIABLE);
+    if (argc != 2 || !data_dir || strcmp(argv[0], REPORTER) != 0)
         return;
     const int number = (int)strtol(argv[1], NULL, 10);
     (void)fprintf(stderr, "ghostnet: the node has crashed with signal %d\n", number);
-    report_database(argv[2], "store", "Move store/ away to start with an empty database, or restore a backup");
-    report_database(argv[2], "spaces", RESTART_ADVICE);
-    (void)snprintf(folders, sizeof folders, "%s/folders", argv[2]);
+    report_database(data_dir, "store", "Move store/ away to start with an empty database, or restore a backup");
+    report_database(data_dir, "spaces", RESTART_ADVICE);
+    (void)snprintf(folders, sizeof folders, "%s/folders", data_dir);
     DIR *dir = opendir(folders);
     for (const struct dirent *entry; dir && (entry = readdir(dir));)
         report_database(folders, entry->d_name, RESTART_ADVICE);
