@@ -118,6 +118,7 @@ void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_m
     log_for_space(r, GN_LOG_WARN, "spaces.damaged");
     gn_replica_renew_author(replica); /* A new write has not seen the lost writes of this node. */
     gn_losers_invalidate(gn_replica_losers(replica));
+    gn_replica_check_again(replica); /* The lost commits may have removed the entries of a revoked writer. */
     start_refill(r);
 }
 
