@@ -692,7 +692,7 @@ size_t gn_members_have(const struct gn_members *ms, uint64_t change)
 {
     size_t have = 0;
     for (size_t i = 0; i < ms->len; i++)
-        have += ms->active[i]->has >= change;
+        have += ms->active[i]->has >= change && ms->active[i]->reach != GN_MEMBER_REFUSING; /* It may have left. */
     return have;
 }
 

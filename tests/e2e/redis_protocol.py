@@ -211,6 +211,10 @@ def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
         for node in a, b:
             connect(node).expect("MGET logout changed renewed", [None, b"2", b"1"])
             connect(node).expect("EXPIRETIME renewed", FUTURE)
+        writer = connect(a)
+        check(writer.pipeline("SET last 1", "WAIT 1 0") == [OK, 1], "the last write was not confirmed")
+        b.json("DELETE", f"/v1/spaces/{space}", expect=(200, 204))
+        wait_for("a count without the member that has left", lambda: writer.call("WAIT 1 50") == 0, 60)
 
 
 @extended
