@@ -828,6 +828,8 @@ void gn_node_run(struct gn_node *n)
 
 /* ---- Shutdown ---- */
 
+#define FOLDER_DELIVERY_TIME GN_MS(2750) /* The spaces need the rest of the five seconds of a shutdown. */
+
 static void on_host_closed(void *data)
 {
     struct gn_node *n = data;
@@ -874,12 +876,21 @@ static void on_folders_closed(void *data)
     gn_spaces_flush(n->spaces, on_spaces_flushed, n);
 }
 
-static void on_topics_flushed(void *data)
+static void close_folders(void *data)
 {
     struct gn_node *n = data;
     struct gn_folders *folders = n->folders;
     n->folders = NULL;
     gn_folders_close(folders, on_folders_closed, n);
+}
+
+static void on_topics_flushed(void *data)
+{
+    struct gn_node *n = data;
+    if (n->folders && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
+        gn_folders_deliver(n->folders, n->draining_since + FOLDER_DELIVERY_TIME, close_folders, n);
+    else
+        close_folders(n);
 }
 
 static void on_handed_over(void *data)
@@ -890,6 +901,8 @@ static void on_handed_over(void *data)
 
 static void stop_joining(struct gn_node *n)
 {
+    if (!n->draining)
+        n->draining_since = gn_os_clock_now();
     n->draining = true;
     gn_rotation_sender_stop(n->rotation_sender);
     gn_rotation_member_close(n->rotation);

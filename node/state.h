@@ -89,7 +89,7 @@ struct gn_node {
     gn_time_us started;
     char api_url[GN_ADDR_TEXT_MAX + 8]; /* The URL of the front end's TCP listener, or an empty string. */
     bool is_temporary, ready_reported, draining, closing;
-    gn_time_us closing_since;
+    gn_time_us draining_since, closing_since;
 };
 
 #endif

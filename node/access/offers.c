@@ -112,12 +112,12 @@ static enum gn_err save_offers(const struct gn_offers *offers, const struct gn_o
     return err;
 }
 
-enum gn_err gn_offers_delete(const struct gn_offers *offers, const char *id)
+enum gn_err gn_offers_delete(const struct gn_offers *offers, const char *text)
 {
     struct gn_offer_list *list = NULL;
     enum gn_err err = gn_offers_load(offers, &list);
     for (size_t i = 0; !err && i < list->len; i++) {
-        if (strcmp(list->items[i].id, id) != 0)
+        if (strcmp(list->items[i].id, text) != 0 && strcmp(list->items[i].invitation, text) != 0)
             continue;
         list->items[i] = list->items[--list->len];
         err = save_offers(offers, list);

@@ -56,7 +56,7 @@ GN_MUST_CHECK enum gn_err gn_offers_load(const struct gn_offers *offers, struct 
 /* Stores the offer in `message`, which replaces the sender's previous offer of the same folder. */
 enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const struct gn_id *sender,
                                        struct gn_slice message);
-/* Deletes the offer with this id, if it exists. */
-GN_MUST_CHECK enum gn_err gn_offers_delete(const struct gn_offers *offers, const char *id);
+/* Deletes the offer that has `text` as its id or invitation, if it exists. */
+GN_MUST_CHECK enum gn_err gn_offers_delete(const struct gn_offers *offers, const char *text);
 
 #endif

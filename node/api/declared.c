@@ -158,28 +158,14 @@ enum gn_err gn_api_declared_join(struct gn_node *n, char why[GN_WHY_MAX])
 
 /* ---- Readiness ---- */
 
-struct file_check {
-    const struct gn_id *id;
-    bool lacks_files;
-};
-
-static void check_folder_files(void *data, const struct gn_api_folder *folder, enum gn_folders_state state)
-{
-    struct file_check *check = data;
-    if (gn_id_eq(&folder->id, check->id))
-        check->lacks_files =
-            state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&folder->blocked_by);
-}
-
 static bool is_replica_ready(struct gn_node *n, const struct gn_id *id)
 {
     const struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, id);
-    struct file_check check = {.id = id};
     if (!first_sync)
         return false;
     const struct gn_api_replica_state state = gn_first_sync_state(first_sync);
-    gn_folders_visit(n->folders, check_folder_files, &check);
-    return (!state.incomplete || state.offline) && !gn_spaces_state(n->spaces, id).damaged && !check.lacks_files;
+    return (!state.incomplete || state.offline) && !gn_spaces_state(n->spaces, id).damaged &&
+           !gn_folders_is_behind(n->folders, id);
 }
 
 static bool is_left_out(struct gn_node *n, const struct gn_id *id)

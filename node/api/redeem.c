@@ -18,6 +18,7 @@ struct redemption {
     struct gn_api_call *call;
     struct gn_api_join join;
     struct gn_id issuer, space;
+    char invitation[GN_INVITATION_TEXT_MAX];
     struct gn_link_request *request;
     const char *texts[]; /* The copies of join.texts, followed by their bytes. */
 };
@@ -29,6 +30,7 @@ static void detach_redemption(struct redemption *r)
     gn_link_request_cancel(r->request);
     r->call->cancel = NULL;
     r->call->work = NULL;
+    sodium_memzero(r->invitation, sizeof r->invitation);
 }
 
 static void fail_redemption(struct redemption *r, enum gn_err err, const char *reason)
@@ -39,6 +41,13 @@ static void fail_redemption(struct redemption *r, enum gn_err err, const char *r
     detach_redemption(r);
     gn_api_fail(r->call, err, why);
     free(r);
+}
+
+/* An offer of the invitation can never be accepted either. If its deletion fails, the offer merely stays listed. */
+static void fail_permanently(struct redemption *r, const char *reason)
+{
+    (void)!gn_offers_delete(&r->node->offers, r->invitation);
+    fail_redemption(r, GN_E_REFUSED, reason);
 }
 
 static void join_with(struct redemption *r, struct gn_kv_ticket *ticket)
@@ -71,13 +80,12 @@ static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, 
     else if (gn_invitation_read_response(&status, &ticket, &r->space, reply))
         fail_redemption(r, GN_E_MALFORMED, "that node has sent an invalid response");
     else if (status == GN_INVITATION_UNKNOWN)
-        fail_redemption(r, GN_E_REFUSED,
-                        "it has expired, or was revoked or ended by a rekey. Ask for a new invitation");
+        fail_permanently(r, "it has expired, or was revoked or ended by a rekey. Ask for a new invitation");
     else if (status == GN_INVITATION_USED)
-        fail_redemption(r, GN_E_REFUSED, "it has been used up by another device. Ask for a new invitation");
+        fail_permanently(r, "it has been used up by another device. Ask for a new invitation");
     else if (status == GN_INVITATION_REMOVED)
-        fail_redemption(
-            r, GN_E_REFUSED,
+        fail_permanently(
+            r,
             "this node's id was removed there. Ask to be readmitted, or use 'restore --new-identity' on a new machine");
     else if (status == GN_INVITATION_FAILED)
         fail_redemption(r, GN_E_REFUSED, "that node cannot create the ticket. Its log names the cause");
@@ -176,6 +184,7 @@ bool gn_api_redeem(struct gn_node *n, struct gn_api_call *call, const char *text
     if (r) {
         r->issuer = issuer.peer;
         r->space = space;
+        (void)snprintf(r->invitation, sizeof r->invitation, "%s", text);
         send_proof(r, &issuer);
     }
     sodium_memzero(&issuer, sizeof issuer);

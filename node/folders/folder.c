@@ -17,6 +17,8 @@
 #include "node/folders/place.h"
 #include "node/folders/survey.h"
 #include "node/loop/loop.h"
+#include "node/spaces/first_sync.h"
+#include "node/spaces/service.h"
 
 #define IDLE_TICK GN_SECONDS(1)
 #define BUSY_TICK GN_MS(50)
@@ -25,6 +27,7 @@
 #define SEND_WAIT GN_SECONDS(20)  /* A smaller selection waits this long for running transfers of unsent files. */
 #define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
+#define MARKER_MAX 1024U
 #define UNCHECKED_WARNING \
     "the paths that have left the selection may have changes that no other member has. Check that before you delete " \
     "them"
@@ -43,6 +46,7 @@ struct deselection {
     struct gn_api_call *call; /* NULL if no change waits. */
     struct gn_folders_settings settings;
     gn_time_us began_at, asked_at; /* When the call arrived, and when the members were last asked. */
+    gn_time_us until;              /* The end of the wait for running transfers. */
     bool is_query;                 /* The call only asks for the unsent files, and changes no setting. */
     bool is_surveyed;              /* The running survey belongs to this change. */
     bool was_sending;              /* Transfers were running when that survey started. */
@@ -346,6 +350,20 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
     return describe_folder(f, out, texts, 0);
 }
 
+bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
+{
+    struct gn_synced_folder_texts texts;
+    struct gn_probe_summary members;
+    struct gn_id blocked_by;
+    struct local l;
+    examine_folder(f, &l);
+    gn_probes_summarize(f->probes, &members, l.space.mark, 0);
+    if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
+        return l.is_settling || members.waiting || members.complete > 0;
+    const enum gn_folders_state state = decide_state(f, &l, 0, &texts, &blocked_by);
+    return state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&blocked_by);
+}
+
 static void log_state(struct gn_synced_folder *f, const struct local *l)
 {
     struct gn_synced_folder_texts texts;
@@ -585,11 +603,15 @@ static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
 }
 
 static void start_deselection(struct gn_synced_folder *f, struct gn_api_call *call,
-                              const struct gn_folders_settings *settings, bool is_query)
+                              const struct gn_folders_settings *settings, bool is_query, gn_time_us until)
 {
+    const gn_time_us now = gn_os_clock_now();
     GN_CHECK(f->index && !f->deselection.call);
-    f->deselection =
-        (struct deselection){.call = call, .settings = *settings, .began_at = gn_os_clock_now(), .is_query = is_query};
+    f->deselection = (struct deselection){.call = call,
+                                          .settings = *settings,
+                                          .began_at = now,
+                                          .until = gn_time_min(until, now + SEND_WAIT),
+                                          .is_query = is_query};
     f->survey_due = f->deselection.began_at;
     scan_unwatched(f);
     update_soon(f);
@@ -603,7 +625,7 @@ void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
     else if (f->deselection.call)
         gn_api_fail(call, GN_E_IN_USE, "another change of the selection is running. Try again");
     else
-        start_deselection(f, call, settings, false);
+        start_deselection(f, call, settings, false, GN_TIME_NEVER);
 }
 
 static bool lacks_file(const char *dir, const char *name)
@@ -676,14 +698,14 @@ static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, 
     gn_api_done(call, &folder);
 }
 
-void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call)
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
 {
     struct gn_folders_settings nothing = {.only_len = sizeof GN_FOLDER_OWN_DIR}; /* No synced path is selected. */
     memcpy(nothing.only, GN_FOLDER_OWN_DIR, sizeof GN_FOLDER_OWN_DIR);
     if (!f->index || f->deselection.call)
         report_unsent(f, call, &(struct gn_folders_unsent){.err = GN_E_AGAIN});
     else
-        start_deselection(f, call, &nothing, true);
+        start_deselection(f, call, &nothing, true, until);
 }
 
 static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
@@ -720,7 +742,8 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
     struct deselection *d = &f->deselection;
     gn_folders_survey_free(f->survey);
     f->survey = NULL;
-    f->survey_due = now + SURVEY_PAUSE + (d->call ? 0 : 10U * (now - f->survey_began_at));
+    f->survey_due =
+        d->call ? gn_time_min(now + SURVEY_PAUSE, d->until) : now + SURVEY_PAUSE + 10U * (now - f->survey_began_at);
     if (!d->needs_index)
         unsent.deletions = unsent.held;
     const bool is_sent = unsent.files.count == 0 && (!d->is_query || unsent.deletions.count == 0);
@@ -731,7 +754,7 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
             f->surveyed = 0;
         else if (unsent.files.count == 0)
             (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->surveyed);
-    } else if (now >= d->began_at + wait) {
+    } else if (now >= gn_time_min(d->began_at + wait, d->until)) {
         end_deselection(f, &unsent);
     }
 }
@@ -757,8 +780,7 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         gn_probes_refresh(f->probes, false);
     }
     gn_probes_summarize(f->probes, &members, l->space.mark, d->call ? d->began_at : 0);
-    if (d->call && is_due &&
-        (!gn_probes_are_pending(f->probes, d->asked_at) || gn_os_clock_now() >= d->began_at + SEND_WAIT)) {
+    if (d->call && is_due && (!gn_probes_are_pending(f->probes, d->asked_at) || gn_os_clock_now() >= d->until)) {
         d->is_contested = members.complete == 0 && members.waiting;
         d->is_surveyed = true;
         d->was_sending =
@@ -842,10 +864,28 @@ static void on_worker_ended(void *data, enum gn_err err, const char *why)
     gn_group_release(&f->group);
 }
 
+/* A directory that has just been added or joined may have the marker of another folder, which does not count. */
+static bool was_synced_before(const struct gn_synced_folder *f)
+{
+    char path[PATH_MAX + sizeof GN_FOLDER_MARKER], id[GN_ID_TEXT_LEN + 1];
+    uint8_t *text = NULL;
+    size_t len = 0;
+    if (!f->is_new)
+        return !lacks_file(f->settings.root, GN_FOLDER_MARKER);
+    gn_id_print(id, &f->id);
+    (void)snprintf(path, sizeof path, "%s/" GN_FOLDER_MARKER, f->settings.root);
+    const bool has_id =
+        gn_os_file_read(f->env->alloc, &text, &len, path, MARKER_MAX) == GN_OK && strstr((const char *)text, id);
+    gn_alloc_free(f->env->alloc, text);
+    return has_id;
+}
+
 static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_view *view)
 {
     const struct gn_folders_env *env = f->env;
     const struct gn_folders_worker_owner owner = {.wake = on_worker_wake, .ended = on_worker_ended, .data = f};
+    const bool was_synced = was_synced_before(f);
+    const bool has_lost_space = was_synced && gn_first_sync_state(gn_spaces_first_sync(env->spaces, &f->id)).incomplete;
     f->worker_settings = f->settings;
     const struct gn_folders_driver_config config = {
         .alloc = env->alloc,
@@ -859,7 +899,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         .trash_size = f->settings.trash_size,
         .only = gn_slice_of(f->worker_settings.only, f->worker_settings.only_len),
         /* An owner that has lost its database must also learn the members' changes before it merges. */
-        .joined = !view->is_owner || gn_members_len(gn_attachment_members(f->space)) > 0};
+        .joined = !view->is_owner || has_lost_space || gn_members_len(gn_attachment_members(f->space)) > 0};
     char why[GN_API_DETAIL_MAX] = "";
 
     GN_CHECK(!f->worker && !f->index && !f->contents);
@@ -871,7 +911,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
     if (!err)
         err = gn_os_file_mkdirs(f->db_path, 0700);
     /* The marker is created after the database, so a marker without a database shows a loss. */
-    if (!err && !f->is_new && !lacks_file(f->settings.root, GN_FOLDER_MARKER))
+    if (!err && was_synced)
         err = gn_lmdb_folder_mark_lost(f->db_path);
     f->is_new &= err != GN_OK;
     if (!err)
@@ -959,7 +999,8 @@ static void update_folder(void *data)
         examine_folder(f, &l);
     finish_waiters(f, &l);
     const bool is_busy = l.state == GN_FOLDERS_SCANNING || l.state == GN_FOLDERS_SYNCING;
-    gn_alarm_within(&f->update, soon || is_busy || f->survey || f->waiters_len > 0 ? BUSY_TICK : IDLE_TICK);
+    gn_alarm_within(&f->update,
+                    soon || is_busy || f->survey || f->deselection.call || f->waiters_len > 0 ? BUSY_TICK : IDLE_TICK);
 }
 
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,

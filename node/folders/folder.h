@@ -59,11 +59,13 @@ struct gn_synced_folder_texts {
 /* Describes the folder from the members' last reports, and returns its state. `out` is valid until the next call. */
 enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, struct gn_api_folder *out,
                                                 struct gn_synced_folder_texts *texts);
+bool gn_synced_folder_is_behind(struct gn_synced_folder *f); /* See gn_folders_is_behind. */
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
-/* Waits for running transfers, and finishes `call` with a struct gn_api_folder whose warning names the unsent files. */
-void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call);
+/* Waits for running transfers, but not past `until`, and finishes `call` with a struct gn_api_folder whose warning
+ * names the unsent files. */
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until);
 
 /* One of the user's requests of message.h. */
 struct gn_folders_command {

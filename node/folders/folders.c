@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/folders/folder.h"
 #include "node/folders/place.h"
@@ -16,6 +17,7 @@
 #define TRASH_AGE_MIN_S 3600U
 #define TRASH_AGE_MAX_S (UINT64_C(3650) * 86400U)
 #define TRASH_SIZE_MAX (UINT64_C(1) << 50U)
+#define LAST_SURVEY_WAIT GN_MS(400) /* The time for naming the unsent files when a delivery has run out of time. */
 
 struct slot {
     struct gn_list_node node;
@@ -24,6 +26,7 @@ struct slot {
     struct gn_synced_folder *folder;
     bool closing;
     struct gn_api_call *leave; /* The call of a pending `leave`, or NULL. */
+    struct gn_api_call delivery;
 };
 
 struct gn_folders {
@@ -32,6 +35,8 @@ struct gn_folders {
     struct gn_budget *budget;
     struct gn_list slots;
     struct gn_group group; /* Each folder holds the group, and so do the server and the puller while they close. */
+    struct gn_alarm delivered;
+    size_t deliveries; /* The folders for which gn_folders_deliver is waiting. */
 };
 
 /* ---- The list ---- */
@@ -103,6 +108,12 @@ void gn_folders_visit(struct gn_folders *all,
         if (!slot->closing)
             visit(data, &folder, gn_synced_folder_describe(slot->folder, &folder, &texts));
     }
+}
+
+bool gn_folders_is_behind(struct gn_folders *all, const struct gn_id *id)
+{
+    const struct slot *slot = all ? find_slot(all, id) : NULL;
+    return slot && !slot->closing && gn_synced_folder_is_behind(slot->folder);
 }
 
 void gn_folders_list(void *service, struct gn_api_call *call)
@@ -309,7 +320,7 @@ void gn_folders_control(void *service, struct gn_api_call *call, const struct gn
     if (!folder)
         return;
     if (req->action == GN_API_FOLDER_FIND_UNSENT) {
-        gn_synced_folder_find_unsent(folder, call);
+        gn_synced_folder_find_unsent(folder, call, GN_TIME_NEVER);
         return;
     }
     if (req->action == GN_API_FOLDER_SCAN) {
@@ -517,6 +528,34 @@ void gn_folders_leave(void *service, struct gn_api_call *call, const struct gn_i
     slot->closing = true;
     slot->leave = call;
     gn_synced_folder_close(slot->folder, true, on_folder_closed, slot);
+}
+
+static void on_folder_delivered(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    const struct slot *slot = GN_CONTAINER_OF(call, struct slot, delivery);
+    const char *warning = err ? gn_err_text(err) : ((const struct gn_api_folder *)result)->warning;
+    (void)detail;
+    if (warning)
+        GN_LOG(slot->all->env.log, GN_LOG_WARN, "folder.unsent", GN_F_ID("folder", &slot->id),
+               GN_F_STR("detail", warning));
+    slot->all->deliveries--;
+    if (slot->all->deliveries == 0)
+        gn_alarm_soon(&slot->all->delivered);
+}
+
+void gn_folders_deliver(struct gn_folders *all, gn_time_us until, void (*done)(void *data), void *data)
+{
+    gn_alarm_init(&all->delivered, &all->group, done, data);
+    GN_LIST_FOR (n, &all->slots) {
+        struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        if (slot->closing)
+            continue;
+        all->deliveries++;
+        slot->delivery.finish = on_folder_delivered;
+        gn_synced_folder_find_unsent(slot->folder, &slot->delivery, until);
+    }
+    const gn_time_us now = gn_os_clock_now();
+    gn_alarm_at(&all->delivered, all->deliveries > 0 ? gn_time_max(now, until) + LAST_SURVEY_WAIT : now);
 }
 
 void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *data)

@@ -35,6 +35,9 @@ struct gn_folders_config {
  * GN_E_VERSION if a folder's settings cannot be read. If `*out` is not NULL, the caller must pass it to
  * gn_folders_close even after an error. */
 GN_MUST_CHECK enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_config *config);
+/* Waits until other members have this node's files, or until shortly after `until`, and logs the unsent files. Then
+ * calls `done` from the event loop. `done` must call gn_folders_close. */
+void gn_folders_deliver(struct gn_folders *all, gn_time_us until, void (*done)(void *data), void *data);
 /* Stops all folders, frees `all`, and calls `closed`, which may happen before this function returns. `all` may be
  * NULL. The spaces must stay open until then. */
 void gn_folders_close(struct gn_folders *all, void (*closed)(void *data), void *data);
@@ -47,6 +50,9 @@ void gn_folders_freeze(struct gn_folders *all, bool freeze);
 void gn_folders_visit(struct gn_folders *all,
                       void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),
                       void *data);
+
+/* Returns true if `id` is a folder that may lack files which a reachable member has. `all` may be NULL. */
+bool gn_folders_is_behind(struct gn_folders *all, const struct gn_id *id);
 
 /* Checks the path and the selection of `req` for a join of the folder `id`, and changes nothing. Returns the error with
  * which gn_folders_add would fail, with details in `why`. */

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/system/own_files.h"
+
 /* Checks that the directory `name` could be created in `parent`, as `path`. Returns 0 or an errno value. */
 static int check_creatable(const char *parent, const char *name, const char *path)
 {
@@ -81,9 +83,13 @@ enum gn_err gn_folders_place_check(char why[GN_API_DETAIL_MAX], const char *root
     char real[PATH_MAX];
     const char *data = realpath(data_dir, real) ? real : data_dir;
     const bool contains = gn_folders_place_contains(root, data);
-    if (!contains && !gn_folders_place_contains(data, root))
+    const bool is_own = contains || gn_folders_place_contains(data, root);
+    if (!is_own && !gn_own_files_is_data_folder(root) && !gn_own_files_belongs_to_node("", root))
         return GN_OK;
-    (void)snprintf(why, GN_API_DETAIL_MAX, "cannot sync %.130s: it %s the node's data folder, which holds secret keys",
-                   root, contains ? "contains" : "is inside");
+    (void)snprintf(why, GN_API_DETAIL_MAX, "cannot sync %.130s: it %s node's data folder, which holds secret keys",
+                   root,
+                   contains ? "contains the"
+                   : is_own ? "is inside the"
+                            : "belongs to another");
     return GN_E_REFUSED;
 }

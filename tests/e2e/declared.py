@@ -155,6 +155,39 @@ def members_forget_an_ephemeral_node_when_it_stops() -> None:
         check(output(owner, "kv", "get", "fleet/last") == "words", "the last write has arrived")
 
 
+@extended
+def a_folder_survives_the_loss_of_its_nodes() -> None:
+    with Swarm() as swarm:
+        keys, seed = create_secrets(swarm, "folder"), start(swarm, 0)
+        ours, theirs = Path(swarm.dir, "owner"), Path(swarm.dir, "write")
+
+        def member(index: int, root: Path, **settings: object) -> Node:
+            return start(swarm, index, bootstrap=seed.address, join_folder=keys / f"folder-{root.name}.ticket", folder_path=root,
+                         founders=2, **settings)
+
+        owner, guest = member(1, ours, ephemeral="yes"), member(2, theirs, ephemeral="yes")
+        wait_for("the new fleet", lambda: is_ready(owner) and is_ready(guest), 100)
+        (ours / "last").write_text("words")
+        owner.stop()
+        wait_for("the last file", (theirs / "last").exists)
+
+        (theirs / "last").unlink()
+        wait_for("the deletion", lambda: guest.json("GET", "/v1/folders")["folders"][0]["files"] == 0, 30)
+        owner = member(3, ours)
+        wait_for("the conflict copy", lambda: list(theirs.glob("last*conflict*")), 60)
+        check(not (theirs / "last").exists(), "the deleted file has not returned")
+
+        output(guest, "limits", "up=200KB")
+        (theirs / "big").write_bytes(os.urandom(4 << 20))
+        wait_for("the download", lambda: owner.json("GET", "/v1/folders")["folders"][0]["pending_bytes"], 30)
+        guest.stop()
+        check("folder.unsent" in Path(f"{guest.dir}.log").read_text(), "the unsent file is logged")
+        owner.stop()
+        owner = member(3, ours)
+        wait_for("readiness without the lost file", lambda: is_ready(owner), 60)
+
+
 if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
-         a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops)
+         a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops,
+         a_folder_survives_the_loss_of_its_nodes)

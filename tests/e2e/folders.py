@@ -117,7 +117,10 @@ def mistakes_are_refused_and_a_restored_node_is_paused():
         (a.root / "sub").mkdir()
         (a.root / "sub/kept").write_text("kept")
         os.symlink(a.root / "sub", f"{swarm.dir}/alias")
+        for name in "store", "lock", "identity.key":
+            os.makedirs(f"{swarm.dir}/other/{name}")
         for path, code, text in ((a.root, 1, "already"), (f"{swarm.dir}/alias", 1, "inside"), (swarm.dir, 6, "data folder"),
+                                 (f"{swarm.dir}/other", 6, "another node"), (f"{swarm.dir}/other/store", 6, "another node"),
                                  (f"{node.dir}/spaces", 6, "data folder"), (a.root / "sub/kept", 2, "directory")):
             check(text in say(node, "folder", "add", path, code=code), f"add {path}")
         ticket = a.folder("invite")

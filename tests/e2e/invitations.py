@@ -103,6 +103,10 @@ def a_folder_is_offered_only_between_named_devices():
         fails(desk.cli("folder", "offer", folder, "laptop"), 6, "no name for this node")
         check(not offered(), "a refused offer has left an invitation")
         output(laptop.cli("peers", "name", "desk", desk.id))
+        withdrawn = desk.json("POST", f"/v1/folders/{folder}/offers", {"device": "laptop"})["invitation"]
+        output(desk.cli("access", "revoke", withdrawn))
+        fails(laptop.cli("folder", "accept", "My notes", copy), 6, "revoked")
+        check(not output(laptop.cli("folder", "offers")), "the withdrawn offer is still listed")
         output(desk.cli("folder", "offer", folder, "laptop"))
         output(laptop.cli("folder", "decline", "My notes"))
         fails(laptop.cli("folder", "accept", "My notes", copy), 3, "no open offer")
