@@ -126,7 +126,7 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
                                                    sealed.data, key.b) == 0;
     if (is_valid && gn_slice_eq(gn_slice_of(plain, (size_t)len), gn_slice_str(DEPARTURE)))
         (void)gn_rekeying_forget(sp->rekeying, &message->publisher);
-    else if (is_valid)
+    else if (is_valid && !gn_replica_refuses(sp->replica, &message->publisher))
         store_gossiped_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
     sodium_memzero(&key, sizeof key);
 }

@@ -304,13 +304,14 @@ static enum gn_err commit_rekey(struct gn_rekeying *r, struct gn_rekey_plan *p)
     return err;
 }
 
-/* A query makes a running member that was left out fetch the notice, so that it stops using the old key. */
+/* A query makes a running node without the new key fetch the notice, so that it stops using the old key. The request
+ * has not waited for the lost devices, so any of them may be running. */
 static void notify_left_out(const struct gn_rekeying *r)
 {
     for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
         struct gn_member *m = gn_roster_at(r->roster, i);
         if (m->flags & GN_ROSTER_REMOVED)
-            m->wants_query = m->answered_at >= r->request->began_at && !is_named_lost(r->request, &m->id);
+            m->wants_query = m->answered_at >= r->request->began_at || is_named_lost(r->request, &m->id);
     }
 }
 

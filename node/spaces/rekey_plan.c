@@ -305,12 +305,13 @@ static bool removes_unknown_admission(const struct gn_rekey_plan *p)
     return false;
 }
 
-/* A member counts as running if it has responded during the request, or if it has had no time to respond. */
+/* A member counts as running if it has responded during the request, or if it has had no time to respond. A forgotten
+ * member that still uses the space has lost that flag by responding. */
 static bool may_be_running(const struct gn_rekey_plan *p, const struct gn_member *m)
 {
     const bool was_just_asked =
         m->reach != GN_MEMBER_UNREACHABLE && gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE;
-    return m->answered_at >= p->began_at || ((m->wants_query || was_just_asked) && !(m->flags & GN_ROSTER_FORGOTTEN));
+    return !(m->flags & GN_ROSTER_FORGOTTEN) && (m->answered_at >= p->began_at || m->wants_query || was_just_asked);
 }
 
 /* Scripts for 0.2.0 remove a writer although a later reader is left out, so such a reader causes only a warning. */
@@ -328,10 +329,11 @@ static enum gn_err check_consent(struct gn_rekey_plan *p)
     }
     if (running == 0 || p->req->dry_run || p->req->exact || p->req->force)
         return GN_OK;
-    (void)snprintf(p->why, sizeof p->why,
-                   "not rekeyed, because running members would get no key (%zu, such as %.8s). Keep them with --with "
-                   "PEER or --joined-before TIME, or leave them out with --force",
-                   running, id);
+    (void)snprintf(
+        p->why, sizeof p->why,
+        "not rekeyed, because running members would get no key (up to %zu, such as %.8s). Keep them with --with "
+        "PEER or --joined-before TIME, or leave them out with --force",
+        running, id);
     return GN_E_REFUSED;
 }
 

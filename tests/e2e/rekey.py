@@ -8,6 +8,7 @@ import pty
 import shutil
 import subprocess
 import sys
+import time
 
 from folders import Member, say, settle, tree
 from libdays import preloaded
@@ -254,6 +255,19 @@ def concurrent_rekeys_and_a_restored_member_end_with_one_key():
         check(not rekey(owner, space, "--old-tickets")["merged"], "the next rekey has not superseded both")
 
 
+@extended
+def a_node_refuses_the_gossip_of_a_device_that_it_has_removed():
+    with Swarm() as swarm:
+        owner, lost = swarm.start(2)
+        say(owner, "access", "remove", lost.id, "--yes")
+        space = say(owner, "kv", "space", "new")
+        lost.json("POST", "/v1/spaces", {"ticket": invite(owner, space, "--write")})
+        for _ in range(20):  # The nodes become neighbours in the topic meanwhile.
+            put(lost, space, "k", "stolen")
+            time.sleep(0.2)
+            check(get(owner, space, "k") is None, "a write of the removed device was accepted")
+
+
 def answer(node, text, *args):
     """Runs a command on a terminal, and returns its exit code and its messages."""
     ours, theirs = pty.openpty()
@@ -331,5 +345,5 @@ def a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade():
 if __name__ == "__main__":
     main(a_removed_device_receives_nothing_later_also_under_a_new_id, a_member_that_was_left_out_returns_with_its_writes,
          slips_change_nothing_and_a_suspicious_member_gets_no_key, an_offline_member_follows_through_another_member_and_keeps_its_writes,
-         concurrent_rekeys_and_a_restored_member_end_with_one_key,
+         concurrent_rekeys_and_a_restored_member_end_with_one_key, a_node_refuses_the_gossip_of_a_device_that_it_has_removed,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)

@@ -524,6 +524,43 @@ static void a_running_member_needs_consent_even_if_it_is_inactive(void **state)
     assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1}), GN_E_REFUSED);
 }
 
+static void a_removed_node_is_notified_although_it_never_syncs(void **state)
+{
+    (void)state;
+    join_and_sync(GN_API_SPACE_WRITE);
+    assert_int_equal(rekey((struct gn_api_rekey){.dry_run = true}), GN_OK); /* This ends the pending syncs. */
+    assert_true(gn_members_remove(parts(1).members, gn_host_id(sw.w.nodes[0].host)));
+    assert_int_equal(rekey_without(gn_host_id(sw.w.nodes[1].host)), GN_OK);
+    assert_true(world_run_until(&sw.w, has_key_state, &(enum gn_replica_key_state){GN_REPLICA_KEY_WITHHELD}));
+}
+
+static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    (void)call;
+    (void)detail;
+    (void)result;
+    assert_int_equal(err, GN_OK);
+    a.over = true;
+}
+
+static void leave_space(void)
+{
+    a = (struct spaces_answer){.call = {.finish = on_left}};
+    gn_spaces_leave_with(sw.members[1].spaces, &a.call, &(struct gn_api_space_leave){.space = space, .force = true});
+    assert_true(a.over || world_run(&sw.w, &a.over));
+}
+
+static void a_member_that_has_left_and_was_forgotten_needs_no_consent(void **state)
+{
+    (void)state;
+    join_and_sync(GN_API_SPACE_READ);
+    leave_space();
+    assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[0].spaces, &space), gn_host_id(sw.w.nodes[1].host)));
+    /* The node responds before the plan is made. */
+    gn_members_record(parts(0).members, gn_host_id(sw.w.nodes[1].host))->answered_at = GN_TIME_NEVER;
+    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -550,6 +587,8 @@ int main(void)
         TEST(only_a_rekey_of_more_than_512_members_needs_an_upgrade),
         TEST(concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody),
         TEST(a_running_member_needs_consent_even_if_it_is_inactive),
+        TEST(a_removed_node_is_notified_although_it_never_syncs),
+        TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
