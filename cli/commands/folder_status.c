@@ -9,6 +9,7 @@
 #include "cli/commands/members.h"
 #include "cli/commands/reach.h"
 #include "cli/commands/rekey.h"
+#include "cli/commands/replicas.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
 
@@ -59,7 +60,7 @@ static int cmd_folder_list(struct gn_cli *cli)
     }
     gn_listing_print(&listing, stdout, width);
     gn_listing_fini(&listing);
-    if (i == 0 && !cli->json)
+    if (!gn_cli_warn_of_storage(cli) && i == 0 && !cli->json)
         gn_cli_say(cli, "this node has no synced folders. Add one with 'ghostnet folder add DIR'");
     json_decref(answer);
     return GN_EXIT_DONE;

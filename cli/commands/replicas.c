@@ -172,6 +172,26 @@ void gn_cli_warn_of_conflicts(struct gn_cli *cli)
     json_decref(replicas);
 }
 
+bool gn_cli_warn_of_storage(struct gn_cli *cli)
+{
+    json_t *report = NULL;
+    bool has_failed = false;
+    cli->is_optional = true; /* A token for one space may not read the report. */
+    (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, RESPONSE_TIMEOUT, NULL,
+                         &report);
+    cli->is_optional = false;
+    const json_t *checks = json_object_get(report, "checks");
+    for (size_t i = 0; i < json_array_size(checks); i++) {
+        const json_t *check = json_array_get(checks, i);
+        if (strcmp(gn_cli_text(check, "name"), "store") != 0 || strcmp(gn_cli_text(check, "status"), "fail") != 0)
+            continue;
+        gn_cli_warn("%s. See 'ghostnet doctor'", gn_cli_text(check, "text"));
+        has_failed = true;
+    }
+    json_decref(report);
+    return has_failed;
+}
+
 /* ---- status ---- */
 
 static void print_replica(const json_t *replica)

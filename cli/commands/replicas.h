@@ -16,6 +16,8 @@ json_t *gn_cli_replicas(struct gn_cli *cli);
 void gn_cli_warn_of_older_members(struct gn_cli *cli, const char *space);
 /* Warns of each space that has conflicts. */
 void gn_cli_warn_of_conflicts(struct gn_cli *cli);
+/* Warns of storage failures, which can hide a space or folder from a listing. Returns true if there are any. */
+bool gn_cli_warn_of_storage(struct gn_cli *cli);
 /* Prints the lines of `status` about spaces and their members. */
 void gn_cli_print_replicas(struct gn_cli *cli);
 

@@ -188,6 +188,8 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     enum gn_err err = call_node(cli, request, response);
     if (err == GN_E_NOT_FOUND && strcmp(request->method, "GET") == 0 && wait_for_first_join(cli))
         err = call_node(cli, request, response);
+    if (err && cli->is_optional)
+        return GN_EXIT_FAILED;
     if (err == GN_E_NOT_FOUND && cli->allow_not_found)
         return GN_EXIT_NOT_FOUND;
     if (err == GN_E_NO_SPACE && cli->allow_no_space)

@@ -281,7 +281,7 @@ static int space_list(struct gn_cli *cli)
         if (width && json_is_string(json_object_get(space, "trouble")))
             (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
     }
-    if (i == 0)
+    if (!gn_cli_warn_of_storage(cli) && i == 0)
         gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
     else
         gn_cli_warn_of_conflicts(cli);

@@ -75,7 +75,7 @@ static gn_wall_s informed_until(const struct gn_replica_absence *a)
     return a->back_at > 0 && a->synced_at < a->back_at + GN_KV_MARK_S ? a->away_since : a->synced_at;
 }
 
-/* No peer can have forgotten a recent deletion, so a false claim has no effect on a replica that was not away. */
+/* No peer can have forgotten a recent deletion, so a false claim removes nothing from a replica that was not away. */
 static gn_wall_s limit_claim(struct gn_replica *r, gn_wall_s forgotten)
 {
     return gn_time_min(forgotten, gn_time_sub(gn_host_wall(gn_replica_author(r)->env->host), GN_KV_MARK_S));
@@ -96,12 +96,14 @@ static enum gn_err screen_entry(void *replica, struct gn_slice bytes, gn_wall_s 
     const gn_wall_s informed = informed_until(gn_replica_absence(r));
     struct gn_kv_entry e;
     uint8_t place[GN_KV_PLACE];
-    forgotten = limit_claim(r, forgotten);
     if (informed == 0 || informed > forgotten + MARGIN_S || gn_kv_entry_decode(&e, bytes))
         return GN_OK;
     /* The entry would have won against the deletion, or its key was created while no member could see it. */
     if (date_of(e.version) > forgotten || first_date_of(&e) > informed + MARGIN_S)
         return GN_OK;
+    /* One of the clocks is wrong. Sending the entry could revive its key, and removing it would trust the peer. */
+    if (forgotten > limit_claim(r, forgotten) + MARGIN_S)
+        return GN_E_AGAIN;
     /* An old tombstone is harmless, but the other entries of its group would be sent with it. */
     if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
         return e.expires <= forgotten ? GN_E_STALE : GN_OK;
@@ -111,14 +113,25 @@ static enum gn_err screen_entry(void *replica, struct gn_slice bytes, gn_wall_s 
     return err ? err : GN_E_STALE;
 }
 
+/* A replica that is away itself has not received the entries that were written meanwhile. */
+gn_wall_s gn_absence_claim(struct gn_replica *r)
+{
+    const struct gn_replica_absence *a = gn_replica_absence(r);
+    return gn_time_min(a->forgotten, a->synced_at + MARGIN_S);
+}
+
+bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *session)
+{
+    const gn_wall_s informed = informed_until(gn_replica_absence(r));
+    return informed > 0 && informed <= gn_kv_session_peer_history(session).forgotten + MARGIN_S;
+}
+
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r)
 {
     const struct gn_replica_absence *a = gn_replica_absence(r);
     if (gn_replica_losers(r)->is_reserved)
         return;
-    /* A replica that is away itself has not received the entries that were written meanwhile. */
-    config->history = (struct gn_kv_history){.forgotten = gn_time_min(a->forgotten, a->synced_at + MARGIN_S),
-                                             .informed = informed_until(a)};
+    config->history = (struct gn_kv_history){.forgotten = gn_absence_claim(r), .informed = informed_until(a)};
     config->screen = screen_entry;
     config->screen_data = r;
 }

@@ -14,6 +14,10 @@
 void gn_absence_load(struct gn_replica *r, const struct gn_members *members);
 /* Sets the fields `history` and `screen`. */
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r);
+/* Returns the date of the latest forgotten deletion that a new session would state. */
+gn_wall_s gn_absence_claim(struct gn_replica *r);
+/* Returns true if the session's peer has forgotten deletions that this replica may have missed. */
+bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *session);
 /* Records a session that has made both replicas equal. `is_first` is true if this replica was incomplete. */
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, bool is_first);
 /* Records that the tombstone or expired entry `row` is being discarded. Writes to the caller's open transaction. */

@@ -11,6 +11,7 @@
 /* The key of a record is: name | 0 u8 | id u64. A name contains no NUL, so the records sort by name. */
 #define SUFFIX 9U
 #define WARN_INTERVAL GN_MINUTES(1)
+#define CLOCK_LEAD_MAX_S (UINT64_C(100) * 365U * 86400U) /* A machine without a clock starts in 1970. */
 #define RECORD_KEY_MAX (GN_KV_ENTRY_KEY_MAX + SUFFIX)
 
 _Static_assert(RECORD_KEY_MAX <= GN_SPACE_AUX_KEY_MAX &&
@@ -297,6 +298,12 @@ static enum gn_err remove_resolved(struct gn_losers *l, const struct key_losers 
     return err;
 }
 
+void gn_losers_note_clock(struct gn_losers *l, int64_t ahead_ms)
+{
+    const gn_wall_s lead = ahead_ms > 0 ? gn_time_min((uint64_t)ahead_ms / 1000U, CLOCK_LEAD_MAX_S) : 0;
+    l->member_time = gn_time_max(l->member_time, gn_os_clock_wall() + lead);
+}
+
 enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
 {
     uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
@@ -306,7 +313,7 @@ enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
     struct gn_losers_item item = {.name = name_of(l, buffer, loser->key),
                                   .id = id_of_write(loser),
                                   .loser = {.version = loser->version, .entry = *loser},
-                                  .ends = now + GN_KV_MARK_S};
+                                  .ends = gn_time_max(now, l->member_time) + GN_KV_MARK_S};
     if (!(loser->flags & GN_KV_TOMBSTONE) && loser->expires != 0 && loser->expires < item.ends)
         item.ends = loser->expires;
     if (!keeps_losers(l) || !is_listable(item.name) || !is_visible(l, &item))

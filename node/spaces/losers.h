@@ -34,6 +34,7 @@ struct gn_losers {
     bool is_reserved;
 
     enum { GN_LOSERS_UNKNOWN, GN_LOSERS_NONE, GN_LOSERS_SOME } presence; /* Spares most spaces all lookups. */
+    gn_wall_s member_time; /* The latest time that a member has reported. */
     gn_time_us warn_after; /* Limits the rate of the warnings about GN_LOSERS_PER_KEY. */
     uint64_t total;        /* Number of losers that were added since the node started. */
     /* The result of gn_losers_count, which is valid until this time, and while the writers have this fingerprint. */
@@ -63,6 +64,9 @@ GN_MUST_CHECK enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t p
  * changed losers to `*changed`. */
 GN_MUST_CHECK enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *changed, struct gn_slice name,
                                             uint64_t version);
+/* Records that a member's clock is `ahead_ms` ahead. New losers expire by the fastest clock, so that they survive the
+ * correction of a slow local clock. */
+void gn_losers_note_clock(struct gn_losers *l, int64_t ahead_ms);
 /* Forgets cached results. Call this after a rollback. */
 void gn_losers_invalidate(struct gn_losers *l);
 

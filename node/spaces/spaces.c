@@ -882,7 +882,7 @@ static void start_leaving(struct space *sp, struct gn_api_call *call)
 static void leave_after_last_sync(struct space *sp)
 {
     struct gn_api_call *call = sp->last_sync.call;
-    if (gn_unsent_awaits_sync(sp->members, sp->last_sync.since)) {
+    if (gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
         gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
         return;
     }

@@ -67,6 +67,7 @@ struct gn_sync_space {
     bool leaving;
     char problem[160];
     char store_problem[160]; /* The reason why this node last failed to store received entries. */
+    uint64_t taken;          /* Number of entries that all syncs have stored, excluding pushes. */
 };
 
 /* One stream to another member, with its sync session. The exchange lives until the stream is closed and all of its
@@ -104,6 +105,8 @@ struct exchange {
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
     uint8_t *out;
+    gn_wall_s claim;       /* The result of gn_absence_claim when the session was opened. */
+    uint64_t taken_before; /* The value of space->taken at that time. */
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -270,6 +273,39 @@ static enum gn_kv_refusal why_refused_here(const struct exchange *m)
     return GN_KV_REFUSALS;
 }
 
+/* Returns true if another sync has delivered entries since `m` was opened. */
+static bool has_overlapped(const struct exchange *m)
+{
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        const struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o->space == m->space && !o->is_push && o->verifying > 0)
+            return true;
+    }
+    return m->space->taken - m->taken_before != m->taken;
+}
+
+/* A sync ends an absence only if it has screened all entries. Concurrent syncs are repeated, because they have stated
+ * an outdated claim, so that their peers could still deliver deleted keys. */
+static void note_informed(const struct exchange *m)
+{
+    struct gn_sync_space *sp = m->space;
+    const bool has_missed = gn_absence_has_missed(sp->replica, m->session);
+    if (has_missed && has_overlapped(m)) {
+        gn_members_want(sp->members, &m->peer.id, false);
+        return;
+    }
+    gn_absence_synced(sp->replica, m->session, gn_members_is_incomplete(sp->members));
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o->space != sp || o->is_push || !is_exchange_active(o) || o->claim == gn_absence_claim(sp->replica) ||
+            (o->authenticated_at && !has_missed))
+            continue;
+        gn_members_want(sp->members, &o->peer.id, false);
+        o->superseded = true;
+        gn_link_abort(o->stream, GN_LINK_DONE);
+    }
+}
+
 static void note_completed(struct exchange *m)
 {
     uint64_t mark = 0;
@@ -289,7 +325,7 @@ static void note_completed(struct exchange *m)
     if (!sync.cut && !m->refused)
         gn_members_note_has(m->space->members, &m->peer.id, m->change);
     if (!sync.cut && !m->refused && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
-        gn_absence_synced(m->space->replica, m->session, gn_members_is_incomplete(m->space->members));
+        note_informed(m);
     gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
 }
 
@@ -391,6 +427,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     m->change = gn_spaces_store_last_durable(s->store);
     m->lost = gn_spaces_store_lost(s->store);
     m->unlisted = gn_spaces_source_unlisted(config->source);
+    m->claim = gn_absence_claim(sp->replica);
+    m->taken_before = sp->taken;
     sp->held++;
     return GN_OK;
 }
@@ -489,6 +527,7 @@ static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
     else if ((m->taken + in->stored) / BULK_ENTRIES > m->taken / BULK_ENTRIES)
         gn_members_changed_in_bulk(m->space->members, &m->peer.id);
     m->taken += in->stored;
+    m->space->taken += m->is_push ? 0 : in->stored;
     m->adopted += in->adopts ? in->stored : 0;
     return err;
 }
@@ -576,6 +615,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_members_add(m->space->members, &m->peer);
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
     note_clock(m, event);
+    gn_losers_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
     gn_older_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
     m->authenticated_at = gn_os_clock_now();

@@ -95,19 +95,23 @@ static bool save_entry(struct unsent *u, struct gn_slice name, const struct gn_k
 
 /* ---- The selection ---- */
 
-/* An earlier sync proves nothing, because the member may have left the space since. */
-static bool holds_replica(const struct gn_member *m, gn_time_us since)
+/* An earlier sync proves nothing, because the member may have left the space since. A storage-only member keeps no
+ * conflicts, so it may discard an entry. In a sealed space, only a writer key shows that a member is not storage-only.
+ */
+static bool holds_replica(const struct gn_replica *replica, const struct gn_member *m, gn_time_us since)
 {
+    if (gn_replica_ticket(replica)->seal == GN_KV_SEAL_OPEN && gn_id_is_zero(&m->writer))
+        return false;
     return !m->candidate && m->reach == GN_MEMBER_REACHED && m->last.began_at >= since && !m->last.is_incomplete &&
            !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
 }
 
-bool gn_unsent_awaits_sync(const struct gn_members *members, gn_time_us since)
+bool gn_unsent_awaits_sync(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since)
 {
     bool is_pending = false;
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (holds_replica(m, since) && m->equal_at >= since)
+        if (holds_replica(replica, m, since) && m->equal_at >= since)
             return false;
         is_pending |= !m->candidate && m->last.began_at < since && m->refused_at < since;
     }
@@ -123,7 +127,8 @@ static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *
     for (size_t i = 0; i < gn_members_records_len(u->members); i++) {
         const struct gn_member *m = gn_members_record_at(u->members, i);
         /* A member that has refused entries may only share its ticket with the author. */
-        if (holds_replica(m, u->since) && !m->last.refused_there && !m->last.cut && gn_id_eq(&m->writer, &e->writer))
+        if (holds_replica(u->replica, m, u->since) && !m->last.refused_there && !m->last.cut &&
+            gn_id_eq(&m->writer, &e->writer))
             return true;
     }
     return false;
@@ -169,7 +174,7 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
                    slash ? store_folder : ".");
     for (size_t i = 0; i < gn_members_records_len(members); i++) {
         const struct gn_member *m = gn_members_record_at(members, i);
-        u->confirmed = holds_replica(m, since) && m->has > u->confirmed ? m->has : u->confirmed;
+        u->confirmed = holds_replica(replica, m, since) && m->has > u->confirmed ? m->has : u->confirmed;
     }
     (void)gn_spaces_store_commit(gn_replica_store(replica));
     enum gn_err err = gn_replica_changes(replica, 0, save_write, u);

@@ -15,6 +15,6 @@
 GN_MUST_CHECK enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica,
                                          const struct gn_members *members, gn_time_us since, const char *store_folder);
 /* Only syncs that began at `since` or later confirm entries. Returns true while such a sync is worth waiting for. */
-bool gn_unsent_awaits_sync(const struct gn_members *members, gn_time_us since);
+bool gn_unsent_awaits_sync(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since);
 
 #endif

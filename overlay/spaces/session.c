@@ -610,7 +610,7 @@ static enum gn_err handle_history(struct gn_kv_session *s, struct gn_reader *bod
 {
     if (!s->config.screen || gn_reader_left(body) != 2U * sizeof(uint64_t))
         return GN_E_MALFORMED;
-    s->peer_history.forgotten = gn_reader_u64(body);
+    s->peer_history.forgotten = gn_time_min(gn_reader_u64(body), gn_time_sub(s->peer_wall_ms / 1000U, GN_KV_MARK_S));
     s->peer_history.informed = gn_reader_u64(body);
     return GN_OK;
 }

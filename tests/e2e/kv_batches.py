@@ -213,6 +213,8 @@ def a_replica_without_its_ticket_is_locked_until_the_node_joins_again():
         damage(a, b"ticket")
         restart(a)
         check(a.json("GET", "/v1/spaces")["spaces"] == [] and store_fails(a), "the space is served")
+        listed = a.cli("kv", "space", "list")
+        check(b"destroyed the permissions" in listed.stderr and b"no spaces" not in listed.stderr, f"{listed}")
         a.json("POST", "/v1/spaces", {"ticket": ticket})
         a.cli("kv", "space", "offline", space)
         check(a.cli("kv", "get", "key", "--space", space).stdout.strip() == b"value" and not store_fails(a), "the key is lost")

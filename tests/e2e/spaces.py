@@ -284,6 +284,8 @@ def a_sealed_space_is_read_by_its_members_alone():
         wait_for("the keeper to hand it on", lambda: get(reader, space, name) == value, 60)
         check(holds(reader, name.encode()) and not holds(keeper, name.encode()) and not holds(keeper, value.encode())
               and not holds(stranger, name.encode()), "who must not read has it on the disk")
+        left = json.loads(reader.cli("kv", "space", "leave", space, "--json").stdout)
+        check(left["writes"] == 3, f"a member that leaves relies on a storage-only member: {left}")
         keeper.json("POST", "/v1/spaces", {"ticket": ticket})
         wait_for("the keeper to become a reader", lambda: get(keeper, space, name) == value and name in content(keeper, space))
 
