@@ -8,6 +8,9 @@
  * crash leaves the old records intact. The note "rejoin" holds the state of a node that a rekey has left out:
  *
  *   format 1 u8 | id of the withheld record 32 | offered read key 32 | this node's former writer keys, 32 bytes each
+ *
+ * For each replaced read key of a space that this node has left, the space number 0 has a note. Its name is a hash of
+ * the key, and its value is the byte "format 1".
  */
 #include "node/spaces/epochs.h"
 
@@ -22,6 +25,7 @@
 #define NOTE_EPOCHS "epochs"
 #define NOTE_REJOIN "rejoin"
 #define NOTE_OFFERED "offered-epoch" /* The note is the epoch of the last ticket, as a u64. */
+#define LEFT_SPACES 0U               /* No replica has this number. */
 #define NOTE_FORMAT 1U
 #define NOTE_NAME_MAX 32U
 #define PART ((size_t)GN_SPACE_INFO_MAX)
@@ -256,12 +260,57 @@ static void take_successor(struct gn_epochs *ep, const struct gn_kv_epoch *e)
     gn_kv_ticket_wipe(&ticket);
 }
 
-/* ---- Adopting records ---- */
+/* ---- Replaced read keys ---- */
 
 static bool lacks_record(const struct gn_epochs *ep, const struct gn_id *id)
 {
     return !gn_id_is_zero(id) && !gn_kv_epochs_covers(&ep->set, id);
 }
+
+static void name_read_key(char out[GN_ID_TEXT_LEN + 1U], const struct gn_epochs *ep, const uint8_t key[32])
+{
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 replaced"),
+                                      gn_slice_of(gn_replica_ticket(ep->replica)->space.b, GN_ID_BYTES)};
+    struct gn_id hash;
+    gn_hash_pieces(hash.b, sizeof hash.b, key, 32, pieces, GN_ARRAY_LEN(pieces));
+    gn_id_print(out, &hash);
+}
+
+static enum gn_err save_replaced(struct gn_epochs *ep, struct gn_slice keys)
+{
+    static const uint8_t format = NOTE_FORMAT;
+    struct gn_spaces_store *store = gn_replica_store(ep->replica);
+    char name[GN_ID_TEXT_LEN + 1U];
+    enum gn_err err = gn_replica_reserve_urgent(ep->replica);
+    for (size_t at = 0; at < keys.len && !err; at += 32U) {
+        name_read_key(name, ep, keys.data + at);
+        err = gn_spaces_store_fail_on(
+            store, gn_lmdb_space_set_info(gn_spaces_store_db(store), LEFT_SPACES, name, gn_slice_of(&format, 1)));
+    }
+    return err ? err : gn_spaces_store_commit(store);
+}
+
+enum gn_err gn_epochs_save_replaced_keys(struct gn_epochs *ep)
+{
+    /* A node that has joined after a rekey may lack the very record from which its key follows. */
+    const bool is_outdated =
+        !gn_epochs_are_missing(ep) && (lacks_record(ep, &ep->withheld) || lacks_record(ep, &ep->unsaved));
+    enum gn_err err =
+        is_outdated ? save_replaced(ep, gn_slice_of(gn_replica_ticket(ep->replica)->read_key, 32)) : GN_OK;
+    for (size_t i = 0; i < ep->set.len && !err; i++)
+        err = save_replaced(ep, ep->set.items[i].lists[GN_KV_EPOCH_OLD_KEYS]);
+    return err;
+}
+
+static bool has_replaced_key(const struct gn_epochs *ep)
+{
+    char name[GN_ID_TEXT_LEN + 1U];
+    struct gn_slice note;
+    name_read_key(name, ep, gn_replica_ticket(ep->replica)->read_key);
+    return gn_lmdb_space_info(gn_spaces_store_db(gn_replica_store(ep->replica)), &note, LEFT_SPACES, name) == GN_OK;
+}
+
+/* ---- Adopting records ---- */
 
 /* Suspends the read key while this node knows of a record that it lacks. Returns true if that state has changed. */
 static bool update_key_state(struct gn_epochs *ep)
@@ -270,7 +319,8 @@ static bool update_key_state(struct gn_epochs *ep)
     /* A member of release 0.2.0 passes a record on even to a node that the record removes. */
     const bool is_left_out =
         lacks_record(ep, &ep->withheld) || gn_kv_epochs_remove(&ep->set, gn_host_id(ep->env->host));
-    const bool is_behind = lacks_record(ep, &ep->unsaved) || ep->offered_epoch > gn_replica_ticket(ep->replica)->epoch;
+    const bool is_behind = lacks_record(ep, &ep->unsaved) ||
+                           ep->offered_epoch > gn_replica_ticket(ep->replica)->epoch || has_replaced_key(ep);
     const enum gn_replica_key_state state = is_left_out ? GN_REPLICA_KEY_WITHHELD
                                             : is_behind ? GN_REPLICA_KEY_AWAITED
                                                         : GN_REPLICA_KEY_CURRENT;

@@ -44,6 +44,10 @@ bool gn_epochs_is_removed_by(const struct gn_kv_epochs *set, const struct gn_id 
 GN_MUST_CHECK enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *ticket);
 const uint8_t *gn_epochs_offered_key(const struct gn_epochs *ep); /* Returns that key, or NULL. */
 
+/* Commits the hashes of the read keys that rekeys have replaced. They outlast the replica, and suspend the key of a
+ * later join with an old ticket. Call this before leaving the space. Returns the errors of the store. */
+GN_MUST_CHECK enum gn_err gn_epochs_save_replaced_keys(struct gn_epochs *ep);
+
 /* Returns the key that has replaced the retired key `writer`, or else `writer` itself. */
 struct gn_id gn_epochs_current_writer(const struct gn_epochs *ep, const struct gn_id *writer);
 bool gn_epochs_is_successor(const struct gn_kv_epochs *set, const struct gn_id *writer); /* `set` may be NULL. */

@@ -125,6 +125,11 @@ enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *
     return err;
 }
 
+enum gn_err gn_rekeying_save_replaced_keys(struct gn_rekeying *r)
+{
+    return gn_epochs_save_replaced_keys(r->epochs);
+}
+
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer)
 {
     return gn_epochs_current_writer(r->epochs, writer);

@@ -48,7 +48,8 @@ bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member);
 /* Works like gn_roster_note_invited. */
 void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
                               const struct gn_api_admission *invitation);
-/* These two functions work like gn_epochs_offer and gn_epochs_current_writer. */
+/* These three functions work like those of epochs.h. */
+GN_MUST_CHECK enum gn_err gn_rekeying_save_replaced_keys(struct gn_rekeying *r);
 GN_MUST_CHECK enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket);
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer);
 /* Returns true if a rekey has created the key only in case an absent member needs it, and no member is using it. */

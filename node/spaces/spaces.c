@@ -863,7 +863,9 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
 static void start_leaving(struct space *sp, struct gn_api_call *call)
 {
     struct gn_spaces *s = sp->spaces;
-    enum gn_err err = gn_replica_leave(sp->replica);
+    enum gn_err err = gn_rekeying_save_replaced_keys(sp->rekeying);
+    if (!err)
+        err = gn_replica_leave(sp->replica);
     if (err) {
         fail_call(s, call, err);
         return;

@@ -550,6 +550,33 @@ static void leave_space(void)
     assert_true(a.over || world_run(&sw.w, &a.over));
 }
 
+static bool knows_of_rekey(void *epoch)
+{
+    return gn_replica_ticket(parts(1).replica)->epoch == *(const unsigned *)epoch ||
+           gn_replica_key_state(parts(1).replica) == GN_REPLICA_KEY_WITHHELD;
+}
+
+/* The first rekey keeps the member, and the second rekey leaves it out. */
+static void a_replaced_key_stays_unused_after_leaving_and_joining_again(void **state)
+{
+    static struct spaces_answer old;
+    (void)state;
+    join_and_sync(GN_API_SPACE_READ);
+    for (unsigned epoch = 1; epoch <= 2; epoch++) {
+        enum gn_replica_key_state outcome = epoch == 1 ? GN_REPLICA_KEY_CURRENT : GN_REPLICA_KEY_WITHHELD;
+        assert_int_equal(spaces_invite(&sw, 0, &old, &space, GN_API_SPACE_READ), GN_OK);
+        assert_int_equal(rekey((struct gn_api_rekey){.exact = epoch == 2}), GN_OK);
+        assert_true(world_run_until(&sw.w, knows_of_rekey, &epoch));
+        leave_space();
+        spaces_member_stop(&sw, 1);
+        spaces_member_start(&sw, 1);
+        assert_int_equal(spaces_join(&sw, 1, &a, old.ticket), GN_OK);
+        assert_int_equal(gn_replica_key_state(parts(1).replica), GN_REPLICA_KEY_AWAITED);
+        assert_true(world_run_until(&sw.w, has_key_state, &outcome));
+    }
+    join_and_sync(GN_API_SPACE_READ);
+}
+
 static void a_member_that_has_left_and_was_forgotten_needs_no_consent(void **state)
 {
     (void)state;
@@ -588,6 +615,7 @@ int main(void)
         TEST(concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody),
         TEST(a_running_member_needs_consent_even_if_it_is_inactive),
         TEST(a_removed_node_is_notified_although_it_never_syncs),
+        TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
