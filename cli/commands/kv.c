@@ -8,13 +8,13 @@
 #include "cli/commands/cmd.h"
 #include "cli/commands/kv_bulk.h"
 #include "cli/commands/kv_conflicts.h"
-#include "cli/commands/kv_file.h"
 #include "cli/commands/names.h"
 #include "cli/commands/own_keys.h"
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 #include "cli/term/table.h"
 #include "node/names/names.h"
+#include "rpc/json/kv_file.h"
 
 #define TICKET "ghostspace:"
 /* Maximum length in bytes of a key in a response. Each invalid UTF-8 byte of the original key expands to three

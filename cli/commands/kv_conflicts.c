@@ -6,10 +6,10 @@
 #include <time.h>
 
 #include "base/base64.h"
-#include "cli/commands/kv_file.h"
 #include "cli/commands/replicas.h"
 #include "cli/commands/value.h"
 #include "overlay/spaces/entry.h"
+#include "rpc/json/kv_file.h"
 
 #define VALUE_SHOWN 200U
 

@@ -4,8 +4,8 @@
 
 #include "base/base64.h"
 #include "cli/commands/kv_bulk.h"
-#include "cli/commands/kv_file.h"
 #include "cli/commands/value.h"
+#include "rpc/json/kv_file.h"
 
 struct export
 {

@@ -6,11 +6,11 @@
 #include "base/array.h"
 #include "base/os_clock.h"
 #include "cli/commands/kv_bulk.h"
-#include "cli/commands/kv_file.h"
 #include "cli/commands/own_keys.h"
 #include "cli/commands/value.h"
 #include "node/spaces/cipher.h"
 #include "rpc/api/kv_batch.h"
+#include "rpc/json/kv_file.h"
 
 /* Upper bound on the JSON size in bytes of one batch operation, without its key and value. */
 #define OPERATION_OVERHEAD 64U

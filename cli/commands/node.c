@@ -9,7 +9,6 @@
 #include "base/units.h"
 #include "cli/commands/cmd.h"
 #include "cli/commands/gateway.h"
-#include "cli/commands/kv_file.h"
 #include "cli/commands/rekey.h"
 #include "cli/commands/replicas.h"
 #include "cli/commands/roots.h"
@@ -18,6 +17,7 @@
 #include "cli/os_compat.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
+#include "rpc/json/kv_file.h"
 
 #define STOP_POLL_US 20000U /* The interval at which `stop` checks whether the node has exited. */
 

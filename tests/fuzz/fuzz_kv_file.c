@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cli/commands/kv_file.h"
 #include "rpc/api/call.h"
+#include "rpc/json/kv_file.h"
 #include "tests/support/fuzz.h"
 
 static void check_printed(const struct gn_kv_file_item *item, bool as_json)

@@ -1,5 +1,5 @@
-/* cli/commands/kv_json.c - parses the JSON entries of a key file, one at a time. */
-#include "cli/commands/kv_json.h"
+/* rpc/json/kv_json.c - parses the JSON entries of a key file, one at a time. */
+#include "rpc/json/kv_json.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
-/* cli/commands/kv_file.h - reads and writes the files of `kv import` and `kv export`.
+/* rpc/json/kv_file.h - reads and writes the files of `kv import` and `kv export`.
  *
  * A file has KEY=VALUE lines or JSON. docs/reference/spaces.md, "Import files", describes the forms.
  */
-#ifndef GN_CLI_COMMANDS_KV_FILE_H
-#define GN_CLI_COMMANDS_KV_FILE_H
+#ifndef GN_RPC_JSON_KV_FILE_H
+#define GN_RPC_JSON_KV_FILE_H
 
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,11 +1,11 @@
-/* cli/commands/kv_json.h - reads the JSON forms of a key file: JSON Lines, arrays, and the exports of etcd and Consul.
+/* rpc/json/kv_json.h - reads the JSON forms of a key file: JSON Lines, arrays, and the exports of etcd and Consul.
  *
  * Only one entry is parsed at a time, and its size is checked first, so the memory does not depend on the input.
  */
-#ifndef GN_CLI_COMMANDS_KV_JSON_H
-#define GN_CLI_COMMANDS_KV_JSON_H
+#ifndef GN_RPC_JSON_KV_JSON_H
+#define GN_RPC_JSON_KV_JSON_H
 
-#include "cli/commands/kv_file.h"
+#include "rpc/json/kv_file.h"
 
 /* Maximum size of one entry. The largest value fits even if each of its bytes is written as \u00XX. */
 #define GN_KV_JSON_ENTRY_MAX 524288U

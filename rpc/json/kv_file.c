@@ -1,5 +1,5 @@
-/* cli/commands/kv_file.c - parses KEY=VALUE lines, and prints them and JSON Lines. */
-#include "cli/commands/kv_file.h"
+/* rpc/json/kv_file.c - parses KEY=VALUE lines, and prints them and JSON Lines. */
+#include "rpc/json/kv_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +8,9 @@
 #include "base/base64.h"
 #include "base/plain.h"
 #include "base/utf8.h"
-#include "cli/commands/kv_json.h"
 #include "rpc/api/call.h"
 #include "rpc/api/kv_batch.h"
+#include "rpc/json/kv_json.h"
 
 /* The escape sequences inside double quotes. A backslash followed by ESCAPES[i] is decoded to ESCAPED[i]. */
 #define ESCAPES "nrt\"\\$`"
