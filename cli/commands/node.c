@@ -17,7 +17,6 @@
 #include "cli/os_compat.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
-#include "rpc/json/kv_file.h"
 
 #define STOP_POLL_US 20000U /* The interval at which `stop` checks whether the node has exited. */
 
@@ -70,8 +69,7 @@ static int cmd_run(struct gn_cli *cli)
         if (!code && gn_cli_value(cli, "save"))
             code = gn_cli_run_save_prepare(cli, &s.config);
         if (!code)
-            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir,
-                                      &(struct gn_daemon_started){on_started, &s, gn_kv_file_batch}));
+            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir, &(struct gn_daemon_started){on_started, &s}));
         code = code ? code : s.save_code;
         gn_config_fini(&s.config);
     }

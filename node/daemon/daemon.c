@@ -286,7 +286,6 @@ static enum gn_err open_api(struct gn_daemon *d, char why[GN_WHY_MAX])
     enum gn_err err = gn_api_server_open(&d->api, why, n);
     if (err)
         return err;
-    gn_rpc_set_import_parser(d->api, d->started->import_parser);
     const char *text = gn_config_text(n->config, GN_CONF_API);
     struct gn_addr addr, bound;
     char bound_text[GN_ADDR_TEXT_MAX];

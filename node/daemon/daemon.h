@@ -3,7 +3,6 @@
 #define GN_NODE_DAEMON_DAEMON_H
 
 #include "node/node.h"
-#include "rpc/routes/kv_batch.h"
 
 /* The state that one run of the daemon passes to the next. It is zeroed before the first run. */
 struct gn_daemon_restart {
@@ -17,7 +16,6 @@ struct gn_daemon_restart {
 struct gn_daemon_started {
     bool (*call)(void *data);
     void *data;
-    gn_rpc_import_parser_fn import_parser; /* Serves POST /v1/import/parse. May be NULL. */
 };
 
 /* Runs a node until it receives a signal or a stop request. Prints the `ready` line to stdout once the node has

@@ -7,9 +7,9 @@
 #include "base/os_clock.h"
 #include "rpc/api/kv_batch.h"
 #include "rpc/api/kv_prefix.h"
+#include "rpc/json/kv_file.h"
 #include "rpc/routes/common.h"
 #include "rpc/routes/kv_batch.h"
-#include "rpc/server/state.h"
 
 #define PAGE_MAX 1000U
 #define NO_VERSION UINT64_MAX /* Marks an absent version field. No JSON integer can have this value. */
@@ -86,29 +86,23 @@ static void begin_batch(struct gn_rpc_task *t, void *request)
     free(items);
 }
 
-void gn_rpc_set_import_parser(struct gn_rpc_server *s, gn_rpc_import_parser_fn parser)
-{
-    s->import_parser = parser;
-}
-
 static GN_JSON_TABLE(import_json, struct gn_slice, NULL, GN_FIELD_SELF("text"));
 static GN_JSON_TABLE(parsed_json, struct batch, NULL, GN_FIELD_LIST("operations", operations, base.len, operation_json),
                      GN_FIELD_COMPUTED("warnings", GN_TYPE_STRING, .list = true));
 
 static void begin_parsing(struct gn_rpc_task *t, void *request)
 {
-    char why[GN_API_DETAIL_MAX] = "a node inside another program cannot parse import files. Use 'ghostnet kv import'";
-    const gn_rpc_import_parser_fn parser = t->server->import_parser;
+    char why[GN_API_DETAIL_MAX] = "";
     const struct gn_slice *text = request;
     if (memchr(text->data, '\r', text->len)) {
         gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"text\": expected LF line endings, got a CR");
         return;
     }
-    json_t *batch = parser ? parser(why, *text, gn_os_clock_wall()) : NULL;
+    json_t *batch = gn_kv_file_batch(why, *text, gn_os_clock_wall());
     if (batch)
         gn_rpc_task_json(t, 200, batch, NULL, 0);
     else
-        gn_rpc_task_fail(t, parser ? GN_E_INVALID : GN_E_UNSUPPORTED, why);
+        gn_rpc_task_fail(t, GN_E_INVALID, why);
 }
 
 json_t *gn_rpc_write_base64(const void *member)

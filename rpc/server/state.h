@@ -24,8 +24,7 @@ struct gn_rpc_server {
     const struct gn_rpc_route **routes;
     struct gn_route *patterns; /* The method and pattern of each route, in the format that the router needs. */
     size_t routes_len;
-    char name[64]; /* Value of the Server header, such as "ghostnet/0.1.0". */
-    json_t *(*import_parser)(char *why, struct gn_slice text, gn_wall_s now); /* May be NULL. */
+    char name[64];                           /* Value of the Server header, such as "ghostnet/0.1.0". */
     struct gn_uv_http_server_counters redis; /* The traffic of rpc/redis/, which the metrics add to that of HTTP. */
     uint64_t requests;
     uint64_t denied; /* Requests that failed the Host, Origin, token or permission check. */
