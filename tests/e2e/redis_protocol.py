@@ -156,6 +156,20 @@ def a_missing_replica_is_not_reported_as_missing_keys() -> None:
         client.refuses("SET a 1", "read-only")
 
 
+@extended
+def a_full_replica_is_not_reported_as_missing_keys() -> None:
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        check(b.cli("config", "set", "storage.spaces-max", "4MiB").returncode == 0, "the limit was not set")
+        b.stop()
+        writer = Client(a.redis, space, token_of(a))
+        for key in range(100):
+            writer.expect(f"SET {key} {'x' * 60000}", OK)
+        b.start().wait_ready()
+        reader = Client(b.redis, space, token_of(b))
+        wait_for("the refusal", lambda: "spaces-max" in str(reader.call("GET missing")), 60)
+
+
 def bad_commands_fail_alone_and_give_the_reason() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
@@ -249,4 +263,5 @@ def express_keeps_its_sessions_when_a_member_is_killed() -> str:
 if __name__ == "__main__":
     main(random_commands_get_the_replies_of_a_real_redis, real_clients_need_only_an_address_and_credentials, tokens_keep_their_limits,
          bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
+         a_full_replica_is_not_reported_as_missing_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
