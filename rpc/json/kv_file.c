@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/base64.h"
 #include "base/plain.h"
@@ -99,12 +98,15 @@ static bool ends_with_operator(struct gn_slice key)
     return key.len > 0 && is_one_of(key.data[key.len - 1U], "+:?");
 }
 
-/* Returns true if `word` is in the space-separated list `words`, ignoring case. */
+/* Returns true if `word` is in the space-separated list `words` of lower-case words, ignoring case. */
 static bool is_listed(struct gn_slice word, const char *words)
 {
     for (size_t len; *words; words += len + (words[len] == ' ')) {
         len = strcspn(words, " ");
-        if (len == word.len && strncasecmp(words, (const char *)word.data, len) == 0)
+        bool is_equal = len == word.len;
+        for (size_t i = 0; is_equal && i < len; i++)
+            is_equal = words[i] == word.data[i] + (word.data[i] >= 'A' && word.data[i] <= 'Z' ? 'a' - 'A' : 0);
+        if (is_equal)
             return true;
     }
     return false;
