@@ -153,6 +153,7 @@ enum gn_input_type {
     GN_IN_TABLE,  /* A saved snapshot of the routing table. It is supplied once after the start. */
     GN_IN_STOP,   /* The node is about to stop, so the overlay saves the routing table and notifies its neighbours. */
     GN_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. All contacts are pinged. */
+    GN_IN_LISTED,      /* A bootstrap name has an address of this node, so all nodes are meant to reach that address. */
 };
 
 struct gn_input_query {
@@ -197,8 +198,7 @@ struct gn_input_self {
      * addresses, either mapped by a router or configured. Peers test them with dial-backs; see gn_overlay_is_proved. */
     const struct gn_addr *known;
     size_t own_len, outer_len;
-    bool local;     /* The node listens only on loopback, or has no route out of its local network. */
-    bool is_listed; /* A bootstrap name has an address of this node, so all nodes are meant to reach that address. */
+    bool local; /* The node listens only on loopback, or has no route out of its local network. */
 };
 
 /* One input. `now` is monotonic time, `wall` is in seconds since 1970, and `type` selects the member of `u`. */

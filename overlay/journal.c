@@ -118,14 +118,12 @@ static void code_self(struct coder *x, struct gn_input_self *s)
     s->own_len = (size_t)gn_codec_up_to(&x->codec, s->own_len, GN_SELF_ADDRS_MAX);
     s->outer_len = (size_t)gn_codec_up_to(&x->codec, s->outer_len, GN_SELF_OUTER_MAX);
     code_addrs(x, &s->known, s->own_len + s->outer_len, x->codec.r ? x->room->known : NULL);
-    const uint64_t flags = gn_codec_up_to(&x->codec, (s->local ? 1U : 0U) | (s->is_listed ? 2U : 0U), 3);
-    s->local = (flags & 1U) != 0;
-    s->is_listed = (flags & 2U) != 0;
+    s->local = gn_codec_flag(&x->codec, s->local);
 }
 
 static void code_input(struct coder *x, struct gn_input *in)
 {
-    in->type = (enum gn_input_type)gn_codec_up_to(&x->codec, in->type, GN_IN_NET_CHANGED);
+    in->type = (enum gn_input_type)gn_codec_up_to(&x->codec, in->type, GN_IN_LISTED);
     in->now = gn_codec_num(&x->codec, in->now);
     in->wall = gn_codec_num(&x->codec, in->wall);
     switch (in->type) {
@@ -157,6 +155,7 @@ static void code_input(struct coder *x, struct gn_input *in)
     case GN_IN_TIMER:
     case GN_IN_STOP:
     case GN_IN_NET_CHANGED:
+    case GN_IN_LISTED:
         return;
     }
 }

@@ -849,6 +849,13 @@ static enum gn_err on_self(struct gn_overlay *o, const struct gn_input *in)
     return GN_OK;
 }
 
+static enum gn_err on_listed(struct gn_overlay *o, const struct gn_input *in)
+{
+    (void)in;
+    gn_probe_listed(&o->kad);
+    return GN_OK;
+}
+
 static enum gn_err on_table(struct gn_overlay *o, const struct gn_input *in)
 {
     return gn_maintain_restore(&o->kad, &o->maintain, in->u.table);
@@ -995,7 +1002,7 @@ static enum gn_err (*const inputs[])(struct gn_overlay *o, const struct gn_input
     [GN_IN_STORE] = on_store,   [GN_IN_COMMAND] = on_command,
     [GN_IN_CANCEL] = on_cancel, [GN_IN_SELF] = on_self,
     [GN_IN_TABLE] = on_table,   [GN_IN_NET_CHANGED] = on_net_changed,
-    [GN_IN_STOP] = on_stop,
+    [GN_IN_STOP] = on_stop,     [GN_IN_LISTED] = on_listed,
 };
 
 enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const struct gn_input *in)

@@ -103,7 +103,6 @@ struct gn_host {
      * is first needed. */
     struct gn_uv_udp *second_port;
     struct gn_uv_udp *sample_port; /* The socket of the latest gn_host_sample, or NULL. */
-    bool is_listed;                /* See gn_host_note_listed. */
     /* Addresses that recently exchanged packets other than DHT queries with this host. */
     struct gn_recent_sends contacted;
     struct gn_addr contacted_last;
@@ -467,8 +466,7 @@ static void update_self(struct gn_host *h)
                                        .known = known,
                                        .own_len = h->addrs.own_len,
                                        .outer_len = h->addrs.outer_len,
-                                       .local = h->addrs.is_local,
-                                       .is_listed = h->is_listed};
+                                       .local = h->addrs.is_local};
     in.u.self.contact.id = *gn_seal_id(h->seal);
     gn_seal_epoch_key(h->seal, in.u.self.contact.epk);
     if (h->addrs.advertised_len > 0)
@@ -925,10 +923,7 @@ void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr
 
 void gn_host_note_listed(struct gn_host *h)
 {
-    if (h->is_listed)
-        return;
-    h->is_listed = true;
-    update_self(h);
+    host_input(h, &(struct gn_input){.type = GN_IN_LISTED});
 }
 
 /* ---- Effects of the overlay ---- */

@@ -333,7 +333,6 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
     }
     forget_lost_addresses(p, self->known, own_len);
     p->local = self->local;
-    p->is_listed = self->is_listed && k->table.has_network_key;
     p->own_len = (uint8_t)own_len;
     p->own_private = k->table.allow_private && own_len > 0;
     for (size_t i = 0; i < own_len; i++) {
@@ -342,6 +341,17 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
         want_seen(k, &p->own[i]);
     }
     want_outer(k, self->outer_len > 0 ? self->known + self->own_len : NULL, outer_len);
+    classify_network(k);
+    evaluate_proofs(k, NULL);
+    arm_probe(k);
+}
+
+void gn_probe_listed(struct gn_kad *k)
+{
+    if (!k->probe || k->probe->is_listed || !k->table.has_network_key) {
+        return;
+    }
+    k->probe->is_listed = true;
     classify_network(k);
     evaluate_proofs(k, NULL);
     arm_probe(k);

@@ -124,6 +124,7 @@ void gn_probe_init(struct gn_kad *k);
 void gn_probe_fini(struct gn_kad *k);
 /* Updates the addresses to test from a GN_IN_SELF input. */
 void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self);
+void gn_probe_listed(struct gn_kad *k); /* Handles GN_IN_LISTED. */
 /* Restarts all tests after a network change. The node keeps its role until a test fails. */
 void gn_probe_reset(struct gn_kad *k);
 /* Records that the peer at `from` has replied and saw this node at `observed`. */

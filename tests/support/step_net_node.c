@@ -37,8 +37,10 @@ static bool start(struct step_net *n, struct node *node)
     in.u.self.addrs = in.u.self.known = &node->contact.addr;
     in.u.self.addrs_len = in.u.self.own_len = 1;
     in.u.self.local = n->config.local;
-    in.u.self.is_listed = n->config.is_subnet_private;
     err = step_net_step(n, node, &in);
+    if (err == GN_OK && n->config.is_subnet_private) {
+        err = step_net_step(n, node, &(struct gn_input){.type = GN_IN_LISTED});
+    }
     GN_CHECK(err == GN_OK || err == GN_E_NO_MEMORY);
     return true;
 }
