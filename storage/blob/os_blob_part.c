@@ -44,8 +44,10 @@ struct gn_blob_part {
     /* Number of times that written data was lost, through a failed sync or a truncation of the file. */
     _Atomic uint32_t losses;
     _Atomic uint32_t lost_in_a_row;
-    _Atomic int lost_err; /* The error of the last failed sync. */
-    atomic_bool no_holes; /* True if the file system cannot punch holes. */
+    _Atomic int lost_err;      /* The error of the last failed sync. */
+    atomic_bool no_holes;      /* True if the file system cannot punch holes. */
+    _Atomic int64_t written_s; /* The file's modification time after the last write or recheck, or 0. */
+    atomic_bool is_modified;   /* True if another program seems to have written to the file during a pause. */
     _Atomic uint64_t done;
     _Atomic uint64_t done_bytes;
     uint64_t recheck_at; /* The next leaf that gn_blob_part_recheck examines. */
@@ -248,6 +250,9 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
     struct stat st;
     if (fstat(p->fd, &st) != 0)
         return gn_err_from_errno(errno);
+    const int64_t written_s = atomic_load(&p->written_s);
+    if (written_s != 0 && st.st_mtime > written_s + 1) /* The margin allows for a concurrent writer of this download. */
+        atomic_store(&p->is_modified, true);
     if ((uint64_t)st.st_size == p->what.length)
         return GN_OK;
     if ((uint64_t)st.st_size < p->what.length)
@@ -255,6 +260,13 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
     for (uint64_t leaf = (uint64_t)st.st_size / GN_MERKLE_LEAF; leaf < p->leaves; leaf++)
         blob_part_unmark(p, leaf);
     return ftruncate(p->fd, (off_t)p->what.length) == 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+static void note_modification_time(struct gn_blob_part *p)
+{
+    struct stat st;
+    if (fstat(p->fd, &st) == 0)
+        atomic_store(&p->written_s, st.st_mtime);
 }
 
 enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
@@ -278,8 +290,10 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
     if (e == GN_OK)
         e = repair_truncation(p);
     const uint32_t losses = atomic_load(&p->losses);
-    if (e == GN_OK)
+    if (e == GN_OK) {
         e = write_leaves(p, data, first * GN_MERKLE_LEAF);
+        note_modification_time(p);
+    }
     for (uint64_t i = 0; e == GN_OK && i < count; i++)
         (void)blob_part_mark(p, first + i);
     /* A concurrent sync failure or truncation may have affected these leaves, so mark them as missing again. */
@@ -462,6 +476,7 @@ enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t by
     if (e != GN_OK || p->recheck_at < p->leaves)
         return e;
     *done = true;
+    note_modification_time(p);
     if (!p->placed || gn_blob_part_complete(p))
         return GN_OK;
     gn_blob_part_discard(p); /* The file at the target has different content, and is left untouched. */
@@ -534,9 +549,9 @@ static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *e
     return true;
 }
 
-/* Detects that the temporary download file was truncated. A truncation leaves a hole even if the file has grown
- * again, so every hole is checked unless its leaves should be zero. */
-static enum gn_err check_for_truncation(struct gn_blob_part *p)
+/* Detects that the temporary download file was modified or truncated. A truncation leaves a hole even if the file has
+ * grown again, so every hole is checked unless its leaves should be zero. */
+static enum gn_err check_for_changes(struct gn_blob_part *p)
 {
     struct gn_merkle_hash zero, h;
     uint64_t bad = 0, first = 0, end = 0;
@@ -548,6 +563,8 @@ static enum gn_err check_for_truncation(struct gn_blob_part *p)
     uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
     if (!buf)
         return GN_E_NO_MEMORY;
+    if (atomic_exchange(&p->is_modified, false))
+        bad = unmark_corrupt_leaves(p, buf, 0, p->leaves);
     gn_merkle_zero_leaf_hash(&zero);
     for (uint64_t at = 0; at < p->what.length && next_hole(p, &first, &end, at); at = end * GN_MERKLE_LEAF) {
         for (uint64_t i = first; i < end; i++) {
@@ -689,7 +706,7 @@ static enum gn_err finish_in_folder(struct gn_blob_part *p, struct gn_blob_entry
 {
     enum gn_err e = complete_tree(p);
     if (e == GN_OK && !p->placed)
-        e = check_for_truncation(p);
+        e = check_for_changes(p);
     if (e == GN_OK)
         e = check_name(p);
     if (e == GN_OK)

@@ -2,6 +2,8 @@
  */
 #include "tests/unit/storage/part_fixtures.h"
 
+#include <time.h>
+
 static char part[512];
 
 /* The first half is here. */
@@ -61,6 +63,18 @@ static void a_file_that_was_cut_and_is_long_again_arrives(void **state)
     struct gn_blob_part *p = begin_half(w);
     assert_int_equal(truncate(part, 0), 0);
     assert_int_equal(truncate(part, LENGTH), 0);
+    assert_arrives(w, p);
+}
+
+static void a_file_that_was_overwritten_during_a_pause_arrives(void **state)
+{
+    struct world *w = *state;
+    struct gn_blob_part *p = begin_half(w);
+    const struct timespec later[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = time(NULL) + 60}};
+    const int fd = open(part, O_WRONLY | O_CLOEXEC);
+    assert_int_equal(pwrite(fd, "changed", 7, GN_MERKLE_LEAF), 7);
+    assert_int_equal(futimens(fd, later), 0);
+    (void)close(fd);
     assert_arrives(w, p);
 }
 
@@ -133,6 +147,7 @@ int main(void)
         TEST(a_cut_is_noticed_by_the_next_write),
         TEST(a_file_that_is_cut_at_the_end_of_its_download_arrives),
         TEST(a_file_that_was_cut_and_is_long_again_arrives),
+        TEST(a_file_that_was_overwritten_during_a_pause_arrives),
         TEST(a_file_that_got_longer_arrives_in_its_length),
         TEST(a_resumed_download_drops_a_leaf_that_changed_after_its_checkpoint),
         TEST(a_removed_part_file_arrives),
