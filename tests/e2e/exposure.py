@@ -48,7 +48,8 @@ FUNCTIONS = {
         kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
-    "TELLS": """Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
+    "TELLS": """Client.accept_offer, Folder.offer,
+        Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
         Client.create_space, Client.add_folder, Client.join_folder, Client.start_server, Client.service_ticket, Space.put, Space.hold,
         Space.batch, Space.ticket, Folder.ticket""",
     "LOCAL": """Client.cancel_transfer, Client.close, Client.create_token, Client.file_peers, Client.files, Client.folder, Client.folders,
@@ -57,7 +58,7 @@ METHODS = {
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,
         Space.entry, Space.get, Space.keys, Space.leave, Space.forget, Space.members, Space.mirror, Space.revoke, Space.wait_synced, Space.watch, Space.work_offline,
         Space.writers, Space.rekey*, Folder.rekey*, Space.conflicts, Space.dismiss, Folder.check, Folder.configure, Folder.confirm, Folder.empty_trash,
-        Folder.conflicts, Folder.resolve, Folder.revert, Folder.scan, Folder.leave,
+        Folder.conflicts, Folder.resolve, Folder.revert, Folder.scan, Folder.leave, Folder.compare, Client.offers, Client.decline_offer,
         Folder.pause, Folder.restore, Folder.resume, Folder.revoke, Folder.status, Folder.trash, Folder.writers""",
 }
 

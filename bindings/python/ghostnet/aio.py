@@ -421,7 +421,7 @@ class Folder:
         return str((await self._http.call(request))["ticket"])
 
     async def offer(self, device: str, *, write: bool = False) -> str:
-        """Offers the folder to the paired device with this name or id. Returns the id of the offer's invitation."""
+        """Offers the folder to the paired device with this name or id, and returns the invitation's id. Only that device can join."""
         request = Request("POST", "/v1/folders/{folder}/offers", self.id, body={"device": device, "write": write})
         return str((await self._http.call(request))["invitation"])
 
