@@ -2002,10 +2002,11 @@ TEST(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart
 
 TEST(a_database_of_a_newer_format_is_left_alone)
 {
-    uint8_t meta[512];
+    uint8_t meta[1024];
     struct gn_slice value;
     gn_fmember_stop(a);
     assert_true(gn_fdb_get(&a->db, gn_slice_of("", 1), &value));
+    assert_true(value.len <= sizeof meta);
     memcpy(meta, value.data, value.len);
     assert_int_equal(gn_load_u64(meta), 3);
     gn_store_u64(meta, 4);
