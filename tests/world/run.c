@@ -151,7 +151,10 @@ static void create_folder(char out[DISK_PATH_MAX])
     struct statvfs shm;
     const bool fits = statvfs("/dev/shm", &shm) == 0 && (uint64_t)shm.f_bavail * shm.f_frsize >= TMPFS_FREE_MIN &&
                       access("/dev/shm", W_OK) == 0;
-    disk_join(out, fits ? "/dev/shm" : "/tmp", "ghostnet-world-XXXXXX");
+    const char *base = getenv("TMPDIR");
+    if (!base)
+        base = fits ? "/dev/shm" : "/tmp";
+    disk_join(out, base, "ghostnet-world-XXXXXX");
     GN_CHECK(mkdtemp(out));
 }
 
