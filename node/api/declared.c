@@ -105,11 +105,10 @@ static void expect_founders(struct gn_node *n, const struct gn_kv_ticket *ticket
     struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, &ticket->space);
     const uint64_t founders = gn_config_number(n->config, GN_CONF_FOUNDERS);
     GN_CHECK(first_sync);
-    /* A ticket that names a peer was issued by a node, so its space is not new. */
-    if (!ticket->is_owner || ticket->peers_len > 0 || !gn_first_sync_state(first_sync).incomplete)
+    if (!ticket->is_owner || !gn_first_sync_state(first_sync).incomplete)
         return;
-    gn_first_sync_set_founders(first_sync, (size_t)founders);
-    if (founders == 0)
+    gn_first_sync_set_founders(first_sync, (size_t)founders, ticket);
+    if (founders == 0 && ticket->peers_len == 0)
         GN_LOG(
             &n->log, GN_LOG_WARN, "spaces.unfounded", GN_F_ID("space", &ticket->space),
             GN_F_STR("advice", "the node waits for a member that has the data. If the space is new, set --founders"));
@@ -179,6 +178,7 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
     char text[GN_ID_TEXT_LEN + 1];
     const struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, id);
     const size_t missing = first_sync ? gn_first_sync_missing_founders(first_sync) : 0;
+    const size_t majority = first_sync ? gn_first_sync_awaited_majority(first_sync) : 0;
     gn_id_print(text, id);
     if (is_left_out(n, id))
         (void)snprintf(out, GN_API_DETAIL_MAX, "%.8s was rekeyed without this node, which needs a new ticket", text);
@@ -186,6 +186,11 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
         (void)snprintf(out, GN_API_DETAIL_MAX,
                        "the node waits for a member that has a copy of %.8s, or for %zu more of its founders", text,
                        missing);
+    else if (majority > 1)
+        (void)snprintf(out, GN_API_DETAIL_MAX,
+                       "the node must sync %.8s with %zu members, of which one has a copy. If the fleet has shrunk, "
+                       "lower the setting founders",
+                       text, majority);
     else
         (void)snprintf(
             out, GN_API_DETAIL_MAX,

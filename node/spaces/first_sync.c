@@ -23,7 +23,9 @@ struct gn_first_sync {
     enum phase phase;
     bool is_leaving;
     gn_time_us opened_at;
-    size_t founders;                      /* See gn_first_sync_set_founders. */
+    size_t founders; /* See gn_first_sync_set_founders. */
+    uint64_t ticket_epoch;
+    bool may_be_new;
     struct gn_id counted[GN_MEMBERS_MAX]; /* The members that seemed to be running at `counted_at`. */
     size_t counted_len;
     gn_time_us counted_at;
@@ -173,11 +175,43 @@ bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, 
     return gn_kv_session_has_withheld(session);
 }
 
-/* ---- Founding a new space ---- */
+/* ---- The founders ---- */
 
-void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders)
+void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const struct gn_kv_ticket *ticket)
 {
     f->founders = founders < GN_MEMBERS_MAX ? founders : GN_MEMBERS_MAX;
+    f->ticket_epoch = ticket->epoch;
+    f->may_be_new = founders > 0 && ticket->peers_len == 0;
+}
+
+size_t gn_first_sync_awaited_majority(const struct gn_first_sync *f)
+{
+    if (f->phase != AWAITED || f->founders < 2U)
+        return 0;
+    /* Each later rekey may have removed a member, whose replacement cannot join before the tickets are replaced. */
+    const uint64_t epoch = gn_replica_ticket(f->replica)->epoch;
+    const uint64_t rekeys = epoch > f->ticket_epoch ? epoch - f->ticket_epoch : 0;
+    return rekeys < f->founders ? (f->founders - 1U - (size_t)rekeys) / 2U + 1U : 1U;
+}
+
+static bool has_majority(struct gn_first_sync *f)
+{
+    const size_t majority = gn_first_sync_awaited_majority(f);
+    size_t synced = 0;
+    bool has_source = false;
+    if (majority == 0)
+        return true;
+    gn_members_widen(f->members);
+    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
+        const struct gn_member *m = gn_members_record_at(f->members, i);
+        if (m->reach != GN_MEMBER_REACHED || m->last.cut || m->last.refused_here != GN_KV_REFUSALS)
+            continue;
+        synced++;
+        has_source |= !m->last.is_incomplete;
+    }
+    /* After a rekey, the check drops the entries that a removed member has delivered. */
+    return has_source && synced >= majority && !gn_replica_is_checking(f->replica) &&
+           gn_replica_key_state(f->replica) == GN_REPLICA_KEY_CURRENT;
 }
 
 /* Lists the members that seem to be running, and syncs with them again if they are enough. */
@@ -215,7 +249,8 @@ static bool have_founders_met(struct gn_first_sync *f)
 
 size_t gn_first_sync_missing_founders(const struct gn_first_sync *f)
 {
-    return f->phase == AWAITED && f->founders > f->counted_len ? f->founders - f->counted_len - 1U : 0;
+    const bool is_founding = f->phase == AWAITED && f->may_be_new && !gn_members_have_completed(f->members);
+    return is_founding && f->founders > f->counted_len ? f->founders - f->counted_len - 1U : 0;
 }
 
 /* ---- Waiting calls ---- */
@@ -288,9 +323,9 @@ void gn_first_sync_tick(struct gn_first_sync *f)
     struct gn_list due;
     track_refusal(f);
     /* After a failure to save the state, the next tick tries again. */
-    if (f->phase != COMPLETE && gn_members_have_completed(f->members))
+    if (f->phase != COMPLETE && gn_members_have_completed(f->members) && has_majority(f))
         (void)!save_phase(f, COMPLETE);
-    if (f->phase == AWAITED && f->founders > 0 && have_founders_met(f) && save_phase(f, COMPLETE) == GN_OK)
+    if (f->phase == AWAITED && f->may_be_new && have_founders_met(f) && save_phase(f, COMPLETE) == GN_OK)
         GN_LOG(f->env->log, GN_LOG_INFO, "spaces.founded", GN_F_ID("space", &gn_replica_ticket(f->replica)->space));
     /* The callback of a finished call can cancel other calls, so the list is not iterated in place. */
     gn_list_init(&due);

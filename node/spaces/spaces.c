@@ -147,6 +147,17 @@ static struct space *need_open_space(const struct gn_spaces *s, struct gn_api_ca
     return NULL;
 }
 
+/* Works like need_open_space, but also fails the call while the replica's only sources may be removed members. */
+static struct space *need_usable_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
+{
+    struct space *sp = need_open_space(s, call, id);
+    if (!sp || gn_first_sync_awaited_majority(sp->first_sync) == 0)
+        return sp;
+    gn_api_fail(call, GN_E_UNREACHABLE,
+                GN_API_SPACE_INCOMPLETE ", because the node waits for its founders. See 'ghostnet status'");
+    return NULL;
+}
+
 /* Works like need_space, but also accepts the space of a folder. */
 static struct space *need_any_space(const struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *id)
 {
@@ -215,7 +226,7 @@ void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, cons
 void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
 {
     struct gn_kv_entry e;
-    struct space *sp = need_open_space(s, call, &req->space);
+    struct space *sp = need_usable_space(s, call, &req->space);
     if (!sp)
         return;
     gn_replica_commit_key(sp->replica, req->key);
@@ -234,7 +245,7 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
 
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
-    const struct space *sp = need_open_space(s, call, &req->space);
+    const struct space *sp = need_usable_space(s, call, &req->space);
     if (!sp)
         return;
     (void)gn_spaces_store_commit(s->store);
@@ -245,7 +256,7 @@ void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct 
 
 void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
-    const struct space *sp = need_open_space(s, call, &req->space);
+    const struct space *sp = need_usable_space(s, call, &req->space);
     if (!sp)
         return;
     (void)gn_spaces_store_commit(s->store);
@@ -256,7 +267,7 @@ void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const st
 
 void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_scan *req)
 {
-    const struct space *sp = need_open_space(s, call, &req->space);
+    const struct space *sp = need_usable_space(s, call, &req->space);
     if (!sp)
         return;
     (void)gn_spaces_store_commit(s->store);
@@ -286,7 +297,7 @@ void gn_spaces_dismiss_conflicts(struct gn_spaces *s, struct gn_api_call *call, 
 /* Returns the write path of the space. On an error, fails the call and returns NULL. */
 static struct gn_writes_space *need_writes(void *owner, struct gn_api_call *call, const struct gn_id *id)
 {
-    const struct space *sp = need_open_space(owner, call, id);
+    const struct space *sp = need_usable_space(owner, call, id);
     return sp ? sp->writes : NULL;
 }
 
