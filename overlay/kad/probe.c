@@ -120,10 +120,11 @@ static bool is_proof_enough(struct gn_kad *k, unsigned at, const struct gn_obser
            (a->groups_len == 1 && a->tries >= GN_PROBE_FEW && !knows_others(k, a->groups[0], family));
 }
 
-static bool has_any_proof(const struct gn_probe *p)
+/* Presumptions in `family` do not count, because they would sustain themselves. */
+static bool is_reachable_otherwise(const struct gn_probe *p, uint8_t family)
 {
-    for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
-        if (p->proofs[i].proved) {
+    for (const struct gn_proof *a = p->proofs; a < p->proofs + GN_PROBE_PROOFS; a++) {
+        if (a->addr.family == family ? a->proved : gn_proof_holds(a)) {
             return true;
         }
     }
@@ -135,7 +136,9 @@ static bool has_any_proof(const struct gn_probe *p)
 static bool may_presume(struct gn_kad *k, const struct gn_proof *a, enum gn_proof_visit visit)
 {
     if (visit == GN_VISIT_REQUEST) {
-        return !knows_server(k, GN_TABLE_LIVE, has_any_proof(k->probe) ? a->addr.family : GN_ADDR_NONE);
+        const uint8_t family = a->addr.family;
+
+        return !knows_server(k, GN_TABLE_LIVE, is_reachable_otherwise(k->probe, family) ? family : GN_ADDR_NONE);
     }
     return visit == GN_VISIT_PING && !k->probe->has_joined;
 }
