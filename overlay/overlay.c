@@ -91,7 +91,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
             out->responding += gn_bucket_misses(&t->buckets[i], at) == 0;
         }
     }
-    const bool may_serve = o->kad.server ? !gn_addr_is_loopback(&o->kad.addr) : gn_probe_has_public_addr(&o->kad);
+    const bool may_serve = o->kad.server ? !gn_addr_is_loopback(&o->kad.addr) : gn_probe_may_succeed(&o->kad);
     out->may_serve = may_serve && o->kad.mode != GN_MODE_CLIENT;
     out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
     out->records_fetched = o->key_transfer.received;

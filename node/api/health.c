@@ -82,6 +82,17 @@ static void report_missing_peers(const struct gn_node *n, struct gn_machine_repo
                    (unsigned long long)h->peers_responding);
 }
 
+static void check_announced(const struct gn_node *n, struct gn_machine_report *r)
+{
+    const struct gn_addr *shared = n->bootstrap ? gn_bootstrap_shared_addr(n->bootstrap) : NULL;
+    char text[GN_ADDR_TEXT_MAX];
+    if (!shared)
+        return;
+    gn_addr_print(text, shared);
+    gn_machine_say(r, "announce", "fail", "remove --announce, or set it to an address that leads only to this node",
+                   "this node advertises %s, but another node responds there", text);
+}
+
 bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
 {
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
@@ -93,6 +104,7 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
+    check_announced(n, r);
     if (health.peers_missing > 0)
         report_missing_peers(n, r, &health);
     if (health.shrunk_percent > 0)

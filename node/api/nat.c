@@ -145,11 +145,11 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
         return "unknown";
     }
     if (is_all_private(n) && !gn_advice_knows_public_peer(n->host)) {
-        if (gn_overlay_is_server(o) && gn_addr_is_private(&observed) && !gn_addr_is_loopback(&observed) &&
-            !gn_host_is_own_ip(n->host, &observed) && !*gn_config_text(n->config, GN_CONF_ANNOUNCE))
+        if (!gn_overlay_is_server(o) && gn_overlay_peers_len(o) > 0 && !n->mainline &&
+            strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0)
             gn_machine_say(r, "announce", "warn",
                            "set --announce to the published port's address, or use --mode client",
-                           "peers see this server through a NAT, so some of them may be unable to read its values");
+                           "no peer has reached this node through its NAT, so it stores no values for other nodes");
         gn_machine_say(r, name, "ok", NULL, "all addresses are private, so %s",
                        n->mainline ? "peers on other networks reach this node by hole punching"
                                    : "only nodes on the same local network can reach this node");

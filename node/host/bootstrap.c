@@ -496,9 +496,12 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
 {
     struct gn_bootstrap *b = owner;
     struct gn_addr known;
-    for (size_t i = 0; is_own_id(b, &from->id) && i < b->peers_len; i++)
-        if (gn_seeds_note_echoes(&b->peers[i].seeds, &from->addr, 1))
-            b->peers[i].sample_at = 0;
+    for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        if (!is_own_id(b, &from->id))
+            gn_seeds_note_stranger(&c->seeds, &from->addr);
+        else if (gn_seeds_note_echoes(&c->seeds, &from->addr, 1))
+            c->sample_at = 0;
+    }
     if (is_own_id(b, &from->id) || gn_host_table_addr(b->config.host, &known, &from->id))
         return;
     join_through(b, &(struct gn_contact){.addr = from->addr});
@@ -647,6 +650,14 @@ bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *ad
         if (gn_seeds_has_peer(&b->peers[i].seeds, addr))
             return true;
     return false;
+}
+
+const struct gn_addr *gn_bootstrap_shared_addr(const struct gn_bootstrap *b)
+{
+    const struct gn_addr *addr = NULL;
+    for (size_t i = 0; i < b->peers_len && !addr; i++)
+        addr = gn_seeds_shared_own(&b->peers[i].seeds);
+    return addr;
 }
 
 const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err)

@@ -54,6 +54,8 @@ bool gn_bootstrap_done(const struct gn_bootstrap *b);
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
+/* Returns a bootstrap address that this node advertises although another node responds there, or NULL. */
+const struct gn_addr *gn_bootstrap_shared_addr(const struct gn_bootstrap *b);
 /* If the last attempt failed for every other bootstrap node, returns the first node's address as configured and stores
  * its error in `err`. Otherwise returns NULL. */
 const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err);

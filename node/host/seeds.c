@@ -12,6 +12,7 @@ struct gn_seed {
     bool loops_back; /* The latest responder was this node. */
     bool is_live;    /* The routing table has a live peer with this address. */
     bool is_alias;   /* The latest responder is a live peer with another address. */
+    bool is_shared; /* Another node has responded to a sample, and fewer than GN_SEEDS_ECHOES have looped back since. */
     bool is_sampled; /* The latest sample has not looped back. */
     unsigned echoes; /* The number of consecutive samples that have looped back. */
     unsigned attempts;
@@ -56,7 +57,7 @@ static void match_seed(struct gn_seed *seed, const struct gn_seeds_view *view)
     seed->is_own = seed->is_live = seed->is_alias = false;
     for (size_t i = 0; i < view->own_len; i++)
         seed->is_own = seed->is_own || gn_addr_eq(&view->own[i], &seed->addr);
-    for (size_t i = 0; i < view->peers_len && !seed->is_live; i++) {
+    for (size_t i = 0; i < view->peers_len && !seed->is_live && !(seed->is_own && seed->is_shared); i++) {
         const struct gn_peer_info *peer = &view->peers[i];
         if (peer->live && gn_addr_eq(&peer->contact.addr, &seed->addr))
             *seed = (struct gn_seed){.addr = peer->contact.addr, .id = peer->contact.id, .is_live = true};
@@ -119,13 +120,9 @@ size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MA
 
 bool gn_seeds_choose_sample(struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng)
 {
-    uint64_t found = 0;
-    struct gn_seed *seed = NULL;
-    for (size_t i = 0; i < s->len; i++)
-        if (!s->items[i].is_own && gn_rng_below(rng, ++found) == 0)
-            seed = &s->items[i];
-    if (!seed)
+    if (s->len == 0)
         return false;
+    struct gn_seed *seed = &s->items[gn_rng_below(rng, s->len)];
     seed->echoes = seed->is_sampled ? 0 : seed->echoes;
     seed->is_sampled = true;
     *out = seed->addr;
@@ -139,7 +136,23 @@ bool gn_seeds_note_echoes(struct gn_seeds *s, const struct gn_addr *addr, unsign
         return false;
     seed->is_sampled = false;
     seed->echoes += count;
+    seed->is_shared = seed->is_shared && seed->echoes < GN_SEEDS_ECHOES;
     return seed->echoes < GN_SEEDS_ECHOES;
+}
+
+void gn_seeds_note_stranger(struct gn_seeds *s, const struct gn_addr *addr)
+{
+    struct gn_seed *seed = find_seed(s, addr);
+    if (seed)
+        seed->is_shared = true;
+}
+
+const struct gn_addr *gn_seeds_shared_own(const struct gn_seeds *s)
+{
+    for (size_t i = 0; i < s->len; i++)
+        if (s->items[i].is_own && s->items[i].is_shared)
+            return &s->items[i].addr;
+    return NULL;
 }
 
 bool gn_seeds_has_own(const struct gn_seeds *s)

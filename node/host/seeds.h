@@ -42,10 +42,15 @@ void gn_seeds_note_reply(struct gn_seeds *s, const struct gn_contact *from, bool
  * through this name gets at most one address, which is neither paused nor that of a live peer. */
 size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MAX], struct gn_rng *rng,
                        bool is_connected, gn_time_us now);
-/* Chooses a random address that this node does not advertise. Returns false if there is none. */
+/* Chooses a random address, even an advertised one, because other nodes may share it. Returns false if there is none.
+ */
 bool gn_seeds_choose_sample(struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng);
 /* Counts samples that have looped back. Returns true if the address needs further samples. */
 bool gn_seeds_note_echoes(struct gn_seeds *s, const struct gn_addr *addr, unsigned count);
+/* Records that another node has responded to a sample. */
+void gn_seeds_note_stranger(struct gn_seeds *s, const struct gn_addr *addr);
+/* Returns an address that this node advertises although it leads to other nodes, or NULL. */
+const struct gn_addr *gn_seeds_shared_own(const struct gn_seeds *s);
 
 bool gn_seeds_has_own(const struct gn_seeds *s); /* Returns true if this node advertises one of the addresses. */
 /* Returns true if the list is not empty, and every address leads to this node. */

@@ -158,10 +158,18 @@ static void update_presumption(struct gn_kad *k, struct gn_proof *a)
     }
 }
 
+static bool serves_private_network(const struct gn_kad *k)
+{
+    const struct gn_probe *p = k->probe;
+    const bool has_outer = p->proofs[GN_PROBE_SEEN].addr.family != GN_ADDR_NONE;
+
+    return k->all_private && (p->local || p->is_open || has_outer);
+}
+
 static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
 {
     struct gn_probe *p = k->probe;
-    bool server = k->all_private;
+    bool server = serves_private_network(k);
 
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
         struct gn_proof *a = &p->proofs[i];
@@ -204,7 +212,7 @@ static void arm_probe(struct gn_kad *k)
 
         first = a->addr.family != GN_ADDR_NONE ? gn_time_min(first, a->due) : first;
     }
-    gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_PROBE, k->all_private ? GN_TIME_NEVER : first);
+    gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_PROBE, serves_private_network(k) ? GN_TIME_NEVER : first);
 }
 
 static void restart_proof(struct gn_kad *k, struct gn_proof *a)
@@ -381,6 +389,12 @@ void gn_probe_reset(struct gn_kad *k)
     arm_probe(k);
 }
 
+/* Private IPv6 addresses have no reachability test, and are rarely translated. */
+static bool is_untranslated(const struct gn_probe *p, const struct gn_addr *observed)
+{
+    return observed->family == GN_ADDR_V6 || gn_addr_is_loopback(observed) || has_ip(p->own, p->own_len, observed);
+}
+
 void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct gn_addr *observed)
 {
     struct gn_probe *p = k->probe;
@@ -402,9 +416,12 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
     if (observed->family != GN_ADDR_NONE && !gn_addr_is_private(observed)) {
         p->is_direct[gn_probe_seen_at(observed->family)] = has_ip(p->own, p->own_len, observed);
     }
-    bool was_private = k->all_private;
+    const bool was_private = k->all_private, served = serves_private_network(k);
+
+    p->is_open = p->is_open || is_untranslated(p, observed);
     classify_network(k);
-    if (withdraw_local_proofs(p, from) || p->alone || was_private != k->all_private) {
+    if (withdraw_local_proofs(p, from) || p->alone || was_private != k->all_private ||
+        served != serves_private_network(k)) {
         p->alone = false;
         for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
             restart_proof(k, &p->proofs[i]);
@@ -470,7 +487,8 @@ static enum gn_err send_probe(struct gn_kad *k, gn_book_handle to, struct gn_msg
 }
 
 /* Asks two nodes in different networks to test this node's reachability. The first dials back itself, unless the
- * tested address is a NAT mapping. The second delegates to a third node. Returns false if no node is available. */
+ * tested address is a NAT mapping. The second delegates to a third node. A private network needs only the first.
+ * Returns false if no node is available. */
 static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
 {
     struct gn_proof *a = &k->probe->proofs[at];
@@ -486,13 +504,13 @@ static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
     if (at >= GN_PROBE_SEEN) {
         q.reached = a->addr;
     }
-    if (!is_nat_mapping(k->probe, at)) {
+    if (k->all_private || !is_nat_mapping(k->probe, at)) {
         (void)send_probe(k, x, &q, (uint8_t)at); /* If the query cannot be sent, the next round tries again. */
         w.not_group = gn_addr_wide_group(&gn_book_get(k->book, x)->addr);
         x = pick_probe_helper(k, &w);
     }
     q.hops = 1;
-    if (x != 0) {
+    if (x != 0 && !k->all_private) {
         (void)send_probe(k, x, &q, (uint8_t)at);
     }
     return true;
@@ -606,11 +624,33 @@ static enum gn_proof_visit visit_of(const struct gn_probe *p, const struct gn_pr
     return is_direct || !is_nat_mapping(p, at) ? GN_VISIT_PING : GN_VISIT_NONE;
 }
 
+/* The first node of a network gets no reply until it has dialled back its translated peers, which only a server does.
+ */
+static void note_private_query(struct gn_kad *k, const struct gn_probe_query *v)
+{
+    struct gn_probe *p = k->probe;
+    const uint8_t *nonce = p->proofs[gn_probe_seen_at(GN_ADDR_V4)].nonce;
+
+    if (k->server || k->mode != GN_MODE_AUTO || p->among_public ||
+        !(v->nonce ? memcmp(v->nonce, nonce, GN_MSG_NONCE_BYTES) == 0 : v->is_request && !is_known_sender(k, v))) {
+        return;
+    }
+    p->is_open = p->among_private = true;
+    p->unheard = false;
+    classify_network(k);
+    evaluate_proofs(k, NULL);
+    arm_probe(k);
+}
+
 void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query)
 {
     struct gn_probe *p = k->probe;
 
-    if (!p || k->all_private || gn_addr_is_private(query->from)) {
+    if (!p) {
+        return;
+    }
+    if (k->all_private || gn_addr_is_private(query->from)) {
+        note_private_query(k, query);
         return;
     }
     if (k->mode == GN_MODE_SERVER && query->is_request && !p->is_used) {
@@ -647,9 +687,12 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
     }
 }
 
-bool gn_probe_has_public_addr(const struct gn_kad *k)
+bool gn_probe_may_succeed(const struct gn_kad *k)
 {
-    for (unsigned i = 0; k->probe && !k->all_private && i < GN_PROBE_PROOFS; i++) {
+    if (k->probe && k->all_private) {
+        return k->probe->proofs[gn_probe_seen_at(GN_ADDR_V4)].tries < GN_PROBE_FEW;
+    }
+    for (unsigned i = 0; k->probe && i < GN_PROBE_PROOFS; i++) {
         if (i < GN_PROBE_SEEN ? k->probe->is_direct[i] : k->probe->proofs[i].addr.family != GN_ADDR_NONE) {
             return true;
         }
@@ -711,11 +754,11 @@ static void note_requester(struct gn_kad *k, const struct gn_contact *node)
     p->requesters[at].at = k->now;
 }
 
-/* The servers of a data centre start together, and each needs a dial-back. For a public subnet on which this node
- * relies, only the server's limit on PROBE_ME queries applies. */
+/* The servers of a data centre start together, and each needs a dial-back. For a private network, or a public
+ * subnet on which this node relies, only the server's limit on PROBE_ME queries applies. */
 static bool may_help(struct gn_kad *k, struct gn_ratelimit *limit, const struct gn_addr *subject)
 {
-    return (!gn_addr_is_private(subject) && gn_table_relies_on(&k->table, subject)) ||
+    return (gn_addr_is_private(subject) ? k->all_private : gn_table_relies_on(&k->table, subject)) ||
            gn_ratelimit_take(limit, 1, k->now);
 }
 

@@ -3,7 +3,8 @@
  *
  * On a private network a node is a server immediately. A network is private if private addresses are allowed, all
  * local addresses are private, and no peer has replied from a public address. For a node that a bootstrap name lists,
- * in a network with a key, a public peer counts only if a NAT separates the two.
+ * in a network with a key, a public peer counts only if a NAT separates the two. A node that every peer sees through
+ * a NAT, such as a container, first needs an announced address, one dial-back or one unsolicited request.
  *
  * Elsewhere, each address must be proved by dial-backs. The node sends PROBE_ME with a nonce, and another node sends
  * a PING with that nonce to the address. The PING counts only if a restrictive NAT or firewall would have dropped
@@ -100,10 +101,11 @@ struct gn_probe {
     uint8_t next_requester;
     bool own_private;   /* There is at least one interface address, and all of them are private. */
     bool local;         /* There is no route out of the local network. */
-    bool among_private; /* A peer with a private address has seen this node at a private address. */
+    bool among_private; /* A peer with a private address has seen this node at a private address, or reached it. */
     bool among_public;  /* A peer has replied from a public address, and not as described for among_routed. */
     bool among_routed;  /* A public peer has seen this node at a private address, so there is no NAT. */
     bool is_listed;     /* The network has a key, and a bootstrap name has an address of this node. */
+    bool is_open;       /* A peer has seen this node without a NAT, or has passed the NAT of a private network. */
     bool has_joined;    /* A server with a public address has replied since this node started. */
     /* A node that is configured as a server runs no test. This is true once a peer has sent it an unsolicited request.
      */
@@ -146,8 +148,9 @@ struct gn_probe_query {
 };
 /* Counts an incoming query as proof of reachability if it is a dial-back or is unsolicited. */
 void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query);
-/* Returns true if this node has a public address of its own, or a configured or mapped one, proved or not. */
-bool gn_probe_has_public_addr(const struct gn_kad *k);
+/* Returns true if this node has a public address of its own, or a configured or mapped one, proved or not. On a
+ * private network, returns true during the first dial-backs. */
+bool gn_probe_may_succeed(const struct gn_kad *k);
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);

@@ -3,6 +3,8 @@
  */
 #include "tests/support/gn_cmocka.h"
 
+#include <string.h>
+
 #include "overlay/kad/candidates.h"
 #include "overlay/kad/table.h"
 #include "tests/support/step_script.h"
@@ -212,6 +214,38 @@ static void an_announced_private_port_is_sent_only_to_private_peers(void **state
     script_end(&s);
 }
 
+static void a_translated_node_serves_a_private_network_only_after_a_dial_back(void **state)
+{
+    struct gn_command join = {.type = GN_CMD_BOOTSTRAP, .contact = script_peer(1)};
+    struct gn_msg_query ping = {.method = GN_MSG_PING, .txid = 1};
+    struct gn_input in = {.type = GN_IN_QUERY};
+    uint8_t body[GN_DATAGRAM_BODY_MAX];
+    size_t len = 0;
+    struct script s;
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_AUTO, &home);
+    s.seen_at = (struct gn_addr){.family = GN_ADDR_V4, .ip = {10, 6, 1, 8}, .port = 4000};
+    join.contact.addr = carrier;
+    script_command(&s, &join);
+    for (unsigned i = 0; i < 100; i++) {
+        script_answer_all(&s);
+        script_wait_us(&s, GN_MS(100));
+        assert_false(gn_overlay_is_server(s.o));
+    }
+    for (size_t i = 0; i < s.sent_len; i++) {
+        if (s.sent[i].q.method == GN_MSG_PROBE_ME) {
+            ping.has_nonce = true;
+            memcpy(ping.nonce, s.sent[i].q.nonce, sizeof ping.nonce);
+        }
+    }
+    assert_int_equal(gn_msg_query_encode(body, &len, sizeof body, &ping), GN_OK);
+    in.u.query = (struct gn_input_query){.addr = carrier, .reply_max = 1000, .body = gn_slice_of(body, len)};
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    assert_true(gn_overlay_is_server(s.o));
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +255,7 @@ int main(void)
         cmocka_unit_test(candidates_that_waited_while_their_bucket_filled_are_not_pinged),
         cmocka_unit_test(a_lookup_queries_private_addresses_only_from_local_peers),
         cmocka_unit_test(an_announced_private_port_is_sent_only_to_private_peers),
+        cmocka_unit_test(a_translated_node_serves_a_private_network_only_after_a_dial_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,7 +94,7 @@ static void a_name_leads_only_to_this_node_until_it_gets_another_address(void **
     assert_true(gn_addr_eq(&chosen[0], &addrs[1]));
 }
 
-static void samples_cover_live_peers_but_not_this_node(void **state)
+static void samples_cover_all_addresses_and_find_a_shared_one(void **state)
 {
     const struct gn_peer_info peer = {.contact = contact_at(1, 1), .live = true};
     unsigned used = 0;
@@ -105,9 +105,13 @@ static void samples_cover_live_peers_but_not_this_node(void **state)
         assert_true(gn_seeds_choose_sample(&seeds, chosen, &rng));
         used |= 1U << chosen[0].ip[2];
     }
-    assert_int_equal(used, 0xe);
-    assert_int_equal(gn_seeds_replace(&seeds, addrs, 1), GN_OK);
-    assert_false(gn_seeds_choose_sample(&seeds, chosen, &rng));
+    assert_int_equal(used, 0xf);
+    gn_seeds_note_stranger(&seeds, &addrs[1]);
+    assert_null(gn_seeds_shared_own(&seeds));
+    gn_seeds_note_stranger(&seeds, &addrs[0]);
+    assert_true(gn_addr_eq(gn_seeds_shared_own(&seeds), &addrs[0]));
+    assert_false(gn_seeds_note_echoes(&seeds, &addrs[0], GN_SEEDS_ECHOES));
+    assert_null(gn_seeds_shared_own(&seeds));
 }
 
 int main(void)
@@ -117,7 +121,7 @@ int main(void)
         cmocka_unit_test_teardown(a_connected_node_contacts_a_silent_address_ever_more_rarely, tear_down),
         cmocka_unit_test_teardown(a_peer_with_several_addresses_counts_once, tear_down),
         cmocka_unit_test_teardown(a_name_leads_only_to_this_node_until_it_gets_another_address, tear_down),
-        cmocka_unit_test_teardown(samples_cover_live_peers_but_not_this_node, tear_down),
+        cmocka_unit_test_teardown(samples_cover_all_addresses_and_find_a_shared_one, tear_down),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }
