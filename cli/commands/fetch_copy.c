@@ -206,7 +206,7 @@ static enum gn_err on_file_bytes(void *data, struct gn_slice bytes)
     struct copy *c = data;
     c->write_err = gn_os_save_write(&c->save, bytes);
     c->cli->stream_complete = c->write_err != GN_OK; /* save_file reports the error. */
-    gn_progress_update(&c->bar, c->name, c->written + c->save.hash.length, c->total, 0);
+    gn_progress_update(&c->bar, c->name, c->written + c->save.length, c->total, 0);
     return c->write_err ? GN_E_CANCELLED : GN_OK;
 }
 
@@ -215,8 +215,8 @@ static int save_file(struct copy *c, const struct gn_save_target *target)
     char text[48];
     int code = GN_EXIT_DONE;
     c->write_err = gn_os_save_open(&c->save, target);
-    if (!c->write_err && c->save.hash.length < target->size) {
-        (void)snprintf(text, sizeof text, "bytes=%llu-", (unsigned long long)c->save.hash.length);
+    if (!c->write_err && c->save.length < target->size) {
+        (void)snprintf(text, sizeof text, "bytes=%llu-", (unsigned long long)c->save.length);
         const struct gn_http_header range = gn_http_header_of("Range", text);
         const struct gn_rpc_request get = {
             .method = "GET", .headers = &range, .headers_len = 1, .on_bytes = on_file_bytes};

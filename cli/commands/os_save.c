@@ -55,8 +55,9 @@ enum gn_err gn_os_save_folder(const struct gn_save_target *target)
     return err == GN_E_EXISTS ? GN_E_INVALID : err;
 }
 
-/* Locks the temporary file. In a folder that others can write to, the name could belong to another user's file. */
-static enum gn_err lock_temporary(const struct gn_save *s, int fd, bool created)
+/* Locks the temporary file, and sets s->length. In a folder that others can write to, the name could belong to another
+ * user's file. */
+static enum gn_err lock_temporary(struct gn_save *s, int fd, bool created)
 {
     struct stat st, named;
     if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
@@ -64,6 +65,7 @@ static enum gn_err lock_temporary(const struct gn_save *s, int fd, bool created)
     if (fstat(fd, &st) != 0 || fstatat(s->folder, s->name, &named, AT_SYMLINK_NOFOLLOW) != 0 ||
         st.st_ino != named.st_ino)
         return GN_E_LOCKED; /* The command that held the lock has just renamed the file. */
+    s->length = (uint64_t)st.st_size;
     return created || (S_ISREG(st.st_mode) && st.st_uid == geteuid() && st.st_nlink == 1) ? GN_OK : GN_E_PERMISSION;
 }
 
@@ -84,7 +86,6 @@ enum gn_err gn_os_save_open(struct gn_save *s, const struct gn_save_target *targ
 {
     int fd = -1;
     *s = (struct gn_save){.target = target, .folder = -1, .fd = -1};
-    gn_merkle_builder_init(&s->hash, NULL, NULL);
     name_temporary(s);
     enum gn_err err = gn_blob_folder_open(&s->folder, target->path, target->root_len, true);
     if (err)
@@ -100,13 +101,14 @@ enum gn_err gn_os_save_open(struct gn_save *s, const struct gn_save_target *targ
         return err;
     }
     s->fd = fd;
-    return gn_place_hash(&s->hash, fd, NULL, NULL);
+    return GN_OK;
 }
 
 enum gn_err gn_os_save_write(struct gn_save *s, struct gn_slice bytes)
 {
-    const enum gn_err err = gn_os_io_write_at(s->fd, bytes.data, bytes.len, s->hash.length);
-    return err ? err : gn_merkle_builder_add(&s->hash, bytes.data, bytes.len);
+    const enum gn_err err = gn_os_io_write_at(s->fd, bytes.data, bytes.len, s->length);
+    s->length += err ? 0U : bytes.len;
+    return err;
 }
 
 enum gn_err gn_os_save_finish(struct gn_save *s)
@@ -123,8 +125,9 @@ enum gn_err gn_os_save_finish(struct gn_save *s)
                              .id = &t->id};
     /* A replacement is synced immediately, so that a power cut leaves either the old or the new content. */
     place.defers_sync = t->root_len > 0 && faccessat(s->folder, place.name, F_OK, 0) != 0;
-    gn_merkle_builder_end(&s->hash, NULL, &id);
-    const enum gn_err err = gn_id_eq(&id, &t->id) ? gn_place_commit(&place) : GN_E_CORRUPT;
+    enum gn_err err = gn_place_identify(&id, s->folder, s->name, NULL, NULL);
+    if (!err)
+        err = gn_id_eq(&id, &t->id) ? gn_place_commit(&place) : GN_E_CORRUPT;
     if (place.stage != GN_PLACE_RENAMED)
         return err;
     s->fd = -1;
@@ -133,7 +136,7 @@ enum gn_err gn_os_save_finish(struct gn_save *s)
 
 void gn_os_save_close(struct gn_save *s, bool resumable)
 {
-    if (s->fd >= 0 && (!resumable || s->hash.length == 0))
+    if (s->fd >= 0 && (!resumable || s->length == 0))
         (void)unlinkat(s->folder, s->name, 0);
     if (s->fd >= 0)
         (void)close(s->fd);

@@ -29,7 +29,7 @@ struct gn_save {
     const struct gn_save_target *target;
     int folder, fd;
     char name[GN_ID_TEXT_LEN + 32];
-    struct gn_merkle_builder hash; /* hash.length is the number of bytes in the temporary file. */
+    uint64_t length; /* The number of bytes in the temporary file. */
 };
 /* Opens the temporary file. Borrows `target`. Returns GN_E_LOCKED if another command is writing the same file. Call
  * gn_os_save_close even after an error. */

@@ -620,6 +620,8 @@ static void free_if_idle(struct gn_files_part *g)
 
 void gn_files_part_end(struct gn_files_part *g, bool discard)
 {
+    if (gn_files_part_blob(g))
+        gn_blob_part_cancel(g->disk.part);
     if (g->state != GN_FILES_PART_ENDED && is_active(g))
         deactivate(g);
     g->all->waiting -= g->state == GN_FILES_PART_WAITING;

@@ -82,6 +82,7 @@ enum gn_err gn_blob_dir_open(struct gn_blob_dir **out, const struct gn_alloc *al
     if (!d)
         return GN_E_NO_MEMORY;
     d->alloc = alloc;
+    d->inotify_fd = -1;
     d->sha_pairs = gn_sha256_pair_supported();
     (void)pthread_mutex_init(&d->sync_lock, NULL);
     (void)pthread_mutex_init(&d->disks_lock, NULL);
@@ -110,6 +111,8 @@ void gn_blob_dir_close(struct gn_blob_dir *d)
         return;
     if (d->fd >= 0)
         (void)close(d->fd);
+    if (d->inotify_fd >= 0)
+        (void)close(d->inotify_fd);
     (void)pthread_mutex_destroy(&d->sync_lock);
     (void)pthread_mutex_destroy(&d->disks_lock);
     gn_alloc_free(d->alloc, d->path);

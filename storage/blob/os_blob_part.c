@@ -20,6 +20,7 @@
 #include "storage/blob/blob_state.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_tree.h"
+#include "storage/blob/os_compat_watch.h"
 
 #define GN_BLOB_PART_PAGE_WORDS (GN_BLOB_STATE_PAGE_BITS / 8U) /* Number of 64-bit bitmap words in a page (511). */
 
@@ -44,10 +45,10 @@ struct gn_blob_part {
     /* Number of times that written data was lost, through a failed sync or a truncation of the file. */
     _Atomic uint32_t losses;
     _Atomic uint32_t lost_in_a_row;
-    _Atomic int lost_err;      /* The error of the last failed sync. */
-    atomic_bool no_holes;      /* True if the file system cannot punch holes. */
-    _Atomic int64_t written_s; /* The file's modification time after the last write or recheck, or 0. */
-    atomic_bool is_modified;   /* True if another program seems to have written to the file during a pause. */
+    _Atomic int lost_err; /* The error of the last failed sync. */
+    atomic_bool no_holes; /* True if the file system cannot punch holes. */
+    atomic_bool is_cancelled;
+    int watch; /* Detects that another program opens the part file, or is -1. */
     _Atomic uint64_t done;
     _Atomic uint64_t done_bytes;
     uint64_t recheck_at; /* The next leaf that gn_blob_part_recheck examines. */
@@ -77,7 +78,8 @@ static void blob_part_unlink(struct gn_blob_part *p);
 #define SNAPSHOT_PAGES 16U
 #define RECHECK_HASHES 256U
 #define VERIFY_LEAVES 64U
-#define LOSSES_MAX 3U /* After this many consecutive failed syncs, the disk is considered broken. */
+#define WATCHED_LEAVES_MIN 16U /* A smaller file is cheap to verify, and does not justify an inotify instance. */
+#define LOSSES_MAX 3U          /* After this many consecutive failed syncs, the disk is considered broken. */
 
 /* ---- Accepting hashes ---- */
 
@@ -250,9 +252,6 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
     struct stat st;
     if (fstat(p->fd, &st) != 0)
         return gn_err_from_errno(errno);
-    const int64_t written_s = atomic_load(&p->written_s);
-    if (written_s != 0 && st.st_mtime > written_s + 1) /* The margin allows for a concurrent writer of this download. */
-        atomic_store(&p->is_modified, true);
     if ((uint64_t)st.st_size == p->what.length)
         return GN_OK;
     if ((uint64_t)st.st_size < p->what.length)
@@ -260,13 +259,6 @@ static enum gn_err repair_truncation(struct gn_blob_part *p)
     for (uint64_t leaf = (uint64_t)st.st_size / GN_MERKLE_LEAF; leaf < p->leaves; leaf++)
         blob_part_unmark(p, leaf);
     return ftruncate(p->fd, (off_t)p->what.length) == 0 ? GN_OK : gn_err_from_errno(errno);
-}
-
-static void note_modification_time(struct gn_blob_part *p)
-{
-    struct stat st;
-    if (fstat(p->fd, &st) == 0)
-        atomic_store(&p->written_s, st.st_mtime);
 }
 
 enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t first, uint64_t count,
@@ -290,10 +282,8 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
     if (e == GN_OK)
         e = repair_truncation(p);
     const uint32_t losses = atomic_load(&p->losses);
-    if (e == GN_OK) {
+    if (e == GN_OK)
         e = write_leaves(p, data, first * GN_MERKLE_LEAF);
-        note_modification_time(p);
-    }
     for (uint64_t i = 0; e == GN_OK && i < count; i++)
         (void)blob_part_mark(p, first + i);
     /* A concurrent sync failure or truncation may have affected these leaves, so mark them as missing again. */
@@ -471,12 +461,11 @@ enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t by
     if (!buf)
         return GN_E_NO_MEMORY;
     for (uint64_t bytes = 0; e == GN_OK && bytes < bytes_max && p->recheck_at < p->leaves;)
-        e = recheck_some(p, buf, &bytes);
+        e = atomic_load(&p->is_cancelled) ? GN_E_CANCELLED : recheck_some(p, buf, &bytes);
     gn_alloc_free(p->dir->alloc, buf);
     if (e != GN_OK || p->recheck_at < p->leaves)
         return e;
     *done = true;
-    note_modification_time(p);
     if (!p->placed || gn_blob_part_complete(p))
         return GN_OK;
     gn_blob_part_discard(p); /* The file at the target has different content, and is left untouched. */
@@ -485,23 +474,17 @@ enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t by
 
 /* ---- Finishing a download ---- */
 
-/* ---- Completing the tree ---- */
-
-/* Marks the leaves in [first, end) that do not match their stored hashes as missing. Returns their number. */
-static uint64_t unmark_corrupt_leaves(struct gn_blob_part *p, uint8_t *buf, uint64_t first, uint64_t end)
+void gn_blob_part_cancel(struct gn_blob_part *p)
 {
-    uint64_t bad = 0;
-    for (uint64_t i = first; i < end; i++) {
-        struct gn_merkle_hash h;
-        size_t len = gn_merkle_leaf_len(p->what.length, i);
-        if (gn_blob_tree_read(&p->tree, i, &h, 1) == GN_OK &&
-            gn_blob_tree_pread(p->fd, buf, len, i * GN_MERKLE_LEAF) == GN_OK &&
-            gn_merkle_verify_leaf(&h, p->what.length, i, buf, len) == GN_OK)
-            continue;
-        blob_part_unmark(p, i);
-        bad++;
-    }
-    return bad;
+    atomic_store(&p->is_cancelled, true);
+}
+
+/* Reads the file again, and marks the leaves that do not match their stored hashes as missing. */
+static enum gn_err recheck_all(struct gn_blob_part *p)
+{
+    bool done = false;
+    p->recheck_at = 0;
+    return gn_blob_part_recheck(p, &done, UINT64_MAX);
 }
 
 /* Saves the bitmap after leaves have been marked as missing. Returns GN_E_CORRUPT, or the checkpoint's error. */
@@ -515,12 +498,11 @@ static enum gn_err save_damage(struct gn_blob_part *p)
  * that hashes or data have changed on disk. */
 static enum gn_err find_damage(struct gn_blob_part *p)
 {
-    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
-    if (!buf)
-        return GN_E_NO_MEMORY;
-    uint64_t bad = unmark_corrupt_leaves(p, buf, 0, p->leaves);
-    gn_alloc_free(p->dir->alloc, buf);
-    for (uint64_t i = 0; bad == 0 && i < p->leaves; i++)
+    const enum gn_err e = recheck_all(p);
+    if (e != GN_OK)
+        return e;
+    const bool matches_hashes = gn_blob_part_complete(p);
+    for (uint64_t i = 0; matches_hashes && i < p->leaves; i++)
         blob_part_unmark(p, i); /* The data matches the stored hashes but not the root, so no leaf can be trusted. */
     return save_damage(p);
 }
@@ -536,44 +518,39 @@ static enum gn_err complete_tree(struct gn_blob_part *p)
 
 /* ---- Detecting changes that other programs made to the part file ---- */
 
-/* Finds the next hole at or after the byte offset `from`, and returns the leaves [*first, *end) that overlap it.
- * Returns false if there is none. */
-static bool next_hole(const struct gn_blob_part *p, uint64_t *first, uint64_t *end, uint64_t from)
+static void watch_part(struct gn_blob_part *p)
 {
-    const off_t hole = lseek(p->fd, (off_t)from, SEEK_HOLE);
-    if (hole < 0 || (uint64_t)hole >= p->what.length)
-        return false;
-    const off_t data = lseek(p->fd, hole, SEEK_DATA);
-    *first = (uint64_t)hole / GN_MERKLE_LEAF;
-    *end = data < 0 ? p->leaves : ((uint64_t)data + GN_MERKLE_LEAF - 1U) / GN_MERKLE_LEAF;
-    return true;
+    if (p->leaves >= WATCHED_LEAVES_MIN)
+        p->watch = gn_blob_watch_start(p->dir, p->fd);
 }
 
-/* Detects that the temporary download file was modified or truncated. A truncation leaves a hole even if the file has
- * grown again, so every hole is checked unless its leaves should be zero. */
-static enum gn_err check_for_changes(struct gn_blob_part *p)
+/* Returns true if the file has a hole where its content is not zero. truncate(2) does not open the file, but it leaves
+ * such a hole even if the file has grown again. */
+static bool has_unexpected_hole(const struct gn_blob_part *p)
 {
     struct gn_merkle_hash zero, h;
-    uint64_t bad = 0, first = 0, end = 0;
-    enum gn_err e = repair_truncation(p);
-    if (e == GN_OK && !gn_blob_part_complete(p))
-        return save_damage(p);
-    if (e != GN_OK)
-        return e;
-    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
-    if (!buf)
-        return GN_E_NO_MEMORY;
-    if (atomic_exchange(&p->is_modified, false))
-        bad = unmark_corrupt_leaves(p, buf, 0, p->leaves);
     gn_merkle_zero_leaf_hash(&zero);
-    for (uint64_t at = 0; at < p->what.length && next_hole(p, &first, &end, at); at = end * GN_MERKLE_LEAF) {
-        for (uint64_t i = first; i < end; i++) {
-            if (gn_blob_tree_read(&p->tree, i, &h, 1) != GN_OK || !gn_merkle_hash_eq(&h, &zero))
-                bad += unmark_corrupt_leaves(p, buf, i, i + 1U);
-        }
+    for (uint64_t leaf = 0; leaf < p->leaves;) {
+        const off_t hole = lseek(p->fd, (off_t)(leaf * GN_MERKLE_LEAF), SEEK_HOLE);
+        if (hole < 0 || (uint64_t)hole >= p->what.length)
+            return false;
+        const off_t data = lseek(p->fd, hole, SEEK_DATA);
+        const uint64_t end = data < 0 ? p->leaves : gn_merkle_leaves((uint64_t)data);
+        for (leaf = (uint64_t)hole / GN_MERKLE_LEAF; leaf < end; leaf++)
+            if (gn_blob_tree_read(&p->tree, leaf, &h, 1) != GN_OK || !gn_merkle_hash_eq(&h, &zero))
+                return true;
     }
-    gn_alloc_free(p->dir->alloc, buf);
-    return bad > 0 ? save_damage(p) : GN_OK;
+    return false;
+}
+
+/* Verifies the stored bytes, unless the kernel confirms that no other program has touched them. */
+static enum gn_err check_for_changes(struct gn_blob_part *p)
+{
+    const bool is_unopened = gn_blob_watch_end(p->dir, &p->watch);
+    enum gn_err e = repair_truncation(p);
+    if (e == GN_OK && gn_blob_part_complete(p) && (!is_unopened || has_unexpected_hole(p)))
+        e = recheck_all(p);
+    return e != GN_OK || gn_blob_part_complete(p) ? e : save_damage(p);
 }
 
 /* Copies the open download file to a new file at p->path, and switches p->fd to the copy. */
@@ -892,6 +869,7 @@ static enum gn_err part_alloc(struct gn_blob_part **out, struct gn_blob_dir *d, 
     p->lent_folder = -1;
     p->fd = -1;
     p->state_fd = -1;
+    p->watch = -1;
     p->tree.fd = -1;
     p->leaves = gn_merkle_leaves(what->length);
     p->pages = gn_blob_state_pages(what->length);
@@ -972,6 +950,7 @@ static enum gn_err make_data(struct gn_blob_part *p)
     e = gn_place_recreate(&p->fd, p->folder, gn_blob_folder_name(p->path), p->what.flags);
     if (e != GN_OK)
         return e;
+    watch_part(p);
     e = account_tmpfs_space(p);
     return e == GN_E_UNSUPPORTED ? reserve_disk_space(p->fd, p->what.length) : e;
 }
@@ -1131,6 +1110,7 @@ static enum gn_err open_data(struct gn_blob_part *p)
         return errno == ELOOP ? GN_E_NOT_FOUND : gn_err_from_errno(errno);
     if (fstat(p->fd, &st) != 0)
         return gn_err_from_errno(errno);
+    watch_part(p);
     /* Drop the cached pages, because they may hold data from the previous process that never reached the disk. */
     (void)posix_fadvise(p->fd, 0, 0, POSIX_FADV_DONTNEED);
     return S_ISREG(st.st_mode) && (uint64_t)st.st_size == p->what.length ? GN_OK : GN_E_NOT_FOUND;
@@ -1263,6 +1243,7 @@ void gn_blob_part_close(struct gn_blob_part *p)
 {
     if (!p)
         return;
+    (void)gn_blob_watch_end(p->dir, &p->watch);
     if (p->fd >= 0)
         (void)close(p->fd);
     if (p->state_fd >= 0)

@@ -111,13 +111,15 @@ GN_MUST_CHECK enum gn_err gn_blob_part_prove(struct gn_blob_part *p, struct gn_m
  * Errors:
  *   GN_E_AGAIN      Some leaves are still missing.
  *   GN_E_EXISTS     A different file is at the target, and must not be replaced.
- *   GN_E_CORRUPT    Hashes were lost or the part file was truncated. The affected leaves are missing again.
+ *   GN_E_CORRUPT    Hashes were lost or the part file was changed. The affected leaves are missing again.
  *   GN_E_NOT_FOUND  The target's disk is no longer mounted. The download is kept.
  *   GN_E_REFUSED    A symbolic link leads out of the download's root folder.
  *   GN_E_IO, GN_E_NO_SPACE: If a sync failed, the leaves written since the last good sync are missing again.
  */
 GN_MUST_CHECK enum gn_err gn_blob_part_finish(struct gn_blob_part *p, struct gn_blob_entry *entry,
                                               enum gn_place_policy policy);
+/* Makes a running or later verification of the stored bytes return GN_E_CANCELLED. Any thread may call this. */
+void gn_blob_part_cancel(struct gn_blob_part *p);
 /* Supplies an open descriptor of the target's folder, so that gn_blob_part_finish need not open it. The descriptor
  * is borrowed. Pass -1 to withdraw it. */
 void gn_blob_part_lend_folder(struct gn_blob_part *p, int folder);

@@ -31,6 +31,7 @@ struct gn_blob_dir {
     /* Bytes that downloads to the tmpfs `tmpfs_dev` still need and have not preallocated. */
     _Atomic uint64_t tmpfs_pending;
     uint64_t tmpfs_dev; /* Device number of the tmpfs that `tmpfs_pending` refers to. Protected by `disks_lock`. */
+    int inotify_fd;     /* Is -1 until the first gn_blob_watch_start sets it under `disks_lock`. */
     /* The remaining fields are used by os_blob_sync.c. */
     pthread_mutex_t sync_lock; /* Serializes gn_blob_sync_all. It must be acquired before `disks_lock`. */
     pthread_mutex_t disks_lock;

@@ -22,7 +22,7 @@
 
 /* ---- Existing files ---- */
 
-enum gn_err gn_place_hash(struct gn_merkle_builder *hash, int fd, gn_place_cancel_fn cancel, void *data)
+static enum gn_err hash_descriptor(struct gn_merkle_builder *hash, int fd, gn_place_cancel_fn cancel, void *data)
 {
     uint8_t buffer[4U * GN_MERKLE_LEAF];
     enum gn_err err = GN_OK;
@@ -43,7 +43,7 @@ enum gn_err gn_place_identify(struct gn_id *out, int folder, const char *name, g
     if (fd < 0)
         return gn_err_from_errno(errno);
     gn_merkle_builder_init(&hash, NULL, NULL);
-    const enum gn_err err = gn_place_hash(&hash, fd, cancel, data);
+    const enum gn_err err = hash_descriptor(&hash, fd, cancel, data);
     (void)close(fd);
     if (!err)
         gn_merkle_builder_end(&hash, NULL, out);

@@ -52,9 +52,8 @@ bool gn_place_make_executable(int fd);
 
 /* Is called between reads, and returns true to end the hashing with GN_E_CANCELLED. */
 typedef bool (*gn_place_cancel_fn)(void *data);
-/* Adds the rest of the file `fd` to `hash`. `cancel` may be NULL. */
-GN_MUST_CHECK enum gn_err gn_place_hash(struct gn_merkle_builder *hash, int fd, gn_place_cancel_fn cancel, void *data);
-/* Computes the content id of `name`. Returns GN_E_INVALID if `name` is not a regular file, or a system error. */
+/* Computes the content id of `name`. `cancel` may be NULL. Returns GN_E_INVALID if `name` is not a regular file, or a
+ * system error. */
 GN_MUST_CHECK enum gn_err gn_place_identify(struct gn_id *out, int folder, const char *name, gn_place_cancel_fn cancel,
                                             void *data);
 /* Returns true if `name` is a readable regular file with the content `id`. */

@@ -2,7 +2,9 @@
  */
 #include "tests/unit/storage/part_fixtures.h"
 
-#include <time.h>
+#include <sys/mman.h>
+
+#include "base/os_compat.h"
 
 static char part[512];
 
@@ -61,21 +63,40 @@ static void a_file_that_was_cut_and_is_long_again_arrives(void **state)
 {
     struct world *w = *state;
     struct gn_blob_part *p = begin_half(w);
-    assert_int_equal(truncate(part, 0), 0);
+    assert_int_equal(truncate(part, GN_MERKLE_LEAF - 100), 0);
     assert_int_equal(truncate(part, LENGTH), 0);
     assert_arrives(w, p);
 }
 
-static void a_file_that_was_overwritten_during_a_pause_arrives(void **state)
+/* The change makes no write call, and the writer keeps the file open. */
+static void a_file_that_is_changed_through_a_mapping_arrives(void **state)
 {
     struct world *w = *state;
     struct gn_blob_part *p = begin_half(w);
-    const struct timespec later[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = time(NULL) + 60}};
-    const int fd = open(part, O_WRONLY | O_CLOEXEC);
-    assert_int_equal(pwrite(fd, "changed", 7, GN_MERKLE_LEAF), 7);
-    assert_int_equal(futimens(fd, later), 0);
-    (void)close(fd);
+    const int fd = open(part, O_RDWR | O_CLOEXEC);
+    uint8_t *bytes = mmap(NULL, LENGTH, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    assert_true(bytes != MAP_FAILED);
+    bytes[GN_MERKLE_LEAF] ^= 1U;
     assert_arrives(w, p);
+    (void)munmap(bytes, LENGTH);
+    (void)close(fd);
+}
+
+static void only_a_file_that_was_opened_is_read_again(void **state)
+{
+    struct world *w = *state;
+    static struct gn_blob_entry entry;
+    for (int is_opened = 1; is_opened >= 0; is_opened--) {
+        struct gn_blob_part *p = begin_half(w);
+        complete(p, &w->src);
+        if (is_opened)
+            (void)close(open(part, O_RDONLY | O_CLOEXEC));
+        gn_blob_part_cancel(p);
+        assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE),
+                         is_opened || !GN_LINUX ? GN_E_CANCELLED : GN_OK);
+        gn_blob_part_discard(p);
+        gn_blob_part_close(p);
+    }
 }
 
 static void a_file_that_got_longer_arrives_in_its_length(void **state)
@@ -147,7 +168,8 @@ int main(void)
         TEST(a_cut_is_noticed_by_the_next_write),
         TEST(a_file_that_is_cut_at_the_end_of_its_download_arrives),
         TEST(a_file_that_was_cut_and_is_long_again_arrives),
-        TEST(a_file_that_was_overwritten_during_a_pause_arrives),
+        TEST(a_file_that_is_changed_through_a_mapping_arrives),
+        TEST(only_a_file_that_was_opened_is_read_again),
         TEST(a_file_that_got_longer_arrives_in_its_length),
         TEST(a_resumed_download_drops_a_leaf_that_changed_after_its_checkpoint),
         TEST(a_removed_part_file_arrives),

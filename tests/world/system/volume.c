@@ -298,7 +298,8 @@ void volume_cut_power(const struct machine *m)
 WRAP(int, inotify_add_watch, (int fd, const char *path, uint32_t mask))
 {
     struct volume *v = &volumes[machine_caller()->index];
-    v->inotify_fd = fd;
+    if (!(mask & IN_ONESHOT)) /* The events of part files are not interpreted. */
+        v->inotify_fd = fd;
     errno = ENOSPC;
     return v->faults.is_unwatched ? -1 : real_inotify_add_watch(fd, path, mask);
 }
