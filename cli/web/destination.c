@@ -9,9 +9,11 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
+#include "base/os_io.h"
 #include "base/units.h"
 #include "base/utf8.h"
 #include "cli/commands/cmd.h"
+#include "cli/web/selection.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_place.h"
 
@@ -129,6 +131,23 @@ enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d,
     return err ? err : gn_blob_folder_sync(d->fd);
 }
 
+/* Opens the part file by its name, because another program may have replaced the file. */
+static enum gn_err verify_part(const struct gn_web_destination *d, const struct gn_web_commit *c)
+{
+    uint8_t buffer[65536];
+    uint64_t size = 0, checksum = 0;
+    enum gn_err err = GN_OK;
+    const int fd = openat(d->fd, c->part, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0)
+        return errno == ENOENT ? GN_E_CHANGED : gn_err_from_errno(errno);
+    for (size_t len = sizeof buffer; !err && len == sizeof buffer; size += len) {
+        err = gn_os_io_read(fd, buffer, sizeof buffer, &len);
+        checksum = gn_web_selection_checksum(checksum, gn_slice_of(buffer, err ? 0U : len));
+    }
+    (void)close(fd);
+    return err || (size == c->size && checksum == c->checksum) ? err : GN_E_CHANGED;
+}
+
 enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c)
 {
     const struct timespec times[2] = {
@@ -141,9 +160,13 @@ enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct
                              .name = name,
                              .policy = GN_PLACE_NUMBER,
                              .ordinal = c->ordinal};
+    enum gn_err err = verify_part(d, c);
+    c->is_damaged = err == GN_E_CHANGED || err == GN_E_IO;
+    if (err)
+        return err;
     if (c->modified_ms > 0)
         (void)futimens(c->fd, times); /* Some file systems cannot set the time, which does not damage the file. */
-    enum gn_err err = gn_blob_folder_open(&place.folder, c->target, c->root_len, c->root_len > 0);
+    err = gn_blob_folder_open(&place.folder, c->target, c->root_len, c->root_len > 0);
     if (err)
         return err;
     err = gn_place_commit(&place);

@@ -382,10 +382,13 @@ static void on_committed(struct gn_job *job)
         finish_file(u);
     else if (u->commit.is_damaged)
         discard_part(u->inbox, u->batch, u->file);
-    if (u->err) /* Responding may close the exchange, which must not free `u` yet. */
+    const bool restarts = u->err == GN_E_CHANGED && !u->file->was_damaged;
+    if (restarts)
+        u->file->was_damaged = true;
+    if (u->err && !restarts) /* Responding may close the exchange, which must not free `u` yet. */
         fail_file(u->inbox, x, u->file, u->err);
     else if (x)
-        respond_position(x, 200, u->file);
+        respond_position(x, restarts ? 409 : 200, u->file);
     u->is_committing = false;
     if (!u->x)
         free_upload(u);
@@ -439,6 +442,8 @@ static void on_slice_end(struct gn_exchange *x)
         return;
     }
     const enum gn_err err = choose_target(u);
+    u->commit.size = u->file->size;
+    u->commit.checksum = u->file->checksum;
     u->is_committing = !err;
     if (err)
         fail_file(u->inbox, x, u->file, err);
@@ -475,7 +480,7 @@ static void on_slice_closed(struct gn_exchange *x, bool complete)
         free_upload(u);
 }
 
-/* Opens the part file. If someone has deleted or changed that file, the upload starts again. */
+/* Opens the part file. If someone has deleted or resized that file, the upload starts again. */
 static enum gn_err open_part(struct gn_web_upload *u)
 {
     const struct gn_web_destination *d = &u->inbox->destination;

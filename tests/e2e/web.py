@@ -285,6 +285,10 @@ def an_upload_resumes_and_cannot_exceed_its_size():
         silent.send(b"late bytes of the first connection")
         visitor.put(batch, 0, b"x" * 11, offset=len(data) - 10, expect=413)
         check(not (alice.home / "in/big").exists(), "an incomplete file has its final name")
+        for status in 409, 507:
+            next((alice.home / "in").glob(".*.ghostnet-part")).write_bytes(data[1:-9])
+            visitor.put(batch, 0, data[-10:], offset=len(data) - 10, expect=status)
+            visitor.put(batch, 0, data[:-10])
         check(visitor.put(batch, 0, data[-10:], offset=len(data) - 10)["done"], "the file is not complete")
         check(visitor.put(batch, 0, data[-10:], offset=len(data) - 10)["done"], "a repeated request fails")
         visitor.announce([("more", 100001)], expect=413)
