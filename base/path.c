@@ -23,7 +23,7 @@ bool gn_path_is_part(const char *path)
     return dot && strcmp(dot, GN_PATH_PART_SUFFIX) == 0;
 }
 
-void gn_path_unhide_folder(char *name)
+void gn_path_unhide(char *name)
 {
     if (name[0] == '.')
         name[0] = '_';

@@ -12,9 +12,8 @@
 const char *gn_path_below(const char *folder, const char *path);
 /* Returns true if `path` names a part file. Such a file is never shared or synced. */
 bool gn_path_is_part(const char *path);
-/* Replaces the leading dot in a folder name that a sender has chosen, because programs read their settings from folders
- * such as ~/.ssh. */
-void gn_path_unhide_folder(char *name);
+/* Replaces the leading dot in a name that a sender has chosen, because programs obey ~/.ssh and ~/.bash_profile. */
+void gn_path_unhide(char *name);
 /* Returns the end of `name` that gives the file's type, such as ".txt" or ".tar.gz", or an empty string. */
 const char *gn_path_extension(const char *name);
 /* Copies the valid UTF-8 `name`, and inserts " (NUMBER)" before its extension if `number` is above 1. A name that would

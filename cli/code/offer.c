@@ -19,7 +19,7 @@ enum gn_err gn_offer_add(struct gn_offer *offer, const char *link, const char *n
     if (!item.file_name[0])
         memcpy(item.file_name, item.name, sizeof item.file_name);
     if (item.folder)
-        gn_path_unhide_folder(item.file_name);
+        gn_path_unhide(item.file_name);
     gn_name_sanitize(item.name, gn_slice_str(item.file_name));
     item.restricted = true;
     item.is_public = false;

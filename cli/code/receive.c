@@ -13,6 +13,7 @@
 #include "cli/code/target.h"
 #include "cli/code/times.h"
 #include "cli/web/web.h"
+#include "node/files/target.h"
 #include "rpc/json/json.h"
 
 #define RUNNING_MAX 32U /* Maximum number of items that are downloaded concurrently. */
@@ -150,6 +151,7 @@ static int receive_offer(struct receiving *r)
         (!gn_addr_is_usable(&sender.addr) && gn_addr_parse(&sender.addr, address, strlen(address))))
         return gn_cli_fail(GN_EXIT_FAILED, "the sender's list of files is invalid");
     for (size_t i = 0; i < r->offer.len; i++) {
+        gn_files_target_unhide(&r->offer.links[i], r->folder);
         r->offer.links[i].peers[0] = sender;
         r->offer.links[i].peers_len = 1;
     }

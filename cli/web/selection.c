@@ -56,8 +56,8 @@ static enum gn_err decode_path(char out[GN_NAME_PATH_MAX + 1U], struct gn_slice 
     for (struct gn_slice rest = gn_slice_of(raw, raw_len); rest.len > 0;) {
         char name[GN_NAME_COMPONENT_MAX + 1U];
         sanitize_component(name, split_at(&rest, '/'));
-        if (depth == 0 && rest.len > 0)
-            gn_path_unhide_folder(name);
+        if (depth == 0)
+            gn_path_unhide(name);
         if (++depth > GN_WEB_SELECTION_DEPTH_MAX || len + strlen(name) >= GN_NAME_PATH_MAX)
             return GN_E_LIMIT;
         if (len > 0)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,6 +39,23 @@ bool gn_os_part_is_folder(const char *path)
 {
     struct stat st;
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+static bool leads_to(const char *path, const struct stat *folder)
+{
+    struct stat st;
+    return path && stat(path, &st) == 0 && st.st_dev == folder->st_dev && st.st_ino == folder->st_ino;
+}
+
+bool gn_os_part_is_home(const char *path)
+{
+    char buffer[4096];
+    struct passwd account, *owner = NULL;
+    struct stat st;
+    if (stat(path, &st) != 0)
+        return false;
+    return leads_to(getenv("HOME"), &st) || (getpwuid_r(st.st_uid, &account, buffer, sizeof buffer, &owner) == 0 &&
+                                             owner && leads_to(owner->pw_dir, &st));
 }
 
 bool gn_os_part_is_special(const char *path)

@@ -53,6 +53,8 @@ GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
  * GN_E_REFUSED if the path is reserved for the node. */
 GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const struct gn_blob_dir *dir, const char *path);
 bool gn_os_part_is_folder(const char *path);
+/* Returns true if `path` leads to $HOME, or to the home folder of its owner. */
+bool gn_os_part_is_home(const char *path);
 /* Returns true if `path` is a device, a FIFO or a socket, or a link to one. */
 bool gn_os_part_is_special(const char *path);
 /* Returns true if no earlier download of the content is on disk, and nothing exists at `target`, which may be NULL. */

@@ -28,6 +28,15 @@ void gn_files_target_name(struct gn_file_link *link, const char *path)
     (void)snprintf(link->name, sizeof link->name, "ghost-%.16s", id);
 }
 
+void gn_files_target_unhide(struct gn_file_link *link, const char *folder)
+{
+    const bool is_hidden = link->file_name[0] == '.' || link->name[0] == '.';
+    if (is_hidden && (link->folder || gn_os_part_is_home(folder))) {
+        gn_path_unhide(link->file_name);
+        gn_path_unhide(link->name);
+    }
+}
+
 enum gn_err gn_files_target_choose(char out[GN_BLOB_PATH_MAX + 1U], struct gn_file_link *link, const char *path)
 {
     size_t len = strlen(path);
@@ -36,9 +45,9 @@ enum gn_err gn_files_target_choose(char out[GN_BLOB_PATH_MAX + 1U], struct gn_fi
         len--;
     while (len > 0 && path[len - 1U] == '/')
         len--;
-    char *name = link->file_name[0] ? link->file_name : link->name;
-    if (inside && link->folder)
-        gn_path_unhide_folder(name);
+    const char *name = link->file_name[0] ? link->file_name : link->name;
+    if (inside)
+        gn_files_target_unhide(link, path);
     const int n =
         snprintf(out, GN_BLOB_PATH_MAX + 1U, "%.*s%s%s", (int)len, path, inside ? "/" : "", inside ? name : "");
     return n < 0 || (size_t)n > GN_BLOB_PATH_MAX || out[0] != '/' ? GN_E_INVALID : GN_OK;

@@ -7,10 +7,12 @@
 
 /* Gives a link without a name the last component of `path`, which may be NULL, or else a name from its id. */
 void gn_files_target_name(struct gn_file_link *link, const char *path);
-/* Writes the path of the result. A file that is fetched into an existing folder
- * keeps its name. A folder becomes the path itself, unless the path ends in a slash. A link cannot name a hidden
- * folder, because programs read their settings from such folders. Returns GN_E_INVALID if the result is relative or too
- * long. */
+/* Applies gn_path_unhide to the name under which `link` arrives in `folder`. A hidden file such as .env keeps its name
+ * unless `folder` is a home folder. */
+void gn_files_target_unhide(struct gn_file_link *link, const char *folder);
+/* Writes the path of the result. A file that is fetched into an existing folder is named by the link and
+ * gn_files_target_unhide. A folder becomes the path itself, unless the path ends in a slash. Returns GN_E_INVALID if
+ * the result is relative or too long. */
 GN_MUST_CHECK enum gn_err gn_files_target_choose(char out[GN_BLOB_PATH_MAX + 1U], struct gn_file_link *link,
                                                  const char *path);
 

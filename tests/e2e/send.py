@@ -47,12 +47,13 @@ def the_right_code_gets_the_files_and_nothing_is_overwritten():
 
         terminal, stdin = pty.openpty()
         os.write(terminal, b"n\n")
-        sender, code = alice.host("send", "twin", *via)
-        bob.ends(bob.start("receive", code, *via, stdin=stdin), 6, "4 B  twin\nReceive 4 B")
+        (alice.home / ".profile").write_text("exit")
+        sender, code = alice.host("send", ".profile", *via)
+        bob.ends(bob.start("receive", code, *via, stdin=stdin), 6, "4 B  _profile\nReceive 4 B")
         alice.ends(sender, 6, "declined")
         os.close(terminal)
         os.close(stdin)
-        check(not (bob.home / "twin").exists() and not alice.leftovers() + bob.leftovers(), "files were left behind")
+        check(not any(bob.home.glob("?profile")) and not alice.leftovers() + bob.leftovers(), "files were left behind")
 
         link = public.cli("share", str(alice.home / "twin")).stdout.decode().strip()
         check(public.cli("receive", "--force", link, "-o", str(bob.home / "in/twin")).returncode == 0, "`receive LINK` is not `fetch`")

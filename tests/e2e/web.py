@@ -256,16 +256,16 @@ def an_upload_stays_in_its_folder_and_replaces_nothing():
         visitor = Visitor(url).enter()
         visitor.upload([("photo.jpg", b"1"), ("photo.jpg", b"2"), ("trip/a", b"3"), ("trip/b/c", b""), ("exit/keep", b"4"),
                         ("../up", b"5"), ("/root", b"6"), ("..\\x\x1b[2J😀", b"7")])
-        visitor.upload([("photo.jpg", b"8"), (".ssh/.d/key", b"9")])
+        visitor.upload([("photo.jpg", b"8"), (".ssh/.d/key", b"9"), (".profile", b"10")])
         for body in ("", "1 2", "-1 0 a\n", "1 0 %zz\n", f"{2 ** 62} 0 a\n"):
             visitor.ask("POST", "batches", body, expect=400)
         visitor.announce([("a/" * 200 + "b", 1)], expect=413)
-        printed = interrupt(alice, process, 0, "received in 10 files").splitlines()
-        check(str(alice.home / "in/trip (2)") in printed and len(printed) == 9, f"stdout: {printed}")
+        printed = interrupt(alice, process, 0, "received in 11 files").splitlines()
+        check(str(alice.home / "in/trip (2)") in printed and len(printed) == 10, f"stdout: {printed}")
         check(read_tree(alice.home / "in") == {
             "photo.jpg": b"mine", "photo (2).jpg": b"1", "photo (3).jpg": b"2", "photo (4).jpg": b"8", "trip/a": b"mine too",
             "trip (2)/a": b"3", "trip (2)/b/c": b"", "exit (2)/keep": b"4", "%2E%2E/up": b"5", "unnamed/root": b"6",
-            "..\\x%1B[2J😀": b"7", "_ssh/.d/key": b"9"}, f"stored: {list(read_tree(alice.home / 'in'))}")
+            "_.\\x%1B[2J😀": b"7", "_ssh/.d/key": b"9", "_profile": b"10"}, f"stored: {list(read_tree(alice.home / 'in'))}")
         check(read_tree(alice.home / "outside") == {"keep": b"keep"}, "a file outside has changed")
         check((alice.home / "in/photo (2).jpg").stat().st_mtime == 1500000000, "the modification time was lost")
 
