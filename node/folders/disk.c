@@ -100,7 +100,8 @@ static enum gn_err disk_stat(void *ctx, const char *path, struct gn_folder_stat 
         *out = convert_stat(&st);
     /* The engine's own files are not published, and the guard makes several system calls for each new file. */
     if (!err && !gn_folder_path_within(path, GN_FOLDER_OWN_DIR) && S_ISREG(st.st_mode) &&
-        (gn_blob_guard_is_secret(d->guard, &st) || gn_own_files_belongs_to_node(d->tree.root, path)))
+        (gn_blob_guard_is_secret(d->guard, &st) || gn_own_files_belongs_to_node(d->tree.root, path) ||
+         gn_own_files_looks_secret(d->tree.root, path)))
         out->kind = GN_FOLDER_SPECIAL;
     if (!err && is_mount)
         out->kind = GN_FOLDER_MOUNT;

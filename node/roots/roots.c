@@ -106,7 +106,8 @@ static size_t find_saved_root(const json_t *saved, const char *path)
 static bool is_in_data_folder(const struct gn_roots_env *env, const char *path)
 {
     char real[PATH_MAX];
-    return gn_folders_place_contains(realpath(env->data_dir, real) ? real : env->data_dir, path);
+    return gn_folders_place_contains(realpath(env->data_dir, real) ? real : env->data_dir, path) ||
+           gn_own_files_is_data_folder(path) || gn_own_files_belongs_to_node("", path);
 }
 
 enum gn_err gn_roots_add(const struct gn_roots_env *env, char why[GN_API_DETAIL_MAX], const char *path)
@@ -116,7 +117,7 @@ enum gn_err gn_roots_add(const struct gn_roots_env *env, char why[GN_API_DETAIL_
     if (!realpath(path, real))
         return refuse_path(why, gn_err_from_errno(errno), path, find_root_problem(path));
     const char *problem = !gn_utf8_is_printable(real)    ? "the path has control characters, or is not UTF-8"
-                          : is_in_data_folder(env, real) ? "the node's data folder holds secret keys"
+                          : is_in_data_folder(env, real) ? "a node's data folder holds secret keys"
                                                          : find_root_problem(real);
     if (problem)
         return refuse_path(why, GN_E_INVALID, path, problem);
@@ -292,7 +293,7 @@ enum gn_err gn_roots_check(const struct gn_roots_env *env, char why[GN_API_DETAI
     if (has_symbolic_link(clean))
         return refuse_path(why, GN_E_PERMISSION, path, "the dashboard does not follow symbolic links");
     if (is_in_data_folder(env, clean))
-        return refuse_path(why, GN_E_PERMISSION, path, "the node's data folder holds secret keys");
+        return refuse_path(why, GN_E_PERMISSION, path, "a node's data folder holds secret keys");
     if (use == GN_ROOTS_BROWSE)
         return GN_OK;
     if (holds_own_files(env, clean))

@@ -1,7 +1,7 @@
 /* node/system/layout.h - lists every entry that a node creates in its data folder.
  *
  * The backup saves the entries of this list, and the guard keeps shares and downloads away from them. A new file or
- * subfolder therefore needs only a row in layout.c.
+ * subfolder therefore needs only a row in layout.c, and a row in own_files.c if it holds secrets.
  */
 #ifndef GN_NODE_SYSTEM_LAYOUT_H
 #define GN_NODE_SYSTEM_LAYOUT_H

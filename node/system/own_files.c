@@ -2,11 +2,14 @@
 #include "node/system/own_files.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/check.h"
 #include "base/os_file.h"
 #include "base/path.h"
 #include "node/config/service_spec.h"
@@ -242,5 +245,58 @@ bool gn_own_files_belongs_to_node(const char *root, const char *path)
             gn_own_files_is_data_folder(parent))
             return true;
     }
+    return false;
+}
+
+#define HEX_8 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
+#define HEX_KEY HEX_8 HEX_8 HEX_8 HEX_8 HEX_8 HEX_8 HEX_8 HEX_8 "\n"
+#define PEM_KEY "-----BEGIN PRIVATE KEY*"
+#define ANY_ID "????????????????????????????????????????????????????"
+
+/* The fields are patterns for fnmatch. `content` distinguishes a secret from a user's file of the same name. */
+static const struct secret_form {
+    const char *name, *path, *content;
+} secret_forms[] = {
+    {"identity.key", .content = HEX_KEY},
+    {"api.token", .content = HEX_KEY},
+    {"api.key", .content = PEM_KEY},
+    {"relay.key", .content = PEM_KEY},
+    {"tokens.json", .content = "{*\"tokens\":*\"hash\":*"},
+    {.name = "network.key"},
+    {.name = "network-[0-9]*.key"},
+    {.name = "rotated-????????????????.key"},
+    {.name = "unsent-*-[0-9]*.jsonl"},
+    {"data.mdb", .path = "*/store/data.mdb"},
+    {"data.mdb", .path = "*/spaces/data.mdb"},
+    {"data.mdb", .path = "*/folders/" ANY_ID "/data.mdb"},
+    {"log", .path = "*/spaces/log"},
+    {ANY_ID ".*", .path = "*/blobs/" ANY_ID ".*"},
+};
+
+/* An unreadable file matches, so that an error cannot publish a secret. */
+static bool matches_content(const char *pattern, const char *root, const char *path)
+{
+    char full[PATH_MAX], start[256] = "";
+    const int fd = gn_datadir_join(full, root, path) ? -1 : open(full, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0)
+        return true;
+    const bool matches = read(fd, start, sizeof start - 1U) < 0 || fnmatch(pattern, start, 0) == 0;
+    (void)close(fd);
+    return matches;
+}
+
+bool gn_own_files_looks_secret(const char *root, const char *path)
+{
+    char final[PATH_MAX];
+    if (gn_datadir_join(final, "", path))
+        return false;
+    char *name = strrchr(final, '/') + 1;
+    if (fnmatch(".*.??????", name, 0) == 0) { /* rsync writes NAME as .NAME.XXXXXX first. */
+        name[strlen(name) - strlen(".XXXXXX")] = '\0';
+        memmove(name, name + 1, strlen(name));
+    }
+    for (const struct secret_form *f = secret_forms; f < secret_forms + GN_ARRAY_LEN(secret_forms); f++)
+        if (fnmatch(f->name, name, 0) == 0 && (!f->path || fnmatch(f->path, final, 0) == 0))
+            return !f->content || matches_content(f->content, root, path);
     return false;
 }

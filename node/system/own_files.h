@@ -36,5 +36,8 @@ bool gn_own_files_is_data_folder(const char *path);
 /* Returns true if ROOT/PATH is, or is inside, an entry of node/system/layout.h in the data folder of any node. Only the
  * components of `path` are examined, and most paths need no system call. */
 bool gn_own_files_belongs_to_node(const char *root, const char *path);
+/* Returns true if the regular file ROOT/PATH has the name and the form of a node's key or stored data. The function
+ * needs no other file, so it also recognizes the first files of a data folder that is being copied. */
+bool gn_own_files_looks_secret(const char *root, const char *path);
 
 #endif

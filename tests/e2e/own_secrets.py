@@ -35,6 +35,14 @@ def secret_files_are_left_out_and_named():
         foreign = "second/identity.key", "second/lock", "second/store/data.mdb"  # The data folder of another node.
         for name in (*foreign, ".video.ghostnet-part"):
             write(work / name, b"private")
+        check(node.cli("dashboard", "--allow", peer.dir).returncode != 0, "another node's data folder was allowed")
+        say(peer, "token", "new", "reader", "--read-only")
+        for number, name in enumerate(("identity.key", "api.token", "tokens.json", "store/data.mdb")):  # A copy can start with any file.
+            folder, base = os.path.split(f"second/{number}/{name}")
+            for first in f"{folder}/{base}", f"{folder}/.{base}.a1B2c3":
+                write(work / first, pathlib.Path(peer.dir, name).read_bytes())
+                foreign += (first,)
+        write(work / "second/other/api.token", b"the file of another program")
         folder = say(node, "folder", "add", work)
         check("secret file" in node.said, node.said)
         copy = pathlib.Path(swarm.dir, "copy")
@@ -42,7 +50,7 @@ def secret_files_are_left_out_and_named():
         wait_for("the notes", (copy / "notes").exists, 30)
         settle(node, folder)
         check(set(os.listdir(copy)) <= {".ghostnet", "notes", "second"} and not any((copy / name).exists() for name in foreign), os.listdir(copy))
-        check(node.json("GET", f"/v1/folders/{folder}")["files"] == 1, "more than the notes were published")
+        check(node.json("GET", f"/v1/folders/{folder}")["files"] == 2, "expected only the two ordinary files")
         check({p["path"] for p in node.json("GET", f"/v1/folders/{folder}")["problems"]} == {*secrets, *foreign}, "the status omits a file")
 
         node.stop()  # The key was given only on the command line of the stopped node.
