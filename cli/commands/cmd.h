@@ -36,6 +36,12 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
  * json_pack returns NULL for an argument that is not UTF-8. */
 int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,
                 json_t **response);
+/* Deletes the item `name` under the API path `collection`, which ends with a slash. Returns an exit code. */
+int gn_cli_delete(struct gn_cli *cli, const char *collection, const char *name);
+/* Prints each item of the list at /v1/NAME with `print`, or as JSON. Then prints the message `if_empty` or `advice`,
+ * unless that message is NULL. Returns an exit code. */
+int gn_cli_list(struct gn_cli *cli, const char *name, void (*print)(const json_t *item), const char *if_empty,
+                const char *advice);
 /* Implements --if-missing. Returns true if the command must end with the exit code *code, because the list `array` at
  * the API path `target` has a valid entry called `name`, or after an error. Prints the id of an existing space. */
 bool gn_cli_skips_existing(struct gn_cli *cli, int *code, const char *target, const char *array, const char *name);

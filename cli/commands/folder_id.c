@@ -192,3 +192,10 @@ int gn_cli_folder_select(json_t *body, const char *path)
         return GN_EXIT_DONE;
     return gn_cli_fail(GN_EXIT_USAGE, "invalid selection: expected a path in UTF-8, relative to the folder");
 }
+
+int gn_cli_folder_check_offer(const char *text)
+{
+    return *text
+               ? GN_EXIT_DONE
+               : gn_cli_fail(GN_EXIT_USAGE, "invalid offer '': expected a name or an id from 'ghostnet folder offers'");
+}

@@ -22,6 +22,9 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
  * Returns false if the path is outside the folder. */
 bool gn_cli_folder_relative(char out[PATH_MAX], const struct gn_cli_folder *folder, const char *path);
 
+/* Returns an exit code, and prints an error if `text` cannot name an offer. */
+int gn_cli_folder_check_offer(const char *text);
+
 /* Finds the folder in the first argument, and fills `target` with its API path followed by `suffix`. */
 int gn_cli_folder_target(struct gn_cli *cli, struct gn_rpc_target *target, struct gn_cli_folder *folder,
                          const char *suffix);

@@ -3,8 +3,6 @@
 
 #include "cli/commands/folder_id.h"
 
-#define REQUEST_TIMEOUT GN_SECONDS(15)
-
 static int cmd_folder_offer(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
@@ -44,26 +42,18 @@ const struct gn_cli_command gn_cli_cmd_folder_offer = {
     .run = cmd_folder_offer,
 };
 
+static void print_folder_offer(const json_t *offer)
+{
+    char name[160];
+    gn_cli_sanitize(name, sizeof name, gn_cli_text(offer, "name"));
+    (void)printf("%s  from %s  %-5s  %s\n", gn_cli_text(offer, "id"), gn_cli_text(offer, "device_name"),
+                 json_is_true(json_object_get(offer, "write")) ? "write" : "read", name);
+}
+
 static int cmd_folder_offers(struct gn_cli *cli)
 {
-    json_t *response = NULL, *offer = NULL;
-    size_t i = 0;
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/offers"},
-                                    REQUEST_TIMEOUT, NULL, &response);
-    json_array_foreach(json_object_get(response, "offers"), i, offer)
-    {
-        char name[160];
-        gn_cli_sanitize(name, sizeof name, gn_cli_text(offer, "name"));
-        if (cli->json)
-            gn_cli_print_json(offer);
-        else
-            (void)printf("%s  from %s  %-5s  %s\n", gn_cli_text(offer, "id"), gn_cli_text(offer, "device_name"),
-                         json_is_true(json_object_get(offer, "write")) ? "write" : "read", name);
-    }
-    if (!code && !cli->json && fflush(stdout) == 0)
-        gn_cli_say(cli, i == 0 ? "no device has offered a folder" : "to join, run 'ghostnet folder accept NAME DIR'");
-    json_decref(response);
-    return code;
+    return gn_cli_list(cli, "offers", print_folder_offer, "no device has offered a folder",
+                       "to join, run 'ghostnet folder accept NAME DIR'");
 }
 
 const struct gn_cli_command gn_cli_cmd_folder_offers = {
@@ -76,13 +66,9 @@ const struct gn_cli_command gn_cli_cmd_folder_offers = {
 
 static int cmd_folder_decline(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    if (!*cli->args[0])
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid offer '': expected a name or an id from 'ghostnet folder offers'");
-    gn_rpc_target_init(&target, "/v1/offers/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
-                                    REQUEST_TIMEOUT, NULL, NULL);
+    int code = gn_cli_folder_check_offer(cli->args[0]);
+    if (!code)
+        code = gn_cli_delete(cli, "/v1/offers/", cli->args[0]);
     if (!code)
         gn_cli_say(cli, "declined the offer");
     return code;

@@ -150,8 +150,9 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
 static int cmd_folder_accept(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
-    if (!*cli->args[0])
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid offer '': expected a name or an id from 'ghostnet folder offers'");
+    const int code = gn_cli_folder_check_offer(cli->args[0]);
+    if (code)
+        return code;
     gn_rpc_target_init(&target, "/v1/offers/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
     return add_folder(cli, cli->args[1], NULL, target.text);

@@ -61,13 +61,9 @@ int gn_cli_invite(struct gn_cli *cli, const char *id, const char *right, const c
 
 static int cmd_access_revoke(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
     if (!*cli->args[0] || strchr(cli->args[0], ':'))
         return gn_cli_fail(GN_EXIT_USAGE, "expected the id of an invitation, which 'ghostnet access' lists");
-    gn_rpc_target_init(&target, "/v1/invitations/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
-                                    REQUEST_TIMEOUT, NULL, NULL);
+    const int code = gn_cli_delete(cli, "/v1/invitations/", cli->args[0]);
     if (!code)
         gn_cli_say(cli, "revoked the invitation. A device that has already joined stays a member until you run "
                         "'ghostnet access remove'");

@@ -118,15 +118,11 @@ int gn_cli_set_name(struct gn_cli *cli, const char *name, const char *id, const 
 
 int gn_cli_remove_name(struct gn_cli *cli, const char *name, const char *kind)
 {
-    struct gn_rpc_target target;
     char id[GN_ID_TEXT_LEN + 1];
     const int code = gn_cli_find_name(cli, id, gn_slice_str(name), kind);
     if (code)
         return code == GN_EXIT_NOT_FOUND ? gn_cli_fail(code, "no %s has the name '%.60s'", kind, name) : code;
-    gn_rpc_target_init(&target, "/v1/names/");
-    gn_rpc_target_segment(&target, gn_slice_str(name));
-    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, REQUEST_TIMEOUT,
-                          NULL, NULL);
+    return gn_cli_delete(cli, "/v1/names/", name);
 }
 
 int gn_cli_list_names(struct gn_cli *cli, const char *kind)

@@ -22,6 +22,7 @@
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
 
+#define COLLECTION_TIMEOUT GN_SECONDS(15)
 #define START_GRACE GN_MS(300) /* How long to wait for a new node to lock its data folder. */
 #define ID_START_GRACE \
     GN_SECONDS(2) /* How long the `id` command waits for a new node to lock its data folder. It is longer than \
@@ -232,6 +233,33 @@ static void watch_reader(void)
     (void)pthread_sigmask(SIG_BLOCK, &held, NULL);
     if (pthread_create(&thread, NULL, await_reader, NULL) == 0)
         (void)pthread_detach(thread);
+}
+
+int gn_cli_delete(struct gn_cli *cli, const char *collection, const char *name)
+{
+    struct gn_rpc_target target;
+    gn_rpc_target_init(&target, collection);
+    gn_rpc_target_segment(&target, gn_slice_str(name));
+    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, COLLECTION_TIMEOUT,
+                          NULL, NULL);
+}
+
+int gn_cli_list(struct gn_cli *cli, const char *name, void (*print)(const json_t *item), const char *if_empty,
+                const char *advice)
+{
+    char target[64];
+    json_t *response = NULL;
+    (void)snprintf(target, sizeof target, "/v1/%s", name);
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target},
+                                    COLLECTION_TIMEOUT, NULL, &response);
+    const json_t *items = json_object_get(response, name);
+    for (size_t i = 0; i < json_array_size(items); i++)
+        (cli->json ? gn_cli_print_json : print)(json_array_get(items, i));
+    const char *message = json_array_size(items) == 0 ? if_empty : advice;
+    if (!code && !cli->json && message && fflush(stdout) == 0)
+        gn_cli_say(cli, "%s", message);
+    json_decref(response);
+    return code;
 }
 
 int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,

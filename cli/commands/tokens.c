@@ -114,21 +114,8 @@ static void print_token(const json_t *token)
 
 static int cmd_token_list(struct gn_cli *cli)
 {
-    json_t *response = NULL, *token = NULL;
-    size_t i = 0;
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/tokens"},
-                                    REQUEST_TIMEOUT, NULL, &response);
-    json_array_foreach(json_object_get(response, "tokens"), i, token)
-    {
-        if (cli->json)
-            gn_cli_print_json(token);
-        else
-            print_token(token);
-    }
-    if (!code && i == 0 && !cli->json)
-        gn_cli_say(cli, "this node has no limited tokens. Create one with 'ghostnet token new'");
-    json_decref(response);
-    return code;
+    return gn_cli_list(cli, "tokens", print_token,
+                       "this node has no limited tokens. Create one with 'ghostnet token new'", NULL);
 }
 
 const struct gn_cli_command gn_cli_cmd_token_list = {
@@ -141,11 +128,7 @@ const struct gn_cli_command gn_cli_cmd_token_list = {
 
 static int cmd_token_revoke(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    gn_rpc_target_init(&target, "/v1/tokens/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
-                                    REQUEST_TIMEOUT, NULL, NULL);
+    const int code = gn_cli_delete(cli, "/v1/tokens/", cli->args[0]);
     if (!code)
         gn_cli_say(cli, "revoked the token");
     return code;
