@@ -63,7 +63,7 @@ static int list_trash(struct gn_cli *cli)
     if (!code && i == 0)
         gn_cli_say(cli, is_filtered ? "no file in the trash matches" : "the trash is empty");
     if (json_is_true(json_object_get(answer, "more")))
-        gn_cli_say(cli, "only %zu of the files in the trash are listed", i);
+        gn_cli_say(cli, "only %zu of the versions in the trash are listed", i);
     json_decref(answer);
     return code;
 }
@@ -83,7 +83,7 @@ static int cmd_folder_trash(struct gn_cli *cli)
     if (!code && cli->json)
         gn_cli_print_json(answer);
     else if (!code)
-        gn_cli_say(cli, "deleted %.0f file%s from the trash", files, gn_cli_plural(files));
+        gn_cli_say(cli, "deleted %.0f version%s from the trash", files, gn_cli_plural(files));
     json_decref(answer);
     return code;
 }

@@ -96,7 +96,7 @@ function controls(id, current, refresh) {
     { applies: (f) => !["paused", "missing"].includes(f.state),
       button: h("button", { type: "button", onclick: act(null, () => browseTrash(current(), refresh)) }, "Browse the trash") },
     control("Empty the trash", (f) => f.trash_files > 0 && !["paused", "missing"].includes(f.state), "DELETE", "/trash",
-      (f) => `Permanently delete ${count(f.trash_files, "file")} from the trash?`),
+      (f) => `Permanently delete ${count(f.trash_files, "version")} from the trash?`),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
     control("Stop syncing", () => true, "DELETE", "", async (f) => `Stop syncing ${f.path}? The files stay on the disk.${await unsentWarning(id)}`
@@ -110,7 +110,7 @@ function details(folder, refresh) {
     ["Directory", (f) => f.path],
     ["Permission", (f) => ROLES[f.role]],
     ["Waiting", (f) => (f.pending ? `${count(f.pending, "path")}, ${bytes(f.pending_bytes)} to download` : "nothing")],
-    ["Trash", (f) => `${count(f.trash_files, "file")}, ${bytes(f.trash_bytes)}`],
+    ["Trash", (f) => `${count(f.trash_files, "version")}, ${bytes(f.trash_bytes)}`],
     ["Check for damage", ({ check }) => (check.state === "none" ? "not run since the start"
       : `${check.state}, ${count(check.files, "file")} read, ${check.damaged} damaged, ${check.unreadable} unreadable`)],
     ["Transferred since the start", (f) => `${bytes(f.received_bytes)} received, ${bytes(f.sent_bytes)} sent`],

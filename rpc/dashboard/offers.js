@@ -12,7 +12,8 @@ export async function showShareDialog(chosen) {
   await Promise.all([loadFolders(), loadAccess()]);
   const paired = state.access.devices.filter((d) => d.name && !d.removed && d.id !== state.node?.id);
   if (paired.length === 0) throw new Error("no device is paired yet. Pair one on the page Devices, or create a ticket");
-  const device = h("select", {}, options(paired.map((d) => [d.id, d.name]))), folder = h("select", { required: true, onchange: listRights }), right = h("select");
+  const device = h("select", { required: true }, options([["", "Choose a device"], ...paired.map((d) => [d.id, d.name])]));
+  const folder = h("select", { required: true, onchange: listRights }), right = h("select");
   const button = h("button", { class: "main" }, "Share"), status = h("p", { role: "status" });
   const selected = () => state.folders.find((f) => f.id === folder.value);
   function listRights() {
@@ -38,7 +39,7 @@ export async function showShareDialog(chosen) {
     await loadAccess();
   }
   listFolders(chosen.folder);
-  device.value = chosen.device ?? paired[0].id;
+  device.value = chosen.device ?? (paired.length === 1 ? paired[0].id : "");
   const dialog = showDialog("Share a folder", "small", h("form", { onsubmit: act(button, share) }, h("div", { class: "invite" }, field("Folder", folder), add),
     field("Device", device, "The device must be running. Its user accepts the offer and chooses a directory."), field("Permission", right), status, button));
 }

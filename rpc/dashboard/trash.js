@@ -6,12 +6,13 @@ import { bytes, count, date } from "./format.js";
 import { Table } from "./table.js";
 
 // Returns a row for each directory that contains some of `files`. The path of such a row ends with a slash.
+// `files` is sorted by age, and only the newest version of each file counts.
 function directoriesOf(files) {
   const rows = new Map();
-  for (const file of files.filter((f) => !f.damaged))
+  for (const file of new Map(files.filter((f) => !f.damaged).map((f) => [f.path, f])).values())
     for (const { index } of file.path.matchAll(/\//g)) {
-      const path = file.path.slice(0, index + 1), row = rows.get(path) ?? { path, escaped: file.escaped, files: 0, size: 0 };
-      rows.set(path, { ...row, files: row.files + 1, size: row.size + file.size, trashed_at: file.trashed_at });
+      const path = file.path.slice(0, index + 1), row = rows.get(path) ?? { path, escaped: file.escaped, files: 0, size: 0, trashed_at: 0 };
+      rows.set(path, { ...row, files: row.files + 1, size: row.size + file.size, trashed_at: Math.max(row.trashed_at, file.trashed_at) });
     }
   return [...rows.values()];
 }
@@ -52,7 +53,7 @@ export async function browseTrash(folder, onRestored) {
   }
   async function load() {
     const newest = await list(""), path = filter.value.trim(), below = newest.more && path ? (await list(path)).files : [];
-    const files = [...new Map([...below, ...newest.files].map((file) => [file.version, file])).values()];
+    const files = [...new Map([...below, ...newest.files].map((file) => [file.version, file])).values()].sort((a, b) => a.version - b.version);
     rows = [...directoriesOf(files), ...files.reverse()];
     isPartial = newest.more;
     show();
