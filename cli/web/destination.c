@@ -13,7 +13,6 @@
 #include "base/units.h"
 #include "base/utf8.h"
 #include "cli/commands/cmd.h"
-#include "cli/web/selection.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_place.h"
 
@@ -131,13 +130,13 @@ enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d,
     return err ? err : gn_blob_folder_sync(d->fd);
 }
 
-/* Opens the part file by its name, because another program may have replaced the file. */
-static enum gn_err verify_part(const struct gn_web_destination *d, const struct gn_web_commit *c)
+enum gn_err gn_web_destination_verify(const struct gn_web_destination *d, const char *path,
+                                      const struct gn_web_file *file)
 {
     uint8_t buffer[65536];
     uint64_t size = 0, checksum = 0;
     enum gn_err err = GN_OK;
-    const int fd = openat(d->fd, c->part, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    const int fd = openat(d->fd, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
         return errno == ENOENT ? GN_E_CHANGED : gn_err_from_errno(errno);
     for (size_t len = sizeof buffer; !err && len == sizeof buffer; size += len) {
@@ -145,14 +144,14 @@ static enum gn_err verify_part(const struct gn_web_destination *d, const struct 
         checksum = gn_web_selection_checksum(checksum, gn_slice_of(buffer, err ? 0U : len));
     }
     (void)close(fd);
-    return err || (size == c->size && checksum == c->checksum) ? err : GN_E_CHANGED;
+    return err || (size == file->size && checksum == file->checksum) ? err : GN_E_CHANGED;
 }
 
 enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c)
 {
     const struct timespec times[2] = {
         {.tv_nsec = UTIME_OMIT},
-        {.tv_sec = (time_t)(c->modified_ms / 1000U), .tv_nsec = (long)(c->modified_ms % 1000U) * 1000000L}};
+        {.tv_sec = (time_t)(c->file->modified_ms / 1000U), .tv_nsec = (long)(c->file->modified_ms % 1000U) * 1000000L}};
     char *name = strrchr(c->target, '/') + 1;
     struct gn_place place = {.fd = c->fd,
                              .part_folder = d->fd,
@@ -160,11 +159,11 @@ enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct
                              .name = name,
                              .policy = GN_PLACE_NUMBER,
                              .ordinal = c->ordinal};
-    enum gn_err err = verify_part(d, c);
+    enum gn_err err = gn_web_destination_verify(d, c->part, c->file);
     c->is_damaged = err == GN_E_CHANGED || err == GN_E_IO;
     if (err)
         return err;
-    if (c->modified_ms > 0)
+    if (c->file->modified_ms > 0)
         (void)futimens(c->fd, times); /* Some file systems cannot set the time, which does not damage the file. */
     err = gn_blob_folder_open(&place.folder, c->target, c->root_len, c->root_len > 0);
     if (err)
@@ -172,6 +171,7 @@ enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct
     err = gn_place_commit(&place);
     (void)close(place.folder);
     c->is_damaged = place.stage == GN_PLACE_WRITTEN;
+    c->is_numbered = strcmp(name, place.numbered) != 0;
     if (!err)
         memcpy(name, place.numbered, strlen(place.numbered) + 1U);
     return err;

@@ -9,6 +9,7 @@
 #include "cli/args/cli.h"
 #include "cli/web/gate.h"
 #include "cli/web/names.h"
+#include "cli/web/selection.h"
 
 #define GN_WEB_PART_NAME_MAX 96U
 #define GN_WEB_TARGET_MAX (PATH_MAX + GN_WEB_PATH_MAX)
@@ -25,10 +26,10 @@ struct gn_web_commit {
     char part[GN_WEB_PART_NAME_MAX];
     char target[GN_WEB_TARGET_MAX]; /* The absolute path. A successful commit inserts the number that it has chosen. */
     size_t root_len;                /* The length of the uploaded folder's path in `target`, or 0 for a single file. */
-    uint64_t modified_ms;
-    uint64_t size, checksum; /* Describe the bytes that the browser has sent. */
-    uint32_t ordinal;        /* The file's index in its upload. */
-    bool is_damaged;         /* The commit could not verify or sync the part file. */
+    const struct gn_web_file *file;
+    bool is_numbered;
+    uint32_t ordinal; /* The file's index in its upload. */
+    bool is_damaged;  /* The commit could not verify or sync the part file. */
 };
 
 /* Creates and opens the folder of the option --output, and reports the part files of other commands. `d->fd` is -1
@@ -46,8 +47,11 @@ GN_MUST_CHECK enum gn_err gn_web_destination_begin_folder(const struct gn_web_de
 GN_MUST_CHECK enum gn_err gn_web_destination_finish_folder(const struct gn_web_destination *d,
                                                            char out[GN_WEB_NAME_MAX], const char *temporary,
                                                            const char *name);
-/* Verifies and syncs the part file, and renames it to its target. Returns GN_E_CHANGED if the part file has other bytes
- * than the browser has sent. The function blocks, and any thread may call it. */
+/* Reads the relative `path`. Returns GN_E_CHANGED if the file is missing, or lacks the size and checksum of `file`. The
+ * function blocks, and any thread may call it. */
+GN_MUST_CHECK enum gn_err gn_web_destination_verify(const struct gn_web_destination *d, const char *path,
+                                                    const struct gn_web_file *file);
+/* Verifies and syncs the part file, and renames it to its target. The function blocks, and any thread may call it. */
 GN_MUST_CHECK enum gn_err gn_web_destination_commit(const struct gn_web_destination *d, struct gn_web_commit *c);
 
 #endif

@@ -99,6 +99,40 @@ static void name_root(char out[GN_WEB_NAME_MAX], const struct gn_web_batch *b, c
     (void)snprintf(out, GN_WEB_NAME_MAX, "%.*s", (int)strcspn(path, "/"), path);
 }
 
+/* Reads the finished files of a folder, which the user may have changed or deleted during an interruption. */
+static enum gn_err verify_folder(const struct gn_web_inbox *in, const struct gn_web_batch *b,
+                                 const struct gn_web_root *root)
+{
+    char path[GN_WEB_TARGET_MAX];
+    enum gn_err err = GN_OK;
+    uint32_t left = root->files;
+    for (const struct gn_web_file *file = &b->selection.files[root->first]; !err && left > 0; file++) {
+        if (&b->selection.roots[file->root] != root)
+            continue;
+        left--;
+        (void)snprintf(path, sizeof path, "%s%s", root->folder->name, strchr(file->path, '/'));
+        if (file->is_done && !file->is_numbered)
+            err = gn_web_destination_verify(&in->destination, path, file);
+    }
+    return err;
+}
+
+/* Expects all files of `root` again, in a new folder. The old folder keeps its temporary name. */
+static void restart_folder(struct gn_web_inbox *in, struct gn_web_batch *b, struct gn_web_root *root)
+{
+    for (struct gn_web_file *file = b->selection.files; file < b->selection.files + b->selection.len; file++) {
+        if (&b->selection.roots[file->root] != root)
+            continue;
+        in->bytes_done -= file->is_done ? file->size : 0U;
+        file->is_done = false;
+        discard_part(in, b, file);
+    }
+    in->files_done -= root->files_done;
+    b->files_done -= root->files_done;
+    root->files_done = 0;
+    root->folder = NULL;
+}
+
 /* Gives a complete folder its final name. After an error, the folder stays in the shortfall. */
 static void finish_folder(struct gn_web_inbox *in, const struct gn_web_batch *b, struct gn_web_root *root)
 {
@@ -122,7 +156,11 @@ static void accept_batch(struct gn_web_inbox *in, struct gn_web_batch *b)
     expect_files(in, b, b->selection.len);
     for (struct gn_web_root *root = b->selection.roots; root < b->selection.roots + b->selection.roots_len; root++) {
         b->files_done += root->files_done;
-        if (root->folder && root->files_done == root->files)
+        if (!root->folder || root->files_done < root->files)
+            continue;
+        if (verify_folder(in, b, root))
+            restart_folder(in, b, root);
+        else
             finish_folder(in, b, root);
     }
     b->state = b->files_done == b->selection.len ? GN_WEB_BATCH_DONE : GN_WEB_BATCH_ACCEPTED;
@@ -331,8 +369,10 @@ static void respond_position(struct gn_exchange *x, unsigned status, const struc
 static void fail_file(struct gn_web_inbox *in, struct gn_exchange *x, const struct gn_web_file *file, enum gn_err err)
 {
     char why[MESSAGE_MAX];
-    (void)snprintf(why, sizeof why, "The other computer cannot store the file: %s.", gn_err_text(err));
-    in->events->failed(in->data, file->path, gn_err_text(err));
+    const char *reason =
+        err == GN_E_CHANGED ? "data of this upload was changed or deleted on the disk" : gn_err_text(err);
+    (void)snprintf(why, sizeof why, "The other computer cannot store the file: %s.", reason);
+    in->events->failed(in->data, file->path, reason);
     if (x)
         gn_web_respond_text(x, 507, why);
 }
@@ -354,6 +394,7 @@ static void finish_file(struct gn_web_upload *u)
     struct gn_web_batch *b = u->batch;
     struct gn_web_root *root = &b->selection.roots[u->file->root];
     u->file->is_done = true;
+    u->file->is_numbered = u->commit.is_numbered;
     u->file->has_part = false;
     in->files_done++;
     in->bytes_done += u->file->size;
@@ -373,16 +414,15 @@ static void run_commit(struct gn_job *job)
     u->err = gn_web_destination_commit(&u->inbox->destination, &u->commit);
 }
 
-static void on_committed(struct gn_job *job)
+static void end_commit(struct gn_web_upload *u)
 {
-    struct gn_web_upload *u = GN_CONTAINER_OF(job, struct gn_web_upload, job);
     struct gn_exchange *x = u->x;
     u->inbox->written_at = gn_os_clock_now();
     if (!u->err)
         finish_file(u);
     else if (u->commit.is_damaged)
         discard_part(u->inbox, u->batch, u->file);
-    const bool restarts = u->err == GN_E_CHANGED && !u->file->was_damaged;
+    const bool restarts = u->err == GN_E_CHANGED && u->commit.is_damaged && !u->file->was_damaged;
     if (restarts)
         u->file->was_damaged = true;
     if (u->err && !restarts) /* Responding may close the exchange, which must not free `u` yet. */
@@ -392,6 +432,30 @@ static void on_committed(struct gn_job *job)
     u->is_committing = false;
     if (!u->x)
         free_upload(u);
+}
+
+static void run_verify_folder(struct gn_job *job)
+{
+    struct gn_web_upload *u = GN_CONTAINER_OF(job, struct gn_web_upload, job);
+    u->err = verify_folder(u->inbox, u->batch, &u->batch->selection.roots[u->file->root]);
+}
+
+static void on_folder_verified(struct gn_job *job)
+{
+    struct gn_web_upload *u = GN_CONTAINER_OF(job, struct gn_web_upload, job);
+    if (u->err)
+        restart_folder(u->inbox, u->batch, &u->batch->selection.roots[u->file->root]);
+    end_commit(u);
+}
+
+static void on_committed(struct gn_job *job)
+{
+    struct gn_web_upload *u = GN_CONTAINER_OF(job, struct gn_web_upload, job);
+    const struct gn_web_root *root = &u->batch->selection.roots[u->file->root];
+    if (!u->err && root->is_folder && root->files_done + 1U == root->files)
+        gn_job_start(&u->job, u->inbox->group, GN_JOB_NORMAL, run_verify_folder, on_folder_verified);
+    else
+        end_commit(u);
 }
 
 static enum gn_err begin_folder(struct gn_web_inbox *in, struct gn_web_root *root, const char *name)
@@ -442,8 +506,6 @@ static void on_slice_end(struct gn_exchange *x)
         return;
     }
     const enum gn_err err = choose_target(u);
-    u->commit.size = u->file->size;
-    u->commit.checksum = u->file->checksum;
     u->is_committing = !err;
     if (err)
         fail_file(u->inbox, x, u->file, err);
@@ -488,7 +550,7 @@ static enum gn_err open_part(struct gn_web_upload *u)
     struct gn_web_commit *c = &u->commit;
     struct stat st;
     c->ordinal = (uint32_t)(u->file - u->batch->selection.files);
-    c->modified_ms = u->file->modified_ms;
+    c->file = u->file;
     gn_web_destination_name_part(c->part, d, u->batch->number, c->ordinal);
     c->fd = u->file->has_part ? openat(d->fd, c->part, flags) : -1;
     if (c->fd >= 0 && fstat(c->fd, &st) == 0 && (uint64_t)st.st_size == u->file->stored)

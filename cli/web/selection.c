@@ -170,6 +170,7 @@ static void match_stored_files(struct gn_web_selection *s, uint32_t *origins, co
             continue;
         origins[file->root] = earlier->files[*origin].root;
         file->checksum = earlier->files[*origin].checksum;
+        file->is_numbered = earlier->files[*origin].is_numbered;
         file->is_done = true;
         s->roots[file->root].files_done++;
         (void)gn_map_remove(&stored, &key);

@@ -28,6 +28,7 @@ struct gn_web_file {
     uint64_t checksum;            /* Covers the stored bytes. */
     struct gn_web_upload *upload; /* The request that is writing the file, or NULL. */
     bool has_part, is_done;
+    bool is_numbered; /* The file is not stored at `path`, because that name was taken. */
     bool was_damaged; /* The file has been started again, so further damage is an error. */
     bool is_outdated; /* The browser has found that its file differs from the stored bytes. */
 };

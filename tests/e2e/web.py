@@ -311,6 +311,19 @@ def choosing_the_files_again_continues_the_upload():
         check(read_tree(alice.home / "in") == {"note": b"note", "trip/a": b"abc", "trip/log": b"1234567890"}, "wrong files")
 
 
+def a_folder_whose_finished_file_was_changed_is_sent_again():
+    with computer() as alice:
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
+        visitor = Visitor(url).enter()
+        batch = visitor.announce([("trip/a", 1), ("trip/b", 1)])["batch"]
+        visitor.put(batch, 0, b"a")
+        (alice.home / "in/trip (incomplete)/a").write_text("x")
+        visitor.put(batch, 1, b"b", expect=507)
+        visitor.upload([("trip/a", b"a"), ("trip/b", b"b")])
+        interrupt(alice, process, 0, "2 B received in 2 files")
+        check(read_tree(alice.home / "in/trip") == {"a": b"a", "b": b"b"}, "the changed file was kept")
+
+
 def a_file_that_changed_with_the_same_size_and_time_is_sent_again():
     with computer() as alice:
         process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
@@ -450,6 +463,7 @@ def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_
 
 
 main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_same_size_and_time_is_sent_again,
+      a_folder_whose_finished_file_was_changed_is_sent_again,
      a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused, a_download_resumes_and_counts_only_when_every_byte_was_sent,
      a_download_counts_only_after_an_acknowledgement_without_a_reset, a_changed_file_leaves_the_other_files_available,
      a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,

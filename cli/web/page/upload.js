@@ -142,6 +142,7 @@ async function sendFile(item, url) {
     showStatus(`Sending ${countFiles(upload.items.length)}. Keep this page open.`);
     state = await request("PUT", `${url}?offset=${offset}`, slice, (sent) => showProgress(item, offset + sent));
     if (!state) {
+      upload.wasInterrupted = true;
       await readBytes(item, 0, 1); // A browser reports a changed file like a network error.
       await sleep(POLL_MS);
       state = await requestPosition(item, url);
@@ -150,9 +151,9 @@ async function sendFile(item, url) {
     }
   }
   if (!state.done) return;
-  item.isDone = true;
   showProgress(item, item.file.size);
-  listSent(item);
+  if (!item.isListed) listSent(item);
+  item.isListed = true;
 }
 
 // encodeURIComponent rejects an unpaired surrogate, which a name on Windows can contain.
@@ -189,10 +190,13 @@ async function sendAll() {
   let next = 0;
   const work = async () => {
     for (let i = next++; i < upload.items.length && !upload.error; i = next++) {
-      if (!upload.items[i].isDone) await sendFile(upload.items[i], `${upload.url}/${i}`).catch(recordError);
+      await sendFile(upload.items[i], `${upload.url}/${i}`).catch(recordError);
     }
   };
   await Promise.all(Array.from({ length: WORKERS }, work));
+  // A lost response may have reported that the receiver needs finished files again.
+  if (!upload.error && upload.wasInterrupted && (await persist("GET", upload.url)).state !== "done")
+    throw new Error("The other computer no longer has some of the files.");
 }
 
 function recordError(error) {
@@ -228,7 +232,7 @@ function start(items) {
   run();
 }
 
-const itemOf = (file, path) => ({ file, path: path || file.name, position: 0, isDone: false });
+const itemOf = (file, path) => ({ file, path: path || file.name, position: 0, isListed: false });
 
 async function collectEntry(items, entry, path) {
   if (entry.isFile) {
