@@ -1,4 +1,4 @@
-/* storage/blob/os_compat_watch.h - proves that nobody else has opened a file. Any thread may call the functions. */
+/* storage/blob/os_compat_watch.h - proves that no other program has opened a file. All calls are thread-safe. */
 #ifndef GN_STORAGE_BLOB_OS_COMPAT_WATCH_H
 #define GN_STORAGE_BLOB_OS_COMPAT_WATCH_H
 

@@ -463,7 +463,7 @@ def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_
 
 
 main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_same_size_and_time_is_sent_again,
-      a_folder_whose_finished_file_was_changed_is_sent_again,
+     a_folder_whose_finished_file_was_changed_is_sent_again,
      a_preview_does_not_use_up_the_link_and_a_second_browser_is_refused, a_download_resumes_and_counts_only_when_every_byte_was_sent,
      a_download_counts_only_after_an_acknowledgement_without_a_reset, a_changed_file_leaves_the_other_files_available,
      a_new_name_keeps_its_extension_and_is_explained, silent_connections_do_not_lock_out_the_visitor,
