@@ -12,6 +12,7 @@ ownerStorage: 5Gi
 secret: ghostnet # The existing Secret with the files from `ghostnet secrets`. Each pod mounts only the files that it uses.
 space: true # The pod RELEASE-owner-0 gets owner.ticket and identity.key, and the other pods get `ticket`.
 ticket: write.ticket
+folder: "" # A directory below /data that all nodes sync, with the tickets from `ghostnet secrets DIR folder`.
 tokens: true # All nodes accept api.token and read.token, and the Service RELEASE-api leads to the ready nodes.
 podMonitor: false # Lets the Prometheus Operator scrape /metrics with read.token.
 

@@ -13,6 +13,11 @@
 {{- $files = merge $files (dict "identity" "identity.key" "join-space" "owner.ticket") }}
 {{- $settings = set $settings "founders" $v.replicas }}
 {{- else if $v.space }}{{ $files = set $files "join-space" $v.ticket }}{{ end }}
+{{- with $v.folder }}
+{{- if not $v.space }}{{ fail "folder requires space" }}{{ end }}
+{{- $files = set $files "join-folder" (print "folder-" (ternary "owner.ticket" $v.ticket $isOwner)) }}
+{{- $settings = set $settings "folder-path" . }}
+{{- end }}
 {{- if not $storage }}{{ $settings = set $settings "ephemeral" "yes" }}{{ end }}
 {{- range $key, $file := $files }}{{ $settings = set $settings $key (print "/secret/" $file) }}{{ end }}
 ---
