@@ -545,6 +545,13 @@ static bool has_unconfirmed_write(const struct gn_writes_space *sp)
     return false;
 }
 
+static void warn_of_only_copy(const struct gn_writes_space *sp)
+{
+    if (sp->last_written > 0 && gn_members_len(sp->members) > 0 && gn_members_have(sp->members, sp->last_written) == 0)
+        GN_LOG(sp->writes->env->log, GN_LOG_WARN, "spaces.unsent",
+               GN_F_ID("space", &gn_replica_ticket(sp->replica)->space));
+}
+
 void gn_writes_check_flush(struct gn_writes *s)
 {
     void (*done)(void *data) = s->flushed;
@@ -557,6 +564,8 @@ void gn_writes_check_flush(struct gn_writes *s)
         gn_alarm_within(s->env->tick, GN_SPACES_SOON);
         return;
     }
+    GN_LIST_FOR (n, &s->spaces)
+        warn_of_only_copy(GN_CONTAINER_OF(n, struct gn_writes_space, node));
     s->flushed = NULL;
     done(s->flushed_data);
 }
