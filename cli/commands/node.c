@@ -273,12 +273,22 @@ static const char *describe_state(const json_t *info)
     return json_is_true(json_object_get(info, "ready")) ? "ready" : "joining";
 }
 
+static int require_ready(const json_t *info)
+{
+    const char *reason = json_string_value(json_object_get(info, "not_ready"));
+    if (!reason && json_is_true(json_object_get(info, "ready")))
+        return GN_EXIT_DONE;
+    return gn_cli_fail(GN_EXIT_FAILED, "the node is not ready: %s", reason ? reason : "it has not joined");
+}
+
 static int cmd_status(struct gn_cli *cli)
 {
     char up[GN_UNITS_TEXT_MAX], held[GN_UNITS_TEXT_MAX], in[GN_UNITS_TEXT_MAX], out[GN_UNITS_TEXT_MAX];
     json_t *info = NULL, *nat = NULL, *limits = NULL;
     int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
                               &info);
+    if (!code && gn_cli_value(cli, "ready"))
+        code = require_ready(info);
     if (!code)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(5), NULL,
                               &nat);
@@ -331,12 +341,18 @@ static int cmd_status(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+static const struct gn_cli_option status_options[] = {
+    {"ready", 0, NULL, "exit with 1 while /readyz fails, as a container's health check"},
+    {0},
+};
+
 const struct gn_cli_command gn_cli_cmd_status = {
     .name = "status",
     .args = "",
     .summary = "show the state of the running node",
     .help = "Prints the node's id, addresses, reachability, peers, records, files and traffic. It also reports\n"
             "limits that were reached recently, and whether the clock agrees with the clocks of peers.",
+    .options = status_options,
     .run = cmd_status,
 };
 

@@ -19,6 +19,8 @@ x-service: &service
   read_only: true
   cap_drop: [ALL]
   restart: unless-stopped
+  healthcheck: # `up --wait` returns when every node has joined and has a complete replica.
+    {test: [CMD, ghostnet, status, --ready], interval: 5s, timeout: 5s, start_period: 5m}
   stop_grace_period: 10s # Podman otherwise kills the node immediately.
 
 services:

@@ -35,9 +35,11 @@ def a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds():
         other.stop()
         restart(node, node.listen, other.listen)
         check(not is_ready(node) and node.cli("doctor").returncode == 1, "the node has joined itself")
+        check(node.cli("status", "--ready").returncode == 1, "the health check passes too early")
         other.options = ["--listen", other.listen]
         other.start().wait_ready()
         wait_for("the readiness", lambda: is_ready(node), 60)
+        check(node.cli("status", "--ready").returncode == 0, "the health check fails")
 
 
 def a_node_joins_through_the_17th_address_and_reports_the_silent_ones():

@@ -5,7 +5,7 @@
 # shellcheck source=../libimage.sh
 . /run/source/tests/cluster/libimage.sh
 
-docker() { if [ "$1" = compose ]; then docker-compose --progress quiet "${@:2}"; else podman "$@"; fi; }
+docker() { if [ "$1" = compose ]; then docker-compose --progress quiet "${@:2}"; else podman --log-level fatal "$@"; fi; }
 
 prepare_for_containers
 mount -t tmpfs tmpfs /dev/shm
@@ -20,3 +20,5 @@ print_image /usr/local/bin/ghostnet "ghostnet:1 ghostnet:2" | podman load >/var/
 export DOCKER_HOST=unix:///run/engine/podman.sock
 daemon podman podman system service --time 0 $DOCKER_HOST
 wait_for Podman test -S podman.sock
+# Without systemd, Podman schedules no health checks.
+daemon health sh -c 'while sleep 2; do podman ps -q --filter health=starting | xargs -rn 1 podman healthcheck run; done'
