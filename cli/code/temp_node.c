@@ -154,7 +154,7 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
                                           .purpose = t->purpose,
                                           .code = code,
                                           .is_long = t->uses_mainline,
-                                          .trusts_dht = gn_cli_value(t->cli, "via") != NULL};
+                                          .uses_dht = !t->uses_mainline || gn_cli_value(t->cli, "via") != NULL};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     enum gn_err err = gn_rendezvous_new(&t->rendezvous, &config);
     if (!err && t->uses_mainline)
@@ -364,7 +364,8 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
         return gn_cli_fail(
             GN_EXIT_TIMEOUT,
             "cannot find %s in Mainline within %s. Check the code's number and first two words, both clocks, and "
-            "that both sides pass the same --network options. " USED_CODE_HINT ". %s",
+            "that both sides pass the same --network options. If one side has only IPv4 and the other only IPv6, pass "
+            "--via with the same public node on both sides. " USED_CODE_HINT ". %s",
             t->peer_role, waited, other);
     /* A node with a network key responds to a machine without the key only while a code is open. */
     if (via && t->purpose == GN_CODE_PAIR)

@@ -70,6 +70,8 @@ struct gn_host {
     /* Receives Mainline responses. NULL unless the node uses Mainline. */
     bool (*mainline_answered)(void *owner, const struct gn_udp_packet *packet);
     void *mainline_owner;
+    void (*on_providers_read)(void *owner, const struct gn_id *key);
+    void *providers_owner;
     struct gn_lobbies *lobbies; /* NULL unless the host serves lobbies. */
     struct gn_nat_type nat_type;
     struct gn_uv_links *uv_links;
@@ -701,6 +703,12 @@ void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner,
     h->mainline_owner = owner;
 }
 
+void gn_host_watch_providers(struct gn_host *h, void (*on_read)(void *owner, const struct gn_id *key), void *owner)
+{
+    h->on_providers_read = on_read;
+    h->providers_owner = owner;
+}
+
 bool gn_host_has_mainline_client(const struct gn_host *h)
 {
     return h->mainline_answered != NULL;
@@ -994,6 +1002,8 @@ static void run_effect(struct gn_host *h, const struct gn_effect *fx)
         flush_after_agreement(h);
         return;
     case GN_FX_STORE:
+        if (h->on_providers_read && fx->u.store.op == GN_STORE_LIST)
+            h->on_providers_read(h->providers_owner, &fx->u.store.entry.target);
         gn_host_store_request(h->store, &fx->u.store);
         return;
     case GN_FX_OP:

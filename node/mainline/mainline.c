@@ -14,6 +14,7 @@
 #include "node/mainline/holes.h"
 #include "node/mainline/presence.h"
 #include "node/system/os_datadir.h"
+#include "overlay/msg/record.h"
 
 #define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store and in a folder. */
 #define SAVE_FIRST GN_SECONDS(30)
@@ -288,6 +289,22 @@ static enum gn_traversal_meeting meet_peer(void *owner, const struct gn_id *peer
     return gn_meeting_want(m->meeting, peer, search, gn_links_now(links_of(m)));
 }
 
+static bool note_provider(void *found, const struct gn_store_record *record)
+{
+    (void)record;
+    *(bool *)found = true;
+    return false;
+}
+
+static void on_providers_read(void *owner, const struct gn_id *key)
+{
+    struct gn_node_mainline *m = owner;
+    bool found = false;
+
+    if (m->is_volunteer && !gn_store_list(m->config.store, GN_RECORD_PROVIDER, key, 1, note_provider, &found) && !found)
+        gn_meeting_count_lookup(m->meeting, key);
+}
+
 static bool find_open_hole(void *owner, struct gn_addr *out, const struct gn_id *peer)
 {
     const struct gn_node_mainline *m = owner;
@@ -450,6 +467,7 @@ static void start_mainline(struct gn_node_mainline *m)
         .meet = meet_peer, .probe = on_meeting_probe, .find_hole = find_open_hole, .owner = m};
     gn_traversal_set_meeting(c->traversal, &m->traversal_calls);
     gn_host_set_mainline_client(c->host, on_mainline_datagram, m);
+    gn_host_watch_providers(c->host, on_providers_read, m);
     GN_LOG(c->log, GN_LOG_INFO, "mainline.started", GN_F_STR("public", gn_config_text(c->settings, GN_CONF_PUBLIC)));
 }
 
@@ -501,6 +519,7 @@ void gn_node_mainline_close(struct gn_node_mainline *m)
         return;
     save_nodes(m);
     gn_host_set_mainline_client(m->config.host, NULL, NULL);
+    gn_host_watch_providers(m->config.host, NULL, NULL);
     gn_traversal_set_meeting(m->config.traversal, NULL);
     gn_topics_set_members(m->config.topics, NULL, NULL);
     gn_presence_fini(&m->presence);

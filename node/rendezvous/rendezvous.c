@@ -46,7 +46,6 @@ struct gn_rendezvous {
     struct gn_alarm timer;
     gn_op_id op; /* The announcement or lookup in flight. */
     bool has_op;
-    unsigned ops; /* Number of announcements or lookups so far. */
     gn_time_us next_op_at, pause;
     gn_time_us rejected_at; /* The time of the first failed handshake. */
 };
@@ -253,25 +252,12 @@ static void on_channel_event(void *data, const struct gn_op_event *ev)
     gn_group_release(&r->group);
 }
 
-/* The keys of a long code's Mainline items follow from its topic, so DHT nodes get only a hash of the topic. Release
- * 0.2.0 uses the topic itself, as does every second operation in a trusted DHT. */
-static struct gn_id next_provider_key(struct gn_rendezvous *r)
-{
-    static const char label[] = "ghostnet provider";
-    const struct gn_id *topic = &r->status.topic;
-    struct gn_id key = *topic;
-    if (r->party.code.is_long && (r->ops++ % 2U == 0 || !r->config.trusts_dht))
-        (void)crypto_generichash(key.b, sizeof key.b, (const uint8_t *)label, sizeof label - 1U, topic->b,
-                                 sizeof topic->b);
-    return key;
-}
-
 static void start_channel_op(struct gn_rendezvous *r)
 {
     struct gn_command command = {.type = r->party.is_host ? GN_CMD_PROVIDE : GN_CMD_GET_PROVIDERS,
                                  .flags = GN_CMDF_STRETCH,
                                  .ttl_s = RECORD_TTL_S};
-    command.target = next_provider_key(r);
+    command.target = r->status.topic;
     r->has_op = gn_host_command(r->config.host, &r->op, &command, on_channel_event, r) == GN_OK;
     if (r->has_op)
         gn_group_hold(&r->group);
@@ -309,7 +295,8 @@ static void on_rendezvous_tick(void *data)
     }
     if (is_rejected(r, running, now))
         r->status.state = GN_RENDEZVOUS_REJECTED;
-    else if (!r->has_op && now >= r->next_op_at && gn_overlay_peers_len(gn_host_overlay(r->config.host)) > 0)
+    else if (r->config.uses_dht && !r->has_op && now >= r->next_op_at &&
+             gn_overlay_peers_len(gn_host_overlay(r->config.host)) > 0)
         start_channel_op(r);
 }
 
@@ -335,13 +322,12 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
         gn_code_generate(&r->party.code, &r->party.rng);
     if (!config->code && config->is_long)
         gn_code_lengthen(&r->party.code, &r->party.rng);
-    if (!gn_handshake_channel_key(&r->status.topic, &r->party)) {
+    if (!gn_handshake_channel_key(&r->status.topic, &r->party) || !gn_handshake_derive_guest_key(&r->party)) {
         free_rendezvous(r);
         return GN_E_NO_MEMORY;
     }
     if (!config->code)
         gn_links_serve(gn_host_links(config->host), GN_LINK_CODE, accept_guest, r);
-    r->party.channel_key = r->status.topic;
     r->status.code = r->party.code;
     gn_group_init(&r->group, config->loop, NULL, free_rendezvous, r);
     gn_alarm_init(&r->timer, &r->group, on_rendezvous_tick, r);
@@ -353,6 +339,11 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
 const struct gn_rendezvous_status *gn_rendezvous_status(const struct gn_rendezvous *r)
 {
     return &r->status;
+}
+
+void gn_rendezvous_use_dht(struct gn_rendezvous *r)
+{
+    r->config.uses_dht = true;
 }
 
 void gn_rendezvous_add_host(struct gn_rendezvous *r, const struct gn_id *id)

@@ -25,7 +25,7 @@ struct gn_rendezvous_config {
     enum gn_code_purpose purpose;
     const struct gn_code *code; /* The code that the guest has entered, or NULL to be the host of a new code. */
     bool is_long;               /* Makes the host draw a code for the Internet. */
-    bool trusts_dht;            /* The user has chosen the DHT's nodes, so they may learn the topic of a long code. */
+    bool uses_dht;              /* If false, the DHT does not learn the topic before gn_rendezvous_use_dht. */
 };
 
 enum gn_rendezvous_state {
@@ -53,6 +53,7 @@ struct gn_rendezvous;
  * error of the system's random number generator. */
 GN_MUST_CHECK enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendezvous_config *config);
 const struct gn_rendezvous_status *gn_rendezvous_status(const struct gn_rendezvous *r);
+void gn_rendezvous_use_dht(struct gn_rendezvous *r);
 /* Makes a searching guest try a node that has been named as the host outside the DHT. */
 void gn_rendezvous_add_host(struct gn_rendezvous *r, const struct gn_id *id);
 /* Sends `message` and takes ownership of it. Returns GN_E_NO_MEMORY if `message` is NULL, GN_E_LIMIT if it is too long,

@@ -273,6 +273,7 @@ static void on_request_written(struct gn_meeting_call *c, enum gn_err err)
         fail_in_mainline(c, err);
     } else {
         c->state = WAITING;
+        c->status.has_requested = true;
         c->check_at = gn_time_add(c->env->now, CHECK_AFTER);
         note_call_step(c, GN_TRAVERSAL_MAINLINE_REQUESTED, NULL);
         gn_meeting_attempt_probe_after(&c->attempt, GN_SECONDS(poll_s + 1U));

@@ -15,6 +15,7 @@ struct gn_meeting_call;
 struct gn_meeting_call_status {
     struct gn_id peer; /* The peer's id. For a code, it is zero until the record has been found. */
     bool is_code;
+    bool has_requested;   /* A request has been stored in the mailbox. */
     bool is_searching;    /* The call is running a port search. */
     gn_time_us wanted_at; /* When a search last asked for the peer. */
     enum gn_traversal_meeting state;

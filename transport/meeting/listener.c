@@ -36,7 +36,7 @@ struct day {
 struct gn_meeting_listener {
     struct gn_meeting_env *env;
     struct gn_id topic;
-    bool is_code;
+    bool is_code, has_stored;
     struct day days[2]; /* The even and the odd day. */
     /* The attempts are reused in rotation, each at most once a minute. */
     struct gn_meeting_attempt attempts[REQUESTS_PER_MINUTE];
@@ -107,6 +107,7 @@ static void read_requests(struct day *d, struct gn_slice item)
 
     if (gn_meeting_mailbox_decode(&box, item, &d->mailbox.keys))
         return;
+    l->status.is_woken |= box.len == 0;
     for (size_t i = box.len; i-- > 0;) {
         const struct gn_meeting_sealed *sealed = &box.requests[i];
         const bool is_recent = gn_meeting_is_recent(sealed->time, l->env->wall);
@@ -174,6 +175,8 @@ static void on_own_record(void *owner, const struct gn_mainline_event *ev)
     }
     l->status.copies = ev->copies;
     d->is_stored = !ev->err && ev->copies > 0;
+    l->has_stored |= d->is_stored;
+    l->status.cannot_publish = !l->has_stored;
     if (d->is_stored && !gn_mainline_is_scarce(ev->target)) {
         gn_backoff_reset(&d->retry);
         return;
@@ -322,11 +325,10 @@ struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_mee
         d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(&l->env->endpoint) &&
         gn_meeting_endpoint_eq(&d->published.endpoint, &l->env->endpoint) && (l->failed_polls == 0 || !is_polling(l));
     status.is_polling = is_polling(l);
-    status.needs_relay = status.is_published && l->env->endpoint.v4.family == GN_ADDR_NONE;
     if (l->latest && !l->latest->is_open) {
         const char *obstacle = gn_meeting_attempt_obstacle(&l->env->endpoint, &l->latest->endpoint);
 
-        status.needs_relay |= obstacle || gn_time_sub(l->env->now, l->requested_at) >= RELAY_AFTER;
+        status.needs_relay = obstacle || gn_time_sub(l->env->now, l->requested_at) >= RELAY_AFTER;
         if (obstacle && l->env->node.candidates.relays_len == 0 && !l->env->node.seeks_relay)
             status.obstacle = obstacle;
     }

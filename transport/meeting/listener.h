@@ -14,7 +14,9 @@ struct gn_meeting_listener_status {
     unsigned accepted; /* Number of nodes that have accepted the latest put of a record. */
     unsigned copies;   /* Number of nodes that have then returned that record. */
     bool is_polling;
-    bool needs_relay;     /* Hole punching has not reached the latest caller, or most callers cannot read the record. */
+    bool needs_relay;     /* Hole punching has not reached the latest caller. */
+    bool is_woken;        /* A volunteer has reported a caller that cannot reach the mailbox. */
+    bool cannot_publish;  /* A put has failed, and no record has been stored so far. */
     uint64_t requests;    /* Number of requests that the listener has acted on. */
     uint64_t ignored;     /* Number of requests beyond the rate limit. */
     const char *obstacle; /* A string literal if hole punching cannot reach the latest caller, or NULL. */

@@ -6,13 +6,16 @@
 
 #include "transport/meeting/roster.h"
 #include "transport/meeting/volunteers.h"
+#include "transport/meeting/wakeup.h"
 
 #define TICK GN_SECONDS(1)
 #define CALL_AFTER GN_SECONDS(1)
 #define CALL_REPLACEABLE GN_SECONDS(2) /* A call that no search has wanted for this long can make room for another. */
 #define CALL_EXPIRES GN_MINUTES(10)
-/* A guest looks for volunteers only after this delay, because all lookups share one rate limit. */
-#define GUEST_VOLUNTEERS_AFTER GN_SECONDS(5)
+/* The two sides of a code rely on Mainline alone for at least these times. A guest may have started before the host's
+ * record was stored. */
+#define GUEST_DHT_AFTER GN_SECONDS(10)
+#define HOST_DHT_AFTER GN_SECONDS(30)
 /* A node that does not poll has no other way to notice that its public address has changed. */
 #define CHECK_ADDRESS_EVERY GN_MINUTES(5)
 
@@ -25,7 +28,8 @@ struct gn_meeting {
     uint64_t calls_created;
     struct gn_meeting_members *roster;       /* NULL unless the network has a key. */
     struct gn_meeting_volunteers volunteers; /* Zeroed unless the node joins the public network. */
-    gn_time_us check_address_at;
+    struct gn_meeting_wakeups wakeups;
+    gn_time_us started_at, check_address_at;
 };
 
 /* ---- This node's addresses ---- */
@@ -127,10 +131,23 @@ static bool is_unwanted_for(const struct gn_meeting *m, size_t index, gn_time_us
     return !status.is_code && !status.is_searching && gn_time_sub(m->env.now, status.wanted_at) >= duration;
 }
 
+static bool needs_dht(const struct gn_meeting *m)
+{
+    const gn_time_us age = gn_time_sub(m->env.now, m->started_at);
+
+    if (m->listener) {
+        const struct gn_meeting_listener_status host = gn_meeting_listener_status(m->listener);
+        return host.is_woken || (host.cannot_publish && age >= HOST_DHT_AFTER);
+    }
+    const struct gn_meeting_call_status guest = gn_meeting_call_status(m->calls[0]);
+
+    return guest.failure && !guest.has_requested && age >= GUEST_DHT_AFTER;
+}
+
 /* A volunteer can list the nodes that use it, so the two sides of a code first try to meet without one. */
 static bool needs_volunteers(const struct gn_meeting *m)
 {
-    if (m->role == GN_MEETING_NODE)
+    if (m->role == GN_MEETING_NODE || needs_dht(m))
         return true;
     return m->listener ? gn_meeting_listener_status(m->listener).needs_relay
                        : gn_meeting_call_status(m->calls[0]).failure != NULL;
@@ -243,6 +260,12 @@ enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_
     return gn_meeting_call_status(c).state;
 }
 
+void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key)
+{
+    if (m->env.node.may_volunteer)
+        gn_meeting_wakeup_count_lookup(&m->wakeups, &m->env, key);
+}
+
 /* ---- Status, creation and destruction ---- */
 
 void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out)
@@ -252,6 +275,7 @@ void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out
                                       .calls = m->calls_created,
                                       .members = m->roster ? gn_meeting_roster_len(m->roster) : 0,
                                       .volunteers = m->volunteers.found,
+                                      .needs_dht = needs_dht(m),
                                       .is_volunteer = m->volunteers.is_announced};
     if (m->listener)
         out->listener = gn_meeting_listener_status(m->listener);
@@ -279,8 +303,7 @@ static enum gn_err create_modules(struct gn_meeting *m, const struct gn_meeting_
         m->roster = gn_meeting_roster_new(&m->env);
         return m->roster ? GN_OK : GN_E_NO_MEMORY;
     }
-    return c->is_public ? gn_meeting_volunteers_init(&m->volunteers, &m->env, is_guest ? GUEST_VOLUNTEERS_AFTER : 0)
-                        : GN_OK;
+    return c->is_public ? gn_meeting_volunteers_init(&m->volunteers, &m->env) : GN_OK;
 }
 
 enum gn_err gn_meeting_new(struct gn_meeting **out, const struct gn_meeting_config *config, gn_time_us now)
@@ -300,6 +323,7 @@ enum gn_err gn_meeting_new(struct gn_meeting **out, const struct gn_meeting_conf
                                      .endpoint.may_search = config->may_search};
     memcpy(m->env.net_id, config->net_id, sizeof config->net_id);
     m->role = config->role;
+    m->started_at = now;
     m->check_address_at = GN_TIME_NEVER;
     const enum gn_err err = create_modules(m, config);
 

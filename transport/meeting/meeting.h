@@ -46,6 +46,7 @@ struct gn_meeting_status {
     uint64_t calls;                     /* Number of calls that have been created. */
     size_t members;                     /* Number of other members in the roster. */
     size_t volunteers;                  /* Number of volunteers that the latest lookup has found. */
+    bool needs_dht;                     /* Mainline cannot bring the two sides of the code together. */
     bool is_volunteer;                  /* This node is announced as a volunteer. */
 };
 
@@ -66,6 +67,8 @@ bool gn_meeting_receive_probe(struct gn_meeting *m, const uint8_t probe[GN_PUNCH
 /* Works like `meet` in struct gn_traversal_calls. A call starts when the search is one second old. No callback runs. */
 enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_id *peer, gn_time_us search,
                                           gn_time_us now);
+/* Reports a lookup of the providers of `key` at this node. A volunteer may then wake the host of a code (wakeup.h). */
+void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key);
 /* Checks the public address and publishes the record again, because the machine's network has changed. */
 void gn_meeting_network_changed(struct gn_meeting *m, gn_time_us now);
 void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out);

@@ -92,7 +92,7 @@ void gn_meeting_volunteers_restart(struct gn_meeting_volunteers *v)
     v->search_at = v->announce_at = 0;
 }
 
-enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct gn_meeting_env *env, gn_time_us delay)
+enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct gn_meeting_env *env)
 {
     static const char label[] = "ghostnet/1 volunteers";
     uint8_t info_hash[GN_MAINLINE_ID];
@@ -103,7 +103,6 @@ enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct g
     sha1_update(&sha1, sizeof env->net_id, env->net_id);
     GN_NETTLE_DIGEST(sha1_digest, &sha1, sizeof info_hash, info_hash);
     *v = (struct gn_meeting_volunteers){.env = env, .slot = {.on_event = on_swarm, .owner = v}};
-    v->search_at = v->merge_at = gn_time_add(env->now, delay);
     gn_backoff_init(&v->retry, ANNOUNCE_RETRY, MERGE_EVERY);
     v->slot.target = gn_mainline_open_swarm(env->mainline, info_hash, &v->slot);
     return v->slot.target ? GN_OK : GN_E_NO_MEMORY;

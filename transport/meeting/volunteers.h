@@ -23,9 +23,8 @@ struct gn_meeting_volunteers {
     size_t found;      /* Number of addresses from the latest lookup that were contacted. */
 };
 
-/* Initializes `v`, whose first lookup starts after `delay`. Returns GN_E_NO_MEMORY on failure. */
-GN_MUST_CHECK enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct gn_meeting_env *env,
-                                                     gn_time_us delay);
+/* Returns GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_meeting_volunteers_init(struct gn_meeting_volunteers *v, struct gn_meeting_env *env);
 /* Starts the operation that is due. Call this function at least once a second. It accepts a zeroed struct. */
 void gn_meeting_volunteers_tick(struct gn_meeting_volunteers *v);
 /* Repeats the lookup and the announcement soon, because this node's address has changed. */

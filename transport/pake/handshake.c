@@ -50,6 +50,13 @@ bool gn_handshake_channel_key(struct gn_id *out, const struct gn_handshake_party
     return !party->code.is_long || stretch_channel(out, party);
 }
 
+bool gn_handshake_derive_guest_key(struct gn_handshake_party *party)
+{
+    memset(&party->guest_key, 0, sizeof party->guest_key);
+    gn_store_u16(party->guest_key.b, party->code.channel);
+    return !party->code.is_long || stretch_channel(&party->guest_key, party);
+}
+
 /* The channel identifier includes both node ids, so a node that relays the messages between two connections fails. */
 static void fill_inputs(struct inputs *out, const struct gn_handshake *h)
 {
@@ -111,14 +118,14 @@ static void write_hello_head(uint8_t out[HELLO_HEAD], const struct gn_handshake_
     gn_store_u16(out + 2, p->code.channel);
 }
 
-/* The second half of a guest's nonce proves that the guest knows the key of a long code. */
+/* The second half of a guest's nonce proves that the guest knows the first words of a long code. */
 static void complete_nonce(uint8_t nonce[NONCE], const struct gn_handshake *h)
 {
     const struct gn_handshake_party *p = h->party;
     uint8_t input[GN_ID_BYTES + NONCE / 2U], hash[TAG];
     memcpy(input, p->is_host ? h->peer.b : p->self.b, GN_ID_BYTES);
     memcpy(input + GN_ID_BYTES, nonce, NONCE / 2U);
-    (void)crypto_generichash(hash, sizeof hash, input, sizeof input, p->channel_key.b, sizeof p->channel_key.b);
+    (void)crypto_generichash(hash, sizeof hash, input, sizeof input, p->guest_key.b, sizeof p->guest_key.b);
     memcpy(nonce + NONCE / 2U, hash, NONCE / 2U);
 }
 

@@ -25,9 +25,9 @@ struct gn_handshake_party {
     bool is_host;
     uint8_t net_id[16];
     struct gn_id self;
-    struct gn_rng rng;        /* The generator must have a secret seed. */
-    unsigned guesses;         /* Number of handshakes in which this side has sent its share. */
-    struct gn_id channel_key; /* The result of gn_handshake_channel_key. Only a long code needs it. */
+    struct gn_rng rng;      /* The generator must have a secret seed. */
+    unsigned guesses;       /* Number of handshakes in which this side has sent its share. */
+    struct gn_id guest_key; /* The key with which a guest proves that it knows the first words of a long code. */
 };
 
 enum gn_handshake_state {
@@ -55,6 +55,9 @@ struct gn_handshake {
  * words. For a long code, the function needs 64 MiB and about 0.1 s, and returns false if there is not enough memory.
  */
 bool gn_handshake_channel_key(struct gn_id *out, const struct gn_handshake_party *party);
+/* Sets party->guest_key, which does not follow from the channel's key. Costs and fails like gn_handshake_channel_key.
+ */
+bool gn_handshake_derive_guest_key(struct gn_handshake_party *party);
 /* Starts a handshake with `peer`, whose id the connection has proved. Borrows `party`. Returns the bytes to send, which
  * are valid until the next call. The caller must erase `h` when the handshake is no longer needed. */
 struct gn_slice gn_handshake_start(struct gn_handshake *h, struct gn_handshake_party *party, const struct gn_id *peer);

@@ -16,7 +16,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from libnat import DefaultNode, enter  # noqa: E402 - the path comes first
-from libmainline import add_ipv6  # noqa: E402
+from libmainline import add_ipv6, ip  # noqa: E402
 from libmeeting import Homes, fetch, mainline_of, output, wait_until_published  # noqa: E402
 from libdays import movable_clock  # noqa: E402
 from libswarm import Failure, check, main, wait_for  # noqa: E402
@@ -107,6 +107,31 @@ def codes_and_nodes_of_release_0_2_0_meet_in_both_directions() -> str:
             bob.run("connect", start_node(alice), "--timeout", "45s")
             return "by code and by id"
     return for_all([f"{pair}, old {host}" for pair in ("portres/clash", "portres/symmetric", "symmetric/symmetric") for host in "ab"], run)
+
+
+def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
+    old = os.environ.get("GN_OLD_PROGRAM")
+
+    def run(case: str) -> str:
+        with Homes("portres/portres", pubs=1, nodes=24, ipv6=True, shares_store=False) as homes:
+            ipv6_host = "a" if "IPv6 sender" in case else "b"
+            for host in ipv6_host, "pub1":
+                add_ipv6(homes.lab, host)
+            ip(homes.lab, ipv6_host, "addr flush dev eth0 to 0.0.0.0/0")
+            volunteer = homes.node("pub1", "--public", "volunteer", kind=DefaultNode)
+            wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
+            alice, bob = homes.machine("a"), homes.machine("b")
+            if "old" in case:
+                (alice if "old sender" in case else bob).program = old
+            sender, code = alice.host("send", "--internet", "--text", "hello")
+            time.sleep(10)  # The user passes the code on.
+            check("old sender" in case or not volunteer.json("GET", "/v1/node")["connections"], "the volunteer sees a waiting sender")
+            began = time.monotonic()
+            check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
+            alice.ends(sender)
+            return f"{time.monotonic() - began:.1f} s"
+    releases = ("new", "old sender", "old receiver") if old else ("new",)
+    return for_all([f"IPv6 {side}, {release}" for side in ("receiver", "sender") for release in releases], run)
 
 
 def one_volunteer_connects_the_other_pairs():
@@ -427,6 +452,7 @@ if __name__ == "__main__":
     sys.argv[1:] = options.names
     main(*TESTS, paired_nodes_meet_and_mainline_sees_no_id_or_code, pairing_saves_the_mainline_options,
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
+         a_volunteer_connects_homes_without_a_common_ip_version,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,

@@ -238,13 +238,14 @@ static enum gn_handshake_state greet(struct gn_handshake_party *host, struct gn_
 static void a_guest_without_the_key_cannot_void_a_long_code(void **state)
 {
     char why[GN_CODE_WHY_MAX];
-    struct gn_handshake_party host = {.purpose = GN_CODE_SEND, .channel_key = {{7}}};
+    struct gn_handshake_party host = {.purpose = GN_CODE_SEND};
     (void)state;
     assert_int_equal(gn_code_parse(&host.code, why, gn_slice_str("4821-violin-maple-maple-otter-violin")), GN_OK);
     gn_rng_init_test(&host.rng, 1, 0);
+    assert_true(gn_handshake_derive_guest_key(&host));
     struct gn_handshake_party guest = host, relay = host;
     host.is_host = true;
-    relay.channel_key.b[0]++;
+    assert_true(gn_handshake_channel_key(&relay.guest_key, &host)); /* A volunteer may learn this key. */
     for (unsigned i = 0; i < GN_HANDSHAKE_GUESSES_MAX; i++)
         assert_int_equal(greet(&host, &relay), i < 4 ? GN_HANDSHAKE_SHARE_SENT : GN_HANDSHAKE_REFUSED);
     assert_int_equal(greet(&host, &guest), GN_HANDSHAKE_SHARE_SENT);
