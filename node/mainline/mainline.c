@@ -15,6 +15,7 @@
 #include "node/mainline/presence.h"
 #include "node/system/os_datadir.h"
 #include "overlay/msg/record.h"
+#include "transport/link/link_paths.h"
 
 #define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store and in a folder. */
 #define SAVE_FIRST GN_SECONDS(30)
@@ -192,6 +193,15 @@ static bool is_named_peer(void *ctx, const struct gn_id *peer)
     return m->presence.host || gn_names_of(m->config.names, peer).len > 0;
 }
 
+static enum gn_meeting_demand find_demand(void *ctx, const struct gn_id *peer)
+{
+    const struct gn_links *links = links_of(ctx);
+
+    if (gn_links_hears(links, peer))
+        return GN_MEETING_CONNECTED;
+    return gn_links_has_user_stream(links, peer) ? GN_MEETING_FOR_USER : GN_MEETING_FOR_UPKEEP;
+}
+
 static bool use_extra_ports(void *ctx, const struct gn_punch_request *request)
 {
     const struct gn_node_mainline *m = ctx;
@@ -254,6 +264,7 @@ static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
                                                       .record = pass_record,
                                                       .path = use_path,
                                                       .is_named = is_named_peer,
+                                                      .demand = find_demand,
                                                       .ports = use_extra_ports,
                                                       .note = note_meeting_step,
                                                       .member = dial_member,

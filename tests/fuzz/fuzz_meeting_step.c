@@ -103,6 +103,12 @@ static void check_path(void *ctx, const struct gn_contact *peer, bool is_caller)
     check_peer(ctx, &peer->id);
 }
 
+static enum gn_meeting_demand find_demand(void *ctx, const struct gn_id *peer)
+{
+    check_peer(ctx, peer);
+    return GN_MEETING_FOR_UPKEEP;
+}
+
 static bool is_named(void *ctx, const struct gn_id *peer)
 {
     check_peer(ctx, peer);
@@ -135,6 +141,7 @@ static const struct gn_meeting_calls calls = {.send = send_datagram,
                                               .record = check_record,
                                               .path = check_path,
                                               .is_named = is_named,
+                                              .demand = find_demand,
                                               .ports = check_ports,
                                               .note = check_step,
                                               .member = check_peer,
@@ -153,6 +160,7 @@ static void tick_side(struct side *s)
     }
     if (s->search != 0)
         (void)gn_meeting_want(s->meeting, &s->peer->self.id, s->search, world.now);
+    gn_meeting_count_lookup(s->meeting, &s->peer->self.id);
     GN_CHECK(gn_meeting_tick(s->meeting, world.now, s->wall_at_start + elapsed) <= world.now + GN_SECONDS(1));
     GN_CHECK(s->queries <= (elapsed + 2U) * QUERIES_PER_SECOND);
     gn_meeting_status(s->meeting, &status);

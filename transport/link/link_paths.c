@@ -236,6 +236,22 @@ bool gn_links_hears(const struct gn_links *l, const struct gn_id *peer)
     return false;
 }
 
+bool gn_links_has_user_stream(const struct gn_links *l, const struct gn_id *peer)
+{
+    GN_LIST_FOR (n, &l->conns) {
+        const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
+        if (!gn_id_eq(&c->peer.id, peer))
+            continue;
+        GN_LIST_FOR (s, &c->streams) {
+            const unsigned kind = GN_CONTAINER_OF(s, struct gn_link_stream, node)->kind;
+            if (kind == GN_LINK_FILE || kind == GN_LINK_SERVICE || kind == GN_LINK_INVITATION ||
+                kind == GN_LINK_ROTATION)
+                return true;
+        }
+    }
+    return false;
+}
+
 bool gn_links_hears_addr(const struct gn_links *l, const struct gn_addr *addr)
 {
     GN_LIST_FOR (n, &l->conns) {

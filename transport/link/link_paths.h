@@ -45,6 +45,8 @@ bool gn_links_retry(struct gn_links *l);
 bool gn_links_uses(const struct gn_links *l, const struct gn_addr *addr);
 /* Returns true if a general (not query-only) connection to `peer` is established and still responds. */
 bool gn_links_hears(const struct gn_links *l, const struct gn_id *peer);
+/* Returns true if a stream to `peer` serves a command, a download or a forwarded connection. */
+bool gn_links_has_user_stream(const struct gn_links *l, const struct gn_id *peer);
 /* Works like gn_links_hears, but for a connection to an address. */
 bool gn_links_hears_addr(const struct gn_links *l, const struct gn_addr *addr);
 

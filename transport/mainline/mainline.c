@@ -159,6 +159,21 @@ bool gn_mainline_is_scarce(struct gn_mainline_target *t)
     return gn_mainline_lookup_is_scarce(&t->lookup);
 }
 
+static void count_target_bytes(struct gn_mainline_target *t, uint64_t bytes)
+{
+    t->current.bytes += bytes;
+    t->bytes += bytes;
+}
+
+uint64_t gn_mainline_take_bytes(struct gn_mainline_target *t)
+{
+    if (!t)
+        return 0;
+    const uint64_t bytes = t->bytes;
+    t->bytes = 0;
+    return bytes;
+}
+
 bool gn_mainline_is_busy(const struct gn_mainline_target *t)
 {
     return t->current.phase != GN_MAINLINE_IDLE;
@@ -278,7 +293,7 @@ static void step_targets(struct gn_mainline *m, struct gn_mainline_event *ev, bo
         const uint64_t sent = m->rpc.stats.bytes_sent;
         if (gn_mainline_target_step(t, &m->rpc, ev, &m->wake_at, now))
             request_bootstrap(m, ev, now);
-        t->current.bytes += m->rpc.stats.bytes_sent - sent;
+        count_target_bytes(t, m->rpc.stats.bytes_sent - sent);
         if (t == &m->checker && ev->type == GN_MAINLINE_DONE)
             *ev = (struct gn_mainline_event){0};
     }
@@ -316,7 +331,7 @@ bool gn_mainline_receive(struct gn_mainline *m, struct gn_mainline_event *ev, st
     *ev = (struct gn_mainline_event){0};
     m->wake_at = now;
     if (query.target) {
-        query.target->current.bytes += m->rpc.stats.bytes_received - received;
+        count_target_bytes(query.target, m->rpc.stats.bytes_received - received);
         gn_mainline_target_receive(query.target, &m->rpc, ev, &query, &response);
     }
     return true;

@@ -143,6 +143,8 @@ struct gn_mainline_target *gn_mainline_open_swarm(struct gn_mainline *m, const u
                                                   void *user);
 /* Cancels the target's operation without an event, and frees the target. `t` may be NULL. */
 void gn_mainline_close(struct gn_mainline *m, struct gn_mainline_target *t);
+/* Returns the target's traffic in both directions since the previous call, or 0 if `t` is NULL. */
+uint64_t gn_mainline_take_bytes(struct gn_mainline_target *t);
 /* Returns true from the start of an operation until its GN_MAINLINE_DONE event. */
 bool gn_mainline_is_busy(const struct gn_mainline_target *t);
 /* Returns true if the target's latest lookup has found few storing nodes. Such a lookup has probably met only dead

@@ -46,6 +46,7 @@ struct gn_mainline_target {
     unsigned refreshes; /* Number of scheduled lookups since the polled nodes were last in doubt. */
     bool has_lookup, tokens_valid;
     gn_time_us budget_full_at; /* Time at which the budget for failures has recovered completely. */
+    uint64_t bytes;            /* The traffic since gn_mainline_take_bytes. */
     unsigned polls, poll_next[GN_MAINLINE_FAMILIES];
     union {
         struct gn_mainline_versions versions;

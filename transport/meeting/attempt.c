@@ -80,15 +80,18 @@ const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
 
 static void send_punch_packet(void *owner, const struct gn_punch_packet *p)
 {
-    const struct gn_meeting_attempt *a = owner;
+    struct gn_meeting_attempt *a = owner;
 
+    a->probes++;
     a->env->calls->send(a->env->ctx, &p->to, p->ttl, gn_slice_of(p->bytes, sizeof p->bytes));
 }
 
 static bool request_meeting_ports(void *owner, const struct gn_punch_request *request)
 {
-    const struct gn_meeting_attempt *a = owner;
+    struct gn_meeting_attempt *a = owner;
 
+    a->probes +=
+        request->action == GN_PUNCH_SEND_FROM_ALL ? GN_PUNCH_PORTS : request->action == GN_PUNCH_SEND_FROM_SPARE;
     return a->env->calls->ports(a->env->ctx, request);
 }
 

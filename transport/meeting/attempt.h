@@ -16,6 +16,7 @@ struct gn_meeting_attempt {
     struct gn_meeting_endpoint endpoint; /* The peer's addresses. */
     bool is_trusted;                     /* The peer is named or knows a code, so a port search is allowed. */
     bool is_open;                        /* A path has been reported to the node. The flag outlasts the attempt. */
+    uint64_t probes;                     /* Number of probes that were sent. The owner may reset it. */
     struct gn_punch_attempt schedule;    /* The owner ticks and ends the schedule, and passes probes to it. */
 };
 

@@ -22,6 +22,13 @@
 #define TRIES_MAX 8U
 #define EXHAUSTED_PAUSE GN_MINUTES(120)
 #define CODE_LOOKUP_EVERY GN_SECONDS(4)
+/* The budget is 1.4 MB a day after a burst. Only the first rounds of a call may use the reserve, so that peers that
+ * have long been unreachable do not delay a new call. */
+#define BUDGET_BYTES_PER_S 16U
+#define BUDGET_BURST GN_SECONDS(1000000U / BUDGET_BYTES_PER_S)
+#define BUDGET_RESERVE GN_SECONDS(500000U / BUDGET_BYTES_PER_S)
+#define RESERVE_ROUNDS 4U
+#define PROBE_BYTES (GN_PUNCH_BYTES + 28U) /* This includes the IPv4 and UDP headers. */
 
 /* The third pause is longer than the 30 s for which a router remembers an unsolicited packet. */
 static const gn_time_us round_pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), GN_SECONDS(35),
@@ -39,7 +46,10 @@ struct gn_meeting_call {
     gn_time_us next_at; /* The end of the pause, or of a round without a request. */
     gn_time_us poll_at, check_at;
     unsigned failures, writes;
-    unsigned tries; /* Number of rounds that have not reached the peer since either node has moved or restarted. */
+    unsigned tries;  /* Number of rounds that have not reached the peer since either node has moved or restarted. */
+    unsigned rounds; /* Number of rounds since the peer was connected, or since either node has moved. */
+    enum gn_meeting_demand demand;
+    gn_time_us charged; /* The call's share of the used budget. */
     struct gn_meeting_slot record_slot, mailbox_slot;
     struct gn_meeting_record record;
     int64_t seq;                      /* The version of `record`. */
@@ -72,6 +82,33 @@ static void set_failure(struct gn_meeting_call *c, const char *why, bool is_bloc
         note_call_step(c, GN_TRAVERSAL_MAINLINE_FAILED, why);
     c->status.failure = why;
     c->status.is_blocked = is_blocked;
+}
+
+/* ---- The budget ---- */
+
+static bool is_within_budget(const struct gn_meeting_call *c)
+{
+    return c->demand == GN_MEETING_FOR_USER || gn_time_sub(c->env->budget_full_at, c->env->now) <=
+                                                   BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0);
+}
+
+static void settle_budget(struct gn_meeting_call *c)
+{
+    struct gn_meeting_env *env = c->env;
+    const uint64_t bytes = gn_mainline_take_bytes(c->record_slot.target) +
+                           gn_mainline_take_bytes(c->mailbox_slot.target) + c->attempt.probes * PROBE_BYTES;
+    const gn_time_us cost = GN_SECONDS(bytes) / BUDGET_BYTES_PER_S;
+
+    c->attempt.probes = 0;
+    c->demand = c->status.is_code ? GN_MEETING_FOR_USER : env->calls->demand(env->ctx, &c->status.peer);
+    if (c->demand == GN_MEETING_FOR_UPKEEP) {
+        env->budget_full_at = gn_time_add(gn_time_max(env->budget_full_at, env->now), cost);
+        c->charged += cost;
+    } else if (c->demand == GN_MEETING_CONNECTED) {
+        env->budget_full_at = gn_time_sub(env->budget_full_at, c->charged);
+        c->charged = 0;
+        c->rounds = c->tries = 0;
+    }
 }
 
 /* ---- Rounds ---- */
@@ -127,6 +164,7 @@ static void start_round(struct gn_meeting_call *c)
     c->is_current = c->has_mailbox = false;
     c->others.len = 0;
     c->writes = 0;
+    c->rounds++;
     note_call_step(c, GN_TRAVERSAL_MAINLINE_ASKED, NULL);
     /* A peer can be offline for days. A poll of the known storing nodes needs far fewer queries than a lookup. */
     if (c->is_absent) {
@@ -152,7 +190,8 @@ static void restart_rounds(struct gn_meeting_call *c)
 
 void gn_meeting_call_restart(struct gn_meeting_call *c)
 {
-    c->tries = 0;
+    c->env->budget_full_at = gn_time_min(c->env->budget_full_at, gn_time_add(c->env->now, BUDGET_BURST));
+    c->rounds = c->tries = 0;
     restart_rounds(c);
 }
 
@@ -181,8 +220,12 @@ static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_it
     c->status.peer = record.id;
     c->has_record = c->is_current = true;
     c->is_absent = false;
-    if (has_moved || (is_new && c->state == PAUSED && !is_renewal))
-        gn_meeting_call_restart(c);
+    if (has_moved)
+        c->rounds = 0;
+    if (has_moved || (is_new && c->state == PAUSED && !is_renewal)) {
+        c->tries = 0;
+        restart_rounds(c);
+    }
 }
 
 static void on_peer_record(void *owner, const struct gn_mainline_event *ev)
@@ -396,7 +439,10 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
     const bool must_wait = c->failures > 0 && c->has_record && gn_meeting_attempt_must_wait(&c->attempt);
     const bool is_new_day = c->mailbox_slot.target && c->mailbox_slot.day != c->env->wall / GN_MEETING_DAY_S;
 
-    if (c->state == PAUSED && is_wanted(c) && (c->env->now >= c->next_at || is_new_day) && !must_wait)
+    settle_budget(c);
+    const bool may_send = is_wanted(c) && is_within_budget(c);
+
+    if (c->state == PAUSED && may_send && (c->env->now >= c->next_at || is_new_day) && !must_wait)
         start_round(c);
     if (is_wanted(c) && !c->is_reported && c->search != 0 && (c->state != READING || c->is_current))
         report_to_search(c);
@@ -406,7 +452,7 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
 
     if (c->state == WAITING)
         tick_waiting(c);
-    if (is_wanted(c))
+    if (may_send)
         poll_record(c);
     return next;
 }
@@ -427,6 +473,7 @@ void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search)
 {
     const gn_time_us idle = gn_time_sub(c->env->now, c->status.wanted_at);
 
+    settle_budget(c);
     if (idle >= FORGET_FAILURES && !is_exhausted(c)) {
         c->status.failure = NULL;
         c->status.is_blocked = false;
@@ -440,7 +487,8 @@ void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search)
 struct gn_meeting_call_status gn_meeting_call_status(const struct gn_meeting_call *c)
 {
     struct gn_meeting_call_status status = c->status;
-    const bool is_running = c->state != PAUSED || c->env->now >= c->next_at || !status.failure;
+    const bool is_running =
+        c->state != PAUSED || (is_within_budget(c) && (c->env->now >= c->next_at || !status.failure));
 
     status.is_searching = c->attempt.schedule.is_searching;
     status.state = is_running && !status.is_blocked ? GN_TRAVERSAL_MEETING_RUNNING

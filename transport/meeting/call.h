@@ -3,6 +3,9 @@
  * A call works in rounds. A round reads the record, writes a request and punches a hole. After a failed round, the call
  * pauses for up to two hours and only polls the record. A new record ends the pause, unless it is the hourly renewal. A
  * call sends no packet once the node has stopped searching for the peer.
+ *
+ * The calls for which no user is waiting share one budget of bytes, and pause while it is empty. A call that reaches
+ * its peer returns its bytes to the budget.
  */
 #ifndef GN_TRANSPORT_MEETING_CALL_H
 #define GN_TRANSPORT_MEETING_CALL_H
@@ -26,9 +29,9 @@ struct gn_meeting_call_status {
 /* Creates a call to the node or the code `topic`. Returns NULL if there is no memory. */
 struct gn_meeting_call *gn_meeting_call_new(struct gn_meeting_env *env, const struct gn_id *topic, bool is_code);
 void gn_meeting_call_free(struct gn_meeting_call *c); /* `c` may be NULL. */
-/* Records that the search that began at `search` still needs a path. No callback runs. */
+/* Records that the search that began at `search` still needs a path. Only the callback `demand` runs. */
 void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search);
-/* Starts a new round, because this node's address has changed. */
+/* Starts a new round and refills the budget's reserve, because this node has a new address or is online again. */
 void gn_meeting_call_restart(struct gn_meeting_call *c);
 /* Advances the call, and returns the time of the next tick. */
 gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c);

@@ -18,6 +18,13 @@ struct gn_meeting_node {
     uint16_t port;                       /* The local UDP port. */
 };
 
+/* The node's need for a path to a peer. */
+enum gn_meeting_demand {
+    GN_MEETING_FOR_UPKEEP, /* At most a space, a folder or a topic is waiting for the peer. */
+    GN_MEETING_FOR_USER,   /* A command, a download or a stream is waiting for the peer. */
+    GN_MEETING_CONNECTED,
+};
+
 /* Callbacks to the node. They must not call any function of transport/meeting. */
 struct gn_meeting_calls {
     /* Sends one datagram from the node's port. A `ttl` of 0 selects the default TTL. */
@@ -32,6 +39,7 @@ struct gn_meeting_calls {
     void (*path)(void *ctx, const struct gn_contact *peer, bool is_caller);
     /* Returns true if the user has named the peer. Only then may the peer take part in a port search. */
     bool (*is_named)(void *ctx, const struct gn_id *peer);
+    enum gn_meeting_demand (*demand)(void *ctx, const struct gn_id *peer);
     /* Works like its namesake in struct gn_punch_calls. */
     bool (*ports)(void *ctx, const struct gn_punch_request *request);
     /* Adds a step to the trace. `addr` and `why` may be NULL, and `why` is a string literal. */
@@ -51,6 +59,7 @@ struct gn_meeting_env {
     struct gn_mainline *mainline;
     struct gn_meeting_identity self;
     uint8_t net_id[16];
+    gn_time_us budget_full_at; /* Time at which the budget that all calls share has recovered completely. */
     /* meeting.c updates the following fields before it calls a module. */
     gn_time_us now;
     gn_wall_s wall;

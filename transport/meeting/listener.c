@@ -130,8 +130,10 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
         read_requests(d, ev->item.value);
         return;
     }
-    if (!ev->err && l->failed_polls >= OUTAGE_POLLS)
+    if (!ev->err && l->failed_polls >= OUTAGE_POLLS) {
+        l->status.outages++;
         gn_meeting_listener_republish(l);
+    }
     l->failed_polls = ev->err ? l->failed_polls + 1U : 0U;
     d->has_read = d->has_read || !ev->err;
 }

@@ -17,6 +17,7 @@ struct gn_meeting_listener_status {
     bool needs_relay;     /* Hole punching has not reached the latest caller. */
     bool is_woken;        /* A volunteer has reported a caller that cannot reach the mailbox. */
     bool cannot_publish;  /* A put has failed, and no record has been stored so far. */
+    unsigned outages;     /* Number of times that Mainline has responded again after an outage. */
     uint64_t requests;    /* Number of requests that the listener has acted on. */
     uint64_t ignored;     /* Number of requests beyond the rate limit. */
     const char *obstacle; /* A string literal if hole punching cannot reach the latest caller, or NULL. */

@@ -11,7 +11,7 @@
 #define TICK GN_SECONDS(1)
 #define CALL_AFTER GN_SECONDS(1)
 #define CALL_REPLACEABLE GN_SECONDS(2) /* A call that no search has wanted for this long can make room for another. */
-#define CALL_EXPIRES GN_MINUTES(10)
+#define CALL_EXPIRES GN_MINUTES(30)    /* Spaces and the roster repeat a search sooner. */
 /* The two sides of a code rely on Mainline alone for at least these times. A guest may have started before the host's
  * record was stored. */
 #define GUEST_DHT_AFTER GN_SECONDS(10)
@@ -26,6 +26,7 @@ struct gn_meeting {
     struct gn_meeting_listener *listener;                /* NULL for a guest. */
     struct gn_meeting_call *calls[GN_MEETING_CALLS_MAX]; /* A guest's first call is for its code. */
     uint64_t calls_created;
+    unsigned outages;                        /* Number of outages after which the calls have been restarted. */
     struct gn_meeting_members *roster;       /* NULL unless the network has a key. */
     struct gn_meeting_volunteers volunteers; /* Zeroed unless the node joins the public network. */
     struct gn_meeting_wakeups wakeups;
@@ -184,6 +185,10 @@ gn_time_us gn_meeting_tick(struct gn_meeting *m, gn_time_us now, gn_wall_s wall)
         m->check_address_at = gn_time_add(now, CHECK_ADDRESS_EVERY);
     (void)run_client(m);
     describe_node(m);
+    if (m->listener && m->outages != gn_meeting_listener_status(m->listener).outages) {
+        m->outages++;
+        restart_modules(m);
+    }
     const gn_time_us next = tick_modules(m);
 
     return run_client(m) ? now : gn_time_min(next, gn_mainline_deadline(m->env.mainline));

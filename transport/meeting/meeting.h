@@ -64,7 +64,8 @@ bool gn_meeting_receive(struct gn_meeting *m, struct gn_slice datagram, const st
 /* Returns true if `probe` belongs to one of the meeting's hole punching attempts. */
 bool gn_meeting_receive_probe(struct gn_meeting *m, const uint8_t probe[GN_PUNCH_BYTES], const struct gn_addr *from,
                               gn_time_us now);
-/* Works like `meet` in struct gn_traversal_calls. A call starts when the search is one second old. No callback runs. */
+/* Works like `meet` in struct gn_traversal_calls. A call starts when the search is one second old. Only the callback
+ * `demand` runs. */
 enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_id *peer, gn_time_us search,
                                           gn_time_us now);
 /* Reports a lookup of the providers of `key` at this node. A volunteer may then wake the host of a code (wakeup.h). */
