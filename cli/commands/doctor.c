@@ -113,6 +113,29 @@ static int examine_machine(struct gn_cli *cli)
                        cli->data_dir);
 }
 
+/* Replaces the report with one that includes a test of Mainline, if the node uses Mainline. */
+static void test_mainline(struct gn_cli *cli, json_t **nat)
+{
+    const char *state = gn_cli_text(json_object_get(*nat, "mainline"), "state");
+    json_t *tested = NULL;
+    if (!*state || strcmp(state, "off") == 0)
+        return;
+    gn_cli_say(cli, "testing the Mainline DHT, which can take a minute");
+    cli->is_optional = true;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = "/v1/nat/test"},
+                                    GN_SECONDS(110), NULL, &tested);
+    cli->is_optional = false;
+    json_decref(code ? tested : *nat);
+    if (!code)
+        *nat = tested;
+    else
+        gn_cli_warn("Mainline was not tested, because %s", code == GN_EXIT_TIMEOUT ? "the test needs a longer --timeout"
+                                                           : code == GN_EXIT_NOT_FOUND
+                                                               ? "the node runs an older release"
+                                                           : code == GN_EXIT_REFUSED ? "the token lacks the permission"
+                                                                                     : "the node has aborted the test");
+}
+
 static int cmd_doctor(struct gn_cli *cli)
 {
     json_t *nat = NULL;
@@ -120,6 +143,8 @@ static int cmd_doctor(struct gn_cli *cli)
         return examine_machine(cli);
     int code =
         gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(10), NULL, &nat);
+    if (!code)
+        test_mainline(cli, &nat);
     if (!code && !print_report(cli, nat))
         code = GN_EXIT_FAILED;
     json_decref(nat);
@@ -131,6 +156,7 @@ const struct gn_cli_command gn_cli_cmd_doctor = {
     .args = "",
     .summary = "diagnose network and system problems",
     .help = "Checks sockets, peers, reachability, limits, disk and clock, and reports errors of the last hour.\n"
+            "If Mainline is on, tests its names, responses, the public address, a put and a get.\n"
             "Each problem comes with a suggested fix. Exits with 1 if a check fails.\n"
             "If no node is running, checks only the machine and exits with 4.",
     .run = cmd_doctor,

@@ -13,9 +13,13 @@
 #include "node/api/rekey.h"
 #include "node/api/replicas.h"
 #include "node/host/advice.h"
+#include "node/loop/loop.h"
+#include "node/mainline/mainline.h"
 #include "node/spaces/service.h"
 #include "node/system/checks.h"
 #include "node/traversal/traversal.h"
+
+#define TEST_POLL GN_MS(100)
 
 static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
 {
@@ -176,7 +180,8 @@ static void finish_with_report(struct gn_node *n, struct gn_api_call *call, stru
     gn_api_done(call, &nat);
 }
 
-void gn_api_nat(void *node, struct gn_api_call *call)
+/* `test` is a Mainline test that has ended, or NULL. */
+static void run_checks(struct gn_node *node, struct gn_api_call *call, const struct gn_selftest *test)
 {
     struct gn_machine_report *r = calloc(1, sizeof *r);
     if (!r) {
@@ -188,6 +193,8 @@ void gn_api_nat(void *node, struct gn_api_call *call)
     gn_api_network_check(node, r);
     (void)gn_api_check_reachability(node, r);
     gn_api_mainline_check(node, r);
+    if (test)
+        gn_api_mainline_report_test(test, r);
     check_packets(node, r);
     check_machine(node, r);
     gn_api_folders_check(node, r);
@@ -198,4 +205,60 @@ void gn_api_nat(void *node, struct gn_api_call *call)
     free(r);
 }
 
-const struct gn_api_ops gn_api_doctor_ops = {.nat = gn_api_nat};
+void gn_api_nat(void *node, struct gn_api_call *call)
+{
+    run_checks(node, call, NULL);
+}
+
+/* A call that waits for the Mainline test. Concurrent calls share one test. */
+struct test_wait {
+    struct gn_node *node;
+    struct gn_api_call *call;
+    struct gn_group group;
+    struct gn_alarm timer;
+};
+
+static void cancel_test_wait(struct gn_api_call *call)
+{
+    struct test_wait *w = call->work;
+    call->cancel = NULL;
+    gn_group_close(&w->group, NULL, NULL);
+    gn_api_fail(call, GN_E_CANCELLED, "the node has stopped or changed its Mainline settings during the test");
+}
+
+static void poll_test(void *data)
+{
+    struct test_wait *w = data;
+    struct gn_node_mainline_status status;
+    gn_node_mainline_status(w->node->mainline, &status);
+    if (!status.test) {
+        cancel_test_wait(w->call);
+    } else if (!status.test->client) {
+        w->call->cancel = NULL;
+        run_checks(w->node, w->call, status.test);
+        gn_group_close(&w->group, NULL, NULL);
+    }
+}
+
+static void nat_test(void *node, struct gn_api_call *call)
+{
+    struct gn_node *n = node;
+    if (!n->mainline || gn_host_is_local(n->host)) {
+        run_checks(n, call, NULL);
+        return;
+    }
+    const enum gn_err err = gn_node_mainline_test(n->mainline);
+    struct test_wait *w = err ? NULL : malloc(sizeof *w);
+    if (!w) {
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *w = (struct test_wait){.node = n, .call = call};
+    gn_group_init(&w->group, &n->loop, NULL, free, w);
+    gn_alarm_init(&w->timer, &w->group, poll_test, w);
+    gn_alarm_repeat(&w->timer, TEST_POLL, TEST_POLL);
+    call->work = w;
+    call->cancel = cancel_test_wait;
+}
+
+const struct gn_api_ops gn_api_doctor_ops = {.nat = gn_api_nat, .nat_test = nat_test};

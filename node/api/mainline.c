@@ -98,56 +98,62 @@ static void check_names(const struct gn_mainline_hosts *h, struct gn_machine_rep
     char text[GN_MACHINE_TEXT_MAX] = "";
     bool has_failure = false;
     for (const struct gn_mainline_host *host = h->hosts; host < h->hosts + h->len; host++) {
-        const size_t len = strlen(text), count = host->has_failed ? 0 : host->addrs_len;
-        has_failure = has_failure || host->has_failed;
-        if (count > 0 || host->has_failed)
-            (void)snprintf(text + len, sizeof text - len, "%s%.60s has %zu address%s", len ? ", " : "", host->text,
-                           count, count == 1 ? "" : "es");
+        const size_t len = strlen(text);
+        has_failure = has_failure || host->addrs_len == 0;
+        (void)snprintf(text + len, sizeof text - len, "%s%.60s has %zu address%s", len ? ", " : "", host->text,
+                       host->addrs_len, host->addrs_len == 1 ? "" : "es");
     }
     gn_machine_say(r, "mainline-dns", has_failure ? "warn" : "ok",
                    has_failure ? "if the name server blocks these hosts, pass others with --mainline-bootstrap" : NULL,
-                   "%s",
-                   *text ? text : "no bootstrap host has been looked up yet. The node tries its saved contacts first");
+                   "%s", text);
 }
 
-static void check_public_address(const struct gn_meeting_endpoint *e, struct gn_machine_report *r)
+static void check_public_address(const struct gn_selftest *t, struct gn_machine_report *r)
 {
     char v4[GN_ADDR_TEXT_MAX], v6[GN_ADDR_TEXT_MAX], second[GN_ADDR_TEXT_MAX] = "";
-    gn_addr_print(v4, &e->v4);
-    gn_addr_print(v6, &e->v6);
-    if (e->second.family != GN_ADDR_NONE)
-        gn_addr_print(second, &e->second);
-    if (gn_meeting_endpoint_is_public(e))
+    gn_addr_print(v4, &t->v4.addr);
+    gn_addr_print(v6, &t->v6.addr);
+    if (t->v4.second.family != GN_ADDR_NONE)
+        gn_addr_print(second, &t->v4.second);
+    if (t->v4.addr.family != GN_ADDR_NONE || t->v6.addr.family != GN_ADDR_NONE)
         gn_machine_say(r, "mainline-ip", "ok", NULL, "IPv4 %s%s%s%s, IPv6 %s", v4, *second ? " and " : "", second,
-                       e->ports_vary ? " with varying ports" : "", v6);
+                       t->v4.ports_vary ? " with varying ports" : "", v6);
     else
         gn_machine_say(r, "mainline-ip", "warn", "the router may use many public addresses",
                        "fewer than four networks have reported the same public address");
 }
 
-/* Reports the latest result of each step that a published record needs. A step is omitted if it cannot have run. */
-static void check_steps(const struct gn_node *n, struct gn_machine_report *r)
+void gn_api_mainline_report_test(const struct gn_selftest *t, struct gn_machine_report *r)
 {
-    struct gn_node_mainline_status status;
-    gn_node_mainline_status(n->mainline, &status);
-    const struct gn_mainline_stats *s = &status.meeting.mainline;
-    const struct gn_meeting_listener_status *l = &status.meeting.listener;
-    const bool responds = s->responses > 0 && !status.problem;
-    check_names(status.hosts, r);
-    gn_machine_say(r, "mainline-udp", responds ? "ok" : "warn", responds ? NULL : "allow outgoing UDP to all ports",
-                   "%llu queries, %llu responses, %llu timeouts, %llu errors, %llu forged items",
-                   (unsigned long long)s->queries, (unsigned long long)s->responses, (unsigned long long)s->timeouts,
-                   (unsigned long long)s->errors, (unsigned long long)s->invalid);
-    if (!responds)
+    const struct gn_mainline_stats *s = &t->stats;
+    const struct gn_selftest_result *lookup = &t->results[GN_SELFTEST_LOOKUP], *put = &t->results[GN_SELFTEST_PUT],
+                                    *get = &t->results[GN_SELFTEST_GET];
+    check_names(&t->hosts, r);
+    gn_machine_say(r, "mainline-udp", lookup->err ? "fail" : "ok",
+                   lookup->err ? "allow outgoing UDP to all ports, or pass other hosts with --mainline-bootstrap"
+                               : NULL,
+                   "a lookup found %u storing nodes in %.1f s. The test had %llu queries, %llu responses, %llu errors "
+                   "and %llu forged items",
+                   lookup->nodes, (double)lookup->duration / 1e6, (unsigned long long)s->queries,
+                   (unsigned long long)s->responses, (unsigned long long)s->errors, (unsigned long long)s->invalid);
+    if (lookup->err)
         return;
-    check_public_address(&status.meeting.endpoint, r);
-    gn_machine_say(r, "mainline-put", l->accepted ? "ok" : "warn",
-                   l->accepted ? NULL : "if this lasts for a minute, a firewall may drop large UDP packets",
-                   "nodes that accepted the latest record: %u", l->accepted);
-    if (l->accepted > 0)
-        gn_machine_say(r, "mainline-get", l->copies ? "ok" : "warn",
-                       l->copies ? NULL : "the node will try other Mainline nodes",
-                       "nodes that returned the record in a sample: %u", l->copies);
+    check_public_address(t, r);
+    if (put->err) {
+        gn_machine_say(r, "mainline-put", "fail",
+                       put->err == GN_E_REFUSED ? "the router may change its public address too often"
+                                                : "a firewall may drop UDP packets of 1,200 bytes",
+                       "no test item was stored in %.1f s, because the nodes %s", (double)put->duration / 1e6,
+                       put->err == GN_E_UNREACHABLE || put->err == GN_E_TIMEOUT ? "did not respond" : "refused it");
+        return;
+    }
+    gn_machine_say(r, "mainline-put", "ok", NULL, "%u nodes accepted a test item in %.1f s", put->nodes,
+                   (double)put->duration / 1e6);
+    gn_machine_say(r, "mainline-get", get->err ? "fail" : "ok",
+                   get->err ? "if a second test fails too, a firewall may drop incoming UDP packets of 1,400 bytes"
+                            : NULL,
+                   "a new lookup reached %u storing nodes in %.1f s, and %s the test item", get->nodes,
+                   (double)get->duration / 1e6, get->err ? "did not find" : "found");
 }
 
 void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r)
@@ -180,7 +186,6 @@ void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r)
                        (unsigned long long)m.nodes);
     if (is_public && !m.problem)
         check_public_network(n, &m, r);
-    check_steps(n, r);
     if (gn_config_bool(n->config, GN_CONF_MDNS) && !*gn_config_text(n->config, GN_CONF_NETWORK_KEY))
         gn_machine_say(r, "privacy", "warn",
                        "on a machine that visits other networks, pass --no-mdns or use a network key",

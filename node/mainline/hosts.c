@@ -4,14 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 
-void gn_mainline_hosts_init(struct gn_mainline_hosts *h, const struct gn_config *settings)
+void gn_mainline_hosts_add(struct gn_mainline_hosts *h, const char *text)
 {
-    for (; h->len < gn_config_len(settings, GN_CONF_MAINLINE_BOOTSTRAP) && h->len < GN_MAINLINE_HOSTS_MAX; h->len++) {
-        struct gn_mainline_host *host = &h->hosts[h->len];
-        host->all = h;
-        (void)snprintf(host->text, sizeof host->text, "%s",
-                       gn_config_text_at(settings, GN_CONF_MAINLINE_BOOTSTRAP, h->len));
-    }
+    if (h->len == GN_MAINLINE_HOSTS_MAX)
+        return;
+    struct gn_mainline_host *host = &h->hosts[h->len++];
+
+    host->all = h;
+    (void)snprintf(host->text, sizeof host->text, "%s", text);
 }
 
 static void on_host_resolved(void *owner, enum gn_err err, const struct gn_addr *addrs, size_t len)

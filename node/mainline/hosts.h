@@ -2,7 +2,6 @@
 #ifndef GN_NODE_MAINLINE_HOSTS_H
 #define GN_NODE_MAINLINE_HOSTS_H
 
-#include "node/config/config.h"
 #include "node/traversal/resolve.h"
 #include "transport/mainline/mainline.h"
 
@@ -29,8 +28,8 @@ struct gn_mainline_hosts {
     size_t len;
 };
 
-/* Copies the values of `mainline-bootstrap`. The caller has zeroed `h`, and has set its first three fields. */
-void gn_mainline_hosts_init(struct gn_mainline_hosts *h, const struct gn_config *settings);
+/* Adds a copy of HOST:PORT, unless the list is full. The caller has zeroed `h`, and has set its first three fields. */
+void gn_mainline_hosts_add(struct gn_mainline_hosts *h, const char *text);
 /* Resolves all hosts. The callback runs from the event loop, once for each host. */
 void gn_mainline_hosts_resolve(struct gn_mainline_hosts *h);
 /* Returns true if the latest lookup of every host has failed. */

@@ -34,6 +34,7 @@ struct gn_node_mainline {
     struct gn_meeting *meeting;
     struct gn_traversal_meeting_calls traversal_calls;
     struct gn_mainline_hosts hosts;
+    struct gn_selftest test;
     struct gn_presence presence;
     struct gn_holes holes;
     bool is_public, is_volunteer, has_punched;
@@ -275,8 +276,11 @@ static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
 static bool on_mainline_datagram(void *owner, const struct gn_udp_packet *packet)
 {
     struct gn_node_mainline *m = owner;
+    const struct gn_slice datagram = gn_slice_of(packet->data, packet->len);
+    const gn_time_us now = gn_os_clock_now();
 
-    if (!gn_meeting_receive(m->meeting, gn_slice_of(packet->data, packet->len), &packet->remote, gn_os_clock_now()))
+    if (!gn_meeting_receive(m->meeting, datagram, &packet->remote, now) &&
+        !gn_selftest_receive(&m->test, datagram, &packet->remote, now))
         return false;
     gn_alarm_soon(&m->tick);
     return true;
@@ -344,6 +348,8 @@ static void select_families(const struct gn_node_mainline *m)
         ipv6 = ipv6 || (addrs[i].family == GN_ADDR_V6 && !gn_addr_is_private(&addrs[i]));
     }
     gn_mainline_set_families(gn_meeting_client(m->meeting), ipv4, ipv6);
+    if (m->test.client)
+        gn_mainline_set_families(m->test.client, ipv4, ipv6);
 }
 
 static const char *find_problem(struct gn_node_mainline *m, gn_time_us now)
@@ -385,12 +391,24 @@ static void on_mainline_tick(void *data)
         gn_meeting_network_changed(m->meeting, now);
     }
     const gn_time_us next = gn_meeting_tick(m->meeting, now, gn_host_wall(m->config.host));
+    const gn_time_us test_at = gn_selftest_tick(&m->test, m->config.traversal, now);
     const char *problem = find_problem(m, now);
 
     if (problem && problem != m->problem)
         GN_LOG(m->config.log, GN_LOG_WARN, "mainline.unreachable", GN_F_STR("why", problem));
     m->problem = problem;
-    gn_alarm_at(&m->tick, gn_time_max(next, gn_time_add(now, GN_MS(1))));
+    gn_alarm_at(&m->tick, gn_time_max(gn_time_min(next, test_at), gn_time_add(now, GN_MS(1))));
+}
+
+enum gn_err gn_node_mainline_test(struct gn_node_mainline *m)
+{
+    if (m->test.client)
+        return GN_OK;
+    const enum gn_err err = gn_selftest_start(&m->test, &m->hosts, gn_meeting_client(m->meeting), gn_os_clock_now());
+
+    select_families(m);
+    gn_alarm_soon(&m->tick);
+    return err;
 }
 
 /* ---- Saved nodes ---- */
@@ -465,7 +483,8 @@ static void start_mainline(struct gn_node_mainline *m)
     gn_alarm_soon(&m->tick);
     gn_alarm_repeat(&m->save, SAVE_FIRST, SAVE_EVERY);
     m->hosts = (struct gn_mainline_hosts){.loop = c->loop, .resolved = on_hosts_resolved, .owner = m};
-    gn_mainline_hosts_init(&m->hosts, c->settings);
+    for (size_t i = 0; i < gn_config_len(c->settings, GN_CONF_MAINLINE_BOOTSTRAP); i++)
+        gn_mainline_hosts_add(&m->hosts, gn_config_text_at(c->settings, GN_CONF_MAINLINE_BOOTSTRAP, i));
     select_families(m);
     /* Saved nodes that cannot be read are not needed, because the bootstrap hosts replace them. */
     if (gn_store_meta_get(c->store, &saved, SAVED_NODES) == GN_OK)
@@ -520,7 +539,7 @@ void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_ma
     out->members = gn_presence_list(&m->presence, members, GN_ARRAY_LEN(members));
     /* A hole outlasts a restart, so a member may also use a hole that is not in the table. */
     out->has_holes = !m->is_declared && (m->has_punched || out->members > 0);
-    out->hosts = &m->hosts;
+    out->test = m->test.reader ? &m->test : NULL;
     out->problem = m->problem;
 }
 
@@ -535,6 +554,7 @@ void gn_node_mainline_close(struct gn_node_mainline *m)
     gn_topics_set_members(m->config.topics, NULL, NULL);
     gn_presence_fini(&m->presence);
     gn_mainline_hosts_cancel(&m->hosts);
+    gn_selftest_stop(&m->test);
     gn_meeting_free(m->meeting);
     gn_group_close(&m->group, NULL, NULL);
 }

@@ -9,7 +9,7 @@
 
 #include "node/config/config.h"
 #include "node/host/bootstrap.h"
-#include "node/mainline/hosts.h"
+#include "node/mainline/selftest.h"
 #include "node/names/names.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
@@ -39,8 +39,8 @@ struct gn_node_mainline_config {
 
 struct gn_node_mainline_status {
     struct gn_meeting_status meeting;
-    const struct gn_mainline_hosts *hosts; /* The bootstrap hosts, which the service owns. */
-    size_t members;                        /* Number of connected members of a private network. */
+    const struct gn_selftest *test; /* The latest test, which the service owns, or NULL. */
+    size_t members;                 /* Number of connected members of a private network. */
     bool has_holes;      /* Peers may have arrived through holes that this node has punched in its firewall. */
     const char *problem; /* A string literal that explains why Mainline cannot be used, or NULL. */
 };
@@ -52,6 +52,8 @@ GN_MUST_CHECK enum gn_err gn_node_mainline_new(struct gn_node_mainline **out,
  * errors, because the bootstrap hosts can replace that file. */
 void gn_node_mainline_load(struct gn_node_mainline *m, const char *folder);
 void gn_node_mainline_save(const struct gn_node_mainline *m, const char *folder);
+/* Starts a test, unless a test is running. Fails like gn_selftest_start. */
+GN_MUST_CHECK enum gn_err gn_node_mainline_test(struct gn_node_mainline *m);
 /* Fills `out`, with zeros if `m` is NULL. */
 void gn_node_mainline_status(const struct gn_node_mainline *m, struct gn_node_mainline_status *out);
 /* Saves the known Mainline nodes and stops the service. The event loop frees `m` later. `m` may be NULL. */

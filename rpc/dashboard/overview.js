@@ -1,6 +1,7 @@
 // overview.js - the Overview page, which shows the node's health, reachability and recent activity.
 
-import { h, text, attribute, keyed, copyButton, sentence } from "./dom.js";
+import * as api from "./api.js";
+import { h, text, attribute, keyed, actionButton, showDialog, copyButton, sentence } from "./dom.js";
 import { bytes, ms, span, count, short, clock, until } from "./format.js";
 import { Chart } from "./chart.js";
 import { nameOf, peerName } from "./names.js";
@@ -121,11 +122,18 @@ function finding({ name, status, text: words, advice }) {
       line && h("details", {}, h("summary", {}, "Log line"), h("code", { class: "long" }, line))));
 }
 
+async function testMainline() {
+  const { checks } = await api.ask("POST", "/v1/nat/test");
+  showDialog("Mainline test", "", h("ul", { class: "findings" }, checks.filter((c) => c.name.startsWith("mainline")).map(finding)));
+}
+
 function findings(stop) {
+  const test = actionButton("Test Mainline", testMainline, { hidden: true });
   const bad = h("ul", { class: "findings" }), good = h("ul", { class: "findings" });
   const summary = h("summary", {}, "…"), rest = h("details", {}, summary, good);
   stop.push(watch("nat", () => {
     if (!state.nat) return;
+    test.hidden = state.nat.mainline.state === "off";
     const order = (c) => ["fail", "warn", "unknown", "ok"].indexOf(c.status);
     const checks = [...state.nat.checks].sort((a, b) => order(a) - order(b));
     const fine = checks.filter((c) => c.status === "ok"), open = checks.filter((c) => c.status !== "ok");
@@ -134,7 +142,7 @@ function findings(stop) {
     keyed(good, fine, key, finding);
     text(summary, open.length ? `${count(fine.length, "other check")} passed` : `All ${fine.length} checks passed`);
   }));
-  return h("section", { "aria-labelledby": "doctor" }, h("h2", { id: "doctor" }, "Health checks"), bad, rest);
+  return h("section", { "aria-labelledby": "doctor" }, h("h2", { id: "doctor" }, "Health checks"), bad, rest, test);
 }
 
 const rate = (name) => (now, before) => Math.max(0, (now[name] - before[name]) / (now.at - before.at || 1));

@@ -90,5 +90,7 @@ const struct gn_rpc_route gn_rpc_node_routes[] = {
      GN_RPC_PLAIN(config, gn_json_none, settings_json)},
     {GN_HTTP_GET, "/v1/nat", "Get the node's reachability and the results of the `ghostnet doctor` checks",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(nat, gn_json_none, nat_json)},
+    {GN_HTTP_POST, "/v1/nat/test", "Test the Mainline DHT step by step if it is on, and add the results to the checks",
+     GN_RPC_PLAIN(nat_test, gn_json_none, nat_json)},
     {.pattern = NULL},
 };

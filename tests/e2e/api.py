@@ -279,6 +279,7 @@ def every_answer_is_as_the_description_says():
         api.ask("GET", "/v1/records/{key}", key="nonsense")  # a problem document
         api.ask("GET", "/v1/events")  # no WebSocket: another one
         api.ask("POST", "/v1/config/reload")
+        api.ask("POST", "/v1/nat/test")
         api.ask("POST", "/v1/backup")
         api.ask("POST", "/v1/node/restart")
         node.wait_ready()

@@ -555,6 +555,7 @@ const struct gn_api_ops gn_fake_api_ops = {
     .node_info = op_node_info,
     .config = op_config,
     .nat = op_nat,
+    .nat_test = op_nat,
     .events = op_events,
     .history = op_history,
     .peers = op_peers,

@@ -167,15 +167,12 @@ static void on_own_record(void *owner, const struct gn_mainline_event *ev)
     d->has_looked_up = true;
     if (ev->op == GN_MAINLINE_GET)
         return;
-    if (ev->op == GN_MAINLINE_PUT) {
-        l->status.accepted = ev->nodes;
+    if (ev->op == GN_MAINLINE_PUT)
         d->change_at = gn_time_add(l->env->now, PUBLISH_GAP);
-    }
     if (ev->op == GN_MAINLINE_PUT && !ev->err) {
         gn_mainline_poll(l->env->mainline, ev->target, 4, l->env->now); /* Some nodes confirm a put and discard it. */
         return;
     }
-    l->status.copies = ev->copies;
     d->is_stored = !ev->err && ev->copies > 0;
     l->has_stored |= d->is_stored;
     l->status.cannot_publish = !l->has_stored;

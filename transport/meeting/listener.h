@@ -11,8 +11,6 @@ struct gn_meeting_listener;
 
 struct gn_meeting_listener_status {
     bool is_published; /* A Mainline node has returned a record with this node's current public address. */
-    unsigned accepted; /* Number of nodes that have accepted the latest put of a record. */
-    unsigned copies;   /* Number of nodes that have then returned that record. */
     bool is_polling;
     bool needs_relay;     /* Hole punching has not reached the latest caller. */
     bool is_woken;        /* A volunteer has reported a caller that cannot reach the mailbox. */

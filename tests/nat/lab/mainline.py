@@ -403,6 +403,24 @@ def doctor_reports_a_copy_with_the_same_identity():
         wait_for("the finding", lambda: expected in original.cli("doctor").stdout, 40)
 
 
+def doctor_names_the_step_that_has_just_been_blocked() -> str:
+    rules = {"udp": "udp dport 6881", "put": "udp dport 6881 udp length > 900", "get": "udp sport 6881 udp length > 900"}
+
+    def run(step: str) -> str:
+        with Homes("portres", nodes=16) as homes:
+            node = homes.node("a", *ON)
+            wait_until_published(node)
+            homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
+                            f"add rule ip block f {rules[step]} drop").wait()
+            check(b"was not tested" in node.cli("doctor", "--timeout", "500ms").stderr, "`doctor` does not report its timeout")
+            done = node.cli("doctor", timeout=120)
+            *passed, last = [line for line in done.stdout.decode().splitlines() if line[6:].startswith("mainline-")]
+            check(done.returncode == 1 and last.startswith(f"fail  mainline-{step}") and all(line[:2] == "ok" for line in passed),
+                  done.stdout.decode())
+            return last
+    return for_all(list(rules), run)
+
+
 def commands_report_that_mainline_is_unreachable():
     with Homes("portres", nodes=16) as homes:
         homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
@@ -452,7 +470,7 @@ if __name__ == "__main__":
     sys.argv[1:] = options.names
     main(*TESTS, paired_nodes_meet_and_mainline_sees_no_id_or_code, pairing_saves_the_mainline_options,
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
-         a_volunteer_connects_homes_without_a_common_ip_version,
+         a_volunteer_connects_homes_without_a_common_ip_version, doctor_names_the_step_that_has_just_been_blocked,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
