@@ -23,8 +23,6 @@ static bool is_promised(void)
         has_carrier = has_carrier || u->nat == GN_NAT_CARRIER;
         has_clash = has_clash || u->nat_clashes;
     }
-    if (nodes_server() == SERVER_VOLUNTEER && !nodes_was_started(SEED_NODE))
-        return false; /* The homes may have no IP version in common. */
     return nodes_server() != SERVER_BOOTSTRAP && !(has_carrier && has_clash);
 }
 
