@@ -304,19 +304,12 @@ static enum gn_traversal_meeting meet_peer(void *owner, const struct gn_id *peer
     return gn_meeting_want(m->meeting, peer, search, gn_links_now(links_of(m)));
 }
 
-static bool note_provider(void *found, const struct gn_store_record *record)
-{
-    (void)record;
-    *(bool *)found = true;
-    return false;
-}
-
 static void on_providers_read(void *owner, const struct gn_id *key)
 {
     struct gn_node_mainline *m = owner;
-    bool found = false;
+    size_t count = 0;
 
-    if (m->is_volunteer && !gn_store_list(m->config.store, GN_RECORD_PROVIDER, key, 1, note_provider, &found) && !found)
+    if (m->is_volunteer && !gn_store_count(m->config.store, &count, GN_RECORD_PROVIDER, key, 1) && count == 0)
         gn_meeting_count_lookup(m->meeting, key);
 }
 

@@ -28,6 +28,7 @@
 #define BUDGET_BURST GN_SECONDS(1000000U / BUDGET_BYTES_PER_S)
 #define BUDGET_RESERVE GN_SECONDS(500000U / BUDGET_BYTES_PER_S)
 #define RESERVE_ROUNDS 4U
+#define NEW_USER_AFTER GN_MINUTES(10)
 #define PROBE_BYTES (GN_PUNCH_BYTES + 28U) /* This includes the IPv4 and UDP headers. */
 
 /* The third pause is longer than the 30 s for which a router remembers an unsolicited packet. */
@@ -48,8 +49,10 @@ struct gn_meeting_call {
     unsigned failures, writes;
     unsigned tries;  /* Number of rounds that have not reached the peer since either node has moved or restarted. */
     unsigned rounds; /* Number of rounds since the peer was connected, or since either node has moved. */
-    enum gn_meeting_demand demand;
-    gn_time_us charged; /* The call's share of the used budget. */
+    unsigned free_rounds;   /* Number of rounds that a waiting user still gets outside the budget. */
+    bool is_free;           /* The call is outside the budget. */
+    gn_time_us new_user_at; /* Time from which a waiting user counts as a new user. */
+    gn_time_us charged;     /* The call's share of the used budget. */
     struct gn_meeting_slot record_slot, mailbox_slot;
     struct gn_meeting_record record;
     int64_t seq;                      /* The version of `record`. */
@@ -88,11 +91,11 @@ static void set_failure(struct gn_meeting_call *c, const char *why, bool is_bloc
 
 static bool is_within_budget(const struct gn_meeting_call *c)
 {
-    return c->demand == GN_MEETING_FOR_USER || gn_time_sub(c->env->budget_full_at, c->env->now) <=
-                                                   BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0);
+    return c->is_free || gn_time_sub(c->env->budget_full_at, c->env->now) <=
+                             BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0);
 }
 
-static void settle_budget(struct gn_meeting_call *c)
+static void charge_call(struct gn_meeting_call *c)
 {
     struct gn_meeting_env *env = c->env;
     const uint64_t bytes = gn_mainline_take_bytes(c->record_slot.target) +
@@ -100,22 +103,36 @@ static void settle_budget(struct gn_meeting_call *c)
     const gn_time_us cost = GN_SECONDS(bytes) / BUDGET_BYTES_PER_S;
 
     c->attempt.probes = 0;
-    c->demand = c->status.is_code ? GN_MEETING_FOR_USER : env->calls->demand(env->ctx, &c->status.peer);
-    if (c->demand == GN_MEETING_FOR_UPKEEP) {
+    if (!c->is_free) {
         env->budget_full_at = gn_time_add(gn_time_max(env->budget_full_at, env->now), cost);
         c->charged += cost;
-    } else if (c->demand == GN_MEETING_CONNECTED) {
-        env->budget_full_at = gn_time_sub(env->budget_full_at, c->charged);
-        c->charged = 0;
-        c->rounds = c->tries = 0;
     }
+}
+
+/* A download can wait for days, so a user gets only a limited number of free rounds. */
+static void follow_demand(struct gn_meeting_call *c)
+{
+    struct gn_meeting_env *env = c->env;
+    const enum gn_meeting_demand demand =
+        c->status.is_code ? GN_MEETING_FOR_USER : env->calls->demand(env->ctx, &c->status.peer);
+
+    if (demand == GN_MEETING_CONNECTED) {
+        env->budget_full_at = gn_time_sub(env->budget_full_at, c->charged);
+        c->charged = c->new_user_at = 0;
+        c->rounds = c->tries = 0;
+    } else if (demand == GN_MEETING_FOR_USER) {
+        if (env->now >= c->new_user_at)
+            c->free_rounds = TRIES_MAX;
+        c->new_user_at = gn_time_add(env->now, NEW_USER_AFTER);
+    }
+    c->is_free = c->status.is_code || (demand == GN_MEETING_FOR_USER && c->free_rounds > 0);
 }
 
 /* ---- Rounds ---- */
 
 static bool is_exhausted(const struct gn_meeting_call *c)
 {
-    return c->has_record && c->tries >= TRIES_MAX;
+    return c->has_record && c->tries >= TRIES_MAX && !c->is_free;
 }
 
 static void pause_call(struct gn_meeting_call *c, gn_time_us pause)
@@ -165,6 +182,7 @@ static void start_round(struct gn_meeting_call *c)
     c->others.len = 0;
     c->writes = 0;
     c->rounds++;
+    c->free_rounds -= c->is_free && c->free_rounds > 0;
     note_call_step(c, GN_TRAVERSAL_MAINLINE_ASKED, NULL);
     /* A peer can be offline for days. A poll of the known storing nodes needs far fewer queries than a lookup. */
     if (c->is_absent) {
@@ -439,7 +457,8 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
     const bool must_wait = c->failures > 0 && c->has_record && gn_meeting_attempt_must_wait(&c->attempt);
     const bool is_new_day = c->mailbox_slot.target && c->mailbox_slot.day != c->env->wall / GN_MEETING_DAY_S;
 
-    settle_budget(c);
+    charge_call(c);
+    follow_demand(c);
     const bool may_send = is_wanted(c) && is_within_budget(c);
 
     if (c->state == PAUSED && may_send && (c->env->now >= c->next_at || is_new_day) && !must_wait)
@@ -472,9 +491,11 @@ bool gn_meeting_call_receive(struct gn_meeting_call *c, const uint8_t probe[GN_P
 void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search)
 {
     const gn_time_us idle = gn_time_sub(c->env->now, c->status.wanted_at);
+    const bool has_long_pause =
+        c->state == PAUSED && gn_time_sub(c->next_at, c->env->now) > round_pauses[GN_ARRAY_LEN(round_pauses) - 1U];
 
-    settle_budget(c);
-    if (idle >= FORGET_FAILURES && !is_exhausted(c)) {
+    follow_demand(c);
+    if ((idle >= FORGET_FAILURES || has_long_pause) && !is_exhausted(c)) {
         c->status.failure = NULL;
         c->status.is_blocked = false;
         restart_rounds(c);

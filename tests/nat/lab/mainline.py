@@ -113,7 +113,9 @@ def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
     old = os.environ.get("GN_OLD_PROGRAM")
 
     def run(case: str) -> str:
-        with Homes("portres/portres", pubs=1, nodes=24, ipv6=True, shares_store=False) as homes:
+        with Homes("portres/portres", pubs=1, nodes=24, ipv6=True) as homes:
+            # A libtorrent node has one store for both IP versions. Among millions of nodes, none is near a key in both.
+            ip(homes.lab, "inet", *(f"route replace blackhole {both[number % 2]}" for number, both in enumerate(homes.dht.addresses)))
             ipv6_host = "a" if "IPv6 sender" in case else "b"
             for host in ipv6_host, "pub1":
                 add_ipv6(homes.lab, host)
