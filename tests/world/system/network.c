@@ -11,7 +11,7 @@
 #define LAN_DELAY 200U
 #define INTERNET_HOPS 8U  /* A packet with a lower TTL leaves its router but does not reach another site. */
 #define QUEUE_MS 200U     /* The capacity of an uplink's queue, as the time that it takes to drain. */
-#define FLOWS_MAX 1024U   /* Sockets per router. A further socket replaces the one that has been idle the longest. */
+#define FLOWS_MAX 256U    /* Sockets per router. A further socket replaces the least valuable one. */
 #define RETIRED_MAX 1024U /* Addresses that are remembered after a machine or a site has lost them. */
 #define FIRST_OCTET 20U   /* Site N has the public IPv4 addresses (20 + N).generation.0.host. */
 #define ROUTER_HOST 1U
@@ -22,6 +22,7 @@ struct flow {
     struct gn_nat *nat;
     struct gn_nat_rules rules;
     gn_time_us sent_at;
+    gn_time_us assured_until; /* The end of the timeout after the latest inbound packet. */
 };
 
 struct site {
@@ -187,6 +188,13 @@ static struct gn_nat_remote remote_of(const struct gn_addr *addr)
     return (struct gn_nat_remote){.ip = ip, .port = addr->port};
 }
 
+/* Like Linux, a full router first drops the mappings that get no replies. */
+static bool is_replaced_before(const struct flow *a, const struct flow *b)
+{
+    const bool a_is_assured = a->assured_until > scheduler_now(), b_is_assured = b->assured_until > scheduler_now();
+    return a_is_assured == b_is_assured ? a->sent_at < b->sent_at : b_is_assured;
+}
+
 static struct flow *flow_of(unsigned site, const struct gn_addr *inside)
 {
     struct site *s = &network.sites[site];
@@ -201,7 +209,7 @@ static struct flow *flow_of(unsigned site, const struct gn_addr *inside)
     const bool is_full = s->flows_len == FLOWS_MAX;
     struct flow *f = &s->flows[is_full ? 0 : s->flows_len++];
     for (size_t i = 1; is_full && i < FLOWS_MAX; i++)
-        if (s->flows[i].sent_at < f->sent_at)
+        if (is_replaced_before(&s->flows[i], f))
             f = &s->flows[i];
     gn_nat_free(f->nat);
     *f = (struct flow){.inside = *inside,
@@ -246,6 +254,7 @@ static bool translate_inbound(struct packet *p)
         if (gn_nat_in(f->nat, remote_of(&p->from), is_own_port ? GN_NAT_PORT : p->to.port, &f->rules,
                       scheduler_now())) {
             p->to = f->inside;
+            f->assured_until = scheduler_now() + f->rules.timeout_us;
             return true;
         }
     }
