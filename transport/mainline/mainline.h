@@ -158,7 +158,7 @@ bool gn_mainline_is_scarce(struct gn_mainline_target *t);
 void gn_mainline_get(struct gn_mainline *m, struct gn_mainline_target *t, gn_time_us now);
 /* Checks `count` (1 to 4) of the item's four nearest storing nodes for a new version, in rotation. Each check is one
  * query, and a silent node is replaced with the next one. The poll performs a lookup instead if too few of the nodes
- * still respond, and at intervals that grow to 30 minutes. A missing item is not an error. The first poll of a node
+ * still respond, and at intervals that grow to one hour. A missing item is not an error. The first poll of a node
  * after a put reads the value back. */
 void gn_mainline_poll(struct gn_mainline *m, struct gn_mainline_target *t, unsigned count, gn_time_us now);
 

@@ -16,7 +16,7 @@
 #define FAILURE_BURST GN_SECONDS(200000U / FAILURE_BYTES_PER_S)
 
 /* A lookup that overlaps an outage can miss the nearest nodes, so polls repeat it soon at first. */
-static const gn_time_us refresh_after[] = {GN_SECONDS(20), GN_SECONDS(240), GN_SECONDS(1800)};
+static const gn_time_us refresh_after[] = {GN_SECONDS(20), GN_SECONDS(240), GN_SECONDS(3600)};
 
 static void end(struct gn_mainline_target *t, enum gn_err err)
 {

@@ -22,11 +22,10 @@
 #define TRIES_MAX 8U
 #define EXHAUSTED_PAUSE GN_MINUTES(120)
 #define CODE_LOOKUP_EVERY GN_SECONDS(4)
-/* The budget is 1.4 MB a day after a burst. Only the first rounds of a call may use the reserve, so that peers that
- * have long been unreachable do not delay a new call. */
-#define BUDGET_BYTES_PER_S 16U
-#define BUDGET_BURST GN_SECONDS(1000000U / BUDGET_BYTES_PER_S)
-#define BUDGET_RESERVE GN_SECONDS(500000U / BUDGET_BYTES_PER_S)
+/* The budget holds these numbers of bytes. Only the first rounds of a call may use the reserve, so that peers that have
+ * long been unreachable do not delay a new call. */
+#define BUDGET_BURST 700000U
+#define BUDGET_RESERVE 500000U
 #define RESERVE_ROUNDS 4U
 #define NEW_USER_AFTER GN_MINUTES(10)
 #define PROBE_BYTES (GN_PUNCH_BYTES + 28U) /* This includes the IPv4 and UDP headers. */
@@ -89,10 +88,18 @@ static void set_failure(struct gn_meeting_call *c, const char *why, bool is_bloc
 
 /* ---- The budget ---- */
 
+/* Returns the time in which the budget regains `bytes`. The items of a node in both DHTs leave less of 10 MB a day. */
+static gn_time_us refill_time(const struct gn_meeting_env *env, uint64_t bytes)
+{
+    const bool uses_both = env->endpoint.v4.family != GN_ADDR_NONE && env->endpoint.v6.family != GN_ADDR_NONE;
+
+    return GN_SECONDS(bytes) / (uses_both ? 8U : 16U);
+}
+
 static bool is_within_budget(const struct gn_meeting_call *c)
 {
     return c->is_free || gn_time_sub(c->env->budget_full_at, c->env->now) <=
-                             BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0);
+                             refill_time(c->env, BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0));
 }
 
 static void charge_call(struct gn_meeting_call *c)
@@ -100,7 +107,7 @@ static void charge_call(struct gn_meeting_call *c)
     struct gn_meeting_env *env = c->env;
     const uint64_t bytes = gn_mainline_take_bytes(c->record_slot.target) +
                            gn_mainline_take_bytes(c->mailbox_slot.target) + c->attempt.probes * PROBE_BYTES;
-    const gn_time_us cost = GN_SECONDS(bytes) / BUDGET_BYTES_PER_S;
+    const gn_time_us cost = refill_time(env, bytes);
 
     c->attempt.probes = 0;
     if (!c->is_free) {
@@ -208,7 +215,8 @@ static void restart_rounds(struct gn_meeting_call *c)
 
 void gn_meeting_call_restart(struct gn_meeting_call *c)
 {
-    c->env->budget_full_at = gn_time_min(c->env->budget_full_at, gn_time_add(c->env->now, BUDGET_BURST));
+    c->env->budget_full_at =
+        gn_time_min(c->env->budget_full_at, gn_time_add(c->env->now, refill_time(c->env, BUDGET_BURST)));
     c->rounds = c->tries = 0;
     restart_rounds(c);
 }

@@ -218,7 +218,7 @@ def clocks_on_different_days_still_meet():
 
 
 def an_idle_node_uses_under_10_mb_a_day():
-    """The start includes the two lookups and the put that an hour repeats. A day's mailbox needs 48 lookups, and its record 24."""
+    """The start includes the two lookups and the put that an hour repeats. Half as much again covers replaced nodes and midnight."""
     with Homes("portres", nodes=100, dead=40) as homes:
         packets = homes.capture("ra")
         public = bytes(map(int, homes.lab.address("a").split(".")))
