@@ -236,6 +236,7 @@ struct walk {
     size_t prefix_len; /* The walk ends at the first key that does not share this many leading bytes with `from`. */
     gn_space_visit_fn visit;
     void *data;
+    bool is_stopped; /* True after the visitor has stopped the walk. */
 };
 
 /* Finds the entry called `name` among the entries whose key hashes start with the GN_SPACE_NAMED_BYTES of `prefix`. */
@@ -258,11 +259,12 @@ static enum gn_err find_named_entry(const struct walk *w, struct gn_space_entry 
         rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
     }
     mdb_cursor_close(cursor);
-    return rc ? gn_lmdb_env_error(&w->s->db.env, rc, "reading") : err;
+    err = rc ? gn_lmdb_env_error(&w->s->db.env, rc, "reading") : err;
+    return err == GN_E_NOT_FOUND ? space_damaged(w->s, "an index") : err;
 }
 
-/* Reads the entry that a row holds or points to. Returns GN_E_NOT_FOUND if a row of the name index points to no entry,
- * or to an entry with a different name. Earlier releases left such rows behind when an entry was renamed. */
+/* Reads the entry that a row holds or points to. Returns GN_E_NOT_FOUND if a long row of the name index points to no
+ * entry, or to an entry with a different name. Earlier releases left such rows behind when an entry was renamed. */
 static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry *e, MDB_val key, MDB_val value)
 {
     const struct gn_slice name = gn_slice_of((const uint8_t *)key.mv_data + 4, key.mv_size - 4U);
@@ -278,7 +280,7 @@ static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry 
 }
 
 /* Iterates over an index and calls the visitor for each entry that the index points to. */
-static enum gn_err walk_index(const struct walk *w)
+static enum gn_err walk_index(struct walk *w)
 {
     struct gn_space_store *s = w->s;
     MDB_cursor *cursor = NULL;
@@ -295,10 +297,47 @@ static enum gn_err walk_index(const struct walk *w)
         err = follow_index_row(w, &e, key, place);
         s->db.env.is_damaged |= err == GN_E_NOT_FOUND; /* Damage may have changed the row, and hidden a key. */
         more = err == GN_E_NOT_FOUND || (!err && w->visit(w->data, &e));
+        w->is_stopped = !more;
         err = err == GN_E_NOT_FOUND ? GN_OK : err;
     }
     mdb_cursor_close(cursor);
     return err || rc == 0 || rc == MDB_NOTFOUND ? err : gn_lmdb_env_error(&s->db.env, rc, "reading");
+}
+
+/* Counts the ascending rows of the name index that share `prefix_len` bytes with the start of the walk. */
+static uint64_t count_names(const struct walk *w, size_t prefix_len)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_val key = gn_lmdb_env_val(w->from.bytes, prefix_len), previous = {0}, value;
+    uint64_t count = 0;
+    if (mdb_cursor_open(w->txn, w->s->db.env.tables[GN_SPACE_KEYS], &cursor) != 0)
+        return 0;
+    for (MDB_cursor_op op = prefix_len ? MDB_SET_RANGE : MDB_FIRST;
+         mdb_cursor_get(cursor, &key, &value, op) == 0 && key.mv_size >= prefix_len &&
+         memcmp(key.mv_data, w->from.bytes, prefix_len) == 0;
+         op = MDB_NEXT, previous = key)
+        count += op != MDB_NEXT || mdb_cmp(w->txn, mdb_cursor_dbi(cursor), &previous, &key) < 0;
+    mdb_cursor_close(cursor);
+    return count;
+}
+
+/* A damaged page can hide rows without an error. Entries can share a name, so only the count of the entire table proves
+ * the damage. */
+static enum gn_err check_name_count(const struct walk *w, uint32_t space)
+{
+    struct gn_set_sum sums[16] = {0};
+    uint64_t entries = 0;
+    MDB_stat st;
+    enum gn_err err = gn_lmdb_env_check_tables(&w->s->db.env, w->txn);
+    if (!err)
+        err = gn_lmdb_sums_read(&w->s->db.sums, w->txn, sums, space, 0, 0);
+    for (size_t i = 0; i < GN_ARRAY_LEN(sums); i++)
+        entries += sums[i].count;
+    if (err || count_names(w, 4) == entries)
+        return err;
+    return mdb_stat(w->txn, w->s->db.env.tables[GN_SPACE_KEYS], &st) == 0 && count_names(w, 0) == st.ms_entries
+               ? GN_OK
+               : space_damaged(w->s, "an index");
 }
 
 enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct gn_slice prefix, struct gn_slice after,
@@ -319,7 +358,8 @@ enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct 
         w.from = space_key_of(space, after.data, after.len < GN_SPACE_KEY_MAX ? after.len : GN_SPACE_KEY_MAX);
         w.from.bytes[w.from.len++] = 0; /* Appending a zero byte gives the smallest key greater than `after`. */
     }
-    return walk_index(&w);
+    err = walk_index(&w);
+    return err || w.is_stopped || prefix.len > 0 ? err : check_name_count(&w, space);
 }
 
 enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,

@@ -440,6 +440,22 @@ static bool load_node(const struct check *c, struct node_head *out, const uint8_
     return out->key_len <= KEY_MAX;
 }
 
+/* The nodes fill a page from its upper bound to its end, so either bound can be derived from the other bound. */
+static void correct_bounds(const struct check *c, uint8_t *page, bool leaf)
+{
+    const struct page_head head = load_page_head(c, page);
+    size_t start = (size_t)c->page_size, sum = 0;
+    for (size_t i = 0, end = page_head_len(c) + 2U; end <= start; i++, end += 2U) {
+        const size_t at = node_at(c, page, i);
+        if (at < end || at + sizeof(struct node_head) > c->page_size)
+            return;
+        start = at < start ? at : start;
+        sum += node_len(c, page, at, leaf);
+        if (start + sum == c->page_size && (start == head.upper || end == head.lower))
+            memcpy(page + c->word + 4U, (uint16_t[]){(uint16_t)end, (uint16_t)start}, 2U * sizeof(uint16_t));
+    }
+}
+
 /* Visits the readable rows under the page `number`, which is at `level` in a tree of `depth` levels. */
 static enum gn_err salvage_page(struct check *c, uint64_t number, size_t level, size_t depth)
 {
@@ -450,7 +466,10 @@ static enum gn_err salvage_page(struct check *c, uint64_t number, size_t level, 
     if (!page)
         return GN_E_NO_MEMORY;
     memset(page, 0, page_head_len(c)); /* A page that cannot be claimed then has no nodes. */
-    enum gn_err e = tolerate(c, read_page(c, page, &keys, number, level + 1U == depth));
+    enum gn_err e = read_page(c, page, &keys, number, level + 1U == depth);
+    if (e == GN_E_CORRUPT && load_page_head(c, page).number == number)
+        correct_bounds(c, page, level + 1U == depth);
+    e = tolerate(c, e);
     const struct page_head head = load_page_head(c, page);
     const bool leaf = head.flags == PAGE_LEAF || (head.flags != PAGE_BRANCH && level + 1U == depth);
     const size_t end = head.lower < c->page_size ? head.lower : (size_t)c->page_size;

@@ -65,6 +65,8 @@ static enum gn_err code_of(int rc)
     case MDB_VERSION_MISMATCH:
     case MDB_BAD_VALSIZE:
     case MDB_BAD_DBI:
+    case MDB_CURSOR_FULL:
+    case MDB_PAGE_FULL:
         return GN_E_CORRUPT;
     case MDB_PANIC:
     case EIO:
@@ -78,7 +80,8 @@ static enum gn_err code_of(int rc)
 
 enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what)
 {
-    enum gn_err e = code_of(rc);
+    /* Only damage makes a read transaction fail. */
+    enum gn_err e = rc == MDB_BAD_TXN && env->read_live && !env->write ? GN_E_CORRUPT : code_of(rc);
     env->is_damaged |= e == GN_E_CORRUPT;
     if (rc == MDB_MAP_FULL && !env->disk_full && env->map_bytes < env->limit)
         (void)snprintf(env->why, sizeof env->why,
@@ -663,8 +666,24 @@ enum gn_err gn_lmdb_env_begin_replay(struct gn_lmdb_env *env)
     return gn_lmdb_env_error(env, rc, "replaying the log");
 }
 
+enum gn_err gn_lmdb_env_check_tables(struct gn_lmdb_env *env, MDB_txn *txn)
+{
+    MDB_dbi list = 0;
+    int rc = mdb_dbi_open(txn, NULL, 0, &list);
+    for (unsigned i = 0; rc == 0 && i < env->schema->tables_len; i++) {
+        MDB_val name = gn_lmdb_env_val(env->schema->tables[i], strlen(env->schema->tables[i])), table;
+        rc = mdb_get(txn, list, &name, &table);
+    }
+    return rc == MDB_NOTFOUND ? gn_lmdb_env_damaged(env, "the list of tables") : gn_lmdb_env_error(env, rc, "reading");
+}
+
 enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
 {
+    /* A commit would replace the older header, which may have the last intact list. */
+    if (env->write && gn_lmdb_env_check_tables(env, env->write) == GN_E_CORRUPT) {
+        gn_lmdb_env_abort(env);
+        return GN_E_CORRUPT;
+    }
     MDB_txn *txn = env->write;
     env->write = NULL;
     if (!txn)

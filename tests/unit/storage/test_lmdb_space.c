@@ -260,12 +260,12 @@ static void swap_names(const char *old, const char *now)
     assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn) | mdb_dbi_open(txn, "keys", 0, &keys), 0);
     memcpy(name + 4, now, strlen(now));
     assert_int_equal(mdb_get(txn, keys, &key, &place), 0);
-    uint8_t where[GN_SPACE_PLACE];
-    memcpy(where, place.mv_data, place.mv_size);
+    char text[16];
+    struct gn_space_entry renamed = entry_of(1, 1, text); /* Those versions stored the entire place. */
     assert_int_equal(mdb_del(txn, keys, &key, NULL), 0);
     memcpy(name + 4, old, strlen(old));
     key.mv_size = 4U + strlen(old);
-    place = (MDB_val){.mv_data = where, .mv_size = place.mv_size};
+    place = (MDB_val){.mv_data = renamed.place, .mv_size = GN_SPACE_PLACE};
     assert_int_equal(mdb_put(txn, keys, &key, &place, 0) | mdb_txn_commit(txn), 0);
     mdb_env_close(env);
     open_store(0);

@@ -1,5 +1,6 @@
 /* tests/unit/storage/test_space_repair.c - the repair of the store of spaces after damage to its files. */
 #include <errno.h>
+#include <fcntl.h>
 
 #include "base/os_file.h"
 #include "storage/spaces/lmdb_aux.h"
@@ -208,6 +209,42 @@ static void one_changed_bit_in_an_entry_or_a_header_loses_nothing(void **state)
     assert_int_equal(count_lost_keys(), 0);
 }
 
+static void a_changed_bound_of_a_page_loses_nothing(void **state)
+{
+    const size_t value_at = (size_t)(find_in_database("value-050") - database.bytes);
+    uint8_t *bounds = database.bytes + value_at - value_at % (size_t)sysconf(_SC_PAGESIZE) + sizeof(size_t) + 4U;
+    (void)state;
+    for (unsigned bit = 0; bit < 32; bit++) {
+        bounds[bit / 8U] ^= (uint8_t)(1U << bit % 8U);
+        assert_true(count_lost_keys() == 0 && repaired);
+        bounds[bit / 8U] ^= (uint8_t)(1U << bit % 8U);
+    }
+}
+
+/* Each page in turn loses its last row while the store is open. */
+static void a_listing_of_all_keys_is_complete_or_fails(void **state)
+{
+    const off_t page = sysconf(_SC_PAGESIZE);
+    char path[512];
+    uint16_t head[2]; /* The flags and the lower bound. */
+    unsigned failures = 0;
+    (void)state;
+    assert_int_equal(open_store(), GN_OK);
+    const int fd = open(temp_dir_join(&dir, path, "data.mdb"), O_RDWR | O_CLOEXEC);
+    for (off_t at = 2 * page + (off_t)sizeof(size_t) + 2; pread(fd, head, sizeof head, at) > 0; at += page) {
+        struct gn_set_sum listed = {0};
+        if (head[0] != 2 || head[1] < 40)
+            continue;
+        assert_true(pwrite(fd, (uint16_t[]){head[0], (uint16_t)(head[1] - 2U)}, sizeof head, at) > 0);
+        const enum gn_err err = gn_lmdb_space_list(s, SPACE, gn_slice_str(""), gn_slice_str(""), add_to_sum, &listed);
+        assert_true(err == GN_E_CORRUPT || listed.count == KEYS);
+        failures += err != GN_OK;
+        assert_true(pwrite(fd, head, sizeof head, at) > 0);
+    }
+    assert_true(close(fd) == 0 && failures >= 3);
+    gn_lmdb_space_close(s);
+}
+
 static void a_damaged_or_blank_last_record_is_a_marked_loss(void **state)
 {
     uint8_t *last = log_file.bytes + LOGGED_KEYS * GN_WAL_BLOCK;
@@ -265,6 +302,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_blank_page_loses_only_its_own_rows, setup, teardown),
         cmocka_unit_test_setup_teardown(the_intact_records_of_a_damaged_log_are_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(one_changed_bit_in_an_entry_or_a_header_loses_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_changed_bound_of_a_page_loses_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_listing_of_all_keys_is_complete_or_fails, setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_or_blank_last_record_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_blank_missing_or_later_log_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_of_format_4_is_replayed, setup, teardown),
