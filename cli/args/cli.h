@@ -54,6 +54,7 @@ struct gn_cli {
     size_t given_len;
     char paths[4 * PATH_MAX]; /* Storage for option values whose leading tilde was expanded. */
     size_t paths_len;
+    char **argv; /* The complete command line. */
     char **args;
     int args_len;
     struct gn_rpc_client *client; /* The connection to the node. gn_cli_request opens it on first use. */

@@ -294,7 +294,7 @@ static void reserve_standard_streams(void)
 
 int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, const char *commit)
 {
-    struct gn_cli cli = {.commands = commands, .commit = commit};
+    struct gn_cli cli = {.commands = commands, .commit = commit, .argv = argv};
     bool help = false;
     int words = 0;
     char version[] = "version";

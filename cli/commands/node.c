@@ -63,13 +63,14 @@ static int cmd_run(struct gn_cli *cli)
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
     int code = GN_EXIT_DONE;
-    gn_cli_crash_watch(cli->data_dir);
+    gn_cli_crash_watch(cli->data_dir, cli->argv);
     for (struct gn_daemon_restart restart = {.is_requested = true}; restart.is_requested && !code;) {
         code = gn_cli_load_config(cli, &s.config);
         if (!code && gn_cli_value(cli, "save"))
             code = gn_cli_run_save_prepare(cli, &s.config);
         if (!code)
-            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir, &(struct gn_daemon_started){on_started, &s}));
+            code = exit_of_run(gn_run(&restart, &s.config, cli->data_dir,
+                                      &(struct gn_daemon_started){on_started, &s, gn_cli_crash_unwatch}));
         code = code ? code : s.save_code;
         gn_config_fini(&s.config);
     }

@@ -223,6 +223,7 @@ static void stop_daemon(void *data)
 {
     struct gn_daemon *d = data;
     d->restarts = false;
+    d->started->stopping();
     if (d->node->draining)
         return;
     notify_manager(d, "STOPPING=1");

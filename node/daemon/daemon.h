@@ -16,6 +16,7 @@ struct gn_daemon_restart {
 struct gn_daemon_started {
     bool (*call)(void *data);
     void *data;
+    void (*stopping)(void); /* Runs when the node is asked to stop. */
 };
 
 /* Runs a node until it receives a signal or a stop request. Prints the `ready` line to stdout once the node has

@@ -417,7 +417,7 @@ def warnings_name_held_deletions_a_stuck_folder_and_each_file_once():
 
 
 @extended
-def a_crash_names_the_damaged_database_and_a_restart_repairs_it():
+def a_node_restarts_and_repairs_a_database_that_has_crashed_it():
     with Swarm() as swarm:
         a, = start(swarm)
         (a.root / "x").write_text("1")
@@ -425,11 +425,8 @@ def a_crash_names_the_damaged_database_and_a_restart_repairs_it():
         database = pathlib.Path(a.node.dir, "folders", a.id, "data.mdb")
         os.truncate(database, 2 * os.sysconf("SC_PAGESIZE"))  # Only the headers remain, so the next read causes SIGBUS.
         (a.root / "y").write_text("2")
-        wait_for("the crash", lambda: a.node.process.poll() is not None)
-        log = a.node.tail()
-        check(f"{database} is damaged" in log and "A restart repairs" in log and "spaces/data.mdb" not in log, log)
-        a.node.kill()
-        a.node.start().wait_ready()
+        wait_for("the restart", lambda: "folder.repair" in a.node.tail())
+        check(a.node.process.poll() is None, a.node.tail())
         wait_for("the repair", lambda: a.reach("alone")["files"] == 2)
 
 
@@ -465,6 +462,6 @@ if __name__ == "__main__":
         the_last_copy_of_a_received_file_is_not_dropped_silently,
         two_members_cannot_both_deselect_a_file_without_a_warning,
         warnings_name_held_deletions_a_stuck_folder_and_each_file_once,
-        a_crash_names_the_damaged_database_and_a_restart_repairs_it,
+        a_node_restarts_and_repairs_a_database_that_has_crashed_it,
         members_have_names_and_disappear_when_they_leave,
     )
