@@ -27,6 +27,7 @@ struct gn_folders_driver {
     const struct gn_alloc *alloc;
     struct gn_folder_engine *engine;
     struct gn_lmdb_folder *db;
+    bool expects_loss;
     struct gn_list *out;
     bool lost_message;
     struct gn_list backlog; /* Changes of the index that the engine has not accepted yet. */
@@ -501,7 +502,7 @@ gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)
 void gn_folders_driver_status(const struct gn_folders_driver *d, struct gn_folder_status *out)
 {
     gn_folder_engine_status(d->engine, out);
-    out->was_repaired = gn_lmdb_folder_was_repaired(d->db);
+    out->was_repaired = !d->expects_loss && gn_lmdb_folder_was_repaired(d->db);
     if (d->backlog_err) {
         out->state = GN_FOLDER_BLOCKED;
         out->reason = "cannot store the changes of other members in the data folder";
@@ -535,6 +536,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     d->alloc = config->alloc;
     d->commands_due = GN_TIME_NEVER;
     d->disk.guard = config->guard;
+    d->expects_loss = config->expects_loss;
     gn_list_init(&d->backlog);
     struct gn_folder_config engine = {.alloc = config->alloc,
                                       .disk = gn_folders_disk_init(&d->disk, config->root, watch, cancel),

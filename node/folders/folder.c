@@ -895,6 +895,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         .folder = f->id,
         .member = *gn_host_id(env->host),
         .writable = view->can_write,
+        .expects_loss = f->is_new,
         .trash_age_s = f->settings.trash_age_s,
         .trash_size = f->settings.trash_size,
         .only = gn_slice_of(f->worker_settings.only, f->worker_settings.only_len),

@@ -790,12 +790,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
     else if (e->failure != GN_OK)
         set_state(out, GN_FOLDER_BLOCKED, "the folder's database or marker cannot be read or written", e->failure);
     else if (e->loaded && awaits_first_sync(e))
-        set_state(
-            out, GN_FOLDER_SYNCING,
-            meta->rebuild
-                ? "the folder's database was damaged or lost, and is waiting for its first sync with another member"
-                : "the folder is waiting for its first sync with another member",
-            GN_OK);
+        set_state(out, GN_FOLDER_SYNCING, "the folder is waiting for its first sync with another member", GN_OK);
     else if (e->rules.state == GN_FOLDER_RULES_UNREADABLE)
         set_state(out, GN_FOLDER_PAUSED, e->rules.refusal, e->rules.error);
     else if (e->rules.state == GN_FOLDER_RULES_EXPECTED && e->rules.expected_failed)
