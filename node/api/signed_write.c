@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/backup/settle.h"
 #include "overlay/kad/table.h"
 
 struct gn_mutable_writing {
@@ -179,12 +180,14 @@ static void write_now(struct gn_api_op *op)
     }
     uint8_t *bytes = malloc(GN_RECORD_BYTES_MAX);
     size_t len = 0;
+    const uint64_t lowest = gn_backup_lowest_version(op->node->store);
+    const uint64_t seq = s->current < lowest ? lowest : s->current + 1;
     /* Some nodes may have stored the first attempt, so a second attempt sends an identical record. */
-    const bool repeats = s->cas_refused && s->result.seq == s->current + 1;
+    const bool repeats = s->cas_refused && s->result.seq == seq;
     struct gn_record r = {.kind = GN_RECORD_MUTABLE,
                           .owner = *gn_host_id(op->node->host),
                           .salt = gn_slice_of(s->w.salt, s->w.salt_len),
-                          .seq = s->current + 1,
+                          .seq = seq,
                           .expiry = repeats ? s->result.expires : gn_host_wall(op->node->host) + s->w.ttl_s,
                           .flags = s->w.tombstone ? GN_RECORD_TOMBSTONE : 0,
                           .value = s->w.value};

@@ -23,6 +23,8 @@
 #include "storage/store/lmdb_store.h"
 
 #define ENTRIES_AT_ONCE 128U
+#define LOWEST_VERSION "lowest-version" /* The name of a value in the store, which is one u64. */
+#define VERSION_STEP_MIN (UINT64_C(1) << 32U)
 
 /* A number of files that share a problem, with the path of the first file. */
 struct tally {
@@ -166,6 +168,22 @@ static enum gn_err end_invitations(const struct settling *s)
     return err;
 }
 
+uint64_t gn_backup_lowest_version(struct gn_store *store)
+{
+    struct gn_slice stored;
+    return gn_store_meta_get(store, &stored, LOWEST_VERSION) == GN_OK && stored.len == 8U ? gn_load_u64(stored.data)
+                                                                                          : 0;
+}
+
+/* The time in microseconds orders two restores of one backup. The minimum step covers a clock that is not set. */
+enum gn_err gn_backup_raise_lowest_version(struct gn_store *store)
+{
+    uint8_t bytes[8];
+    const uint64_t now_us = gn_os_clock_wall_ms() * 1000U, before = gn_backup_lowest_version(store);
+    gn_store_u64(bytes, now_us > before ? gn_time_max(now_us, VERSION_STEP_MIN) : before + VERSION_STEP_MIN);
+    return gn_store_meta_put(store, LOWEST_VERSION, gn_slice_of(bytes, sizeof bytes));
+}
+
 static enum gn_err settle_files(struct settling *s, char why[GN_LMDB_STORE_WHY_MAX],
                                 const struct gn_lmdb_store_options *options)
 {
@@ -178,6 +196,8 @@ static enum gn_err settle_files(struct settling *s, char why[GN_LMDB_STORE_WHY_M
         err = gn_lmdb_store_open(&s->env.store, why, gn_alloc_default(), options);
     if (!err)
         err = end_invitations(s);
+    if (!err)
+        err = gn_backup_raise_lowest_version(s->env.store);
     if (!err)
         err = settle_entries(s);
     if (!err)

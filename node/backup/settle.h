@@ -2,6 +2,8 @@
 #ifndef GN_NODE_BACKUP_SETTLE_H
 #define GN_NODE_BACKUP_SETTLE_H
 
+#include <stdint.h>
+
 #include "base/err.h"
 #include "node/backup/notice.h"
 
@@ -9,5 +11,12 @@
  * outside the data folder that the node depends on. A database that cannot be read is only reported, because the rest
  * of the backup is still useful. Returns the other errors of the databases. */
 GN_MUST_CHECK enum gn_err gn_backup_settle(const char *data_folder, const struct gn_backup_notices *notices);
+
+struct gn_store;
+/* Returns the lowest version for a write of the node's mutable records, or 0 if the node was never restored. That
+ * version exceeds the versions that the node has published since its backup. */
+uint64_t gn_backup_lowest_version(struct gn_store *store);
+/* Raises that version in a restored store. gn_backup_settle includes this step. Returns an error of the store. */
+GN_MUST_CHECK enum gn_err gn_backup_raise_lowest_version(struct gn_store *store);
 
 #endif

@@ -155,7 +155,10 @@ def check_complete(original, restored):
         copy = pathlib.Path(restored, name)
         check(copy.exists(), f"{name} is neither backed up nor listed as disposable in node/system/layout.c")
         if path.name == "data.mdb":
-            check(tables(path.parent) == tables(copy.parent) != {}, f"the tables of {name} differ")
+            expected = tables(path.parent)
+            if name.parts[0] == "store":
+                expected[b"meta"] += 1  # The restore adds the lowest version of own keys.
+            check(expected == tables(copy.parent) != {}, f"the tables of {name} differ")
         else:
             check(path.read_bytes() == copy.read_bytes(), f"{name} differs")
 

@@ -5,6 +5,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "node/backup/settle.h"
+#include "storage/store/lmdb_store.h"
+#include "storage/store/store.h"
 #include "tests/world/system/interfaces.h"
 #include "tests/world/system/mainline.h"
 #include "tests/world/system/volume.h"
@@ -223,6 +226,17 @@ static void run_backup(struct action *a)
     client_send(&(struct call){.node = a->args[0], .on_done = on_backup}, "POST /v1/backup");
 }
 
+static void raise_own_versions(unsigned node)
+{
+    char path[DISK_PATH_MAX], why[GN_LMDB_STORE_WHY_MAX];
+    struct gn_store *store = NULL;
+    nodes_path(path, node, "data/store");
+    if (gn_lmdb_store_open(&store, why, gn_alloc_default(), &(struct gn_lmdb_store_options){.path = path}) ||
+        gn_backup_raise_lowest_version(store))
+        world_fail("start", "cannot write to the restored store of node %u", node);
+    gn_store_close(store);
+}
+
 bool faults_restore(unsigned node, unsigned from)
 {
     char folder[DISK_PATH_MAX];
@@ -234,6 +248,7 @@ bool faults_restore(unsigned node, unsigned from)
     nodes_path(folder, node, "data");
     disk_remove_tree(folder);
     copy_backup(node, "data", from, "saved", "saved");
+    raise_own_versions(node);
     for (const struct users *const *u = faults.users; *u; u++)
         if ((*u)->node_restored)
             (*u)->node_restored(node, faults.backup_at[node]);

@@ -15,7 +15,7 @@ struct pending_put {
 };
 
 static struct own_key own_keys[MACHINES_MAX][RECORDS_MAX];
-static bool restored[MACHINES_MAX], any_restored;
+static bool any_restored;
 
 static void on_stored(void *context, const struct response *r)
 {
@@ -103,7 +103,7 @@ static bool has_acknowledged_value(const struct response *r, const struct own_ke
 /* A network without a server has no DHT that could store the keys. */
 static bool check_own_keys(struct problem *out, unsigned owner, unsigned reader)
 {
-    for (unsigned i = 0; i < RECORDS_MAX && !restored[owner] && nodes_server() != SERVER_NONE; i++) {
+    for (unsigned i = 0; i < RECORDS_MAX && nodes_server() != SERVER_NONE; i++) {
         const struct own_key *key = &own_keys[owner][i];
         if (key->acknowledged == 0 ||
             has_acknowledged_value(client_wait(&(struct call){.node = reader}, "GET /v1/kv/%s/k%u", nodes_id(owner), i),
@@ -161,7 +161,8 @@ static bool check_network(struct problem *out)
 static void forget_own_keys(unsigned node, gn_time_us backup_at)
 {
     (void)backup_at;
-    restored[node] = true;
+    for (unsigned i = 0; i < RECORDS_MAX; i++)
+        own_keys[node][i].acknowledged = 0;
     any_restored = true;
 }
 

@@ -123,7 +123,6 @@ struct owner {
     unsigned node, revisions;
     unsigned acknowledged[OWN_KEYS_MAX]; /* The latest revision that has written or deleted the key, or 0. */
     unsigned deleted_by[OWN_KEYS_MAX];   /* The latest revision that has tried to delete the key, or 0. */
-    bool is_restored;
 };
 
 static struct owner owners[MACHINES_MAX];
@@ -197,7 +196,7 @@ static void read_key(struct item *item)
 static void run_reread(struct action *a)
 {
     struct owner *o = &owners[a->args[0]];
-    if (o->revisions == 0 || o->is_restored || !nodes_is_up(o->node) || !faults_await_calm(STALE_TIME))
+    if (o->revisions == 0 || !nodes_is_up(o->node) || !faults_await_calm(STALE_TIME))
         return;
     revision.owner = o;
     revision.reads = revision.stale = 0;
@@ -210,7 +209,7 @@ static void run_reread(struct action *a)
 static void forget_revisions(unsigned node, gn_time_us backup_at)
 {
     (void)backup_at;
-    owners[node].is_restored = true;
+    memset(owners[node].acknowledged, 0, sizeof owners[node].acknowledged);
 }
 
 static const struct verb verbs[] = {
