@@ -9,6 +9,7 @@
 #include "cli/commands/own_keys.h"
 #include "cli/commands/value.h"
 #include "node/spaces/cipher.h"
+#include "overlay/spaces/ticket.h"
 #include "rpc/api/kv_batch.h"
 #include "rpc/json/kv_file.h"
 
@@ -27,7 +28,8 @@ struct import {
     const char *file; /* The name of the input file as it appears in messages. */
     gn_cli_kv_target_fn target_of;
     struct gn_rpc_target space;
-    bool is_replicated;
+    bool is_replicated, is_sealed, has_cipher;
+    struct gn_cipher cipher;
     struct limits limits;
     uint64_t ttl_s; /* Time to live in seconds from the option --ttl, or 0 if the option is absent. */
     struct gn_kv_file_item *items;
@@ -57,9 +59,9 @@ static int inspect_space(struct import *im)
         if (strcmp(gn_cli_text(space, "id"), wanted) != 0)
             continue;
         im->is_replicated = true;
-        im->limits = json_is_true(json_object_get(space, "sealed"))
-                         ? (struct limits){GN_CIPHER_NAME_MAX, GN_CIPHER_VALUE_MAX, GN_API_KV_TTL_MAX_S}
-                         : (struct limits){GN_KV_ENTRY_KEY_MAX, GN_KV_ENTRY_VALUE_MAX, GN_API_KV_TTL_MAX_S};
+        im->is_sealed = json_is_true(json_object_get(space, "sealed"));
+        im->limits = im->is_sealed ? (struct limits){GN_CIPHER_NAME_MAX, GN_CIPHER_VALUE_MAX, GN_API_KV_TTL_MAX_S}
+                                   : (struct limits){GN_KV_ENTRY_KEY_MAX, GN_KV_ENTRY_VALUE_MAX, GN_API_KV_TTL_MAX_S};
     }
     json_decref(answer);
     return code;
@@ -110,6 +112,41 @@ static bool check_item(const struct import *im, struct gn_kv_file *f, const stru
     return false;
 }
 
+/* Gets the encryption key of the space from a read ticket. */
+static int load_cipher(struct import *im)
+{
+    char target[GN_ID_TEXT_LEN + 32U];
+    struct gn_kv_ticket ticket;
+    json_t *answer = NULL;
+    (void)snprintf(target, sizeof target, "/v1/spaces/%.52s/tickets", strrchr(im->space.text, '/') + 1);
+    const int code = gn_cli_post(im->cli, &(struct gn_rpc_request){.target = target}, GN_CLI_LOOKUP_TIMEOUT,
+                                 json_pack("{ss}", "right", "read"), &answer);
+    const char *text = gn_cli_text(answer, "ticket");
+    im->has_cipher = !code && gn_kv_ticket_parse(&ticket, text, strlen(text)) == GN_OK;
+    if (im->has_cipher)
+        gn_cipher_init(&im->cipher, &ticket.space, ticket.seal_key);
+    gn_kv_ticket_wipe(&ticket);
+    json_decref(answer);
+    return code;
+}
+
+/* Decrypts `item` in the text of `f`, where the shorter plaintext fits. Sets f->problem if it returns false. */
+static bool decrypt_item(const struct import *im, struct gn_kv_file *f, struct gn_kv_file_item *item)
+{
+    uint8_t name_bytes[GN_KV_ENTRY_KEY_MAX], value_bytes[GN_KV_ENTRY_VALUE_MAX];
+    struct gn_slice name, value;
+    if (!im->has_cipher || gn_cipher_show_name(&im->cipher, name_bytes, &name, item->key) ||
+        gn_cipher_show_value(&im->cipher, value_bytes, &value, item->key, item->value)) {
+        (void)snprintf(f->problem, sizeof f->problem,
+                       "cannot decrypt the line: expected an intact entry of this space");
+        return false;
+    }
+    uint8_t *to = f->end - (f->end - item->key.data);
+    item->key = gn_slice_of(memcpy(to, name.data, name.len), name.len);
+    item->value = gn_slice_of(memcpy(to + name.len, value.data, value.len), value.len);
+    return true;
+}
+
 static bool add_item(struct import *im, const struct gn_kv_file_item *item)
 {
     if (GN_ARRAY_RESERVE(NULL, &im->items, &im->cap, im->len + 1U, 1024U, SIZE_MAX))
@@ -134,7 +171,10 @@ static int parse_file(struct import *im, struct gn_kv_file *f)
     size_t expired = 0, warnings = 0;
     char position[40];
     for (enum gn_err err; (err = gn_kv_file_next(f, &item)) != GN_E_NOT_FOUND;) {
-        if (err || !check_item(im, f, &item))
+        const int code = !err && item.is_sealed && !im->has_cipher ? load_cipher(im) : GN_EXIT_DONE;
+        if (code)
+            return code;
+        if (err || (item.is_sealed && !decrypt_item(im, f, &item)) || !check_item(im, f, &item))
             return gn_cli_fail(GN_EXIT_USAGE, "%s:%s: %s. No keys were stored", im->file, position_of(position, &item),
                                f->problem);
         if (item.warning && warnings++ < WARNINGS_SHOWN)
@@ -360,11 +400,14 @@ int gn_cli_kv_import(struct gn_cli *cli, const char *path, gn_cli_kv_target_fn t
     if (!code)
         code = inspect_space(&im);
     if (!code)
-        code = parse_file(&im, &(struct gn_kv_file){.at = text, .end = text + len, .mode = mode_of(cli)});
+        code = parse_file(
+            &im,
+            &(struct gn_kv_file){.at = text, .end = text + len, .mode = mode_of(cli), .accepts_sealed = im.is_sealed});
     if (!code) {
         drop_repeated_keys(&im);
         code = store_all(&im);
     }
+    gn_cipher_wipe(&im.cipher);
     free(im.items);
     free(text);
     return code;

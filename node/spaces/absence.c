@@ -156,6 +156,8 @@ static void start_grace_if_away(struct gn_replica *r)
 {
     const struct gn_replica_absence *a = gn_replica_absence(r);
     const gn_wall_s now = gn_os_clock_wall(), away_from = a->synced_at + LONG_ABSENCE_S;
+    if (a->grace_ends > now + GRACE_S + MARGIN_S) /* A wrong clock has started that period. */
+        set_grace_end(r, 0);
     if (a->synced_at > 0 && now > away_from && a->grace_ends <= away_from && !gn_replica_losers(r)->is_reserved)
         set_grace_end(r, now + GRACE_S);
 }

@@ -129,3 +129,18 @@ enum gn_err gn_conflicts_keep(struct gn_replica *replica, const struct gn_kv_ent
         err = gn_spaces_store_renumber(store, &winner, losers->number);
     return gn_spaces_store_fail_on(store, err);
 }
+
+enum gn_err gn_conflicts_reveal(struct gn_replica *replica)
+{
+    struct gn_spaces_store *store = gn_replica_store(replica);
+    const uint64_t lost = gn_spaces_store_lost(store);
+    enum gn_err err = GN_OK;
+    while (!err && gn_spaces_store_lost(store) == lost) {
+        err = gn_replica_reserve_urgent(replica);
+        if (!err)
+            err = gn_losers_reveal_next(gn_replica_losers(replica));
+    }
+    if (gn_spaces_store_fail_on(store, err == GN_E_NOT_FOUND ? GN_OK : err) == GN_OK)
+        (void)gn_spaces_store_commit(store);
+    return gn_spaces_store_lost(store) == lost ? GN_OK : gn_spaces_store_why_lost(store);
+}

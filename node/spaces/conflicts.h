@@ -17,5 +17,7 @@ GN_MUST_CHECK enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_
 /* Finishes `call` with a struct gn_api_kv_dismissed when the change is on disk, or fails it with GN_E_NOT_FOUND. */
 GN_MUST_CHECK enum gn_err gn_conflicts_dismiss(struct gn_api_call *call, struct gn_replica *replica,
                                                const struct gn_api_kv_dismiss *req);
+/* Gives plaintext names to the conflicts that the replica has kept while it was storage-only, and commits them. */
+GN_MUST_CHECK enum gn_err gn_conflicts_reveal(struct gn_replica *replica);
 
 #endif

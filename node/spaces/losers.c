@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
@@ -10,6 +11,7 @@
 
 /* The key of a record is: name | 0 u8 | id u64. A name contains no NUL, so the records sort by name. */
 #define SUFFIX 9U
+#define OPAQUE_PREFIX "sealed:"
 #define WARN_INTERVAL GN_MINUTES(1)
 #define CLOCK_LEAD_MAX_S (UINT64_C(100) * 365U * 86400U) /* A machine without a clock starts in 1970. */
 #define RECORD_KEY_MAX (GN_KV_ENTRY_KEY_MAX + SUFFIX)
@@ -47,12 +49,18 @@ static bool is_listable(struct gn_slice name)
     return name.len > 0 && name.len <= GN_KV_ENTRY_KEY_MAX && gn_utf8_is_text(name.data, name.len);
 }
 
-/* Returns the plaintext name of an entry's key, which is empty if it cannot be decrypted. The name is a copy. */
+/* Returns the plaintext name of an entry's key, which is empty if it cannot be decrypted. A storage-only replica uses
+ * an opaque name with the key's IV. The name is a copy. */
 static struct gn_slice name_of(const struct gn_losers *l, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice key)
 {
     struct gn_slice name = gn_slice_of(out, key.len);
     if (l->ticket->seal == GN_KV_SEAL_OPEN)
         return gn_cipher_show_name(l->cipher, out, &name, key) ? gn_slice_of(out, 0) : name;
+    if (l->ticket->seal == GN_KV_SEAL_CLOSED && key.len >= GN_CIPHER_NONCE) {
+        memcpy(out, OPAQUE_PREFIX, sizeof OPAQUE_PREFIX);
+        gn_base64_encode((char *)out + strlen(OPAQUE_PREFIX), gn_slice_of(key.data, GN_CIPHER_NONCE));
+        return gn_slice_str((const char *)out);
+    }
     memcpy(out, key.data, key.len);
     return name;
 }
@@ -249,11 +257,6 @@ static bool have_equal_values(const struct gn_losers *l, const struct gn_kv_entr
     return equal;
 }
 
-static bool keeps_losers(const struct gn_losers *l)
-{
-    return !l->is_reserved && l->ticket->seal != GN_KV_SEAL_CLOSED;
-}
-
 static bool have_different_effects(const struct gn_losers *l, const struct gn_kv_entry *loser,
                                    const struct gn_kv_entry *winner)
 {
@@ -264,7 +267,7 @@ static bool have_different_effects(const struct gn_losers *l, const struct gn_kv
 /* An uncertain order is left to the replicas that have stored the loser, because duplicates often arrive late. */
 bool gn_losers_is_conflict(const struct gn_losers *l, const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
 {
-    return keeps_losers(l) && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT &&
+    return !l->is_reserved && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT &&
            have_different_effects(l, loser, winner);
 }
 
@@ -316,7 +319,7 @@ enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
                                   .ends = gn_time_max(now, l->member_time) + GN_KV_MARK_S};
     if (!(loser->flags & GN_KV_TOMBSTONE) && loser->expires != 0 && loser->expires < item.ends)
         item.ends = loser->expires;
-    if (!keeps_losers(l) || !is_listable(item.name) || !is_visible(l, &item))
+    if (l->is_reserved || !is_listable(item.name) || !is_visible(l, &item))
         return GN_E_STALE;
     enum gn_err err = read_key_losers(l, &k, item.name, loser);
     for (size_t i = 0; i < k.len && !err; i++)
@@ -328,6 +331,14 @@ enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
         err = remove_resolved(l, &k, item.name);
     l->total += err == GN_OK;
     return err || k.len < GN_LOSERS_PER_KEY ? err : enforce_limit(l, item.name);
+}
+
+static bool has_loser_of(const struct key_losers *k, uint64_t author)
+{
+    for (size_t i = 0; i < k->len; i++)
+        if (k->items[i].write.author == author)
+            return true;
+    return false;
 }
 
 void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e)
@@ -342,6 +353,8 @@ void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e)
         if (k.items[i].is_dismissed)
             dismissed[len++] = k.items[i].write;
     gn_kv_conflict_resolve(e, dismissed, len);
+    while (has_loser_of(&k, e->author))
+        e->author = (e->author & ~GN_KV_RUN_BITS) | ((e->author + 2U) & GN_KV_RUN_BITS);
 }
 
 enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLACE], const struct gn_kv_entry *stored,
@@ -393,6 +406,34 @@ enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *changed, struct gn_
         *changed += err == GN_OK;
     }
     return err;
+}
+
+/* ---- Opaque names ---- */
+
+struct renaming {
+    const struct gn_losers *losers;
+    struct gn_losers_item item; /* The loser under its plaintext name. */
+    struct gn_slice opaque;     /* Empty until a loser has been found. */
+    uint8_t name_bytes[GN_KV_ENTRY_KEY_MAX], opaque_bytes[GN_KV_ENTRY_KEY_MAX];
+};
+
+static bool find_opaque_name(void *data, const struct gn_losers_item *item)
+{
+    struct renaming *r = data;
+    r->item = *item;
+    r->item.name = name_of(r->losers, r->name_bytes, item->loser.entry.key);
+    if (is_listable(r->item.name) && !gn_slice_eq(r->item.name, item->name))
+        r->opaque = gn_slice_of(memcpy(r->opaque_bytes, item->name.data, item->name.len), item->name.len);
+    return r->opaque.len == 0;
+}
+
+enum gn_err gn_losers_reveal_next(struct gn_losers *l)
+{
+    struct renaming r = {.losers = l};
+    enum gn_err err = gn_losers_list(l, gn_slice_str(OPAQUE_PREFIX), false, gn_slice_str(""), find_opaque_name, &r);
+    if (!err)
+        err = r.opaque.len > 0 ? write_loser(l, &r.item) : GN_E_NOT_FOUND;
+    return err ? err : remove_loser(l, r.opaque, r.item.id);
 }
 
 void gn_losers_init(struct gn_losers *l, struct gn_space_store *db, uint32_t number, const struct gn_kv_ticket *ticket,

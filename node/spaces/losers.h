@@ -4,8 +4,8 @@
  * concurrent writes, revocations, rekeys and long absences.
  *
  * A loser is a local auxiliary record under the plaintext name of its key. The value of a sealed space stays encrypted.
- * Storage-only replicas and reserved spaces keep no losers. Functions that write do so in the open batch, which must be
- * rolled back after an error.
+ * A storage-only replica uses opaque names. Reserved spaces keep no losers. Functions that write do so in the open
+ * batch, which must be rolled back after an error.
  */
 #ifndef GN_NODE_SPACES_LOSERS_H
 #define GN_NODE_SPACES_LOSERS_H
@@ -53,8 +53,8 @@ bool gn_losers_is_conflict(const struct gn_losers *l, const struct gn_kv_entry *
 /* Stores `loser`, which may point into the store. Returns GN_E_STALE, and writes nothing, if the loser is already kept,
  * or would never be listed. */
 GN_MUST_CHECK enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser);
-/* Call this for each local write. Adds the dismissed losers to the version vector of `e`. Data that was read from the
- * store stays valid. */
+/* Call this for each local write. Adds the dismissed losers to the version vector of `e`, and gives `e` an author
+ * that has no loser of this key (conflict.h). Data that was read from the store stays valid. */
 void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e);
 /* Call this before `e` is stored at `place`. Keeps the replaced entry `stored`, which may be NULL, unless `e` had
  * certainly seen it. Its slices need not be valid. Also removes the losers that `e` resolves. */
@@ -64,6 +64,9 @@ GN_MUST_CHECK enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t p
  * changed losers to `*changed`. */
 GN_MUST_CHECK enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *changed, struct gn_slice name,
                                             uint64_t version);
+/* Moves one loser from its opaque name to its plaintext name. Returns GN_E_NOT_FOUND, and writes nothing, if no such
+ * loser can be decrypted. */
+GN_MUST_CHECK enum gn_err gn_losers_reveal_next(struct gn_losers *l);
 /* Records that a member's clock is `ahead_ms` ahead. New losers expire by the fastest clock, so that they survive the
  * correction of a slow local clock. */
 void gn_losers_note_clock(struct gn_losers *l, int64_t ahead_ms);

@@ -723,6 +723,8 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
     err = gn_rekeying_offer(sp->rekeying, t);
     if (!err)
         err = gn_replica_improve(sp->replica, t);
+    if (!err && t->seal == GN_KV_SEAL_OPEN)
+        err = gn_conflicts_reveal(sp->replica);
     if (err)
         fail_call(s, call, err);
     return err ? NULL : sp;

@@ -387,10 +387,7 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
     gn_rng_bytes(sp->sync->env->rng, c.nonce, sizeof c.nonce);
     gn_kv_session_mark_nonce(c.nonce);
     gn_absence_configure(&c, sp->replica);
-    if (gn_repair_is_marked(sp->replica)) { /* The peer must not conclude that a missing key was deleted. */
-        c.is_incomplete = true;
-        c.history.forgotten = 0;
-    }
+    c.is_incomplete |= gn_repair_is_marked(sp->replica);
     return c;
 }
 

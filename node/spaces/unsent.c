@@ -76,8 +76,9 @@ static int set_bytes(struct unsent *u, json_t *line, const char *text_name, cons
 static bool save_entry(struct unsent *u, struct gn_slice name, const struct gn_kv_entry *e, bool is_conflict)
 {
     const bool is_deletion = (e->flags & GN_KV_TOMBSTONE) != 0;
+    const bool is_sealed = gn_replica_ticket(u->replica)->seal == GN_KV_SEAL_CLOSED;
     json_t *line = json_object();
-    if (set_bytes(u, line, "key", "key_base64", name) ||
+    if (set_bytes(u, line, "key", is_sealed ? "sealed_key" : "key_base64", is_sealed ? e->key : name) ||
         (is_deletion ? json_object_set_new(line, "deleted", json_true())
                      : set_bytes(u, line, "value", "value_base64", e->value)) ||
         json_object_set_new(line, "version", json_integer((json_int_t)e->version)) ||
@@ -95,12 +96,11 @@ static bool save_entry(struct unsent *u, struct gn_slice name, const struct gn_k
 
 /* ---- The selection ---- */
 
-/* An earlier sync proves nothing, because the member may have left the space since. A storage-only member keeps no
- * conflicts, so it may discard an entry. In a sealed space, only a writer key shows that a member is not storage-only.
- */
+/* An earlier sync proves nothing, because the member may have left the space since. A storage-only member of release
+ * 0.2.0 keeps no conflicts. In a sealed space, only a writer key shows that a member is not storage-only. */
 static bool holds_replica(const struct gn_replica *replica, const struct gn_member *m, gn_time_us since)
 {
-    if (gn_replica_ticket(replica)->seal == GN_KV_SEAL_OPEN && gn_id_is_zero(&m->writer))
+    if (gn_replica_ticket(replica)->seal != GN_KV_SEAL_NONE && gn_id_is_zero(&m->writer))
         return false;
     return !m->candidate && m->reach == GN_MEMBER_REACHED && m->last.began_at >= since && !m->last.is_incomplete &&
            !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
@@ -161,8 +161,6 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
     const char *slash = strrchr(store_folder, '/');
     const struct gn_slice all = gn_slice_str("");
     *out = (struct gn_api_space_left){0};
-    if (gn_replica_ticket(replica)->seal == GN_KV_SEAL_CLOSED)
-        return GN_OK; /* A storage-only replica has no writes of its own, and cannot read the others. */
     struct unsent *u = gn_alloc_zeroed(losers->alloc, 1, sizeof *u);
     if (!u)
         return GN_E_NO_MEMORY;

@@ -33,8 +33,8 @@ static void merge_oldest_into_floor(struct version_vector *v)
     v->items[oldest] = v->items[--v->len];
 }
 
-/* Removes the oldest item that is followed by at least `later_min` items of the same node. Returns the new length. */
-static size_t omit_earlier_run(struct gn_kv_seen *items, size_t len, unsigned later_min)
+/* Removes the oldest item that is followed by another item of the same node. Returns the new length. */
+static size_t omit_earlier_run(struct gn_kv_seen *items, size_t len)
 {
     size_t oldest = len;
     for (size_t i = 0; i < len; i++) {
@@ -42,7 +42,7 @@ static size_t omit_earlier_run(struct gn_kv_seen *items, size_t len, unsigned la
         for (size_t k = 0; k < len; k++)
             later +=
                 gn_kv_conflict_is_same_node(items[k].author, items[i].author) && items[k].version > items[i].version;
-        if (later >= later_min && (oldest == len || items[i].version < items[oldest].version))
+        if (later > 0 && (oldest == len || items[i].version < items[oldest].version))
             oldest = i;
     }
     if (oldest < len)
@@ -64,9 +64,8 @@ void gn_kv_conflict_inherit(struct gn_kv_entry *e, const struct gn_kv_entry *sto
         raise_version(&v, (struct gn_kv_seen){stored->author, stored->version});
     else
         v.floor = stored->version;
-    v.len = omit_earlier_run(v.items, v.len, GN_KV_RUNS_MAX);
     if (v.len + (v.floor > 0) > GN_KV_SEEN_MAX)
-        v.len = omit_earlier_run(v.items, v.len, 1);
+        v.len = omit_earlier_run(v.items, v.len);
     while (v.len + (v.floor > 0) > GN_KV_SEEN_MAX)
         merge_oldest_into_floor(&v);
     if (v.floor > 0)
@@ -93,7 +92,7 @@ bool gn_kv_conflict_is_resolved(const struct gn_kv_entry *e, struct gn_kv_seen l
 void gn_kv_conflict_resolve(struct gn_kv_entry *e, const struct gn_kv_seen *losers, size_t len)
 {
     for (size_t i = 0; i < len && e->seen_len + len > GN_KV_SEEN_MAX; i++)
-        e->seen_len = (uint8_t)omit_earlier_run(e->seen, e->seen_len, 1);
+        e->seen_len = (uint8_t)omit_earlier_run(e->seen, e->seen_len);
     for (size_t i = 0; i < len && e->seen_len < GN_KV_SEEN_MAX; i++)
         if (!gn_kv_conflict_is_resolved(e, losers[i]))
             e->seen[e->seen_len++] = losers[i];
@@ -102,20 +101,6 @@ void gn_kv_conflict_resolve(struct gn_kv_entry *e, const struct gn_kv_seen *lose
 bool gn_kv_conflict_is_same_write(const struct gn_kv_entry *a, const struct gn_kv_entry *b)
 {
     return a->version == b->version && (a->author == b->author || !a->is_grouped || !b->is_grouped);
-}
-
-/* Returns true if the run that wrote `loser` is older than all of its node's runs that fit into the winner's list. */
-static bool is_omitted_run(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
-{
-    unsigned runs = 0;
-    for (size_t i = 0; i < winner->seen_len; i++) {
-        if (!gn_kv_conflict_is_same_node(winner->seen[i].author, loser->author))
-            continue;
-        if (winner->seen[i].version <= loser->version)
-            return false;
-        runs++;
-    }
-    return runs >= (winner->seen_len == GN_KV_SEEN_MAX ? 1U : GN_KV_RUNS_MAX);
 }
 
 enum gn_kv_order gn_kv_conflict_order(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
@@ -131,10 +116,11 @@ enum gn_kv_order gn_kv_conflict_order(const struct gn_kv_entry *loser, const str
             continue;
         if (seen->author == loser->author || !loser->is_grouped)
             return GN_KV_SEEN;
-        if (seen->author == GN_KV_ANY_AUTHOR)
+        if (seen->author == GN_KV_ANY_AUTHOR ||
+            (winner->seen_len == GN_KV_SEEN_MAX && gn_kv_conflict_is_same_node(seen->author, loser->author)))
             order = GN_KV_UNCERTAIN;
     }
-    return is_omitted_run(loser, winner) ? GN_KV_SEEN : order;
+    return order;
 }
 
 bool gn_kv_conflict_has_effect(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner, gn_wall_s wall)

@@ -1,9 +1,10 @@
 /* overlay/spaces/conflict.h - decides whether two writes of a key are concurrent, and encodes the losing write.
  *
  * An entry of format 2 has a version vector, `seen`, with the last version of its key that its author had seen from
- * each author. An author is one run of one node, because a node that was restored from a backup has not seen all of its
- * earlier writes. An item with the author GN_KV_ANY_AUTHOR replaces history that is unknown or does not fit. The rules
- * are specified in docs/reference/protocol.md, "Conflicts".
+ * each author. Each write of an author must descend from that author's earlier writes of the key. A node therefore
+ * changes its author in each run, because it may have been restored, and after a write has lost. An item with the
+ * author GN_KV_ANY_AUTHOR replaces history that is unknown or does not fit. The rules are specified in
+ * docs/reference/protocol.md, "Conflicts".
  */
 #ifndef GN_OVERLAY_SPACES_CONFLICT_H
 #define GN_OVERLAY_SPACES_CONFLICT_H
@@ -12,7 +13,6 @@
 
 #define GN_KV_ANY_AUTHOR 0U
 #define GN_KV_RUN_BITS UINT64_C(0xfffffe) /* The bits of an author that differ between the runs of one node. */
-#define GN_KV_RUNS_MAX 3U                 /* A version vector names this many runs of one node. */
 
 /* Returns an author for a node's writes to a space. The result is odd, and does not depend on the writer key. */
 uint64_t gn_kv_conflict_author(const struct gn_id *space, const struct gn_id *node, const struct gn_crypto *crypto);

@@ -236,6 +236,24 @@ static enum gn_err next_entry(struct gn_kv_session *s, struct gn_slice *entry, u
     return GN_E_NOT_FOUND;
 }
 
+static enum gn_err screen_for_peer(const struct gn_kv_session *s, struct gn_slice entry)
+{
+    return s->peer_history.forgotten > 0 ? s->config.screen(s->config.screen_data, entry, s->peer_history.forgotten)
+                                         : GN_OK;
+}
+
+/* Returns GN_E_STALE if the screen may have removed entries from the encoded `group`. */
+static enum gn_err screen_group(const struct gn_kv_session *s, struct gn_slice group)
+{
+    struct gn_kv_item item;
+    enum gn_err result = gn_kv_item_decode(&item, group);
+    for (unsigned i = 0; (!result || result == GN_E_STALE) && i < item.proof.size; i++) {
+        const enum gn_err err = item.entries[i].len > 0 ? screen_for_peer(s, item.entries[i]) : GN_OK;
+        result = err ? err : result;
+    }
+    return result;
+}
+
 /* Returns the item that delivers an entry of `group`, or an empty slice if nothing needs to be sent. The whole group is
  * sent, because a peer that lacks one of its entries usually lacks them all. A peer of an older release receives one
  * item that it must refuse, so that it does not report its replica as equal. */
@@ -247,7 +265,11 @@ static enum gn_err item_for_group(struct gn_kv_session *s, struct gn_slice *item
         *item = gn_slice_of(placeholder, sizeof placeholder);
     if (s->is_peer_older || gn_map_get(&s->sent_groups, &group))
         return GN_OK;
-    return s->config.source->group(s->config.source->ctx, item, group);
+    const struct gn_kv_source *source = s->config.source;
+    enum gn_err err = source->group(source->ctx, item, group);
+    if (!err && s->peer_history.forgotten > 0)
+        err = screen_group(s, *item);
+    return err == GN_E_STALE ? source->group(source->ctx, item, group) : err;
 }
 
 static void write_item(struct gn_kv_session *s, struct gn_writer *w, struct gn_slice item, uint64_t group)
@@ -273,8 +295,7 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
     GN_CHECK(s->hello_received && s->writers_sent);
     while (!gn_kv_session_has_yielded(s) && !(err = next_entry(s, &item, &group, place))) {
         const bool is_first = w->len - at == GN_KV_HEADER;
-        if (s->peer_history.forgotten > 0 && !s->is_peer_incomplete)
-            err = s->config.screen(s->config.screen_data, item, s->peer_history.forgotten);
+        err = screen_for_peer(s, item);
         if (!err && group)
             err = item_for_group(s, &item, group);
         if (err && err != GN_E_STALE)

@@ -90,7 +90,7 @@ struct gn_kv_session_config {
     const struct gn_kv_writers *writers;
     struct gn_slice releases; /* The encoded records for the RELEASES frame. */
     struct gn_kv_history history;
-    /* Called before an entry is sent to a complete peer that has forgotten deletions. Returns GN_E_STALE to skip the
+    /* Called before an entry is sent to a peer that has forgotten deletions. Returns GN_E_STALE to skip the
      * entry, and may then remove it. Any other error ends the session. If this is NULL, HISTORY is not exchanged. */
     enum gn_err (*screen)(void *data, struct gn_slice entry, gn_wall_s forgotten);
     void *screen_data;

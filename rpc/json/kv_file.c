@@ -468,7 +468,7 @@ enum gn_err gn_kv_file_next(struct gn_kv_file *f, struct gn_kv_file_item *out)
         return err;
     if (out->key.len == 0)
         return reject(f, "the key is empty");
-    return gn_utf8_is_text(out->key.data, out->key.len)
+    return out->is_sealed || gn_utf8_is_text(out->key.data, out->key.len)
                ? GN_OK
                : reject(f, "invalid key: expected UTF-8 without NUL. Save the file as UTF-8");
 }

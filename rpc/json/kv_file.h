@@ -20,6 +20,7 @@ struct gn_kv_file_item {
     gn_wall_s expires; /* The value of the JSON field "expires", or 0 if it is absent. */
     unsigned line;     /* Number of the input line on which the item starts. */
     unsigned entry;    /* Position of the item in a JSON array, starting at 1, or 0 outside an array. */
+    bool is_sealed;    /* The key and the value are encrypted. */
     const char *warning; /* A static text that says how the author may have meant the item differently, or NULL. */
 };
 
@@ -34,8 +35,9 @@ enum gn_kv_file_mode {
 struct gn_kv_file {
     uint8_t *at, *end;
     enum gn_kv_file_mode mode;
-    unsigned lines;    /* Number of input lines that have been consumed. */
-    uint8_t separator; /* The '=' or tab of the previous pair, or 0 before the first pair. */
+    bool accepts_sealed; /* The caller can decrypt the lines that a storage-only member has saved. */
+    unsigned lines;      /* Number of input lines that have been consumed. */
+    uint8_t separator;   /* The '=' or tab of the previous pair, or 0 before the first pair. */
     enum { GN_KV_FILE_NO_DOCUMENT, GN_KV_FILE_ARRAY, GN_KV_FILE_ETCD } document; /* The open JSON document. */
     unsigned entries;                                                            /* Entries read from that document. */
     char problem[200];

@@ -67,8 +67,14 @@ static enum gn_err read_own_entry(struct gn_kv_file *f, struct gn_kv_file_item *
         out->warning = "the line has a deletion, a conflict or a binary key from 'kv space leave', and is skipped";
         return GN_OK;
     }
-    if (check_fields(f, object) || decode_field(&out->key, f->at, json_object_get(object, "key"), false))
+    const json_t *sealed = json_object_get(object, "sealed_key");
+    out->is_sealed = sealed != NULL;
+    if (sealed && !f->accepts_sealed)
+        return reject(f, "the line is encrypted. Use 'ghostnet kv import' with the sealed space that it came from");
+    if (!sealed && check_fields(f, object))
         return GN_E_MALFORMED;
+    if (decode_field(&out->key, f->at, sealed ? sealed : json_object_get(object, "key"), out->is_sealed))
+        return reject(f, "invalid field \"sealed_key\": expected standard base64 with padding");
     out->ttl_s = (uint64_t)json_integer_value(json_object_get(object, "ttl"));
     out->expires = (gn_wall_s)json_integer_value(json_object_get(object, "expires"));
     if (decode_field(&out->value, f->at + out->key.len, encoded ? encoded : json_object_get(object, "value"),

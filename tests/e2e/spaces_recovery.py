@@ -80,6 +80,22 @@ def a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space():
             check(b"secret-" not in f.read(), "the outsider stores a name or a value")
 
 
+def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
+    with Swarm() as swarm:
+        owner, keeper = swarm.start(2)
+        space, other = (owner.json("POST", "/v1/spaces", {"sealed": True})["id"] for _ in range(2))
+        put(owner, space, "k", "last copy")
+        join(owner, space, keeper, "keep")
+        wait_for("the entry", lambda: keeper.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1)
+        owner.stop()
+        saved = json.loads(keeper.cli("kv", "space", "leave", space, "--json").stdout)["file"]
+        restart(owner)
+        put(owner, space, "k", "replaced")
+        codes = [owner.cli("kv", "import", saved, "--space", target).returncode for target in ("own", other, space)]
+        check(codes == [2, 2, 0] and get(owner, space, "k") == "last copy", f"{codes}")
+
+
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
-         members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space)
+         members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
+         the_file_of_a_storage_only_member_that_has_left_can_be_imported)

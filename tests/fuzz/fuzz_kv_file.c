@@ -37,13 +37,15 @@ static void parse_all(const uint8_t *data, size_t size, enum gn_kv_file_mode mod
     GN_CHECK(text != NULL);
     if (size > 0)
         memcpy(text, data, size);
-    struct gn_kv_file f = {.at = text, .end = text + size, .mode = mode};
+    struct gn_kv_file f = {.at = text, .end = text + size, .mode = mode, .accepts_sealed = true};
     for (const uint8_t *previous = text; (err = gn_kv_file_next(&f, &item)) == GN_OK; previous = f.at) {
         GN_CHECK(item.line >= line && f.at > previous && (item.key.len > 0 || item.warning));
         line = item.line;
         if (item.key.len == 0)
             continue;
         GN_CHECK(item.key.data >= previous && item.value.data + item.value.len <= f.at);
+        if (item.is_sealed)
+            continue;
         check_printed(&item, true);
         if (gn_kv_file_is_text(item.key) && gn_kv_file_is_text(item.value))
             check_printed(&item, false);

@@ -207,6 +207,31 @@ static void a_replica_of_release_0_2_0_estimates_its_last_sync(void **state)
     spaces_member_start(&sw, 0);
 }
 
+static void a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt(void **state)
+{
+    static const uint8_t first[GN_KV_PLACE];
+    static struct spaces_answer invitation;
+    struct gn_space_entry row;
+    (void)state;
+    assert_int_equal(spaces_make(&sw, 0, &a, true), GN_OK);
+    space = a.space.id;
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "last copy"), GN_OK);
+    assert_int_equal(spaces_invite(&sw, 0, &invitation, &space, GN_API_SPACE_KEEP), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, invitation.ticket), GN_OK);
+    const struct gn_spaces_parts parts = spaces_parts(&sw, 1, &space);
+    struct gn_losers *losers = gn_replica_losers(parts.replica);
+    assert_true(world_run_until(&sw.w, is_complete, parts.members));
+    assert_int_equal(spaces_invite(&sw, 0, &invitation, &space, GN_API_SPACE_READ), GN_OK);
+    spaces_member_stop(&sw, 0);
+    assert_int_equal(gn_replica_next_row(parts.replica, &row, first), GN_OK);
+    assert_int_equal(gn_replica_retract(parts.replica, row.place), GN_OK);
+    assert_int_equal(gn_losers_count(losers), 1);
+    assert_int_equal(spaces_join(&sw, 1, &a, invitation.ticket), GN_OK);
+    assert_true(gn_losers_exist(losers, gn_slice_str("key")));
+    assert_int_equal(gn_losers_count(losers), 1);
+    spaces_member_start(&sw, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -216,6 +241,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_could_not_store_entries_completes_no_replica, start, end),
         cmocka_unit_test_setup_teardown(a_replica_of_release_0_2_0_estimates_its_last_sync, start, end),
+        cmocka_unit_test_setup_teardown(a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

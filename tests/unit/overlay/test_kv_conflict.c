@@ -104,19 +104,21 @@ static struct gn_kv_entry write_in_run(uint64_t run, uint64_t version, struct gn
     return e;
 }
 
-static void restarts_cause_no_conflict_but_a_restore_does(void **state)
+static void eight_restarts_cause_no_conflict_and_no_restart_hides_a_restore(void **state)
 {
     const struct gn_kv_entry first = write_in_run(1, 1, (struct gn_kv_entry){0});
     struct gn_kv_entry saved = first;
     (void)state;
     for (unsigned run = 2; run < 20; run++) {
         saved = write_in_run(run, run, saved);
-        assert_int_equal(gn_kv_conflict_order(&first, &saved), GN_KV_SEEN);
-        assert_true(saved.seen_len <= GN_KV_RUNS_MAX);
+        assert_int_equal(gn_kv_conflict_order(&first, &saved),
+                         run <= GN_KV_SEEN_MAX + 1U ? GN_KV_SEEN : GN_KV_UNCERTAIN);
     }
     const struct gn_kv_entry forgotten = write_in_run(20, 20, saved);
-    const struct gn_kv_entry restored = write_in_run(21, 22, write_in_run(21, 21, saved));
-    assert_int_equal(gn_kv_conflict_order(&forgotten, &restored), GN_KV_CONCURRENT);
+    for (unsigned run = 21; run < 40; run++) {
+        saved = write_in_run(run, run, saved);
+        assert_int_not_equal(gn_kv_conflict_order(&forgotten, &saved), GN_KV_SEEN);
+    }
 }
 
 int main(void)
@@ -125,7 +127,7 @@ int main(void)
         cmocka_unit_test(up_to_eight_authors_find_every_concurrent_write),
         cmocka_unit_test(many_authors_and_earlier_releases_make_the_order_uncertain_but_never_wrong),
         cmocka_unit_test(a_copy_in_format_1_is_the_same_write),
-        cmocka_unit_test(restarts_cause_no_conflict_but_a_restore_does),
+        cmocka_unit_test(eight_restarts_cause_no_conflict_and_no_restart_hides_a_restore),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
