@@ -849,7 +849,12 @@ static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add
             add(g, at_ms, "uplink site=%u state=down", g->site_of[node]);
         add(g, at_ms + 5000, "stop node=%u by=%s", node, PICK_WORD(g, "signal", "crash"));
         add(g, at_ms + 10000, "uplink site=%u state=up", g->site_of[node]);
-        add(g, at_ms + 20000 * steps + 15000 + below(g, 120000), "start node=%u", node);
+        const unsigned back_ms = at_ms + 20000 * steps + 15000 + below(g, 120000);
+        if (chance(g, 25)) { /* The machine has no battery for its clock. */
+            add(g, back_ms - 1, "clock node=%u behind-s=%u", node, 40 * 86400);
+            add(g, back_ms + delay(g, 60000), "clock node=%u", node);
+        }
+        add(g, back_ms, "start node=%u", node);
     }
     add_writes(g, 12, at_ms, 15000);
     for (unsigned i = 1; i <= steps; i++)
@@ -857,7 +862,6 @@ static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add
     add_writes(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
 }
 
-/* A member that rejoins merges its files as in a join, so those plans discard no drafts. */
 static void add_folder_history(struct generator *g)
 {
     enum { ABSENCE, CLOCKS, LEAVING, DAMAGE, KINDS };
@@ -868,10 +872,7 @@ static void add_folder_history(struct generator *g)
         if (node > 0)
             add(g, node == 1 ? 6000 : 7000, "sync node=%u", node);
     }
-    if (kind == ABSENCE || kind == CLOCKS || (kind == DAMAGE && chance(g, 50)))
-        add_file_updates(g, 20, 10000, 50000);
-    else
-        add_team_changes(g, 20, 10000, 50000, 0);
+    add_file_updates(g, 20, 10000, 50000);
     if (kind == ABSENCE)
         add_absence(g, 60000, add_file_updates);
     for (unsigned count = kind == ABSENCE ? 0 : 1 + below(g, 3); count > 0; count--) {
@@ -914,10 +915,14 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
     }
     for (unsigned count = 2 + below(g, 5); count > 0; count--) {
         const unsigned at_ms = 12000 + below(g, 35000), node = 1 + below(g, g->nodes - 1);
-        if (chance(g, 35))
+        if (chance(g, 35)) {
             add_wrong_clock(g, at_ms, node);
-        else
+        } else if (chance(g, 15)) {
+            add(g, at_ms, "leave node=%u", node);
+            add(g, at_ms + 4000 + delay(g, 20000), "join node=%u", node);
+        } else {
             add_fault(g, (enum fault)PICK(g, OUTAGE, OUTAGE, RESTART, RESTORE), at_ms, node);
+        }
     }
     if (chance(g, 40)) {
         add(g, 15000, "split before-site=2");

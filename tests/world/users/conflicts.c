@@ -180,13 +180,9 @@ static bool accounts_for(const struct update *other, const struct update *u)
     /* A read does not show which deletion it has found, and two deletions do not conflict. */
     if (u->task == DELETE && may_win && (other->task == DELETE || (!other->parent && other->sent_at >= u->sent_at)))
         return true;
-    if (!may_win || !is_concurrent(u, other))
-        return false;
-    /* The conflict was listed only on a replica that no longer exists. */
-    if (other->node == u->node && !is_held(u, u->node) && !is_held(other, u->node))
-        return true;
     /* The 30 days of the conflict or of the tombstone have passed. */
-    return u->sent_at < skipped_at && (other->sent_at < skipped_at || u->task == DELETE);
+    return may_win && is_concurrent(u, other) && u->sent_at < skipped_at &&
+           (other->sent_at < skipped_at || u->task == DELETE);
 }
 
 /* No user dismisses a conflict, so a conflict must survive all listings and all later updates. */

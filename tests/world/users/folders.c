@@ -16,7 +16,7 @@
 struct member {
     unsigned node;
     char *ticket;
-    bool invited, is_reader, was_checked, was_damaged;
+    bool invited, is_reader, was_checked, lost_index;
     gn_time_us blocked_since;
     uint64_t removed; /* The nodes of whose removal the member is known to have learned. */
     /* The state of `folder status --wait`. */
@@ -119,10 +119,10 @@ static void run_folder(struct action *a)
 static void run_membership(struct action *a)
 {
     enum { LEAVE, REJOIN };
-    const struct member *m = &folder.members[a->args[0]];
+    struct member *m = &folder.members[a->args[0]];
     if (!m->ticket)
         return;
-    folder.lost_index = true;
+    folder.lost_index = m->lost_index = true;
     if (a->args[1] == LEAVE)
         client_send(&(struct call){.node = m->node}, "DELETE /v1/folders/%s", folder.id);
     else
@@ -134,7 +134,7 @@ bool folders_database(char out[DISK_PATH_MAX], unsigned node)
     char name[2 * ID_MAX];
     snprintf(name, sizeof name, "data/folders/%s/data.mdb", folder.id);
     nodes_path(out, node, name);
-    folder.lost_index = folder.members[node].was_damaged = true;
+    folder.lost_index = folder.members[node].lost_index = true;
     return access(out, F_OK) == 0;
 }
 
@@ -322,7 +322,7 @@ static void excuse_conflicts(const struct member *m)
 static bool attend(struct member *m, struct problem *out)
 {
     struct member observer = {.node = m->node, .scanned_at = scheduler_now()};
-    if (m->was_damaged)
+    if (m->lost_index)
         excuse_conflicts(m);
     if (!m->was_checked && trees_has_damage(m->node))
         m->was_checked =
@@ -333,7 +333,7 @@ static bool attend(struct member *m, struct problem *out)
     const char *state = text_field(r->json, "state");
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
     const json_t *notices = json_object_get(r->json, "problems");
-    for (size_t i = 0; m->was_damaged && i < json_array_size(notices); i++)
+    for (size_t i = 0; m->lost_index && i < json_array_size(notices); i++)
         if (strstr(text_field(json_array_get(notices, i), "reason"), "lost its deletion"))
             trees_excuse_draft(text_field(json_array_get(notices, i), "path"));
     if (accept_status(&observer, r))

@@ -36,21 +36,24 @@ static bool is_collected(const struct history *h, const struct write *w, unsigne
     return holder == h->owner || (r->knew_members && w->version <= r->earliest);
 }
 
-/* A write must be kept if some replica that still exists has held it. If its writer was revoked, that replica must have
- * held the write before the revocation. */
-static bool must_be_kept(const struct history *h, const struct write *w)
+enum duty { MAY_VANISH, KEEP_OR_LIST, KEEP };
+
+/* A write must survive if some replica that still exists has held it. It may become a conflict if its writer was
+ * revoked, unless the revocation has collected it from such a replica. */
+static enum duty duty_for(const struct history *h, const struct write *w)
 {
     const struct revocation *r = &h->revocations[w->node];
-    const bool revoked = r->state != NOT_REVOKED;
-    if (w->state != WRITE_ACKNOWLEDGED || w->expires || (revoked && (r->erase || r->abandoned)))
-        return false;
-    for (size_t i = 0; i < h->sightings_len; i++) {
-        const struct sighting *s = &h->sightings[i];
-        if (s->key == w->key && s->version == w->version && s->at != GN_TIME_NEVER &&
-            (!revoked || (s->at < r->requested_at && is_collected(h, w, s->node))))
-            return true;
+    enum duty duty = MAY_VANISH;
+    if (w->state != WRITE_ACKNOWLEDGED || w->expires || r->erase)
+        return MAY_VANISH;
+    for (const struct sighting *s = h->sightings; s < h->sightings + h->sightings_len; s++) {
+        if (s->key != w->key || s->version != w->version || s->at == GN_TIME_NEVER)
+            continue;
+        if (r->state == NOT_REVOKED || (!r->abandoned && s->at < r->requested_at && is_collected(h, w, s->node)))
+            return KEEP;
+        duty = KEEP_OR_LIST;
     }
-    return false;
+    return duty;
 }
 
 static bool may_replace(const struct write *w, const struct write *kept)
@@ -67,13 +70,15 @@ bool history_permits(const struct history *h, struct problem *out, unsigned key,
         return unfulfilled(out, "erase", "key k%u still has a value of node %u, whose entries were erased", key,
                            found->node);
     for (const struct write *w = h->writes; w < end; w++)
-        if (w->key == key && must_be_kept(h, w) && (!kept || w->version > kept->version))
+        if (w->key == key && duty_for(h, w) > (w->is_listed ? KEEP_OR_LIST : MAY_VANISH) &&
+            (!kept || w->version > kept->version))
             kept = w;
     if (!kept || (found && may_replace(found, kept)))
         return true;
     for (const struct write *w = h->writes; w < end; w++) {
         /* A later write may have overwritten the value and then have expired or been removed by a revocation. */
-        const bool removable = w->expires || (h->revocations[w->node].state != NOT_REVOKED && !must_be_kept(h, w));
+        const bool removable =
+            w->expires || (w != kept && h->revocations[w->node].state != NOT_REVOKED && duty_for(h, w) != KEEP);
         if (w->key == key && may_replace(w, kept) && (removable || (w->is_delete && !found)))
             return true;
     }

@@ -12,6 +12,7 @@ struct write {
     bool starts_race;    /* Two conditional writes follow as soon as this write is acknowledged. */
     uint64_t if_version; /* The version that a conditional write requires, or 0. */
     enum { WRITE_UNCERTAIN, WRITE_ACKNOWLEDGED, WRITE_REFUSED } state;
+    bool is_listed;   /* A member lists the write as a conflict. */
     uint64_t version; /* Known once the write is acknowledged. */
 };
 

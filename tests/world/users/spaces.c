@@ -32,7 +32,7 @@ struct member {
 
 struct space {
     char id[ID_MAX]; /* Empty until the space has been created. */
-    bool requested, sealed, has_lost_replica;
+    bool requested, sealed;
     struct member members[MACHINES_MAX];
     struct history history;
 };
@@ -193,7 +193,6 @@ static void forget_replica(struct member *m, gn_time_us since)
 {
     history_forget(&m->space->history, m->node, since);
     history_forget(&m->space->history, SOME_MEMBER, 0);
-    m->space->has_lost_replica |= m->invited;
     if (m->joined_at >= since)
         m->joined_at = 0;
     for (unsigned i = 0; m->node == m->space->history.owner && i < MACHINES_MAX; i++) {
@@ -205,17 +204,15 @@ static void forget_replica(struct member *m, gn_time_us since)
     }
 }
 
-/* A current write that the node has not saved in a file must remain in the space. The node's knowledge of the other
- * members can be outdated if a replica was lost before. */
+/* A current write that the node has not saved in a file must remain in the space. */
 static void on_left(void *context, const struct response *r)
 {
     struct member *m = context;
     struct history *h = &m->space->history;
     const char *file = text_field(r->json, "file");
-    const bool is_informed = r->status == 200 && !m->space->has_lost_replica;
     m->is_leaving = false;
     forget_replica(m, 0);
-    for (unsigned key = 0; is_informed && key < KEYS_MAX; key++) {
+    for (unsigned key = 0; r->status == 200 && key < KEYS_MAX; key++) {
         char version[40];
         snprintf(version, sizeof version, "\"version\":%" PRIu64, m->view[key]);
         if (m->view[key] != 0 && !(*file && disk_find_text(file, version)))
@@ -423,6 +420,17 @@ static void read_versions(const struct member *m, uint64_t versions[KEYS_MAX])
             versions[key_of(json_array_get(entries, i))] = number_field(json_array_get(entries, i), "version");
 }
 
+static void note_conflicts(const struct member *m, unsigned key)
+{
+    struct history *h = &m->space->history;
+    const struct response *r =
+        client_wait(&(struct call){.node = m->node}, "GET /v1/spaces/%s/conflicts?key=k%u", m->space->id, key);
+    const json_t *list = json_object_get(r->json, "conflicts");
+    for (size_t i = 0; i < json_array_size(list); i++)
+        for (struct write *w = h->writes; w < h->writes + h->writes_len; w++)
+            w->is_listed |= w->key == key && w->version == number_field(json_array_get(list, i), "version");
+}
+
 static bool check_values(const struct member *m, struct problem *out)
 {
     const struct history *h = &m->space->history;
@@ -468,6 +476,8 @@ static bool check_space(unsigned space, struct problem *out)
         if (!mark[0] && m->joined_at != 0)
             world_fail("membership", "node %u joined space %u, but no longer lists it", node, space);
         is_member[node] = mark[0] != '\0';
+        for (unsigned key = 0; is_member[node] && key < KEYS_MAX; key++)
+            note_conflicts(m, key);
         if (mark[0] && first[0] && strcmp(mark, first) != 0)
             return unfulfilled(out, "convergence", "the replicas of space %u on nodes %u and %u differ", space,
                                first_node, node);
