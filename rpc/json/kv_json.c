@@ -70,7 +70,7 @@ static enum gn_err read_own_entry(struct gn_kv_file *f, struct gn_kv_file_item *
     const json_t *sealed = json_object_get(object, "sealed_key");
     out->is_sealed = sealed != NULL;
     if (sealed && !f->accepts_sealed)
-        return reject(f, "the line is encrypted. Use 'ghostnet kv import' with the sealed space that it came from");
+        return reject(f, "the line is encrypted. Use 'ghostnet kv import' with its sealed space");
     if (!sealed && check_fields(f, object))
         return GN_E_MALFORMED;
     if (decode_field(&out->key, f->at, sealed ? sealed : json_object_get(object, "key"), out->is_sealed))
