@@ -32,7 +32,7 @@ static const struct gn_kv_grant *grant_of_heir(struct gn_replica *r, const struc
 bool gn_replica_is_after_revocation(struct gn_replica *r, const struct gn_kv_entry *e)
 {
     const struct gn_kv_grant *g = gn_kv_writers_find(gn_replica_writers(r), &e->writer);
-    return g && gn_kv_grant_is_frozen(g) && e->version > g->until && !gn_replica_losers(r)->is_reserved;
+    return g && gn_kv_grant_is_frozen(g) && e->version > g->until;
 }
 
 bool gn_replica_inherits_from(struct gn_replica *r, const struct gn_id *writer)

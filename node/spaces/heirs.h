@@ -31,7 +31,7 @@ void gn_replica_erase_orphans(struct gn_replica *r);
 const struct gn_sodium_identity *gn_replica_key_of(struct gn_replica *r, const struct gn_id *writer);
 
 /* Returns true if `e` is dated after the revocation of its writer. Such an entry could replace a later write of a valid
- * writer, so no replica keeps it. A synced folder resolves that case with a conflict copy instead. */
+ * writer, so no replica keeps it. */
 bool gn_replica_is_after_revocation(struct gn_replica *r, const struct gn_kv_entry *e);
 /* Returns true if this node must sign the revoked writer's entries again. A second owner that was offline may learn
  * of a revocation only after it has been completed. That owner's entries are as trustworthy as those of the first

@@ -500,12 +500,31 @@ void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deleti
 
 /* ---- Maintenance ---- */
 
-/* Takes one copy of the current record out of the index, and sends the record again if that was the last copy. */
-static void release_record(struct gn_folder_groups *g, const struct gn_folder_batch *b, bool writable)
+/* The treatment of a record that loses its last batch. */
+enum release {
+    DROP,
+    MOVE,   /* A compaction sends the record again. */
+    RESCUE, /* The record is sent again with rank 0, because its author may have been revoked or removed. */
+};
+
+static bool can_lose_conflict(const struct gn_folder_record *r)
 {
+    return r->content.kind != GN_FOLDER_ABSENT && r->content.kind != GN_FOLDER_DIR;
+}
+
+/* A compaction keeps a copy with rank 0, because the other copies of the record may have a higher rank. */
+static bool is_demoted(const struct gn_folder_record *r)
+{
+    return can_lose_conflict(r) && r->rank == 0;
+}
+
+/* Takes one copy of the current record out of the index. */
+static void release_record(struct gn_folder_groups *g, const struct gn_folder_batch *b, enum release how)
+{
+    struct gn_folder_record record = b->record;
     struct gn_folder_row row;
     if (b->has_actor) {
-        if (gn_folder_actors_release(&g->index->actors, b->actor.id) && writable)
+        if (gn_folder_actors_release(&g->index->actors, b->actor.id) && how != DROP)
             gn_folder_groups_introduce(g, &b->actor);
         return;
     }
@@ -513,8 +532,11 @@ static void release_record(struct gn_folder_groups *g, const struct gn_folder_ba
     struct gn_folder_row_record *r = gn_folder_index_find(g->index, &row, &b->record);
     if (!r || r->copies == 0)
         return;
-    if (--r->copies == 0 && writable) {
-        gn_folder_groups_send(g, &row, &b->record);
+    if (how == RESCUE && can_lose_conflict(&record))
+        record.rank = 0;
+    r->copies--;
+    if (r->copies == 0 ? how != DROP : how == MOVE && is_demoted(&record)) {
+        gn_folder_groups_send(g, &row, &record);
     } else if (r->copies == 0) {
         const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ORPHANED, row.path);
         gn_folder_store_put(g->index->store, &key, gn_slice_str(row.path));
@@ -523,12 +545,12 @@ static void release_record(struct gn_folder_groups *g, const struct gn_folder_ba
 }
 
 /* Returns the number of records in the group. */
-static size_t release_group(struct gn_folder_groups *g, uint64_t id, bool writable)
+static size_t release_group(struct gn_folder_groups *g, uint64_t id, enum release how)
 {
     struct records it;
     size_t count = 0;
     for (start_records(g->index->store, &it, id); next_record(g->index->store, &it); count++)
-        release_record(g, &it.batch, writable);
+        release_record(g, &it.batch, how);
     return count;
 }
 
@@ -594,7 +616,7 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
             (gn_folder_store_count(s, GN_FOLDER_T_OUTBOX) > 0 || (writable && is_in(s, GN_FOLDER_T_RETIRED, group.id))))
             continue;
         /* The compaction has already released the records of a retired group. */
-        work += is_in(s, GN_FOLDER_T_RETIRED, group.id) ? 1U : release_group(g, group.id, writable);
+        work += is_in(s, GN_FOLDER_T_RETIRED, group.id) ? 1U : release_group(g, group.id, writable ? RESCUE : DROP);
         drop_group(s, group.id);
     }
     if (work >= STEP_RECORDS || gn_folder_store_count(s, GN_FOLDER_T_ORPHANED) == 0)
@@ -617,7 +639,7 @@ static size_t count_needed(struct gn_folder_groups *g, size_t *total, uint64_t g
         struct gn_folder_row row;
         gn_folder_index_load(g->index, &row, it.batch.path);
         const struct gn_folder_row_record *r = gn_folder_index_find(g->index, &row, &it.batch.record);
-        needed += r && r->copies <= 1U ? 1U : 0U;
+        needed += r && (r->copies <= 1U || is_demoted(&it.batch.record)) ? 1U : 0U;
     }
     return needed;
 }
@@ -638,7 +660,7 @@ bool gn_folder_groups_compact(struct gn_folder_groups *g)
             continue;
         const size_t needed = count_needed(g, &total, group.id);
         if (2U * needed <= total) {
-            (void)release_group(g, group.id, true);
+            (void)release_group(g, group.id, MOVE);
             set_in(s, GN_FOLDER_T_RETIRED, group.id, true);
         }
         work += total;

@@ -63,6 +63,7 @@ void gn_folder_index_add(struct gn_folder_index *x, struct gn_folder_row *row, c
     struct gn_folder_row_record *same = gn_folder_index_find(x, row, record);
     if (same) {
         same->copies++;
+        same->record.rank = record->rank < same->record.rank ? record->rank : same->record.rank;
         return;
     }
     for (size_t i = 0; i < row->records_len; i++) {

@@ -1686,6 +1686,24 @@ TEST(records_that_a_revocation_drops_are_published_again)
     EXPECT_TREE(b, "y=2");
 }
 
+TEST(a_version_that_a_revocation_drops_loses_against_a_valid_edit)
+{
+    put(a, "x", "1");
+    settle();
+    a->partition = 1;
+    put(a, "x", "valid");
+    put(c, "x", "2");
+    settle();
+    put(c, "x", "revoked"); /* The second edit has a higher rank than the valid edit. */
+    settle();
+    gn_fswarm_revoke(c);
+    a->partition = 0;
+    settle();
+    assert_non_null(strstr(listing(a), "x=valid"));
+    assert_non_null(strstr(listing(b), "x=valid"));
+    assert_non_null(strstr(listing(a), "=revoked"));
+}
+
 TEST(a_reader_drops_the_records_that_a_revocation_drops)
 {
     b->writable = false;
@@ -2151,6 +2169,7 @@ static const struct CMUnitTest tests[] = {
     CASE(deleted_and_replaced_files_can_be_restored),
     CASE(a_reader_keeps_its_edits_unpublished_and_lists_them),
     CASE(records_that_a_revocation_drops_are_published_again),
+    CASE(a_version_that_a_revocation_drops_loses_against_a_valid_edit),
     CASE(a_reader_drops_the_records_that_a_revocation_drops),
     CASE(a_group_acts_only_when_it_is_complete),
     CASE(a_database_of_format_1_opens_and_gets_the_new_tables),
