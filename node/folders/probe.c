@@ -12,6 +12,7 @@
 #define RESPONSE_WAIT GN_SECONDS(5) /* A member that is silent for this long counts as unreachable. */
 #define INTERVAL_MIN GN_MS(200)     /* The pause between probes grows while a member's report is the same. */
 #define INTERVAL_MAX GN_SECONDS(5)
+#define ROLL_CALL_IDLE GN_SECONDS(30) /* A roll call ends when no caller has requested reports for this long. */
 #define CUT_OFF_REASON "it has not learned of the rekey, and must be upgraded to follow"
 
 struct gn_probe_server {
@@ -46,6 +47,9 @@ struct gn_probes {
     struct gn_members *table;
     uint8_t key[32];
     struct gn_probe_owner owner;
+    /* In a roll call, all members of a large folder become active in turn, and report until they are synced. */
+    bool has_roll_call;
+    gn_time_us refreshed_at;
 };
 
 /* ---- Messages ---- */
@@ -78,7 +82,7 @@ static struct gn_probe *claim_probe(struct gn_probes *p, const struct gn_id *id)
         return entry->probe;
     entry->probe = gn_alloc_zeroed(p->server->alloc, 1, sizeof *entry->probe);
     if (entry->probe)
-        *entry->probe = (struct gn_probe){.probes = p, .id = *id};
+        *entry->probe = (struct gn_probe){.probes = p, .id = *id, .wants_scan = entry->is_awaited};
     return entry->probe;
 }
 
@@ -185,11 +189,50 @@ static void ask_member(struct gn_probe *m, const struct gn_member *entry, const 
         m->failed_at = m->asked_at;
 }
 
+static bool is_fresh(const struct gn_probe *m, gn_time_us since)
+{
+    return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
+}
+
+static void start_roll_call(struct gn_probes *p)
+{
+    p->has_roll_call = true;
+    for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
+        struct gn_member *entry = gn_members_record_at(p->table, i);
+        entry->is_awaited = !(entry->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN));
+    }
+}
+
+static bool is_synced_or_absent(const struct gn_member *entry, const struct gn_probe_report *own)
+{
+    const struct gn_probe *m = entry->probe;
+    return m && (m->has_left || !seems_reachable(m, entry) ||
+                 (is_fresh(m, 0) && !has_work(own) && m->report.mark == own->mark && !has_work(&m->report) &&
+                  !gn_folders_state_is_stuck(m->report.state)));
+}
+
+static void continue_roll_call(struct gn_probes *p, const struct gn_probe_report *own)
+{
+    const bool is_abandoned = gn_os_clock_now() - p->refreshed_at > ROLL_CALL_IDLE;
+    bool has_slot = !has_work(own);
+    p->has_roll_call = false;
+    for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
+        struct gn_member *entry = gn_members_record_at(p->table, i);
+        entry->is_awaited &= !is_abandoned && !is_synced_or_absent(entry, own);
+        if (entry->is_awaited && has_slot)
+            has_slot = gn_members_activate_now(p->table, entry);
+        p->has_roll_call |= entry->is_awaited;
+    }
+}
+
 void gn_probes_refresh(struct gn_probes *p, bool scan)
 {
     struct gn_probe_report own;
     p->owner.report(p->owner.data, &own);
     gn_members_widen(p->table);
+    p->refreshed_at = gn_os_clock_now();
+    if (scan && gn_members_known_len(p->table) > GN_MEMBERS_MAX)
+        start_roll_call(p);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         struct gn_probe *m = claim_probe(p, &entry->id);
@@ -217,7 +260,9 @@ static void expire_probe(struct gn_probe *m, const struct gn_member *entry, gn_t
 bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
 {
     const gn_time_us now = gn_os_clock_now();
-    bool soon = false;
+    bool soon = p->has_roll_call;
+    if (p->has_roll_call)
+        continue_roll_call(p, own);
     if (own->state == GN_FOLDERS_SYNCING) /* The active members are the sources of the files. */
         gn_members_widen(p->table);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
@@ -239,11 +284,6 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
 }
 
 /* ---- Reading the reports ---- */
-
-static bool is_fresh(const struct gn_probe *m, gn_time_us since)
-{
-    return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
-}
 
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
 {
@@ -287,6 +327,12 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
         } else if (m->report.cause < GN_FOLDERS_CAUSE_PARTIAL) {
             out->complete++;
         }
+    }
+    for (size_t i = 0; p->has_roll_call && !out->waiting && !out->stuck_reason && i < gn_members_known_len(p->table);
+         i++) {
+        const struct gn_member *entry = gn_members_record_at(p->table, i);
+        out->waiting = entry->is_awaited && !entry->is_active;
+        out->waiting_for = entry->id;
     }
 }
 

@@ -39,7 +39,7 @@ void gn_probes_free(struct gn_probes *p); /* `p` may be NULL. */
 void gn_probes_rekey(struct gn_probes *p, const uint8_t key[32]);
 
 /* Asks every member now, and distrusts all earlier reports. With `scan`, each member first scans the directories that
- * it cannot watch. */
+ * it cannot watch, and the inactive members are asked too. */
 void gn_probes_refresh(struct gn_probes *p, bool scan);
 /* Ends probes that have timed out, and asks the members whose last report differs from `own`. Returns true if the
  * caller should call again within a fraction of a second. */

@@ -346,7 +346,8 @@ bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m)
     for (size_t i = 0; !m->is_active && ms->len == GN_MEMBERS_MAX && i < ms->len; i++) {
         struct gn_member *other = ms->active[i];
         const bool is_idle = !other->behind && !other->meeting && other->pushes == 0;
-        if (!other->is_neighbour && !other->must_sync && (is_idle || is_unresponsive(other)))
+        if (!other->is_neighbour && !other->must_sync && !(other->is_awaited && m->is_awaited) &&
+            (is_idle || is_unresponsive(other)))
             deactivate(ms, other);
     }
     if (m->is_active || ms->len == GN_MEMBERS_MAX)
@@ -422,7 +423,7 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
         return false;
     m->reach = GN_MEMBER_DORMANT;
     m->failures = 0;
-    m->is_neighbour = m->must_sync = false;
+    m->is_neighbour = m->must_sync = m->is_awaited = false;
     if (!m->is_active)
         return false;
     deactivate(ms, m);

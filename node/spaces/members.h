@@ -100,6 +100,7 @@ struct gn_member {
     uint64_t pushed_part;
 
     struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
+    bool is_awaited; /* That module still needs the member's report. Such members do not take each other's slots. */
 
     /* members.c maintains the remaining fields. */
     struct gn_addr addr; /* Last known address, which is only a hint for gn_links_open. */
