@@ -363,14 +363,14 @@ class Space:
         return [decode(Writer, writer) for writer in response["writers"]]
 
     async def rekey(self, without: Iterable[str], *, include: Iterable[str] = (), exact: bool = False, dry_run: bool = False,
-                    joined_before: int | None = None, force: bool = False) -> Rekey:
+                    joined_before: int | None = None, force: bool = False, skip_removed: bool = False) -> Rekey:
         """Locks the nodes with the ids `without` out of all later changes, and ends the old tickets.
 
         The ids in `include` get the key even if they are unconfirmed. With `exact`, no other member gets it.
         Members that were first seen up to the Unix time `joined_before` count as confirmed. Leaving out a running
-        member requires `force` or `exact`.
+        member requires `force` or `exact`. With `skip_removed`, `include` readmits no removed node.
         """
-        body = _rekey_body(without, include, exact, dry_run, joined_before=joined_before, force=force)
+        body = _rekey_body(without, include, exact, dry_run, joined_before=joined_before, force=force, skip_removed=skip_removed)
         return await _rekey(self._http, Request("POST", "/v1/spaces/{space}/rekey", self.id, body=body))
 
     async def rekey_state(self) -> Rekey:
@@ -431,14 +431,14 @@ class Folder:
         return [decode(Writer, writer) for writer in response["writers"]]
 
     async def rekey(self, without: Iterable[str], *, include: Iterable[str] = (), exact: bool = False, dry_run: bool = False,
-                    joined_before: int | None = None, force: bool = False) -> Rekey:
+                    joined_before: int | None = None, force: bool = False, skip_removed: bool = False) -> Rekey:
         """Locks the nodes with the ids `without` out of all later changes, and ends the old tickets.
 
         The ids in `include` get the key even if they are unconfirmed. With `exact`, no other member gets it.
         Members that were first seen up to the Unix time `joined_before` count as confirmed. Leaving out a running
-        member requires `force` or `exact`.
+        member requires `force` or `exact`. With `skip_removed`, `include` readmits no removed node.
         """
-        body = _rekey_body(without, include, exact, dry_run, joined_before=joined_before, force=force)
+        body = _rekey_body(without, include, exact, dry_run, joined_before=joined_before, force=force, skip_removed=skip_removed)
         return await _rekey(self._http, Request("POST", "/v1/folders/{folder}/rekey", self.id, body=body))
 
     async def rekey_state(self) -> Rekey:
