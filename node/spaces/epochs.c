@@ -24,7 +24,7 @@
 
 #define NOTE_EPOCHS "epochs"
 #define NOTE_REJOIN "rejoin"
-#define NOTE_OFFERED "offered-epoch" /* The note is the epoch of the last ticket, as a u64. */
+#define NOTE_OFFERED "offered-epoch" /* format 1 u8 | epoch of the last ticket u64 */
 #define LEFT_SPACES 0U               /* No replica has this number. */
 #define NOTE_FORMAT 1U
 #define NOTE_NAME_MAX 32U
@@ -177,8 +177,8 @@ static void load_rejoin(struct gn_epochs *ep)
     struct gn_replica_recheck *check = gn_replica_recheck(ep->replica);
     struct gn_slice note;
     struct gn_reader in;
-    if (gn_replica_note(ep->replica, &note, NOTE_OFFERED) == GN_OK && note.len == 8U)
-        ep->offered_epoch = gn_load_u64(note.data);
+    if (gn_replica_note(ep->replica, &note, NOTE_OFFERED) == GN_OK && note.len == 9U && note.data[0] == NOTE_FORMAT)
+        ep->offered_epoch = gn_load_u64(note.data + 1);
     if (gn_replica_note(ep->replica, &note, NOTE_REJOIN) || note.len != 1U + 2U * GN_ID_BYTES + sizeof check->former)
         return;
     gn_reader_init(&in, note);
@@ -437,21 +437,19 @@ bool gn_epochs_is_removed(const struct gn_epochs *ep)
 
 bool gn_epochs_is_removed_by(const struct gn_kv_epochs *set, const struct gn_id *device, const struct gn_id *remover)
 {
-    struct gn_id mark;
-    gn_kv_epoch_removal_mark(&mark, device, remover);
-    return gn_kv_epochs_remove(set, device) && gn_kv_epochs_find(set, GN_KV_EPOCH_SUPERSEDED, mark.b);
+    return gn_kv_epochs_remove(set, device) && gn_kv_epochs_have_mark(set, device, remover);
 }
 
 /* A ticket with a later epoch suspends the old key. That number has no signature, so the next ticket replaces it. */
 static enum gn_err note_offered_epoch(struct gn_epochs *ep, uint64_t epoch)
 {
-    uint8_t note[8];
+    uint8_t note[9] = {NOTE_FORMAT};
     if (epoch == ep->offered_epoch)
         return GN_OK;
     ep->offered_epoch = epoch;
     if (update_key_state(ep))
         ep->changed(ep->owner, NULL, true);
-    gn_store_u64(note, epoch);
+    gn_store_u64(note + 1, epoch);
     return gn_replica_set_urgent_note(ep->replica, NOTE_OFFERED, gn_slice_of(note, sizeof note));
 }
 

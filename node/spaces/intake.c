@@ -86,7 +86,10 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
                                    unsigned index, const struct gn_id *leaves)
 {
     if (in->adopts) {
-        const enum gn_err err = gn_replica_inherit(r, &c->entry);
+        enum gn_err err = gn_replica_reserve(r, 1, false);
+        err = err ? err : gn_replica_lookup(r, &c->slot, c->entry.key);
+        err = err ? err : gn_displaced_keep(r, &c->slot, &c->entry);
+        err = err ? err : gn_replica_inherit(r, &c->entry);
         return err == GN_E_AGAIN ? gn_replica_inherit(r, &c->entry) : err;
     }
     /* The first entry reserves room for all, so that no commit separates the entries from their record. */

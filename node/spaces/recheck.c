@@ -9,6 +9,7 @@
 #include "node/spaces/author.h"
 #include "node/spaces/displaced.h"
 #include "node/spaces/heirs.h"
+#include "overlay/spaces/epoch.h"
 #include "overlay/spaces/validate.h"
 
 #define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
@@ -55,11 +56,20 @@ static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
 
 enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, LAPSING, GROUPED, UNSENT };
 
+/* Returns true if a removal of this node has dropped its entry `e`, which must not return after a readmission. */
+static bool is_void(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    return gn_kv_writers_refuses(gn_replica_writers(r), e) &&
+           gn_kv_epochs_have_mark(gn_replica_writers(r)->epochs, gn_host_id(gn_replica_author(r)->env->host),
+                                  &e->writer);
+}
+
 /* Decides about an entry of a retired key that no rekey lists. This node keeps its own writes, and signs them again as
  * soon as it has a valid key. */
 static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    if (!gn_displaced_is_own(r, e) || !gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
+    if (!gn_displaced_is_own(r, e) || is_void(r, e) ||
+        !gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
         return REVOKED;
     return gn_kv_writers_check(gn_replica_writers(r), gn_replica_writer(r), e->version) ? INTACT : UNSENT;
 }
@@ -94,8 +104,8 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     return gn_replica_is_indexed(r, row, e->key) ? INTACT : RENAMED;
 }
 
-/* Removes an entry. Unless the user has erased its writer, the entry becomes a conflict, and this node's own entry
- * that it had replaced returns. */
+/* Removes an entry. Unless the user has erased its writer, the entry becomes a conflict. This node's own entry
+ * that it had replaced returns, or becomes a conflict if this node cannot write. */
 static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *e, const uint8_t place[GN_KV_PLACE])
 {
     const struct gn_kv_writers *writers = gn_replica_writers(r);
@@ -103,11 +113,16 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
     const bool is_erased = grant && (grant->seq & GN_KV_SEQ_ERASED);
     struct gn_kv_entry own;
     gn_replica_recheck(r)->dropped += !is_erased;
-    if ((is_erased && !gn_kv_writers_refuses(writers, e)) || !gn_displaced_find(r, &own, place) ||
-        !gn_kv_writers_may_keep(writers, &own.writer, own.version) || gn_kv_writers_is_frozen(writers, &own.writer))
-        return gn_replica_retract(r, place);
-    own.writer = *gn_replica_writer(r);
-    return gn_replica_sign(r, &own, gn_replica_identity(r));
+    if (!gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r))) && gn_displaced_find(r, &own, place) &&
+        gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer) &&
+        !is_void(r, &own)) {
+        own.writer = *gn_replica_writer(r);
+        return gn_replica_sign(r, &own, gn_replica_identity(r));
+    }
+    enum gn_err err = gn_replica_retract(r, place);
+    if (!err && gn_displaced_find(r, &own, place))
+        err = gn_losers_add(gn_replica_losers(r), &own);
+    return err == GN_E_STALE ? GN_OK : err;
 }
 
 /* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */

@@ -1,6 +1,7 @@
 /* node/spaces/rekey.c - runs the owner's request for a rekey, and reports who has followed. */
 #include "node/spaces/rekey.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -12,6 +13,8 @@
     GN_SECONDS(4) /* Maximum time for which a request waits for the members, before and after the rekey. \
                    */
 #define CHECK_DELAY_MAX GN_SECONDS(3)
+
+#define EXPEL_PAUSE GN_MINUTES(10) /* The pause after a rekey that this node has requested itself has failed. */
 
 #define REQUESTS_MAX 8U
 
@@ -41,6 +44,8 @@ struct gn_rekeying {
     struct listener listeners[2];
     gn_time_us changed_at;   /* When the records last changed, or 0 if they have not changed since the node started. */
     struct request *request; /* The queue of requests, of which only the first one runs. */
+    struct gn_api_call expulsion; /* The call of expel_removed_device. */
+    gn_time_us expel_after;
 };
 
 /* ---- Following a rekey ---- */
@@ -330,6 +335,18 @@ static void skip_removed_recipients(const struct gn_rekeying *r, struct request 
     }
 }
 
+/* Without a user who could consent, a rekey may affect only the removed devices. */
+static enum gn_err check_unattended(struct gn_rekey_plan *p)
+{
+    for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++)
+        if (m->state != GN_API_REKEY_REMOVED && !m->is_forgotten &&
+            (m->state == GN_API_REKEY_UNCONFIRMED || m->needs_upgrade)) {
+            (void)snprintf(p->why, sizeof p->why, "a rekey would also lock out another member");
+            return GN_E_REFUSED;
+        }
+    return gn_names_is_removed(p->env->names, p->req->without) ? GN_OK : GN_E_CANCELLED;
+}
+
 static void run_plan(struct gn_rekeying *r)
 {
     struct request *q = r->request;
@@ -343,6 +360,8 @@ static void run_plan(struct gn_rekeying *r)
     }
     p->began_at = q->began_at;
     enum gn_err err = gn_rekey_plan_make(p);
+    if (!err && q->call == &r->expulsion)
+        err = check_unattended(p);
     if (!err && !q->req.dry_run)
         err = commit_rekey(r, p);
     if (err || q->req.dry_run) {
@@ -427,11 +446,39 @@ static void survey_members(struct gn_rekeying *r)
             gn_members_want(r->members, &gn_members_at(r->members, i)->id, true);
 }
 
+static void on_expelled(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_rekeying *r = GN_CONTAINER_OF(call, struct gn_rekeying, expulsion);
+    (void)result;
+    r->expel_after = err ? gn_os_clock_now() + EXPEL_PAUSE : 0;
+    GN_LOG(r->env->log, GN_LOG_WARN, "spaces.intruded", GN_F_ID("space", &gn_replica_ticket(r->replica)->space),
+           GN_F_BOOL("rekeyed", !err),
+           GN_F_STR("why", !err     ? "a removed device has used a ticket"
+                           : detail ? detail
+                                    : gn_err_text(err)));
+}
+
+/* Continues the removal of a device that has joined afterwards, because only a rekey makes the other members refuse
+ * the device. The removal itself has handled every device that had synced with this node. */
+static void expel_removed_device(struct gn_rekeying *r, bool is_public)
+{
+    if (!r->env->names || gn_os_clock_now() < r->expel_after || why_refuse_rekey(r, is_public, false))
+        return;
+    for (size_t i = 0; i < gn_roster_len(r->roster) && !r->request; i++) {
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        if ((m->flags & (GN_ROSTER_SYNCED | GN_ROSTER_REMOVED)) || !gn_names_is_removed(r->env->names, &m->id))
+            continue;
+        r->expulsion = (struct gn_api_call){.finish = on_expelled};
+        gn_rekeying_start(r, &r->expulsion, &(struct gn_api_rekey){.without = &m->id, .without_len = 1}, is_public);
+    }
+}
+
 /* ---- Life cycle ---- */
 
-void gn_rekeying_tick(struct gn_rekeying *r)
+void gn_rekeying_tick(struct gn_rekeying *r, bool is_public)
 {
     gn_roster_update(r->roster);
+    expel_removed_device(r, is_public);
     if (r->request && !r->request->began_at)
         survey_members(r);
     if (r->request && !r->request->done && !waits_for_members(r))

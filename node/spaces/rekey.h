@@ -28,7 +28,7 @@ void gn_rekeying_listen(struct gn_rekeying *r, void (*rekeyed)(void *owner), voi
 /* Fails the waiting calls with GN_E_CLOSED, and ends all streams. */
 void gn_rekeying_close(struct gn_rekeying *r);
 void gn_rekeying_free(struct gn_rekeying *r); /* `r` may be NULL. */
-void gn_rekeying_tick(struct gn_rekeying *r);
+void gn_rekeying_tick(struct gn_rekeying *r, bool is_public);
 
 /* Syncs with the members for a few seconds, and then plans or performs the rekey. After a rekey, waits a few seconds
  * for the members to learn of it. Finishes `call` with a struct gn_api_rekey_report. Fails with GN_E_REFUSED if this

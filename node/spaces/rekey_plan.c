@@ -454,10 +454,10 @@ static void add_distinct(struct gn_writer *list, struct gn_slice items)
             gn_writer_bytes(list, items.data + at, 32);
 }
 
-static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, const struct gn_id *remover, bool is_set)
+static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, const struct gn_id *subject, bool is_set)
 {
     struct gn_id mark;
-    gn_kv_epoch_removal_mark(&mark, node, remover);
+    gn_kv_epoch_removal_mark(&mark, node, subject);
     const size_t at = find_item(list, mark.b);
     if (is_set && at == list->len) {
         gn_writer_bytes(list, mark.b, GN_ID_BYTES);
@@ -467,12 +467,26 @@ static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, c
     }
 }
 
+/* Marks the retired keys with which a readmitted member may have written while it was removed. */
+static void void_unlisted_writes(const struct gn_rekey_plan *p, struct gn_writer *list, size_t member)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
+    for (size_t i = 0; i < writers->len; i++) {
+        const struct gn_id *key = &writers->items[i].writer, current = current_key(p, key);
+        if (gn_kv_writers_is_retired(writers, key) &&
+            (may_hold_any_key(p, member) || gn_id_eq(&current, &p->members[member].writer)))
+            set_removal_mark(list, &p->members[member].id, key, true);
+    }
+}
+
 /* Adds the marks of the lost devices to those of the earlier records, and deletes those of the recipients. */
 static void update_removal_marks(const struct gn_rekey_plan *p, struct gn_writer *list)
 {
     for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++) {
         const bool removes = is_lost(p, &m->id);
         GN_CHECK(!removes || m->state == GN_API_REKEY_REMOVED);
+        if (m->state == GN_API_REKEY_MEMBER && gn_kv_epochs_remove(gn_epochs_records(p->epochs), &m->id))
+            void_unlisted_writes(p, list, (size_t)(m - p->members));
         if (removes || m->state == GN_API_REKEY_MEMBER)
             set_removal_mark(list, &m->id, NULL, removes);
         set_removal_mark(list, &m->id, gn_host_id(p->env->host), is_removed_from_node(p, &m->id));

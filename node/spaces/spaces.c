@@ -1002,7 +1002,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
         gn_absence_tick(sp->replica);
     check_space(sp);
     gn_revocations_tick(sp->revocations);
-    gn_rekeying_tick(sp->rekeying);
+    gn_rekeying_tick(sp->rekeying, gn_announce_is_public(sp->announce));
     gn_writes_continue_pushes(sp->writes);
     const bool has_news = gn_replica_take_news(sp->replica);
     if (has_news)

@@ -155,10 +155,10 @@ void gn_kv_epoch_tag(uint8_t out[GN_KV_EPOCH_DIGEST], const struct gn_id *secret
     memcpy(out, hash, GN_KV_EPOCH_DIGEST);
 }
 
-void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node, const struct gn_id *remover)
+void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node, const struct gn_id *subject)
 {
     const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 X"), gn_slice_of(node->b, GN_ID_BYTES),
-                                      remover ? gn_slice_of(remover->b, GN_ID_BYTES) : gn_slice_str("")};
+                                      subject ? gn_slice_of(subject->b, GN_ID_BYTES) : gn_slice_str("")};
     gn_hash_pieces(out->b, GN_ID_BYTES, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
 }
 
@@ -265,6 +265,13 @@ uint32_t gn_kv_epochs_number(const struct gn_kv_epochs *set)
     for (size_t i = 0; i < set->len; i++)
         number = set->items[i].number > number ? set->items[i].number : number;
     return number;
+}
+
+bool gn_kv_epochs_have_mark(const struct gn_kv_epochs *set, const struct gn_id *node, const struct gn_id *subject)
+{
+    struct gn_id mark;
+    gn_kv_epoch_removal_mark(&mark, node, subject);
+    return gn_kv_epochs_find(set, GN_KV_EPOCH_SUPERSEDED, mark.b) != NULL;
 }
 
 bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *node)

@@ -163,7 +163,7 @@ static void successive_ticks_visit_every_record_of_a_large_table(void **state)
     queried->wants_query = gn_members_record(members, &peer(0)->id)->must_sync = true;
     for (unsigned i = 0; i < 4U; i++) {
         gn_members_tick(members);
-        gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space));
+        gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
     }
     assert_true(is_active(0) && queried->asked_at != 0);
 }
@@ -175,7 +175,7 @@ static void a_full_table_survives_a_restart_and_drops_only_a_long_silent_member(
     for (unsigned i = 0; i < max; i++)
         sync_with(i);
     gn_members_record(members, &peer(3000)->id)->last_ms -= UINT64_C(2) * 86400000U;
-    gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space));
+    gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
     spaces_member_stop(&sw, 0);
     spaces_member_start(&sw, 0);
     members = spaces_parts(&sw, 0, &space).members;
@@ -223,7 +223,7 @@ static void a_sync_that_overlaps_the_completion_of_this_replica_is_repeated_once
 static size_t saved_roster_size(unsigned node)
 {
     struct gn_slice note;
-    gn_rekeying_tick(gn_spaces_rekeying(sw.members[node].spaces, &space));
+    gn_rekeying_tick(gn_spaces_rekeying(sw.members[node].spaces, &space), false);
     assert_int_equal(gn_replica_note(spaces_parts(&sw, node, &space).replica, &note, "roster"), GN_OK);
     return note.len;
 }

@@ -588,6 +588,57 @@ static void a_member_that_has_left_and_was_forgotten_needs_no_consent(void **sta
     assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
 }
 
+static bool has_valid_value(void *data)
+{
+    (void)data;
+    return spaces_get(&sw, 1, &a, &space, "key") == GN_OK && strcmp(a.value, "valid") == 0;
+}
+
+static void a_write_from_the_time_of_a_removal_is_a_conflict_after_the_readmission(void **state)
+{
+    const struct gn_id member = *gn_host_id(sw.w.nodes[1].host);
+    (void)state;
+    join_and_sync(GN_API_SPACE_WRITE);
+    spaces_member_stop(&sw, 1);
+    assert_int_equal(rekey_without(&member), GN_OK);
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "valid"), GN_OK);
+    assert_int_equal(rekey((struct gn_api_rekey){.keep = &member, .keep_len = 1}), GN_OK);
+    spaces_member_start(&sw, 1);
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, "key", "removed"), GN_OK);
+    assert_true(world_run_until(&sw.w, has_valid_value, NULL));
+    assert_int_equal(gn_losers_count(gn_replica_losers(parts(1).replica)), 1);
+}
+
+static void the_owner_rekeys_when_a_removed_device_joins(void **state)
+{
+    (void)state;
+    assert_int_equal(gn_names_mark_removed(names, gn_host_id(sw.w.nodes[1].host), gn_slice_str("")), GN_OK);
+    (void)invite_writer();
+    assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
+    assert_true(world_run_until(&sw.w, has_key_state, &(enum gn_replica_key_state){GN_REPLICA_KEY_WITHHELD}));
+}
+
+static void the_owner_locks_out_no_other_member_by_itself(void **state)
+{
+    const struct gn_id lost = add_reported(1);
+    (void)state;
+    (void)add_synced(2, NULL);
+    assert_int_equal(gn_names_mark_removed(names, &lost, gn_slice_str("")), GN_OK);
+    gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
+    assert_int_equal(rekey((struct gn_api_rekey){.dry_run = true}), GN_OK); /* Requests run in turn. */
+    assert_int_equal(gn_replica_ticket(parts(0).replica)->epoch, 0);
+}
+
+static void a_ticket_of_a_later_rekey_suspends_the_key_across_a_restart(void **state)
+{
+    struct gn_kv_ticket ticket = *gn_replica_ticket(parts(0).replica);
+    (void)state;
+    ticket.epoch++;
+    assert_int_equal(gn_rekeying_offer(gn_spaces_rekeying(sw.members[0].spaces, &space), &ticket), GN_OK);
+    restart_owner();
+    assert_int_equal(gn_replica_key_state(parts(0).replica), GN_REPLICA_KEY_AWAITED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -617,6 +668,10 @@ int main(void)
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
+        TEST(a_write_from_the_time_of_a_removal_is_a_conflict_after_the_readmission),
+        TEST(the_owner_rekeys_when_a_removed_device_joins),
+        TEST(the_owner_locks_out_no_other_member_by_itself),
+        TEST(a_ticket_of_a_later_rekey_suspends_the_key_across_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

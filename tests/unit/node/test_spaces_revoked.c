@@ -120,17 +120,18 @@ static void entries_that_only_the_writer_has_are_collected_before_it_is_revoked(
 static bool is_erased(void *data)
 {
     (void)data;
-    return has(0, "of the writer", NULL) && has(1, "of the writer", NULL);
+    return has(0, "of the writer", NULL) && has(1, "of the writer", NULL) && has(0, "of the owner", "1") &&
+           has(1, "of the owner", "1");
 }
 
 static void a_revoked_writer_can_be_erased_later(void **state)
 {
     (void)state;
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, "of the owner", "1"), GN_OK); /* A renewal has this effect. */
     assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, false), GN_OK);
     assert_true(world_run_until(&sw.w, is_inherited, NULL));
     assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, true), GN_OK);
     assert_true(world_run_until(&sw.w, is_erased, NULL));
-    assert_true(has(0, "of the owner", "1") && has(1, "of the owner", "1"));
 }
 
 /* As a node does that was ended right after the revocation, or was of a version that did no more. */
