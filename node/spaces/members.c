@@ -308,7 +308,7 @@ static bool is_spare(const struct gn_member *m)
     if (m->is_neighbour || m->must_sync)
         return false;
     if (is_unresponsive(m))
-        return true;
+        return !m->is_awaited; /* The probe of an awaited member must time out first. */
     return !m->meeting && m->pushes == 0 && !m->wants_query &&
            (m->reach == GN_MEMBER_REPORTED || (!m->behind && gn_os_clock_now() - m->listed_at >= LINGER));
 }
