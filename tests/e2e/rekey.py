@@ -218,7 +218,7 @@ def a_member_that_was_left_out_returns_with_its_writes():
         with ghostnet.Client(data_dir=owner.dir) as client:
             check([m.state for m in client.space(space).rekey_state().members] == ["removed"] * 2, "a member is left")
             check(client.space(space).rekey([], include=[first.id]).epoch == 2, "there was no second rekey")
-        arrives(space, "unsent1", "kept", owner)
+        wait_for("the removed member's conflict", lambda: "unsent1" in say(first, "kv", "conflicts", space), 30)
         check(not state(first, space)["removed"], "the member still reports its removal")
         say(second, "kv", "space", "join", invite(owner, space, "--write"))
         arrives(space, "unsent2", "kept", owner, first)
@@ -260,7 +260,7 @@ def a_node_refuses_the_gossip_of_a_device_that_it_has_removed():
     with Swarm() as swarm:
         owner, lost = swarm.start(2)
         say(owner, "access", "remove", lost.id, "--yes")
-        space = say(owner, "kv", "space", "new")
+        space = say(owner, "kv", "space", "new", "--public")  # The owner cannot rekey such a space.
         lost.json("POST", "/v1/spaces", {"ticket": invite(owner, space, "--write")})
         for _ in range(20):  # The nodes become neighbours in the topic meanwhile.
             put(lost, space, "k", "stolen")
