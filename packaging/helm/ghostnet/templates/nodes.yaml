@@ -19,6 +19,12 @@
 {{- $settings = set $settings "folder-path" . }}
 {{- end }}
 {{- if not $storage }}{{ $settings = set $settings "ephemeral" "yes" }}{{ end }}
+{{- $running := and (not $isOwner) (lookup "apps/v1" $kind $.Release.Namespace $.Release.Name) }}
+{{- range list "space" "folder" }}
+{{- if and $running (get $v .) (not (contains (print "GHOSTNET_SET_JOIN_" (upper .)) (toJson $running.spec))) }}
+{{- fail (printf "a rolling update cannot add a %s, because no pod is ready until all pods have joined. Run 'kubectl delete %s %s', which keeps the volumes, and repeat this command" . (lower $kind) $.Release.Name) }}
+{{- end }}
+{{- end }}
 {{- range $key, $file := $files }}{{ $settings = set $settings $key (print "/secret/" $file) }}{{ end }}
 ---
 apiVersion: apps/v1
