@@ -2,7 +2,6 @@
 #include "node/mainline/hosts.h"
 
 #include <stdio.h>
-#include <string.h>
 
 void gn_mainline_hosts_add(struct gn_mainline_hosts *h, const char *text)
 {
@@ -25,7 +24,8 @@ static void on_host_resolved(void *owner, enum gn_err err, const struct gn_addr 
     host->has_failed = err != GN_OK;
     if (!err) {
         host->addrs_len = len < GN_MAINLINE_HOST_ADDRS_MAX ? len : GN_MAINLINE_HOST_ADDRS_MAX;
-        memcpy(host->addrs, addrs, host->addrs_len * sizeof *addrs);
+        for (size_t i = 0; i < host->addrs_len; i++)
+            host->addrs[i] = addrs[host->next++ % len];
     }
     /* The hosts alternate, so that one host with many dead addresses does not delay the other hosts. */
     for (size_t rank = 0; rank < GN_MAINLINE_HOST_ADDRS_MAX; rank++)

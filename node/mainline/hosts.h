@@ -6,7 +6,7 @@
 #include "transport/mainline/mainline.h"
 
 #define GN_MAINLINE_HOSTS_MAX 8U
-/* Further addresses of a host are ignored. */
+/* Further addresses of a host are used after its next lookup. */
 #define GN_MAINLINE_HOST_ADDRS_MAX (GN_MAINLINE_BOOTSTRAP_MAX / GN_MAINLINE_HOSTS_MAX)
 
 struct gn_mainline_hosts;
@@ -16,7 +16,7 @@ struct gn_mainline_host {
     char text[GN_RESOLVE_TEXT_MAX];
     struct gn_resolve *resolve;                       /* The running lookup, or NULL. */
     struct gn_addr addrs[GN_MAINLINE_HOST_ADDRS_MAX]; /* The result of the latest successful lookup. */
-    size_t addrs_len;
+    size_t addrs_len, next;
     bool has_failed;
 };
 

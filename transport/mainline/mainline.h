@@ -108,7 +108,7 @@ void gn_mainline_set_families(struct gn_mainline *m, bool ipv4, bool ipv6);
 /* Replaces the bootstrap addresses with a copy of the first GN_MAINLINE_BOOTSTRAP_MAX of `addrs`. They are queried only
  * if no known node responds. Unlike the addresses in responses, they may be private. */
 void gn_mainline_set_bootstrap(struct gn_mainline *m, const struct gn_addr *addrs, size_t len);
-/* Writes up to 100 responsive nodes to `out` and returns the length, which is 0 if no node is known. */
+/* Writes the 100 nodes that responded last to `out` and returns the length, which is 0 if no node is known. */
 size_t gn_mainline_save(const struct gn_mainline *m, uint8_t out[GN_MAINLINE_SAVED_MAX]);
 /* Adds the nodes from the output of gn_mainline_save. Returns GN_E_VERSION for an unknown format and GN_E_MALFORMED for
  * damaged data. The client is unchanged after an error. */

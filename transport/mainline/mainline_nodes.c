@@ -54,14 +54,23 @@ void gn_mainline_nodes_timed_out(struct gn_mainline_nodes *n, const struct gn_ad
             n->nodes[i].silent = true;
 }
 
-/* Writes the `count` nodes of `family` that responded last. */
+static unsigned count_with_silent(const struct gn_mainline_nodes *n, enum gn_addr_family family)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < n->len; i++)
+        count += n->nodes[i].contact.addr.family == family;
+    return count;
+}
+
+/* Writes the `count` nodes of `family` that responded last. Silent nodes are included, because an outage silences the
+ * best nodes first. */
 static void save_family(const struct gn_mainline_nodes *n, struct gn_writer *w, enum gn_addr_family family,
                         unsigned count)
 {
-    unsigned skip = gn_mainline_nodes_count(n, family) - count;
+    unsigned skip = count_with_silent(n, family) - count;
     for (size_t i = 0; i < n->len; i++) {
         const struct gn_mainline_contact *c = &n->nodes[i].contact;
-        if (n->nodes[i].silent || c->addr.family != family)
+        if (c->addr.family != family)
             continue;
         if (skip > 0) {
             skip--;
@@ -77,7 +86,7 @@ static void save_family(const struct gn_mainline_nodes *n, struct gn_writer *w, 
 
 size_t gn_mainline_nodes_save(const struct gn_mainline_nodes *n, uint8_t out[GN_MAINLINE_SAVED_MAX])
 {
-    unsigned v4 = gn_mainline_nodes_count(n, GN_ADDR_V4), v6 = gn_mainline_nodes_count(n, GN_ADDR_V6);
+    unsigned v4 = count_with_silent(n, GN_ADDR_V4), v6 = count_with_silent(n, GN_ADDR_V6);
     if (v4 + v6 == 0)
         return 0;
     while (v4 + v6 > SAVED_NODES)

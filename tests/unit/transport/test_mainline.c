@@ -614,11 +614,15 @@ static void a_day_without_responses_is_cheap_and_its_end_is_noticed(void **state
     (void)state;
     open_net(34, 100, (struct mainline_mix){.dead = 30});
     assert_int_equal(poll_once(a), GN_OK);
+    uint8_t saved[GN_MAINLINE_SAVED_MAX];
+    pass(GN_SECONDS(5));
+    const size_t saved_len = gn_mainline_save(a->m, saved);
     a->query_max = 1;
     for (const gn_time_us end = net.now + GN_SECONDS(86400); net.now < end; pass(GN_SECONDS(5)))
         assert_int_equal(poll_once(a), GN_E_UNREACHABLE);
     assert_in_range(bytes_of(a), 1, 4000000);
     assert_in_range(a->bootstraps, 2, 380);
+    assert_int_equal(gn_mainline_save(a->m, saved), saved_len);
     a->query_max = 0;
     for (unsigned i = 0; i < 4; i++, pass(GN_SECONDS(5)))
         (void)poll_once(a);
