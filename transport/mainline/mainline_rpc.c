@@ -36,7 +36,8 @@ void gn_mainline_rpc_request_vote(struct gn_mainline_rpc *rpc, struct gn_mainlin
         uint8_t ids[2][GN_MAINLINE_ID];
         const bool is_due = f->needs_vote && f->vote_at <= now && f->votes.len > 0;
         f->needs_vote = false;
-        const struct gn_addr *voter = is_due ? &f->votes.votes[gn_rng_below(rpc->rng, f->votes.len)].by : NULL;
+        const struct gn_addr *voter =
+            is_due ? &f->votes.votes[gn_rng_below(rpc->rng, gn_mainline_votes_recent(&f->votes))].by : NULL;
         if (!voter || now < gn_mainline_pace_ready(&rpc->pace, voter))
             continue;
         gn_rng_bytes(rpc->rng, ids, sizeof ids);

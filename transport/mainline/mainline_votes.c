@@ -27,7 +27,7 @@ static unsigned count_votes(const struct gn_mainline_votes *v, const struct gn_a
 static size_t find_quorum(const struct gn_mainline_votes *v, struct gn_mainline_address *out, const struct gn_addr *ip)
 {
     unsigned ports = 0;
-    for (size_t i = 0; i < v->len; i++) {
+    for (size_t i = 0; i < gn_mainline_votes_recent(v); i++) {
         if (!gn_addr_same_ip(&v->votes[i].addr, ip))
             continue;
         unsigned count = 0;
@@ -80,12 +80,23 @@ static void elect(struct gn_mainline_votes *v, const struct gn_addr *ip)
     }
 }
 
+/* A second uplink only gets probes, so two networks suffice. Unlike a move, it alternates with the agreed address. */
+static void elect_rare_uplink(struct gn_mainline_votes *v, const struct gn_addr *addr)
+{
+    struct gn_mainline_address *agreed = &v->agreed;
+    for (size_t i = 1; i < v->len && agreed->second.family == GN_ADDR_NONE && !gn_addr_same_ip(addr, &agreed->addr);
+         i++)
+        if (gn_addr_eq(&v->votes[i].addr, addr) && addr->port == agreed->addr.port &&
+            count_votes(v, &agreed->addr, i) >= GN_MAINLINE_QUORUM)
+            agreed->second = *addr;
+}
+
 static void drop_unused_uplink(struct gn_mainline_votes *v)
 {
     struct gn_mainline_address *agreed = &v->agreed;
     if (count_votes(v, &agreed->second, v->len) == 0)
         agreed->second = (struct gn_addr){0};
-    else if (count_votes(v, &agreed->addr, v->len) == 0)
+    else if (count_votes(v, &agreed->addr, gn_mainline_votes_recent(v)) == 0)
         *agreed = (struct gn_mainline_address){.addr = agreed->second, .ports_vary = agreed->ports_vary};
 }
 
@@ -97,6 +108,7 @@ bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by
     record(v, by, addr);
     drop_unused_uplink(v);
     elect(v, addr);
+    elect_rare_uplink(v, addr);
     if (old.ports_vary == v->agreed.ports_vary && gn_addr_eq(&old.addr, &v->agreed.addr) &&
         gn_addr_eq(&old.second, &v->agreed.second))
         return false;

@@ -6,7 +6,8 @@
 #include "transport/mainline/mainline.h"
 
 #define GN_MAINLINE_QUORUM 4U
-#define GN_MAINLINE_VOTES_MAX 16U /* The oldest vote is dropped when another network votes. */
+#define GN_MAINLINE_VOTES_MAX 64U    /* The oldest vote is dropped when another network votes. */
+#define GN_MAINLINE_VOTES_RECENT 16U /* Older votes count only for a second uplink, which may be rarely used. */
 
 struct gn_mainline_vote {
     struct gn_addr by, addr;
@@ -20,6 +21,11 @@ struct gn_mainline_votes {
      * still needed to dispel the doubt. */
     unsigned doubt;
 };
+
+static inline size_t gn_mainline_votes_recent(const struct gn_mainline_votes *v)
+{
+    return v->len < GN_MAINLINE_VOTES_RECENT ? v->len : GN_MAINLINE_VOTES_RECENT;
+}
 
 /* Returns true if `addr` matches one of the agreed addresses. */
 bool gn_mainline_votes_confirm(const struct gn_mainline_address *agreed, const struct gn_addr *addr);

@@ -120,6 +120,7 @@ void gn_meeting_attempt_begin(struct gn_meeting_attempt *a, const uint8_t secret
         .calls = &calls, .owner = a, .rng = a->env->rng, .is_initiator = is_caller, .opens_early = true};
 
     plan.targets_len = list_targets(plan.targets, a);
+    plan.has_two_uplinks = share_family(&a->endpoint.v4, &a->endpoint.second);
     if (uses_spare_port(a))
         plan.fallback = GN_PUNCH_SPARE;
     else if (a->is_trusted && needs_search(a) && is_search_enabled(a))

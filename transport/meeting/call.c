@@ -377,7 +377,7 @@ static void request_probes(struct gn_meeting_call *c)
     struct gn_meeting_request request = {.caller = env->self.id, .endpoint = env->endpoint};
 
     GN_CHECK(c->state == READING && c->has_mailbox);
-    /* A port search and a host of release 0.2.0 use only the first address, so the uplinks alternate. */
+    /* A host that guesses ports or runs release 0.2.0 uses only the first address, so the uplinks alternate. */
     if (c->tries % 2U == 1U && env->endpoint.second.family != GN_ADDR_NONE) {
         request.endpoint.v4 = env->endpoint.second;
         request.endpoint.second = env->endpoint.v4;

@@ -61,13 +61,19 @@ static uint16_t spare_port(const struct gn_punch_attempt *a)
 
 static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action action, gn_time_us now)
 {
+    const struct gn_addr *last = &a->plan.targets[a->plan.has_two_uplinks];
     struct gn_punch_request request = {.action = action,
                                        .now = now,
                                        .spare = spare_port(a),
-                                       .has_succeeded = gn_addr_same_ip(&a->punch.found, &a->plan.targets[0])};
+                                       .has_succeeded = gn_addr_same_ip(&a->punch.found, &a->plan.targets[0]) ||
+                                                        gn_addr_same_ip(&a->punch.found, last)};
 
     gn_punch_probe(&a->punch, &request.packet, &a->plan.targets[0]);
     request.packet.ttl = a->holds < LOW_TTL_HOLDS ? GN_PUNCH_TTL : 0;
+    if (action == GN_PUNCH_SEND_FROM_ALL && a->plan.has_two_uplinks) {
+        (void)a->plan.calls->ports(a->plan.owner, &request);
+        request.packet.to = *last;
+    }
     return a->plan.calls->ports(a->plan.owner, &request);
 }
 

@@ -65,6 +65,7 @@ struct gn_punch_plan {
     bool opens_early;
     struct gn_addr targets[GN_PUNCH_TARGETS_MAX]; /* The fallback uses the first address. */
     size_t targets_len;
+    bool has_two_uplinks; /* The peer may send from either of the first two targets. */
     enum gn_punch_fallback fallback;
 };
 

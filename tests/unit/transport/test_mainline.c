@@ -7,6 +7,7 @@
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/mainline_model.h"
 #include "transport/mainline/bencode.h"
+#include "transport/mainline/mainline_votes.h"
 
 #define CLIENTS 3U
 #define FLIGHTS_MAX 256U
@@ -590,10 +591,22 @@ static void two_uplinks_are_both_reported_until_one_fails(void **state)
     assert_int_equal(seen.addr.ip[2] + seen.second.ip[2], 3);
     assert_in_range(a->addresses, 2, 3);
     a->has_two_uplinks = false;
-    for (unsigned i = 0; i < 3; i++, pass(GN_SECONDS(2)))
+    for (unsigned i = 0; i < 12; i++, pass(GN_SECONDS(2)))
         gn_mainline_check_address(a->m, net.now);
     seen = gn_mainline_address(a->m, GN_ADDR_V4);
     assert_true(gn_addr_eq(&seen.addr, &a->addrs[0]) && seen.second.family == GN_ADDR_NONE);
+}
+
+static void an_uplink_for_a_tenth_of_all_destinations_is_reported(void **state)
+{
+    struct gn_mainline_votes votes = {.len = 0};
+    (void)state;
+    for (uint8_t i = 1; i < 200; i++) {
+        const struct gn_addr by = {.family = GN_ADDR_V4, .ip = {130, i, 1, 1}, .port = 6881};
+        const struct gn_addr seen = {.family = GN_ADDR_V4, .ip = {i % 10 ? 60 : 70, 1, 1, 1}, .port = 4747};
+        assert_int_equal(gn_mainline_votes_add(&votes, &by, &seen), i == 4 || i == 20);
+    }
+    assert_int_equal(votes.agreed.second.ip[0], 70);
 }
 
 static void blocked_puts_cost_under_two_megabytes_a_day(void **state)
@@ -653,6 +666,7 @@ int main(void)
         cmocka_unit_test(a_new_address_is_noticed_although_no_polled_node_reports_it),
         cmocka_unit_test(crawlers_in_many_networks_cannot_fill_a_search),
         cmocka_unit_test(two_uplinks_are_both_reported_until_one_fails),
+        cmocka_unit_test(an_uplink_for_a_tenth_of_all_destinations_is_reported),
         cmocka_unit_test(blocked_puts_cost_under_two_megabytes_a_day),
         cmocka_unit_test(a_day_without_responses_is_cheap_and_its_end_is_noticed),
     };
