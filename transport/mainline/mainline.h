@@ -83,7 +83,7 @@ struct gn_mainline_event {
     enum gn_err err;
     unsigned nodes;    /* Number of storing nodes that responded to a read, or that accepted a write. */
     unsigned nodes_v6; /* For an announce, the number of those nodes that have an IPv6 address. */
-    unsigned copies;   /* For a read, the number of nodes that returned the value of this target's latest put. */
+    unsigned copies;   /* For a read, the number of nodes that have the value of this target's latest put. */
     /* The public addresses that a get_peers or an announce has found at several nodes. One node can invent peers. */
     const struct gn_addr *peers;
     size_t peers_len;

@@ -363,10 +363,12 @@ static void receive_item(struct gn_mainline_target *t, struct gn_mainline_rpc *r
 {
     if (c && c->is_unread && item->seq < c->seq && t->current.phase == GN_MAINLINE_TASK)
         c->lookup = GN_MAINLINE_FAILED; /* The node has confirmed a put without storing the value. */
+    const bool has_read = c && !c->is_unread;
     if (c)
         c->is_unread = false;
     if (item->encoded.len == 0) {
         /* The node has the expected version, has dropped the item, or has stored an older version since then. */
+        t->current.copies += has_read && item->seq == c->seq && item->seq == t->versions.draft.seq;
         if (c && item->seq != c->seq)
             c->seq = GN_KRPC_NO_SEQ;
         return;

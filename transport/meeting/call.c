@@ -24,7 +24,7 @@
 #define CODE_LOOKUP_EVERY GN_SECONDS(4)
 /* The budget holds these numbers of bytes. Only the first rounds of a call may use the reserve, so that peers that have
  * long been unreachable do not delay a new call. */
-#define BUDGET_BURST 700000U
+#define BUDGET_BURST 500000U
 #define BUDGET_RESERVE 500000U
 #define RESERVE_ROUNDS 4U
 #define NEW_USER_AFTER GN_MINUTES(10)

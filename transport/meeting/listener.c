@@ -12,6 +12,8 @@
 #define POLL_S 5U
 #define CODE_POLL_S 2U /* A waiting user's mailbox is polled twice in this time, in case a packet is lost. */
 #define PUBLISH_EVERY GN_SECONDS(GN_MEETING_RECORD_RENEWAL_S)
+#define VERIFY_EVERY GN_MINUTES(5) /* Interval between checks that a storing node still has the record. */
+#define CODE_VERIFY_EVERY GN_SECONDS(20)
 #define PUBLISH_GAP GN_SECONDS(1)
 #define RETRY_MIN GN_SECONDS(2)
 #define RETRY_FAILED_MAX GN_MINUTES(2) /* The Mainline client limits the traffic of failed puts. */
@@ -28,7 +30,8 @@ struct day {
     bool is_stored, has_looked_up, has_read;
     gn_time_us publish_at; /* Time of the next put if the record does not change. */
     gn_time_us change_at;  /* Earliest time for the put of a changed record. */
-    gn_time_us poll_at;
+    gn_time_us poll_at, verify_at;
+    bool is_verifying;         /* The running poll of the record asks only one node. */
     gn_wall_s replaced_expiry; /* The expiry of the record before `published`, or 0. */
     struct gn_backoff retry;
 };
@@ -169,8 +172,13 @@ static void on_own_record(void *owner, const struct gn_mainline_event *ev)
         return;
     if (ev->op == GN_MAINLINE_PUT)
         d->change_at = gn_time_add(l->env->now, PUBLISH_GAP);
-    if (ev->op == GN_MAINLINE_PUT && !ev->err) {
-        gn_mainline_poll(l->env->mainline, ev->target, 4, l->env->now); /* Some nodes confirm a put and discard it. */
+    d->verify_at = gn_time_add(l->env->now, l->is_code ? CODE_VERIFY_EVERY : VERIFY_EVERY);
+    /* Some nodes confirm a put and discard it, and one node without the record does not prove a loss. */
+    const bool needs_sample = ev->op == GN_MAINLINE_PUT ? !ev->err : d->is_verifying && ev->copies == 0;
+
+    d->is_verifying = false;
+    if (needs_sample) {
+        gn_mainline_poll(l->env->mainline, ev->target, 4, l->env->now);
         return;
     }
     d->is_stored = !ev->err && ev->copies > 0;
@@ -182,7 +190,9 @@ static void on_own_record(void *owner, const struct gn_mainline_event *ev)
     }
     const gn_time_us pause = gn_backoff_next(&d->retry, l->env->rng);
 
-    d->publish_at = gn_time_add(l->env->now, ev->op == GN_MAINLINE_PUT ? gn_time_min(pause, RETRY_FAILED_MAX) : pause);
+    d->publish_at =
+        gn_time_min(d->publish_at,
+                    gn_time_add(l->env->now, ev->op == GN_MAINLINE_PUT ? gn_time_min(pause, RETRY_FAILED_MAX) : pause));
 }
 
 static bool is_polling(const struct gn_meeting_listener *l)
@@ -282,6 +292,10 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
     if (!d->record.target)
         return GN_TIME_NEVER;
     publish_if_due(d);
+    if (d->is_stored && env->now >= d->verify_at && gn_meeting_slot_is_idle(&d->record)) {
+        d->is_verifying = true;
+        gn_mainline_poll(env->mainline, d->record.target, 1, env->now);
+    }
     if (!is_polling(l) || !gn_meeting_slot_is_idle(&d->mailbox))
         return GN_TIME_NEVER;
     if (env->now >= d->poll_at) {
