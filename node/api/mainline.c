@@ -128,10 +128,11 @@ void gn_api_mainline_report_test(const struct gn_selftest *t, struct gn_machine_
     const struct gn_mainline_stats *s = &t->stats;
     const struct gn_selftest_result *lookup = &t->results[GN_SELFTEST_LOOKUP], *put = &t->results[GN_SELFTEST_PUT],
                                     *get = &t->results[GN_SELFTEST_GET];
+    const char *advice = s->queries == 0
+                             ? "the node knows no usable address. Pass other hosts with --mainline-bootstrap"
+                             : "allow outgoing UDP to all ports, or pass other hosts with --mainline-bootstrap";
     check_names(&t->hosts, r);
-    gn_machine_say(r, "mainline-udp", lookup->err ? "fail" : "ok",
-                   lookup->err ? "allow outgoing UDP to all ports, or pass other hosts with --mainline-bootstrap"
-                               : NULL,
+    gn_machine_say(r, "mainline-udp", lookup->err ? "fail" : "ok", lookup->err ? advice : NULL,
                    "a lookup found %u storing nodes in %.1f s. The test had %llu queries, %llu responses, %llu errors "
                    "and %llu forged items",
                    lookup->nodes, (double)lookup->duration / 1e6, (unsigned long long)s->queries,
