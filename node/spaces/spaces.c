@@ -759,6 +759,7 @@ void gn_spaces_join(struct gn_spaces *s, struct gn_api_call *call, const struct 
     gn_kv_ticket_wipe(&ticket);
     if (sp) {
         save_members(sp); /* Without a DHT, these members are the only way into the space after a crash. */
+        (void)!gn_replica_commit_rights(sp->replica); /* A damaged log must not lose them. */
         const struct gn_api_space space = describe_space(sp);
         gn_api_done(call, &space);
     }
