@@ -48,8 +48,7 @@ static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
     for (size_t i = 0; i < e->seen_len; i++)
         if (e->seen[i].version >= e->version && !gn_kv_version_is_ahead(e->seen[i].version, gn_os_clock_wall_ms()))
             e->version = e->seen[i].version + 1U;
-    if (e->author == gn_replica_author_id(r))
-        gn_replica_renew_author(r); /* The versions of one author must never decrease. */
+    gn_replica_renew_author(r); /* The versions of one author must never decrease. */
     e->author = gn_replica_author_id(r);
     return gn_replica_sign(r, e, gn_replica_identity(r));
 }
