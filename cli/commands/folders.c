@@ -286,6 +286,7 @@ const struct gn_cli_command gn_cli_cmd_folder_confirm = {
         "back instead, use 'ghostnet folder restore'.\n\n"
         "If the state is 'missing' because the directory was replaced, accepts the new directory. Its files\n"
         "are merged with the folder as in a join, and nothing is deleted.\n\n"
+        "If the folder waits for a member with a complete copy, accepts this node's copy as it is.\n\n"
         "Otherwise, keeps the files that 'folder status' lists after a repair of the database.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,

@@ -227,6 +227,13 @@ static bool may_have_unsent(const struct gn_synced_folder *f, const struct local
            !m->stuck_reason;
 }
 
+/* Returns true if no complete member has filled this replica. Equal replicas may then all be empty. */
+static bool lacks_source(const struct gn_synced_folder *f)
+{
+    const struct gn_first_sync *first_sync = gn_spaces_first_sync(f->env->spaces, &f->id);
+    return first_sync && gn_first_sync_state(first_sync).incomplete && !gn_first_sync_state(first_sync).offline;
+}
+
 /* Combines the local state with the members' reports, and explains the result in `detail`. */
 static enum gn_folders_state decide_state(const struct gn_synced_folder *f, const struct local *l, gn_time_us since,
                                           struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
@@ -265,6 +272,9 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
                                            : "no other member was found yet");
     else if (is_idle && members.waiting)
         (void)snprintf(detail, cap, "waiting for the member %s", member);
+    else if (lacks_source(f))
+        (void)snprintf(detail, cap, "waiting for a member that has a complete copy%s",
+                       is_idle ? ". If none is left, run 'ghostnet folder confirm'" : "");
     else if (has_unsent)
         (void)snprintf(detail, cap, "no reachable member keeps some files of this machine, such as %s",
                        f->unsent.files.names);
@@ -276,7 +286,9 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
         return GN_FOLDERS_BLOCKED;
     if (is_unsure)
         return has_unsent ? GN_FOLDERS_ALONE : GN_FOLDERS_SYNCING;
-    return is_alone ? GN_FOLDERS_ALONE : is_idle && members.waiting ? GN_FOLDERS_SYNCING : l->state;
+    return is_alone                                          ? GN_FOLDERS_ALONE
+           : is_idle && (members.waiting || lacks_source(f)) ? GN_FOLDERS_SYNCING
+                                                             : l->state;
 }
 
 static struct gn_api_folder_check describe_check(const struct gn_folder_check *check)
@@ -513,6 +525,8 @@ static void finish_command(struct gn_synced_folder *f, struct gn_folders_message
     const struct gn_folders_conflict_list *conflicts = (const void *)m->data;
     const struct gn_folders_comparison *comparison = (const void *)m->data;
     const struct gn_folders_rewind *rewind = (const void *)m->data;
+    if (m->type == GN_FOLDERS_CONFIRM && (m->err == GN_E_NOT_FOUND || m->err == GN_E_AGAIN) && lacks_source(f))
+        m->err = gn_first_sync_allow_offline(gn_spaces_first_sync(f->env->spaces, &f->id));
     if (m->err)
         gn_api_fail(m->call, m->err == GN_E_EXPIRED ? GN_E_INVALID : m->err, why_command_failed(m));
     else if (m->type == GN_FOLDERS_CONFIRM || m->type == GN_FOLDERS_VERIFY || m->type == GN_FOLDERS_RESOLVE)

@@ -25,6 +25,11 @@ struct gn_folders_index {
     char fault[GN_API_DETAIL_MAX];
 };
 
+static bool may_deliver(const struct gn_folders_index *x)
+{
+    return gn_folders_worker_has_room(x->worker) && !gn_attachment_awaits_majority(x->space);
+}
+
 static bool on_space_change(void *owner, const struct gn_api_kv_change *change)
 {
     struct gn_folders_index *x = owner;
@@ -33,7 +38,7 @@ static bool on_space_change(void *owner, const struct gn_api_kv_change *change)
     if (gn_hex_decode(key.b, sizeof key.b, &len, (const char *)change->key.data, change->key.len) ||
         len != sizeof key.b)
         return true; /* Other keys are reserved for later versions. */
-    if (!gn_folders_worker_has_room(x->worker))
+    if (!may_deliver(x))
         return false;
     struct gn_folders_message *m =
         gn_folders_message_new(x->alloc, change->deleted ? GN_FOLDERS_REMOVED : GN_FOLDERS_BATCH, change->value);
@@ -161,7 +166,7 @@ static void request_sync(struct gn_folders_index *x)
 
 void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachment_view *view, bool needs_sync)
 {
-    if (gn_folders_worker_has_room(x->worker)) {
+    if (may_deliver(x)) {
         gn_attachment_resume(x->space);
         if (!view->has_unread && !x->loaded)
             x->loaded = send_signal(x, GN_FOLDERS_LOADED);

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/spaces/first_sync.h"
 #include "node/spaces/rekey.h"
 #include "node/spaces/service.h"
 #include "node/spaces/store.h"
@@ -219,6 +220,12 @@ static bool find_unread(void *data, const struct gn_space_entry *row)
     bool *found = data;
     *found = gn_utf8_is_text(row->key.data, row->key.len); /* A watch skips the other keys. */
     return !*found;
+}
+
+bool gn_attachment_awaits_majority(const struct gn_attachment *a)
+{
+    const struct gn_first_sync *first_sync = gn_spaces_first_sync(a->spaces, &a->space);
+    return first_sync && gn_first_sync_awaited_majority(first_sync) > 0;
 }
 
 void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out)

@@ -55,6 +55,8 @@ struct gn_attachment_view {
     const char *fault; /* Why the replica lacks entries that a member has, or "". Valid until the next call. */
 };
 void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out);
+/* Returns true while the replica's only sources may be removed members, so that its entries must not be used. */
+bool gn_attachment_awaits_majority(const struct gn_attachment *a);
 /* Derives the key that admits a member to the module's own streams. The key changes with each rekey. */
 void gn_attachment_channel_key(const struct gn_attachment *a, uint8_t out[32]);
 /* Sets the function that is called as soon as that key has changed. It must end the streams of the old key. */

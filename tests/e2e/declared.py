@@ -130,10 +130,11 @@ def a_ticket_from_before_a_rekey_does_not_replace_the_new_keys() -> None:
 @extended
 def an_empty_owner_does_not_rely_on_a_removed_node() -> None:
     with Swarm() as swarm:
-        keys, seed = create_secrets(swarm), start(swarm, 0)
+        keys, seed = create_secrets(swarm, "identity", "space", "folder"), start(swarm, 0)
 
         def member(index: int, right: str, **settings: object) -> Node:
-            return start(swarm, index, bootstrap=seed.address, join_space=keys / f"{right}.ticket", founders=3, **settings)
+            return start(swarm, index, bootstrap=seed.address, join_space=keys / f"{right}.ticket", founders=3,
+                         join_folder=keys / f"folder-{right}.ticket", folder_path=f"{swarm.dir}/files{index}", **settings)
 
         owner, kept, lost = member(1, "owner", identity=keys / "identity.key"), member(2, "write"), member(3, "write")
         wait_for("the new fleet", lambda: all(map(is_ready, (owner, kept, lost))), 100)
@@ -143,14 +144,28 @@ def an_empty_owner_does_not_rely_on_a_removed_node() -> None:
         output(owner, "kv", "put", "fleet/key", "new", "--wait", "2", "--timeout", "50s")
         kept.stop()
         owner.stop()
+        Path(swarm.dir, "files3/planted").write_text("text")
         member(3, "write")
         owner = member(4, "owner", identity=keys / "identity.key")
         wait_for("the sync with the removed node", lambda: "with 2 members" in output(owner, "status", "--json"), 100)
         for request in (("get", "fleet/key"), ("put", "fleet/key", "secret")):
             check(b"waits for its founders" in owner.cli("kv", *request).stderr, f"{request} is refused")
+        check(owner.cli("folder", "status", f"{swarm.dir}/files4", "--wait", "--timeout", "3s").returncode != 0, "the folder is not synced")
         member(2, "write")
         wait_for("the owner", lambda: is_ready(owner), 100)
         check(output(owner, "kv", "get", "fleet/key") == "new", "a ready owner has the later write")
+        check(not Path(swarm.dir, "files4/planted").exists(), "the removed node's file is refused")
+
+
+@extended
+def empty_members_are_not_synced_until_the_owner_confirms() -> None:
+    with Swarm() as swarm:
+        keys, seed = create_secrets(swarm, "folder"), start(swarm, 0)
+        owner, writer = (start(swarm, index, bootstrap=seed.address, join_folder=keys / f"folder-{right}.ticket",
+                               folder_path=f"{swarm.dir}/{right}") for index, right in ((1, "owner"), (2, "write")))
+        wait_for("the advice", lambda: "folder confirm" in output(writer, "folder", "status", f"{swarm.dir}/write"), 100)
+        output(owner, "folder", "confirm", f"{swarm.dir}/owner")
+        wait_for("the readiness", lambda: is_ready(owner) and is_ready(writer), 100)
 
 
 @extended
@@ -216,4 +231,5 @@ def a_folder_survives_the_loss_of_its_nodes() -> None:
 if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
          a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops,
-         a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node)
+         a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
+         empty_members_are_not_synced_until_the_owner_confirms)
