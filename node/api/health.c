@@ -105,7 +105,12 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
     check_announced(n, r);
-    if (health.peers_missing > 0)
+    if (health.peers_missing > 0 && health.shrunk_percent == 0 && gn_health_is_cut_off(gn_host_overlay(n->host)))
+        gn_machine_say(r, "peers", "fail",
+                       "unless those servers have just stopped, give them a route or a published port, or start them "
+                       "with --mode client",
+                       "this node cannot reach most of the servers that its peers name, so it misses values");
+    else if (health.peers_missing > 0)
         report_missing_peers(n, r, &health);
     if (health.shrunk_percent > 0)
         gn_machine_say(r, "size", "warn",

@@ -5,6 +5,7 @@
 #include "node/api/api.h"
 #include "node/api/op.h"
 #include "node/api/signed_write.h"
+#include "node/observe/health.h"
 #include "node/spaces/reader.h"
 #include "overlay/msg/record.h"
 
@@ -169,6 +170,10 @@ static void fail_missing(struct gn_api_op *op, bool deleted)
     if (g->peer_error && !deleted)
         gn_api_op_fail(op, g->peer_error,
                        "a node that may have the value could not read its database. Try again later");
+    else if (!deleted && gn_health_is_cut_off(gn_host_overlay(op->node->host)))
+        gn_api_op_fail(
+            op, GN_E_NOT_FOUND,
+            "the value was not found, but most nodes that may have it do not respond. See 'ghostnet doctor'");
     else
         gn_api_op_fail(op, GN_E_NOT_FOUND,
                        deleted ? "the value was deleted"

@@ -55,6 +55,13 @@ uint64_t gn_health_missing_peers(uint64_t responding, uint64_t others)
     return expected >= PEAK_MIN && responding > 0 && 2U * responding < expected ? expected - responding : 0;
 }
 
+bool gn_health_is_cut_off(const struct gn_overlay *overlay)
+{
+    struct gn_overlay_health dht;
+    gn_overlay_health(overlay, &dht);
+    return gn_health_missing_peers(dht.responding, dht.responding + dht.unreached) > 0;
+}
+
 static uint64_t estimate_other_nodes(const struct gn_overlay *overlay, const struct gn_bootstrap *bootstrap)
 {
     const uint64_t size = gn_overlay_network_size(overlay, NULL);
@@ -81,7 +88,8 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     }
     h->was_wide = !dht.is_narrow;
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
-    const uint64_t missing = gn_health_missing_peers(dht.responding, estimate_other_nodes(overlay, bootstrap));
+    const uint64_t others = estimate_other_nodes(overlay, bootstrap), seen = dht.responding + dht.unreached;
+    const uint64_t missing = gn_health_missing_peers(dht.responding, others > seen ? others : seen);
     const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;
     h->lost_at = lost > h->lost ? now : h->lost_at;
     h->lost = lost;

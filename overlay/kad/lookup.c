@@ -283,6 +283,7 @@ static bool lookup_list_add_contact(struct gn_kad *k, struct gn_lookup *l, const
         return lookup_list_add(k, l, known.contact, o);
     }
     if (gn_failed_peers_has(k, c)) {
+        l->skipped++;
         return false;
     }
     if (gn_book_take(k->book, &h, c) != GN_OK) {
@@ -997,6 +998,18 @@ bool gn_lookup_is_unsure(const struct gn_lookup *l)
         }
     }
     return false;
+}
+
+unsigned gn_lookup_unreached(const struct gn_lookup *l)
+{
+    unsigned count = l->answers > 0 ? (unsigned)l->skipped / l->answers : 0U;
+
+    for (unsigned i = 0; i < l->len; i++) {
+        const struct gn_lookup_node *n = &l->nodes[l->order[i]];
+
+        count += n->depth > 1 && (n->state == GN_LOOKUP_LATE || n->state == GN_LOOKUP_DEAD);
+    }
+    return count;
 }
 
 bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l)

@@ -169,6 +169,7 @@ struct gn_lookup {
     bool starved;        /* A query could not be sent, so gn_lookup_pump must be called again soon. */
     uint8_t hops_max;
     uint16_t queries, answers, timeouts;
+    uint16_t skipped; /* Number of times that a reply named a node that has failed recently. */
     /* The write token of each shortlist entry. Allocated when the first token arrives. */
     uint8_t (*tokens)[GN_MSG_TOKEN_BYTES];
 };
@@ -216,6 +217,8 @@ bool gn_lookup_is_finished(const struct gn_lookup *l);
 bool gn_lookup_is_quiet(const struct gn_lookup *l);
 /* Returns true if one of the k closest nodes replied BUSY, so it may have the value after all. */
 bool gn_lookup_is_unsure(const struct gn_lookup *l);
+/* Estimates the number of nodes that the replies named, but that do not respond to this node. */
+unsigned gn_lookup_unreached(const struct gn_lookup *l);
 /* Returns true if the reply of one of the k closest nodes is overdue but has not timed out, so the caller must not
  * report "not found" yet. If fewer than k/2 nodes have replied, the timeouts of those queries are also extended. */
 bool gn_lookup_await_late(struct gn_kad *k, const struct gn_lookup *l);

@@ -1511,6 +1511,9 @@ static void op_report_done(struct gn_kad *k, struct gn_op *op, enum gn_err err)
             k->table.heard_s <= gn_time_seconds(op->began)) {
             k->rpc.lookup_unanswered = true;
         }
+        if (l->nodes && l->answers > 0 && (op->type == GN_CMD_FIND || err == GN_E_NOT_FOUND)) {
+            k->rpc.unreached = (uint8_t)gn_lookup_unreached(l);
+        }
     }
     event.stored = op->write.stored;
     event.conflicts = op->write.conflicts;

@@ -92,6 +92,7 @@ struct gn_rpc {
     struct gn_rtt path; /* Round-trip time estimate over the replies of all peers. */
     struct gn_rpc_expired expired[GN_RPC_EXPIRED];
     uint8_t expired_next;
+    uint8_t unreached;      /* gn_lookup_unreached of the latest lookup that could not end early. */
     bool lookup_unanswered; /* Every query of a lookup has timed out, and no peer has replied since. */
     /* Numbers of recent queries that were answered and that timed out. Both are halved periodically. */
     uint16_t answered, silent;
