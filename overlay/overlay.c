@@ -329,6 +329,11 @@ static bool view_is_merging(void *ctx)
     return gn_merge_is_running(&((const struct gn_overlay *)ctx)->kad);
 }
 
+static bool view_is_unreachable(void *ctx, const struct gn_addr *from)
+{
+    return gn_probe_is_unreachable(&((struct gn_overlay *)ctx)->kad, from);
+}
+
 static enum gn_err view_probe(void *ctx, struct gn_outbox *box, const struct gn_server_probe *probe)
 {
     struct gn_overlay *o = ctx;
@@ -360,6 +365,7 @@ static void publish_kept(void *ctx, uint8_t kind, const struct gn_id *target, en
 static const struct gn_server_calls server_calls = {
     .closest = view_closest,
     .probe = view_probe,
+    .is_unreachable = view_is_unreachable,
     .is_live = view_is_live,
     .reach = view_reach,
     .is_foreign = view_is_foreign,
@@ -647,7 +653,9 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
     if (err == GN_OK && reply.txid != r->txid) {
         err = GN_E_MALFORMED;
     }
-    if (err == GN_OK) {
+    if (err == GN_OK && reply.status == GN_MSG_CLIENT) {
+        (void)gn_table_forget(&k->table, &r->from.id);
+    } else if (err == GN_OK) {
         drop_contacts_out_of_scope(k, &reply, &gn_book_get(k->book, to)->addr);
         learn_from_answer(o, &copy, r);
     } else {

@@ -700,6 +700,13 @@ bool gn_probe_may_succeed(const struct gn_kad *k)
     return false;
 }
 
+bool gn_probe_is_unreachable(struct gn_kad *k, const struct gn_addr *from)
+{
+    return !k->server && k->all_private && !serves_private_network(k) &&
+           (k->mode == GN_MODE_CLIENT || !gn_probe_may_succeed(k)) &&
+           is_known_sender(k, &(struct gn_probe_query){.from = from});
+}
+
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
 {
     const struct gn_probe *p = k->probe;

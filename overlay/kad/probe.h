@@ -151,6 +151,8 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
 /* Returns true if this node has a public address of its own, or a configured or mapped one, proved or not. On a
  * private network, returns true during the first dial-backs. */
 bool gn_probe_may_succeed(const struct gn_kad *k);
+/* Returns true if the NAT of a private network admits `from` only because this node has contacted that address. */
+bool gn_probe_is_unreachable(struct gn_kad *k, const struct gn_addr *from);
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);

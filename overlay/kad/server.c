@@ -447,6 +447,12 @@ enum gn_err gn_server_take(struct gn_server *s, struct gn_outbox *box, struct gn
 static enum gn_err dispatch_query(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                   const struct gn_input_query *in, gn_time_us now, gn_wall_s wall)
 {
+    const struct gn_server_view *view = &s->context.view;
+
+    if (in->has_self && query->q.method != GN_MSG_PING && query->q.method != GN_MSG_PROBE_ME &&
+        view->calls->is_unreachable && view->calls->is_unreachable(view->ctx, &in->addr)) {
+        return gn_server_reply_status(&s->context, box, query, GN_MSG_CLIENT);
+    }
     switch (query->q.method) {
     case GN_MSG_PING:
         return gn_server_reply_status(&s->context, box, query, GN_MSG_OK);

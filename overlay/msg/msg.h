@@ -91,6 +91,7 @@ enum gn_msg_status {
     /* A write that was part of a lookup query arrived from an unverified address. The writer must repeat it with the
      * write token in this reply. */
     GN_MSG_UNPROVED = 11,
+    GN_MSG_CLIENT = 12, /* Other nodes cannot reach the responder, so it does not belong in a routing table. */
 };
 
 /* A position in the order of stored records, which is by kind, then target, then provider id (zero for other kinds). */

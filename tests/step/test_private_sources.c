@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "overlay/health.h"
 #include "overlay/kad/candidates.h"
 #include "overlay/kad/table.h"
 #include "tests/support/step_script.h"
@@ -246,6 +247,33 @@ static void a_translated_node_serves_a_private_network_only_after_a_dial_back(vo
     script_end(&s);
 }
 
+static void a_lookup_removes_former_servers_and_counts_silent_ones(void **state)
+{
+    struct gn_command find = {.type = GN_CMD_FIND, .target = script_peer(9).id};
+    struct gn_msg_reply names = {.status = GN_MSG_OK};
+    struct gn_overlay_health health;
+    struct script s;
+
+    (void)state;
+    script_begin(&s, GN_MODE_SERVER);
+    script_meet(&s, 2);
+    s.sent_len = 0;
+    s.done = false;
+    script_command(&s, &find);
+    script_answer(&s, &s.sent[0], &(struct gn_msg_reply){.status = GN_MSG_CLIENT});
+    assert_int_equal(gn_overlay_peers_len(s.o), 1);
+    for (unsigned n = 10; n < 16; n++) {
+        names.contacts[names.contacts_len++] = script_peer(n);
+    }
+    script_answer(&s, &s.sent[1], &names);
+    while (!s.done) {
+        script_wait_us(&s, GN_MS(100));
+    }
+    gn_overlay_health(s.o, &health);
+    assert_int_equal(health.unreached, 6);
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -256,6 +284,7 @@ int main(void)
         cmocka_unit_test(a_lookup_queries_private_addresses_only_from_local_peers),
         cmocka_unit_test(an_announced_private_port_is_sent_only_to_private_peers),
         cmocka_unit_test(a_translated_node_serves_a_private_network_only_after_a_dial_back),
+        cmocka_unit_test(a_lookup_removes_former_servers_and_counts_silent_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
