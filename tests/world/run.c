@@ -8,7 +8,6 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,7 +21,6 @@
 #define CHECK_INTERVAL GN_SECONDS(5)
 #define RELAY_TIME GN_SECONDS(30) /* An undisturbed node must be reachable this long after the last fault. */
 #define CPU_SECONDS_MAX 300U
-#define TMPFS_FREE_MIN (UINT64_C(2) << 30U)
 
 /* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
  * peer could repair the fault that an earlier check would have found. */
@@ -148,13 +146,8 @@ static _Noreturn void run_child(struct result *result, const char *folder, enum 
 
 static void create_folder(char out[DISK_PATH_MAX])
 {
-    struct statvfs shm;
-    const bool fits = statvfs("/dev/shm", &shm) == 0 && (uint64_t)shm.f_bavail * shm.f_frsize >= TMPFS_FREE_MIN &&
-                      access("/dev/shm", W_OK) == 0;
     const char *base = getenv("TMPDIR");
-    if (!base)
-        base = fits ? "/dev/shm" : "/tmp";
-    disk_join(out, base, "ghostnet-world-XXXXXX");
+    disk_join(out, base ? base : "/tmp", "ghostnet-world-XXXXXX");
     GN_CHECK(mkdtemp(out));
 }
 
