@@ -75,7 +75,7 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
     else
         gn_machine_say(r, "peers", "fail",
                        "check that the bootstrap peers are running, that UDP is not blocked, and that the network name "
-                       "and key match",
+                       "and key match. If a bootstrap address leads to this node, pass it to --announce",
                        "no peers are known, because none of the %zu bootstrap peers responds", wanted);
 }
 
