@@ -152,7 +152,7 @@ static void read_setting(struct auditing *a, struct gn_slice key, struct gn_slic
     } else if (is_named(key, "format")) {
         a->out->format = data.data[data.len - 1U];
     } else if (is_named(key, "log")) {
-        a->out->epoch = gn_load_u64(data.data);
+        a->out->log = gn_wal_record_position(data);
     } else {
         raise_to(is_named(key, "change") ? &a->counter : &a->horizon, gn_load_u64(data.data));
     }
@@ -236,7 +236,9 @@ static enum gn_err audit_commit(struct gn_space_audit *out, const struct gn_allo
 
 static bool is_later_commit(const struct gn_space_audit *a, const struct gn_space_audit *b)
 {
-    return a->last_change != b->last_change ? a->last_change > b->last_change : a->epoch > b->epoch;
+    if (a->last_change != b->last_change)
+        return a->last_change > b->last_change;
+    return a->log.epoch != b->log.epoch ? a->log.epoch > b->log.epoch : a->log.number > b->log.number;
 }
 
 enum gn_err gn_lmdb_audit_file(struct gn_space_audit *out, const struct gn_alloc *alloc, int fd)

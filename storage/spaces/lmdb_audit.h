@@ -37,11 +37,11 @@ struct gn_space_audit {
     /* These two differences need not be damage. Two entries can have the same name, and earlier releases maintain no
      * mirror rows. */
     bool names_differ, mirror_differs;
-    bool has_mirror;      /* True if any mirror row is intact. */
-    bool has_format_1;    /* True if GN_SPACE_ENTRIES holds entries. */
-    uint32_t format;      /* 0 if the row "format" is damaged. */
-    uint64_t epoch;       /* The epoch of the log, or 0 if there is none. */
-    uint64_t last_change; /* The highest change number that can be trusted. */
+    bool has_mirror;            /* True if any mirror row is intact. */
+    bool has_format_1;          /* True if GN_SPACE_ENTRIES holds entries. */
+    uint32_t format;            /* 0 if the row "format" is damaged. */
+    struct gn_wal_position log; /* The epoch is 0 if there is no log. */
+    uint64_t last_change;       /* The highest change number that can be trusted. */
 };
 
 /* Reads the database file `fd`. Returns GN_E_CORRUPT only if neither header leads to a list of tables, and

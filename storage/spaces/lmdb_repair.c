@@ -413,9 +413,9 @@ static enum gn_err begin_repair(struct repair **out, const struct gn_alloc *allo
     gn_space_log_init(&r->log, alloc, folder, true);
     r->fd = open(path_of(r, path, DATABASE), O_RDONLY | O_CLOEXEC);
     const enum gn_err err = r->fd < 0 ? gn_err_from_errno(errno) : gn_lmdb_audit_file(&r->audit, alloc, r->fd);
-    if (err || r->audit.epoch == 0)
+    if (err || r->audit.log.epoch == 0)
         return err;
-    const int rc = gn_space_log_load(&r->log, r->audit.epoch, r->audit.format >= GN_SPACE_FORMAT_LOG);
+    const int rc = gn_space_log_load(&r->log, r->audit.log, r->audit.format >= GN_SPACE_FORMAT_LOG);
     r->has_log_gap = rc == ENOENT || rc == EBADMSG;
     return rc == 0 || r->has_log_gap ? GN_OK : gn_err_from_errno(rc);
 }
@@ -435,6 +435,7 @@ enum gn_err gn_lmdb_repair_store(struct gn_space_store *s)
     struct gn_lmdb_env *env = &gn_lmdb_space_tables(s)->env;
     struct repair *r = NULL;
     GN_CHECK(!gn_lmdb_space_in_batch(s));
+    (void)!gn_lmdb_tables_join(gn_lmdb_space_tables(s)); /* After an error, the log still has the records. */
     env->is_damaged = true;
     enum gn_err err = begin_repair(&r, env->alloc, env->path);
     if (!err) {

@@ -621,9 +621,24 @@ bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
     return s->db.in_batch;
 }
 
-bool gn_lmdb_space_is_logged(const struct gn_space_store *s)
+enum gn_space_backlog gn_lmdb_space_backlog(const struct gn_space_store *s)
 {
-    return s->db.log.durable_len > 0;
+    return gn_lmdb_tables_backlog(&s->db);
+}
+
+enum gn_err gn_lmdb_space_advance(struct gn_space_store *s)
+{
+    return gn_lmdb_tables_advance(&s->db);
+}
+
+bool gn_lmdb_space_is_busy(const struct gn_space_store *s)
+{
+    return s->db.background.phase != GN_SPACE_IDLE;
+}
+
+void gn_lmdb_space_work(struct gn_space_store *s)
+{
+    gn_lmdb_tables_work(&s->db);
 }
 
 enum gn_err gn_lmdb_space_checkpoint(struct gn_space_store *s, bool keep_log)

@@ -82,12 +82,29 @@ void gn_lmdb_space_rollback(struct gn_space_store *s);
 /* Makes the open batch commit directly to the database, so that the loss of the log cannot undo the batch. */
 void gn_lmdb_space_bypass_log(struct gn_space_store *s);
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s);
-/* Returns true if some committed batches are only in the write-ahead log. They use memory until the next checkpoint. */
-bool gn_lmdb_space_is_logged(const struct gn_space_store *s);
 /* Moves the committed batches from the log to the database file. No batch may be open. Without `keep_log`, the log is
  * also deleted until the next commit, so that the database file is complete and has the oldest possible format.
  * Nothing is lost after an error, but batches are refused until a checkpoint succeeds. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_checkpoint(struct gn_space_store *s, bool keep_log);
+
+/* ---- Background checkpoints ---- */
+
+enum gn_space_backlog {
+    GN_SPACE_BACKLOG_NONE,
+    GN_SPACE_BACKLOG_SMALL, /* gn_lmdb_space_checkpoint would take about as long as a few commits. */
+    GN_SPACE_BACKLOG_LARGE,
+    GN_SPACE_BACKLOG_URGENT, /* The backlog has half the size at which a commit waits for a checkpoint. */
+};
+
+/* Classifies the work of the next checkpoint. */
+enum gn_space_backlog gn_lmdb_space_backlog(const struct gn_space_store *s);
+/* Starts a background checkpoint, or continues it after gn_lmdb_space_work. Makes an ordinary checkpoint if none can
+ * run in the background. No batch may be open. Errors have the same effect as for gn_lmdb_space_checkpoint. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_advance(struct gn_space_store *s);
+/* Returns true if a background checkpoint needs calls of gn_lmdb_space_work and gn_lmdb_space_advance. */
+bool gn_lmdb_space_is_busy(const struct gn_space_store *s);
+/* Performs the pending step, if there is one. Any thread may call this function while the store is in use. */
+void gn_lmdb_space_work(struct gn_space_store *s);
 
 /* ---- Entries. Data that is read stays valid until the next call on the store. ---- */
 

@@ -7,6 +7,10 @@
  * While the log is in use, the row "log" holds its epoch and the format of the other rows, and the row "format" holds
  * GN_SPACE_FORMAT_LOG, so that releases that cannot read the log refuse the store. Each checkpoint stores a new epoch,
  * and thereby invalidates the records that it contains in the same atomic step.
+ *
+ * A background checkpoint never commits the open transaction. A worker thread replays the records in a twin, which is a
+ * second handle of the database, and commits them with the number of the next record. The twin then replays the records
+ * that have arrived meanwhile in a new transaction, which finally replaces the open transaction.
  */
 #include "storage/spaces/lmdb_tables.h"
 
@@ -18,16 +22,22 @@
 #include "base/os_random.h"
 #include "storage/store/lmdb_format.h"
 
-#define LOG_ROW_BYTES 12U
+#define LOG_ROW_MIN 12U
+#define LOG_ROW_BYTES 16U
 #define SUM_CHANGE_KEY 6U
 #define SUM_ROW_BYTES 128U /* The space that a new sum needs in a half-filled page. */
-/* A checkpoint is due when the estimate of the changed pages, which LMDB holds in memory, reaches this size. */
-#define DIRTY_MAX (UINT64_C(128) << 20U)
-#define LOG_PER_INDEX 3U
+/* The limit on the estimate of the changed pages, which LMDB holds in memory. */
+#define DIRTY_MAX (UINT64_C(256) << 20U)
+#define LOG_PER_INDEX 6U
 #define LARGE_CHECKPOINT (UINT64_C(4) << 20U)
 /* The log is used only while the file can grow by this much more than the estimate, which leaves space for the next
  * batch. Every acknowledged write therefore fits into the store. */
 #define ROOM_MIN (UINT64_C(64) << 20U)
+/* The store's own thread replays the last records of a background checkpoint. It accepts the larger amount if the
+ * worker has not reached the smaller amount after some rounds, as during an import. */
+#define REMAINDER_SMALL ((size_t)64 << 10U)
+#define REMAINDER_LARGE ((size_t)2 << 20U)
+#define CATCH_UP_ROUNDS 3U
 
 static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "entries", "keys",
                                                          "changes", "expiry", "sums"};
@@ -86,11 +96,12 @@ static void abort_transaction(struct gn_space_tables *t)
     gn_lmdb_env_abort(&t->env);
     gn_lmdb_sums_clear(&t->sums);
     memset(t->changed_rows, 0, sizeof t->changed_rows);
-    t->needs_checkpoint = t->log.durable_len > 0;
+    t->needs_checkpoint = gn_space_log_has_records(&t->log);
 }
 
 static enum gn_err commit_transaction(struct gn_space_tables *t)
 {
+    GN_CHECK(t->background.phase == GN_SPACE_IDLE);
     close_cursors(t);
     return gn_lmdb_env_commit(&t->env);
 }
@@ -98,7 +109,8 @@ static enum gn_err commit_transaction(struct gn_space_tables *t)
 /* ---- Replaying the log ---- */
 
 /* Reads the row "log". Returns GN_E_NOT_FOUND if the log is not in use. */
-static enum gn_err read_log_row(struct gn_space_tables *t, MDB_txn *txn, uint64_t *epoch, uint32_t *format)
+static enum gn_err read_log_row(struct gn_space_tables *t, MDB_txn *txn, struct gn_wal_position *first,
+                                uint32_t *format)
 {
     MDB_val key = gn_lmdb_env_val("log", 3), value;
     struct gn_slice row;
@@ -106,9 +118,9 @@ static enum gn_err read_log_row(struct gn_space_tables *t, MDB_txn *txn, uint64_
     if (rc)
         return gn_lmdb_env_error(&t->env, rc, "reading");
     if (gn_lmdb_format_unwrap(&row, gn_slice_str("log"), gn_slice_of(value.mv_data, value.mv_size)) ||
-        row.len != LOG_ROW_BYTES)
+        row.len < LOG_ROW_MIN)
         return gn_lmdb_env_damaged(&t->env, "the epoch of the log");
-    *epoch = gn_load_u64(row.data);
+    *first = gn_wal_record_position(row);
     *format = gn_load_u32(row.data + 8);
     return GN_OK;
 }
@@ -132,32 +144,45 @@ static int replay_operation(struct gn_space_tables *t, const struct gn_wal_opera
     return gn_lmdb_sums_change(&t->sums, &change) ? 0 : ENOMEM;
 }
 
-static enum gn_err replay_records(struct gn_space_tables *t)
+static enum gn_err replay_operations(struct gn_space_tables *t, struct gn_slice operations)
 {
-    struct gn_reader records, operations;
+    struct gn_reader r;
     struct gn_wal_operation op;
     int rc = 0;
-    gn_reader_init(&records, gn_space_log_durable(&t->log));
-    while (rc == 0 && gn_reader_left(&records) > 0) {
-        gn_reader_init(&operations, gn_wal_record_take(&records));
-        while (rc == 0 && gn_reader_left(&operations) > 0)
-            rc = gn_wal_record_read_operation(&op, &operations) ? MDB_NOTFOUND : replay_operation(t, &op);
-    }
+    gn_reader_init(&r, operations);
+    while (rc == 0 && gn_reader_left(&r) > 0)
+        rc = gn_wal_record_read_operation(&op, &r) ? MDB_NOTFOUND : replay_operation(t, &op);
     return rc == MDB_NOTFOUND ? gn_lmdb_env_damaged(&t->env, "the log")
                               : gn_lmdb_env_error(&t->env, rc, "replaying the log");
+}
+
+/* Skips the records whose numbers are less than `first`. */
+static enum gn_err replay_records(struct gn_space_tables *t, struct gn_slice records, uint32_t first)
+{
+    struct gn_reader r;
+    enum gn_err err = GN_OK;
+    gn_reader_init(&r, records);
+    while (!err && gn_reader_left(&r) > 0) {
+        const bool is_stored = gn_wal_record_number(r) < first;
+        const struct gn_slice operations = gn_wal_record_take(&r);
+        err = is_stored ? GN_OK : replay_operations(t, operations);
+    }
+    return err;
 }
 
 /* Starts a transaction that contains the log's records. This does not write to the disk. */
 static enum gn_err replay_log(struct gn_space_tables *t)
 {
-    uint64_t epoch = 0;
+    struct gn_wal_position first = {0};
     uint32_t format = 0;
     enum gn_err err = gn_lmdb_env_begin_replay(&t->env);
     if (!err)
-        err = read_log_row(t, t->env.write, &epoch, &format);
-    /* A checkpoint that reported an error may still have been stored. LMDB then contains the records already. */
-    if (!err && epoch == t->log.epoch)
-        err = replay_records(t);
+        err = read_log_row(t, t->env.write, &first, &format);
+    /* A checkpoint that reported an error may still have been stored. LMDB then contains its records already. */
+    if (!err && first.epoch == t->log.epoch)
+        err = replay_records(t, gn_buffer_slice(&t->log.frozen), first.number);
+    if (!err && first.epoch == t->log.epoch)
+        err = replay_records(t, gn_space_log_durable(&t->log), first.number);
     if (!err || err == GN_E_NOT_FOUND)
         return GN_OK;
     abort_transaction(t);
@@ -176,7 +201,13 @@ static uint64_t estimate_dirty_bytes(const struct gn_space_tables *t)
         if (rows > 0 && mdb_stat(t->env.write, t->env.tables[table], &st) == 0)
             pages += (rows < st.ms_leaf_pages ? rows : st.ms_leaf_pages) + st.ms_branch_pages;
     }
-    return pages * t->env.page_bytes + 2U * (uint64_t)t->log.records.len + (uint64_t)t->sums.len * SUM_ROW_BYTES;
+    const uint64_t logged = t->log.frozen.len + t->log.records.len;
+    return pages * t->env.page_bytes + 2U * logged + (uint64_t)t->sums.len * SUM_ROW_BYTES;
+}
+
+static bool can_hold_dirty_bytes(const struct gn_space_tables *t, uint64_t dirty)
+{
+    return dirty < DIRTY_MAX && dirty + ROOM_MIN <= gn_lmdb_env_room(&t->env);
 }
 
 /* Returns the size that the log may reach. A checkpoint of many new keys rewrites the whole index by key hash. If the
@@ -188,56 +219,60 @@ static uint64_t wanted_log_bytes(const struct gn_space_tables *t)
     return rc ? 0 : (uint64_t)st.ms_leaf_pages * t->env.page_bytes * LOG_PER_INDEX;
 }
 
-/* Writes the rows "log" and "format". `epoch` is NULL if the log is not used after this transaction. */
-static enum gn_err write_log_row(struct gn_space_tables *t, const uint64_t *epoch)
+/* Writes the rows "log" and "format". `next` is NULL if the log is not used after this transaction. */
+static enum gn_err write_log_row(struct gn_space_tables *t, const struct gn_wal_position *next)
 {
     uint8_t data[LOG_ROW_BYTES], row[GN_LMDB_FORMAT_SUM + LOG_ROW_BYTES];
     MDB_val key = gn_lmdb_env_val("log", 3), value = gn_lmdb_env_val(row, sizeof row);
-    gn_store_u64(data, epoch ? *epoch : 0);
+    gn_store_u64(data, next ? next->epoch : 0);
     gn_store_u32(data + 8, t->batch_format);
+    gn_store_u32(data + 12, next ? next->number : 0);
     gn_lmdb_format_wrap(row, gn_slice_str("log"), gn_slice_of(data, sizeof data));
-    int rc = epoch ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
+    int rc = next ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
     if (rc == 0 || rc == MDB_NOTFOUND)
-        rc = gn_lmdb_env_set_version(&t->env, epoch ? GN_SPACE_FORMAT_LOG : t->batch_format);
+        rc = gn_lmdb_env_set_version(&t->env, next ? GN_SPACE_FORMAT_LOG : t->batch_format);
     return gn_lmdb_env_error(&t->env, rc, "writing");
+}
+
+static enum gn_err commit_with_log_row(struct gn_space_tables *t, const struct gn_wal_position *next)
+{
+    enum gn_err err = write_log_row(t, next);
+    if (!err)
+        err = gn_lmdb_sums_write(&t->sums);
+    return err ? err : commit_transaction(t);
 }
 
 /* LMDB reuses the pages that a transaction has freed only in the second transaction after it. An additional, tiny
  * transaction lets the next checkpoint reuse them, so that the file holds two copies of the indexes instead of three.
  * Both headers then also describe the same rows. */
-static void repeat_commit(struct gn_space_tables *t)
+static enum gn_err repeat_commit(struct gn_space_tables *t, const struct gn_wal_position *next)
 {
-    const uint64_t epoch = t->log.epoch;
-    if (gn_lmdb_env_begin(&t->env, false) == GN_OK && write_log_row(t, &epoch) == GN_OK)
-        (void)!commit_transaction(t); /* No row changes, so an error loses nothing. */
+    const enum gn_err err = gn_lmdb_env_begin(&t->env, false);
+    return err ? err : commit_with_log_row(t, next);
 }
 
 /* Commits the open transaction. The log stays in use if `keep_log` is true and the store has enough free space. */
 static enum gn_err checkpoint(struct gn_space_tables *t, bool keep_log)
 {
-    uint64_t epoch = 0;
+    uint64_t random = 0;
     const bool is_large = estimate_dirty_bytes(t) >= LARGE_CHECKPOINT;
     const uint64_t log_bytes = wanted_log_bytes(t);
     const bool has_old_log = t->log.loaded.len > 0 && !t->log.loaded.has_magic; /* Such a file must be deleted first. */
     keep_log = keep_log && !has_old_log && gn_lmdb_env_room(&t->env) >= ROOM_MIN &&
-               gn_os_random_fill(&epoch, sizeof epoch) == GN_OK && gn_space_log_create(&t->log) == 0;
-    epoch = gn_wal_record_next_epoch(t->log.epoch, epoch);
+               gn_os_random_fill(&random, sizeof random) == GN_OK && gn_space_log_create(&t->log) == 0;
+    const struct gn_wal_position next = {.epoch = gn_wal_record_next_epoch(t->log.epoch, random)};
     t->log.is_usable = false; /* After an error, it is unknown which epoch the disk holds. */
     t->may_have_log |= keep_log;
-    enum gn_err err = write_log_row(t, keep_log ? &epoch : NULL);
-    if (!err)
-        err = gn_lmdb_sums_write(&t->sums);
-    if (!err)
-        err = commit_transaction(t);
+    const enum gn_err err = commit_with_log_row(t, keep_log ? &next : NULL);
     if (!err) {
         if (keep_log)
-            gn_space_log_restart(&t->log, epoch, log_bytes);
+            gn_space_log_restart(&t->log, next.epoch, log_bytes);
         else if (t->may_have_log)
             gn_space_log_remove(&t->log);
         t->may_have_log = keep_log;
         t->format = t->batch_format;
         if (keep_log && (is_large || t->needs_both_headers))
-            repeat_commit(t);
+            (void)repeat_commit(t, &next); /* No row changes, so an error loses nothing. */
     }
     t->batch_format = t->format;
     abort_transaction(t);
@@ -248,7 +283,8 @@ enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log)
 {
     enum gn_err err = GN_OK;
     GN_CHECK(!t->in_batch);
-    if (keep_log ? t->log.durable_len == 0 : !t->may_have_log)
+    (void)!gn_lmdb_tables_join(t); /* After an error, this checkpoint includes the same records. */
+    if (keep_log ? gn_lmdb_tables_backlog(t) == GN_SPACE_BACKLOG_NONE : !t->may_have_log)
         return GN_OK;
     if (t->env.needs_recovery) {
         abort_transaction(t);
@@ -257,6 +293,168 @@ enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log)
     if (!err && !t->env.write)
         err = replay_log(t);
     return err ? err : checkpoint(t, keep_log);
+}
+
+/* ---- Background checkpoints ---- */
+
+enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t)
+{
+    /* After a background checkpoint, an ordinary checkpoint must still shrink the log file. */
+    if (!gn_space_log_has_records(&t->log))
+        return t->log.number > 0 ? GN_SPACE_BACKLOG_SMALL : GN_SPACE_BACKLOG_NONE;
+    if (t->needs_checkpoint)
+        return GN_SPACE_BACKLOG_LARGE;
+    const uint64_t dirty = estimate_dirty_bytes(t);
+    if (gn_space_log_is_half_full(&t->log) || (dirty >= LARGE_CHECKPOINT && !can_hold_dirty_bytes(t, 2U * dirty)))
+        return GN_SPACE_BACKLOG_URGENT;
+    return dirty < LARGE_CHECKPOINT ? GN_SPACE_BACKLOG_SMALL : GN_SPACE_BACKLOG_LARGE;
+}
+
+static enum gn_err commit_frozen_records(const struct gn_space_background *b)
+{
+    enum gn_err err = replay_records(b->twin, b->frozen, 0);
+    if (!err)
+        err = commit_with_log_row(b->twin, &b->next);
+    if (!err)
+        err = repeat_commit(b->twin, &b->next);
+    abort_transaction(b->twin);
+    return err ? err : gn_lmdb_env_begin(&b->twin->env, false);
+}
+
+static void close_twin(struct gn_space_background *b)
+{
+    abort_transaction(b->twin);
+    gn_space_log_fini(&b->twin->log);
+    gn_lmdb_env_close_twin(&b->twin->env);
+    gn_alloc_free(b->twin->env.alloc, b->twin);
+    b->twin = NULL;
+}
+
+void gn_lmdb_tables_work(struct gn_space_tables *t)
+{
+    struct gn_space_background *b = &t->background;
+    GN_CHECK(pthread_mutex_lock(&b->lock) == 0);
+    if (b->has_step && b->phase == GN_SPACE_COMMITTING)
+        b->err = commit_frozen_records(b);
+    else if (b->has_step && b->phase == GN_SPACE_CATCHING_UP)
+        b->err = replay_records(b->twin, gn_buffer_slice(&b->twin->log.records), 0);
+    else if (b->has_step)
+        close_twin(b);
+    b->has_step = false;
+    GN_CHECK(pthread_mutex_unlock(&b->lock) == 0);
+}
+
+static void request_step(struct gn_space_background *b, enum gn_space_phase phase)
+{
+    GN_CHECK(pthread_mutex_lock(&b->lock) == 0);
+    GN_CHECK(!b->has_step && b->twin && phase >= b->phase);
+    b->phase = phase;
+    b->has_step = true;
+    GN_CHECK(pthread_mutex_unlock(&b->lock) == 0);
+}
+
+static bool start_background(struct gn_space_tables *t)
+{
+    struct gn_space_background *b = &t->background;
+    if (!t->log.is_usable || t->needs_checkpoint || t->log.durable_len == 0)
+        return false;
+    b->twin = gn_alloc_zeroed(t->env.alloc, 1, sizeof *b->twin);
+    if (!b->twin)
+        return false;
+    b->twin->sums = (struct gn_space_sums){.env = &b->twin->env, .table = GN_SPACE_SUMS};
+    b->twin->batch_format = t->format;
+    gn_space_log_init(&b->twin->log, t->env.alloc, NULL, true);
+    if (gn_lmdb_env_open_twin(&b->twin->env, &t->env) || gn_lmdb_env_begin(&b->twin->env, false) ||
+        !can_hold_dirty_bytes(b->twin, estimate_dirty_bytes(t))) {
+        close_twin(b);
+        return false;
+    }
+    gn_space_log_freeze(&t->log, wanted_log_bytes(t));
+    b->frozen = gn_buffer_slice(&t->log.frozen);
+    b->next = (struct gn_wal_position){t->log.epoch, t->log.number};
+    b->copied = b->rounds = 0;
+    request_step(b, GN_SPACE_COMMITTING);
+    return true;
+}
+
+/* Returns the durable records that the twin has not received. */
+static struct gn_slice remaining_records(const struct gn_space_tables *t)
+{
+    const size_t len = t->log.durable_len - t->background.copied;
+    return gn_slice_of(len > 0 ? t->log.records.data + t->background.copied : NULL, len);
+}
+
+/* Returns false if the remaining records need no further step. */
+static bool request_catch_up(struct gn_space_tables *t)
+{
+    struct gn_space_background *b = &t->background;
+    const struct gn_slice records = remaining_records(t);
+    b->twin->log.records.len = 0;
+    if (b->err || records.len <= (b->rounds++ < CATCH_UP_ROUNDS ? REMAINDER_SMALL : REMAINDER_LARGE) ||
+        !gn_buffer_append(&b->twin->log.records, t->env.alloc, records.data, records.len))
+        return false;
+    b->copied += records.len;
+    request_step(b, GN_SPACE_CATCHING_UP);
+    return true;
+}
+
+static void swap_transactions(struct gn_space_tables *t, struct gn_space_tables *twin)
+{
+    const struct gn_lmdb_env outdated = t->env;
+    close_cursors(t);
+    close_cursors(twin);
+    gn_lmdb_sums_clear(&t->sums);
+    t->env = twin->env;
+    t->sums = twin->sums;
+    t->sums.env = &t->env;
+    memcpy(t->changed_rows, twin->changed_rows, sizeof t->changed_rows);
+    twin->env = outdated;
+    twin->sums = (struct gn_space_sums){0};
+    twin->log.frozen = gn_space_log_release(&t->log);
+}
+
+/* Continues with the twin's transaction. The twin receives the outdated transaction, because freeing it is slow. */
+static enum gn_err adopt_twin(struct gn_space_tables *t)
+{
+    struct gn_space_tables *twin = t->background.twin;
+    enum gn_err err = t->background.err ? t->background.err : replay_records(twin, remaining_records(t), 0);
+    if (!err)
+        err = replay_operations(twin, gn_space_log_pending(&t->log));
+    if (!err)
+        swap_transactions(t, twin);
+    memcpy(t->env.why, twin->env.why, sizeof t->env.why);
+    t->env.is_damaged |= twin->env.is_damaged;
+    t->env.needs_recovery |= twin->env.needs_recovery;
+    if (err || (!t->in_batch && t->log.durable_len == 0))
+        abort_transaction(t);
+    request_step(&t->background, GN_SPACE_CLOSING);
+    return err;
+}
+
+static enum gn_err finish_step(struct gn_space_tables *t, bool may_catch_up)
+{
+    gn_lmdb_tables_work(t); /* This waits for a running step, or performs a step that no worker has started. */
+    if (t->background.phase != GN_SPACE_CLOSING)
+        return may_catch_up && request_catch_up(t) ? GN_OK : adopt_twin(t);
+    t->background.phase = GN_SPACE_IDLE;
+    return GN_OK;
+}
+
+enum gn_err gn_lmdb_tables_advance(struct gn_space_tables *t)
+{
+    GN_CHECK(!t->in_batch);
+    if (t->background.phase != GN_SPACE_IDLE)
+        return finish_step(t, true);
+    return start_background(t) ? GN_OK : gn_lmdb_tables_checkpoint(t, true);
+}
+
+enum gn_err gn_lmdb_tables_join(struct gn_space_tables *t)
+{
+    const enum gn_err err = t->background.phase == GN_SPACE_IDLE ? GN_OK : finish_step(t, false);
+    if (t->background.phase == GN_SPACE_CLOSING)
+        (void)finish_step(t, false);
+    GN_CHECK(t->background.phase == GN_SPACE_IDLE);
+    return err;
 }
 
 /* ---- Opening and closing ---- */
@@ -285,19 +483,19 @@ static bool is_database_unused(const struct gn_space_tables *t, MDB_txn *txn)
 static enum gn_err load_log(struct gn_space_tables *t)
 {
     MDB_txn *txn = NULL;
-    uint64_t epoch = 0;
+    struct gn_wal_position first = {0};
     enum gn_err err = gn_lmdb_env_read(&t->env, &txn);
     if (!err)
-        err = read_log_row(t, txn, &epoch, &t->format);
+        err = read_log_row(t, txn, &first, &t->format);
     if (err == GN_E_NOT_FOUND && is_database_unused(t, txn) && gn_space_log_size(t->env.path) > (int64_t)GN_WAL_BLOCK)
         return refuse_lost_database(t, t->env.path);
     if (err)
         return err == GN_E_NOT_FOUND ? GN_OK : err;
-    const int rc = gn_space_log_load(&t->log, epoch, t->env.opened_version >= GN_SPACE_FORMAT_LOG);
+    const int rc = gn_space_log_load(&t->log, first, t->env.opened_version >= GN_SPACE_FORMAT_LOG);
     if (rc == ENOENT || rc == EBADMSG)
         return gn_lmdb_env_damaged(&t->env, "the log");
     t->may_have_log = rc == 0;
-    t->needs_checkpoint = t->log.durable_len > 0;
+    t->needs_checkpoint = gn_space_log_has_records(&t->log);
     return gn_lmdb_env_error(&t->env, rc, "reading the log");
 }
 
@@ -305,6 +503,7 @@ enum gn_err gn_lmdb_tables_open(struct gn_space_tables *t, const struct gn_alloc
                                 const struct gn_lmdb_store_options *options)
 {
     const bool is_lost = options->path && gn_space_log_lacks_database(options->path);
+    GN_CHECK(pthread_mutex_init(&t->background.lock, NULL) == 0);
     t->env = (struct gn_lmdb_env){.alloc = alloc, .error_fd = -1};
     enum gn_err err =
         is_lost ? refuse_lost_database(t, options->path) : gn_lmdb_env_open(&t->env, alloc, options, &schema);
@@ -324,11 +523,12 @@ void gn_lmdb_tables_close(struct gn_space_tables *t)
     abort_transaction(t);
     gn_space_log_fini(&t->log);
     gn_lmdb_env_close(&t->env);
+    (void)pthread_mutex_destroy(&t->background.lock);
 }
 
 enum gn_err gn_lmdb_tables_reopen(struct gn_space_tables *t)
 {
-    GN_CHECK(!t->in_batch);
+    GN_CHECK(!t->in_batch && t->background.phase == GN_SPACE_IDLE);
     gn_space_log_remove(&t->log);
     abort_transaction(t);
     t->may_have_log = t->env.is_damaged = false;
@@ -378,7 +578,7 @@ int gn_lmdb_tables_seek(const struct gn_space_tables *t, MDB_txn *txn, enum gn_s
 bool gn_lmdb_tables_is_tight(const struct gn_space_tables *t)
 {
     /* If the log is usable and has a record, the last commit has found enough free space. */
-    return !(t->log.is_usable && t->log.durable_len > 0) && gn_lmdb_env_is_tight(&t->env);
+    return !(t->log.is_usable && gn_space_log_has_records(&t->log)) && gn_lmdb_env_is_tight(&t->env);
 }
 
 enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
@@ -394,16 +594,17 @@ enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
 
 static bool can_log_batch(const struct gn_space_tables *t)
 {
-    if (!t->log.is_usable || t->batch_format != t->format || t->log.records.len == t->log.durable_len)
-        return false;
-    const uint64_t dirty = estimate_dirty_bytes(t);
-    return dirty < DIRTY_MAX && dirty + ROOM_MIN <= gn_lmdb_env_room(&t->env);
+    return gn_space_log_can_commit(&t->log) && t->batch_format == t->format &&
+           can_hold_dirty_bytes(t, estimate_dirty_bytes(t));
 }
 
 static enum gn_err commit_batch(struct gn_space_tables *t)
 {
-    if (!can_log_batch(t))
-        return checkpoint(t, true);
+    if (!can_log_batch(t)) {
+        const enum gn_err err = gn_lmdb_tables_join(t); /* A finished checkpoint may make room for the batch. */
+        if (err || !can_log_batch(t))
+            return err ? err : checkpoint(t, true);
+    }
     const int rc = gn_space_log_commit(&t->log);
     return gn_lmdb_env_error(&t->env, rc, "writing the log to the disk");
 }
@@ -420,8 +621,10 @@ enum gn_err gn_lmdb_tables_commit(struct gn_space_tables *t)
 void gn_lmdb_tables_rollback(struct gn_space_tables *t)
 {
     gn_space_log_rollback(&t->log);
+    if (t->has_writes)
+        (void)!gn_lmdb_tables_join(t);
     /* LMDB cannot undo a part of a transaction, so the next access replays the earlier batches from the log. */
-    if (t->has_writes || t->log.durable_len == 0)
+    if (t->has_writes || !gn_space_log_has_records(&t->log))
         abort_transaction(t);
     t->in_batch = t->has_writes = t->needs_both_headers = false;
     t->batch_format = t->format;
@@ -441,14 +644,14 @@ static void begin_write(struct gn_space_tables *t)
     t->has_writes = true;
 }
 
-static void add_operation(struct gn_space_tables *t, enum gn_wal_action action, enum gn_space_table table, MDB_val key,
-                          MDB_val value)
+static int add_operation(struct gn_space_tables *t, enum gn_wal_action action, enum gn_space_table table, MDB_val key,
+                         MDB_val value)
 {
     const struct gn_wal_operation op = {.action = action,
                                         .table = (uint8_t)table,
                                         .key = gn_slice_of(key.mv_data, key.mv_size),
                                         .value = gn_slice_of(value.mv_data, value.mv_size)};
-    gn_space_log_add(&t->log, &op);
+    return gn_space_log_add(&t->log, &op);
 }
 
 static int update_mirror(struct gn_space_tables *t, enum gn_wal_action action, MDB_val key, MDB_val value)
@@ -461,7 +664,7 @@ static int update_mirror(struct gn_space_tables *t, enum gn_wal_action action, M
     const int rc =
         action == GN_WAL_PUT ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
     if (rc == 0)
-        add_operation(t, action, GN_SPACE_SYSTEM, key, value);
+        return add_operation(t, action, GN_SPACE_SYSTEM, key, value);
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
@@ -469,10 +672,9 @@ static int update_mirror(struct gn_space_tables *t, enum gn_wal_action action, M
 static int log_operation(struct gn_space_tables *t, int rc, enum gn_wal_action action, enum gn_space_table table,
                          MDB_val key, MDB_val value)
 {
-    if (rc)
-        return rc;
-    add_operation(t, action, table, key, value);
-    return table == GN_SPACE_INFO ? update_mirror(t, action, key, value) : 0;
+    if (rc == 0)
+        rc = add_operation(t, action, table, key, value);
+    return rc == 0 && table == GN_SPACE_INFO ? update_mirror(t, action, key, value) : rc;
 }
 
 int gn_lmdb_tables_put(struct gn_space_tables *t, enum gn_space_table table, MDB_val key, MDB_val value)

@@ -7,6 +7,8 @@
 #ifndef GN_STORAGE_SPACES_LMDB_TABLES_H
 #define GN_STORAGE_SPACES_LMDB_TABLES_H
 
+#include <pthread.h>
+
 #include "base/slice.h"
 #include "storage/spaces/lmdb_space.h"
 #include "storage/spaces/lmdb_sums.h"
@@ -47,10 +49,26 @@ enum gn_space_table {
     GN_SPACE_TABLES
 };
 
+enum gn_space_phase { GN_SPACE_IDLE, GN_SPACE_COMMITTING, GN_SPACE_CATCHING_UP, GN_SPACE_CLOSING };
+
+/* A checkpoint that runs in steps on a worker thread. */
+struct gn_space_background {
+    pthread_mutex_t lock; /* A step holds this lock, and may use the other fields while `has_step` is true. */
+    bool has_step;
+    enum gn_space_phase phase;
+    struct gn_space_tables *twin; /* A second handle of the database, which has no log file. */
+    struct gn_slice frozen;
+    struct gn_wal_position next; /* The record that follows the frozen records. */
+    size_t copied;               /* The bytes of the later records that the twin has received. */
+    unsigned rounds;
+    enum gn_err err;
+};
+
 struct gn_space_tables {
     struct gn_lmdb_env env;
     struct gn_space_sums sums;
     struct gn_space_log log;
+    struct gn_space_background background;
     bool may_have_log; /* False if the row "log" is certainly not on the disk. */
     /* True if the transaction with the log's records was aborted. Reads replay the records, and the next batch must
      * wait for a checkpoint. */
@@ -91,6 +109,12 @@ GN_MUST_CHECK enum gn_err gn_lmdb_tables_commit(struct gn_space_tables *t);
 void gn_lmdb_tables_rollback(struct gn_space_tables *t);
 GN_MUST_CHECK enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log);
 bool gn_lmdb_tables_is_tight(const struct gn_space_tables *t);
+enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t);
+GN_MUST_CHECK enum gn_err gn_lmdb_tables_advance(struct gn_space_tables *t);
+void gn_lmdb_tables_work(struct gn_space_tables *t);
+
+/* Completes a background checkpoint on this thread. After an error, an open batch must be rolled back. */
+GN_MUST_CHECK enum gn_err gn_lmdb_tables_join(struct gn_space_tables *t);
 
 /* Declares that the open batch has rows that releases before `format` would misread. */
 void gn_lmdb_tables_require(struct gn_space_tables *t, uint32_t format);

@@ -17,6 +17,7 @@
 /* The file grows in steps of this size, which are filled with zeros. fallocate would not help, because the first write
  * to each of its blocks still changes the file's metadata. */
 #define STEP ((size_t)256 << 10U)
+#define LOG_FILE_MAX (2U * GN_SPACE_LOG_MAX)
 
 static void name_log(const struct gn_space_log *log, char out[PATH_MAX])
 {
@@ -32,6 +33,7 @@ void gn_space_log_fini(struct gn_space_log *log)
 {
     if (log->fd >= 0)
         (void)close(log->fd);
+    gn_buffer_fini(&log->frozen, log->alloc);
     gn_buffer_fini(&log->records, log->alloc);
     gn_space_log_init(log, log->alloc, log->folder, log->no_sync);
 }
@@ -44,7 +46,7 @@ static bool is_log_truncated(const struct gn_wal_scan *scan, size_t file_len)
     return scan->has_magic && scan->last_at > GN_WAL_BLOCK && scan->last_at > file_len / STEP * STEP;
 }
 
-static int read_records(struct gn_space_log *log, int fd)
+static int read_records(struct gn_space_log *log, int fd, struct gn_wal_position first)
 {
     struct stat st;
     size_t file_len = 0;
@@ -52,13 +54,17 @@ static int read_records(struct gn_space_log *log, int fd)
         return errno;
     if (st.st_size == 0)
         return 0;
-    const size_t cap = (uint64_t)st.st_size < GN_SPACE_LOG_MAX ? (size_t)st.st_size : GN_SPACE_LOG_MAX;
-    uint8_t *file = gn_buffer_room(&log->records, log->alloc, cap);
+    const size_t cap = (uint64_t)st.st_size < LOG_FILE_MAX ? (size_t)st.st_size : LOG_FILE_MAX;
+    uint8_t *records = gn_buffer_room(&log->records, log->alloc, cap);
+    uint8_t *file = records ? gn_alloc_resize(log->alloc, NULL, cap) : NULL;
     if (!file)
         return ENOMEM;
-    if (gn_os_io_read_at(fd, file, cap, &file_len, 0))
-        return errno;
-    log->loaded = gn_wal_record_scan(file, file_len, log->epoch);
+    const int rc = gn_os_io_read_at(fd, file, cap, &file_len, 0) ? errno : 0;
+    if (rc == 0)
+        log->loaded = gn_wal_record_scan(records, gn_slice_of(file, file_len), first);
+    gn_alloc_free(log->alloc, file);
+    if (rc)
+        return rc;
     log->loaded.has_gap |= is_log_truncated(&log->loaded, file_len);
     const size_t len = log->loaded.len;
     /* A killed process may have written a record without syncing it. Without this sync, the node could acknowledge
@@ -85,15 +91,15 @@ bool gn_space_log_lacks_database(const char *folder)
     return gn_space_log_size(folder) >= 0 && access(path, F_OK) != 0 && errno == ENOENT;
 }
 
-int gn_space_log_load(struct gn_space_log *log, uint64_t epoch, bool needs_magic)
+int gn_space_log_load(struct gn_space_log *log, struct gn_wal_position first, bool needs_magic)
 {
     char path[PATH_MAX];
     name_log(log, path);
-    log->epoch = epoch;
+    log->epoch = first.epoch;
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return errno;
-    const int rc = read_records(log, fd);
+    const int rc = read_records(log, fd, first);
     (void)close(fd);
     return rc == 0 && (log->loaded.has_gap || (needs_magic && !log->loaded.has_magic)) ? EBADMSG : rc;
 }
@@ -103,20 +109,42 @@ struct gn_slice gn_space_log_durable(const struct gn_space_log *log)
     return gn_slice_of(log->records.data, log->durable_len);
 }
 
+bool gn_space_log_has_records(const struct gn_space_log *log)
+{
+    return log->durable_len > 0 || log->frozen.len > 0;
+}
+
+bool gn_space_log_is_half_full(const struct gn_space_log *log)
+{
+    return log->durable_len >= log->limit / 2U || log->offset - log->start >= GN_SPACE_LOG_MAX / 2U;
+}
+
 /* ---- Appending ---- */
 
-void gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op)
+int gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op)
 {
     const size_t head = log->records.len == log->durable_len ? GN_WAL_RECORD_HEAD : 0;
     const size_t len = head + GN_WAL_OPERATION_HEAD + op->key.len + op->value.len;
-    const size_t end = log->records.len + len + GN_WAL_RECORD_TAIL;
-    const bool fits = end <= log->limit && log->offset + end - log->durable_len <= GN_SPACE_LOG_MAX;
-    uint8_t *room = log->is_usable && fits ? gn_buffer_room(&log->records, log->alloc, len + GN_WAL_RECORD_TAIL) : NULL;
-    log->is_usable = room != NULL;
+    uint8_t *room = gn_buffer_room(&log->records, log->alloc, len + GN_WAL_RECORD_TAIL);
     if (!room)
-        return;
+        return ENOMEM;
     gn_wal_record_write_operation(room + head, op);
     gn_buffer_grow(&log->records, len);
+    return 0;
+}
+
+struct gn_slice gn_space_log_pending(const struct gn_space_log *log)
+{
+    const size_t at = log->durable_len + GN_WAL_RECORD_HEAD;
+    return log->records.len > at ? gn_slice_of(log->records.data + at, log->records.len - at) : gn_slice_of(NULL, 0);
+}
+
+bool gn_space_log_can_commit(const struct gn_space_log *log)
+{
+    const size_t len = log->records.len - log->durable_len;
+    const size_t receipt_at = log->offset + gn_wal_record_padded(len + GN_WAL_RECORD_TAIL);
+    return log->is_usable && len > 0 && log->records.len <= log->limit && receipt_at < log->end &&
+           log->number < INT32_MAX;
 }
 
 /* Writes the open record, and fills the rest of the step with zeros if the record has extended the file. */
@@ -146,7 +174,7 @@ static void write_receipt(const struct gn_space_log *log)
 int gn_space_log_commit(struct gn_space_log *log)
 {
     static const uint8_t no_record[GN_WAL_RECORD_HEAD];
-    GN_CHECK(log->is_usable && log->records.len > log->durable_len);
+    GN_CHECK(gn_space_log_can_commit(log));
     gn_buffer_grow(&log->records, GN_WAL_RECORD_TAIL);
     gn_wal_record_finish(log->records.data + log->durable_len, log->records.len - log->durable_len, log->epoch,
                          log->number);
@@ -174,7 +202,34 @@ void gn_space_log_rollback(struct gn_space_log *log)
     log->records.len = log->durable_len;
 }
 
-/* ---- Epochs ---- */
+/* ---- Checkpoints ---- */
+
+static size_t clamp_log_limit(uint64_t wanted)
+{
+    return wanted < GN_SPACE_LOG_MIN ? GN_SPACE_LOG_MIN : wanted > GN_SPACE_LOG_MAX ? GN_SPACE_LOG_MAX : (size_t)wanted;
+}
+
+void gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted)
+{
+    GN_CHECK(log->is_usable && !log->frozen.data && log->durable_len > 0 && log->records.len == log->durable_len);
+    log->frozen = log->records;
+    log->records = (struct gn_buffer){0};
+    log->durable_len = 0;
+    log->limit = clamp_log_limit(wanted);
+    if (log->start >= log->limit / 2U) {
+        log->end = log->start;
+        log->offset = GN_WAL_BLOCK;
+    }
+    log->start = log->offset;
+}
+
+struct gn_buffer gn_space_log_release(struct gn_space_log *log)
+{
+    const struct gn_buffer frozen = log->frozen;
+    log->frozen = (struct gn_buffer){0};
+    log->end = LOG_FILE_MAX;
+    return frozen;
+}
 
 int gn_space_log_create(struct gn_space_log *log)
 {
@@ -197,18 +252,16 @@ int gn_space_log_create(struct gn_space_log *log)
 void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wanted)
 {
     GN_CHECK(log->fd >= 0);
-    /* Many small batches use a block each, and would be slower if the file had to grow again in each epoch. */
-    const size_t kept = (log->number * GN_WAL_BLOCK / STEP + 1U) * STEP;
-    const bool keeps_size = log->allocated > 0 && log->allocated <= kept;
+    const bool keeps_size = log->allocated > 0 && log->allocated <= STEP;
+    gn_buffer_fini(&log->frozen, log->alloc);
     gn_buffer_fini(&log->records, log->alloc);
     log->epoch = epoch;
-    log->limit = wanted < GN_SPACE_LOG_MIN   ? GN_SPACE_LOG_MIN
-                 : wanted > GN_SPACE_LOG_MAX ? GN_SPACE_LOG_MAX
-                                             : (size_t)wanted;
+    log->limit = clamp_log_limit(wanted);
     log->number = 0;
     log->durable_len = 0;
-    log->offset = GN_WAL_BLOCK;
-    log->allocated = keeps_size ? log->allocated : log->allocated > 0 ? kept : GN_WAL_BLOCK;
+    log->start = log->offset = GN_WAL_BLOCK;
+    log->end = LOG_FILE_MAX;
+    log->allocated = keeps_size ? log->allocated : log->allocated > 0 ? STEP : GN_WAL_BLOCK;
     log->is_usable = keeps_size || ftruncate(log->fd, (off_t)log->allocated) == 0;
 }
 

@@ -11,9 +11,9 @@
 #include "storage/spaces/wal_record.h"
 
 #define GN_SPACE_LOG_FILE "log"
-/* Bounds of the limit on the total size of the records of one epoch. */
-#define GN_SPACE_LOG_MIN ((size_t)12 << 20U)
-#define GN_SPACE_LOG_MAX ((size_t)48 << 20U)
+/* Bounds of the limit on the total size of the records that wait for a checkpoint. */
+#define GN_SPACE_LOG_MIN ((size_t)24 << 20U)
+#define GN_SPACE_LOG_MAX ((size_t)64 << 20U)
 
 struct gn_space_log {
     const struct gn_alloc *alloc;
@@ -22,13 +22,14 @@ struct gn_space_log {
     int fd;
     uint64_t epoch;
     uint32_t number;          /* The number of the next record. */
-    struct gn_buffer records; /* The durable records, followed by the record of the open batch. */
+    struct gn_buffer frozen;  /* The records of a background checkpoint, which a worker thread may be reading. */
+    struct gn_buffer records; /* The later durable records, followed by the record of the open batch. */
     size_t durable_len;
-    size_t limit;     /* The records of this epoch must fit into this many bytes. */
-    size_t offset;    /* The position of the next record in the file. */
-    size_t allocated; /* The file has been written up to this offset, so a sync need not change its metadata. */
-    /* True if the open batch can be committed to the log. After an error, after gn_space_log_load and when the log
-     * is full, it is false until gn_space_log_restart. */
+    size_t limit;      /* `records` must fit into this many bytes. */
+    size_t start, end; /* The part of the file that `records` may use. */
+    size_t offset;     /* The position of the next record in the file. */
+    size_t allocated;  /* The file has been written up to this offset, so a sync need not change its metadata. */
+    /* After an error and after gn_space_log_load, this flag is false until gn_space_log_restart. */
     bool is_usable;
     struct gn_wal_scan loaded; /* The findings of gn_space_log_load. */
 };
@@ -43,16 +44,27 @@ int64_t gn_space_log_size(const char *folder);
  */
 bool gn_space_log_lacks_database(const char *folder);
 
-/* Reads the intact records of `epoch`, and syncs the file. Returns EBADMSG if acknowledged records may be missing.
+/* Reads the intact records from `first` on, and syncs the file. Returns EBADMSG if acknowledged records may be missing.
  * `needs_magic` is false for a log of format 4. */
-int gn_space_log_load(struct gn_space_log *log, uint64_t epoch, bool needs_magic);
+int gn_space_log_load(struct gn_space_log *log, struct gn_wal_position first, bool needs_magic);
 struct gn_slice gn_space_log_durable(const struct gn_space_log *log);
+bool gn_space_log_has_records(const struct gn_space_log *log); /* Ignores the open batch. */
+bool gn_space_log_is_half_full(const struct gn_space_log *log);
 
-/* Adds an operation to the record of the open batch. Clears log->is_usable if the operation does not fit. */
-void gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op);
-/* Writes and syncs the record of the open batch, which must have an operation. log->is_usable must be true. */
+/* Adds an operation to the record of the open batch. */
+int gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op);
+/* Returns the operations of the open batch. */
+struct gn_slice gn_space_log_pending(const struct gn_space_log *log);
+/* Returns true if the log is usable, and the open batch has an operation and fits. */
+bool gn_space_log_can_commit(const struct gn_space_log *log);
+/* Writes and syncs the record of the open batch. */
 int gn_space_log_commit(struct gn_space_log *log);
 void gn_space_log_rollback(struct gn_space_log *log);
+
+/* Moves the durable records to log->frozen, and makes room for about `wanted` more bytes. No batch may be open. */
+void gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted);
+/* Gives the frozen records to the caller, and reuses their part of the file. LMDB must have committed them. */
+struct gn_buffer gn_space_log_release(struct gn_space_log *log);
 
 /* Creates the file durably if it is missing, and leaves its records unchanged. The file must not have format 4. */
 int gn_space_log_create(struct gn_space_log *log);

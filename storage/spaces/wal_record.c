@@ -55,6 +55,18 @@ struct gn_slice gn_wal_record_take(struct gn_reader *r)
     return operations;
 }
 
+uint32_t gn_wal_record_number(struct gn_reader r)
+{
+    (void)gn_reader_take(&r, NUMBER_AT);
+    return gn_reader_u32(&r);
+}
+
+struct gn_wal_position gn_wal_record_position(struct gn_slice row)
+{
+    GN_CHECK(row.len >= 8U);
+    return (struct gn_wal_position){gn_load_u64(row.data), row.len >= 16U ? gn_load_u32(row.data + 12) : 0};
+}
+
 /* Returns the length of the record at the offset `at`, or 0 if no intact record of `epoch` starts there. */
 static size_t intact_record_len(struct gn_slice file, size_t at, uint64_t epoch)
 {
@@ -88,26 +100,54 @@ static bool has_later_epoch(struct gn_slice file, uint64_t epoch)
            intact_record_len(file, GN_WAL_BLOCK, found) > 0;
 }
 
-struct gn_wal_scan gn_wal_record_scan(uint8_t *file, size_t file_len, uint64_t epoch)
+/* Returns the offset of the oldest intact batch from `first` on, or 0 if there is none. */
+static size_t find_oldest_record(struct gn_slice file, struct gn_wal_position first)
 {
-    const struct gn_slice all = gn_slice_of(file, file_len);
-    struct gn_wal_scan scan = {.has_magic = file_len >= sizeof GN_WAL_MAGIC &&
-                                            memcmp(file, GN_WAL_MAGIC, sizeof GN_WAL_MAGIC) == 0,
-                               .has_gap = has_later_epoch(all, epoch)};
-    uint32_t number = 0;
-    for (size_t at = 0; at + sizeof epoch <= file_len; at = scan.has_magic ? gn_wal_record_padded(at) : at) {
-        const size_t len = intact_record_len(all, at, epoch);
+    uint32_t oldest = UINT32_MAX;
+    size_t found = 0;
+    for (size_t at = GN_WAL_BLOCK; at + FRAME_BYTES <= file.len; at += GN_WAL_BLOCK) {
+        const uint32_t number = gn_load_u32(file.data + at + NUMBER_AT);
+        if (number >= first.number && number < oldest && intact_record_len(file, at, first.epoch) > FRAME_BYTES) {
+            oldest = number;
+            found = at;
+        }
+    }
+    return found;
+}
+
+/* Adds the records between the offset `at` and the end of `file` to `out`, and advances `next` past them. */
+static void collect_records(struct gn_wal_scan *scan, uint8_t *out, struct gn_wal_position *next, struct gn_slice file,
+                            size_t at)
+{
+    for (; at + sizeof next->epoch <= file.len; at = scan->has_magic ? gn_wal_record_padded(at) : at) {
+        const size_t len = intact_record_len(file, at, next->epoch);
         if (len == 0) {
-            const uint64_t wrong_bits = gn_load_u64(file + at++) ^ epoch;
-            scan.has_torn_end |= (wrong_bits & (wrong_bits - 1U)) == 0; /* The damaged bit may be in the epoch. */
+            const uint64_t wrong_bits = gn_load_u64(file.data + at++) ^ next->epoch;
+            scan->has_torn_end |= (wrong_bits & (wrong_bits - 1U)) == 0; /* The damaged bit may be in the epoch. */
             continue;
         }
-        scan.has_gap |= gn_load_u32(file + at + NUMBER_AT) != number++;
-        scan.has_torn_end = false;
-        scan.last_at = len > FRAME_BYTES ? at : 0;
-        memmove(file + scan.len, file + at, len);
-        scan.len += len;
+        const uint32_t number = gn_load_u32(file.data + at + NUMBER_AT);
+        if (number >= next->number) {
+            const bool is_receipt = len == FRAME_BYTES;
+            scan->has_gap |= number != next->number;
+            scan->has_torn_end &= is_receipt && number == next->number;
+            scan->last_at = is_receipt ? 0 : at;
+            memcpy(out + scan->len, file.data + at, len);
+            scan->len += len;
+            next->number = is_receipt ? number : number + 1U;
+        }
         at += len;
     }
+}
+
+struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_wal_position first)
+{
+    struct gn_wal_scan scan = {.has_magic = file.len >= sizeof GN_WAL_MAGIC &&
+                                            memcmp(file.data, GN_WAL_MAGIC, sizeof GN_WAL_MAGIC) == 0,
+                               .has_gap = has_later_epoch(file, first.epoch)};
+    /* A log of format 4 is not a ring. A later log may have lost its first block. */
+    const size_t oldest = scan.has_magic || first.number > 0 ? find_oldest_record(file, first) : 0;
+    collect_records(&scan, out, &first, file, oldest);
+    collect_records(&scan, out, &first, gn_slice_of(file.data, oldest), 0);
     return scan;
 }

@@ -11,6 +11,9 @@
  * In format 5, the file's first block holds GN_WAL_MAGIC, and each record starts a new block, so that no write touches
  * the block of an acknowledged record. Format 4 has neither the first block nor any padding.
  *
+ * The file is a ring. A background checkpoint keeps the epoch, and stores the number of the first record that the
+ * database lacks. Later records may overwrite the records before that number.
+ *
  * A receipt is a record without operations. It is written after each sync, and the next record overwrites it. A damaged
  * last record thus leaves a gap in the numbers, whereas a record that a power cut has interrupted does not.
  */
@@ -54,6 +57,13 @@ GN_MUST_CHECK enum gn_err gn_wal_record_read_operation(struct gn_wal_operation *
 void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t epoch, uint32_t number);
 /* Consumes one record of `r`, which must hold only records that are known to be intact, and returns its operations. */
 struct gn_slice gn_wal_record_take(struct gn_reader *r);
+uint32_t gn_wal_record_number(struct gn_reader r); /* Returns the number of the next record of such a reader. */
+
+/* Identifies the first record that the database lacks. */
+struct gn_wal_position {
+    uint64_t epoch;
+    uint32_t number;
+};
 
 struct gn_wal_scan {
     size_t len;     /* The total length of the intact records. */
@@ -62,8 +72,10 @@ struct gn_wal_scan {
     bool has_torn_end; /* The last record is incomplete or damaged, which a power cut can cause. */
     bool has_gap;      /* A record is missing before an intact one, or a later epoch has overwritten the file. */
 };
-/* Moves the intact records of `epoch` to the start of `file`, without padding. */
-struct gn_wal_scan gn_wal_record_scan(uint8_t *file, size_t file_len, uint64_t epoch);
+/* Copies the intact records from `first` on to `out`, in order and without padding. `out` must hold file.len bytes. */
+struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_wal_position first);
+/* Decodes the value of the database's row "log", which is epoch u64 | format u32 | [number u32]. */
+struct gn_wal_position gn_wal_record_position(struct gn_slice row);
 /* Returns the epoch that follows `epoch`, which is 0 if there has been none. */
 uint64_t gn_wal_record_next_epoch(uint64_t epoch, uint64_t random);
 size_t gn_wal_record_padded(size_t len); /* Rounds `len` up to whole blocks. */

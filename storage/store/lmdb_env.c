@@ -365,17 +365,11 @@ static void keep_reserve(struct gn_lmdb_env *env)
         env->reserved = used + DISK_RESERVE;
 }
 
-/* Opens the environment at env->path, and leaves it closed after an error. */
-static enum gn_err open_env(struct gn_lmdb_env *env)
+/* Opens the data file, which has been checked. Leaves the environment closed after an error. */
+static enum gn_err open_checked_file(struct gn_lmdb_env *env, const char *file)
 {
-    char file[FILE_LEN_MAX];
-    bool missing = false, foreign = false, fresh = false;
-    name_file(env, file, DATA_FILE);
-    enum gn_err e = inspect_data_file(env, &missing, &foreign);
-    if (e == GN_OK && (missing || foreign))
-        e = make_file(env, file, foreign);
-    if (e != GN_OK)
-        return e;
+    bool fresh = false;
+    enum gn_err e = GN_OK;
     int rc = open_folder(env, env->path, env->no_sync ? MDB_NOSYNC : 0U);
     if (rc == 0)
         rc = open_tables(env, &fresh, &e);
@@ -388,12 +382,49 @@ static enum gn_err open_env(struct gn_lmdb_env *env)
         env->page_bytes = st.ms_psize;
     if (rc != 0)
         e = gn_lmdb_env_error(env, rc, "opening the store");
+    if (e != GN_OK)
+        close_env(env);
+    return e;
+}
+
+/* Opens the environment at env->path, and leaves it closed after an error. */
+static enum gn_err open_env(struct gn_lmdb_env *env)
+{
+    char file[FILE_LEN_MAX];
+    bool missing = false, foreign = false;
+    name_file(env, file, DATA_FILE);
+    enum gn_err e = inspect_data_file(env, &missing, &foreign);
+    if (e == GN_OK && (missing || foreign))
+        e = make_file(env, file, foreign);
+    if (e == GN_OK)
+        e = open_checked_file(env, file);
     env->reserved = 0;
     if (e == GN_OK)
         keep_reserve(env);
-    else
-        close_env(env);
     return e;
+}
+
+enum gn_err gn_lmdb_env_open_twin(struct gn_lmdb_env *twin, const struct gn_lmdb_env *env)
+{
+    char file[FILE_LEN_MAX];
+    struct stat named, opened;
+    *twin = (struct gn_lmdb_env){.alloc = env->alloc,
+                                 .schema = env->schema,
+                                 .path = env->path,
+                                 .limit = env->limit,
+                                 .no_sync = env->no_sync,
+                                 .reserved = env->reserved,
+                                 .error_fd = -1};
+    name_file(env, file, DATA_FILE);
+    if (stat(file, &named) != 0 || fstat(env->error_fd, &opened) != 0 || named.st_ino != opened.st_ino ||
+        named.st_dev != opened.st_dev)
+        return fail_env(twin, GN_E_IO, DATA_FILE " was moved or replaced");
+    return open_checked_file(twin, file);
+}
+
+void gn_lmdb_env_close_twin(struct gn_lmdb_env *twin)
+{
+    close_env(twin);
 }
 
 enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct gn_alloc *alloc,
@@ -510,6 +541,12 @@ static int begin_txn(struct gn_lmdb_env *env, MDB_txn **txn, unsigned flags)
     return *txn ? mdb_txn_renew(*txn) : mdb_txn_begin(env->env, NULL, flags, txn);
 }
 
+static int begin_write_txn(struct gn_lmdb_env *env)
+{
+    env->used_before_write = gn_lmdb_env_used(env);
+    return begin_txn(env, &env->write, 0);
+}
+
 static int open_snapshot(struct gn_lmdb_env *env)
 {
     int rc = begin_txn(env, &env->read, MDB_RDONLY);
@@ -546,6 +583,8 @@ uint64_t gn_lmdb_env_used(const struct gn_lmdb_env *env)
 {
     MDB_envinfo info;
     MDB_stat st;
+    if (env->write) /* A twin may be changing the file's headers. */
+        return env->used_before_write;
     if (!env->env || mdb_env_info(env->env, &info) != 0 || mdb_env_stat(env->env, &st) != 0)
         return 0;
     return ((uint64_t)info.me_last_pgno + 1U) * st.ms_psize;
@@ -643,7 +682,7 @@ enum gn_err gn_lmdb_env_begin(struct gn_lmdb_env *env, bool shrinking)
     gn_lmdb_env_release(env); /* No snapshot may be open while the map is resized. */
     int rc = fit_map(env, shrinking);
     if (rc == 0)
-        rc = begin_txn(env, &env->write, 0);
+        rc = begin_write_txn(env);
     return gn_lmdb_env_error(env, rc, "starting a write");
 }
 
@@ -662,7 +701,7 @@ enum gn_err gn_lmdb_env_begin_replay(struct gn_lmdb_env *env)
     if (rc == 0 && want > env->map_bytes)
         env->map_bytes = want;
     if (rc == 0)
-        rc = begin_txn(env, &env->write, 0);
+        rc = begin_write_txn(env);
     return gn_lmdb_env_error(env, rc, "replaying the log");
 }
 

@@ -38,6 +38,7 @@ struct gn_lmdb_env {
     MDB_txn *read;  /* The read transaction, which is reused between calls. */
     bool read_live; /* True if `read` currently holds a snapshot. */
     MDB_txn *write;
+    uint64_t used_before_write; /* The result of gn_lmdb_env_used when `write` began. */
     uint64_t map_bytes;
     uint32_t page_bytes;
     uint64_t reserved; /* File offset up to which disk space has been preallocated. */
@@ -58,6 +59,14 @@ GN_MUST_CHECK enum gn_err gn_lmdb_env_open(struct gn_lmdb_env *env, const struct
                                            const struct gn_lmdb_store_options *options,
                                            const struct gn_lmdb_schema *schema);
 void gn_lmdb_env_close(struct gn_lmdb_env *env);
+/* Opens the file of `env` a second time, for use by another thread. The twin borrows env->path, and must be closed with
+ * gn_lmdb_env_close_twin, also after an error.
+ *
+ * LMDB reuses a page no earlier than two commits after the commit that has freed the page. A transaction of `env`
+ * therefore stays usable while the twin commits at most twice. That transaction must then be aborted. It must also
+ * change less than 512 MiB, because LMDB would otherwise write some of its pages to the file. */
+GN_MUST_CHECK enum gn_err gn_lmdb_env_open_twin(struct gn_lmdb_env *twin, const struct gn_lmdb_env *env);
+void gn_lmdb_env_close_twin(struct gn_lmdb_env *twin);
 /* Converts the LMDB result `rc` to an error code, and writes a message to env->why. `what` names the operation for
  * the message, such as "writing". */
 enum gn_err gn_lmdb_env_error(struct gn_lmdb_env *env, int rc, const char *what);

@@ -283,7 +283,7 @@ int main(int argc, char **argv)
 
     size_t count = r.completed < SAMPLES_MAX ? r.completed : SAMPLES_MAX;
     qsort(samples, count, sizeof *samples, compare_samples);
-    printf("{\"requests\": %zu, \"seconds\": %f, \"cpu\": %f, \"p99\": %f}\n", r.completed, seconds, cpu,
-           (double)samples[count * 99 / 100]);
+    printf("{\"requests\": %zu, \"seconds\": %f, \"cpu\": %f, \"p99\": %f, \"slowest\": %f}\n", r.completed, seconds,
+           cpu, (double)samples[count * 99 / 100], (double)samples[count > 0 ? count - 1 : 0]);
     return 0;
 }

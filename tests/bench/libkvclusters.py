@@ -37,6 +37,7 @@ class Result:
     seconds: float
     cpu: float
     p99: float
+    slowest: float
     members_cpu: float
 
 

@@ -1,6 +1,7 @@
 /* tests/unit/storage/test_space_log.c - the write-ahead log of spaces, after kills, damage and errors of the disk. */
 #include <errno.h>
 #include <lmdb.h>
+#include <pthread.h>
 
 #include "base/os_file.h"
 #include "storage/spaces/lmdb_space.h"
@@ -135,7 +136,7 @@ static void a_killed_store_has_the_newest_format_until_its_log_is_replayed(void 
     char path[512];
     (void)state;
     commit_keys(0, 5);
-    assert_true(gn_lmdb_space_is_logged(s));
+    assert_int_equal(gn_lmdb_space_backlog(s), GN_SPACE_BACKLOG_SMALL);
     copy_files(0);
     assert_int_equal(format_of_copy(), GN_SPACE_FORMAT_LOG);
     assert_copy_has_keys(5, 0);
@@ -219,17 +220,17 @@ static void a_full_log_is_emptied_and_is_replayed_under_a_lower_size_limit(void 
     char path[512];
     struct stat st;
     (void)state;
-    for (uint32_t key = 0; key < 280; key++)
+    for (uint32_t key = 0; key < 490; key++)
         assert_int_equal(commit_key(key, 60000), GN_OK);
     assert_int_equal(stat(temp_dir_join(&live, path, "log"), &st), 0);
     assert_in_range(st.st_size, 2U << 20U, 5U << 20U);
     copy_files(0);
-    assert_copy_has_keys(280, GN_LMDB_STORE_LIMIT_MIN);
+    assert_copy_has_keys(490, GN_LMDB_STORE_LIMIT_MIN);
 }
 
 static void the_log_of_a_store_with_a_large_index_is_longer_and_is_replayed(void **state)
 {
-    const uint32_t small_keys = 40U * GN_SPACE_BATCH, all_keys = small_keys + 220U;
+    const uint32_t small_keys = 40U * GN_SPACE_BATCH, all_keys = small_keys + 430U;
     char path[512];
     struct stat st;
     (void)state;
@@ -243,7 +244,7 @@ static void the_log_of_a_store_with_a_large_index_is_longer_and_is_replayed(void
     for (uint32_t key = small_keys; key < all_keys; key++)
         assert_int_equal(commit_key(key, 60000), GN_OK);
     assert_int_equal(stat(temp_dir_join(&live, path, "log"), &st), 0);
-    assert_true(st.st_size > 12 << 20);
+    assert_true(st.st_size > 24 << 20);
     copy_files(0);
     assert_copy_has_keys(all_keys, 0);
 }
@@ -254,20 +255,102 @@ static void a_nearly_full_store_commits_without_the_log(void **state)
     gn_lmdb_space_close(s);
     assert_int_equal(open_in(&s, &live, 32U << 20U), GN_OK);
     commit_keys(0, 3);
-    assert_false(gn_lmdb_space_is_logged(s));
+    assert_int_equal(gn_lmdb_space_backlog(s), GN_SPACE_BACKLOG_NONE);
     copy_files(0);
     assert_int_equal(format_of_copy(), GN_SPACE_FORMAT_COMPACT);
 }
 
+static void *work_on_thread(void *store)
+{
+    gn_lmdb_space_work(store);
+    return NULL;
+}
+
+static void assert_keys_survive_a_kill(uint32_t expected)
+{
+    assert_keys(s, expected);
+    copy_files(0);
+    assert_copy_has_keys(expected, 0);
+}
+
+static void batches_continue_during_each_step_of_a_background_checkpoint(void **state)
+{
+    uint32_t keys = 300, steps = 0;
+    (void)state;
+    commit_keys(0, keys);
+    for (unsigned checkpoints = 0; checkpoints < 3; checkpoints += !gn_lmdb_space_is_busy(s), steps++) {
+        pthread_t worker;
+        assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
+        assert_int_equal(pthread_create(&worker, NULL, work_on_thread, s), 0);
+        for (unsigned i = 0; i < 20; i++)
+            assert_int_equal(commit_key(keys++, 4000), GN_OK);
+        assert_int_equal(pthread_join(worker, NULL), 0);
+        assert_keys_survive_a_kill(keys);
+    }
+    assert_int_equal(steps, 3 * 6); /* Each checkpoint commits, catches up three times, closes and ends. */
+}
+
+static void a_rollback_or_a_batch_without_the_log_completes_a_background_checkpoint(void **state)
+{
+    uint32_t keys = 0;
+    (void)state;
+    for (unsigned variant = 0; variant < 4; variant++) {
+        commit_keys(keys, keys + 3U);
+        assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
+        commit_keys(keys + 3U, keys + 5U);
+        keys += 5U;
+        assert_true(gn_lmdb_space_is_busy(s) && !gn_lmdb_space_begin(s, false) && !put_key(keys, 100));
+        if (variant & 1U)
+            gn_lmdb_space_work(s);
+        if (variant & 2U) {
+            gn_lmdb_space_bypass_log(s);
+            assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+            keys++;
+        }
+        gn_lmdb_space_rollback(s);
+        assert_false(gn_lmdb_space_is_busy(s));
+        gn_lmdb_space_work(s); /* A worker that starts late finds no step. */
+        assert_keys_survive_a_kill(keys);
+    }
+}
+
+static void the_log_wraps_around_and_never_overwrites_a_record_that_the_database_lacks(void **state)
+{
+    struct gn_space_store *copy = NULL;
+    uint32_t keys = 3100; /* Each record uses a block, so these records fill more than half of the smallest log. */
+    (void)state;
+    commit_keys(0, keys);
+    do
+        assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
+    while (gn_lmdb_space_is_busy(s));
+    commit_keys(keys, keys + 5U);
+    assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
+    commit_keys(keys + 5U, keys + 10U);
+    assert_keys_survive_a_kill(keys += 10U);
+    copy_files(40); /* The first block of the ring is in use again. */
+    assert_int_equal(open_in(&copy, &killed, 0), GN_E_CORRUPT);
+
+    commit_keys(keys, keys + 3093U);
+    assert_true(gn_lmdb_space_is_busy(s));
+    assert_keys_survive_a_kill(keys += 3093U);
+    commit_keys(keys, keys + 1U); /* The receipt of this record needs the block of the oldest frozen record. */
+    assert_false(gn_lmdb_space_is_busy(s));
+    assert_keys_survive_a_kill(keys + 1U);
+}
+
 /* Returns false if the script has fewer than `n` writes and syncs. */
-static bool fail_call(int n, bool forever)
+static bool fail_call(int n, bool forever, const char *script)
 {
     uint32_t stored = 2;
     commit_keys(0, stored);
     gn_failing_disk_arm(n, EIO, forever);
-    for (unsigned step = 0; step < 4; step++) {
-        if (step == 1)
+    for (const char *step = script; *step; step++) {
+        if (*step == 'c')
             (void)!gn_lmdb_space_checkpoint(s, true);
+        else if (*step == 'a')
+            (void)!gn_lmdb_space_advance(s);
+        else if (*step == 'w')
+            gn_lmdb_space_work(s);
         else
             stored += commit_key(stored, 100) == GN_OK;
         assert_keys(s, stored);
@@ -281,9 +364,9 @@ static bool fail_call(int n, bool forever)
 
 static void a_failing_disk_loses_no_committed_batch_and_reads_continue(void **state)
 {
-    for (unsigned variant = 0; variant < 2; variant++) {
+    for (unsigned variant = 0; variant < 4; variant++) {
         int n = 1;
-        while (fail_call(n, variant > 0)) {
+        while (fail_call(n, variant & 1U, variant & 2U ? "a.w.a." : ".c..")) {
             assert_int_equal(teardown(state) || setup(state), 0);
             n++;
         }
@@ -318,6 +401,11 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(the_log_of_a_store_with_a_large_index_is_longer_and_is_replayed, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(batches_continue_during_each_step_of_a_background_checkpoint, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_rollback_or_a_batch_without_the_log_completes_a_background_checkpoint, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_log_wraps_around_and_never_overwrites_a_record_that_the_database_lacks,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(a_nearly_full_store_commits_without_the_log, setup, teardown),
         cmocka_unit_test_prestate_setup_teardown(a_failing_disk_loses_no_committed_batch_and_reads_continue, setup,
                                                  teardown, &syncs),

@@ -273,7 +273,10 @@ static void a_blank_missing_or_later_log_is_a_marked_loss(void **state)
 static void a_log_of_format_4_is_replayed(void **state)
 {
     (void)state;
-    log_file.len = gn_wal_record_scan(log_file.bytes, log_file.len, gn_load_u64(log_file.bytes + GN_WAL_BLOCK)).len;
+    uint8_t *blocks = memcpy(test_malloc(log_file.len), log_file.bytes, log_file.len);
+    const struct gn_wal_position first = {.epoch = gn_load_u64(blocks + GN_WAL_BLOCK)};
+    log_file.len = gn_wal_record_scan(log_file.bytes, gn_slice_of(blocks, log_file.len), first).len;
+    test_free(blocks);
     for (uint8_t *at; (at = memmem(database.bytes, database.len, "spaces\0\0\0\5", 10));)
         at[9] = 4;
     assert_true(count_lost_keys() == 0 && !repaired);

@@ -17,6 +17,8 @@
 #define VALUE_PREFIX "batch "
 #define VALUE_MAX 3000U
 #define CHECKPOINT_WAIT GN_SECONDS(6)
+#define STEADY_BATCHES 10U /* The last batches leave no pause for a checkpoint, which then runs in the background. */
+#define STEADY_INTERVAL GN_MS(833)
 
 /* The number of the batch that has written each key, or 0 if the key is absent. */
 struct state {
@@ -177,6 +179,10 @@ static void run_power_cuts(struct action *a)
         write_batch(batch);
         if (batch % 5U == 0)
             interrupt_node(batch / 5U);
+    }
+    for (unsigned i = 1; i <= STEADY_BATCHES; i++) {
+        write_batch(a->args[1] + i);
+        scheduler_run_until(scheduler_now() + STEADY_INTERVAL);
     }
     power_unfollow();
     world_trace("checked %u power cuts", user.cuts);
