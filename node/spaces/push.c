@@ -14,9 +14,8 @@
 #define LARGE_BYTES 1000000U
 #define END_BYTES 4U    /* Number of bytes that gn_kv_push_end writes. */
 #define ROWS_MAX 20000U /* Maximum number of changes that are examined for one push. */
-#define MEMBER_PUSHES_MAX \
-    4U /* Limit on pushes in flight to one member. Further writes wait for an acknowledgement. \
-        */
+/* The limit on pushes in flight to one member. Further writes wait for an acknowledgement. */
+#define MEMBER_PUSHES_MAX 4U
 #define BYTES_PER_SECOND 131072U /* The timeout of a push grows by one second for each multiple of this size. */
 #define TIMEOUT_MIN GN_SECONDS(2)
 #define TIMEOUT_PTOS 4U
@@ -26,7 +25,7 @@ struct gn_pushes {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_list list;
-    bool ready; /* True if a push that other writes were waiting for has been acknowledged. */
+    bool ready; /* True if the next tick should try to push the waiting writes. */
 };
 
 struct push {
@@ -44,6 +43,12 @@ struct push {
     uint8_t reply[GN_KV_PUSH_REPLY];
 };
 
+static void resume_pushes_after(struct gn_pushes *all, gn_time_us delay)
+{
+    all->ready = true;
+    gn_alarm_within(all->env->tick, delay);
+}
+
 static void report_push(struct push *p, enum gn_err err)
 {
     struct gn_pushes *all = p->all;
@@ -54,10 +59,8 @@ static void report_push(struct push *p, enum gn_err err)
     struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
     if (m)
         m->pushed_part = p->change;
-    if (p->partial || p->followed) {
-        all->ready = true;
-        gn_alarm_soon(all->env->tick);
-    }
+    if (p->partial || p->followed)
+        resume_pushes_after(all, 0);
 }
 
 static void free_push(struct push *p, enum gn_err err)
@@ -217,6 +220,18 @@ static struct push *newest_push(struct gn_pushes *all, const struct gn_id *membe
     return NULL;
 }
 
+/* Spreads the pushes to a member over the round trip. A burst of writes would otherwise use all of them, and the next
+ * write would wait for a whole round trip. Returns true if the push after `newest` must wait. */
+static bool pace_push(const struct push *newest)
+{
+    const gn_time_us due = newest->began_at + gn_link_rtt(newest->stream) / MEMBER_PUSHES_MAX;
+    const gn_time_us delay = gn_time_sub(due, gn_os_clock_now());
+    if (delay < GN_MS(1)) /* An alarm cannot measure a shorter delay. */
+        return false;
+    resume_pushes_after(newest->all, delay);
+    return true;
+}
+
 struct delivery {
     struct collection small, large;
     uint64_t last;
@@ -230,7 +245,7 @@ static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, con
     struct collection *c = &d->small;
     if (newest && !newest->partial && newest->change >= d->last)
         return GN_OK;
-    if (newest && (m->pushes >= MEMBER_PUSHES_MAX || newest->len > SMALL_BYTES)) {
+    if (newest && (m->pushes >= MEMBER_PUSHES_MAX || newest->len > SMALL_BYTES || pace_push(newest))) {
         newest->followed = true;
         return GN_OK;
     }
