@@ -46,6 +46,8 @@ extern const struct gn_redis_command gn_redis_string_commands[];
 extern const struct gn_redis_command gn_redis_listing_commands[];
 extern const struct gn_redis_command gn_redis_handshake_commands[];
 
+/* Replies with an error if it returns false. */
+bool gn_redis_parse_integer(struct gn_redis_context *c, int64_t *out, struct gn_slice text);
 /* Replies to a command that is in no table, and gives the reason if Redis has that command. */
 void gn_redis_refuse(struct gn_resp_writer *reply, struct gn_slice name);
 

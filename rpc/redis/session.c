@@ -11,7 +11,8 @@
 #define ANONYMOUS_BYTES_MAX 16384U /* The limit on input and on output before authentication. */
 #define GROUP_MAX 512U             /* A group is complete when it has this many writes or commands. */
 #define GROUP_BYTES ((size_t)1 << 20)
-#define TURN_TIME GN_MS(5) /* After this time, the session lets the event loop do other work. */
+#define WAIT_MEMBERS_MAX 32 /* A node tracks the writes of this many other members. */
+#define TURN_TIME GN_MS(5)  /* After this time, the session lets the event loop do other work. */
 
 struct transaction {
     enum { NO_TRANSACTION, QUEUING, REJECTED } state;
@@ -70,14 +71,26 @@ static struct gn_api_call *begin_call(struct gn_redis_session *s, enum gn_redis_
 
 /* ---- The commands that use the session's state ---- */
 
+/* Replies with an error if it returns false. */
+static bool parse_wait(struct gn_redis_context *c, int64_t *others, int64_t *timeout_ms)
+{
+    if (!gn_redis_parse_integer(c, others, c->args[1]))
+        return false;
+    if (*others < 0 || *others > WAIT_MEMBERS_MAX)
+        gn_resp_error(&c->reply, "ERR invalid number of replicas: expected 0 to %d other members, got %lld",
+                      WAIT_MEMBERS_MAX, (long long)*others);
+    else if (!gn_resp_parse_integer(timeout_ms, c->args[2]) || *timeout_ms < 0)
+        gn_resp_error(&c->reply, "ERR invalid timeout: expected a whole number of milliseconds, or 0 for one hour");
+    else
+        return true;
+    return false;
+}
+
 static void run_wait(struct gn_redis_context *c)
 {
     int64_t others = 0, timeout_ms = 0;
-    if (!gn_resp_parse_integer(&others, c->args[1]) || !gn_resp_parse_integer(&timeout_ms, c->args[2]) || others < 0 ||
-        timeout_ms < 0) {
-        gn_resp_error(&c->reply, GN_REDIS_INTEGER_ERROR);
+    if (!parse_wait(c, &others, &timeout_ms))
         return;
-    }
     const struct gn_api_kv_count_replicas req = {c->login.space, (uint64_t)others + 1U, (uint64_t)timeout_ms};
     c->backend->ops.kv_count_replicas(c->backend->node, begin_call(session_of(c), GN_REDIS_WAITING), &req);
 }
@@ -116,25 +129,19 @@ static void run_queued_commands(struct gn_redis_context *c, struct transaction *
     }
 }
 
-static void run_exec(struct gn_redis_context *c)
+/* Runs EXEC or DISCARD. */
+static void end_transaction(struct gn_redis_context *c)
 {
     struct transaction *t = &session_of(c)->transaction;
+    const bool discards = gn_resp_is(c->args[0], "discard");
     if (t->state == NO_TRANSACTION)
-        gn_resp_error(&c->reply, "ERR EXEC without MULTI");
+        gn_resp_error(&c->reply, "ERR %s without MULTI", discards ? "DISCARD" : "EXEC");
+    else if (discards)
+        gn_resp_status(&c->reply, "OK");
     else if (t->state == REJECTED)
         gn_resp_error(&c->reply, "EXECABORT Transaction discarded because of previous errors.");
     else
         run_queued_commands(c, t);
-    t->state = NO_TRANSACTION;
-}
-
-static void run_discard(struct gn_redis_context *c)
-{
-    struct transaction *t = &session_of(c)->transaction;
-    if (t->state == NO_TRANSACTION)
-        gn_resp_error(&c->reply, "ERR DISCARD without MULTI");
-    else
-        gn_resp_status(&c->reply, "OK");
     t->state = NO_TRANSACTION;
 }
 
@@ -170,8 +177,8 @@ static void run_quit(struct gn_redis_context *c)
 static const struct gn_redis_command session_commands[] = {
     {"wait", run_wait, 3, 3, GN_REDIS_WRITES},
     {"multi", run_multi, 1, 1, GN_REDIS_NOT_QUEUED},
-    {"exec", run_exec, 1, 1, GN_REDIS_NOT_QUEUED},
-    {"discard", run_discard, 1, 1, GN_REDIS_NOT_QUEUED},
+    {"exec", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
+    {"discard", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
     {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
     {"unsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED},
@@ -212,7 +219,8 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
         gn_resp_error(&c->reply, GN_REDIS_ARITY_ERROR, command->name);
     } else if ((flags & GN_REDIS_WRITES) && !gn_redis_backend_allows(c->backend, &c->login, true)) {
         c->backend->api->denied++;
-        gn_resp_error(&c->reply, "NOPERM this token is read-only");
+        gn_resp_error(&c->reply, "NOPERM this token is read-only, and '%s' requires permission to write",
+                      command->name);
     } else if ((is_resp2_subscriber(s) || disturbs_watch) && !(flags & GN_REDIS_WHILE_SUBSCRIBED)) {
         gn_resp_error(&c->reply, "ERR '%s' is not allowed while the connection has subscriptions", command->name);
     } else if (s->transaction.state != NO_TRANSACTION && !(flags & (GN_REDIS_BATCHED | GN_REDIS_NOT_QUEUED))) {

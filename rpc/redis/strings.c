@@ -8,16 +8,22 @@
 
 /* ---- Arguments. These functions reply with an error if they return false. ---- */
 
+bool gn_redis_parse_integer(struct gn_redis_context *c, int64_t *out, struct gn_slice text)
+{
+    const bool is_valid = gn_resp_parse_integer(out, text);
+    if (!is_valid)
+        gn_resp_error(&c->reply, GN_REDIS_INTEGER_ERROR);
+    return is_valid;
+}
+
 /* A space stores whole seconds. The time is rounded up, so that a key never expires early. */
 static bool parse_expiry(struct gn_redis_context *c, gn_wall_s *out, struct gn_slice text, unsigned flags, int64_t min)
 {
     const int64_t now_ms = (int64_t)gn_os_clock_wall_ms(), unit = flags & GN_REDIS_MILLISECONDS ? 1 : 1000;
     const int64_t base = flags & GN_REDIS_ABSOLUTE ? 0 : now_ms, last = now_ms + (int64_t)GN_API_KV_TTL_MAX_S * 1000;
     int64_t number = 0;
-    if (!gn_resp_parse_integer(&number, text)) {
-        gn_resp_error(&c->reply, GN_REDIS_INTEGER_ERROR);
+    if (!gn_redis_parse_integer(c, &number, text))
         return false;
-    }
     if (number < min || number > (last - base) / unit) {
         gn_resp_error(&c->reply, "ERR invalid expire time in '%s' command%s", c->command->name,
                       number < min ? "" : ": expected at most 100 years");
@@ -109,10 +115,8 @@ static int64_t resolve_index(int64_t index, int64_t len)
 static void run_getrange(struct gn_redis_context *c)
 {
     int64_t from = 0, to = 0;
-    if (!gn_resp_parse_integer(&from, c->args[2]) || !gn_resp_parse_integer(&to, c->args[3])) {
-        gn_resp_error(&c->reply, GN_REDIS_INTEGER_ERROR);
+    if (!gn_redis_parse_integer(c, &from, c->args[2]) || !gn_redis_parse_integer(c, &to, c->args[3]))
         return;
-    }
     const struct gn_slice value = read_key(c, 1).bytes;
     const int64_t len = (int64_t)value.len, first = resolve_index(from, len), last = resolve_index(to, len);
     const int64_t end = last < len ? last + 1 : len;
@@ -139,32 +143,24 @@ static void run_ttl(struct gn_redis_context *c)
 
 /* ---- Writing ---- */
 
-static bool delete_key(struct gn_redis_context *c, size_t arg)
+/* Deletes the key if `expires` is PAST. Returns the key's earlier state. */
+static struct gn_redis_value change_expiry(struct gn_redis_context *c, size_t arg, gn_wall_s expires)
 {
-    const bool exists = read_key(c, arg).exists;
-    if (exists)
+    const struct gn_redis_value old = read_key(c, arg);
+    if (old.exists && expires == PAST)
         gn_redis_batch_delete(&c->batch, c->args[arg]);
-    return exists;
+    else if (old.exists && expires != old.expires)
+        gn_redis_batch_renew(&c->batch, c->args[arg], &old, expires);
+    return old;
 }
 
 static void set_key(struct gn_redis_context *c, struct gn_slice value, gn_wall_s expires)
 {
     if (expires == PAST)
-        (void)delete_key(c, 1);
+        (void)change_expiry(c, 1, PAST);
     else
         gn_redis_batch_put(&c->batch, c->args[1], value, expires);
     gn_resp_status(&c->reply, "OK");
-}
-
-/* Returns the key's earlier state. */
-static struct gn_redis_value change_expiry(struct gn_redis_context *c, gn_wall_s expires)
-{
-    const struct gn_redis_value old = read_key(c, 1);
-    if (old.exists && expires == PAST)
-        gn_redis_batch_delete(&c->batch, c->args[1]);
-    else if (old.exists && expires != old.expires)
-        gn_redis_batch_renew(&c->batch, c->args[1], &old, expires);
-    return old;
 }
 
 static void run_set(struct gn_redis_context *c)
@@ -198,7 +194,7 @@ static void run_del(struct gn_redis_context *c)
 {
     int64_t count = 0;
     for (size_t i = 1; i < c->len; i++)
-        count += delete_key(c, i);
+        count += change_expiry(c, i, PAST).exists;
     gn_resp_integer(&c->reply, count);
 }
 
@@ -208,12 +204,12 @@ static void run_expire(struct gn_redis_context *c)
     if (c->len > 3U)
         (void)reject_options(c, 3);
     else if (parse_expiry(c, &expires, c->args[2], c->command->flags, INT64_MIN))
-        gn_resp_integer(&c->reply, change_expiry(c, expires).exists);
+        gn_resp_integer(&c->reply, change_expiry(c, 1, expires).exists);
 }
 
 static void run_persist(struct gn_redis_context *c)
 {
-    gn_resp_integer(&c->reply, change_expiry(c, 0).expires != 0);
+    gn_resp_integer(&c->reply, change_expiry(c, 1, 0).expires != 0);
 }
 
 static void run_getex(struct gn_redis_context *c)
@@ -222,7 +218,7 @@ static void run_getex(struct gn_redis_context *c)
     if (c->len == 2U)
         run_get(c);
     else if ((c->len == 3U && gn_resp_is(c->args[2], "persist")) || parse_expiry_option(c, &expires, 2))
-        reply_value(c, change_expiry(c, expires));
+        reply_value(c, change_expiry(c, 1, expires));
 }
 
 const struct gn_redis_command gn_redis_string_commands[] = {

@@ -207,6 +207,8 @@ def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
         writer, watcher = connect(a), connect(b)
         writer.expect("MSET logout 1 changed 1 renewed 1", OK)
         writer.expect("WAIT 1 0", 1)
+        writer.refuses("WAIT 33 0", "expected 0 to 32 other members, got 33")
+        writer.refuses("WAIT 1 -1", "invalid timeout")
         wait_for("a count below the request", lambda: writer.call("WAIT 2 50") == 1)
         watcher.expect("SUBSCRIBE __keyspace@0__:k", [b"subscribe", b"__keyspace@0__:k", 1])
         for command, event in ("SET k 1", b"set"), ("DEL k", b"del"):
