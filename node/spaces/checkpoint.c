@@ -49,7 +49,7 @@ void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *
         c->err =
             log_checkpoint_error(db, env, may_block ? gn_lmdb_space_checkpoint(db, true) : gn_lmdb_space_advance(db));
         c->latest = now + (c->err ? CHECKPOINT_RETRY : CHECKPOINT_DELAY);
-        c->quiet_at = c->err ? c->latest : c->quiet_at;
+        c->quiet_at = c->err ? c->latest : gn_time_max(c->quiet_at, now + GN_SPACES_SOON);
         if (gn_lmdb_space_backlog(db) == GN_SPACE_BACKLOG_NONE)
             c->latest = 0;
     }

@@ -299,9 +299,8 @@ enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log)
 
 enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t)
 {
-    /* After a background checkpoint, an ordinary checkpoint must still shrink the log file. */
     if (!gn_space_log_has_records(&t->log))
-        return t->log.number > 0 ? GN_SPACE_BACKLOG_SMALL : GN_SPACE_BACKLOG_NONE;
+        return gn_space_log_needs_restart(&t->log) ? GN_SPACE_BACKLOG_SMALL : GN_SPACE_BACKLOG_NONE;
     if (t->needs_checkpoint)
         return GN_SPACE_BACKLOG_LARGE;
     const uint64_t dirty = estimate_dirty_bytes(t);

@@ -17,6 +17,7 @@
 /* The file grows in steps of this size, which are filled with zeros. fallocate would not help, because the first write
  * to each of its blocks still changes the file's metadata. */
 #define STEP ((size_t)256 << 10U)
+#define SHRINK_MAX ((size_t)8 << 20U) /* A file system can need a millisecond to free each MiB. */
 #define LOG_FILE_MAX (2U * GN_SPACE_LOG_MAX)
 
 static void name_log(const struct gn_space_log *log, char out[PATH_MAX])
@@ -112,6 +113,11 @@ struct gn_slice gn_space_log_durable(const struct gn_space_log *log)
 bool gn_space_log_has_records(const struct gn_space_log *log)
 {
     return log->durable_len > 0 || log->frozen.len > 0;
+}
+
+bool gn_space_log_needs_restart(const struct gn_space_log *log)
+{
+    return log->number > 0 || log->allocated > STEP;
 }
 
 bool gn_space_log_is_half_full(const struct gn_space_log *log)
@@ -261,7 +267,10 @@ void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wan
     log->durable_len = 0;
     log->start = log->offset = GN_WAL_BLOCK;
     log->end = LOG_FILE_MAX;
-    log->allocated = keeps_size ? log->allocated : log->allocated > 0 ? STEP : GN_WAL_BLOCK;
+    if (!keeps_size)
+        log->allocated = log->allocated > SHRINK_MAX ? log->allocated - SHRINK_MAX
+                         : log->allocated            ? STEP
+                                                     : GN_WAL_BLOCK;
     log->is_usable = keeps_size || ftruncate(log->fd, (off_t)log->allocated) == 0;
 }
 

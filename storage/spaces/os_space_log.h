@@ -49,6 +49,8 @@ bool gn_space_log_lacks_database(const char *folder);
 int gn_space_log_load(struct gn_space_log *log, struct gn_wal_position first, bool needs_magic);
 struct gn_slice gn_space_log_durable(const struct gn_space_log *log);
 bool gn_space_log_has_records(const struct gn_space_log *log); /* Ignores the open batch. */
+/* Returns true if this epoch has been used, or the file is still large. Each restart frees only a part of the file. */
+bool gn_space_log_needs_restart(const struct gn_space_log *log);
 bool gn_space_log_is_half_full(const struct gn_space_log *log);
 
 /* Adds an operation to the record of the open batch. */

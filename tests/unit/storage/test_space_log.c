@@ -222,10 +222,13 @@ static void a_full_log_is_emptied_and_is_replayed_under_a_lower_size_limit(void 
     (void)state;
     for (uint32_t key = 0; key < 490; key++)
         assert_int_equal(commit_key(key, 60000), GN_OK);
-    assert_int_equal(stat(temp_dir_join(&live, path, "log"), &st), 0);
-    assert_in_range(st.st_size, 2U << 20U, 5U << 20U);
+    assert_int_equal(gn_lmdb_space_backlog(s), GN_SPACE_BACKLOG_LARGE);
     copy_files(0);
     assert_copy_has_keys(490, GN_LMDB_STORE_LIMIT_MIN);
+    while (gn_lmdb_space_backlog(s) != GN_SPACE_BACKLOG_NONE)
+        assert_int_equal(gn_lmdb_space_checkpoint(s, true), GN_OK);
+    assert_int_equal(stat(temp_dir_join(&live, path, "log"), &st), 0);
+    assert_int_equal(st.st_size, 256U << 10U);
 }
 
 static void the_log_of_a_store_with_a_large_index_is_longer_and_is_replayed(void **state)
