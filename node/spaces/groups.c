@@ -211,7 +211,7 @@ enum gn_err gn_groups_pack(struct gn_groups *g, struct gn_writer *out, struct gn
         .out = out, .packed = packed, .first_reference = number * GN_KV_GROUP_MAX, .missing = record.proof.present};
     gn_kv_group_begin(out, &record.proof);
     /* The entries have consecutive change numbers, unless one was stored again, for example when it expired. */
-    err = gn_lmdb_space_changes(g->db, g->number, number - 1U, pack_consecutive_row, &p);
+    err = gn_lmdb_space_peek_changes(g->db, g->number, number - 1U, pack_consecutive_row, &p);
     while (!err && p.missing)
         err = pack_row_by_place(g, &p, record.places[next_missing(&p)]);
     if (err || out->overflow)

@@ -318,25 +318,28 @@ enum gn_err gn_replica_lookup(struct gn_replica *r, struct gn_replica_slot *out,
     return read_slot(r, out);
 }
 
+static enum gn_err peek_key(struct gn_replica *r, struct gn_space_entry *row, struct gn_slice key)
+{
+    uint8_t place[GN_KV_PLACE];
+    gn_kv_entry_place(place, &r->ticket.space, key, &r->crypto);
+    return gn_lmdb_space_peek(r->store->db, row, r->number, place);
+}
+
 enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key)
 {
-    struct gn_replica_slot slot;
-    const enum gn_err err = gn_replica_lookup(r, &slot, key);
-    if (err || !slot.found)
-        return err ? err : GN_E_NOT_FOUND;
-    *out = slot.entry;
-    return GN_OK;
+    struct gn_space_entry row;
+    const enum gn_err err = peek_key(r, &row, key);
+    return !err && gn_kv_entry_decode(out, row.bytes) ? GN_E_CORRUPT : err;
 }
 
 void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name)
 {
-    uint8_t hidden[GN_KV_ENTRY_KEY_MAX], place[GN_KV_PLACE];
+    uint8_t hidden[GN_KV_ENTRY_KEY_MAX];
     struct gn_space_entry row;
     struct gn_slice key;
     if (!gn_spaces_store_in_batch(r->store) || gn_sealing_hide_name(cipher_of(r), hidden, &key, name))
         return;
-    gn_kv_entry_place(place, &r->ticket.space, key, &r->crypto);
-    if (gn_lmdb_space_get(r->store->db, &row, r->number, place) || row.change > gn_spaces_store_last_durable(r->store))
+    if (peek_key(r, &row, key) || row.change > gn_spaces_store_last_durable(r->store))
         (void)gn_spaces_store_commit(r->store);
 }
 

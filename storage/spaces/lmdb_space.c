@@ -25,6 +25,7 @@ struct gn_space_store {
     struct gn_space_tables db;
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
+    bool skips_hashes;                 /* True during a read whose caller needs no hashes. */
     uint8_t expanded[GN_SPACE_SMALL_MAX]; /* The entry of the last compact row that was read. */
 };
 
@@ -102,6 +103,8 @@ static enum gn_err decode_entry(struct gn_space_store *s, MDB_txn *txn, struct g
     if ((head_len > 0 && !read_head(s, txn, s->expanded, head_len, gn_load_u32(key.mv_data), head)) ||
         gn_space_row_decode(out, s->expanded, row))
         return space_damaged(s, "an entry");
+    if (!s->skips_hashes)
+        gn_space_row_derive_hash(out);
     return GN_OK;
 }
 
@@ -163,6 +166,15 @@ enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *o
     MDB_txn *txn = NULL;
     enum gn_err err = gn_lmdb_tables_read(&s->db, &txn);
     return err ? err : read_entry(s, txn, out, space, place);
+}
+
+enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
+                               const uint8_t place[GN_SPACE_PLACE])
+{
+    s->skips_hashes = true;
+    const enum gn_err err = gn_lmdb_space_get(s, out, space, place);
+    s->skips_hashes = false;
+    return err;
 }
 
 static unsigned digit_at(const uint8_t *place, unsigned i)
@@ -373,6 +385,15 @@ enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint
     w.from = space_key_of(space, first, sizeof first);
     enum gn_err err = gn_lmdb_tables_read(&s->db, &w.txn);
     return err ? err : walk_index(&w);
+}
+
+enum gn_err gn_lmdb_space_peek_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
+                                       gn_space_visit_fn visit, void *data)
+{
+    s->skips_hashes = true;
+    const enum gn_err err = gn_lmdb_space_changes(s, space, after, visit, data);
+    s->skips_hashes = false;
+    return err;
 }
 
 struct merge {

@@ -140,6 +140,12 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t 
  * visited once, with its current entry. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                 gn_space_visit_fn visit, void *data);
+/* These two functions work like gn_lmdb_space_get and gn_lmdb_space_changes. They verify the same checksums, but are
+ * faster because they leave an entry's `hash` undefined. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
+                                             const uint8_t place[GN_SPACE_PLACE]);
+GN_MUST_CHECK enum gn_err gn_lmdb_space_peek_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
+                                                     gn_space_visit_fn visit, void *data);
 /* Works like gn_lmdb_space_changes, but also visits the removal records of gn_lmdb_space_retract. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                gn_space_visit_fn visit, void *data);

@@ -219,9 +219,13 @@ enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SP
     if ((flags & COMPACT) && !expand_entry(out, buffer, flags))
         return GN_E_CORRUPT;
     out->is_hash_derived = !(flags & HAS_HASH);
-    if (out->is_hash_derived)
-        out->hash = hash_bytes(out->bytes);
     return GN_OK;
+}
+
+void gn_space_row_derive_hash(struct gn_space_entry *e)
+{
+    if (e->is_hash_derived)
+        e->hash = hash_bytes(e->bytes);
 }
 
 enum gn_err gn_space_row_decode_format_1(struct gn_space_entry *out, struct gn_slice row)

@@ -23,7 +23,7 @@
 #define GN_SPACE_ROW_MAX (GN_SPACE_PLACE + 60U + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX)
 #define GN_SPACE_HEAD 34U                      /* Size of a head, which holds the entry's format, flags and writer. */
 #define GN_SPACE_HEAD_MAX (GN_SPACE_HEAD + 8U) /* Size of a head with an author. */
-/* An entry of up to this many bytes may have a compact row, and its hash is recomputed on each read instead of being
+/* An entry of up to this many bytes may have a compact row, and its hash is recomputed on demand instead of being
  * stored. Copying and hashing a longer entry would be too slow for the few bytes that it saves. */
 #define GN_SPACE_SMALL_MAX 512U
 
@@ -43,6 +43,8 @@ size_t gn_space_row_head_of(uint16_t *head, struct gn_slice row);
  * the row is invalid. */
 GN_MUST_CHECK enum gn_err gn_space_row_decode(struct gn_space_entry *out, uint8_t buffer[GN_SPACE_SMALL_MAX],
                                               struct gn_slice row);
+/* Completes a decoded entry, whose hash is not set if e->is_hash_derived is true. */
+void gn_space_row_derive_hash(struct gn_space_entry *e);
 /* Works like gn_space_row_decode, but needs no head, and leaves out->bytes and out->hash incomplete. */
 GN_MUST_CHECK enum gn_err gn_space_row_peek(struct gn_space_entry *out, struct gn_slice row);
 /* Decodes a row in format 1. The slices in `*out` point into `row`. Returns GN_E_CORRUPT if the row is invalid. */
