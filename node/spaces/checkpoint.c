@@ -1,7 +1,6 @@
 /* node/spaces/checkpoint.c - decides when the store of spaces makes a checkpoint, and logs failures. */
 #include "node/spaces/checkpoint.h"
 
-#include "base/check.h"
 #include "base/os_clock.h"
 
 #define CHECKPOINT_DELAY GN_SECONDS(5)

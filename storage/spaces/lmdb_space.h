@@ -8,7 +8,7 @@
  * Writes must be made between gn_lmdb_space_begin and gn_lmdb_space_commit, and are on disk when the commit returns
  * GN_OK. If a write fails, the batch must be rolled back. Any function may return GN_E_IO, GN_E_CORRUPT or
  * GN_E_NO_MEMORY, and writes may return GN_E_NO_SPACE. gn_lmdb_space_error gives the details. Only one thread may
- * use a store.
+ * use a store, except through gn_lmdb_space_work.
  */
 #ifndef GN_STORAGE_SPACES_LMDB_SPACE_H
 #define GN_STORAGE_SPACES_LMDB_SPACE_H
@@ -93,7 +93,7 @@ enum gn_space_backlog {
     GN_SPACE_BACKLOG_NONE,
     GN_SPACE_BACKLOG_SMALL, /* gn_lmdb_space_checkpoint would take about as long as a few commits. */
     GN_SPACE_BACKLOG_LARGE,
-    GN_SPACE_BACKLOG_URGENT, /* The backlog has half the size at which a commit waits for a checkpoint. */
+    GN_SPACE_BACKLOG_URGENT, /* The backlog is so large that a commit would soon wait for a checkpoint. */
 };
 
 /* Classifies the work of the next checkpoint. */

@@ -304,7 +304,7 @@ enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t)
     if (t->needs_checkpoint)
         return GN_SPACE_BACKLOG_LARGE;
     const uint64_t dirty = estimate_dirty_bytes(t);
-    if (gn_space_log_is_half_full(&t->log) || (dirty >= LARGE_CHECKPOINT && !can_hold_dirty_bytes(t, 2U * dirty)))
+    if (gn_space_log_is_filling(&t->log) || (dirty >= LARGE_CHECKPOINT && !can_hold_dirty_bytes(t, 2U * dirty)))
         return GN_SPACE_BACKLOG_URGENT;
     return dirty < LARGE_CHECKPOINT ? GN_SPACE_BACKLOG_SMALL : GN_SPACE_BACKLOG_LARGE;
 }

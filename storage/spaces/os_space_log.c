@@ -120,9 +120,11 @@ bool gn_space_log_needs_restart(const struct gn_space_log *log)
     return log->number > 0 || log->allocated > STEP;
 }
 
-bool gn_space_log_is_half_full(const struct gn_space_log *log)
+bool gn_space_log_is_filling(const struct gn_space_log *log)
 {
-    return log->durable_len >= log->limit / 2U || log->offset - log->start >= GN_SPACE_LOG_MAX / 2U;
+    /* All members log the same writes. The random epoch keeps their checkpoints from starting together. */
+    const size_t threshold = log->limit / 2U + (size_t)(log->epoch % (log->limit / 4U));
+    return log->durable_len >= threshold || log->offset - log->start >= GN_SPACE_LOG_MAX / 2U;
 }
 
 /* ---- Appending ---- */

@@ -51,7 +51,7 @@ struct gn_slice gn_space_log_durable(const struct gn_space_log *log);
 bool gn_space_log_has_records(const struct gn_space_log *log); /* Ignores the open batch. */
 /* Returns true if this epoch has been used, or the file is still large. Each restart frees only a part of the file. */
 bool gn_space_log_needs_restart(const struct gn_space_log *log);
-bool gn_space_log_is_half_full(const struct gn_space_log *log);
+bool gn_space_log_is_filling(const struct gn_space_log *log); /* Returns true if a checkpoint should start. */
 
 /* Adds an operation to the record of the open batch. */
 int gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op);
