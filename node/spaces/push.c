@@ -224,7 +224,7 @@ static struct push *newest_push(struct gn_pushes *all, const struct gn_id *membe
  * write would wait for a whole round trip. Returns true if the push after `newest` must wait. */
 static bool pace_push(const struct push *newest)
 {
-    const gn_time_us due = newest->began_at + gn_link_rtt(newest->stream) / MEMBER_PUSHES_MAX;
+    const gn_time_us due = newest->began_at + gn_link_rtt(newest->stream) / (MEMBER_PUSHES_MAX + 1U);
     const gn_time_us delay = gn_time_sub(due, gn_os_clock_now());
     if (delay < GN_MS(1)) /* An alarm cannot measure a shorter delay. */
         return false;
