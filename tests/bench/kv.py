@@ -5,7 +5,7 @@
     import   200,000 keys in batches of 4,096
     single   single writes, overwrites and reads, with 1 and 64 clients
     line     writes and an import with a 40 ms round trip between the members (requires root)
-    large    the time to import 1,000,000 keys relative to their first tenth, disk use, overwrites, and a new member's first sync
+    large    the time to import 1,000,000 keys relative to their first tenth, disk use, a new member's first sync, and overwrites
     redis    one node and Redis with appendfsync always, both driven by redis-benchmark
     idle     the traffic of 64 idle spaces (not run by default)
 
@@ -126,10 +126,6 @@ def measure_large(report: Report, system: str, o: argparse.Namespace) -> None:
         report("large import", keys / total, "keys/s")
         report("import time for 10 times the keys", total / tenth, "x")
         report("disk per key after the import", disk_per_key(cluster.data), "B")
-        result = cluster.load("put", random.Random(1).sample(range(keys), keys // 10), 64, 4 * o.seconds)
-        report("large: overwrites, 64 clients", result.requests / result.seconds, "1/s")
-        report("large: overwrites, 64 clients, p99", result.p99 * 1e3, "ms")
-        report("large: overwrites, 64 clients, slowest", result.slowest * 1e3, "ms")
         if system != "ghostnet":
             return
         for node in cluster.nodes[1:]:
@@ -141,6 +137,12 @@ def measure_large(report: Report, system: str, o: argparse.Namespace) -> None:
         report("first sync", keys / (time.monotonic() - began), "keys/s")
         report("first sync, CPU per key on the new member", cpu_seconds([new.process]) * 1e6 / keys, "us")
         report("disk per key after the first sync", disk_per_key(f"{new.dir}/spaces"), "B")
+        new.kill()
+        cluster.replicas, cluster.processes = 1, [first.process]
+        result = cluster.load("put", random.Random(1).sample(range(keys), keys // 10), 64, 4 * o.seconds)
+        report("one large node: overwrites, 64 clients", result.requests / result.seconds, "1/s")
+        report("one large node: overwrites, 64 clients, p99", result.p99 * 1e3, "ms")
+        report("one large node: overwrites, 64 clients, slowest", result.slowest * 1e3, "ms")
 
 
 def measure_redis(report: Report, system: str, o: argparse.Namespace) -> None:
