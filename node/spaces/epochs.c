@@ -437,7 +437,7 @@ bool gn_epochs_is_removed(const struct gn_epochs *ep)
 
 bool gn_epochs_is_removed_by(const struct gn_kv_epochs *set, const struct gn_id *device, const struct gn_id *remover)
 {
-    return gn_kv_epochs_remove(set, device) && gn_kv_epochs_have_mark(set, device, remover);
+    return gn_kv_epochs_remove(set, device) && gn_kv_epochs_marked_at(set, device, remover) != 0;
 }
 
 /* A ticket with a later epoch suspends the old key. That number has no signature, so the next ticket replaces it. */

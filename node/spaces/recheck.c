@@ -42,32 +42,51 @@ static bool has_false_date(struct gn_replica *r, const struct gn_kv_entry *e)
     return gn_kv_version_is_ahead(e->version, confirmed * 1000U);
 }
 
+static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    gn_replica_renew_author(r); /* The versions of one author must never decrease. */
+    e->author = gn_replica_author_id(r);
+    return gn_replica_sign(r, e, gn_replica_identity(r));
+}
+
 static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     e->version = gn_replica_next_version(r);
     for (size_t i = 0; i < e->seen_len; i++)
         if (e->seen[i].version >= e->version && !gn_kv_version_is_ahead(e->seen[i].version, gn_os_clock_wall_ms()))
             e->version = e->seen[i].version + 1U;
-    gn_replica_renew_author(r); /* The versions of one author must never decrease. */
-    e->author = gn_replica_author_id(r);
-    return gn_replica_sign(r, e, gn_replica_identity(r));
+    return sign_backdated(r, e);
 }
 
 enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, LAPSING, GROUPED, UNSENT };
 
-/* Returns true if a removal of this node has dropped its entry `e`, which must not return after a readmission. */
-static bool is_void(struct gn_replica *r, const struct gn_kv_entry *e)
+/* Returns the version of the removal after which this readmitted node has written `e`, or 0. */
+static uint64_t removal_before(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    return gn_kv_writers_refuses(gn_replica_writers(r), e) &&
-           gn_kv_epochs_have_mark(gn_replica_writers(r)->epochs, gn_host_id(gn_replica_author(r)->env->host),
-                                  &e->writer);
+    const struct gn_kv_writers *writers = gn_replica_writers(r);
+    const uint64_t removed_at =
+        gn_kv_epochs_marked_at(writers->epochs, gn_host_id(gn_replica_author(r)->env->host), &e->writer);
+    return removed_at < e->version && gn_kv_writers_refuses(writers, e) ? removed_at : 0;
+}
+
+/* A write that followed this node's removal gets the removal's version, so that every later valid write wins. */
+static enum gn_err sign_with_current_key(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    const uint64_t removed_at = removal_before(r, e);
+    e->writer = *gn_replica_writer(r);
+    if (removed_at == 0)
+        return gn_replica_sign(r, e, gn_replica_identity(r));
+    e->version = removed_at;
+    for (size_t i = 0; i < e->seen_len; i++)
+        e->seen[i].version = e->seen[i].version < removed_at ? e->seen[i].version : removed_at - 1U;
+    return sign_backdated(r, e);
 }
 
 /* Decides about an entry of a retired key that no rekey lists. This node keeps its own writes, and signs them again as
- * soon as it has a valid key. */
+ * soon as it has a valid key. A folder ignores dates, so it publishes the writes after a removal again by itself. */
 static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    if (!gn_displaced_is_own(r, e) || is_void(r, e) ||
+    if (!gn_displaced_is_own(r, e) || (gn_replica_losers(r)->is_reserved && removal_before(r, e) != 0) ||
         !gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
         return REVOKED;
     return gn_kv_writers_check(gn_replica_writers(r), gn_replica_writer(r), e->version) ? INTACT : UNSENT;
@@ -113,11 +132,8 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
     struct gn_kv_entry own;
     gn_replica_recheck(r)->dropped += !is_erased;
     if (!gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r))) && gn_displaced_find(r, &own, place) &&
-        gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer) &&
-        !is_void(r, &own)) {
-        own.writer = *gn_replica_writer(r);
-        return gn_replica_sign(r, &own, gn_replica_identity(r));
-    }
+        gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer))
+        return sign_with_current_key(r, &own);
     enum gn_err err = gn_replica_retract(r, place);
     if (!err && gn_displaced_find(r, &own, place))
         err = gn_losers_add(gn_replica_losers(r), &own);
@@ -157,8 +173,7 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
     case RENAMED:
         return reindex_entry(r, e);
     case UNSENT:
-        e->writer = *gn_replica_writer(r);
-        return gn_replica_sign(r, e, gn_replica_identity(r));
+        return sign_with_current_key(r, e);
     case AHEAD:
         return redate_entry(r, e);
     case LAPSING:

@@ -12,6 +12,7 @@
 #include "base/os_random.h"
 #include "base/utf8.h"
 #include "node/names/names.h"
+#include "node/spaces/author.h"
 #include "node/spaces/box.h"
 
 _Static_assert(GN_KV_EPOCH_MEMBERS_MAX == GN_API_REKEY_MEMBERS_MAX, "a record must hold all recipients of a request");
@@ -437,11 +438,11 @@ static enum gn_err add_box(struct draft *d, const struct gn_id *node)
     return err;
 }
 
-/* Returns the offset of a 32-byte item, or the length of the list. */
+/* Returns the offset of a 32-byte item, or the length of the list. The version in a mark is not compared. */
 static size_t find_item(const struct gn_writer *list, const uint8_t item[32])
 {
     size_t at = 0;
-    while (at < list->len && memcmp(list->data + at, item, 32) != 0)
+    while (at < list->len && memcmp(list->data + at, item, GN_KV_EPOCH_MARK_HASH) != 0)
         at += 32U;
     return at;
 }
@@ -454,42 +455,47 @@ static void add_distinct(struct gn_writer *list, struct gn_slice items)
             gn_writer_bytes(list, items.data + at, 32);
 }
 
-static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, const struct gn_id *subject, bool is_set)
+/* An existing mark keeps its version. The version 0 deletes the mark. */
+static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, const struct gn_id *subject,
+                             uint64_t version)
 {
     struct gn_id mark;
     gn_kv_epoch_removal_mark(&mark, node, subject);
     const size_t at = find_item(list, mark.b);
-    if (is_set && at == list->len) {
+    if (version != 0 && at == list->len) {
+        gn_store_u64(mark.b + GN_KV_EPOCH_MARK_HASH, version);
         gn_writer_bytes(list, mark.b, GN_ID_BYTES);
-    } else if (!is_set && at < list->len) {
+    } else if (version == 0 && at < list->len) {
         list->len -= GN_ID_BYTES;
         memmove(list->data + at, list->data + list->len, GN_ID_BYTES);
     }
 }
 
 /* Marks the retired keys with which a readmitted member may have written while it was removed. */
-static void void_unlisted_writes(const struct gn_rekey_plan *p, struct gn_writer *list, size_t member)
+static void mark_former_keys(const struct gn_rekey_plan *p, struct gn_writer *list, size_t member)
 {
+    const uint64_t removed_at = gn_kv_epochs_marked_at(gn_epochs_records(p->epochs), &p->members[member].id, NULL);
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     for (size_t i = 0; i < writers->len; i++) {
         const struct gn_id *key = &writers->items[i].writer, current = current_key(p, key);
         if (gn_kv_writers_is_retired(writers, key) &&
             (may_hold_any_key(p, member) || gn_id_eq(&current, &p->members[member].writer)))
-            set_removal_mark(list, &p->members[member].id, key, true);
+            set_removal_mark(list, &p->members[member].id, key, removed_at);
     }
 }
 
 /* Adds the marks of the lost devices to those of the earlier records, and deletes those of the recipients. */
 static void update_removal_marks(const struct gn_rekey_plan *p, struct gn_writer *list)
 {
+    const uint64_t now = gn_replica_next_version(p->replica);
     for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++) {
         const bool removes = is_lost(p, &m->id);
         GN_CHECK(!removes || m->state == GN_API_REKEY_REMOVED);
         if (m->state == GN_API_REKEY_MEMBER && gn_kv_epochs_remove(gn_epochs_records(p->epochs), &m->id))
-            void_unlisted_writes(p, list, (size_t)(m - p->members));
+            mark_former_keys(p, list, (size_t)(m - p->members));
         if (removes || m->state == GN_API_REKEY_MEMBER)
-            set_removal_mark(list, &m->id, NULL, removes);
-        set_removal_mark(list, &m->id, gn_host_id(p->env->host), is_removed_from_node(p, &m->id));
+            set_removal_mark(list, &m->id, NULL, removes ? now : 0);
+        set_removal_mark(list, &m->id, gn_host_id(p->env->host), is_removed_from_node(p, &m->id) ? now : 0);
     }
 }
 

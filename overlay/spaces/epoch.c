@@ -267,11 +267,23 @@ uint32_t gn_kv_epochs_number(const struct gn_kv_epochs *set)
     return number;
 }
 
-bool gn_kv_epochs_have_mark(const struct gn_kv_epochs *set, const struct gn_id *node, const struct gn_id *subject)
+static uint64_t version_of_mark(const struct gn_kv_epoch *e, const struct gn_id *mark)
+{
+    const struct gn_slice list = e->lists[GN_KV_EPOCH_SUPERSEDED];
+    for (size_t at = 0; at < list.len; at += GN_ID_BYTES)
+        if (memcmp(list.data + at, mark->b, GN_KV_EPOCH_MARK_HASH) == 0)
+            return gn_load_u64(list.data + at + GN_KV_EPOCH_MARK_HASH);
+    return 0;
+}
+
+uint64_t gn_kv_epochs_marked_at(const struct gn_kv_epochs *set, const struct gn_id *node, const struct gn_id *subject)
 {
     struct gn_id mark;
+    uint64_t version = 0;
     gn_kv_epoch_removal_mark(&mark, node, subject);
-    return gn_kv_epochs_find(set, GN_KV_EPOCH_SUPERSEDED, mark.b) != NULL;
+    for (size_t i = 0; set && i < set->len && version == 0; i++)
+        version = version_of_mark(&set->items[i], &mark);
+    return version;
 }
 
 bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *node)
@@ -281,7 +293,7 @@ bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *nod
         return false;
     gn_kv_epoch_removal_mark(&mark, node, NULL);
     for (const struct gn_kv_epoch *e = set->items; e < set->items + set->len; e++)
-        if (gn_kv_epoch_find(e, GN_KV_EPOCH_SUPERSEDED, mark.b) && !gn_kv_epoch_find(e, GN_KV_EPOCH_BOXES, node->b))
+        if (version_of_mark(e, &mark) != 0 && !gn_kv_epoch_find(e, GN_KV_EPOCH_BOXES, node->b))
             return true;
     return false;
 }

@@ -69,10 +69,11 @@ void gn_kv_epoch_encode(uint8_t *out, const struct gn_kv_epoch *e, const struct 
 
 void gn_kv_epoch_hash_secret(struct gn_id *out, const uint8_t secret[32]);
 void gn_kv_epoch_tag(uint8_t out[GN_KV_EPOCH_DIGEST], const struct gn_id *secret_hash, const struct gn_id *node);
-/* Computes the item with which a record marks `node` as removed. It looks like the id of a record, so that release
+/* A removal mark consists of this many bytes of a hash, and the owner's entry version at the removal as a u64. */
+#define GN_KV_EPOCH_MARK_HASH 24U
+/* Computes the hash with which a record marks `node` as removed. A mark looks like the id of a record, so that release
  * 0.2.0 copies it into each later record. `subject` is NULL for that mark. If it is a node, that node also refuses
- * `node` beyond the space. If it is a retired writer key, the readmitted `node` must drop its unlisted entries of that
- * key. */
+ * `node` beyond the space. If it is a retired writer key, `node` may have used that key before its readmission. */
 void gn_kv_epoch_removal_mark(struct gn_id *out, const struct gn_id *node, const struct gn_id *subject);
 /* Returns true if the e->notice_len bytes at `notice` belong to the header in `e`, and have no tag for `node`. */
 bool gn_kv_epoch_leaves_out(const struct gn_kv_epoch *e, const uint8_t *notice, const struct gn_id *node);
@@ -100,7 +101,8 @@ void gn_kv_epochs_read_key(uint8_t out[32], const struct gn_kv_epoch *items, siz
 uint32_t gn_kv_epochs_number(const struct gn_kv_epochs *set); /* Returns the highest number, or 0. */
 /* Returns the first item that gn_kv_epoch_find finds in any record. `set` may be NULL. */
 const uint8_t *gn_kv_epochs_find(const struct gn_kv_epochs *set, enum gn_kv_epoch_list list, const uint8_t key[32]);
-bool gn_kv_epochs_have_mark(const struct gn_kv_epochs *set, const struct gn_id *node, const struct gn_id *subject);
+/* Returns the version in a removal mark, or 0 if no record has the mark. `set` may be NULL. */
+uint64_t gn_kv_epochs_marked_at(const struct gn_kv_epochs *set, const struct gn_id *node, const struct gn_id *subject);
 /* Returns true if any record marks `node` as removed, and has no box for it. `set` may be NULL. */
 bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *node);
 /* Returns true if the entry's writer key is retired, and no record lists the entry. `set` may be NULL. */

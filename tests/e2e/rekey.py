@@ -217,8 +217,10 @@ def a_member_that_was_left_out_returns_with_its_writes():
         check("was removed" in say(first, "kv", "space", "join", invite(owner, space, "--once"), code=6), "an invitation readmits")
         with ghostnet.Client(data_dir=owner.dir) as client:
             check([m.state for m in client.space(space).rekey_state().members] == ["removed"] * 2, "a member is left")
+            plan = client.space(space).rekey([], include=[first.id], skip_removed=True, dry_run=True)
+            check([m.state for m in plan.members] == ["removed"] * 2, "skip_removed readmits a node")
             check(client.space(space).rekey([], include=[first.id]).epoch == 2, "there was no second rekey")
-        wait_for("the removed member's conflict", lambda: "unsent1" in say(first, "kv", "conflicts", space), 30)
+        arrives(space, "unsent1", "kept", owner)
         check(not state(first, space)["removed"], "the member still reports its removal")
         say(second, "kv", "space", "join", invite(owner, space, "--write"))
         arrives(space, "unsent2", "kept", owner, first)

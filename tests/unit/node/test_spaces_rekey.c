@@ -588,24 +588,31 @@ static void a_member_that_has_left_and_was_forgotten_needs_no_consent(void **sta
     assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
 }
 
-static bool has_valid_value(void *data)
+static bool has_merged_values(void *data)
 {
     (void)data;
-    return spaces_get(&sw, 1, &a, &space, "key") == GN_OK && strcmp(a.value, "valid") == 0;
+    return spaces_get(&sw, 1, &a, &space, "key") == GN_OK && strcmp(a.value, "valid") == 0 &&
+           spaces_get(&sw, 0, &a, &space, "old") == GN_OK && strcmp(a.value, "removed") == 0 &&
+           spaces_get(&sw, 0, &a, &space, "new") == GN_OK;
 }
 
-static void a_write_from_the_time_of_a_removal_is_a_conflict_after_the_readmission(void **state)
+static void a_readmitted_node_delivers_the_writes_that_replace_no_later_one(void **state)
 {
     const struct gn_id member = *gn_host_id(sw.w.nodes[1].host);
     (void)state;
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "old", "valid"), GN_OK);
     join_and_sync(GN_API_SPACE_WRITE);
     spaces_member_stop(&sw, 1);
     assert_int_equal(rekey_without(&member), GN_OK);
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "valid"), GN_OK);
     assert_int_equal(rekey((struct gn_api_rekey){.keep = &member, .keep_len = 1}), GN_OK);
+    spaces_member_stop(&sw, 0);
     spaces_member_start(&sw, 1);
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "key", "removed"), GN_OK);
-    assert_true(world_run_until(&sw.w, has_valid_value, NULL));
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, "old", "removed"), GN_OK);
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, "new", "removed"), GN_OK);
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, has_merged_values, NULL));
     assert_int_equal(gn_losers_count(gn_replica_losers(parts(1).replica)), 1);
 }
 
@@ -668,7 +675,7 @@ int main(void)
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
-        TEST(a_write_from_the_time_of_a_removal_is_a_conflict_after_the_readmission),
+        TEST(a_readmitted_node_delivers_the_writes_that_replace_no_later_one),
         TEST(the_owner_rekeys_when_a_removed_device_joins),
         TEST(the_owner_locks_out_no_other_member_by_itself),
         TEST(a_ticket_of_a_later_rekey_suspends_the_key_across_a_restart),
