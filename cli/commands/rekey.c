@@ -113,9 +113,8 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
                 "earlier release, or stop it until then, and let the others reach a member that has the new key",
                 count, count == 1 ? " has" : "s have");
     if (has_folder)
-        gn_cli_warn("files that the removed device changes on such a member later reach all members as that member's "
-                    "own. Check that member's files, and undo such changes there with 'ghostnet folder restore FOLDER "
-                    "--at TIME'");
+        gn_cli_warn("files that the removed device changes on such a member later become conflict copies. If files are "
+                    "then missing, run 'ghostnet folder restore FOLDER --at TIME' on that member");
 }
 
 void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *id)

@@ -49,6 +49,8 @@ struct gn_folder_copies {
     /* Reports that a file from `locate` is missing, unreadable or has other content. The owner should hash the file
      * again, whatever its fingerprint is. */
     void (*changed)(void *data, const char *path);
+    /* Returns true if the peer must not be served although it has the key. */
+    bool (*refuses)(void *data, const struct gn_id *peer);
 };
 
 #endif

@@ -29,13 +29,18 @@ static void on_copy_changed(void *data, const char *path)
         gn_folders_worker_send(c->config.worker, m);
 }
 
+static bool refuses_client(void *data, const struct gn_id *peer)
+{
+    return gn_attachment_refuses(((struct gn_folders_contents *)data)->config.space, peer);
+}
+
 size_t gn_folders_contents_sources(struct gn_attachment *space, struct gn_contact *out, size_t max)
 {
     const struct gn_members *members = gn_attachment_members(space);
     size_t len = 0;
     for (size_t i = 0; i < gn_members_len(members) && len < max; i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (!m->candidate && m->failures == 0)
+        if (!m->candidate && m->failures == 0 && !gn_attachment_refuses(space, &m->id))
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;
@@ -105,8 +110,12 @@ static enum gn_err attach_contents(struct gn_folders_contents *c)
 {
     static const struct gn_folder_pull_owner owner = {.members = list_sources, .done = on_pulled};
     const struct gn_folders_contents_config *config = &c->config;
-    struct gn_folder_copies copies = {
-        .path = config->root, .guard = config->guard, .data = c, .locate = locate_copy, .changed = on_copy_changed};
+    struct gn_folder_copies copies = {.path = config->root,
+                                      .guard = config->guard,
+                                      .data = c,
+                                      .locate = locate_copy,
+                                      .changed = on_copy_changed,
+                                      .refuses = refuses_client};
     gn_attachment_channel_key(config->space, copies.seal_key);
     enum gn_err err = gn_folder_serve_attach(&c->served, config->server, &copies);
     if (!err)

@@ -125,7 +125,7 @@ static void work_off_backlog(struct gn_folders_driver *d, gn_time_us now)
             return;
         }
         if (m->type == GN_FOLDERS_REMOVED)
-            gn_folder_engine_remove_batch(d->engine, &m->key);
+            gn_folder_engine_remove_batch(d->engine, &m->key, m->number != 0);
         else if (m->type == GN_FOLDERS_LOADED)
             finish_loading(d);
         else if (m->type == GN_FOLDERS_MET)
@@ -427,7 +427,7 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
     else if (m->type == GN_FOLDERS_PUBLISH)
         gn_folder_engine_published(d->engine, &m->key);
     else if (m->type == GN_FOLDERS_RETRACT)
-        gn_folder_engine_remove_batch(d->engine, &m->key);
+        gn_folder_engine_remove_batch(d->engine, &m->key, false);
     else if (m->type == GN_FOLDERS_FETCH)
         gn_folder_engine_fetched(d->engine, &root, m->err);
     gn_alloc_free(d->alloc, m);

@@ -201,6 +201,11 @@ static bool member_lacks_rekey(void *data, const struct gn_id *member, bool *nee
     return gn_attachment_lacks_rekey(((const struct gn_synced_folder *)data)->space, member, needs_upgrade);
 }
 
+static bool refuses_member(void *data, const struct gn_id *peer)
+{
+    return gn_attachment_refuses(((const struct gn_synced_folder *)data)->space, peer);
+}
+
 /* Gets the name from the member's ticket, which is "" for a reader. */
 static void name_member(const struct gn_synced_folder *f, char out[GN_KV_GRANT_NAME_MAX + 1U], const struct gn_id *id)
 {
@@ -1033,6 +1038,7 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
     if (f->space) {
         const struct gn_probe_owner owner = {.report = report_own_state,
                                              .lacks_rekey = member_lacks_rekey,
+                                             .refuses = refuses_member,
                                              .changed = update_soon,
                                              .scan = scan_unwatched,
                                              .data = f};

@@ -45,7 +45,8 @@ static bool on_space_change(void *owner, const struct gn_api_kv_change *change)
     if (!m)
         return false;
     m->key = key;
-    m->number = gn_kv_version_ms(change->version) / 1000U;
+    m->number = change->deleted ? gn_attachment_is_revoked(x->space, &change->writer)
+                                : gn_kv_version_ms(change->version) / 1000U;
     x->has_removal |= change->deleted;
     gn_folders_worker_send(x->worker, m);
     return true;

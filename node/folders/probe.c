@@ -49,6 +49,7 @@ struct gn_probes {
     struct gn_probe_owner owner;
     /* In a roll call, all members of a large folder become active in turn, and report until they are synced. */
     bool has_roll_call;
+    uint64_t roll_mark; /* The fingerprint of the index when the roll call began. */
     gn_time_us refreshed_at;
 };
 
@@ -66,7 +67,7 @@ static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, 
                         const struct gn_id *from)
 {
     const struct gn_probe_parties parties = {p->key, from, gn_host_id(p->server->host)};
-    return gn_probe_report_decode(out, &parties, message);
+    return gn_probe_report_decode(out, &parties, message) && !p->owner.refuses(p->owner.data, from);
 }
 
 /* ---- The members ---- */
@@ -185,7 +186,8 @@ static void ask_member(struct gn_probe *m, const struct gn_member *entry, const 
                                                   .reply_max = sizeof bytes,
                                                   .done = on_probe_reply,
                                                   .user = m};
-    if (gn_link_request_start(&m->request, gn_host_links(m->probes->server->host), &config))
+    if (m->probes->owner.refuses(m->probes->owner.data, &m->id) ||
+        gn_link_request_start(&m->request, gn_host_links(m->probes->server->host), &config))
         m->failed_at = m->asked_at;
 }
 
@@ -194,8 +196,9 @@ static bool is_fresh(const struct gn_probe *m, gn_time_us since)
     return m && m->reported_at && !m->failed_at && !m->wants_scan && m->reported_at >= since;
 }
 
-static void start_roll_call(struct gn_probes *p)
+static void start_roll_call(struct gn_probes *p, uint64_t mark)
 {
+    p->roll_mark = mark;
     p->has_roll_call = true;
     for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
         struct gn_member *entry = gn_members_record_at(p->table, i);
@@ -215,6 +218,8 @@ static void continue_roll_call(struct gn_probes *p, const struct gn_probe_report
 {
     const bool is_abandoned = gn_os_clock_now() - p->refreshed_at > ROLL_CALL_IDLE;
     bool has_slot = !has_work(own);
+    if (own->mark != p->roll_mark) /* The members that have reported may lack the change. */
+        start_roll_call(p, own->mark);
     p->has_roll_call = false;
     for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
         struct gn_member *entry = gn_members_record_at(p->table, i);
@@ -232,7 +237,7 @@ void gn_probes_refresh(struct gn_probes *p, bool scan)
     gn_members_widen(p->table);
     p->refreshed_at = gn_os_clock_now();
     if (scan && gn_members_known_len(p->table) > GN_MEMBERS_MAX)
-        start_roll_call(p);
+        start_roll_call(p, own.mark);
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         struct gn_probe *m = claim_probe(p, &entry->id);

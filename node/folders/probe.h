@@ -21,6 +21,7 @@ struct gn_probe_owner {
     void (*scan)(void *data); /* Starts a scan of the directories that are not watched. */
     /* Works like gn_attachment_lacks_rekey. */
     bool (*lacks_rekey)(void *data, const struct gn_id *member, bool *needs_upgrade);
+    bool (*refuses)(void *data, const struct gn_id *peer); /* Works like gn_attachment_refuses. */
     void *data;
 };
 

@@ -360,7 +360,8 @@ static void admit_stream(void *owner, struct gn_link_stream *link, struct gn_sli
         const struct gn_folder_wire_parties parties = {
             .seal_key = folder->copies.seal_key, .client = &gn_link_peer(link)->id, .server = &server->env.self};
         struct gn_folder_wire_session session;
-        if (!gn_folder_wire_accept(&session, &parties, greeting.data))
+        if (!gn_folder_wire_accept(&session, &parties, greeting.data) ||
+            folder->copies.refuses(folder->copies.data, parties.client))
             continue;
         struct gn_transfer_stream *base = gn_transfer_server_adopt(&server->base, link);
         if (!base)

@@ -12,6 +12,7 @@
 #include "node/spaces/rekey.h"
 #include "node/spaces/service.h"
 #include "node/spaces/store.h"
+#include "overlay/spaces/epoch.h"
 
 /* A write outlives its attachment if the attachment is freed first. */
 struct write {
@@ -268,6 +269,26 @@ void gn_attachment_on_rekey(struct gn_attachment *a, void (*rekeyed)(void *owner
     struct gn_rekeying *rekeying = gn_spaces_rekeying(a->spaces, &a->space);
     if (rekeying)
         gn_rekeying_listen(rekeying, rekeyed, owner);
+}
+
+bool gn_attachment_refuses(const struct gn_attachment *a, const struct gn_id *peer)
+{
+    return gn_replica_refuses(a->parts.replica, peer);
+}
+
+bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id *writer)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(a->parts.replica);
+    const struct gn_kv_grant *grant = gn_kv_writers_find(writers, writer);
+    if (!gn_kv_epochs_find(writers->epochs, GN_KV_EPOCH_SUCCESSORS, writer->b))
+        return gn_kv_writers_is_retired(writers, writer) || (grant && (grant->seq & GN_KV_SEQ_FROZEN));
+    /* A key with a successor may belong only to remaining members. */
+    for (size_t i = 0; i < gn_members_known_len(a->parts.members); i++) {
+        const struct gn_member *m = gn_members_record_at(a->parts.members, i);
+        if ((m->flags & GN_ROSTER_REMOVED) && gn_id_eq(&m->writer, writer))
+            return true;
+    }
+    return false;
 }
 
 struct gn_members *gn_attachment_members(const struct gn_attachment *a)

@@ -530,9 +530,9 @@ bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *
     return commit(e) && known;
 }
 
-void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key)
+void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked)
 {
-    push_input(e, GN_FOLDER_INPUT_REMOVE, key, 1);
+    push_input(e, is_revoked ? GN_FOLDER_INPUT_REVOKE : GN_FOLDER_INPUT_REMOVE, key, 1);
 }
 
 void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len)

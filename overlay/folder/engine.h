@@ -126,9 +126,9 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e,
                                                      struct gn_slice batch, gn_wall_s published_at);
 /* Returns true if the database holds the batch, so that the owner can skip reading it at start. */
 bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key);
-/* Reports that a batch has left the space. This never deletes files. Records that are still needed are published
- * again. */
-void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key);
+/* Reports that a batch has left the space. Records that are still needed are published again. If the batch's writer
+ * `is_revoked`, their changes are undone instead, and their files become conflict copies. */
+void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked);
 /* Reports the keys of all batches in the space, in any order. Other acknowledged batches count as removed. Call this
  * at start, and whenever entries may have vanished without notice, as after a revocation. */
 void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len);

@@ -210,7 +210,7 @@ void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, s
         gn_folder_store_fail(s, GN_E_NO_MEMORY);
 }
 
-void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key)
+void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key, bool is_revoked)
 {
     struct gn_folder_store *s = g->index->store;
     struct location at;
@@ -222,7 +222,11 @@ void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key
     group.present--;
     save_group(s, &group);
     if (group.merged) {
-        set_in(s, GN_FOLDER_T_BROKEN, group.id, true);
+        const struct gn_folder_key broken = gn_folder_key_number(GN_FOLDER_T_BROKEN, group.id);
+        if (is_revoked && !group.own)
+            gn_folder_store_put(s, &broken, gn_slice_str("\1"));
+        else if (!is_in(s, GN_FOLDER_T_BROKEN, group.id))
+            set_in(s, GN_FOLDER_T_BROKEN, group.id, true);
         return;
     }
     (void)gn_folder_store_del(s, &part);
@@ -245,7 +249,7 @@ void gn_folder_groups_retain(struct gn_folder_groups *g, struct gn_slice sorted_
         struct gn_id key;
         memcpy(&key, c.key.b + 1, sizeof key);
         if (!bsearch(&key, sorted_keys.data, sorted_keys.len / sizeof key, sizeof key, compare_keys))
-            gn_folder_groups_remove(g, &key);
+            gn_folder_groups_remove(g, &key, false);
     }
 }
 
@@ -505,6 +509,7 @@ enum release {
     DROP,
     MOVE,   /* A compaction sends the record again. */
     RESCUE, /* The record is sent again with rank 0, because its author may have been revoked or removed. */
+    UNDO,   /* The record of a revoked writer is dropped, and its file becomes a conflict copy. */
 };
 
 static bool can_lose_conflict(const struct gn_folder_record *r)
@@ -516,6 +521,34 @@ static bool can_lose_conflict(const struct gn_folder_record *r)
 static bool is_demoted(const struct gn_folder_record *r)
 {
     return can_lose_conflict(r) && r->rank == 0;
+}
+
+/* Sends a version under its conflict name, which is the same on all members. Returns false if the name is too long. */
+static bool send_as_conflict(struct gn_folder_groups *g, const char *path, struct gn_folder_record version)
+{
+    const struct gn_folder_actor *actor = gn_folder_actors_find(&g->index->actors, version.stamp.actor);
+    char name[GN_FOLDER_PATH_MAX + 1U];
+    struct gn_folder_row copy;
+    if (!actor)
+        return false;
+    const struct gn_folder_conflict conflict = {actor->member, version.content.mtime_ns, actor->id,
+                                                version.stamp.counter, false};
+    if (!gn_folder_path_conflict(name, path, &conflict, 0) || !gn_folder_path_ok(gn_slice_str(name)))
+        return false;
+    version.replaces.len = 0;
+    gn_folder_index_load(g->index, &copy, name);
+    gn_folder_groups_send(g, &copy, &version);
+    gn_folder_index_save(g->index, &copy);
+    return true;
+}
+
+/* Saves this disk's content of a revoked writer's record. Returns false if the record cannot be dropped. */
+static bool prepare_undo(struct gn_folder_groups *g, const struct gn_folder_row *row, const struct gn_folder_record *r)
+{
+    if (!can_lose_conflict(r)) /* A new directory stays, because its mode protects the conflict copies in it. */
+        return r->replaces.len > 0;
+    return row->base.missing || !gn_folder_content_eq(&row->base.content, &r->content) ||
+           send_as_conflict(g, row->path, *r);
 }
 
 /* Takes one copy of the current record out of the index. */
@@ -532,6 +565,8 @@ static void release_record(struct gn_folder_groups *g, const struct gn_folder_ba
     struct gn_folder_row_record *r = gn_folder_index_find(g->index, &row, &b->record);
     if (!r || r->copies == 0)
         return;
+    if (how == UNDO)
+        how = r->copies > 1U || prepare_undo(g, &row, &record) ? DROP : RESCUE;
     if (how == RESCUE && can_lose_conflict(&record))
         record.rank = 0;
     r->copies--;
@@ -568,13 +603,13 @@ static void drop_group(struct gn_folder_store *s, uint64_t id)
     set_in(s, GN_FOLDER_T_RETIRED, id, false);
 }
 
-/* Removes all records of a path. If the disk holds a version that no batch contains, that becomes a local change. */
-static void clear_records(struct gn_folder_index *x, const char *path)
+/* Removes all records of a path. If a reader holds a version that no batch contains, that becomes a local change. */
+static void clear_records(struct gn_folder_index *x, const char *path, bool writable)
 {
     struct gn_folder_row row;
     gn_folder_index_load(x, &row, path);
     const struct gn_folder_record *held = row.base.missing ? NULL : gn_folder_plan_find(&row, &row.base.content);
-    if (held && gn_folder_index_find(x, &row, held)->copies == 0) {
+    if (!writable && held && gn_folder_index_find(x, &row, held)->copies == 0) {
         row.base.unpublished = true;
         gn_folder_problems_set(x->store, GN_FOLDER_T_LOCAL,
                                (struct gn_folder_problem){.path = path, .reason = GN_FOLDER_LOCAL_CHANGE});
@@ -585,12 +620,12 @@ static void clear_records(struct gn_folder_index *x, const char *path)
 }
 
 /* Merges the orphaned paths again from the remaining batches, which revives the records that an orphan had replaced. */
-static void merge_orphaned_paths(struct gn_folder_groups *g)
+static void merge_orphaned_paths(struct gn_folder_groups *g, bool writable)
 {
     struct gn_folder_store *s = g->index->store;
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_ORPHANED));
     while (gn_folder_store_next(s, &c))
-        clear_records(g->index, (const char *)c.value.data);
+        clear_records(g->index, (const char *)c.value.data, writable);
     c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_GROUPS));
     while (gn_folder_store_next(s, &c)) {
         const struct group group = load_group(s, last_number(&c));
@@ -611,12 +646,13 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BROKEN));
     while (work < STEP_RECORDS && gn_folder_store_next(s, &c)) {
         const struct group group = load_group(s, last_number(&c));
+        const enum release how = !writable ? DROP : c.value.len > 0 ? UNDO : RESCUE;
         /* A group that this member wrote stays while some of its batches may still have to be output or retracted. */
         if (group.own && group.present > 0 &&
             (gn_folder_store_count(s, GN_FOLDER_T_OUTBOX) > 0 || (writable && is_in(s, GN_FOLDER_T_RETIRED, group.id))))
             continue;
         /* The compaction has already released the records of a retired group. */
-        work += is_in(s, GN_FOLDER_T_RETIRED, group.id) ? 1U : release_group(g, group.id, writable ? RESCUE : DROP);
+        work += is_in(s, GN_FOLDER_T_RETIRED, group.id) ? 1U : release_group(g, group.id, how);
         drop_group(s, group.id);
     }
     if (work >= STEP_RECORDS || gn_folder_store_count(s, GN_FOLDER_T_ORPHANED) == 0)
@@ -624,7 +660,7 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
     if (gn_folder_store_count(s, GN_FOLDER_T_READY) > 0) /* Those groups may contain the orphaned records. */
         return false;
     gn_folder_groups_seal(g);
-    merge_orphaned_paths(g);
+    merge_orphaned_paths(g, writable);
     return true;
 }
 

@@ -29,7 +29,7 @@ bool gn_folder_groups_has(struct gn_folder_groups *g, const struct gn_id *key);
 /* Stores a batch that gn_folder_batch_check has accepted. */
 void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes,
                           gn_wall_s published_at);
-void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key);
+void gn_folder_groups_remove(struct gn_folder_groups *g, const struct gn_id *key, bool is_revoked);
 /* Removes every acknowledged batch whose key is not in `sorted_keys`, which is an array of struct gn_id. */
 void gn_folder_groups_retain(struct gn_folder_groups *g, struct gn_slice sorted_keys);
 /* Merges some of the complete groups. The work is done when GN_FOLDER_T_READY is empty. */
@@ -53,8 +53,8 @@ void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deleti
 
 /* ---- Maintenance. The first two functions do a bounded amount of work, and return true when they are done. ---- */
 
-/* Drops the broken groups. Records that no other batch contains are sent again if `writable` is true. Otherwise they
- * are dropped, which reads all batches in one step. */
+/* Drops the broken groups. Records that no other batch contains are sent again if `writable` is true. Otherwise, and
+ * after a revocation, they are dropped, which reads all batches in one step. */
 bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable);
 /* Retires this node's groups of which at least half is obsolete, and sends their other records again. */
 bool gn_folder_groups_compact(struct gn_folder_groups *g);

@@ -48,8 +48,9 @@ bool gn_folder_inbox_deliver(const struct gn_buffer *inbox, struct gn_folder_gro
             gn_folder_groups_add(groups, &key, data, number);
             break;
         case GN_FOLDER_INPUT_REMOVE:
+        case GN_FOLDER_INPUT_REVOKE:
             memcpy(&key, data.data, sizeof key);
-            gn_folder_groups_remove(groups, &key);
+            gn_folder_groups_remove(groups, &key, input == GN_FOLDER_INPUT_REVOKE);
             break;
         case GN_FOLDER_INPUT_PUBLISHED:
             memcpy(&key, data.data, sizeof key);

@@ -7,6 +7,7 @@
 enum gn_folder_input {
     GN_FOLDER_INPUT_ADD,       /* The data is a valid batch, and the number is the time of its publication. */
     GN_FOLDER_INPUT_REMOVE,    /* The data is a key. */
+    GN_FOLDER_INPUT_REVOKE,    /* The data is a key. */
     GN_FOLDER_INPUT_PUBLISHED, /* The data is a key. */
     GN_FOLDER_INPUT_RETAIN,    /* The data is an array of keys. */
     GN_FOLDER_INPUT_SYNCED,

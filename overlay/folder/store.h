@@ -38,7 +38,7 @@ enum gn_folder_table {
     GN_FOLDER_T_KEYS,        /* Maps the key of a batch that is in the space or the outbox to its group and part. */
     GN_FOLDER_T_READY,       /* Complete groups that are not merged yet. */
     GN_FOLDER_T_DEFERRED,    /* Maps an unknown actor to the groups that mention it. */
-    GN_FOLDER_T_BROKEN,      /* Merged groups of which a batch has left the space. */
+    GN_FOLDER_T_BROKEN,      /* Merged groups that have lost a batch. The value is 1 after a revocation, or empty. */
     GN_FOLDER_T_RETIRED,     /* Own groups that a compaction has replaced. */
     GN_FOLDER_T_LOCAL,       /* Paths that a read-only member has changed. */
     GN_FOLDER_T_DAMAGED,     /* Paths whose base is damaged. */

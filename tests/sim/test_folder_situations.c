@@ -1671,19 +1671,23 @@ TEST(a_revert_spares_ignored_files_and_replaces_a_file_only_after_its_download)
     assert_true(trash_has(c, "2"));
 }
 
-TEST(records_that_a_revocation_drops_are_published_again)
+TEST(changes_that_a_revocation_drops_become_conflict_copies)
 {
     put(a, "x", "1");
     settle();
     a->partition = 1;
+    put(b, "z", "valid");
+    settle();
     rm(c, "x");
-    put(c, "y", "2");
+    put(c, "d/y", "2");
+    put(c, "z", "revoked");
     settle();
     gn_fswarm_revoke(c);
+    restart(b);
     a->partition = 0;
     settle();
-    EXPECT_TREE(a, "y=2");
-    EXPECT_TREE(b, "y=2");
+    EXPECT_TREE(a, "d/ d/y~=2 x=1 z=valid z~=revoked");
+    EXPECT_TREE(b, "d/ d/y~=2 x=1 z=valid z~=revoked");
 }
 
 TEST(a_version_that_a_revocation_drops_loses_against_a_valid_edit)
@@ -2168,7 +2172,7 @@ static const struct CMUnitTest tests[] = {
     CASE(the_trash_keeps_files_for_30_days_or_for_one_day_when_it_is_full),
     CASE(deleted_and_replaced_files_can_be_restored),
     CASE(a_reader_keeps_its_edits_unpublished_and_lists_them),
-    CASE(records_that_a_revocation_drops_are_published_again),
+    CASE(changes_that_a_revocation_drops_become_conflict_copies),
     CASE(a_version_that_a_revocation_drops_loses_against_a_valid_edit),
     CASE(a_reader_drops_the_records_that_a_revocation_drops),
     CASE(a_group_acts_only_when_it_is_complete),

@@ -165,7 +165,7 @@ static void leave_engine(struct gn_fmember *m)
         if (output.presence == PRESENT)
             gn_folder_engine_published(m->engine, key);
         if (presence_of(m, output.batch) == DELETED)
-            gn_folder_engine_remove_batch(m->engine, key);
+            gn_folder_engine_remove_batch(m->engine, key, false);
     }
     m->outputs.len = 0;
     if (m->killed)
@@ -187,6 +187,8 @@ static void report_space(struct gn_fmember *m)
     struct gn_buffer keys = {0};
     for (size_t i = 0; i < batch_count(m->swarm); i++) {
         const struct gn_id *key = &batch_at(m->swarm, i)->key;
+        if (batch_at(m->swarm, i)->refused)
+            gn_folder_engine_remove_batch(m->engine, key, true);
         if (presence_of(m, i) != PRESENT)
             continue;
         while (!gn_folder_engine_has_batch(m->engine, key) && !offer_batch(m, i))
@@ -286,7 +288,7 @@ static size_t pass_batches(struct gn_fmember *to, const struct gn_fmember *from,
             continue;
         set_presence(to, i, presence);
         if (presence == DELETED)
-            gn_folder_engine_remove_batch(to->engine, &batch_at(to->swarm, i)->key);
+            gn_folder_engine_remove_batch(to->engine, &batch_at(to->swarm, i)->key, false);
     }
     return missing;
 }

@@ -27,6 +27,7 @@ struct member {
     struct gn_folder_served *served;
     bool has[FILES_MAX]; /* True if the member believes that it has this file. */
     unsigned changed;
+    struct gn_id removed;
 };
 
 struct file {
@@ -105,13 +106,19 @@ static bool is_zero(void *counter)
     return *(unsigned *)counter == 0;
 }
 
+static bool refuses(void *data, const struct gn_id *peer)
+{
+    return gn_id_eq(peer, &((struct member *)data)->removed);
+}
+
 static struct gn_folder_copies copies_of(unsigned node, uint8_t key)
 {
     return (struct gn_folder_copies){.path = t.members[node].dir,
                                      .seal_key = {key},
                                      .data = &t.members[node],
                                      .locate = locate,
-                                     .changed = on_changed};
+                                     .changed = on_changed,
+                                     .refuses = refuses};
 }
 
 static void attach_pull(uint8_t key)
@@ -352,6 +359,15 @@ static void a_node_without_the_seal_key_gets_nothing(void **state)
     assert_int_equal(gn_folder_serve_bytes(t.members[1].served), 0);
 }
 
+static void a_removed_node_with_the_seal_key_gets_nothing(void **state)
+{
+    (void)state;
+    add_three_sizes(true);
+    t.members[1].removed = t.members[2].removed = t.members[0].env.self;
+    assert_int_equal(fetch_all(false), 0);
+    assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_UNREACHABLE);
+}
+
 static void a_failed_write_is_reported_and_can_be_repeated(void **state)
 {
     struct rlimit before;
@@ -522,6 +538,7 @@ int main(void)
         TEST(missing_content_is_unavailable),
         TEST(a_symbolic_link_in_place_of_a_file_is_not_served),
         TEST(a_node_without_the_seal_key_gets_nothing),
+        TEST(a_removed_node_with_the_seal_key_gets_nothing),
         TEST(a_failed_write_is_reported_and_can_be_repeated),
         TEST(requests_can_be_cancelled_and_repeated_at_any_time),
         TEST(the_other_member_continues_when_the_author_leaves),
