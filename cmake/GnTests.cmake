@@ -111,7 +111,7 @@ set(test_environment
     "GN_BUILD_DIR=${PROJECT_BINARY_DIR}" "GN_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "GN_PRESET=${GN_PRESET}")
 
 # These tests need more than the plain build, so only `./dev test --all` runs them.
-set(extended_tests "^(lint_.*|nat_.*|world_revert_.*|sim_(compilers|mutants|report))$")
+set(extended_tests "^(lint_.*|nat_.*|world_revert_.*|world_plan_wait_covers_.*|sim_(compilers|mutants|report))$")
 
 # gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped.
 function(gn_register name label timeout)

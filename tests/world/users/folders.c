@@ -23,15 +23,17 @@ struct member {
     struct event poll;
     gn_time_us scanned_at, wait_until;
     bool is_polling;
+    bool expects_all;               /* The wait must succeed, and must cover all running members. */
     uint64_t digests[MACHINES_MAX]; /* The digests of all trees when the request was sent. */
 };
 
 static struct {
     char id[ID_MAX]; /* Empty until the folder has been added. */
     bool requested, was_restored;
-    bool lost_index;       /* A member has left, or its database was damaged. */
-    bool owner_forgot;     /* The owner was restored from a backup that is older than the folder. */
-    gn_time_us drafted_at; /* When the members wrote their last files after a rekey, or 0. */
+    bool has_waited_for_all; /* That wait replaces the final waits of all members, which are slow in a large folder. */
+    bool lost_index;         /* A member has left, or its database was damaged. */
+    bool owner_forgot;       /* The owner was restored from a backup that is older than the folder. */
+    gn_time_us drafted_at;   /* When the members wrote their last files after a rekey, or 0. */
     struct member members[MACHINES_MAX];
 } folder;
 
@@ -220,7 +222,8 @@ static bool accept_status(const struct member *m, const struct response *r)
     if (!is_unchanged(m, m->node))
         return true;
     for (unsigned node = 0; node < MACHINES_MAX; node++)
-        if (is_reached(r->json, node) && is_unchanged(m, node) && m->digests[node] != own)
+        if ((is_reached(r->json, node) || (m->expects_all && folder.members[node].invited && nodes_is_up(node))) &&
+            is_unchanged(m, node) && m->digests[node] != own)
             world_fail("synced", "node %u reports that the folder is synced, but %s", m->node,
                        trees_difference(m->node, node));
     trees_note_synced(m->node);
@@ -230,7 +233,10 @@ static bool accept_status(const struct member *m, const struct response *r)
 static void on_status(void *context, const struct response *r)
 {
     struct member *m = context;
-    m->is_polling = !accept_status(m, r) && r->status == 200 && scheduler_now() < m->wait_until;
+    const bool is_synced = accept_status(m, r);
+    m->is_polling = !is_synced && r->status == 200 && scheduler_now() < m->wait_until;
+    if (m->expects_all && !is_synced && !m->is_polling)
+        world_fail("folder-state", "the wait on node %u has failed: %s", m->node, text_field(r->json, "detail"));
     if (m->is_polling)
         scheduler_add(&m->poll, scheduler_now() + POLL_INTERVAL);
 }
@@ -257,6 +263,8 @@ static void run_await(struct action *a)
     if (!folder.id[0] || !m->invited || m->is_polling)
         return;
     m->is_polling = true;
+    m->expects_all = a->args[1] == 1;
+    folder.has_waited_for_all |= m->expects_all;
     m->scanned_at = scheduler_now();
     m->poll.run = poll_status;
     client_send(&(struct call){.node = m->node, .on_done = on_scan_started, .context = m}, "POST /v1/folders/%s/scan",
@@ -392,7 +400,7 @@ static bool check_folder(struct problem *out)
 {
     const struct member *const end = folder.members + MACHINES_MAX;
     bool is_ready = true;
-    for (struct member *m = folder.members; folder.id[0] && m < end; m++)
+    for (struct member *m = folder.members; folder.id[0] && !folder.has_waited_for_all && m < end; m++)
         is_ready = (!remains(m) || attend(m, out)) && is_ready;
     if (lockout.has_rekeyed && folder.members[lockout.owner].invited)
         is_ready = lockout_finish(&lockout) ? is_ready && check_lockout(out)
@@ -416,7 +424,7 @@ static const struct verb verbs[] = {
     {"sync", run_sync, {NODE_PARAMETER, {"right", 0, "write|read"}}},
     {"folder", run_folder, {NODE_PARAMETER, {"task", 0, "pause|resume|check"}}},
     {"membership", run_membership, {NODE_PARAMETER, {"task", 0, "leave|rejoin"}}},
-    {"await", run_await, {NODE_PARAMETER}},
+    {"await", run_await, {NODE_PARAMETER, {"members", 0, "reached|all"}}},
     {"copy-ticket", run_copy_ticket, {NODE_PARAMETER, {"like", MACHINES_MAX - 1, NULL}, {"as", 0, "sharer|thief"}}},
     {"rekey-folder", run_rekey_folder, {{"without", MACHINES_MAX - 1, NULL}}},
     {"review", run_review, {{.name = NULL}}},
