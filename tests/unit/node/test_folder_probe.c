@@ -29,6 +29,13 @@ static void on_closed(void *user, enum gn_err err)
     ((struct response *)user)->closed = true;
 }
 
+static bool refuses_nobody(void *data, const struct gn_id *peer)
+{
+    (void)data;
+    (void)peer;
+    return false;
+}
+
 static void report_synced(void *data, struct gn_probe_report *out)
 {
     (void)data;
@@ -61,7 +68,8 @@ static size_t probe_with(size_t len)
 
 static void the_shorter_probe_of_an_earlier_release_gets_a_response(void **state)
 {
-    static const struct gn_probe_owner owner = {.report = report_synced, .changed = ignore, .scan = ignore};
+    static const struct gn_probe_owner owner = {
+        .report = report_synced, .refuses = refuses_nobody, .changed = ignore, .scan = ignore};
     struct spaces_answer made;
     (void)state;
     spaces_world_start(&sw, NULL);
