@@ -51,7 +51,8 @@ static void warn_host(struct gn_internet_search *s, const struct gn_node_mainlin
                       const struct gn_cli *cli, struct gn_progress *bar)
 {
     const char *warning = status->problem ? status->problem : status->meeting.listener.obstacle;
-    if (!warning && status->meeting.needs_dht && status->meeting.listener.cannot_publish)
+    s->is_unpublished = !warning && status->meeting.needs_dht && status->meeting.listener.cannot_publish;
+    if (s->is_unpublished)
         warning = "no Mainline node has stored this machine's address. A firewall may drop large UDP packets";
     if (warning && warning != s->warning) {
         gn_progress_end(bar);

@@ -346,8 +346,9 @@ static int fail_search(const struct gn_temp_node *t, gn_time_us timeout)
     if (t->relay_limit)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "cannot connect to %s within %s: %s", t->peer_role, waited, t->relay_limit);
     if (t->is_host && t->internet.warning)
-        return gn_cli_fail(GN_EXIT_FAILED, "the code has expired after %s, and could not work across the Internet: %s",
-                           waited, t->internet.warning);
+        return gn_cli_fail(t->internet.is_unpublished ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED,
+                           "the code has expired after %s, and could not work across the Internet: %s", waited,
+                           t->internet.warning);
     if (t->is_host)
         return gn_cli_fail(GN_EXIT_TIMEOUT, "the code has expired, because nobody used it within %s", waited);
     if (t->internet.failure)
