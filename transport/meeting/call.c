@@ -11,6 +11,7 @@
 #define WRITES_MAX 5U
 #define CHECK_AFTER GN_SECONDS(1) /* Delay before the check whether another caller has overwritten the request. */
 #define CHECK_EVERY GN_SECONDS(3)
+#define REPEAT_AFTER GN_SECONDS(6) /* A guest then shows that it is still waiting, so that its host seeks a relay. */
 #define RENEWAL_DELAY_MAX_S 60U
 #define POLL_MIN GN_SECONDS(1)
 #define POLL_MAX GN_SECONDS(30)
@@ -44,7 +45,7 @@ struct gn_meeting_call {
     gn_time_us wanted_since; /* The start of the current series of failures. */
     enum round_state state;
     gn_time_us next_at; /* The end of the pause, or of a round without a request. */
-    gn_time_us poll_at, check_at;
+    gn_time_us poll_at, check_at, repeat_at;
     unsigned failures, writes;
     unsigned tries;  /* Number of rounds that have not reached the peer since either node has moved or restarted. */
     unsigned rounds; /* Number of rounds since the peer was connected, or since either node has moved. */
@@ -317,7 +318,7 @@ static bool merge_requests(struct gn_meeting_call *c, struct gn_slice item)
     return has_own;
 }
 
-static void write_request(struct gn_meeting_call *c)
+static void put_mailbox(struct gn_meeting_call *c)
 {
     uint8_t item[GN_MEETING_MAILBOX_BYTES];
     struct gn_meeting_mailbox box = c->others;
@@ -327,6 +328,11 @@ static void write_request(struct gn_meeting_call *c)
     gn_meeting_mailbox_add(&box, &c->request);
     gn_meeting_mailbox_encode(item, &box, &c->mailbox_slot.keys, c->env->rng);
     gn_meeting_slot_put(&c->mailbox_slot, c->env, gn_slice_of(item, sizeof item), true);
+}
+
+static void write_request(struct gn_meeting_call *c)
+{
+    put_mailbox(c);
     GN_CHECK(c->state != PAUSED && c->writes < WRITES_MAX);
     c->state = WRITING;
     c->writes++;
@@ -344,6 +350,7 @@ static void on_request_written(struct gn_meeting_call *c, enum gn_err err)
         c->state = WAITING;
         c->status.has_requested = true;
         c->check_at = gn_time_add(c->env->now, CHECK_AFTER);
+        c->repeat_at = c->status.is_code ? gn_time_add(c->env->now, REPEAT_AFTER) : GN_TIME_NEVER;
         note_call_step(c, GN_TRAVERSAL_MAINLINE_REQUESTED, NULL);
         gn_meeting_attempt_probe_after(&c->attempt, GN_SECONDS(poll_s + 1U));
     }
@@ -374,7 +381,8 @@ static void on_peer_mailbox(void *owner, const struct gn_mainline_event *ev)
 static void request_probes(struct gn_meeting_call *c)
 {
     struct gn_meeting_env *env = c->env;
-    struct gn_meeting_request request = {.caller = env->self.id, .endpoint = env->endpoint};
+    struct gn_meeting_request request = {
+        .caller = env->self.id, .endpoint = env->endpoint, .will_repeat = c->status.is_code};
 
     GN_CHECK(c->state == READING && c->has_mailbox);
     /* A host that guesses ports or runs release 0.2.0 uses only the first address, so the uplinks alternate. */
@@ -447,6 +455,10 @@ static void tick_waiting(struct gn_meeting_call *c)
 
     if (obstacle)
         set_failure(c, obstacle, true);
+    if (c->env->now >= c->repeat_at && is_wanted(c) && gn_meeting_slot_is_idle(&c->mailbox_slot)) {
+        c->repeat_at = GN_TIME_NEVER;
+        put_mailbox(c);
+    }
     if (c->env->now >= c->check_at && gn_meeting_slot_is_idle(&c->mailbox_slot)) {
         c->check_at = gn_time_add(c->env->now, CHECK_EVERY);
         gn_mainline_poll(c->env->mainline, c->mailbox_slot.target, 2, c->env->now);

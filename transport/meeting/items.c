@@ -25,7 +25,7 @@ _Static_assert(GN_MEETING_MAILBOX_BYTES == ENVELOPE + GN_MEETING_MAILBOX_REQUEST
 _Static_assert(GN_MEETING_ROSTER_BYTES == ENVELOPE + GN_MEETING_ROSTER_MEMBERS * (8U + GN_ID_BYTES),
                "size of a roster");
 
-enum { PORTS_VARY = 1, MAY_SEARCH = 2, SEEKS_RELAY = 4 }; /* Bits of an endpoint's first byte. */
+enum { PORTS_VARY = 1, MAY_SEARCH = 2, SEEKS_RELAY = 4, WILL_REPEAT = 8 }; /* Bits of an endpoint's first byte. */
 
 /* Computes BLAKE2b of the label with its terminating zero, followed by `a` and `b`. */
 static void hash_labelled(uint8_t *out, size_t len, const char *label, struct gn_slice a, struct gn_slice b)
@@ -278,7 +278,7 @@ enum gn_err gn_meeting_request_seal(struct gn_meeting_sealed *out, const struct 
     gn_writer_init(&w, plain, sizeof plain);
     gn_writer_bytes(&w, request->caller.b, GN_ID_BYTES);
     gn_writer_bytes(&w, request->secret, sizeof request->secret);
-    write_endpoint(&w, &request->endpoint, 0);
+    write_endpoint(&w, &request->endpoint, request->will_repeat ? WILL_REPEAT : 0U);
     digest_request(digest, plain, host, out->time);
     (void)crypto_sign_detached(plain + REQUEST_SIGNED, NULL, digest, sizeof digest, self->secret);
     (void)crypto_aead_xchacha20poly1305_ietf_encrypt(out->bytes + 32, NULL, plain, sizeof plain, NULL, 0, NULL,
@@ -303,7 +303,7 @@ enum gn_err gn_meeting_request_open(struct gn_meeting_request *out, const struct
     gn_reader_init(&r, gn_slice_of(plain, sizeof plain));
     gn_reader_copy(&r, out->caller.b, GN_ID_BYTES);
     gn_reader_copy(&r, out->secret, sizeof out->secret);
-    (void)read_endpoint(&r, &out->endpoint);
+    out->will_repeat = (read_endpoint(&r, &out->endpoint) & WILL_REPEAT) != 0;
     digest_request(digest, plain, &self->id, sealed->time);
     return crypto_sign_verify_detached(plain + REQUEST_SIGNED, digest, sizeof digest, out->caller.b) == 0
                ? GN_OK

@@ -61,6 +61,7 @@ struct gn_meeting_request {
     struct gn_id caller;
     uint8_t secret[GN_PUNCH_SECRET];
     struct gn_meeting_endpoint endpoint;
+    bool will_repeat; /* The caller writes the mailbox again if it is still waiting after a few seconds. */
 };
 
 /* A request that only the owner of the mailbox can open. */

@@ -48,6 +48,8 @@ struct gn_meeting_listener {
     size_t seen_next;
     const struct gn_meeting_attempt *latest; /* The attempt of the latest request, or NULL. */
     gn_time_us requested_at;
+    int64_t requested_seq; /* The version of the mailbox in which that request was found. */
+    bool may_have_quit;    /* The caller has promised to write again, and has not done so yet. */
     unsigned failed_polls; /* Number of consecutive polls without a response. */
     gn_wall_s twin_until;  /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
@@ -65,7 +67,7 @@ static bool is_new_request(struct gn_meeting_listener *l, const struct gn_meetin
     return true;
 }
 
-static void answer_request(struct gn_meeting_listener *l, const struct gn_meeting_request *request)
+static void answer_request(struct gn_meeting_listener *l, const struct gn_meeting_request *request, int64_t seq)
 {
     struct gn_meeting_env *env = l->env;
     const size_t at = (size_t)(l->status.requests % REQUESTS_PER_MINUTE);
@@ -77,7 +79,9 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     }
     l->status.requests++;
     l->status.obstacle = NULL;
+    l->may_have_quit = request->will_repeat && !(l->latest && gn_id_eq(&l->latest->peer, &request->caller));
     l->latest = a;
+    l->requested_seq = seq;
     l->requested_at = env->now;
     l->reusable_at[at] = gn_time_add(env->now, GN_MINUTES(1));
     /* A caller runs one attempt at a time, so its earlier attempt must not keep the port search occupied. */
@@ -102,15 +106,16 @@ static void report_wrong_clock(struct gn_meeting_listener *l, const struct gn_me
         l->status.obstacle = "the clocks of the two machines differ by more than 15 minutes";
 }
 
-static void read_requests(struct day *d, struct gn_slice item)
+static void read_requests(struct day *d, const struct gn_mainline_item *item)
 {
     struct gn_meeting_listener *l = d->listener;
     struct gn_meeting_mailbox box;
     struct gn_meeting_request request;
 
-    if (gn_meeting_mailbox_decode(&box, item, &d->mailbox.keys))
+    if (gn_meeting_mailbox_decode(&box, item->value, &d->mailbox.keys))
         return;
     l->status.is_woken |= box.len == 0;
+    l->may_have_quit &= item->seq <= l->requested_seq;
     for (size_t i = box.len; i-- > 0;) {
         const struct gn_meeting_sealed *sealed = &box.requests[i];
         const bool is_recent = gn_meeting_is_recent(sealed->time, l->env->wall);
@@ -120,7 +125,7 @@ static void read_requests(struct day *d, struct gn_slice item)
             continue;
         const bool is_stale = !d->has_read && !l->is_code && sealed->time + FIRST_READ_AGE_S < l->env->wall;
         if (!is_stale && gn_meeting_request_open(&request, sealed, &l->env->self) == GN_OK)
-            answer_request(l, &request);
+            answer_request(l, &request, item->seq);
     }
 }
 
@@ -130,7 +135,7 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
     struct gn_meeting_listener *l = d->listener;
 
     if (ev->type == GN_MAINLINE_ITEM) {
-        read_requests(d, ev->item.value);
+        read_requests(d, &ev->item);
         return;
     }
     if (!ev->err && l->failed_polls >= OUTAGE_POLLS) {
@@ -341,7 +346,8 @@ struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_mee
     if (l->latest && !l->latest->is_open) {
         const char *obstacle = gn_meeting_attempt_obstacle(&l->env->endpoint, &l->latest->endpoint);
 
-        status.needs_relay = obstacle || gn_time_sub(l->env->now, l->requested_at) >= RELAY_AFTER;
+        status.needs_relay =
+            obstacle || (!l->may_have_quit && gn_time_sub(l->env->now, l->requested_at) >= RELAY_AFTER);
         if (obstacle && l->env->node.candidates.relays_len == 0 && !l->env->node.seeks_relay)
             status.obstacle = obstacle;
     }

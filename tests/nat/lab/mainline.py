@@ -136,6 +136,35 @@ def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
     return for_all([f"IPv6 {side}, {release}" for side in ("receiver", "sender") for release in releases], run)
 
 
+def a_sender_seeks_a_relay_only_while_its_receiver_waits() -> str:
+    with Homes("portres/portres", pubs=1, nodes=24) as homes:
+        volunteer = homes.node("pub1", "--public", "volunteer")
+        wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
+        alice, bob, relay = homes.machine("a"), homes.machine("b"), homes.lab.address("pub1")
+        homes.lab.popen("rb", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
+                        f"add rule ip block f ip saddr {relay} accept; add rule ip block f ip daddr {relay} accept; "
+                        "add rule ip block f udp sport 6881 accept; add rule ip block f udp dport != 6881 drop").wait()
+        sender, code = alice.host("send", "--internet", "--text", "hello")
+        time.sleep(10)  # The user passes the code on.
+        bob.run("receive", code, "--yes", "--timeout", "5s", code=5)
+        time.sleep(20)
+        check(not volunteer.json("GET", "/v1/node")["connections"], "the volunteer sees a sender whose receiver has quit")
+        began = time.monotonic()
+        check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
+        alice.ends(sender)
+        return f"{time.monotonic() - began:.1f} s"
+
+
+def an_unpublished_code_expires_with_exit_code_5() -> None:
+    with Homes("portres", nodes=16) as homes:
+        homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
+                        "add rule ip block f udp dport 6881 udp length > 250 drop").wait()
+        alice = homes.machine("a")
+        sender, _ = alice.host("send", "--internet", "--text", "x", "--timeout", "35s")
+        sender.wait(60)
+        alice.ends(sender, code=5, text="could not work across the Internet: no Mainline node has stored")
+
+
 def one_volunteer_connects_the_other_pairs():
     def run(pair):
         with Homes(pair, pubs=1, nodes=24) as homes:
@@ -473,6 +502,7 @@ if __name__ == "__main__":
     main(*TESTS, paired_nodes_meet_and_mainline_sees_no_id_or_code, pairing_saves_the_mainline_options,
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
          a_volunteer_connects_homes_without_a_common_ip_version, doctor_names_the_step_that_has_just_been_blocked,
+         a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
