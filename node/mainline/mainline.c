@@ -418,6 +418,14 @@ void gn_node_mainline_load(struct gn_node_mainline *m, const char *folder)
     gn_alloc_free(gn_alloc_default(), bytes);
 }
 
+void gn_node_mainline_load_store(struct gn_node_mainline *m, struct gn_store *store)
+{
+    struct gn_slice saved;
+
+    if (gn_store_meta_get(store, &saved, SAVED_NODES) == GN_OK)
+        (void)!gn_mainline_load(gn_meeting_client(m->meeting), saved);
+}
+
 void gn_node_mainline_save(const struct gn_node_mainline *m, const char *folder)
 {
     char path[PATH_MAX];
@@ -468,7 +476,6 @@ static enum gn_err create_meeting(struct gn_node_mainline *m)
 static void start_mainline(struct gn_node_mainline *m)
 {
     const struct gn_node_mainline_config *c = &m->config;
-    struct gn_slice saved;
 
     gn_group_init(&m->group, c->loop, NULL, free, m);
     gn_alarm_init(&m->tick, &m->group, on_mainline_tick, m);
@@ -479,9 +486,7 @@ static void start_mainline(struct gn_node_mainline *m)
     for (size_t i = 0; i < gn_config_len(c->settings, GN_CONF_MAINLINE_BOOTSTRAP); i++)
         gn_mainline_hosts_add(&m->hosts, gn_config_text_at(c->settings, GN_CONF_MAINLINE_BOOTSTRAP, i));
     select_families(m);
-    /* Saved nodes that cannot be read are not needed, because the bootstrap hosts replace them. */
-    if (gn_store_meta_get(c->store, &saved, SAVED_NODES) == GN_OK)
-        (void)!gn_mainline_load(gn_meeting_client(m->meeting), saved);
+    gn_node_mainline_load_store(m, c->store);
     if (*gn_config_text(c->settings, GN_CONF_NETWORK_KEY) && c->role == GN_MEETING_NODE) {
         gn_presence_init(&m->presence, c->host, &m->group, m->is_declared);
         gn_topics_set_members(c->topics, list_present_members, m);
