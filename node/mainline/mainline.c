@@ -259,6 +259,16 @@ static void join_volunteer(void *ctx, const struct gn_addr *addr)
     gn_group_hold(&m->group);
 }
 
+static void forget_volunteer(void *ctx, const struct gn_addr *addr)
+{
+    const struct gn_node_mainline *m = ctx;
+    const struct gn_command command = {.type = GN_CMD_FORGET, .contact.addr = *addr};
+    gn_op_id op = 0;
+
+    if (!gn_bootstrap_is_peer(m->config.bootstrap, addr))
+        (void)!gn_host_command(m->config.host, &op, &command, NULL, NULL); /* The next lookup repeats the request. */
+}
+
 static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
                                                       .bootstrap = resolve_hosts,
                                                       .describe = describe_own_node,
@@ -269,7 +279,8 @@ static const struct gn_meeting_calls meeting_calls = {.send = send_for_meeting,
                                                       .ports = use_extra_ports,
                                                       .note = note_meeting_step,
                                                       .member = dial_member,
-                                                      .volunteer = join_volunteer};
+                                                      .volunteer = join_volunteer,
+                                                      .forget = forget_volunteer};
 
 /* ---- Callbacks of the other services ---- */
 

@@ -126,6 +126,9 @@ size_t gn_dual_stack_relays(const struct gn_dual_stack *d, struct gn_contact *ou
 {
     size_t len = 0;
 
+    /* The relays are DHT servers, so a node that has forgotten all of its peers does not retry them either. */
+    if (gn_overlay_peers_len(gn_host_overlay(d->host)) == 0)
+        return 0;
     for (; len < d->relays_len && len < cap; len++)
         out[len] = d->relays[len];
     return len;

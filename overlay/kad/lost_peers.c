@@ -96,6 +96,40 @@ void gn_lost_peers_drop(struct gn_kad *k, unsigned at)
     }
 }
 
+static void drop_seed(struct gn_kad *k, unsigned at)
+{
+    struct gn_lost_peers *r = &k->missing;
+
+    gn_book_drop(k->book, r->seeds[at]);
+    r->seeds_len--;
+    memmove(&r->seeds[at], &r->seeds[at + 1U], (r->seeds_len - at) * sizeof r->seeds[0]);
+}
+
+bool gn_lost_peers_forget(struct gn_kad *k, const struct gn_addr *addr)
+{
+    const struct gn_lost_peers *r = &k->missing;
+    bool found = false;
+
+    for (unsigned i = r->seeds_len; i-- > 0;) {
+        if (gn_addr_eq(&gn_book_get(k->book, r->seeds[i])->addr, addr)) {
+            drop_seed(k, i);
+            found = true;
+        }
+    }
+    for (unsigned i = r->failed ? r->failed->len : 0; r->failed && i-- > 0;) {
+        const struct gn_contact *c = gn_book_get(k->book, r->failed->contacts[i]);
+
+        if (gn_addr_eq(&c->addr, addr)) {
+            if (!gn_lost_peers_is_live(k, c)) {
+                (void)gn_table_forget(&k->table, &c->id);
+            }
+            gn_lost_peers_drop(k, i);
+            found = true;
+        }
+    }
+    return found;
+}
+
 void gn_lost_peers_fini(struct gn_kad *k)
 {
     struct gn_lost_peers *r = &k->missing;
@@ -127,9 +161,7 @@ void gn_lost_peers_add_seed(struct gn_kad *k, const struct gn_contact *c)
         }
     }
     if (r->seeds_len == GN_LOST_PEERS_SEEDS) {
-        gn_book_drop(k->book, r->seeds[0]);
-        memmove(&r->seeds[0], &r->seeds[1], (GN_LOST_PEERS_SEEDS - 1U) * sizeof r->seeds[0]);
-        r->seeds_len--;
+        drop_seed(k, 0);
     } else if (r->seeds_len % SEEDS_STEP == 0) {
         gn_book_handle *grown = gn_alloc_resize(k->env->alloc, r->seeds, (r->seeds_len + SEEDS_STEP) * sizeof *grown);
         if (!grown) {

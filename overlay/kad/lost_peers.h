@@ -63,6 +63,9 @@ void gn_lost_peers_add(struct gn_kad *k, const struct gn_contact *c);
 void gn_lost_peers_expect(struct gn_kad *k, const struct gn_contact *c);
 /* Removes the lost peer at index `at`. */
 void gn_lost_peers_drop(struct gn_kad *k, unsigned at);
+/* Removes the seeds and the lost peers at `addr`, and those peers' entries in the routing table unless they are live.
+ * Returns false if neither list has the address. */
+bool gn_lost_peers_forget(struct gn_kad *k, const struct gn_addr *addr);
 /* Records that a message has arrived from a peer. If the peer was lost, a check for a healed partition is scheduled. */
 void gn_lost_peers_heard(struct gn_kad *k, const struct gn_contact *c);
 /* Records the result of a check for a partition. `found_new` is true if the queried peer returned several unknown

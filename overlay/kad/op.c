@@ -1616,7 +1616,10 @@ static enum gn_err run_immediate_command(struct gn_kad *k, const struct gn_comma
 {
     enum gn_err err = GN_OK;
 
-    if (c->type == GN_CMD_FORGET) {
+    /* Without an id, GN_CMD_FORGET ends the retries of an address. */
+    if (c->type == GN_CMD_FORGET && gn_id_is_zero(&c->contact.id)) {
+        err = gn_lost_peers_forget(k, &c->contact.addr) ? GN_OK : GN_E_NOT_FOUND;
+    } else if (c->type == GN_CMD_FORGET) {
         err = gn_table_forget(&k->table, &c->contact.id) ? GN_OK : GN_E_NOT_FOUND;
     } else {
         err = gn_publish_drop(k->publish, k->out, GN_RECORD_PROVIDER, &c->target);

@@ -145,7 +145,8 @@ static const struct gn_meeting_calls calls = {.send = send_datagram,
                                               .ports = check_ports,
                                               .note = check_step,
                                               .member = check_peer,
-                                              .volunteer = check_volunteer};
+                                              .volunteer = check_volunteer,
+                                              .forget = check_volunteer};
 
 static void tick_side(struct side *s)
 {

@@ -49,6 +49,8 @@ struct gn_meeting_calls {
     void (*member)(void *ctx, const struct gn_id *peer);
     /* Requests that the node joins the network through the volunteer at `addr`, if that address responds. */
     void (*volunteer)(void *ctx, const struct gn_addr *addr);
+    /* Requests that the node stops retrying the silent volunteer at `addr`. */
+    void (*forget)(void *ctx, const struct gn_addr *addr);
 };
 
 struct gn_meeting_env {

@@ -3,11 +3,13 @@
 
 #include <nettle/sha1.h>
 
+#include "base/check.h"
 #include "base/nettle_digest.h"
 
 #define ANNOUNCE_EVERY GN_MINUTES(15)
 #define ANNOUNCE_RETRY GN_MINUTES(1)
 #define MERGE_EVERY GN_MINUTES(60)
+#define FORGET_AFTER GN_MINUTES(10)
 #define LOOKUP_MIN GN_SECONDS(10)
 #define LOOKUP_DIVISOR 5U /* The pause between lookups is the time without a network divided by this number. */
 /* One network must not fill the list, but a volunteer that has moved is listed with its old and its new address. */
@@ -16,6 +18,21 @@
 static bool is_own_addr(const struct gn_meeting_env *env, const struct gn_addr *addr)
 {
     return gn_addr_eq(addr, &env->endpoint.v4) || gn_addr_eq(addr, &env->endpoint.v6);
+}
+
+static void remember_volunteer(struct gn_meeting_volunteers *v, const struct gn_addr *addr)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(v->known); i++)
+        if (gn_addr_eq(&v->known[i], addr))
+            return;
+    v->known[v->known_next++ % GN_ARRAY_LEN(v->known)] = *addr;
+}
+
+/* An isolated node would retry its last contacts for ever. A volunteer that returns is found in Mainline again. */
+static void forget_volunteers(const struct gn_meeting_volunteers *v)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(v->known) && i < v->known_next; i++)
+        v->env->calls->forget(v->env->ctx, &v->known[i]);
 }
 
 /* Contacts addresses until the limit is reached. The start is random, so that the load spreads over all volunteers. */
@@ -33,6 +50,7 @@ static void contact_volunteers(struct gn_meeting_volunteers *v, const struct gn_
         if (same >= PER_NETWORK_MAX || is_own_addr(env, addr))
             continue;
         groups[v->found++] = gn_addr_wide_group(addr);
+        remember_volunteer(v, addr);
         env->calls->volunteer(env->ctx, addr);
     }
 }
@@ -62,6 +80,8 @@ static void on_swarm(void *owner, const struct gn_mainline_event *ev)
     v->search_at =
         gn_time_add(env->now, gn_time_max(LOOKUP_MIN, gn_time_sub(env->now, v->alone_since) / LOOKUP_DIVISOR));
     v->merge_at = gn_time_add(env->now, MERGE_EVERY);
+    if (ev->err != GN_E_UNREACHABLE && gn_time_sub(env->now, v->alone_since) >= FORGET_AFTER)
+        forget_volunteers(v);
     v->found = 0;
     contact_volunteers(v, ev->peers, ev->peers_len);
 }

@@ -21,6 +21,8 @@ struct gn_meeting_volunteers {
     bool has_searched; /* The first lookup has ended. */
     bool is_announced; /* Mainline nodes have accepted the latest announcement. */
     size_t found;      /* Number of addresses from the latest lookup that were contacted. */
+    struct gn_addr known[2U * GN_MEETING_VOLUNTEERS_MAX]; /* A ring of the addresses that were contacted last. */
+    size_t known_next;
 };
 
 /* Returns GN_E_NO_MEMORY on failure. */

@@ -47,7 +47,7 @@ static void run_meet(struct action *a)
 
 static void run_compare_trees(struct action *a)
 {
-    if (is_promised() && trees_digest(a->args[0]) != trees_digest(a->args[1]))
+    if ((a->args[2] || is_promised()) && trees_digest(a->args[0]) != trees_digest(a->args[1]))
         world_fail("meeting", "the folder is not in sync: %s", trees_difference(a->args[0], a->args[1]));
 }
 
@@ -72,9 +72,21 @@ static void run_mainline_traffic(struct action *a)
                    a->args[1]);
 }
 
+/* Checks the traffic since the previous action of this kind. */
+static void run_volunteer_traffic(struct action *a)
+{
+    const unsigned kb = (unsigned)(mainline_take_server_bytes(a->args[0]) / 1000);
+    world_trace("node %u has sent %u kB to the volunteer", a->args[0], kb);
+    if (kb > a->args[1])
+        world_fail("mainline-traffic", "node %u has sent %u kB to the volunteer, expected at most %u", a->args[0], kb,
+                   a->args[1]);
+}
+
 static const struct verb verbs[] = {
     {"meet", run_meet, {NODE_PARAMETER, {"peer", MACHINES_MAX - 1, NULL}, SPACE_PARAMETER}},
-    {"compare-trees", run_compare_trees, {NODE_PARAMETER, {"peer", MACHINES_MAX - 1, NULL}}},
+    {"compare-trees",
+     run_compare_trees,
+     {NODE_PARAMETER, {"peer", MACHINES_MAX - 1, NULL}, {"when", 0, "promised|always"}}},
     {"programs",
      run_programs,
      {{"utorrent", 70, NULL},
@@ -83,6 +95,7 @@ static const struct verb verbs[] = {
       {"churn", 20, NULL},
       {"busy", 10, NULL}}},
     {"mainline-traffic", run_mainline_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
+    {"volunteer-traffic", run_volunteer_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
     {.name = NULL},
 };
 
