@@ -178,9 +178,13 @@ static void write_now(struct gn_api_op *op)
         gn_api_op_fail(op, GN_E_NOT_FOUND, "no such key");
         return;
     }
+    uint64_t lowest = 0;
+    if (gn_backup_lowest_version(op->node->store, &lowest) == GN_E_VERSION) {
+        gn_api_op_fail(op, GN_E_VERSION, "a newer release has restored this node's data folder. Upgrade ghostnet");
+        return;
+    }
     uint8_t *bytes = malloc(GN_RECORD_BYTES_MAX);
     size_t len = 0;
-    const uint64_t lowest = gn_backup_lowest_version(op->node->store);
     const uint64_t seq = s->current < lowest ? lowest : s->current + 1;
     /* Some nodes may have stored the first attempt, so a second attempt sends an identical record. */
     const bool repeats = s->cas_refused && s->result.seq == seq;

@@ -23,7 +23,9 @@
 #include "storage/store/lmdb_store.h"
 
 #define ENTRIES_AT_ONCE 128U
-#define LOWEST_VERSION "lowest-version" /* The name of a value in the store, which is one u64. */
+#define LOWEST_VERSION "lowest-version" /* The name of a value in the store, which is: format u8, version u64. */
+#define LOWEST_VERSION_FORMAT 1U
+#define LOWEST_VERSION_BYTES 9U
 #define VERSION_STEP_MIN (UINT64_C(1) << 32U)
 
 /* A number of files that share a problem, with the path of the first file. */
@@ -168,19 +170,28 @@ static enum gn_err end_invitations(const struct settling *s)
     return err;
 }
 
-uint64_t gn_backup_lowest_version(struct gn_store *store)
+enum gn_err gn_backup_lowest_version(struct gn_store *store, uint64_t *out)
 {
     struct gn_slice stored;
-    return gn_store_meta_get(store, &stored, LOWEST_VERSION) == GN_OK && stored.len == 8U ? gn_load_u64(stored.data)
-                                                                                          : 0;
+    const enum gn_err err = gn_store_meta_get(store, &stored, LOWEST_VERSION);
+    *out = 0;
+    if (err)
+        return err == GN_E_NOT_FOUND ? GN_OK : err;
+    if (stored.len != LOWEST_VERSION_BYTES || stored.data[0] != LOWEST_VERSION_FORMAT)
+        return GN_E_VERSION;
+    *out = gn_load_u64(stored.data + 1);
+    return GN_OK;
 }
 
 /* The time in microseconds orders two restores of one backup. The minimum step covers a clock that is not set. */
 enum gn_err gn_backup_raise_lowest_version(struct gn_store *store)
 {
-    uint8_t bytes[8];
-    const uint64_t now_us = gn_os_clock_wall_ms() * 1000U, before = gn_backup_lowest_version(store);
-    gn_store_u64(bytes, now_us > before ? gn_time_max(now_us, VERSION_STEP_MIN) : before + VERSION_STEP_MIN);
+    uint8_t bytes[LOWEST_VERSION_BYTES] = {LOWEST_VERSION_FORMAT};
+    const uint64_t now_us = gn_os_clock_wall_ms() * 1000U;
+    uint64_t before = 0;
+    if (gn_backup_lowest_version(store, &before) == GN_E_VERSION) /* A damaged value is replaced. */
+        return GN_E_VERSION;
+    gn_store_u64(bytes + 1, now_us > before ? gn_time_max(now_us, VERSION_STEP_MIN) : before + VERSION_STEP_MIN);
     return gn_store_meta_put(store, LOWEST_VERSION, gn_slice_of(bytes, sizeof bytes));
 }
 

@@ -14,7 +14,10 @@
 #include "node/backup/backup.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_sealed.h"
+#include "node/backup/settle.h"
 #include "node/system/os_datadir.h"
+#include "storage/store/mem_store.h"
+#include "storage/store/store.h"
 #include "tests/support/gn_cmocka.h"
 
 #define STORE_LEN 200001U /* three pieces and some */
@@ -318,6 +321,24 @@ static void backups_of_formats_1_and_2_are_restored(void **state)
     }
 }
 
+static void a_lowest_version_of_format_1_is_raised_and_a_newer_format_is_refused(void **state)
+{
+    uint8_t value[] = {1, 0x10, 0, 0, 0, 0, 0, 0, 7};
+    struct gn_store *store = NULL;
+    uint64_t lowest = 1;
+    (void)state;
+    assert_int_equal(gn_mem_store_new(&store, gn_alloc_default(), 65536), GN_OK);
+    assert_true(gn_backup_lowest_version(store, &lowest) == GN_OK && lowest == 0);
+    assert_int_equal(gn_store_meta_put(store, "lowest-version", gn_slice_of(value, sizeof value)), GN_OK);
+    assert_int_equal(gn_backup_raise_lowest_version(store) || gn_backup_lowest_version(store, &lowest), GN_OK);
+    assert_int_equal(lowest, UINT64_C(0x1000000100000007));
+    value[0] = 2;
+    assert_int_equal(gn_store_meta_put(store, "lowest-version", gn_slice_of(value, sizeof value)), GN_OK);
+    assert_int_equal(gn_backup_raise_lowest_version(store), GN_E_VERSION);
+    assert_int_equal(gn_backup_lowest_version(store, &lowest), GN_E_VERSION);
+    gn_store_close(store);
+}
+
 /* Every key takes a second: all tests share one backup. */
 int main(void)
 {
@@ -333,6 +354,7 @@ int main(void)
         cmocka_unit_test(entries_are_the_same_in_pieces_of_any_size),
         cmocka_unit_test(a_backup_cannot_name_a_path_outside_the_layout),
         cmocka_unit_test(backups_of_formats_1_and_2_are_restored),
+        cmocka_unit_test(a_lowest_version_of_format_1_is_raised_and_a_newer_format_is_refused),
     };
     return cmocka_run_group_tests(tests, save_folder, remove_folder);
 }
