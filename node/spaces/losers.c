@@ -69,17 +69,21 @@ static struct gn_slice name_of(const struct gn_losers *l, uint8_t out[GN_KV_ENTR
 
 struct loser_scan {
     const struct gn_losers *losers;
-    bool includes_hidden;
+    bool includes_hidden, includes_expired;
     gn_losers_visit_fn visit;
     void *data;
     enum gn_err err;
 };
 
-static bool is_visible(const struct gn_losers *l, const struct gn_losers_item *item)
+static bool is_discarded(const struct gn_losers *l, const struct gn_losers_item *item)
 {
     const struct gn_kv_grant *grant = gn_kv_writers_find(l->writers, &item->loser.entry.writer);
-    return item->loser.state != GN_KV_LOSER_DISMISSED && item->ends > gn_os_clock_wall() &&
-           !(grant && (grant->seq & GN_KV_SEQ_ERASED));
+    return item->loser.state == GN_KV_LOSER_DISMISSED || (grant && (grant->seq & GN_KV_SEQ_ERASED));
+}
+
+static bool is_visible(const struct gn_losers *l, const struct gn_losers_item *item)
+{
+    return item->ends > gn_os_clock_wall() && !is_discarded(l, item);
 }
 
 static bool visit_record(void *data, const struct gn_space_aux *record)
@@ -94,7 +98,9 @@ static bool visit_record(void *data, const struct gn_space_aux *record)
     item.name = gn_slice_of(key.data, key.len - SUFFIX);
     item.id = gn_load_u64(key.data + key.len - 8U);
     item.author = author_of_record(item.id, &item.loser);
-    return (!scan->includes_hidden && !is_visible(scan->losers, &item)) || scan->visit(scan->data, &item);
+    const bool is_hidden =
+        scan->includes_expired ? is_discarded(scan->losers, &item) : !is_visible(scan->losers, &item);
+    return (!scan->includes_hidden && is_hidden) || scan->visit(scan->data, &item);
 }
 
 static enum gn_err scan_losers(struct loser_scan *scan, struct gn_slice prefix, bool is_exact, struct gn_slice after,
@@ -135,6 +141,12 @@ enum gn_err gn_losers_list(struct gn_losers *l, struct gn_slice prefix, bool is_
                            gn_losers_visit_fn visit, void *data)
 {
     return scan_losers(&(struct loser_scan){.losers = l, .visit = visit, .data = data}, prefix, is_exact, after, false);
+}
+
+enum gn_err gn_losers_list_stored(struct gn_losers *l, gn_losers_visit_fn visit, void *data)
+{
+    struct loser_scan scan = {.losers = l, .includes_expired = true, .visit = visit, .data = data};
+    return scan_losers(&scan, gn_slice_of(NULL, 0), false, gn_slice_of(NULL, 0), false);
 }
 
 bool gn_losers_exist(struct gn_losers *l, struct gn_slice name)

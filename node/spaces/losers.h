@@ -87,6 +87,8 @@ typedef bool (*gn_losers_visit_fn)(void *data, const struct gn_losers_item *item
  * `is_exact`, the name must equal `prefix`. */
 GN_MUST_CHECK enum gn_err gn_losers_list(struct gn_losers *l, struct gn_slice prefix, bool is_exact,
                                          struct gn_slice after, gn_losers_visit_fn visit, void *data);
+/* Visits all visible losers, and those that only the local clock hides, because that clock may be fast. */
+GN_MUST_CHECK enum gn_err gn_losers_list_stored(struct gn_losers *l, gn_losers_visit_fn visit, void *data);
 /* Returns true if the key has a visible loser. A visitor of the replica's entries may call this function. */
 bool gn_losers_exist(struct gn_losers *l, struct gn_slice name);
 /* Returns the number of visible losers, up to GN_LOSERS_COUNT_MAX. */

@@ -159,7 +159,6 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
 {
     struct gn_losers *losers = gn_replica_losers(replica);
     const char *slash = strrchr(store_folder, '/');
-    const struct gn_slice all = gn_slice_str("");
     *out = (struct gn_api_space_left){0};
     struct unsent *u = gn_alloc_zeroed(losers->alloc, 1, sizeof *u);
     if (!u)
@@ -177,7 +176,7 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
     (void)gn_spaces_store_commit(gn_replica_store(replica));
     enum gn_err err = gn_replica_changes(replica, 0, save_write, u);
     if (!err && !u->err)
-        err = gn_losers_list(losers, all, false, all, save_conflict, u);
+        err = gn_losers_list_stored(losers, save_conflict, u);
     err = err ? err : u->err;
     if (u->file)
         err = close_unsent_file(u, err);

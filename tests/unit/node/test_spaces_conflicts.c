@@ -6,9 +6,11 @@
 #include "node/spaces/conflicts.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/service.h"
+#include "node/spaces/unsent.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
+#include "tests/unit/storage/fixtures.h"
 
 static struct spaces_world sw;
 static struct spaces_answer a;
@@ -101,22 +103,46 @@ static uint64_t dismiss(uint64_t version)
     return count;
 }
 
-static void a_record_of_release_0_2_0_is_listed_and_resolved(void **state)
+static void store_record_of_release_0_2_0(gn_wall_s ends)
 {
     static const uint8_t key[] = {'k', 'e', 'y', 0, 0, 0, 0, 0, 0, 0, 0, 7};
     uint8_t value[256];
     struct gn_losers *losers = gn_replica_losers(replica());
     struct gn_kv_entry e = earlier_entry();
-    (void)state;
     e.author = 7;
     assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
     const struct gn_space_aux record = {
         .id = {losers->number, GN_SPACE_AUX_CONFLICT, gn_slice_of(key, sizeof key)},
         .value = gn_kv_loser_encode(value, &(struct gn_kv_loser){.version = e.version, .entry = e}),
-        .ends = UINT64_MAX};
+        .ends = ends};
     assert_int_equal(gn_replica_reserve_urgent(replica()), GN_OK);
     assert_int_equal(gn_lmdb_aux_put(gn_lmdb_space_tables(losers->db), &record), GN_OK);
     gn_losers_invalidate(losers);
+}
+
+static void leaving_saves_a_conflict_that_only_the_local_clock_hides(void **state)
+{
+    struct gn_api_space_left left;
+    struct temp_dir dir;
+    char path[512];
+    (void)state;
+    keep_loser_of(1, 1);
+    assert_int_equal(dismiss(0), 1);
+    store_record_of_release_0_2_0(gn_os_clock_wall() - 1U);
+    assert_int_equal(count_listed(), 0);
+    temp_dir_make(&dir);
+    assert_int_equal(
+        gn_unsent_save(&left, replica(), spaces_parts(&sw, 0, &space).members, 0, temp_dir_join(&dir, path, "spaces")),
+        GN_OK);
+    temp_dir_remove(&dir);
+    assert_int_equal(left.conflicts, 1);
+}
+
+static void a_record_of_release_0_2_0_is_listed_and_resolved(void **state)
+{
+    struct gn_kv_entry e;
+    (void)state;
+    store_record_of_release_0_2_0(UINT64_MAX);
     keep_loser_of(7, 0);
     keep_loser_of(7, 1);
     assert_int_equal(dismiss(0), 2);
@@ -238,6 +264,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_late_loser_needs_a_valid_signature_and_is_kept_once, start, end),
         cmocka_unit_test_setup_teardown(a_key_keeps_a_limited_number_of_losers_and_always_the_local_one, start, end),
         cmocka_unit_test_setup_teardown(conflicts_can_be_listed_on_a_full_disk, start, end),
+        cmocka_unit_test_setup_teardown(leaving_saves_a_conflict_that_only_the_local_clock_hides, start, end),
         cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_could_not_store_entries_completes_no_replica, start, end),
         cmocka_unit_test_setup_teardown(a_replica_of_release_0_2_0_estimates_its_last_sync, start, end),
