@@ -349,6 +349,8 @@ enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct
     struct gn_slice key;
     enum gn_err err =
         gn_sealing_hide_name(cipher_of(r), hidden, &key, name) ? GN_E_NOT_FOUND : gn_replica_find(r, out, key);
+    if (err == GN_E_NOT_FOUND)
+        return gn_lmdb_space_confirm_miss(r->store->db, r->number, name);
     return err ? err : gn_sealing_show_value(cipher_of(r), r->store->text, out);
 }
 

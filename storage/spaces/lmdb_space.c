@@ -252,10 +252,10 @@ struct walk {
 };
 
 /* Finds the entry called `name` among the entries whose key hashes start with the GN_SPACE_NAMED_BYTES of `prefix`. */
-static enum gn_err find_named_entry(const struct walk *w, struct gn_space_entry *e, struct gn_slice name,
-                                    const uint8_t *prefix)
+static enum gn_err find_named_entry(const struct walk *w, struct gn_space_entry *e, uint32_t space,
+                                    struct gn_slice name, const uint8_t *prefix)
 {
-    const struct gn_space_key from = space_key_of(gn_load_u32(w->from.bytes), prefix, GN_SPACE_NAMED_BYTES);
+    const struct gn_space_key from = space_key_of(space, prefix, GN_SPACE_NAMED_BYTES);
     MDB_val key = space_key_val(&from), value;
     MDB_cursor *cursor = NULL;
     enum gn_err err = GN_E_NOT_FOUND;
@@ -282,13 +282,43 @@ static enum gn_err follow_index_row(const struct walk *w, struct gn_space_entry 
     const struct gn_slice name = gn_slice_of((const uint8_t *)key.mv_data + 4, key.mv_size - 4U);
     const bool by_name = w->table == GN_SPACE_KEYS;
     if (by_name && value.mv_size == GN_SPACE_NAMED_BYTES)
-        return find_named_entry(w, e, name, value.mv_data);
+        return find_named_entry(w, e, gn_load_u32(key.mv_data), name, value.mv_data);
     if (value.mv_size != GN_SPACE_PLACE)
         return by_name ? space_damaged(w->s, "an index") : decode_entry(w->s, w->txn, e, key, value);
     const enum gn_err err = read_entry(w->s, w->txn, e, gn_load_u32(key.mv_data), value.mv_data);
     if (err == GN_E_NOT_FOUND && !by_name)
         return space_damaged(w->s, "an index");
     return !err && by_name && !gn_slice_eq(e->key, name) ? GN_E_NOT_FOUND : err;
+}
+
+/* Verifies a row of the name index against its entry. */
+static enum gn_err check_name_row(const struct walk *w, MDB_val key, MDB_val value)
+{
+    struct gn_space_entry e = {0};
+    const enum gn_err err = key.mv_size < 4U ? space_damaged(w->s, "an index") : follow_index_row(w, &e, key, value);
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
+}
+
+/* A damaged name can misdirect the search for the first row. The search was right if it ended between a smaller row
+ * and a row that is not smaller, and both are intact. walk_index verifies the second row. */
+static enum gn_err check_walk_start(const struct walk *w)
+{
+    const MDB_dbi table = w->s->db.env.tables[GN_SPACE_KEYS];
+    MDB_val from = space_key_val(&w->from), key = from, value;
+    MDB_cursor *cursor = NULL;
+    int rc = mdb_cursor_open(w->txn, table, &cursor);
+    if (rc)
+        return gn_lmdb_env_error(&w->s->db.env, rc, "reading");
+    rc = mdb_cursor_get(cursor, &key, &value, MDB_SET_RANGE);
+    const bool is_early = rc == 0 && mdb_cmp(w->txn, table, &key, &from) < 0;
+    if (rc == 0 || rc == MDB_NOTFOUND)
+        rc = mdb_cursor_get(cursor, &key, &value, rc ? MDB_LAST : MDB_PREV);
+    mdb_cursor_close(cursor);
+    if (is_early || (rc == 0 && mdb_cmp(w->txn, table, &key, &from) >= 0))
+        return space_damaged(w->s, "an index");
+    if (rc)
+        return rc == MDB_NOTFOUND ? GN_OK : gn_lmdb_env_error(&w->s->db.env, rc, "reading");
+    return check_name_row(w, key, value);
 }
 
 /* Iterates over an index and calls the visitor for each entry that the index points to. */
@@ -304,8 +334,10 @@ static enum gn_err walk_index(struct walk *w)
     rc = mdb_cursor_get(cursor, &key, &place, MDB_SET_RANGE);
     for (bool more = true; rc == 0 && !err && more; rc = more ? mdb_cursor_get(cursor, &key, &place, MDB_NEXT) : 0) {
         struct gn_space_entry e = {0};
-        if (key.mv_size < w->prefix_len || memcmp(key.mv_data, w->from.bytes, w->prefix_len) != 0)
+        if (key.mv_size < w->prefix_len || memcmp(key.mv_data, w->from.bytes, w->prefix_len) != 0) {
+            err = w->table == GN_SPACE_KEYS ? check_name_row(w, key, place) : GN_OK;
             break;
+        }
         err = follow_index_row(w, &e, key, place);
         s->db.env.is_damaged |= err == GN_E_NOT_FOUND; /* Damage may have changed the row, and hidden a key. */
         more = err == GN_E_NOT_FOUND || (!err && w->visit(w->data, &e));
@@ -370,8 +402,23 @@ enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct 
         w.from = space_key_of(space, after.data, after.len < GN_SPACE_KEY_MAX ? after.len : GN_SPACE_KEY_MAX);
         w.from.bytes[w.from.len++] = 0; /* Appending a zero byte gives the smallest key greater than `after`. */
     }
-    err = walk_index(&w);
+    err = check_walk_start(&w);
+    if (!err)
+        err = walk_index(&w);
     return err || w.is_stopped || prefix.len > 0 ? err : check_name_count(&w, space);
+}
+
+enum gn_err gn_lmdb_space_confirm_miss(struct gn_space_store *s, uint32_t space, struct gn_slice name)
+{
+    struct walk w = {.s = s, .table = GN_SPACE_KEYS};
+    enum gn_err err = name.len > GN_SPACE_KEY_MAX ? GN_E_NOT_FOUND : gn_lmdb_tables_read(&s->db, &w.txn);
+    if (err)
+        return err;
+    w.from = space_key_of(space, name.data, name.len);
+    MDB_val key = space_key_val(&w.from), value;
+    const int rc = mdb_get(w.txn, s->db.env.tables[GN_SPACE_KEYS], &key, &value);
+    err = rc ? gn_lmdb_env_error(&s->db.env, rc, "reading") : check_name_row(&w, key, value);
+    return err ? err : GN_E_NOT_FOUND;
 }
 
 enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,

@@ -140,6 +140,9 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t 
  * visited once, with its current entry. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                 gn_space_visit_fn visit, void *data);
+/* Call this after a lookup by place has not found the key `name`. Returns GN_E_CORRUPT if the name index shows that
+ * damage hides the entry, and otherwise GN_E_NOT_FOUND or a read error. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_confirm_miss(struct gn_space_store *s, uint32_t space, struct gn_slice name);
 /* These two functions work like gn_lmdb_space_get and gn_lmdb_space_changes. They verify the same checksums, but are
  * faster because they leave an entry's `hash` undefined. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,

@@ -245,6 +245,48 @@ static void a_listing_of_all_keys_is_complete_or_fails(void **state)
     gn_lmdb_space_close(s);
 }
 
+/* Returns true if a lookup of `key` or a listing of its ten neighbours reports damage. Otherwise both must be right. */
+static bool reads_report_damage(uint32_t key)
+{
+    const struct gn_space_entry expected = entry_of(key);
+    struct gn_space_entry e;
+    struct gn_set_sum listed = {0};
+    enum gn_err err = gn_lmdb_space_get(s, &e, SPACE, expected.place);
+    if (err == GN_E_NOT_FOUND)
+        err = gn_lmdb_space_confirm_miss(s, SPACE, expected.key);
+    if (!err)
+        err = gn_lmdb_space_list(s, SPACE, gn_slice_of(expected.key.data, 6), gn_slice_str(""), add_to_sum, &listed);
+    assert_true(err == GN_E_CORRUPT || (!err && listed.count == 10));
+    return err != GN_OK;
+}
+
+static void a_changed_key_in_an_index_of_the_open_store_hides_no_entry(void **state)
+{
+    char path[512];
+    unsigned failures = 0;
+    (void)state;
+    assert_int_equal(open_store(), GN_OK);
+    assert_int_equal(gn_lmdb_space_confirm_miss(s, SPACE, gn_slice_str("key-0")), GN_E_NOT_FOUND);
+    const struct image file = read_image("data.mdb");
+    const int fd = open(temp_dir_join(&dir, path, "data.mdb"), O_RDWR | O_CLOEXEC);
+    for (uint32_t key = 40; key < 70; key++) {
+        const struct gn_space_entry e = entry_of(key);
+        for (size_t at = 0; at + GN_SPACE_PLACE < file.len; at++) {
+            if (memcmp(file.bytes + at, e.place, GN_SPACE_PLACE) != 0 && memcmp(file.bytes + at, e.key.data, 7) != 0)
+                continue;
+            for (unsigned bit = 0; bit < 8; bit++) {
+                assert_int_equal(pwrite(fd, &(uint8_t){(uint8_t)(file.bytes[at] ^ 1U << bit)}, 1, (off_t)at), 1);
+                (void)reads_report_damage(key + 10U);
+                failures += reads_report_damage(key);
+            }
+            assert_int_equal(pwrite(fd, file.bytes + at, 1, (off_t)at), 1);
+        }
+    }
+    assert_true(close(fd) == 0 && failures >= 30U * 2U * 8U);
+    gn_alloc_free(gn_alloc_default(), file.bytes);
+    gn_lmdb_space_close(s);
+}
+
 static void a_damaged_or_blank_last_record_is_a_marked_loss(void **state)
 {
     uint8_t *last = log_file.bytes + LOGGED_KEYS * GN_WAL_BLOCK;
@@ -307,6 +349,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(one_changed_bit_in_an_entry_or_a_header_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_changed_bound_of_a_page_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_listing_of_all_keys_is_complete_or_fails, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_changed_key_in_an_index_of_the_open_store_hides_no_entry, setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_or_blank_last_record_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_blank_missing_or_later_log_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_of_format_4_is_replayed, setup, teardown),
