@@ -180,8 +180,10 @@ static enum gn_err stage_link(struct rewind *r, const struct gn_folder_content *
                : disk->make_link(disk->ctx, RESTORED, (const char *)gn_buffer_slice(&r->targets).data + *offset);
 }
 
-/* The source stays where it is, so that the user can go back and forth between several times. */
-static enum gn_err stage_copy(struct rewind *r, const char *source, const struct gn_folder_content *content)
+/* The source stays where it is, so that the user can go back and forth between several times. `source_mode` is
+ * the source's synced mode. A source that is private only on this machine yields a private copy. */
+static enum gn_err stage_copy(struct rewind *r, const char *source, uint8_t source_mode,
+                              const struct gn_folder_content *content)
 {
     struct gn_folder_tree *tree = r->trash->local.tree;
     struct gn_folder_root root;
@@ -195,23 +197,24 @@ static enum gn_err stage_copy(struct rewind *r, const char *source, const struct
         err = GN_E_NOT_FOUND;
     if (err == GN_OK)
         err = gn_folder_tree_set_attributes(tree, RESTORED, source, content->mode, content->mtime_ns);
+    if (err == GN_OK && (source_mode & GN_FOLDER_MODE_PRIVATE))
+        err = gn_folder_tree_set_attributes(tree, RESTORED, NULL, content->mode, content->mtime_ns);
     if (err != GN_OK)
         (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
     return err;
 }
 
-/* Returns the slot of a file that had the period's path and content, and thus the right permissions, or NULL. */
-static const char *find_own_slot(struct gn_folder_store *s, const struct gn_folder_period *p)
+/* Finds a file in the trash that had the period's path and content, and thus the right local permissions. */
+static bool find_own_entry(struct gn_folder_store *s, struct gn_folder_trash_entry *e, const struct gn_folder_period *p)
 {
-    struct gn_folder_trash_entry e;
-    if (gn_folder_trashed_load_last_removed(s, &e, p->path) && gn_folder_content_eq(&e.content, &p->content))
-        return e.slot;
+    if (gn_folder_trashed_load_last_removed(s, e, p->path) && gn_folder_content_eq(&e->content, &p->content))
+        return true;
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_trashed_versions(p->path));
-    while (gn_folder_trashed_next_older(s, &c, &e)) {
-        if (gn_folder_content_eq(&e.content, &p->content))
-            return e.slot;
+    while (gn_folder_trashed_next_older(s, &c, e)) {
+        if (gn_folder_content_eq(&e->content, &p->content))
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 /* Builds the period's content as RESTORED. Returns GN_E_NOT_FOUND if neither the trash nor the tree has it. */
@@ -222,11 +225,18 @@ static enum gn_err stage_content(struct rewind *r, const struct gn_folder_period
     (void)tree->disk.remove_file(tree->disk.ctx, RESTORED);
     if (content->kind == GN_FOLDER_SYMLINK)
         return stage_link(r, content);
-    const char *slot = find_own_slot(r->store, p);
-    enum gn_err err = slot ? stage_copy(r, slot, content) : GN_E_NOT_FOUND;
-    struct gn_folder_cursor c = gn_folder_store_cursor(r->store, gn_folder_key_root(GN_FOLDER_T_ROOTS, &content->root));
-    while (err != GN_OK && err != GN_E_NO_SPACE && gn_folder_store_next(r->store, &c))
-        err = stage_copy(r, (const char *)c.value.data, content);
+    struct gn_folder_trash_entry e;
+    enum gn_err err = find_own_entry(r->store, &e, p) ? stage_copy(r, e.slot, e.content.mode, content) : GN_E_NOT_FOUND;
+    struct gn_folder_cursor c = gn_folder_store_cursor(r->store, gn_folder_trashed_roots(content));
+    while (err != GN_OK && err != GN_E_NO_SPACE && gn_folder_trashed_next_older(r->store, &c, &e))
+        err = stage_copy(r, e.slot, e.content.mode, content);
+    c = gn_folder_store_cursor(r->store, gn_folder_key_root(GN_FOLDER_T_ROOTS, &content->root));
+    while (err != GN_OK && err != GN_E_NO_SPACE && gn_folder_store_next(r->store, &c)) {
+        struct gn_folder_row source;
+        gn_folder_index_load(r->trash->local.index, &source, (const char *)c.value.data);
+        if (source.base.content.kind == GN_FOLDER_FILE)
+            err = stage_copy(r, source.path, source.base.content.mode, content);
+    }
     if (err == GN_OK || content->length > 0)
         return err;
     if (r->result->dry_run)
@@ -385,13 +395,22 @@ static void survey_history(struct rewind *r)
             remember_dir(r, &p);
         else if (is_late(r, p.made_at, p.since))
             set_role(r, p.path, WAS_BEHIND);
-        if (gn_folder_path_within(p.path, r->path) || !was_current(r, &p) || p.content.length == 0)
+        if (gn_folder_path_within(p.path, r->path) || p.content.length == 0)
             continue;
         gn_folder_index_load(r->trash->local.index, &row, p.path);
-        if (row.base.content.kind == GN_FOLDER_ABSENT &&
+        if (row.base.content.kind == GN_FOLDER_ABSENT && (was_current(r, &p) || row.created_at <= r->at) &&
             gn_map_add(&r->moved, &unused, &p.content.root) == GN_E_NO_MEMORY)
             gn_folder_store_fail(r->store, GN_E_NO_MEMORY);
     }
+}
+
+/* The history lacks the content of an unselected or ignored file, so any new file may be that file after a move. */
+static void survey_excluded_row(void *data, const struct gn_folder_row *row)
+{
+    struct rewind *r = data;
+    if (is_late(r, row->created_at, row->changed_at) && !gn_folder_plan_find(row, NULL) &&
+        gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_FILE))
+        r->keeps_new = true;
 }
 
 static bool is_new_path(const struct rewind *r, const struct gn_folder_row *row)
@@ -552,6 +571,7 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     gn_map_init(&r.links, s->alloc, sizeof(struct gn_folder_root), sizeof(size_t), 0);
     gn_map_init(&r.dirs, s->alloc, sizeof(struct gn_folder_path_id), sizeof(struct old_dir), 0);
     survey_history(&r);
+    gn_folder_index_walk_rows(t->local.index, "", survey_excluded_row, &r);
     restore_versions(&r, last, 0);
     gn_folder_index_walk_rows(t->local.index, path, survey_row, &r);
     gn_folder_index_walk_rows(t->local.index, path, remove_new_row, &r);

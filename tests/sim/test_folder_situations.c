@@ -1,4 +1,5 @@
 /* tests/sim/test_folder_situations.c - situations in which file synchronizers lose data, on model disks. */
+#include "base/check.h"
 #include "tests/support/gn_cmocka.h"
 
 #include <stdio.h>
@@ -1513,6 +1514,8 @@ TEST(a_rewind_keeps_new_files_that_may_be_the_only_copy_of_an_older_file)
     put(a, "y", "2");
     settle();
     const gn_wall_s before = wall_time(b);
+    put(a, "old/x", "edited before the move");
+    settle();
     mv(a, "old", "new");
     settle();
     put(a, "new/x", "3");
@@ -1983,6 +1986,52 @@ TEST(a_rewind_does_not_remove_files_that_were_selected_later)
     EXPECT_TREE(a, "d/ d/x=1 e/ e/x=2 e/y=3");
 }
 
+TEST(a_rewind_keeps_a_file_that_was_moved_into_the_selection)
+{
+    static const char *const sources[] = {"e/deselected-later", "e/deselected", "e/never-held"};
+    put(a, "d/x", "1");
+    put(a, sources[0], "2");
+    put(a, sources[1], "3");
+    settle();
+    for (size_t i = 0; i < GN_ARRAY_LEN(sources); i++) {
+        const gn_wall_s before = wall_time(b);
+        select_only(b, "d");
+        put(a, sources[2], "4");
+        mv(a, sources[i], "d/moved");
+        settle();
+        assert_int_equal(rewind_to(b, "", before).skipped, 1);
+        assert_int_equal(inode_at(a, "d/moved").stat.kind, GN_FOLDER_FILE);
+        rm(a, "d/moved");
+        settle();
+    }
+    const gn_wall_s before = wall_time(b);
+    put(a, "d/new", "5");
+    settle();
+    assert_int_equal(rewind_to(b, "", before).removed, 1);
+}
+
+TEST(a_rewind_restores_the_mode_of_a_file_that_became_private_before_it_changed)
+{
+    static const char *const paths[] = {"edited", "removed", "moved", "moved-and-removed"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(paths); i++)
+        put(a, paths[i], paths[i]);
+    settle();
+    const gn_wall_s before = wall_time(b);
+    for (size_t i = 0; i < GN_ARRAY_LEN(paths); i++)
+        set_attributes(a, paths[i], GN_FOLDER_MODE_PRIVATE, DAY_NS);
+    settle();
+    put(a, "edited", "1");
+    rm(a, "removed");
+    mv(a, "moved", "x");
+    mv(a, "moved-and-removed", "y");
+    settle();
+    rm(a, "y");
+    settle();
+    assert_int_equal(rewind_to(b, "", before).restored, GN_ARRAY_LEN(paths));
+    for (size_t i = 0; i < GN_ARRAY_LEN(paths); i++)
+        assert_int_equal(inode_at(a, paths[i]).stat.mode, 0);
+}
+
 TEST(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy)
 {
     static const char *const paths[] = {"work/p/same", "work/q/same", "work/r/same"};
@@ -2216,6 +2265,8 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
+    CASE(a_rewind_keeps_a_file_that_was_moved_into_the_selection),
+    CASE(a_rewind_restores_the_mode_of_a_file_that_became_private_before_it_changed),
     CASE(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy),
     CASE(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart),
     CASE(merged_files_are_undelivered_after_a_lost_database_a_confirmation_or_a_larger_selection),
