@@ -53,7 +53,7 @@ void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
          health.isolated},
         {"ghostnet_peers_responding", "Peers in the routing table whose latest query did not time out.",
          (double)health.peers_responding},
-        {"ghostnet_peers_missing", "Expected peers that this node lacks. 0 if at least half of them respond.",
+        {"ghostnet_peers_missing", "Expected peers that this node lacks or cannot reach. 0 if they are few.",
          (double)health.peers_missing},
         {"ghostnet_network_shrinkage_ratio",
          "Share of the network that has recently disappeared. 0 if the fall is small.",
@@ -67,12 +67,21 @@ void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
         emit_topics(n->topics, emit, data);
 }
 
-/* The size estimate lags behind a network that was scaled down, so only a bootstrap name can prove a failure. */
+/* The size estimate lags behind a network that was scaled down, so it cannot prove a failure. */
 static void report_missing_peers(const struct gn_node *n, struct gn_machine_report *r, const struct gn_api_health *h)
 {
     const bool is_named =
         n->bootstrap && gn_health_missing_peers(h->peers_responding, gn_bootstrap_named_nodes(n->bootstrap)) > 0;
     const uint64_t expected = h->peers_responding + h->peers_missing;
+    if (!is_named && gn_health_is_cut_off(gn_host_overlay(n->host))) {
+        const bool is_grave = h->shrunk_percent == 0 && gn_health_missing_peers(h->peers_responding, expected) > 0;
+        gn_machine_say(r, "peers", is_grave ? "fail" : "warn",
+                       "unless those servers have just stopped, give them a route or a published port, or start them "
+                       "with --mode client",
+                       "this node cannot reach about %llu servers that its peers name, so it may miss values",
+                       (unsigned long long)h->peers_missing);
+        return;
+    }
     gn_machine_say(r, "peers", is_named ? "fail" : "warn",
                    "check that the other nodes are running, that they use the same network key, and that UDP is not "
                    "blocked between the machines",
@@ -105,12 +114,7 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
     check_announced(n, r);
-    if (health.peers_missing > 0 && health.shrunk_percent == 0 && gn_health_is_cut_off(gn_host_overlay(n->host)))
-        gn_machine_say(r, "peers", "fail",
-                       "unless those servers have just stopped, give them a route or a published port, or start them "
-                       "with --mode client",
-                       "this node cannot reach most of the servers that its peers name, so it misses values");
-    else if (health.peers_missing > 0)
+    if (health.peers_missing > 0)
         report_missing_peers(n, r, &health);
     if (health.shrunk_percent > 0)
         gn_machine_say(r, "size", "warn",

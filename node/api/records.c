@@ -173,7 +173,7 @@ static void fail_missing(struct gn_api_op *op, bool deleted)
     else if (!deleted && gn_health_is_cut_off(gn_host_overlay(op->node->host)))
         gn_api_op_fail(
             op, GN_E_NOT_FOUND,
-            "the value was not found, but most nodes that may have it do not respond. See 'ghostnet doctor'");
+            "the value was not found, but many nodes that may have it do not respond. See 'ghostnet doctor'");
     else
         gn_api_op_fail(op, GN_E_NOT_FOUND,
                        deleted ? "the value was deleted"

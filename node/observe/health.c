@@ -59,7 +59,7 @@ bool gn_health_is_cut_off(const struct gn_overlay *overlay)
 {
     struct gn_overlay_health dht;
     gn_overlay_health(overlay, &dht);
-    return gn_health_missing_peers(dht.responding, dht.responding + dht.unreached) > 0;
+    return dht.unreached > PEAK_MIN && 2U * dht.unreached >= dht.responding;
 }
 
 static uint64_t estimate_other_nodes(const struct gn_overlay *overlay, const struct gn_bootstrap *bootstrap)
@@ -88,8 +88,9 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     }
     h->was_wide = !dht.is_narrow;
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
-    const uint64_t others = estimate_other_nodes(overlay, bootstrap), seen = dht.responding + dht.unreached;
-    const uint64_t missing = gn_health_missing_peers(dht.responding, others > seen ? others : seen);
+    const uint64_t missing = gn_health_is_cut_off(overlay)
+                                 ? dht.unreached
+                                 : gn_health_missing_peers(dht.responding, estimate_other_nodes(overlay, bootstrap));
     const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;
     h->lost_at = lost > h->lost ? now : h->lost_at;
     h->lost = lost;
@@ -103,12 +104,17 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
                                   .lost_recently = lost > 0 && gn_time_sub(now, h->lost_at) < LOST_RECENT};
 }
 
-static void on_ping_event(void *host, const struct gn_op_event *event)
+static void find_own_id(struct gn_host *host)
 {
     const struct gn_command find = {.type = GN_CMD_FIND, .target = *gn_host_id(host)};
     gn_op_id op = 0;
+    (void)!gn_host_command(host, &op, &find, NULL, NULL);
+}
+
+static void on_ping_event(void *host, const struct gn_op_event *event)
+{
     if (event->type == GN_OPEV_DONE && event->err == GN_E_TIMEOUT)
-        (void)!gn_host_command(host, &op, &find, NULL, NULL);
+        find_own_id(host);
 }
 
 void gn_health_verify(struct gn_health *h, struct gn_host *host)
@@ -118,6 +124,10 @@ void gn_health_verify(struct gn_health *h, struct gn_host *host)
     struct gn_peer_info peers[VERIFY_CANDIDATES];
     struct gn_overlay_health dht;
     gn_overlay_health(overlay, &dht);
+    if (gn_health_is_cut_off(overlay) && gn_time_sub(now, h->verified_at) >= VERIFY_AFTER) {
+        h->verified_at = now;
+        find_own_id(host); /* The peers may have stopped naming the silent nodes. */
+    }
     if (gn_time_sub(now, gn_time_max(dht.heard_at, h->verified_at)) < VERIFY_AFTER)
         return;
     const size_t len = gn_overlay_peers(overlay, peers, GN_ARRAY_LEN(peers));

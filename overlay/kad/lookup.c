@@ -283,7 +283,7 @@ static bool lookup_list_add_contact(struct gn_kad *k, struct gn_lookup *l, const
         return lookup_list_add(k, l, known.contact, o);
     }
     if (gn_failed_peers_has(k, c)) {
-        l->skipped++;
+        l->skipped |= UINT64_C(1) << (c->id.b[GN_ID_BYTES - 1U] % 64U);
         return false;
     }
     if (gn_book_take(k->book, &h, c) != GN_OK) {
@@ -1002,7 +1002,7 @@ bool gn_lookup_is_unsure(const struct gn_lookup *l)
 
 unsigned gn_lookup_unreached(const struct gn_lookup *l)
 {
-    unsigned count = l->answers > 0 ? (unsigned)l->skipped / l->answers : 0U;
+    unsigned count = (unsigned)__builtin_popcountll(l->skipped);
 
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];

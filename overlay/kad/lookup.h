@@ -169,7 +169,7 @@ struct gn_lookup {
     bool starved;        /* A query could not be sent, so gn_lookup_pump must be called again soon. */
     uint8_t hops_max;
     uint16_t queries, answers, timeouts;
-    uint16_t skipped; /* Number of times that a reply named a node that has failed recently. */
+    uint64_t skipped; /* A bitmap by id of the nodes that replies named, but that have failed recently. */
     /* The write token of each shortlist entry. Allocated when the first token arrives. */
     uint8_t (*tokens)[GN_MSG_TOKEN_BYTES];
 };
