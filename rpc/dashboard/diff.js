@@ -1,13 +1,25 @@
 // diff.js - compares two texts line by line.
 
-const CELLS_MAX = 4e6; // A larger changed region is reported as removed and added in full.
+const CELLS_MAX = 4e6; // A larger changed region is split before it is aligned.
 const CONTEXT = 2;
+const RUN_MAX = 200; // Consecutive lines of one text are cut off here, so that they do not hide the other text.
 
 const marked = (sign, lines) => lines.map((line) => ({ sign, line }));
 
+// Maps each line to its index, or to -1 if the line is repeated.
+const indexLines = (lines) => lines.reduce((map, line, i) => map.set(line, map.has(line) ? -1 : i), new Map());
+
+// Splits both lists at a line that occurs once in each. Without such a line, all lines count as changed.
+function alignHalves(a, b) {
+  const [inA, inB] = [a, b].map(indexLines), anchors = a.filter((line) => inA.get(line) >= 0 && inB.get(line) >= 0);
+  if (anchors.length === 0) return [...marked("-", a), ...marked("+", b)];
+  const line = anchors[anchors.length >> 1], i = inA.get(line), j = inB.get(line);
+  return [...align(a.slice(0, i), b.slice(0, j)), { sign: " ", line }, ...align(a.slice(i + 1), b.slice(j + 1))];
+}
+
 // Aligns two lists of lines along their longest common subsequence.
 function align(a, b) {
-  if (a.length * b.length > CELLS_MAX) return [...marked("-", a), ...marked("+", b)];
+  if (a.length * b.length > CELLS_MAX) return alignHalves(a, b);
   const width = b.length + 1, common = new Uint16Array((a.length + 1) * width), at = (i, j) => common[i * width + j], result = [];
   for (let i = a.length - 1; i >= 0; i--)
     for (let j = b.length - 1; j >= 0; j--) common[i * width + j] = a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
@@ -20,6 +32,15 @@ function align(a, b) {
   return result;
 }
 
+function shortenRuns(rows) {
+  let run = 0;
+  return rows.flatMap((row, i) => {
+    run = row.sign === rows[i - 1]?.sign ? run + 1 : 1;
+    if (run <= RUN_MAX) return row;
+    return row.sign === rows[i + 1]?.sign ? [] : { sign: "…", line: `${run - RUN_MAX} more not shown` };
+  });
+}
+
 // Returns {sign, line} for the changed lines and their context. The sign is "-" for a line of only the first text, "+" for a
 // line of only the second, " " for a common line, and "…" for omitted lines. Line endings are ignored.
 export function diff(first, second) {
@@ -29,5 +50,5 @@ export function diff(first, second) {
   while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
   const all = [...marked(" ", a.slice(0, head)), ...align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)), ...marked(" ", a.slice(a.length - tail))];
   const shown = all.map((_, i) => all.slice(Math.max(0, i - CONTEXT), i + CONTEXT + 1).some(({ sign }) => sign !== " "));
-  return all.flatMap((row, i) => (shown[i] ? row : shown[i - 1] ? { sign: "…", line: "" } : []));
+  return shortenRuns(all.flatMap((row, i) => (shown[i] ? row : shown[i - 1] ? { sign: "…", line: "" } : [])));
 }

@@ -9,6 +9,14 @@ const [, , link, token, fileLink, folderLink, galleryLink] = process.argv;
 const origin = new URL(link).origin;
 const DESKTOP = { width: 1280, height: 720 }, PHONE = { width: 375, height: 812 };
 
+// The difference of two long texts shows lines of both.
+{
+  const { diff } = await import(`data:text/javascript;base64,${await readFile(new URL("../../rpc/dashboard/diff.js", import.meta.url), "base64")}`);
+  const signs = (a, b) => diff(a, b).map((row) => row.sign).join(""), lines = [...Array(5000).keys()].join("\n");
+  assert.equal(signs(`a${lines}a`, `b${lines}b`), "-+  …  -+");
+  assert.match(signs("a\n".repeat(5000), "b\n".repeat(5000)), /^-{200}…\+{200}…$/);
+}
+
 const browser = await chromium.launch({
   executablePath: process.env.GN_CHROMIUM,
   args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
