@@ -28,6 +28,14 @@ function lastContacts(members) {
   return new Map(contacts.filter(([, ms]) => Number.isFinite(ms)).sort((a, b) => b[1] - a[1]));
 }
 
+// Returns a map from ids to the time of the last contact that a folder has stored. The node does not store every contact.
+async function loadStoredContacts() {
+  await loadFolders();
+  const reports = await Promise.allSettled(state.folders.map((f) => api.get(`/v1/folders/${f.id}/rekey`)));
+  const members = reports.flatMap((r) => r.value?.members ?? []).filter((m) => m.last_seen);
+  return new Map(members.map((m) => [m.id, m.last_seen * 1000]).sort((a, b) => a[1] - b[1]));
+}
+
 // Returns {id, name, label, removed, permissions, status, words, silence} for each device. Named devices are first, and removed ones last.
 export function listDevices() {
   const devices = state.access?.devices ?? namedPeers(); // A read-only token cannot list the permissions.
@@ -89,10 +97,12 @@ export default {
   path: "/devices",
   title: "Devices",
   show(main) {
+    let stored = new Map();
+    const storedContact = ({ id }) => (stored.has(id) ? `${ago(Math.max(0, since(stored.get(id))))} (last saved)` : "unknown");
     const table = new Table("Devices", [
       { name: "Device", sort: (d) => d.order, stamp: (d) => d.label, cell: (d) => h("b", { title: d.id }, d.label) },
       { name: "State", sort: (d) => d.words, stamp: (d) => d.words, cell: (d) => h("span", { class: "state", "data-status": d.status }, h("span", { class: "mark" }), d.words) },
-      { name: "Last contact", sort: (d) => d.silence, cell: (d) => (d.silence === Infinity ? "unknown" : ago(d.silence)) },
+      { name: "Last contact", sort: (d) => d.silence, cell: (d) => (d.silence === Infinity ? storedContact(d) : ago(d.silence)) },
       { name: "Permissions", kind: "most wrap", stamp: (d) => JSON.stringify([d.removed, d.permissions]), cell: permissionList },
       { name: "", stamp: (d) => d.label + d.status, cell: actions },
     ], (d) => d.id, "cards devices");
@@ -111,6 +121,7 @@ export default {
       none.hidden = devices.length > 0;
       attribute(table.element, "hidden", devices.length === 0);
     })];
+    stops.push(poll(async () => { stored = await loadStoredContacts(); }, 60000));
     return () => stops.forEach((stop) => stop());
   },
 };
