@@ -218,7 +218,7 @@ async function run() {
   await sendAll().catch(recordError);
   setRunning(false);
   if (upload.error) showStatus(`The upload is not complete. ${upload.error.message}`, true);
-  else showStatus(`Sent ${countFiles(upload.items.length)} (${formatSize(upload.total)}). Choose more, or close this page.`);
+  else showStatus(`Sent ${countFiles(upload.items.length)} (${formatSize(upload.total)}). You can close this page.`);
 }
 
 function start(items) {
