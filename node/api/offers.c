@@ -9,6 +9,10 @@
 #include "base/utf8.h"
 #include "node/access/issuer.h"
 #include "node/folders/folders.h"
+#include "node/spaces/members.h"
+#include "node/spaces/rekey.h"
+#include "node/spaces/service.h"
+#include "node/spaces/store.h"
 #include "node/state.h"
 #include "transport/link/link_request.h"
 
@@ -113,6 +117,30 @@ static struct gn_slice find_device(const struct gn_node *n, struct gn_id *out, s
                                                                                           : gn_slice_str("");
 }
 
+/* Returns the reason why the device would not get the offered permission, or NULL. */
+static const char *check_recipient(const struct gn_node *n, const struct gn_folder_offer *offer,
+                                   const struct gn_id *device)
+{
+    struct gn_spaces_parts parts;
+    const struct gn_rekeying *rekeying = gn_spaces_rekeying(n->spaces, &offer->folder);
+    if (gn_names_is_removed(n->names, device))
+        return "cannot offer the folder to a removed device. Readmit the device first";
+    if (!rekeying || !gn_spaces_parts(n->spaces, &offer->folder, &parts))
+        return NULL; /* The creation of the invitation reports this error. */
+    if (gn_rekeying_refuses(rekeying, device))
+        return "cannot offer the folder, because a rekey has removed the device from it. "
+               "The owner must first run 'ghostnet folder rekey FOLDER --with DEVICE'";
+    const struct gn_member *member = gn_members_record(parts.members, device);
+    if (offer->write || !member || (member->flags & GN_ROSTER_OWNER))
+        return NULL;
+    const struct gn_id writer = gn_rekeying_current_writer(rekeying, &member->writer);
+    const struct gn_kv_grant *grant = gn_kv_writers_find(gn_replica_writers(parts.replica), &writer);
+    if (grant && grant->until == GN_KV_VERSION_MAX)
+        return "cannot offer read-only access, because the device already has write access. "
+               "The owner can end that access with 'ghostnet folder revoke FOLDER DEVICE'";
+    return NULL;
+}
+
 static void send_offer(void *node, struct gn_api_call *call, const struct gn_api_offer_send *req)
 {
     struct gn_node *n = node;
@@ -120,6 +148,7 @@ static void send_offer(void *node, struct gn_api_call *call, const struct gn_api
                                                .right = req->write ? GN_API_SPACE_WRITE : GN_API_SPACE_READ};
     struct gn_folder_offer offer = {.folder = req->folder, .write = req->write};
     struct delivery *d = NULL;
+    const char *refusal = NULL;
     const struct gn_slice name = find_device(n, &invitation.device, req->device);
     gn_folders_visit(n->folders, copy_folder_name, &offer);
     if (n->closing)
@@ -129,8 +158,8 @@ static void send_offer(void *node, struct gn_api_call *call, const struct gn_api
     else if (name.len == 0)
         gn_api_fail(call, GN_E_NOT_FOUND,
                     "unknown device: expected the name of a paired device from 'ghostnet access'");
-    else if (gn_names_is_removed(n->names, &invitation.device))
-        gn_api_fail(call, GN_E_REFUSED, "cannot offer the folder to a removed device. Readmit the device first");
+    else if ((refusal = check_recipient(n, &offer, &invitation.device)))
+        gn_api_fail(call, GN_E_REFUSED, refusal);
     else if (!(d = malloc(sizeof *d)))
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
     if (!d)

@@ -119,6 +119,9 @@ def a_folder_is_offered_only_between_named_devices():
         check(not output(laptop.cli("folder", "offers")) and not offered(), "the accepted offer is still open")
         os.mkdir(f"{copy}/new")
         wait_for("the laptop's change", lambda: os.path.exists(f"{source}/new"))
+        fails(desk.cli("folder", "offer", folder, "laptop"), 6, "already has write access")
+        output(desk.cli("folder", "rekey", folder, "--without", "laptop", "--yes"))
+        fails(desk.cli("folder", "offer", folder, "laptop", "--write"), 6, "--with DEVICE")
 
 
 def a_service_ticket_for_one_device_refuses_a_second():

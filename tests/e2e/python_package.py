@@ -301,9 +301,9 @@ def a_folder_is_synced_and_a_deleted_file_is_restored():
         check(second.folders() == [] and first.folders()[0].id == folder.id, "the lists")
         for node, peer in swarm.nodes, reversed(swarm.nodes):
             node.cli("peers", "name", "other", peer.id)
-        folder.offer("other")
+        folder.offer("other", write=True)
         second.decline_offer("ours")
-        folder.offer("other")
+        folder.offer("other", write=True)
         check(second.accept_offer(second.offers()[0].id, theirs).id == folder.id, "the accepted offer")
 
 
