@@ -329,7 +329,7 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
         } else if (!is_fresh(m, since) || m->report.mark != mark || has_work(&m->report)) {
             out->waiting = true;
             out->waiting_for = entry->id;
-        } else if (m->report.cause < GN_FOLDERS_CAUSE_PARTIAL) {
+        } else if (m->report.cause < GN_FOLDERS_CAUSE_PARTIAL && !m->report.lacks_cause) {
             out->complete++;
         }
     }

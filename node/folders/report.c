@@ -33,8 +33,9 @@ bool gn_probe_report_decode(struct gn_probe_report *out, const struct gn_probe_p
     const uint8_t state = bytes.data[GN_PROBE_PROOF_BYTES + 8U];
     make_proof(proof, parties);
     *out = (struct gn_probe_report){.mark = gn_load_u64(bytes.data + GN_PROBE_PROOF_BYTES),
-                                    .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING};
-    if (bytes.len == GN_PROBE_REPORT_BYTES) {
+                                    .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING,
+                                    .lacks_cause = bytes.len < GN_PROBE_REPORT_BYTES};
+    if (!out->lacks_cause) {
         const uint8_t cause = bytes.data[GN_PROBE_REPORT_MIN];
         out->cause = cause < GN_FOLDERS_CAUSES ? cause : GN_FOLDERS_CAUSE_UNKNOWN;
         out->wants_scan = (bytes.data[GN_PROBE_REPORT_MIN + 1U] & FLAG_SCAN) != 0;

@@ -21,7 +21,8 @@ struct gn_probe_report {
     uint64_t mark;
     enum gn_folders_state state;
     enum gn_folders_cause cause;
-    bool wants_scan; /* In a request, asks the receiver to scan the directories that it cannot watch. */
+    bool lacks_cause; /* The sender runs 0.1.0, which does not report its own ignore rules. */
+    bool wants_scan;  /* In a request, asks the receiver to scan the directories that it cannot watch. */
 };
 
 struct gn_probe_parties {

@@ -17,6 +17,7 @@ static bool check_message(struct gn_slice message)
         return false;
     const uint8_t state = message.data[GN_PROBE_REPORT_MIN - 1U];
     GN_CHECK(report.state == (state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING));
+    GN_CHECK(report.lacks_cause == (message.len < GN_PROBE_REPORT_BYTES));
     gn_probe_report_encode(again, &parties, &report);
     GN_CHECK(report.cause < GN_FOLDERS_CAUSES && memcmp(again, message.data, GN_PROBE_REPORT_MIN - 1U) == 0);
     /* A message is invalid in another folder, and when it is reflected to its sender. */
