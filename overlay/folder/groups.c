@@ -278,6 +278,26 @@ static void merge_actor(struct gn_folder_groups *g, const struct gn_folder_actor
     }
 }
 
+/* A read-only member cannot publish its conflict copy of `loser`. Once a writer has replaced that version, an unedited
+ * copy is no longer a local change, so the planner removes it unless a writer has published the same copy. */
+static void release_copy(struct gn_folder_index *x, const char *original, const struct gn_folder_record *loser)
+{
+    const struct gn_folder_actor *actor = gn_folder_actors_find(&x->actors, loser->stamp.actor);
+    char path[GN_FOLDER_PATH_MAX + 1U];
+    struct gn_folder_row copy;
+    if (!actor || gn_folder_store_count(x->store, GN_FOLDER_T_LOCAL) == 0)
+        return;
+    const struct gn_folder_conflict name = {actor->member, loser->content.mtime_ns, actor->id, loser->stamp.counter,
+                                            false};
+    if (!gn_folder_path_conflict(path, original, &name, 0))
+        return;
+    gn_folder_index_load(x, &copy, path);
+    if (copy.base.unpublished && gn_folder_content_eq(&copy.base.content, &loser->content)) {
+        copy.base.unpublished = false;
+        gn_folder_index_save(x, &copy);
+    }
+}
+
 static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch *b, gn_wall_s published_at)
 {
     struct gn_folder_row row;
@@ -289,8 +309,14 @@ static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch
     if (b->record.content.kind == GN_FOLDER_ABSENT && row.base.content.kind == GN_FOLDER_ABSENT &&
         row.base.vector.len == 0 && !gn_folder_index_find(x, &row, &b->record))
         gn_folder_history_miss(&row, published_at);
+    const struct gn_folder_row_record *before = row.records;
+    const size_t before_len = row.records_len;
     gn_folder_index_add(x, &row, &b->record);
     gn_folder_index_save(x, &row);
+    for (size_t i = 0; i < before_len; i++) {
+        if (before[i].live && !gn_folder_plan_find(&row, &before[i].record.content))
+            release_copy(x, b->path, &before[i].record);
+    }
 }
 
 /* Returns the number of records that were read. */

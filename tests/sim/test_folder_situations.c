@@ -1632,6 +1632,29 @@ TEST(a_reader_keeps_its_edits_unpublished_and_lists_them)
     EXPECT_STATE(c, "blocked");
 }
 
+TEST(a_reader_drops_its_conflict_copy_only_if_a_writer_has_replaced_the_loser)
+{
+    c->writable = false;
+    restart(c);
+    settle();
+    b->partition = 1;
+    put(a, "x", "1");
+    put(a, "y", "2");
+    for (unsigned i = 0; i < 3; i++) { /* Each edit raises the rank. */
+        put(b, "x", i % 2U ? "5" : "3");
+        put(b, "y", i % 2U ? "6" : "4");
+        settle();
+    }
+    c->partition = 1;
+    rm(a, "x");
+    settle();
+    EXPECT_TREE(c, "x=3 x~=1 y=4 y~=2");
+    a->partition = 1;
+    settle();
+    EXPECT_EVERYWHERE("x=3 y=4 y~=2");
+    assert_string_equal(problems(c), "");
+}
+
 TEST(a_reader_reverts_its_changes_into_the_trash)
 {
     uint64_t count = 0;
@@ -2244,6 +2267,7 @@ static const struct CMUnitTest tests[] = {
     CASE(busy_ignored_files_leave_the_folder_synced),
     CASE(read_errors_that_pass_leave_the_only_copy_intact),
     CASE(a_path_or_the_folder_returns_to_any_earlier_state),
+    CASE(a_reader_drops_its_conflict_copy_only_if_a_writer_has_replaced_the_loser),
     CASE(a_reader_reverts_its_changes_into_the_trash),
     CASE(bytes_that_may_be_damage_or_an_edit_are_kept_beside_the_good_version),
     CASE(a_write_after_a_rename_or_a_reused_inode_is_not_taken_for_damage),
