@@ -177,6 +177,9 @@ static int cmd_folder_invite(struct gn_cli *cli)
     json_t *answer = NULL;
     const char *name = gn_cli_value(cli, "name");
     const bool writes = gn_cli_value(cli, "write") != NULL;
+    const bool owns = gn_cli_value(cli, "owner") != NULL;
+    if (owns && (writes || name || gn_cli_wants_invitation(cli)))
+        return gn_cli_fail(GN_EXIT_USAGE, "--owner cannot be combined with --write, --name, --expires or --once");
     if (name && !writes && gn_cli_wants_invitation(cli))
         return gn_cli_fail(GN_EXIT_USAGE, "--name has no effect without --write, so nothing was done");
     if (name && !writes) /* Version 0.1.0 accepts this. */
@@ -185,7 +188,9 @@ static int cmd_folder_invite(struct gn_cli *cli)
     if (!code && gn_cli_wants_invitation(cli))
         return gn_cli_invite(cli, folder.id, writes ? "write" : "read", name);
     if (!code)
-        code = gn_cli_folder_post(cli, target.text, json_pack("{sbss}", "write", writes, "name", name ? name : ""),
+        code = gn_cli_folder_post(cli, target.text,
+                                  owns ? json_pack("{sb}", "owner", true)
+                                       : json_pack("{sbss}", "write", writes, "name", name ? name : ""),
                                   &answer);
     if (code)
         return code;
@@ -197,13 +202,16 @@ static int cmd_folder_invite(struct gn_cli *cli)
         gn_cli_say(cli,
                    "Anyone who has this ticket can %s the folder. On the other machine, run "
                    "\"ghostnet folder join 'TICKET' DIR\"",
-                   writes ? "read and change" : "read");
+                   owns     ? "act as the owner of"
+                   : writes ? "read and change"
+                            : "read");
     json_decref(answer);
     return GN_EXIT_DONE;
 }
 
 static const struct gn_cli_option folder_invite_options[] = {
     {"write", 0, NULL, "let the new member change the folder (only the owner can do this)"},
+    {"owner", 0, NULL, "print the owner's ticket, for --join-folder on this node or its replacement"},
     {"name", 0, "NAME", "with --write: a name by which the writer can be revoked"},
     GN_CLI_INVITATION_OPTIONS,
     {0},

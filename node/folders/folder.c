@@ -72,6 +72,7 @@ struct gn_synced_folder {
     bool worker_writes;
 
     bool is_new;      /* True from adding or joining until the first worker starts. */
+    bool was_joined;  /* True if the folder was added or joined since the node started. */
     bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
     enum gn_err err;  /* Why the last worker could not start or has ended. */
     char fault[GN_API_DETAIL_MAX];
@@ -375,8 +376,10 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
     struct local l;
     examine_folder(f, &l);
     gn_probes_summarize(f->probes, &members, l.space.mark, 0);
+    /* A lost file must not keep a fleet unready, but a first download believes in the loss only with a majority. */
     if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
-        return l.is_settling || members.waiting || members.complete > 0;
+        return l.is_settling || members.waiting || members.complete > 0 ||
+               (f->was_joined && 2U * members.reached <= members.known);
     const enum gn_folders_state state = decide_state(f, &l, 0, &texts, &blocked_by);
     return state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&blocked_by);
 }
@@ -1058,7 +1061,7 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         (void)!gn_lmdb_folder_remove(f->db_path);
         (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
     }
-    f->is_new = is_new;
+    f->is_new = f->was_joined = is_new;
     f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
     gn_group_init(&f->group, env->loop, NULL, destroy_folder, f);
     gn_alarm_init(&f->update, &f->group, update_folder, f);

@@ -440,8 +440,9 @@ static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const
     char text[GN_KV_TICKET_MAX + sizeof GN_API_FOLDER_TICKET_PREFIX];
     if (err) {
         gn_api_fail(inner->asker, err,
-                    err == GN_E_REFUSED ? "only the folder's owner can invite writers. Omit --write to invite a reader"
-                                        : detail);
+                    err == GN_E_REFUSED
+                        ? "only the folder's owner can invite writers. Omit --write and --owner to invite a reader"
+                        : detail);
         return;
     }
     (void)snprintf(text, sizeof text, GN_API_FOLDER_TICKET_PREFIX "%s", ticket->text + strlen(SPACE_TICKET_PREFIX));
@@ -452,8 +453,11 @@ static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const
 void gn_folders_invite(void *service, struct gn_api_call *call, const struct gn_api_folder_invite *req)
 {
     struct gn_folders *all = service;
-    const struct gn_api_space_export export = {
-        .space = req->folder, .right = req->write ? GN_API_SPACE_WRITE : GN_API_SPACE_READ, .name = req->name};
+    const struct gn_api_space_export export = {.space = req->folder,
+                                               .right = req->owner   ? GN_API_SPACE_OWN
+                                                        : req->write ? GN_API_SPACE_WRITE
+                                                                     : GN_API_SPACE_READ,
+                                               .name = req->name};
     struct gn_api_call inner = {.finish = on_ticket_exported, .asker = call};
     if (!need_folder(all, call, &req->folder))
         return;

@@ -108,6 +108,7 @@ struct gn_api_folder_set {
 struct gn_api_folder_invite {
     struct gn_id folder;
     bool write;
+    bool owner;       /* Requests the owner's own ticket, with the current keys. */
     const char *name; /* Display name of the new writer, or "". */
 };
 

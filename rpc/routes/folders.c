@@ -95,7 +95,8 @@ static void begin_check(struct gn_rpc_task *t, void *request)
 }
 
 static GN_JSON_TABLE(invite_json, struct gn_api_folder_invite, NULL, GN_FIELD(folder, GN_IN_PATH),
-                     GN_FIELD(write, GN_OPTIONAL), GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
+                     GN_FIELD(write, GN_OPTIONAL), GN_FIELD(owner, GN_OPTIONAL),
+                     GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
 
 static GN_JSON_TABLE(ticket_json, struct gn_api_ticket, NULL, GN_FIELD_AS("ticket", text),
                      GN_FIELD(writer, GN_NULL_IF_ZERO));

@@ -155,6 +155,10 @@ def an_empty_owner_does_not_rely_on_a_removed_node() -> None:
         wait_for("the owner", lambda: is_ready(owner), 100)
         check(output(owner, "kv", "get", "fleet/key") == "new", "a ready owner has the later write")
         check(not Path(swarm.dir, "files4/planted").exists(), "the removed node's file is refused")
+        (keys / "folder-owner.ticket").write_text(output(owner, "folder", "invite", f"{swarm.dir}/files4", "--owner"))
+        owner.stop()
+        owner = member(5, "owner", identity=keys / "identity.key")
+        check(owner.json("GET", "/v1/folders")["folders"][0]["role"] == "owner", "the renewed ticket is an owner's")
 
 
 @extended
