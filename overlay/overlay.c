@@ -329,9 +329,9 @@ static bool view_is_merging(void *ctx)
     return gn_merge_is_running(&((const struct gn_overlay *)ctx)->kad);
 }
 
-static bool view_is_unreachable(void *ctx, const struct gn_addr *from)
+static bool view_declines(void *ctx, const struct gn_input_query *in, unsigned method)
 {
-    return gn_probe_is_unreachable(&((struct gn_overlay *)ctx)->kad, from);
+    return gn_probe_declines(&((struct gn_overlay *)ctx)->kad, in, method);
 }
 
 static enum gn_err view_probe(void *ctx, struct gn_outbox *box, const struct gn_server_probe *probe)
@@ -365,7 +365,7 @@ static void publish_kept(void *ctx, uint8_t kind, const struct gn_id *target, en
 static const struct gn_server_calls server_calls = {
     .closest = view_closest,
     .probe = view_probe,
-    .is_unreachable = view_is_unreachable,
+    .declines = view_declines,
     .is_live = view_is_live,
     .reach = view_reach,
     .is_foreign = view_is_foreign,

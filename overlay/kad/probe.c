@@ -405,6 +405,7 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
     const bool joins = !p->has_joined && !gn_addr_is_private(from) && knows_server(k, GN_TABLE_LIVE, GN_ADDR_NONE);
 
     p->has_joined = p->has_joined || joins;
+    p->among_many = p->among_many || k->table.len >= GN_KAD_K;
     p->unheard = false;
     if (!gn_addr_is_private(from) && gn_addr_is_private(observed)) {
         p->among_routed = true;
@@ -700,11 +701,20 @@ bool gn_probe_may_succeed(const struct gn_kad *k)
     return false;
 }
 
-bool gn_probe_is_unreachable(struct gn_kad *k, const struct gn_addr *from)
+bool gn_probe_declines(struct gn_kad *k, const struct gn_input_query *in, unsigned method)
 {
-    return !k->server && k->all_private && !serves_private_network(k) &&
-           (k->mode == GN_MODE_CLIENT || !gn_probe_may_succeed(k)) &&
-           is_known_sender(k, &(struct gn_probe_query){.from = from});
+    const bool is_configured = k->mode == GN_MODE_CLIENT;
+
+    if (k->server || !k->probe || method == GN_MSG_PING || method == GN_MSG_PROBE_ME) {
+        return false;
+    }
+    const bool is_known = is_known_sender(k, &(struct gn_probe_query){.from = &in->addr});
+
+    if (is_configured && k->probe->among_many) {
+        return is_known || method != GN_MSG_FIND_NODE; /* A new node may still join through a client. */
+    }
+    return in->has_self && is_known && k->all_private && !serves_private_network(k) &&
+           (is_configured || !gn_probe_may_succeed(k));
 }
 
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)

@@ -104,6 +104,7 @@ struct gn_probe {
     bool among_private; /* A peer with a private address has seen this node at a private address, or reached it. */
     bool among_public;  /* A peer has replied from a public address, and not as described for among_routed. */
     bool among_routed;  /* A public peer has seen this node at a private address, so there is no NAT. */
+    bool among_many;    /* The routing table has had k peers, so not every server stores every value. */
     bool is_listed;     /* The network has a key, and a bootstrap name has an address of this node. */
     bool is_open;       /* A peer has seen this node without a NAT, or has passed the NAT of a private network. */
     bool has_joined;    /* A server with a public address has replied since this node started. */
@@ -151,8 +152,9 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
 /* Returns true if this node has a public address of its own, or a configured or mapped one, proved or not. On a
  * private network, returns true during the first dial-backs. */
 bool gn_probe_may_succeed(const struct gn_kad *k);
-/* Returns true if the NAT of a private network admits `from` only because this node has contacted that address. */
-bool gn_probe_is_unreachable(struct gn_kad *k, const struct gn_addr *from);
+/* Returns true if the query must get the status CLIENT, because values would be unreadable on this node. Other clients
+ * answer, which lets a few machines without a server form a network. */
+bool gn_probe_declines(struct gn_kad *k, const struct gn_input_query *in, unsigned method);
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);

@@ -449,8 +449,7 @@ static enum gn_err dispatch_query(struct gn_server *s, struct gn_outbox *box, co
 {
     const struct gn_server_view *view = &s->context.view;
 
-    if (in->has_self && query->q.method != GN_MSG_PING && query->q.method != GN_MSG_PROBE_ME &&
-        view->calls->is_unreachable && view->calls->is_unreachable(view->ctx, &in->addr)) {
+    if (view->calls->declines && view->calls->declines(view->ctx, in, query->q.method)) {
         return gn_server_reply_status(&s->context, box, query, GN_MSG_CLIENT);
     }
     switch (query->q.method) {

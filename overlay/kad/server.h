@@ -64,8 +64,8 @@ struct gn_server_calls {
     /* Starts a dial-back. GN_OK, GN_E_REFUSED and GN_E_NOT_FOUND become the reply status of the same name, and other
      * errors become BUSY. */
     enum gn_err (*probe)(void *ctx, struct gn_outbox *box, const struct gn_server_probe *probe);
-    /* Returns true if only earlier traffic lets `from` reach this node. May be NULL. */
-    bool (*is_unreachable)(void *ctx, const struct gn_addr *from);
+    /* Returns true if the query must get the status CLIENT. May be NULL. */
+    bool (*declines)(void *ctx, const struct gn_input_query *in, unsigned method);
     /* Returns true if the routing table has the node as live at this address. If NULL, all RECORDS queries are
      * refused. */
     bool (*is_live)(void *ctx, const struct gn_id *id, const struct gn_addr *addr);
