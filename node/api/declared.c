@@ -105,6 +105,7 @@ static void expect_founders(struct gn_node *n, const struct gn_kv_ticket *ticket
     struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, &ticket->space);
     const uint64_t founders = gn_config_number(n->config, GN_CONF_FOUNDERS);
     GN_CHECK(first_sync);
+    gn_first_sync_declare(first_sync);
     if (!ticket->is_owner || !gn_first_sync_state(first_sync).incomplete)
         return;
     gn_first_sync_set_founders(first_sync, (size_t)founders, ticket);

@@ -233,11 +233,10 @@ static bool may_have_unsent(const struct gn_synced_folder *f, const struct local
            !m->stuck_reason;
 }
 
-/* Returns true if no complete member has filled this replica. Equal replicas may then all be empty. */
 static bool lacks_source(const struct gn_synced_folder *f)
 {
     const struct gn_first_sync *first_sync = gn_spaces_first_sync(f->env->spaces, &f->id);
-    return first_sync && gn_first_sync_state(first_sync).incomplete && !gn_first_sync_state(first_sync).offline;
+    return first_sync && gn_first_sync_lacks_source(first_sync);
 }
 
 /* Combines the local state with the members' reports, and explains the result in `detail`. */

@@ -25,7 +25,7 @@ struct gn_first_sync {
     gn_time_us opened_at;
     size_t founders; /* See gn_first_sync_set_founders. */
     uint64_t ticket_epoch;
-    bool may_be_new;
+    bool may_be_new, is_declared;
     struct gn_id counted[GN_MEMBERS_MAX]; /* The members that seemed to be running at `counted_at`. */
     size_t counted_len;
     gn_time_us counted_at;
@@ -176,6 +176,16 @@ bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, 
 }
 
 /* ---- The founders ---- */
+
+void gn_first_sync_declare(struct gn_first_sync *f)
+{
+    f->is_declared = true;
+}
+
+bool gn_first_sync_lacks_source(const struct gn_first_sync *f)
+{
+    return f->is_declared && f->phase == AWAITED;
+}
 
 void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const struct gn_kv_ticket *ticket)
 {

@@ -31,6 +31,10 @@ void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const 
 /* Returns the size of that majority while the replica waits for it and must not be used, and 0 otherwise. */
 size_t gn_first_sync_awaited_majority(const struct gn_first_sync *f);
 size_t gn_first_sync_missing_founders(const struct gn_first_sync *f);
+/* Records that a setting names the replica's ticket. The other members may then have started with empty disks too. */
+void gn_first_sync_declare(struct gn_first_sync *f);
+/* Returns true if such a replica is incomplete, and the user has not accepted it as it is. */
+bool gn_first_sync_lacks_source(const struct gn_first_sync *f);
 /* A leaving replica reports itself as incomplete, so that two members that leave together do not rely on each other. */
 void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
