@@ -413,6 +413,17 @@ static void survey_excluded_row(void *data, const struct gn_folder_row *row)
         r->keeps_new = true;
 }
 
+/* No scan has seen the changes of a busy path. Its earlier content may have a new name, as after a log rotation. */
+static void skip_busy_path(void *data, const struct gn_folder_problem *busy)
+{
+    struct rewind *r = data;
+    if (!gn_folder_path_within(busy->path, r->path))
+        return;
+    set_role(r, busy->path, IS_RESTORED);
+    skip_path(r, busy->path, busy->reason, GN_OK);
+    r->keeps_new = true;
+}
+
 static bool is_new_path(const struct rewind *r, const struct gn_folder_row *row)
 {
     const uint8_t role = role_of(r, row->path);
@@ -571,6 +582,7 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     gn_map_init(&r.links, s->alloc, sizeof(struct gn_folder_root), sizeof(size_t), 0);
     gn_map_init(&r.dirs, s->alloc, sizeof(struct gn_folder_path_id), sizeof(struct old_dir), 0);
     survey_history(&r);
+    (void)gn_folder_dirty_list_busy(t->local.dirty, SIZE_MAX, skip_busy_path, &r);
     gn_folder_index_walk_rows(t->local.index, "", survey_excluded_row, &r);
     restore_versions(&r, last, 0);
     gn_folder_index_walk_rows(t->local.index, path, survey_row, &r);

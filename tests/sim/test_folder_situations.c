@@ -2009,6 +2009,22 @@ TEST(a_rewind_does_not_remove_files_that_were_selected_later)
     EXPECT_TREE(a, "d/ d/x=1 e/ e/x=2 e/y=3");
 }
 
+TEST(a_rewind_names_the_files_that_are_being_written)
+{
+    put(a, "log", "1");
+    put(a, "x", "2");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    put(a, "x", "3");
+    for (unsigned i = 0; i < 80U; i++) {
+        put(b, "log", "4");
+        put(b, "new", "5");
+        run(GN_MS(100));
+    }
+    assert_int_equal(rewind_to(b, "", before).skipped, 2);
+    EXPECT_EVERYWHERE("log=4 new=5 x=2");
+}
+
 TEST(a_rewind_keeps_a_file_that_was_moved_into_the_selection)
 {
     static const char *const sources[] = {"e/deselected-later", "e/deselected", "e/never-held"};
@@ -2289,6 +2305,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
+    CASE(a_rewind_names_the_files_that_are_being_written),
     CASE(a_rewind_keeps_a_file_that_was_moved_into_the_selection),
     CASE(a_rewind_restores_the_mode_of_a_file_that_became_private_before_it_changed),
     CASE(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy),
