@@ -279,14 +279,6 @@ static bool has_local_edits(const struct member *m)
     return m->is_reader && (trees_was_edited(m->node) || trees_has_damaged_copy(m->node));
 }
 
-/* A damaged replica completes no other replica until its user accepts the loss. An intact replica refuses the call. */
-static void accept_damage(void)
-{
-    for (const struct member *m = folder.members; m < folder.members + MACHINES_MAX; m++)
-        if (m->invited)
-            client_send(&(struct call){.node = m->node}, "POST /v1/spaces/%s/offline", folder.id);
-}
-
 /* If a user replaces a version that no member has fetched, and the node then loses its index, the path stays
  * unavailable. So does a damaged file whose last good copy a user has overwritten, and a version that only a removed
  * device has. docs/design/folders.md says that saving a file there ends this state. */
@@ -355,8 +347,6 @@ static bool attend(struct member *m, struct problem *out)
     if (accept_status(&observer, r))
         return true;
     replace_unavailable(m, json_object_get(r->json, "problems"));
-    if (strstr(text_field(r->json, "detail"), "a complete copy. If none is left"))
-        accept_damage();
     folder.owner_forgot = folder.owner_forgot || (r->status == 404 && !m->ticket && folder.was_restored);
     if (r->status == 404 && m->ticket)
         add(m);
