@@ -43,8 +43,8 @@ static void load_old_contacts(const struct gn_node *node, const char *data_dir)
     struct gn_store *store = NULL;
     uint8_t *bytes = NULL;
     size_t len = 0;
-    if (gn_datadir_join(original, data_dir, "store/data.mdb") || gn_datadir_join(folder, node->dir.path, "contacts") ||
-        gn_datadir_join(copy, folder, "data.mdb") ||
+    if (gn_datadir_join(original, data_dir, "store/data.mdb") ||
+        gn_datadir_join(folder, node->dir.path, "contacts.part") || gn_datadir_join(copy, folder, "data.mdb") ||
         gn_os_file_read(gn_alloc_default(), &bytes, &len, original, OLD_STORE_MAX))
         return;
     if (!gn_os_file_mkdirs(folder, 0700) && !gn_os_file_write(copy, bytes, len, 0600) &&

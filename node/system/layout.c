@@ -35,6 +35,7 @@ static const struct gn_layout_entry layout[] = {
     /* A backup contains the file that config.path names, as config.ini. */
     {"config.path", GN_LAYOUT_FILE, .is_disposable = true},
     {"backup", GN_LAYOUT_SCRATCH, .is_disposable = true},
+    {"contacts.part", GN_LAYOUT_SCRATCH, .is_disposable = true},
     {"restore.part", GN_LAYOUT_SCRATCH, .is_disposable = true},
 };
 
