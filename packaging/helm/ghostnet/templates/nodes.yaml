@@ -14,6 +14,7 @@
 {{- $settings = set $settings "founders" $v.replicas }}
 {{- else if $v.space }}{{ $files = set $files "join-space" $v.ticket }}{{ end }}
 {{- with $v.folder }}
+{{- if not (hasPrefix "/data/" (clean .)) }}{{ fail "folder: expected a directory below /data" }}{{ end }}
 {{- if not $v.space }}{{ fail "folder requires space" }}{{ end }}
 {{- $files = set $files "join-folder" (print "folder-" (ternary "owner.ticket" $v.ticket $isOwner)) }}
 {{- $settings = set $settings "folder-path" . }}
