@@ -654,7 +654,7 @@ static enum gn_err on_reply(struct gn_overlay *o, const struct gn_input *in)
         err = GN_E_MALFORMED;
     }
     if (err == GN_OK && reply.status == GN_MSG_CLIENT) {
-        (void)gn_table_forget(&k->table, &r->from.id);
+        gn_probe_declined(k, &r->from.id);
     } else if (err == GN_OK) {
         drop_contacts_out_of_scope(k, &reply, &gn_book_get(k->book, to)->addr);
         learn_from_answer(o, &copy, r);

@@ -717,6 +717,14 @@ bool gn_probe_declines(struct gn_kad *k, const struct gn_input_query *in, unsign
            (is_configured || !gn_probe_may_succeed(k));
 }
 
+void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer)
+{
+    (void)gn_table_forget(&k->table, peer);
+    if (k->probe) { /* Only a peer in a large network declines a client, whose own table may never fill as a result. */
+        k->probe->among_many = true;
+    }
+}
+
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled)
 {
     const struct gn_probe *p = k->probe;

@@ -104,7 +104,7 @@ struct gn_probe {
     bool among_private; /* A peer with a private address has seen this node at a private address, or reached it. */
     bool among_public;  /* A peer has replied from a public address, and not as described for among_routed. */
     bool among_routed;  /* A public peer has seen this node at a private address, so there is no NAT. */
-    bool among_many;    /* The routing table has had k peers, so not every server stores every value. */
+    bool among_many;    /* The network has had more than k nodes, so not every server stores every value. */
     bool is_listed;     /* The network has a key, and a bootstrap name has an address of this node. */
     bool is_open;       /* A peer has seen this node without a NAT, or has passed the NAT of a private network. */
     bool has_joined;    /* A server with a public address has replied since this node started. */
@@ -155,6 +155,7 @@ bool gn_probe_may_succeed(const struct gn_kad *k);
 /* Returns true if the query must get the status CLIENT, because values would be unreadable on this node. Other clients
  * answer, which lets a few machines without a server form a network. */
 bool gn_probe_declines(struct gn_kad *k, const struct gn_input_query *in, unsigned method);
+void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer); /* Handles a reply with that status. */
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);

@@ -274,6 +274,32 @@ static void a_lookup_removes_former_servers_and_counts_silent_ones(void **state)
     script_end(&s);
 }
 
+static void a_client_declines_reads_after_another_client_has_declined(void **state)
+{
+    const struct gn_msg_query get = {.method = GN_MSG_GET, .txid = 1, .kind = GN_RECORD_IMMUTABLE};
+    struct gn_command find = {.type = GN_CMD_FIND, .target = script_peer(9).id};
+    struct gn_input in = {.type = GN_IN_QUERY};
+    uint8_t body[GN_DATAGRAM_BODY_MAX];
+    size_t len = 0;
+    struct script s;
+
+    (void)state;
+    assert_int_equal(gn_msg_query_encode(body, &len, sizeof body, &get), GN_OK);
+    in.u.query = (struct gn_input_query){.addr = carrier, .reply_max = 1000, .body = gn_slice_of(body, len)};
+    script_begin_at(&s, GN_MODE_CLIENT, &home);
+    script_meet(&s, 2);
+    s.sent_len = s.stores_len = 0;
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    assert_int_equal(s.stores_len, 1);
+    script_command(&s, &find);
+    script_answer(&s, &s.sent[0], &(struct gn_msg_reply){.status = GN_MSG_CLIENT});
+    s.replies = 0;
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    assert_int_equal(s.stores_len, 1);
+    assert_int_equal(s.replies, 1);
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +311,7 @@ int main(void)
         cmocka_unit_test(an_announced_private_port_is_sent_only_to_private_peers),
         cmocka_unit_test(a_translated_node_serves_a_private_network_only_after_a_dial_back),
         cmocka_unit_test(a_lookup_removes_former_servers_and_counts_silent_ones),
+        cmocka_unit_test(a_client_declines_reads_after_another_client_has_declined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
