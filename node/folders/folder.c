@@ -375,10 +375,10 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
     struct local l;
     examine_folder(f, &l);
     gn_probes_summarize(f->probes, &members, l.space.mark, 0);
-    /* A lost file must not keep a fleet unready, but a first download believes in the loss only with a majority. */
+    /* A lost file must not keep a fleet unready, but a first download waits for all members that may have it. */
     if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
         return l.is_settling || members.waiting || members.complete > 0 ||
-               (f->was_joined && 2U * members.reached <= members.known);
+               (f->was_joined && members.reached < members.known);
     const enum gn_folders_state state = decide_state(f, &l, 0, &texts, &blocked_by);
     return state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&blocked_by);
 }
