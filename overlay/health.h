@@ -13,6 +13,7 @@ struct gn_overlay_health {
     bool may_serve;   /* The node stores records for other machines, or may start to do so. */
     bool has_fetched; /* The node has fetched its share of the records from the peers that it knows. */
     uint32_t records_fetched;
+    uint32_t declined;   /* Number of times that a supposed server has turned out to be a client. */
     bool is_narrow;      /* The limits per subnet are relaxed (overlay/kad/table.h). */
     gn_time_us heard_at; /* Time of the latest reply from any peer, rounded down to a second. */
 };

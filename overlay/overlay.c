@@ -96,6 +96,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
+    out->declined = o->kad.probe ? o->kad.probe->declined : 0;
     out->is_narrow = gn_table_is_narrow(t);
     out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);
 }

@@ -631,8 +631,10 @@ size_t gn_bootstrap_others(const struct gn_bootstrap *b)
 
 size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)
 {
+    struct gn_overlay_health health;
     size_t most = 0;
-    for (size_t i = 0; i < b->peers_len; i++) {
+    gn_overlay_health(gn_host_overlay(b->config.host), &health);
+    for (size_t i = 0; i < b->peers_len && health.declined == 0; i++) {
         const size_t nodes = strchr(b->peers[i].text, '@') ? 1U : gn_seeds_count_nodes(&b->peers[i].seeds);
         most = nodes > most ? nodes : most;
     }

@@ -44,7 +44,8 @@ void gn_bootstrap_close(struct gn_bootstrap *b);
 
 /* Returns the number of bootstrap settings, without those that lead only to this node. */
 size_t gn_bootstrap_others(const struct gn_bootstrap *b);
-/* Estimates the number of other nodes behind the bootstrap name that has the most addresses. */
+/* Estimates the number of other servers behind the bootstrap name that has the most addresses. Returns 0 if the names
+ * may also list clients. */
 size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b);
 /* Returns true if another node has responded at least once, or if no bootstrap setting leads to another node. */
 bool gn_bootstrap_done(const struct gn_bootstrap *b);

@@ -82,10 +82,12 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     if (bootstrap && gn_overlay_peers_len(overlay) == 0 && gn_bootstrap_failure(bootstrap, &err))
         dht.isolated = true;
     gn_overlay_publish_stats(overlay, &records);
-    if (!h->was_wide && !dht.is_narrow) { /* The table has removed its surplus nodes, because the network has grown. */
+    /* The network has not shrunk if the table has removed clients, or its surplus nodes. */
+    if (h->declined != dht.declined || (!h->was_wide && !dht.is_narrow)) {
         h->peaks[0] = h->peaks[1] = (struct gn_health_peak){0};
         h->peak_began = now;
     }
+    h->declined = dht.declined;
     h->was_wide = !dht.is_narrow;
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
     const uint64_t missing = gn_health_is_cut_off(overlay)

@@ -18,6 +18,7 @@ struct gn_health {
     struct gn_health_peak peaks[2]; /* The current and the previous half hour. */
     gn_time_us peak_began;          /* Start of the current half hour, or 0 before the first sample. */
     bool was_wide;                  /* The routing table was not narrow at the latest sample. */
+    uint32_t declined;              /* The overlay's counter at the latest sample. */
     uint64_t lost;                  /* Number of lost topic messages at the latest sample. */
     gn_time_us lost_at;             /* Time at which that number last grew, or 0. */
     gn_time_us verified_at;         /* Time at which gn_health_verify last sent a ping. */

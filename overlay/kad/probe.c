@@ -722,6 +722,7 @@ void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer)
     (void)gn_table_forget(&k->table, peer);
     if (k->probe) { /* Only a peer in a large network declines a client, whose own table may never fill as a result. */
         k->probe->among_many = true;
+        k->probe->declined++;
     }
 }
 

@@ -97,6 +97,7 @@ struct gn_probe {
         gn_book_handle node;
         gn_time_us at;
     } requesters[GN_PROBE_REQUESTERS];
+    uint32_t declined; /* Number of replies with the status CLIENT. */
     uint8_t own_len;
     uint8_t next_requester;
     bool own_private;   /* There is at least one interface address, and all of them are private. */
