@@ -421,9 +421,9 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
 
     p->is_open = p->is_open || is_untranslated(p, observed);
     classify_network(k);
-    if (withdraw_local_proofs(p, from) || p->alone || was_private != k->all_private ||
+    if (withdraw_local_proofs(p, from) || p->alone[gn_probe_seen_at(from->family)] || was_private != k->all_private ||
         served != serves_private_network(k)) {
-        p->alone = false;
+        memset(p->alone, 0, sizeof p->alone);
         for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
             restart_proof(k, &p->proofs[i]);
         }
@@ -545,7 +545,7 @@ void gn_probe_alarm(struct gn_kad *k, const struct gn_observed *seen)
             continue;
         }
         conclude_dial_backs(a);
-        p->alone = !ask_for_dial_backs(k, i);
+        p->alone[gn_probe_seen_at(a->addr.family)] = !ask_for_dial_backs(k, i);
         a->tries = (uint8_t)(a->tries + (a->tries < UINT8_MAX));
         a->due = gn_time_add(k->now, next_probe_delay(k, a));
         if (is_nat_mapping(p, i) && a->groups_len == GN_PROBE_GROUPS && seen && !is_stable(k, seen, a->addr.family)) {

@@ -113,7 +113,7 @@ struct gn_probe {
      */
     bool is_used;
     bool is_direct[GN_PROBE_SEEN]; /* Per address family: peers see this node at one of its interface addresses. */
-    bool alone;                    /* The last round found no node to ask for a dial-back. */
+    bool alone[GN_PROBE_SEEN];     /* Per address family: the last round found no node to ask for a dial-back. */
     bool unheard;                  /* No peer has replied since the last network change. */
 };
 

@@ -67,11 +67,32 @@ static void members_that_start_together_are_all_dialled_back(void **state)
     script_end(&s);
 }
 
+static void replies_in_one_family_do_not_restart_the_test_of_the_other(void **state)
+{
+    const struct gn_addr own[] = {script_peer(0).addr, {.family = GN_ADDR_V6, .ip = {0x2a, 1}, .port = 4000}};
+    struct gn_input in = {.type = GN_IN_SELF};
+    struct script s;
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_AUTO, own);
+    in.u.self = (struct gn_input_self){.contact.id = s.self, .addrs = own, .addrs_len = 2, .known = own, .own_len = 2};
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    script_meet(&s, SERVERS);
+    for (unsigned i = 0; i < 600; i++) {
+        s.sent_len = 0;
+        script_wait_us(&s, GN_MS(200));
+        script_answer_all(&s);
+    }
+    assert_in_range(gn_overlay_counters(s.o)->probes_sent, 1, 16);
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_are_not_queried_after_their_dial_backs_fail),
         cmocka_unit_test(members_that_start_together_are_all_dialled_back),
+        cmocka_unit_test(replies_in_one_family_do_not_restart_the_test_of_the_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
