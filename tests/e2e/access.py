@@ -6,6 +6,7 @@ import pathlib
 import pty
 import re
 import shutil
+import signal
 import subprocess
 
 from libstreams import Command, Echo, echoes, expose, forward, is_reset
@@ -117,9 +118,13 @@ def a_removal_finds_a_device_that_got_the_key_from_another_member():
         space = output(owner.cli("kv", "space", "new"))
         output(friend.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space))))
         check("no permission" in output(owner.cli("access", "remove", lost.id, "--yes", "--force")), "a needless rekey")
+        owner.process.send_signal(signal.SIGSTOP)  # The owner rekeys by itself when it learns of the join.
         output(lost.cli("kv", "space", "join", output(friend.cli("kv", "space", "invite", space))))
-        check("rekey without" in output(owner.cli("access", "remove", lost.id, "--yes")), "the device keeps the key")
-        wait_for("the rekey", lambda: friend.json("GET", f"/v1/spaces/{space}/rekey")["epoch"] == 1)
+        owner.process.send_signal(signal.SIGCONT)
+        output(owner.cli("access", "remove", lost.id, "--yes"))
+        epoch = owner.json("GET", f"/v1/spaces/{space}/rekey")["epoch"]
+        check(epoch > 0, "the device keeps the key")
+        wait_for("the rekey", lambda: friend.json("GET", f"/v1/spaces/{space}/rekey")["epoch"] == epoch)
         wait_for("the notice", lambda: lost.json("GET", f"/v1/spaces/{space}/rekey")["removed"], 30)
         output(lost.cli("kv", "space", "join", output(friend.cli("kv", "space", "invite", space)), "--timeout", "3s"), 6)
         wait_for("the report of the new ticket", lambda: permissions(owner, lost), 30)
