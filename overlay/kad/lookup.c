@@ -1002,8 +1002,11 @@ bool gn_lookup_is_unsure(const struct gn_lookup *l)
 
 unsigned gn_lookup_unreached(const struct gn_lookup *l)
 {
-    unsigned count = (unsigned)__builtin_popcountll(l->skipped);
+    unsigned count = 0;
 
+    for (uint64_t bits = l->skipped; bits != 0; bits &= bits - 1U) {
+        count++;
+    }
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
