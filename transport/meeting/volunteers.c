@@ -40,7 +40,7 @@ static void contact_volunteers(struct gn_meeting_volunteers *v, const struct gn_
 {
     const struct gn_meeting_env *env = v->env;
     const size_t first = len > 0 ? (size_t)gn_rng_below(env->rng, len) : 0;
-    uint64_t groups[GN_MEETING_VOLUNTEERS_MAX];
+    uint64_t groups[GN_MEETING_VOLUNTEERS_MAX] = {0};
 
     for (size_t i = 0; i < len && v->found < GN_MEETING_VOLUNTEERS_MAX; i++) {
         const struct gn_addr *addr = &addrs[(first + i) % len];
