@@ -116,20 +116,10 @@ static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.handover.done", GN_F_U64("queries", h->run->queries),
            GN_F_U64("records", h->run->taken));
     drop_run(k, h);
-    if (!gn_key_transfer_has_fetched(h)) {
-        h->finished++;
-    }
-    if (!gn_key_transfer_has_fetched(h)) {
-        arm_key_transfer(k, EARLY_US);
-        return;
-    }
-    if (arm_early_attempt(k, h)) {
-        return;
-    }
-    h->asked = h->asked < INITIAL_TRANSFERS ? (uint8_t)(h->asked + 1U) : h->asked;
-    if (h->asked < INITIAL_TRANSFERS) {
-        arm_key_transfer(k, AGAIN_US);
-    } else {
+    h->finished = (uint8_t)(h->finished + (h->finished < INITIAL_TRANSFERS));
+    if (h->finished < INITIAL_TRANSFERS) {
+        arm_key_transfer(k, h->early > 0 ? EARLY_US : AGAIN_US);
+    } else if (!arm_early_attempt(k, h)) {
         arm_key_transfer(k, gn_rpc_is_high_churn(&k->rpc) ? HIGH_CHURN_US : EVERY_US);
     }
 }

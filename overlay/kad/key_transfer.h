@@ -36,11 +36,9 @@ struct gn_key_transfer {
      * is none. This field holds a reference. */
     gn_book_handle again;
     uint32_t restart_at; /* The early attempts start again when the routing table has this many peers. */
-    /* Number of completed key transfers. It is counted only during the quick transfers that follow joining. */
-    uint8_t asked;
-    uint8_t finished;  /* Number of transfers that count towards gn_key_transfer_has_fetched. */
-    uint8_t early;     /* Number of early attempts that have been scheduled. */
-    uint32_t received; /* Number of records that all transfers have received. */
+    uint8_t finished;    /* Number of completed transfers, up to the three that follow joining. */
+    uint8_t early;       /* Number of early attempts that have been scheduled. */
+    uint32_t received;   /* Number of records that all transfers have received. */
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);
