@@ -836,7 +836,8 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
     GN_CHECK(n->contact != 0);
     leave_in_flight(l, n);
     raise_concurrency(l, n);
-    n->state = GN_LOOKUP_ANSWERED;
+    n->is_client = reply->status == GN_MSG_CLIENT;
+    n->state = n->is_client ? GN_LOOKUP_DEAD : GN_LOOKUP_ANSWERED;
     n->busy = reply->status == GN_MSG_BUSY;
     n->call = 0;
     l->answers++;
@@ -1010,7 +1011,7 @@ unsigned gn_lookup_unreached(const struct gn_lookup *l)
     for (unsigned i = 0; i < l->len; i++) {
         const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        count += n->depth > 1 && (n->state == GN_LOOKUP_LATE || n->state == GN_LOOKUP_DEAD);
+        count += n->depth > 1 && !n->is_client && (n->state == GN_LOOKUP_LATE || n->state == GN_LOOKUP_DEAD);
     }
     return count;
 }

@@ -110,6 +110,7 @@ struct gn_lookup_node {
     bool by_stream : 1;
     bool token_renewed : 1; /* A second write token has been requested. */
     bool busy : 1;          /* The node replied BUSY, so it did not check its store. */
+    bool is_client : 1;     /* The node replied CLIENT, so the lookup passes over it as if it were dead. */
 };
 
 struct gn_lookup_goal {

@@ -271,6 +271,7 @@ static void a_lookup_removes_former_servers_and_counts_silent_ones(void **state)
     }
     gn_overlay_health(s.o, &health);
     assert_int_equal(health.unreached, 6);
+    assert_int_equal(s.end.closest_len, 1);
     script_end(&s);
 }
 
