@@ -337,7 +337,7 @@ static int virtualize(int rc, struct stat *st)
     const struct inode *i = rc == 0 ? inode_of(st) : NULL;
     if (!i)
         return rc;
-    st->st_ino = i->number;
+    st->st_ino = (ino_t)1 << 40U | i->number; /* The real folders above the volume have lower numbers. */
     st->st_atim = st->st_mtim = i->mtime;
     st->st_ctim = i->ctime;
     if (i->volume->fixed_mode)
