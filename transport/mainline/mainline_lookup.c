@@ -7,6 +7,7 @@
 #define BOOTSTRAP_ROUND 3U            /* Number of bootstrap queries that are sent together. */
 #define BOOTSTRAP_PAUSE GN_MS(1500)
 #define BOOTSTRAP_QUERIES_MAX 15U
+#define BOOTSTRAP_RESPONSES_MAX 6U   /* A lookup accepts a scarce result after this many bootstrap responses. */
 #define GIVE_UP_AFTER GN_SECONDS(10) /* This leaves the owner enough time to resolve the bootstrap hosts. */
 #define OTHER_FAMILY_WAIT GN_SECONDS(3)
 #define ADDRESS_VOTES 8U          /* Twice the quorum, because some nodes lie. */
@@ -57,9 +58,8 @@ void gn_mainline_lookup_start(struct gn_mainline_lookup *l, struct gn_mainline_r
         gn_mainline_search_restart(&side->search);
         add_known_nodes(&side->search, &rpc->nodes, gn_mainline_rpc_family(f));
         choose_own_id(side, rpc->rng, &rpc->families[f].votes.agreed.addr);
-        side->bootstrap_queries = side->votes = 0;
+        side->bootstrap_queries = side->bootstrap_responses = side->votes = 0;
         side->bootstrap_at = now;
-        side->bootstrapped = false;
     }
 }
 
@@ -109,6 +109,14 @@ static void send_query(const struct step *step, size_t f, const struct gn_addr *
         .want = other_lacks_nodes ? GN_KRPC_WANT_BOTH : GN_KRPC_WANT_SAME_FAMILY,
         .seq = c && !c->is_unread && !l->all_values ? c->seq : GN_KRPC_NO_SEQ,
     };
+    /* A host lists the same nodes for the same target, and all of them may be dead. Each further query therefore asks
+     * for another bucket of the host's routing table. */
+    uint8_t elsewhere[GN_MAINLINE_ID];
+    if (!c && side->bootstrap_responses > 0) {
+        memcpy(elsewhere, side->bootstrap_id, sizeof elsewhere);
+        elsewhere[0] ^= (uint8_t)(0x80U >> ((side->bootstrap_responses - 1U) % 8U));
+        q.target = elsewhere;
+    }
     const struct gn_mainline_pending pending = {
         .target = step->owner, .purpose = c ? GN_MAINLINE_FOR_LOOKUP : GN_MAINLINE_FOR_BOOTSTRAP, .to = *to};
     gn_mainline_rpc_send(step->rpc, step->ev, &q, pending, step->now);
@@ -168,7 +176,7 @@ static struct outcome step_family(const struct step *step, size_t f)
             out.wake_at = gn_time_min(out.wake_at, starves_at);
     } else if (complete) {
         /* A few known nodes that lead nowhere do not prove that the nearest nodes have been found. */
-        out.starves = count == 0 || (count < GN_MAINLINE_K / 2 && !side->bootstrapped);
+        out.starves = count == 0 || (count < GN_MAINLINE_K / 2 && side->bootstrap_responses < BOOTSTRAP_RESPONSES_MAX);
     }
     if (out.starves)
         out.wake_at = gn_time_min(out.wake_at, bootstrap(step, f));
@@ -236,8 +244,10 @@ struct gn_mainline_candidate *gn_mainline_lookup_receive(struct gn_mainline_look
         /* The bootstrap host may also be an ordinary node. */
         struct gn_mainline_contact c = {.addr = query->to};
         memcpy(c.id, r->id, GN_MAINLINE_ID);
+        memcpy(side->bootstrap_id, r->id, GN_MAINLINE_ID);
         gn_mainline_search_add(&side->search, &c);
-        side->bootstrapped = true;
+        if (++side->bootstrap_responses < BOOTSTRAP_RESPONSES_MAX)
+            side->bootstrap_at = query->sent_at;
     }
     return NULL;
 }

@@ -9,12 +9,13 @@
 /* The part of a lookup that concerns one address family. */
 struct gn_mainline_side {
     struct gn_mainline_search search;
-    uint8_t own_id[GN_MAINLINE_ID]; /* It changes only when a lookup starts, because tokens may be tied to it. */
-    size_t bootstrap_next;          /* Index of the next bootstrap address. */
-    unsigned bootstrap_queries;     /* Number of bootstrap queries in this lookup. */
-    gn_time_us bootstrap_at;        /* Earliest time of the next bootstrap query. */
-    bool bootstrapped;              /* A bootstrap address has responded in this lookup. */
-    unsigned votes;                 /* Number of responses in this lookup that reported the public address. */
+    uint8_t own_id[GN_MAINLINE_ID];       /* It changes only when a lookup starts, because tokens may be tied to it. */
+    size_t bootstrap_next;                /* Index of the next bootstrap address. */
+    unsigned bootstrap_queries;           /* Number of bootstrap queries in this lookup. */
+    gn_time_us bootstrap_at;              /* Earliest time of the next bootstrap query. */
+    unsigned bootstrap_responses;         /* Number of responses to those queries. */
+    uint8_t bootstrap_id[GN_MAINLINE_ID]; /* The id in the latest of those responses. */
+    unsigned votes;                       /* Number of responses in this lookup that reported the public address. */
 };
 
 struct gn_mainline_lookup {

@@ -264,6 +264,18 @@ static void items_are_found_among_dead_old_and_lying_nodes(void **state)
     assert_true(invalid > 0);
 }
 
+static void a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        open_net(seed, 1000, (struct mainline_mix){.dead = 65});
+        for (unsigned i = 1; i < MAINLINE_MODEL_BOOTSTRAP; i++)
+            mainline_model_set(net.model, i, MAINLINE_DEAD);
+        assert_int_equal(put(a, "one", false), GN_OK);
+        assert_true(a->result.nodes >= 4);
+    }
+}
+
 static void nodes_without_bep_44_still_route_a_lookup(void **state)
 {
     (void)state;
@@ -647,6 +659,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_item_is_stored_at_the_eight_nearest_suitable_nodes),
         cmocka_unit_test(items_are_found_among_dead_old_and_lying_nodes),
+        cmocka_unit_test(a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes),
         cmocka_unit_test(nodes_without_bep_44_still_route_a_lookup),
         cmocka_unit_test(of_two_concurrent_writers_one_gets_a_conflict),
         cmocka_unit_test(a_get_prefers_the_winner_to_a_put_that_ended_with_a_conflict),
