@@ -1,6 +1,6 @@
 """file.py - MB/s and CPU seconds per GiB of moving one file: ghostnet (verified), nginx + curl https, scp.
 
-Source and sink are on tmpfs, both ends on this machine. CPU seconds are those of both ends. ghostnet's hashing of the
+Source and sink are in TMPDIR, which should be a tmpfs, with both ends on this machine. CPU seconds are those of both ends. ghostnet's hashing of the
 source (`share`) is measured apart: it happens once, however often the file is fetched.
 
 With --folder: seconds and CPU seconds of moving a folder of small files, beside rsync and tar | nc.
@@ -265,10 +265,7 @@ def make_source(folder):
 
 
 def main():
-    base = "/dev/shm" if "TMPDIR" not in os.environ and shutil.disk_usage("/dev/shm").free > 7 * MIB << 20 else None
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="gn-bench-", dir=base))
-    if base:
-        tempfile.tempdir = base  # the nodes' folders too
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="gn-bench-"))
     systems = []
     try:
         source = make_source(folder)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tests/bench/file.sh - one file between two nodes against nginx+curl (https) and scp, in the same run, on tmpfs.
+# tests/bench/file.sh - one file between two nodes against nginx+curl (https) and scp, in the same run, in TMPDIR.
 # With --folder: a folder of files of 1 KiB, against rsync and tar | nc, which encrypt nothing.
 # With --fetchers: five nodes that fetch one file at the same time, against one alone.
 # ./dev bench file [--fetchers] [--json] [MIB] [RUNS]; ./dev bench file --folder [--json] [FILES] [RUNS]

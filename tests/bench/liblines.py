@@ -50,7 +50,7 @@ class Lab:
         self.namespace: dict[str, str] = {}
         self.processes: list[subprocess.Popen[str]] = []
         self.made: list[Node] = []
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="lines-", dir=os.environ.get("TMPDIR", "/dev/shm")))
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="lines-"))
         self.env = {"HOME": str(self.folder), "PATH": f"{TOOLS}/usr/sbin:{TOOLS}/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 
     def __enter__(self) -> "Lab":

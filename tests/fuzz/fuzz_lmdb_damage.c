@@ -61,8 +61,7 @@ static void make_image(void)
     uint8_t data[600];
     size_t removed = 0;
     struct stat st;
-    (void)snprintf(image.folder, sizeof image.folder, "%s/gn-fuzz-XXXXXX",
-                   access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+    (void)snprintf(image.folder, sizeof image.folder, "/tmp/gn-fuzz-XXXXXX");
     if (!mkdtemp(image.folder))
         abort();
     (void)snprintf(image.file, sizeof image.file, "%s/data.mdb", image.folder);
@@ -100,6 +99,7 @@ static void write_image(const uint8_t *patches, size_t size)
         size_t at = patches[i] * (size_t)PAGE + (((size_t)patches[i + 1U] << 8 | patches[i + 2U]) & (PAGE - 1U));
         copy[at % image.len] ^= patches[i + 3U];
     }
+    (void)unlink(image.file); /* ext4 flushes a file that is truncated and written again. */
     int fd = open(image.file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, copy, image.len) != (ssize_t)image.len)
         abort();
