@@ -4,17 +4,15 @@
 No member may send more than 2 kB/s, including IP and UDP headers, in any minute from two to ten minutes after a write. The same
 limit applies after half of the members were replaced. The owner then removes one member. The spaces are separate networks, and
 are measured during the same minutes. Before that, each of five writes must reach 200 members within one second.
-The data folders are in memory, because the members would otherwise wait for one shared disk. A complete run needs 8 GB."""
+The data folders are created in TMPDIR, so all members share one disk. A complete run needs up to 8 GB of memory."""
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import resource
 import selectors
 import statistics
 import sys
-import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -191,7 +189,6 @@ def main() -> int:
     if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3:
         parser.error("expected at least 3 minutes and 3 members")
     libswarm.PROGRAM = args.program
-    tempfile.tempdir = os.environ.get("TMPDIR", "/dev/shm")
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     report = Report(args.json)
