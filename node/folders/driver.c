@@ -550,6 +550,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
                                       .member = config->member,
                                       .writable = config->writable,
                                       .joined = config->joined,
+                                      .removed_ms = config->removed_ms,
                                       .only = config->only,
                                       .trash_age_s = config->trash_age_s,
                                       .trash_bytes_max = config->trash_size};

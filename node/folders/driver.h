@@ -61,6 +61,7 @@ struct gn_folders_driver_config {
     const char *root, *db_path;
     struct gn_id folder, member;
     bool writable, joined; /* See struct gn_folder_config. */
+    uint64_t removed_ms;   /* See struct gn_folder_config. */
     bool expects_loss;     /* A join explains the missing database, so its repair is not reported. */
     uint64_t trash_age_s, trash_size;
     struct gn_slice only;

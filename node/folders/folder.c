@@ -70,6 +70,7 @@ struct gn_synced_folder {
     struct gn_folders_contents *contents;
     struct gn_folders_settings worker_settings; /* The worker borrows these. */
     bool worker_writes;
+    uint64_t worker_removed_ms;
 
     bool is_new;      /* True from adding or joining until the first worker starts. */
     bool was_joined;  /* True if the folder was added or joined since the node started. */
@@ -916,6 +917,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         .folder = f->id,
         .member = *gn_host_id(env->host),
         .writable = view->can_write,
+        .removed_ms = view->removed_ms,
         .expects_loss = f->is_new,
         .trash_age_s = f->settings.trash_age_s,
         .trash_size = f->settings.trash_size,
@@ -926,6 +928,7 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
 
     GN_CHECK(!f->worker && !f->index && !f->contents);
     f->worker_writes = view->can_write;
+    f->worker_removed_ms = view->removed_ms;
     enum gn_err err = gn_folders_place_check(why, f->worker_settings.root, env->data_dir);
     if (!err && f->forget)
         err = gn_lmdb_folder_remove(f->db_path);
@@ -958,8 +961,8 @@ static void manage_worker(struct gn_synced_folder *f)
     struct gn_attachment_view view;
     gn_attachment_view(f->space, &view);
     const bool wanted = !gn_group_is_closing(&f->group) && !f->settings.paused && !f->is_restored;
-    if (f->index &&
-        (!wanted || view.can_write != f->worker_writes || !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
+    if (f->index && (!wanted || view.can_write != f->worker_writes || view.removed_ms != f->worker_removed_ms ||
+                     !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
         stop_worker(f);
     if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at)
         start_worker(f, &view);

@@ -171,7 +171,7 @@ void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachmen
         gn_attachment_resume(x->space);
         if (!view->has_unread && !x->loaded)
             x->loaded = send_signal(x, GN_FOLDERS_LOADED);
-        if (!view->has_unread && x->loaded && !gn_folders_index_is_busy(x)) {
+        if (!view->has_unread && !view->is_checking && x->loaded && !gn_folders_index_is_busy(x)) {
             report_sync(x);
             if (x->has_removal || needs_sync)
                 request_sync(x);

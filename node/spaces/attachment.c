@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/spaces/author.h"
 #include "node/spaces/first_sync.h"
 #include "node/spaces/rekey.h"
 #include "node/spaces/service.h"
@@ -229,6 +230,15 @@ bool gn_attachment_awaits_majority(const struct gn_attachment *a)
     return first_sync && gn_first_sync_awaited_majority(first_sync) > 0;
 }
 
+static uint64_t last_removal_ms(struct gn_replica *r)
+{
+    const struct gn_id *self = gn_host_id(gn_replica_author(r)->env->host);
+    uint64_t version = 0;
+    for (size_t i = 0; i < GN_REPLICA_FORMER_MAX && version == 0; i++)
+        version = gn_kv_epochs_marked_at(gn_replica_writers(r)->epochs, self, &gn_replica_recheck(r)->former[i]);
+    return gn_kv_version_ms(version);
+}
+
 void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out)
 {
     struct gn_replica *replica = a->parts.replica;
@@ -240,7 +250,9 @@ void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out)
                                              gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
     *out = (struct gn_attachment_view){
         .mark = space.mark,
+        .removed_ms = ticket->epoch > 0 ? last_removal_ms(replica) : 0,
         .is_owner = ticket->is_owner,
+        .is_checking = gn_replica_is_checking(replica),
         .is_removed = rekeying && gn_rekeying_is_removed(rekeying),
         .can_write = ticket->is_owner || (ticket->can_write && !revoked),
         .fault = gn_members_why_incomplete(a->parts.members) == GN_KV_REFUSALS ? "" : space.trouble};
@@ -282,10 +294,11 @@ bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id 
     const struct gn_kv_grant *grant = gn_kv_writers_find(writers, writer);
     if (!gn_kv_epochs_find(writers->epochs, GN_KV_EPOCH_SUCCESSORS, writer->b))
         return gn_kv_writers_is_retired(writers, writer) || (grant && (grant->seq & GN_KV_SEQ_FROZEN));
-    /* A key with a successor may belong only to remaining members. */
+    /* A key with a successor may belong only to remaining members. A readmission marks the key of a removed one. */
     for (size_t i = 0; i < gn_members_known_len(a->parts.members); i++) {
         const struct gn_member *m = gn_members_record_at(a->parts.members, i);
-        if ((m->flags & GN_ROSTER_REMOVED) && gn_id_eq(&m->writer, writer))
+        if (((m->flags & GN_ROSTER_REMOVED) && gn_id_eq(&m->writer, writer)) ||
+            gn_kv_epochs_marked_at(writers->epochs, &m->id, writer) != 0)
             return true;
     }
     return false;

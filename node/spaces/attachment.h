@@ -47,8 +47,10 @@ struct gn_api_call *gn_attachment_proxy(struct gn_spaces *s, const struct gn_all
 /* ---- The state of the replica ---- */
 
 struct gn_attachment_view {
-    uint64_t mark; /* Fingerprint of the entries. Equal replicas have equal fingerprints. */
+    uint64_t mark;       /* Fingerprint of the entries. Equal replicas have equal fingerprints. */
+    uint64_t removed_ms; /* The time of the removal after which this node was last readmitted, or 0. */
     bool is_owner;
+    bool is_checking;  /* True if the replica may still drop entries because of a rekey or revocation. */
     bool is_removed;   /* True if a rekey has left this node out. */
     bool can_write;    /* False for a read-only member, and for a writer whose permission was revoked. */
     bool has_unread;   /* True if the replica has changes that were not delivered yet. */

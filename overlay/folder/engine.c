@@ -163,6 +163,17 @@ static void deliver_inbox(struct gn_folder_engine *e)
         e->retry_at = gn_time_min(e->retry_at, e->retried_at + RETRY_MIN + retry_cost(e));
 }
 
+/* Returns true from a readmission until the changes that this member made while it was removed have been reviewed. */
+static bool awaits_review(const struct gn_folder_engine *e)
+{
+    return e->config.writable && e->config.removed_ms > e->store.meta.removed_ms;
+}
+
+static bool has_output(const struct gn_folder_engine *e)
+{
+    return e->config.writable && !awaits_review(e) && gn_folder_groups_has_output(&e->groups);
+}
+
 static void maintain_groups(struct gn_folder_engine *e)
 {
     struct gn_folder_meta *meta = &e->store.meta;
@@ -173,6 +184,10 @@ static void maintain_groups(struct gn_folder_engine *e)
         e->incomplete_until = GN_TIME_NEVER;
     else if (e->incomplete_until == GN_TIME_NEVER)
         e->incomplete_until = e->tree.now + INCOMPLETE_WAIT;
+    if (awaits_review(e)) {
+        e->repair_due = e->retract_due = e->compacting = false;
+        return;
+    }
     if (e->retract_due && e->config.writable)
         gn_folder_groups_retract(&e->groups, &e->config.output);
     e->retract_due = false;
@@ -285,11 +300,17 @@ static bool has_scanned_all(const struct gn_folder_engine *e)
            (count_of(e, GN_FOLDER_T_MISSING) == 0 || e->store.meta.held > 0);
 }
 
+/* Files that never come to rest delay this for a limited time. */
+static bool has_caught_up(const struct gn_folder_engine *e)
+{
+    return has_scanned_all(e) || (e->scan.stack.len == 0 && e->tree.now >= e->scan.full_at + CATCH_UP_MAX);
+}
+
 /* Ends the unwatched period when the scanner has caught up. An idle folder does not write its database for that. */
 static void track_watching(struct gn_folder_engine *e)
 {
     struct gn_folder_store *s = &e->store;
-    if (has_scanned_all(e) || (e->scan.stack.len == 0 && e->tree.now >= e->scan.full_at + CATCH_UP_MAX))
+    if (has_caught_up(e))
         s->unwatched_since = e->tree.polling ? e->scan.full_wall_s : 0;
     if (has_scanned_all(e) && memcmp(&s->meta, &s->committed, sizeof s->meta) != 0)
         s->meta.watched_until = s->unwatched_since ? s->unwatched_since : s->wall_s;
@@ -353,6 +374,17 @@ static void follow_selection(struct gn_folder_engine *e)
     }
 }
 
+static void review_after_readmission(struct gn_folder_engine *e)
+{
+    if (!has_caught_up(e)) {
+        e->tree_due = gn_time_min(e->tree_due, e->tree.now + RESUME_AFTER);
+        return;
+    }
+    gn_folder_groups_readmit(&e->groups, e->config.removed_ms / 1000U);
+    e->store.meta.removed_ms = e->config.removed_ms;
+    e->repair_due = true;
+}
+
 static void step_tree(struct gn_folder_engine *e)
 {
     GN_CHECK(count_of(e, GN_FOLDER_T_READY) == 0 && !awaits_first_sync(e));
@@ -371,7 +403,7 @@ static void step_tree(struct gn_folder_engine *e)
     follow_selection(e);
     const bool was_held = e->store.meta.held > 0;
     /* A join first learns which files the disk has, so that none of them is fetched. */
-    const bool only_rules = !has_rules(e) || e->store.meta.joining;
+    const bool only_rules = !has_rules(e) || e->store.meta.joining || awaits_review(e);
     e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL,
                                        e->scan.stack.len > 0);
     if (e->intents.order.len > 0) {
@@ -388,6 +420,8 @@ static void step_tree(struct gn_folder_engine *e)
         await_rules(e);
     else
         track_watching(e);
+    if (awaits_review(e) && e->has_met && has_rules(e))
+        review_after_readmission(e);
     if (count_of(e, GN_FOLDER_T_QUEUE) == 0)
         gn_folder_wants_tidy(&e->wants);
     schedule_retry(e);
@@ -414,7 +448,7 @@ void gn_folder_engine_step(struct gn_folder_engine *e, gn_time_us now)
     if (!commit(e))
         return;
     gn_buffer_clear(&e->inbox, e->config.alloc);
-    if (e->config.writable && gn_folder_groups_has_output(&e->groups)) {
+    if (has_output(e)) {
         begin(e);
         gn_folder_groups_output(&e->groups, &e->config.output);
         (void)commit(e);
@@ -442,7 +476,7 @@ gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e)
     if (e->failure != GN_OK)
         return e->resume_at;
     if (!e->loaded || e->lost_input || e->inbox.len > 0 || e->repair_due || e->compacting ||
-        count_of(e, GN_FOLDER_T_READY) > 0 || (e->config.writable && gn_folder_groups_has_output(&e->groups)))
+        count_of(e, GN_FOLDER_T_READY) > 0 || has_output(e))
         return 0;
     return gn_time_min(tree_deadline(e), e->incomplete_until);
 }
@@ -782,7 +816,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .undelivered = count_undelivered(meta),
         .check = e->scan.check,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
-        .lacks_batches = !e->has_met && count_of(e, GN_FOLDER_T_BROKEN) > 0,
+        .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),
         .polling = e->tree.polling,
     };
     if (e->tree.missing)

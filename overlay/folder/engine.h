@@ -79,6 +79,9 @@ struct gn_folder_config {
     /* True if the folder was joined with a ticket. If the database is new, the engine then leaves the tree alone until
      * the first gn_folder_engine_synced. */
     bool joined;
+    /* The wall-clock time of the removal after which this member was last readmitted, or 0. After a new readmission,
+     * the engine publishes nothing until it has synced, scanned the tree, and reviewed its unsent changes. */
+    uint64_t removed_ms;
     /* The paths that this member keeps, as consecutive strings, or nothing for all paths. The bytes are borrowed. Other
      * paths are treated as if they were ignored. */
     struct gn_slice only;

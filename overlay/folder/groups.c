@@ -573,7 +573,10 @@ static bool prepare_undo(struct gn_folder_groups *g, const struct gn_folder_row 
 {
     if (!can_lose_conflict(r)) /* A new directory stays, because its mode protects the conflict copies in it. */
         return r->replaces.len > 0;
-    return row->base.missing || !gn_folder_content_eq(&row->base.content, &r->content) ||
+    uint32_t copies = 0; /* Another member may have made the same edit. */
+    for (const struct gn_folder_row_record *k = row->records; k < row->records + row->records_len; k++)
+        copies += k->live && gn_folder_content_eq(&k->record.content, &r->content) ? k->copies : 0;
+    return copies > 1U || row->base.missing || !gn_folder_content_eq(&row->base.content, &r->content) ||
            send_as_conflict(g, row->path, *r);
 }
 
@@ -688,6 +691,64 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
     gn_folder_groups_seal(g);
     merge_orphaned_paths(g, writable);
     return true;
+}
+
+/* Turns the groups of records in the outbox into broken groups. */
+static void withdraw_outbox(struct gn_folder_store *s)
+{
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_KEYS));
+    while (gn_folder_store_next(s, &c)) {
+        struct location at;
+        struct gn_id key;
+        memcpy(&key, c.key.b + 1, sizeof key);
+        if (load_location(s, &at, &key) && at.serial != 0 && load_group(s, at.group).own) {
+            set_in(s, GN_FOLDER_T_OUTBOX, at.serial, false);
+            set_in(s, GN_FOLDER_T_BROKEN, at.group, true);
+        }
+    }
+}
+
+/* Collects the ids of the paths for which other members have published a record at or after `since`. */
+static void find_changed_paths(struct gn_folder_store *s, struct gn_map *paths, gn_wall_s since)
+{
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_GROUPS));
+    while (gn_folder_store_next(s, &c)) {
+        const struct group group = load_group(s, last_number(&c));
+        struct records it;
+        void *unused;
+        if (group.own || group.published_at < since)
+            continue;
+        for (start_records(s, &it, group.id); next_record(s, &it) && !it.batch.has_actor;) {
+            const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(it.batch.path));
+            const enum gn_err err = gn_map_add(paths, &unused, &id);
+            gn_folder_store_fail(s, err == GN_E_EXISTS ? GN_OK : err);
+        }
+    }
+}
+
+void gn_folder_groups_readmit(struct gn_folder_groups *g, gn_wall_s removed_at)
+{
+    struct gn_folder_store *s = g->index->store;
+    struct gn_map changed;
+    GN_CHECK(g->unacked == 0);
+    gn_folder_groups_seal(g);
+    withdraw_outbox(s);
+    gn_map_init(&changed, s->alloc, sizeof(struct gn_folder_path_id), 0, 0);
+    find_changed_paths(s, &changed, removed_at);
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BROKEN));
+    while (gn_folder_store_next(s, &c)) {
+        const struct group group = load_group(s, last_number(&c));
+        const bool is_released = is_in(s, GN_FOLDER_T_RETIRED, group.id);
+        struct records it;
+        if (!group.own)
+            continue;
+        for (start_records(s, &it, group.id); !is_released && next_record(s, &it);) {
+            const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(it.batch.path));
+            release_record(g, &it.batch, gn_map_get(&changed, &id) ? UNDO : RESCUE);
+        }
+        drop_group(s, group.id);
+    }
+    gn_map_fini(&changed);
 }
 
 /* Returns the number of the group's records that are not obsolete and that no other batch contains. Sets `*total` to

@@ -58,6 +58,9 @@ void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deleti
 bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable);
 /* Retires this node's groups of which at least half is obsolete, and sends their other records again. */
 bool gn_folder_groups_compact(struct gn_folder_groups *g);
+/* Reviews a readmitted member's records that the space lacks. They are undone if another member has changed their path
+ * since `removed_at`, and are otherwise sent again with rank 0. Call gn_folder_groups_repair next. */
+void gn_folder_groups_readmit(struct gn_folder_groups *g, gn_wall_s removed_at);
 /* Asks the owner to delete the batches of retired groups, unless their replacements are unacknowledged. */
 void gn_folder_groups_retract(struct gn_folder_groups *g, const struct gn_folder_output *output);
 

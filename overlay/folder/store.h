@@ -38,7 +38,7 @@ enum gn_folder_table {
     GN_FOLDER_T_KEYS,        /* Maps the key of a batch that is in the space or the outbox to its group and part. */
     GN_FOLDER_T_READY,       /* Complete groups that are not merged yet. */
     GN_FOLDER_T_DEFERRED,    /* Maps an unknown actor to the groups that mention it. */
-    GN_FOLDER_T_BROKEN,      /* Merged groups that have lost a batch. The value is 1 after a revocation, or empty. */
+    GN_FOLDER_T_BROKEN,      /* Merged groups that have lost a batch. Format 3 adds the value 1 for a revocation. */
     GN_FOLDER_T_RETIRED,     /* Own groups that a compaction has replaced. */
     GN_FOLDER_T_LOCAL,       /* Paths that a read-only member has changed. */
     GN_FOLDER_T_DAMAGED,     /* Paths whose base is damaged. */
@@ -85,6 +85,7 @@ struct gn_folder_meta {
     uint64_t adoptions;      /* Counts the merges of existing files with published versions. */
     uint64_t has_adopted;    /* Non-zero from an adoption until other members are known to have all files. */
     uint64_t watched_until;  /* The bases include all changes of the disk before this wall-clock time. */
+    uint64_t removed_ms;     /* The latest removal of this member whose changes have been reviewed. */
 };
 
 struct gn_folder_scratch;

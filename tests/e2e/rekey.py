@@ -161,6 +161,15 @@ def a_removed_device_receives_nothing_later_also_under_a_new_id():
         say(clone, "folder", "join", home.folder("invite"), copy.root)
         wait_for("the way back", lambda: f"secret-name{owner.index}" in tree(copy.root), 20)
         check(owner.json("GET", f"/v1/folders/{folder}/rekey")["epoch"] == 1, "another epoch")
+
+        (desk.root / "stolen").write_text("valid")
+        wait_for("the valid edit", lambda: "stolen" in tree(home.root), 20)
+        lost.stop()
+        (laptop.root / "stolen").write_text("edited again")  # A second edit outranks the valid edit.
+        desk.folder("rekey", "--with", lost.id, "--force")
+        restart(lost)
+        wait_for("the conflict copy", lambda: "edited again" in [f.read_text() for f in desk.root.glob("stolen.conflict-*")], 30)
+        check((desk.root / "stolen").read_text() == "valid", "an edit of the readmitted device has replaced a valid edit")
         return None
 
 

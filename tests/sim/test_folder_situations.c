@@ -1734,6 +1734,64 @@ TEST(a_version_that_a_revocation_drops_loses_against_a_valid_edit)
     assert_non_null(strstr(listing(a), "=revoked"));
 }
 
+TEST(a_readmitted_member_delivers_only_the_changes_that_replace_no_later_one)
+{
+    put(a, "old", "1");
+    put(a, "removed", "1");
+    settle();
+    run(GN_SECONDS(2));
+    const uint64_t removed_ms = (uint64_t)gn_fdisk_interface(&a->disk).clock_ns(&a->disk) / 1000000U;
+    a->partition = 1;
+    put(a, "same", "valid");
+    put(a, "unseen", "valid");
+    put(b, "deleted", "valid");
+    put(b, "edited", "valid");
+    put(b, "offline", "valid");
+    settle();
+    c->partition = 2;
+    rm(c, "deleted");
+    rm(c, "removed");
+    put(c, "edited", "late");
+    put(c, "same", "valid");
+    put(c, "unseen", "draft");
+    settle();
+    gn_fswarm_revoke(c);
+    put(c, "offline", "late");
+    put(c, "old", "2");
+    put(c, "unseen", "late");
+    c->writable = true;
+    c->removed_ms = removed_ms;
+    restart(c);
+    run(GN_SECONDS(5));
+    restart(c);
+    a->partition = c->partition = 0;
+    settle();
+    put(c, "same", "readmitted");
+    restart(c);
+    settle();
+    EXPECT_EVERYWHERE("deleted=valid edited=valid edited~=late offline=valid offline~=late old=2 same=readmitted "
+                      "unseen=valid unseen~=late");
+}
+
+TEST(format_3_stores_that_a_revocation_has_broken_a_group)
+{
+    struct gn_slice key, value;
+    a->partition = 1;
+    put(c, "x", "revoked");
+    settle();
+    gn_fswarm_revoke(c);
+    run(GN_SECONDS(1));
+    gn_fmember_stop(b);
+    assert_true(gn_fdb_seek(&b->db, gn_slice_str("\x15"), &key, &value) && key.data[0] == 0x15);
+    assert_true(gn_slice_eq(value, gn_slice_str("\1")));
+    assert_true(gn_fdb_get(&b->db, gn_slice_of("", 1), &value));
+    assert_int_equal(gn_load_u64(value.data), 3);
+    gn_fmember_start(b);
+    a->partition = 0;
+    settle();
+    EXPECT_TREE(a, "x~=revoked");
+}
+
 TEST(a_reader_drops_the_records_that_a_revocation_drops)
 {
     b->writable = false;
@@ -2262,6 +2320,8 @@ static const struct CMUnitTest tests[] = {
     CASE(a_reader_keeps_its_edits_unpublished_and_lists_them),
     CASE(changes_that_a_revocation_drops_become_conflict_copies),
     CASE(a_version_that_a_revocation_drops_loses_against_a_valid_edit),
+    CASE(a_readmitted_member_delivers_only_the_changes_that_replace_no_later_one),
+    CASE(format_3_stores_that_a_revocation_has_broken_a_group),
     CASE(a_reader_drops_the_records_that_a_revocation_drops),
     CASE(a_group_acts_only_when_it_is_complete),
     CASE(a_database_of_format_1_opens_and_gets_the_new_tables),

@@ -213,6 +213,7 @@ void gn_fmember_start(struct gn_fmember *m)
                                       .folder = {{7}},
                                       .member = gn_fmember_id(m),
                                       .writable = m->writable,
+                                      .removed_ms = m->removed_ms,
                                       .only = m->only,
                                       .joined = m != m->swarm->members,
                                       .trash_bytes_max = m->swarm->trash_bytes_max,

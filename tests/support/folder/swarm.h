@@ -27,6 +27,7 @@ struct gn_fmember {
     struct gn_slice only;       /* The selection for the next start. */
     char moved_to[64];          /* The last path that the engine has asked to select. */
     bool writable;
+    uint64_t removed_ms; /* See struct gn_folder_config. */
     bool killed; /* The hook sets this to end the member in the middle of a step. All operations fail from then on. */
     uint64_t steps, fetched;
 };

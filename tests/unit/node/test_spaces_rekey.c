@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/names/names.h"
 #include "node/spaces/author.h"
@@ -616,6 +617,26 @@ static void a_readmitted_node_delivers_the_writes_that_replace_no_later_one(void
     assert_int_equal(gn_losers_count(gn_replica_losers(parts(1).replica)), 1);
 }
 
+static void a_stored_record_of_format_1_holds_the_version_of_a_removal(void **state)
+{
+    const struct gn_id lost = add_synced(1, NULL);
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 X"), gn_slice_of(lost.b, GN_ID_BYTES)};
+    const uint64_t before = gn_replica_next_version(parts(0).replica);
+    uint8_t hash[32];
+    (void)state;
+    assert_int_equal(rekey_without(&lost), GN_OK);
+    const uint64_t after = gn_replica_next_version(parts(0).replica);
+    spaces_member_stop(&sw, 0);
+    spaces_member_start(&sw, 0);
+    const struct gn_kv_epoch *record = &gn_replica_writers(parts(0).replica)->epochs->items[0];
+    const struct gn_slice mark = record->lists[GN_KV_EPOCH_SUPERSEDED];
+    gn_hash_pieces(hash, sizeof hash, NULL, 0, pieces, GN_ARRAY_LEN(pieces));
+    assert_int_equal(record->bytes[0], 1);
+    assert_int_equal(mark.len, 32);
+    assert_memory_equal(mark.data, hash, 24);
+    assert_in_range(gn_load_u64(mark.data + 24), before, after);
+}
+
 static void the_owner_rekeys_when_a_removed_device_joins(void **state)
 {
     (void)state;
@@ -675,6 +696,7 @@ int main(void)
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
+        TEST(a_stored_record_of_format_1_holds_the_version_of_a_removal),
         TEST(a_readmitted_node_delivers_the_writes_that_replace_no_later_one),
         TEST(the_owner_rekeys_when_a_removed_device_joins),
         TEST(the_owner_locks_out_no_other_member_by_itself),
