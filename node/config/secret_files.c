@@ -38,7 +38,9 @@ static enum gn_err read_secret_line(char out[FILE_MAX + 1U], char why[GN_WHY_MAX
     const enum gn_err err = gn_os_file_read(gn_alloc_default(), &data, &len, path, FILE_MAX);
     out[0] = '\0';
     if (err)
-        return err == GN_E_LIMIT ? GN_OK : gn_why_fail(why, err, "cannot read", gn_secret_file_shown_path(path), NULL);
+        return err == GN_E_LIMIT ? GN_OK
+                                 : gn_why_fail(why, err, "cannot read", gn_secret_file_shown_path(path),
+                                               err == GN_E_INVALID ? "it is not a regular file" : NULL);
     while (len > 0 && (data[len - 1] == '\n' || data[len - 1] == '\r'))
         len--;
     (void)snprintf(out, FILE_MAX + 1U, "%.*s", (int)len, (const char *)data);
