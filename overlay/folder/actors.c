@@ -84,6 +84,12 @@ bool gn_folder_actors_release(struct gn_folder_actors *a, uint64_t id)
     return last;
 }
 
+const struct gn_folder_actor *gn_folder_actors_find_orphan(const struct gn_folder_actors *a, uint64_t id)
+{
+    const struct known_actor *k = gn_map_get(&a->known, &id);
+    return k && k->batches == 0 ? &k->actor : NULL;
+}
+
 bool gn_folder_stamp_covers(const struct gn_folder_actors *a, struct gn_folder_stamp later,
                             struct gn_folder_stamp earlier)
 {

@@ -26,6 +26,8 @@ const struct gn_folder_actor *gn_folder_actors_find(const struct gn_folder_actor
 void gn_folder_actors_add(struct gn_folder_actors *a, const struct gn_folder_actor *actor);
 /* Counts one batch less, and returns true if no batch introduces the actor now. The actor stays known. */
 bool gn_folder_actors_release(struct gn_folder_actors *a, uint64_t id);
+/* Returns a known actor that no batch introduces, and otherwise NULL. */
+const struct gn_folder_actor *gn_folder_actors_find_orphan(const struct gn_folder_actors *a, uint64_t id);
 
 bool gn_folder_stamp_covers(const struct gn_folder_actors *a, struct gn_folder_stamp later,
                             struct gn_folder_stamp earlier);

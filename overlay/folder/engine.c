@@ -130,6 +130,8 @@ static void begin(struct gn_folder_engine *e)
     gn_folder_actors_load(&e->index.actors);
     gn_folder_groups_reset(&e->groups);
     gn_folder_author_reset(&e->author);
+    if (e->config.writable)
+        gn_folder_groups_introduce_orphans(&e->groups);
     e->loaded = true;
 }
 

@@ -390,6 +390,17 @@ void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_fold
     gn_folder_actors_add(&g->index->actors, actor);
 }
 
+void gn_folder_groups_introduce_orphans(struct gn_folder_groups *g)
+{
+    struct gn_folder_store *s = g->index->store;
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_ACTORS));
+    while (gn_folder_store_next(s, &c)) {
+        const struct gn_folder_actor *actor = gn_folder_actors_find_orphan(&g->index->actors, last_number(&c));
+        if (actor)
+            gn_folder_groups_introduce(g, actor);
+    }
+}
+
 void gn_folder_groups_send(struct gn_folder_groups *g, struct gn_folder_row *row, const struct gn_folder_record *record)
 {
     struct gn_folder_store *s = g->index->store;

@@ -42,6 +42,9 @@ void gn_folder_groups_send(struct gn_folder_groups *g, struct gn_folder_row *row
                            const struct gn_folder_record *record);
 /* Makes the actor known, and puts its introduction into the outbox. */
 void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_folder_actor *actor);
+/* Introduces the actors whose batches this member has dropped while it was read-only. Its next records may mention
+ * those actors, and no other member could merge such a record. */
+void gn_folder_groups_introduce_orphans(struct gn_folder_groups *g);
 /* Turns the unsent records into one group in the outbox. */
 void gn_folder_groups_seal(struct gn_folder_groups *g);
 /* Outputs committed batches of the outbox, up to GN_FOLDER_UNACKED_MAX. */

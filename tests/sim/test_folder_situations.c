@@ -1773,6 +1773,22 @@ TEST(a_readmitted_member_delivers_only_the_changes_that_replace_no_later_one)
                       "unseen=valid unseen~=late");
 }
 
+TEST(a_revoked_member_with_a_new_permission_publishes_again)
+{
+    c->partition = 1;
+    put(c, "x", "1");
+    settle();
+    gn_fswarm_revoke(c);
+    c->partition = 0;
+    restart(c);
+    settle();
+    c->writable = true;
+    restart(c);
+    put(c, "y", "2");
+    settle();
+    EXPECT_EVERYWHERE("x=1 y=2");
+}
+
 TEST(format_3_stores_that_a_revocation_has_broken_a_group)
 {
     struct gn_slice key, value;
@@ -2321,6 +2337,7 @@ static const struct CMUnitTest tests[] = {
     CASE(changes_that_a_revocation_drops_become_conflict_copies),
     CASE(a_version_that_a_revocation_drops_loses_against_a_valid_edit),
     CASE(a_readmitted_member_delivers_only_the_changes_that_replace_no_later_one),
+    CASE(a_revoked_member_with_a_new_permission_publishes_again),
     CASE(format_3_stores_that_a_revocation_has_broken_a_group),
     CASE(a_reader_drops_the_records_that_a_revocation_drops),
     CASE(a_group_acts_only_when_it_is_complete),
