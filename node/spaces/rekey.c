@@ -50,18 +50,30 @@ struct gn_rekeying {
 
 /* ---- Following a rekey ---- */
 
-/* A node that was restored from a backup finds its own later removals in the records. */
+static void recall_removal(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh, const struct gn_id *device)
+{
+    const struct gn_member *m = gn_roster_find(r->roster, device);
+    if ((m && (m->flags & GN_ROSTER_REMOVED)) || !gn_epochs_is_removed_by(fresh, device, gn_host_id(r->env->host)))
+        return;
+    m = gn_members_enrol(r->members, device, true);
+    const enum gn_err err = gn_names_mark_removed(r->env->names, device, gn_slice_str(m ? m->invitation.label : ""));
+    if (err)
+        GN_LOG(r->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
+               GN_F_ID("space", &gn_replica_ticket(r->replica)->space), GN_F_ERR("err", err));
+}
+
+/* A node that was restored from a backup finds its own later removals in the records. The marks are hashes, so the node
+ * tries the ids of the members, and those of the named peers, which may have joined after the backup. */
 static void recall_removals(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh)
 {
-    for (size_t i = 0; i < gn_roster_len(r->roster) && r->env->names; i++) {
-        const struct gn_member *m = gn_roster_at(r->roster, i);
-        if ((m->flags & GN_ROSTER_REMOVED) || !gn_epochs_is_removed_by(fresh, &m->id, gn_host_id(r->env->host)))
-            continue;
-        const enum gn_err err = gn_names_mark_removed(r->env->names, &m->id, gn_slice_str(m->invitation.label));
-        if (err)
-            GN_LOG(r->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
-                   GN_F_ID("space", &gn_replica_ticket(r->replica)->space), GN_F_ERR("err", err));
-    }
+    struct gn_api_name named;
+    if (!r->env->names)
+        return;
+    for (size_t i = 0; i < gn_roster_len(r->roster); i++)
+        recall_removal(r, fresh, &gn_roster_at(r->roster, i)->id);
+    for (struct gn_slice rest = gn_names_entries(r->env->names); gn_names_next(&named, &rest);)
+        if (!gn_roster_find(r->roster, &named.id))
+            recall_removal(r, fresh, &named.id);
 }
 
 static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, bool is_new_key)

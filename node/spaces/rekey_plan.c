@@ -471,15 +471,16 @@ static void set_removal_mark(struct gn_writer *list, const struct gn_id *node, c
     }
 }
 
-/* Marks the retired keys with which a readmitted member may have written while it was removed. */
+/* Marks the retired keys with which a readmitted member may have written while it was removed. They include the
+ * keys that this rekey retires, because the member may have tried a new ticket. */
 static void mark_former_keys(const struct gn_rekey_plan *p, struct gn_writer *list, size_t member)
 {
     const uint64_t removed_at = gn_kv_epochs_marked_at(gn_epochs_records(p->epochs), &p->members[member].id, NULL);
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     for (size_t i = 0; i < writers->len; i++) {
         const struct gn_id *key = &writers->items[i].writer, current = current_key(p, key);
-        if (gn_kv_writers_is_retired(writers, key) &&
-            (may_hold_any_key(p, member) || gn_id_eq(&current, &p->members[member].writer)))
+        if (p->fates[i] != GN_REKEY_KEPT && (!gn_kv_writers_is_retired(writers, key) || may_hold_any_key(p, member) ||
+                                             gn_id_eq(&current, &p->members[member].writer)))
             set_removal_mark(list, &p->members[member].id, key, removed_at);
     }
 }

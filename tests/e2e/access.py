@@ -10,7 +10,7 @@ import signal
 import subprocess
 
 from libstreams import Command, Echo, echoes, expose, forward, is_reset
-from libswarm import PROGRAM, Swarm, check, main, run, wait_for
+from libswarm import PROGRAM, Swarm, check, extended, main, run, wait_for
 
 
 def output(done, code=0):
@@ -234,6 +234,29 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
     return None
 
 
-main(one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
+@extended
+def a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup():
+    with Swarm() as swarm:
+        owner, friend, lost = swarm.start(3)
+        phrase, backup = pathlib.Path(swarm.dir, "phrase"), f"{swarm.dir}/backup"
+        phrase.write_text("a long enough passphrase")
+        output(owner.cli("kv", "space", "new", "--name", "team"))
+        output(owner.cli("peers", "name", "laptop", lost.id))
+        output(friend.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", "team", "--once"))))
+        output(owner.cli("backup", backup, "--passphrase-file", phrase))
+        output(lost.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", "team", "--once"))))
+        lost.stop()
+        output(owner.cli("access", "remove", "laptop", "--yes"))
+        output(owner.cli("kv", "put", "team/later", "1", "--wait", "2"))
+        owner.stop()
+        shutil.rmtree(owner.dir)
+        output(owner.cli("restore", backup, "--passphrase-file", phrase))
+        owner.options += ["--listen", owner.listen]
+        owner.start().wait_ready()
+        wait_for("the news of the removal", lambda: "removed;" in output(owner.cli("access")), 60)
+
+
+main(a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
+     one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,
      a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data)

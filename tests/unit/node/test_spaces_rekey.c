@@ -594,6 +594,7 @@ static bool has_merged_values(void *data)
     (void)data;
     return spaces_get(&sw, 1, &a, &space, "key") == GN_OK && strcmp(a.value, "valid") == 0 &&
            spaces_get(&sw, 0, &a, &space, "old") == GN_OK && strcmp(a.value, "removed") == 0 &&
+           spaces_get(&sw, 1, &a, &space, "other") == GN_OK && strcmp(a.value, "valid") == 0 &&
            spaces_get(&sw, 0, &a, &space, "new") == GN_OK;
 }
 
@@ -606,15 +607,21 @@ static void a_readmitted_node_delivers_the_writes_that_replace_no_later_one(void
     spaces_member_stop(&sw, 1);
     assert_int_equal(rekey_without(&member), GN_OK);
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "valid"), GN_OK);
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "other", "valid"), GN_OK);
+    (void)invite_writer();
+    char ticket[sizeof a.ticket];
+    memcpy(ticket, a.ticket, sizeof ticket);
     assert_int_equal(rekey((struct gn_api_rekey){.keep = &member, .keep_len = 1}), GN_OK);
     spaces_member_stop(&sw, 0);
     spaces_member_start(&sw, 1);
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "key", "removed"), GN_OK);
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "old", "removed"), GN_OK);
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "new", "removed"), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, ticket), GN_OK);
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, "other", "removed"), GN_OK);
     spaces_member_start(&sw, 0);
     assert_true(world_run_until(&sw.w, has_merged_values, NULL));
-    assert_int_equal(gn_losers_count(gn_replica_losers(parts(1).replica)), 1);
+    assert_int_equal(gn_losers_count(gn_replica_losers(parts(1).replica)), 2);
 }
 
 static void a_stored_record_of_format_1_holds_the_version_of_a_removal(void **state)
