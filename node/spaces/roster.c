@@ -7,6 +7,10 @@
  * The notes "admissions", "admissions.1" and so on add to those rows, for the members that were invited or never met:
  *
  *   format 1 u8 | for each such member: a record of admission.h
+ *
+ * An owner's note "owner-node" identifies the original machine after a restore under a new identity:
+ *
+ *   format 1 u8 | this node's id 32
  */
 #include "node/spaces/roster.h"
 
@@ -23,6 +27,8 @@
 #define NOTE_FORMAT 2U
 #define ADMISSIONS "admissions"
 #define ADMISSIONS_FORMAT 1U
+#define OWNER_NODE "owner-node"
+#define OWNER_NODE_FORMAT 1U
 #define NOTE_ROWS 512U
 #define NOTE_NAME_MAX 32U
 #define STORED_OLDER 2U /* The stored flag for GN_KV_RELEASE_OLDER. */
@@ -47,6 +53,7 @@ struct gn_roster {
     gn_time_us rekeyed_at;  /* When the read key last changed, or 0 if it has not changed since the node started. */
     gn_time_us pause_until; /* See gn_roster_update. */
     bool unsaved;
+    bool has_owner_note; /* True if OWNER_NODE has this node's id. */
 };
 
 size_t gn_roster_len(const struct gn_roster *r)
@@ -245,11 +252,17 @@ static void save_roster(struct gn_roster *r)
         err = save_admissions(r, bytes, notes * NOTE_ROWS);
         err = err ? err : save_rows(r, bytes, notes * NOTE_ROWS);
     }
+    r->has_owner_note = gn_replica_ticket(r->replica)->is_owner;
+    bytes[0] = OWNER_NODE_FORMAT;
+    memcpy(bytes + 1, gn_host_id(r->env->host)->b, GN_ID_BYTES);
+    if (!err && r->has_owner_note)
+        (void)!gn_replica_set_urgent_note(r->replica, OWNER_NODE, gn_slice_of(bytes, 1U + GN_ID_BYTES));
     gn_alloc_free(r->env->alloc, bytes);
 }
 
 void gn_roster_update(struct gn_roster *r)
 {
+    r->unsaved |= gn_replica_ticket(r->replica)->is_owner && !r->has_owner_note;
     if ((r->unsaved || r->saved_len != gn_roster_len(r)) && gn_os_clock_now() >= r->pause_until)
         save_roster(r);
 }
@@ -300,6 +313,23 @@ static void load_admissions(struct gn_roster *r, size_t first)
     }
 }
 
+/* The node that has stored this replica has the owner's key, although it may never prove that to this node. */
+static void load_owner_note(struct gn_roster *r)
+{
+    struct gn_slice note;
+    struct gn_id id;
+    if (gn_replica_note(r->replica, &note, OWNER_NODE) || note.len != 1U + GN_ID_BYTES ||
+        note.data[0] != OWNER_NODE_FORMAT)
+        return;
+    memcpy(id.b, note.data + 1, GN_ID_BYTES);
+    r->has_owner_note = gn_id_eq(&id, gn_host_id(r->env->host));
+    struct gn_member *m = gn_members_enrol(r->members, &id, true);
+    if (!m)
+        return;
+    m->writer = gn_replica_ticket(r->replica)->space;
+    m->flags |= GN_ROSTER_OWNER | GN_ROSTER_SYNCED;
+}
+
 static bool load_roster(struct gn_roster *r)
 {
     char name[NOTE_NAME_MAX];
@@ -315,6 +345,7 @@ static bool load_roster(struct gn_roster *r)
                 return false;
         load_admissions(r, first);
     }
+    load_owner_note(r);
     return true;
 }
 

@@ -231,6 +231,14 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
         other = "--data-dir", f"{swarm.dir}/other"
         output(run("restore", backup, "--passphrase-file", phrase, "--new-identity", *other))
         check(pathlib.Path(other[1], "identity.key").read_text() != pathlib.Path(owner.dir, "identity.key").read_text(), "the same identity")
+        original = owner.id
+        owner.stop()
+        shutil.rmtree(owner.dir)
+        shutil.move(other[1], owner.dir)
+        owner.options = usual + re.search(r"--network \w{32}", advice).group().split()
+        owner.start()
+        wait_for("the API", lambda: owner.cli("status").returncode == 0)
+        check("has the owner's key" in output(owner.cli("access", "remove", original, "--yes"), 6), "the original owner seems locked out")
     return None
 
 

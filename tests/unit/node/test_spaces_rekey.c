@@ -644,6 +644,21 @@ static void a_stored_record_of_format_1_holds_the_version_of_a_removal(void **st
     assert_in_range(gn_load_u64(mark.data + 24), before, after);
 }
 
+static void an_owner_note_of_format_1_makes_the_original_node_an_owner(void **state)
+{
+    const struct gn_id original = *gn_host_id(sw.w.nodes[1].host);
+    uint8_t note[33] = {1};
+    (void)state;
+    read_state(); /* This saves the roster. */
+    memcpy(note + 1, original.b, GN_ID_BYTES);
+    assert_int_equal(gn_replica_set_urgent_note(parts(0).replica, "owner-node", gn_slice_of(note, sizeof note)), GN_OK);
+    for (unsigned i = 0; i < 2U; i++) {
+        restart_owner();
+        read_state();
+        assert_int_equal(reported_member(&original).role, GN_API_REKEY_OWNER);
+    }
+}
+
 static void the_owner_rekeys_when_a_removed_device_joins(void **state)
 {
     (void)state;
@@ -704,6 +719,7 @@ int main(void)
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
         TEST(a_stored_record_of_format_1_holds_the_version_of_a_removal),
+        TEST(an_owner_note_of_format_1_makes_the_original_node_an_owner),
         TEST(a_readmitted_node_delivers_the_writes_that_replace_no_later_one),
         TEST(the_owner_rekeys_when_a_removed_device_joins),
         TEST(the_owner_locks_out_no_other_member_by_itself),
