@@ -145,6 +145,25 @@ static bool commit(struct gn_folder_engine *e)
     return false;
 }
 
+/* ---- The progress of the scanner ---- */
+
+static bool has_rules(const struct gn_folder_engine *e)
+{
+    return e->rules.state == GN_FOLDER_RULES_READY || e->rules.state == GN_FOLDER_RULES_CHANGED;
+}
+
+static bool has_scanned_all(const struct gn_folder_engine *e)
+{
+    return e->scan.stack.len == 0 && !e->dirty.everything && gn_folder_dirty_count(&e->dirty) == 0 &&
+           (count_of(e, GN_FOLDER_T_MISSING) == 0 || e->store.meta.held > 0);
+}
+
+/* Files that never come to rest delay this for a limited time. */
+static bool has_caught_up(const struct gn_folder_engine *e)
+{
+    return has_scanned_all(e) || (e->scan.stack.len == 0 && e->tree.now >= e->scan.full_at + CATCH_UP_MAX);
+}
+
 /* ---- The space ---- */
 
 /* Returns the pause between two retries, which grows with the number of paths that each retry visits. */
@@ -176,6 +195,14 @@ static bool has_output(const struct gn_folder_engine *e)
     return e->config.writable && !awaits_review(e) && gn_folder_groups_has_output(&e->groups);
 }
 
+/* A writer's repair can publish a base as a conflict copy, so it starts only when the bases describe the disk. */
+static bool can_repair(const struct gn_folder_engine *e)
+{
+    const bool starts = count_of(e, GN_FOLDER_T_BROKEN) > 0 && count_of(e, GN_FOLDER_T_ORPHANED) == 0;
+    const bool awaits_scan = !e->recovered || (has_rules(e) && !has_caught_up(e));
+    return e->repair_due && !(e->config.writable && starts && awaits_scan);
+}
+
 static void maintain_groups(struct gn_folder_engine *e)
 {
     struct gn_folder_meta *meta = &e->store.meta;
@@ -193,7 +220,7 @@ static void maintain_groups(struct gn_folder_engine *e)
     if (e->retract_due && e->config.writable)
         gn_folder_groups_retract(&e->groups, &e->config.output);
     e->retract_due = false;
-    if (e->repair_due)
+    if (can_repair(e))
         e->repair_due = !gn_folder_groups_repair(&e->groups, e->config.writable);
     if (e->config.writable && meta->obsoleted >= threshold &&
         meta->obsoleted >= (count_of(e, GN_FOLDER_T_ROWS) + count_of(e, GN_FOLDER_T_REMOVED)) / 8U) {
@@ -289,23 +316,6 @@ static bool open_tree(struct gn_folder_engine *e)
 static bool awaits_first_sync(const struct gn_folder_engine *e)
 {
     return e->config.joined && !e->store.meta.has_synced;
-}
-
-static bool has_rules(const struct gn_folder_engine *e)
-{
-    return e->rules.state == GN_FOLDER_RULES_READY || e->rules.state == GN_FOLDER_RULES_CHANGED;
-}
-
-static bool has_scanned_all(const struct gn_folder_engine *e)
-{
-    return e->scan.stack.len == 0 && !e->dirty.everything && gn_folder_dirty_count(&e->dirty) == 0 &&
-           (count_of(e, GN_FOLDER_T_MISSING) == 0 || e->store.meta.held > 0);
-}
-
-/* Files that never come to rest delay this for a limited time. */
-static bool has_caught_up(const struct gn_folder_engine *e)
-{
-    return has_scanned_all(e) || (e->scan.stack.len == 0 && e->tree.now >= e->scan.full_at + CATCH_UP_MAX);
 }
 
 /* Ends the unwatched period when the scanner has caught up. An idle folder does not write its database for that. */
@@ -477,7 +487,7 @@ gn_time_us gn_folder_engine_deadline(const struct gn_folder_engine *e)
 {
     if (e->failure != GN_OK)
         return e->resume_at;
-    if (!e->loaded || e->lost_input || e->inbox.len > 0 || e->repair_due || e->compacting ||
+    if (!e->loaded || e->lost_input || e->inbox.len > 0 || can_repair(e) || e->compacting ||
         count_of(e, GN_FOLDER_T_READY) > 0 || has_output(e))
         return 0;
     return gn_time_min(tree_deadline(e), e->incomplete_until);

@@ -1789,6 +1789,22 @@ TEST(a_revoked_member_with_a_new_permission_publishes_again)
     EXPECT_EVERYWHERE("x=1 y=2");
 }
 
+TEST(a_revocation_makes_no_conflict_copy_of_a_file_that_was_overwritten_offline)
+{
+    a->partition = 1;
+    put(c, "x", "revoked");
+    settle();
+    gn_fmember_stop(b);
+    gn_fswarm_revoke(c);
+    put(b, "x", "valid");
+    a->partition = 0;
+    gn_fmember_start(b);
+    gn_fswarm_sync(a, b);
+    settle();
+    EXPECT_TREE(a, "x=valid");
+    EXPECT_STATE(a, "synced");
+}
+
 TEST(format_3_stores_that_a_revocation_has_broken_a_group)
 {
     struct gn_slice key, value;
@@ -2338,6 +2354,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_version_that_a_revocation_drops_loses_against_a_valid_edit),
     CASE(a_readmitted_member_delivers_only_the_changes_that_replace_no_later_one),
     CASE(a_revoked_member_with_a_new_permission_publishes_again),
+    CASE(a_revocation_makes_no_conflict_copy_of_a_file_that_was_overwritten_offline),
     CASE(format_3_stores_that_a_revocation_has_broken_a_group),
     CASE(a_reader_drops_the_records_that_a_revocation_drops),
     CASE(a_group_acts_only_when_it_is_complete),
