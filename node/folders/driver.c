@@ -27,7 +27,7 @@ struct gn_folders_driver {
     const struct gn_alloc *alloc;
     struct gn_folder_engine *engine;
     struct gn_lmdb_folder *db;
-    bool expects_loss;
+    bool expects_loss, is_paused;
     struct gn_list *out;
     bool lost_message;
     struct gn_list backlog; /* Changes of the index that the engine has not accepted yet. */
@@ -391,7 +391,9 @@ static void run_survey(struct gn_folders_driver *d, struct gn_folders_message *m
     gn_folders_driver_status(d, &status);
     gn_map_init(&s.unpublished, d->alloc, sizeof(struct gn_folder_path_id), 0, 0);
     m->err = GN_E_CHANGED;
-    if (status.state != GN_FOLDER_SCANNING) {
+    if (d->is_paused)
+        gn_folder_engine_preview(d->engine, list_unpublished, &s);
+    if (d->is_paused || status.state != GN_FOLDER_SCANNING) {
         gn_folder_engine_problems(d->engine, GN_FOLDER_ENTRIES_MAX, list_unpublished, &s);
         m->err = gn_folder_engine_undelivered(d->engine, m->number != 0, list_unsent, &s);
     }
@@ -412,7 +414,7 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
         run_survey(d, m);
         return;
     }
-    if (m->type <= GN_FOLDERS_MET) {
+    if (m->type <= GN_FOLDERS_MET && !d->is_paused) {
         gn_list_push_back(&d->backlog, &m->node);
         d->backlog_len++;
         return;
@@ -449,7 +451,7 @@ static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_
         struct gn_folders_message *m = GN_CONTAINER_OF(n, struct gn_folders_message, node);
         if (m->call && !d->loaded && now < d->commands_due) /* New settings restart the worker. */
             continue;
-        if (needs_scan(m)) {
+        if (needs_scan(m) && !d->is_paused) {
             gn_folders_driver_status(d, &status);
             if (status.state == GN_FOLDER_SCANNING && now < d->commands_due)
                 continue;
@@ -536,6 +538,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     d->alloc = config->alloc;
     d->commands_due = GN_TIME_NEVER;
     d->disk.guard = config->guard;
+    d->is_paused = config->is_paused;
     d->expects_loss = config->expects_loss;
     gn_list_init(&d->backlog);
     struct gn_folder_config engine = {.alloc = config->alloc,

@@ -62,6 +62,7 @@ struct gn_folders_driver_config {
     struct gn_id folder, member;
     bool writable, joined; /* See struct gn_folder_config. */
     uint64_t removed_ms;   /* See struct gn_folder_config. */
+    bool is_paused;        /* The worker discards the index, and only runs surveys. */
     bool expects_loss;     /* A join explains the missing database, so its repair is not reported. */
     uint64_t trash_age_s, trash_size;
     struct gn_slice only;

@@ -37,7 +37,13 @@
 struct waiter {
     struct gn_api_call *call;
     gn_time_us since;    /* When the members were asked, or 0 if the call waits for the old worker to end. */
-    const char *warning; /* A static sentence, or NULL. */
+    const char *warning; /* A static sentence, the folder's `warning`, or NULL. */
+};
+
+enum deselection_mode {
+    CHECKED, /* Unsent files prevent the change. */
+    FORCED,  /* Unsent files are named in a warning. */
+    QUERY,   /* The call only asks for the unsent files, and changes no setting. */
 };
 
 /* A change of the settings that waits until other members have the files that leave the selection. The node
@@ -47,12 +53,12 @@ struct deselection {
     struct gn_folders_settings settings;
     gn_time_us began_at, asked_at; /* When the call arrived, and when the members were last asked. */
     gn_time_us until;              /* The end of the wait for running transfers. */
-    bool is_query;                 /* The call only asks for the unsent files, and changes no setting. */
-    bool is_surveyed;              /* The running survey belongs to this change. */
-    bool was_sending;              /* Transfers were running when that survey started. */
-    bool needs_index;              /* The node is leaving, and no member is known to have its published deletions. */
-    bool is_contested;             /* That survey may rely on a busy member, which may be dropping the same files. */
-    bool is_conclusive;            /* That survey includes the received files, or a synced member keeps all paths. */
+    enum deselection_mode mode;
+    bool is_surveyed;   /* The running survey belongs to this change. */
+    bool was_sending;   /* Transfers were running when that survey started. */
+    bool needs_index;   /* The node is leaving, and no member is known to have its published deletions. */
+    bool is_contested;  /* That survey may rely on a busy member, which may be dropping the same files. */
+    bool is_conclusive; /* That survey includes the received files, or a synced member keeps all paths. */
 };
 
 struct gn_synced_folder {
@@ -91,6 +97,7 @@ struct gn_synced_folder {
     uint64_t surveyed; /* The value of last.undelivered when the latest survey of all paths started, or 0. */
     struct gn_folders_unsent unsent; /* The result of that survey. */
     struct deselection deselection;
+    char warning[256]; /* Names the unsent files of the last forced deselection. */
 
     bool forget; /* The database is deleted when no worker uses it. */
 };
@@ -160,7 +167,7 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
                     "path, then run 'ghostnet folder resume'";
     } else if (f->settings.paused) {
         l->state = GN_FOLDERS_PAUSED;
-    } else if (f->index) {
+    } else if (f->index && !f->worker_settings.paused) {
         examine_running(f, l);
     }
     if (l->space.is_removed && l->state != GN_FOLDERS_PAUSED && l->state != GN_FOLDERS_MISSING) {
@@ -566,7 +573,7 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
                               struct gn_folders_command command)
 {
     const enum gn_folders_message_type type = command.type;
-    if (!f->index) {
+    if (!f->index || f->worker_settings.paused) {
         gn_api_fail(call, GN_E_REFUSED,
                     f->settings.paused || f->is_restored ? "the folder is paused. Run 'ghostnet folder resume' first"
                                                          : "the folder is not running. See 'ghostnet folder status'");
@@ -624,30 +631,42 @@ static void save_settings(struct gn_synced_folder *f, struct gn_api_call *call,
         apply_settings(f, call, settings, warning);
 }
 
-static void start_deselection(struct gn_synced_folder *f, struct gn_api_call *call,
-                              const struct gn_folders_settings *settings, bool is_query, gn_time_us until)
+static void start_worker(struct gn_synced_folder *f);
+
+/* Returns false if the folder cannot be surveyed now. A paused folder gets a worker for the time of the survey. */
+static bool start_deselection(struct gn_synced_folder *f, struct gn_api_call *call,
+                              const struct gn_folders_settings *settings, enum deselection_mode mode, gn_time_us until)
 {
     const gn_time_us now = gn_os_clock_now();
-    GN_CHECK(f->index && !f->deselection.call);
-    f->deselection = (struct deselection){.call = call,
-                                          .settings = *settings,
-                                          .began_at = now,
-                                          .until = gn_time_min(until, now + SEND_WAIT),
-                                          .is_query = is_query};
+    if (f->deselection.call)
+        return false;
+    if (f->settings.paused && !f->worker && !f->is_restored && !f->is_new && !f->forget &&
+        !gn_group_is_closing(&f->group))
+        start_worker(f);
+    if (!f->index)
+        return false;
+    f->deselection =
+        (struct deselection){.call = call,
+                             .settings = *settings,
+                             .began_at = now,
+                             .until = gn_time_min(until, now + (f->settings.paused ? STATUS_WAIT : SEND_WAIT)),
+                             .mode = mode};
     f->survey_due = f->deselection.began_at;
     scan_unwatched(f);
     update_soon(f);
+    return true;
 }
 
 void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings, bool force)
 {
-    if (force || !f->index || !gn_folders_settings_deselects(&f->settings, settings))
-        save_settings(f, call, settings, UNCHECKED_WARNING);
-    else if (f->deselection.call)
+    const bool deselects = gn_folders_settings_deselects(&f->settings, settings),
+               is_forced = force || f->settings.paused;
+    const gn_time_us until = gn_os_clock_now() + (is_forced ? STATUS_WAIT : SEND_WAIT);
+    if (deselects && !is_forced && f->deselection.call)
         gn_api_fail(call, GN_E_IN_USE, "another change of the selection is running. Try again");
-    else
-        start_deselection(f, call, settings, false, GN_TIME_NEVER);
+    else if (!deselects || !start_deselection(f, call, settings, is_forced ? FORCED : CHECKED, until))
+        save_settings(f, call, settings, UNCHECKED_WARNING);
 }
 
 static bool lacks_file(const char *dir, const char *name)
@@ -663,7 +682,9 @@ void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
     /* The unchanged root of a running folder may be a mount point whose disk is absent. */
     f->forget = (f->settings.paused || strcmp(f->settings.root, settings->root) != 0) &&
                 lacks_file(settings->root, GN_FOLDER_MARKER);
-    apply_settings(f, call, settings, f->forget ? NULL : UNCHECKED_WARNING);
+    if (f->forget || !gn_folders_settings_deselects(&f->settings, settings) ||
+        !start_deselection(f, call, settings, FORCED, gn_os_clock_now() + STATUS_WAIT))
+        apply_settings(f, call, settings, f->forget ? NULL : UNCHECKED_WARNING);
 }
 
 static void follow_move(struct gn_synced_folder *f, struct gn_folders_message *m)
@@ -709,7 +730,7 @@ static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, 
                        "%s discards %llu deletion%s that no member has confirmed: %s",
                        len > 0 ? ". Leaving also" : "leaving", (unsigned long long)deletions->count,
                        deletions->count == 1 ? "" : "s", deletions->names);
-    if (unsent->err || (f->last.reason && !*warning))
+    if (unsent->err || ((f->last.reason || f->settings.paused) && !*warning))
         folder.warning = "this machine may have files or deletions that no other member has, because the folder is "
                          "paused, stopped or busy";
     else if (*warning)
@@ -724,10 +745,22 @@ void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call
 {
     struct gn_folders_settings nothing = {.only_len = sizeof GN_FOLDER_OWN_DIR}; /* No synced path is selected. */
     memcpy(nothing.only, GN_FOLDER_OWN_DIR, sizeof GN_FOLDER_OWN_DIR);
-    if (!f->index || f->deselection.call)
+    if (!start_deselection(f, call, &nothing, QUERY, until))
         report_unsent(f, call, &(struct gn_folders_unsent){.err = GN_E_AGAIN});
-    else
-        start_deselection(f, call, &nothing, true, until);
+}
+
+/* Returns the warning for a deselection that takes effect, or NULL. */
+static const char *describe_risk(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
+{
+    if (unsent->files.count > 0) {
+        (void)snprintf(f->warning, sizeof f->warning, "deselected %llu file%s that no reachable member has: %s",
+                       (unsigned long long)unsent->files.count, unsent->files.count == 1 ? "" : "s",
+                       unsent->files.names);
+        return f->warning;
+    }
+    if (unsent->err || !f->deselection.is_conclusive || f->deselection.is_contested)
+        return UNCHECKED_WARNING;
+    return unsent->held.count > 0 ? HELD_WARNING : NULL;
 }
 
 static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)
@@ -741,9 +774,13 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
                    "cannot deselect %llu file%s that no reachable member has. Try again when the folder is synced, or "
                    "force the change: %s",
                    (unsigned long long)unsent->files.count, unsent->files.count == 1 ? "" : "s", unsent->files.names);
-    if (call->gone)
+    /* A forced change must not undo a later command. */
+    if (f->deselection.mode == FORCED && !gn_group_is_closing(&f->group) &&
+        gn_folders_settings_eq(&f->settings, &f->worker_settings))
+        save_settings(f, call, &f->deselection.settings, describe_risk(f, unsent));
+    else if (call->gone)
         gn_api_fail(call, GN_E_CANCELLED, NULL);
-    else if (f->deselection.is_query)
+    else if (f->deselection.mode == QUERY)
         report_unsent(f, call, unsent);
     else if (unsent->err)
         gn_api_fail(call, unsent->err,
@@ -752,10 +789,7 @@ static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_
     else if (unsent->files.count > 0)
         gn_api_fail(call, GN_E_REFUSED, why);
     else
-        save_settings(f, call, &f->deselection.settings,
-                      !f->deselection.is_conclusive || f->deselection.is_contested ? UNCHECKED_WARNING
-                      : unsent->held.count > 0                                     ? HELD_WARNING
-                                                                                   : NULL);
+        save_settings(f, call, &f->deselection.settings, describe_risk(f, unsent));
 }
 
 static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unsent)
@@ -768,7 +802,7 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
         d->call ? gn_time_min(now + SURVEY_PAUSE, d->until) : now + SURVEY_PAUSE + 10U * (now - f->survey_began_at);
     if (!d->needs_index)
         unsent.deletions = unsent.held;
-    const bool is_sent = unsent.files.count == 0 && (!d->is_query || unsent.deletions.count == 0);
+    const bool is_sent = unsent.files.count == 0 && (d->mode != QUERY || unsent.deletions.count == 0);
     const gn_time_us wait = is_sent ? (d->is_contested ? STATUS_WAIT : 0) : d->was_sending ? SEND_WAIT : 0;
     if (!d->is_surveyed) {
         f->unsent = unsent;
@@ -810,10 +844,12 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
                                 (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
         /* Without a complete member, this node may have the last copy of any file. An absent member probably has
          * the received files, so its absence causes a warning instead of a refusal. */
-        const bool all = members.complete == 0 && (d->is_query || d->was_sending || members.partial == members.known);
-        d->needs_index = d->is_query && members.known > 0 && members.complete == 0 &&
+        const bool all =
+            members.complete == 0 && (d->mode == QUERY || d->was_sending || members.partial == members.known);
+        d->needs_index = d->mode == QUERY && members.known > 0 && members.complete == 0 &&
                          (members.reached == 0 || members.stuck_reason || d->was_sending);
-        d->is_conclusive = (all || members.complete > 0) && !f->last.reason; /* A stuck engine does not scan. */
+        /* A stuck engine does not scan, and a paused engine reads no contents. */
+        d->is_conclusive = (all || members.complete > 0) && !f->last.reason && !f->settings.paused;
         start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all);
     } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
         (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
@@ -902,8 +938,10 @@ static bool was_synced_before(const struct gn_synced_folder *f)
     return has_id;
 }
 
-static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_view *view)
+static void start_worker(struct gn_synced_folder *f)
 {
+    struct gn_attachment_view view;
+    gn_attachment_view(f->space, &view);
     const struct gn_folders_env *env = f->env;
     const struct gn_folders_worker_owner owner = {.wake = on_worker_wake, .ended = on_worker_ended, .data = f};
     const bool was_synced = was_synced_before(f);
@@ -916,19 +954,20 @@ static void start_worker(struct gn_synced_folder *f, const struct gn_attachment_
         .db_path = f->db_path,
         .folder = f->id,
         .member = *gn_host_id(env->host),
-        .writable = view->can_write,
-        .removed_ms = view->removed_ms,
+        .writable = view.can_write,
+        .removed_ms = view.removed_ms,
+        .is_paused = f->settings.paused,
         .expects_loss = f->is_new,
         .trash_age_s = f->settings.trash_age_s,
         .trash_size = f->settings.trash_size,
         .only = gn_slice_of(f->worker_settings.only, f->worker_settings.only_len),
         /* An owner that has lost its database must also learn the members' changes before it merges. */
-        .joined = !view->is_owner || has_lost_space || gn_members_len(gn_attachment_members(f->space)) > 0};
+        .joined = !view.is_owner || has_lost_space || gn_members_len(gn_attachment_members(f->space)) > 0};
     char why[GN_API_DETAIL_MAX] = "";
 
     GN_CHECK(!f->worker && !f->index && !f->contents);
-    f->worker_writes = view->can_write;
-    f->worker_removed_ms = view->removed_ms;
+    f->worker_writes = view.can_write;
+    f->worker_removed_ms = view.removed_ms;
     enum gn_err err = gn_folders_place_check(why, f->worker_settings.root, env->data_dir);
     if (!err && f->forget)
         err = gn_lmdb_folder_remove(f->db_path);
@@ -960,13 +999,16 @@ static void manage_worker(struct gn_synced_folder *f)
 {
     struct gn_attachment_view view;
     gn_attachment_view(f->space, &view);
-    const bool wanted = !gn_group_is_closing(&f->group) && !f->settings.paused && !f->is_restored;
-    if (f->index && (!wanted || view.can_write != f->worker_writes || view.removed_ms != f->worker_removed_ms ||
-                     !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
+    const struct deselection *d = &f->deselection;
+    const bool wanted = !gn_group_is_closing(&f->group) && (!f->settings.paused || d->call) && !f->is_restored;
+    const bool is_overdue = d->call && d->mode == FORCED && gn_os_clock_now() > d->began_at + SEND_WAIT;
+    if (f->index &&
+        (!wanted || is_overdue || view.can_write != f->worker_writes || view.removed_ms != f->worker_removed_ms ||
+         !gn_folders_settings_eq(&f->worker_settings, &f->settings)))
         stop_worker(f);
     if (wanted && !f->worker && gn_os_clock_now() >= f->restart_at)
-        start_worker(f, &view);
-    if (f->index)
+        start_worker(f);
+    if (f->index && !f->settings.paused)
         gn_folders_index_pump(f->index, &view, f->last.lacks_batches);
 }
 

@@ -44,8 +44,9 @@ struct gn_attachment *gn_synced_folder_space(const struct gn_synced_folder *f);
  * worker has ended. A paused or moved folder whose directory has no marker starts again with an empty database. */
 void gn_synced_folder_join(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings);
-/* Stores and applies new settings, and finishes `call` in the same way. Unless `force` is true, a running folder first
- * sends the changes of the paths that leave the selection, and fails with GN_E_REFUSED if it cannot. */
+/* Stores and applies new settings, and finishes `call` in the same way. A running folder first sends the changes of the
+ * paths that leave the selection, and fails with GN_E_REFUSED if it cannot. With `force`, or if the folder is paused, a
+ * warning names the unsent files instead. */
 void gn_synced_folder_save(struct gn_synced_folder *f, struct gn_api_call *call,
                            const struct gn_folders_settings *settings, bool force);
 

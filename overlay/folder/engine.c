@@ -658,6 +658,20 @@ enum gn_err gn_folder_engine_undelivered(struct gn_folder_engine *e, bool all, g
     return !commit(e) ? e->failure : e->store.meta.rebuild != GN_FOLDER_REBUILD_NONE ? GN_E_AGAIN : GN_OK;
 }
 
+void gn_folder_engine_preview(struct gn_folder_engine *e, gn_folder_problem_fn fn, void *data)
+{
+    begin(e);
+    if (gn_folder_tree_open(&e->tree)) {
+        gn_folder_rules_update(&e->rules);
+        e->tree.now += GN_FOLDER_QUIET; /* Changed rules need not settle, because nothing is published. */
+        gn_folder_rules_update(&e->rules);
+        if (has_rules(e))
+            gn_folder_scan_preview(&e->scan.local, fn, data);
+    }
+    gn_folder_store_fail(&e->store, GN_E_CANCELLED);
+    (void)commit(e);
+}
+
 enum gn_err gn_folder_engine_deletions(struct gn_folder_engine *e, gn_folder_deletion_fn fn, void *data)
 {
     begin(e);

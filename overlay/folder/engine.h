@@ -340,6 +340,9 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_compare(struct gn_folder_engine *e, g
 void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_status *out);
 /* Calls `fn` for at most `max` paths that have a problem. Reads the database. `fn` must not call the engine. */
 void gn_folder_engine_problems(struct gn_folder_engine *e, size_t max, gn_folder_problem_fn fn, void *data);
+/* Reports the files that have changed since the last scan, for an engine that runs no steps. Records nothing, and
+ * reports nothing unless the directory and the ignore rules can be read. `fn` must not call the engine. */
+void gn_folder_engine_preview(struct gn_folder_engine *e, gn_folder_problem_fn fn, void *data);
 /* These functions return static strings: a name for programs, such as "synced" or "unavailable", or a sentence. */
 const char *gn_folder_state_name(enum gn_folder_state state);
 const char *gn_folder_reason_name(enum gn_folder_reason reason);

@@ -522,3 +522,47 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
     gn_folder_scan_reset(s);
     return true;
 }
+
+/* ---- Previews ---- */
+
+static enum gn_err push_entries(const struct gn_folder_local *local, struct gn_buffer *stack, const char *dir)
+{
+    struct gn_folder_store *s = local->store;
+    struct gn_buffer listing = {0};
+    size_t count = 0;
+    const enum gn_err err = gn_folder_tree_list(local->tree, dir, &listing, &count);
+    const size_t mark = s->scratch_used;
+    const char *name = (const char *)gn_buffer_slice(&listing).data;
+    for (; err == GN_OK && s->error == GN_OK && count > 0; count--, name += strlen(name) + 1U) {
+        const char *path = gn_folder_store_join(s, dir, gn_slice_str(name));
+        if (gn_folder_path_ok(gn_slice_str(path)))
+            gn_folder_store_push(s, stack, path, 0);
+        gn_folder_store_release(s, mark);
+    }
+    gn_buffer_fini(&listing, s->alloc);
+    return err;
+}
+
+void gn_folder_scan_preview(const struct gn_folder_local *local, gn_folder_problem_fn fn, void *data)
+{
+    struct gn_folder_store *s = local->store;
+    struct gn_buffer stack = {0};
+    const size_t mark = s->scratch_used;
+    gn_folder_store_fail(s, push_entries(local, &stack, ""));
+    for (const char *path; (path = gn_folder_store_pop(s, &stack, NULL)); gn_folder_store_release(s, mark)) {
+        struct gn_folder_row row;
+        struct gn_folder_stat st = {0};
+        enum gn_err err = gn_folder_tree_stat(local->tree, path, &st);
+        if (gn_folder_rules_ignore(local->rules, path, st.kind))
+            continue;
+        if (err == GN_OK && st.kind == GN_FOLDER_DIR)
+            err = push_entries(local, &stack, path);
+        gn_folder_index_load(local->index, &row, path);
+        if (err != GN_OK)
+            fn(data, &(struct gn_folder_problem){.path = path, .reason = GN_FOLDER_UNREADABLE, .error = err});
+        else if ((st.kind == GN_FOLDER_FILE || st.kind == GN_FOLDER_SYMLINK) &&
+                 !gn_folder_stat_eq_moved(&st, &row.base.stat))
+            fn(data, &(struct gn_folder_problem){.path = path, .reason = GN_FOLDER_LOCAL_CHANGE});
+    }
+    gn_buffer_fini(&stack, s->alloc);
+}

@@ -309,7 +309,8 @@ def a_partial_member_counts_only_for_its_paths_and_follows_their_move():
         (a.root / "photo").write_text("the only copy")
         check("such as photo" in a.reach("alone")["detail"], f"{a.status()}")
         check("1 file" in a.folder("set", "only=other", code=6), "the phone has the other file")
-        a.folder("set", "only=job", "--force")
+        done = a.node.cli("folder", "set", str(a.root), "only=job", "--force")
+        check(done.returncode == 0 and b"1 file that no reachable member has: photo" in done.stderr, f"{done}")
         (a.root / "job/note").write_text("outside the selection of the phone")
         wait_for("the scan", lambda: "job/note" in (a.status()["detail"] or ""))
         left = a.node.cli("folder", "leave", str(a.root))
@@ -375,6 +376,31 @@ def the_last_copy_of_a_received_file_is_not_dropped_silently():
         wait_for("the deletion", lambda: c.status()["files"] == 1)
         done = c.node.cli("folder", "leave", str(c.root))
         check(b"no reachable member has: one" in done.stderr and b"no member has confirmed: three" in done.stderr, f"{done}")
+
+
+@extended
+def a_paused_folder_names_its_unsent_files_and_publishes_nothing():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        (a.root / "dir").mkdir()
+        for name in "kept", "dir/edited", "dir/deleted", "dir/same":
+            (a.root / name).write_text(name)
+        b.reach("synced")
+        before = settle(a, b)
+        b.folder("pause")
+        (b.root / "dir/deleted").unlink()
+        (b.root / ".ghostnet/ignore").write_text("ignored\n")
+        for name in "dir/edited", "dir/new", "dir/ignored":
+            (b.root / name).write_text("unsent")
+        done = b.node.cli("folder", "set", str(b.root), "only=kept")
+        check(done.returncode == 0 and all(text in done.stderr for text in (b"2 files", b"dir/edited", b"dir/new")), f"{done}")
+        b.folder("resume")
+        b.reach("synced")
+        check(tree(a.root) == before, f"{sorted(tree(a.root))}")
+        b.folder("pause")
+        (b.root / "kept").write_text("unsent")
+        done = b.node.cli("folder", "leave", str(b.root))
+        check(b"1 file that no reachable member has: kept" in done.stderr, f"{done}")
 
 
 @extended
@@ -460,6 +486,7 @@ if __name__ == "__main__":
         a_damaged_or_lost_database_is_repaired_without_the_user,
         changes_that_the_space_has_lost_are_sent_before_the_folder_is_synced,
         the_last_copy_of_a_received_file_is_not_dropped_silently,
+        a_paused_folder_names_its_unsent_files_and_publishes_nothing,
         two_members_cannot_both_deselect_a_file_without_a_warning,
         warnings_name_held_deletions_a_stuck_folder_and_each_file_once,
         a_node_restarts_and_repairs_a_database_that_has_crashed_it,
