@@ -15,6 +15,8 @@
 #define MARGIN_S 600U
 #define LONG_ABSENCE_S (GN_KV_MARK_S / 2U)
 #define RENEWAL_INTERVAL_S 86400U
+#define SILENCE_MAX_S (UINT64_C(365) * 86400U) /* No tombstone is renewed for a member that is silent for longer. */
+#define SHARED_RENEWALS_MAX 100000U
 
 static gn_wall_s date_of(uint64_t version)
 {
@@ -162,15 +164,15 @@ static void start_grace_if_away(struct gn_replica *r)
         set_grace_end(r, now + GRACE_S);
 }
 
-void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, bool is_first)
+void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     const struct gn_kv_history peer = gn_kv_session_peer_history(session);
     const gn_wall_s now = gn_kv_session_time(session), forgotten = limit_claim(r, peer.forgotten);
     uint8_t note[ABSENCE_BYTES];
     GN_CHECK(gn_kv_session_is_over(session));
-    gn_absence_tick(r);
-    if (is_first && a->synced_at == 0) /* A new replica is as outdated as its source. */
+    gn_absence_tick(r, members);
+    if (gn_members_is_incomplete(members) && a->synced_at == 0) /* A new replica is as outdated as its source. */
         a->synced_at = gn_time_min(peer.informed, now);
     start_grace_if_away(r);
     if (gn_absence_is_in_grace(r) && forgotten + GN_KV_MARK_S > informed_until(a) + MARGIN_S)
@@ -200,7 +202,25 @@ enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry 
                                   encode_absence(note, a));
 }
 
-void gn_absence_tick(struct gn_replica *r)
+/* Returns the time since which two members have been silent, or UINT64_MAX. Such members may be syncing with each
+ * other, and then do not notice that they are away. In a large space, most members are always silent. */
+static gn_wall_s find_partition(struct gn_replica *r, const struct gn_members *members)
+{
+    gn_wall_s first = UINT64_MAX, second = UINT64_MAX;
+    if (gn_members_known_len(members) > GN_MEMBERS_MAX || gn_replica_losers(r)->is_reserved)
+        return UINT64_MAX;
+    for (size_t i = 0; i < gn_members_known_len(members); i++) {
+        const struct gn_member *m = gn_members_record_at(members, i);
+        const gn_wall_s contact = (m->last_ms ? m->last_ms : m->listed_ms) / 1000U;
+        if ((m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) || contact + SILENCE_MAX_S < gn_os_clock_wall())
+            continue;
+        second = gn_time_min(second, gn_time_max(first, contact));
+        first = gn_time_min(first, contact);
+    }
+    return second;
+}
+
+void gn_absence_tick(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     const gn_wall_s now = gn_os_clock_wall();
@@ -213,17 +233,36 @@ void gn_absence_tick(struct gn_replica *r)
         a->withdrawn = 0;
         gn_replica_request_sync(r); /* A member may have an older entry for one of the keys. */
     }
-    if (a->synced_at == 0 || now <= a->synced_at + LONG_ABSENCE_S ||
-        now / RENEWAL_INTERVAL_S == a->renewed_at / RENEWAL_INTERVAL_S)
+    const gn_wall_s since = gn_time_min(a->synced_at, find_partition(r, members));
+    if (since == 0 || now <= since + LONG_ABSENCE_S || now / RENEWAL_INTERVAL_S == a->renewed_at / RENEWAL_INTERVAL_S)
         return;
     a->renewed_at = now;
     gn_replica_check_again(r);
-    gn_replica_recheck(r)->renews_from = gn_time_sub(a->synced_at, MARGIN_S);
+    gn_replica_recheck(r)->renews_from = gn_time_sub(since, MARGIN_S);
+    a->unsent_from = gn_time_sub(a->synced_at, MARGIN_S);
+    a->shared = 0;
 }
 
 bool gn_absence_must_renew(struct gn_replica *r, const struct gn_kv_entry *e)
 {
     const gn_wall_s from = gn_replica_recheck(r)->renews_from;
-    return from > 0 && (e->flags & GN_KV_TOMBSTONE) && e->expires >= from &&
-           e->expires + LONG_ABSENCE_S < gn_os_clock_wall();
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    if (from == 0 || !(e->flags & GN_KV_TOMBSTONE) || e->expires < from)
+        return false;
+    const bool is_shared = e->expires < a->unsent_from;
+    if (is_shared && a->shared++ == SHARED_RENEWALS_MAX)
+        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.deletions.limit",
+               GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("limit", SHARED_RENEWALS_MAX),
+               GN_F_STR("why", "absent members have missed too many deletions, and may revive some of the keys"));
+    if (is_shared &&
+        (a->shared > SHARED_RENEWALS_MAX || gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r)))))
+        return false;
+    return e->expires + LONG_ABSENCE_S < gn_os_clock_wall();
+}
+
+void gn_absence_renew(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    if (e->expires < gn_replica_absence(r)->unsent_from)
+        e->version++; /* The tombstone must win against its copies on the reachable members. */
+    e->expires = gn_os_clock_wall();
 }

@@ -177,7 +177,7 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
     case AHEAD:
         return redate_entry(r, e);
     case LAPSING:
-        e->expires = gn_os_clock_wall();
+        gn_absence_renew(r, e);
         return gn_replica_sign(r, e, gn_replica_identity(r));
     case GROUPED:
         return gn_replica_sign(r, e, gn_replica_key_of(r, &e->writer));

@@ -1000,7 +1000,7 @@ static void note_mark(struct space *sp)
 static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
 {
     if (gn_members_known_len(sp->members) > 0)
-        gn_absence_tick(sp->replica);
+        gn_absence_tick(sp->replica, sp->members);
     check_space(sp);
     gn_revocations_tick(sp->revocations);
     gn_rekeying_tick(sp->rekeying, gn_announce_is_public(sp->announce));

@@ -293,7 +293,9 @@ struct gn_replica_absence {
     gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
     gn_wall_s grace_ends;          /* The end of the grace period after the last long absence. */
     gn_wall_s saved_at, renewed_at;
-    uint64_t withdrawn; /* Number of removed entries that have not been reported yet. */
+    gn_wall_s unsent_from; /* When the last renewal started, other members had the tombstones before this date. */
+    uint64_t shared;       /* Number of those tombstones that the renewal has examined. */
+    uint64_t withdrawn;    /* Number of removed entries that have not been reported yet. */
 };
 struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */

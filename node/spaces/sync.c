@@ -294,7 +294,7 @@ static void note_informed(const struct exchange *m)
         gn_members_want(sp->members, &m->peer.id, false);
         return;
     }
-    gn_absence_synced(sp->replica, m->session, gn_members_is_incomplete(sp->members));
+    gn_absence_synced(sp->replica, m->session, sp->members);
     GN_LIST_FOR (n, &m->sync->exchanges) {
         struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
         if (o->space != sp || o->is_push || !is_exchange_active(o) || o->claim == gn_absence_claim(sp->replica) ||

@@ -834,13 +834,13 @@ static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned node)
     }
 }
 
-/* For 40 days, some members stop or the owner is cut off. The other members sync every ten days, or are away too. */
+/* For 40 days, some members stop or the network is split. The other members sync every ten days, or are away too. */
 static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add_writes)
 {
     const unsigned steps = PICK(g, 1, 4, 4);
     const unsigned stopped = PICK(g, 0, 1, 1, 2);
     if (stopped == 0) {
-        add(g, at_ms, "split before-site=2");
+        add(g, at_ms, "split before-site=%u", g->nodes > 4 ? 3U : 2U);
         add(g, at_ms + 20000 * steps + 90000, "split before-site=0");
     }
     for (unsigned count = stopped; count > 0; count--) {

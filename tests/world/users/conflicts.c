@@ -13,6 +13,7 @@
 
 #define SHARED_KEYS 4U
 #define UPDATES_MAX 512U
+#define RENEWALS_MAX 2U /* In 40 days, the version of a tombstone is incremented at most this often. */
 
 struct update {
     unsigned space, node, key;
@@ -211,7 +212,8 @@ static bool read_conflicts(struct problem *out, unsigned space, unsigned node, u
         size_t len = 0;
         if (json_is_true(json_object_get(conflict, "deleted"))) {
             for (struct update *u = updates; u < updates + updates_len; u++)
-                if (u->task == DELETE && (u->version == 0 || u->version == number_field(conflict, "version")))
+                if (u->task == DELETE &&
+                    (u->version == 0 || number_field(conflict, "version") - u->version <= RENEWALS_MAX))
                     u->listed_on |= UINT64_C(1) << node;
             continue;
         }
