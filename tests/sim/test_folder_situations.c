@@ -2064,6 +2064,24 @@ TEST(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock)
     EXPECT_EVERYWHERE("x=1 y=2");
 }
 
+TEST(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock)
+{
+    put(a, "x", "1");
+    settle();
+    run(GN_MINUTES(5));
+    const gn_wall_s before = wall_time(b);
+    gn_folder_engine_stop(b->engine);
+    b->disk.clock_offset_ns -= 1200 * SECOND_NS;
+    restart(b);
+    put(b, "own", "2");
+    settle();
+    b->disk.clock_offset_ns += 1200 * SECOND_NS;
+    assert_int_equal(
+        gn_folder_engine_rewind(b->engine, swarm.now, "", before, &(struct gn_folder_rewound){.force = true}), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("x=1");
+}
+
 TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
 {
     struct gn_folder_store store = {.db = gn_fdb_interface(&a->db)};
@@ -2397,6 +2415,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_does_not_create_a_directory_whose_removal_arrived_late),
     CASE(a_rewind_restores_modes_and_empty_directories),
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
+    CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_rewind_names_the_files_that_are_being_written),
