@@ -70,6 +70,10 @@ bool gn_meeting_attempt_must_wait(const struct gn_meeting_attempt *a)
 
 const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
 {
+    if (share_family(&a->env->endpoint.second, &a->endpoint.second))
+        return "the peer is offline, or a relay is needed, because both routers have two uplinks and can choose them "
+               "so "
+               "that no two addresses match";
     if (!needs_search(a))
         return "the peer has not responded to a request through Mainline. It is probably offline, but the clocks may "
                "differ by more than 15 minutes";

@@ -70,7 +70,7 @@ static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action
 
     gn_punch_probe(&a->punch, &request.packet, &a->plan.targets[0]);
     request.packet.ttl = a->holds < LOW_TTL_HOLDS ? GN_PUNCH_TTL : 0;
-    if (action == GN_PUNCH_SEND_FROM_ALL && a->plan.has_two_uplinks) {
+    if ((action == GN_PUNCH_SEND_FROM_ALL || action == GN_PUNCH_SEND_FROM_SPARE) && a->plan.has_two_uplinks) {
         (void)a->plan.calls->ports(a->plan.owner, &request);
         request.packet.to = *last;
     }
@@ -148,14 +148,17 @@ static void start_search(struct gn_punch_attempt *a, gn_time_us now)
 
 static void start_fallback(struct gn_punch_attempt *a, gn_time_us now)
 {
-    struct gn_addr spare = a->plan.targets[0];
-
     a->fallback_at = GN_TIME_NEVER;
-    spare.port = spare_port(a); /* The probes arrive only if the initiator's router preserves this number. */
-    if (a->plan.fallback == GN_PUNCH_SPARE && !a->plan.is_initiator)
-        probe_target(a, &spare, now);
-    else if (gn_punch_attempt_searches(&a->plan) && !a->is_searching)
+    if (a->plan.fallback == GN_PUNCH_SPARE && !a->plan.is_initiator) {
+        for (size_t i = 0; i < 1U + a->plan.has_two_uplinks; i++) {
+            struct gn_addr spare = a->plan.targets[i];
+
+            spare.port = spare_port(a); /* The probes arrive only if the initiator's router preserves this number. */
+            probe_target(a, &spare, now);
+        }
+    } else if (gn_punch_attempt_searches(&a->plan) && !a->is_searching) {
         start_search(a, now);
+    }
 }
 
 void gn_punch_attempt_end(struct gn_punch_attempt *a)

@@ -63,7 +63,7 @@ struct gn_punch_plan {
     bool is_initiator;
     /* The initiator opens its NAT long before the other side starts, so ordinary probes need no low TTL at first. */
     bool opens_early;
-    struct gn_addr targets[GN_PUNCH_TARGETS_MAX]; /* The fallback uses the first address. */
+    struct gn_addr targets[GN_PUNCH_TARGETS_MAX]; /* The fallback uses the address of each uplink. */
     size_t targets_len;
     bool has_two_uplinks; /* The peer may send from either of the first two targets. */
     enum gn_punch_fallback fallback;

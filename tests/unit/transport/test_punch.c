@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "tests/support/gn_cmocka.h"
-#include "transport/nat/punch.h"
+#include "transport/nat/punch_attempt.h"
 
 #define ONE_WAY GN_MS(20)
 #define FLYING_MAX 256U
@@ -235,6 +235,53 @@ static void probes_of_others_and_our_own_come_to_nothing(void **state)
     assert_false(gn_punch_receive(&ours, &answer, &there, p.bytes, 0));
 }
 
+/* In the next test, the owner is a mask of the last address bytes of the uplinks that the spare port has involved. */
+static void note_probe_to_spare(void *owner, const struct gn_punch_packet *packet)
+{
+    *(unsigned *)owner |= packet->to.port != 4747 ? packet->to.ip[3] : 0U;
+}
+
+static bool note_probe_from_spare(void *owner, const struct gn_punch_request *request)
+{
+    *(unsigned *)owner |= request->action == GN_PUNCH_SEND_FROM_SPARE ? request->packet.to.ip[3] : 0U;
+    return true;
+}
+
+static void ignore_event(void *owner, enum gn_punch_event event, const struct gn_addr *addr)
+{
+    (void)owner, (void)event, (void)addr;
+}
+
+static void both_sides_try_the_spare_port_on_both_uplinks(void **state)
+{
+    const struct gn_punch_calls calls = {
+        .send = note_probe_to_spare, .ports = note_probe_from_spare, .notify = ignore_event};
+    const uint8_t shared[GN_PUNCH_SECRET] = {1};
+    struct gn_rng rng;
+
+    (void)state;
+    gn_rng_init_test(&rng, 1, 1);
+    for (unsigned side = 0; side < 2; side++) {
+        unsigned uplinks = 0;
+        struct gn_punch_attempt a = {0};
+        struct gn_punch_plan plan = {.calls = &calls,
+                                     .owner = &uplinks,
+                                     .rng = &rng,
+                                     .is_initiator = side,
+                                     .has_two_uplinks = true,
+                                     .fallback = GN_PUNCH_SPARE};
+
+        for (uint8_t i = 1; i <= 2; i++)
+            plan.targets[plan.targets_len++] =
+                (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, 1, 1, i}, .port = 4747};
+        gn_punch_attempt_begin(&a, &plan, shared, 0);
+        gn_punch_attempt_probe(&a, 0, GN_SECONDS(5));
+        for (gn_time_us now = 0; a.is_active; now += GN_MS(100))
+            (void)gn_punch_attempt_tick(&a, now);
+        assert_int_equal(uplinks, 3);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +291,7 @@ int main(void)
         cmocka_unit_test(a_search_hits_one_of_the_ports_that_are_held_open),
         cmocka_unit_test(a_router_that_loses_its_port_to_strangers_keeps_it),
         cmocka_unit_test(probes_of_others_and_our_own_come_to_nothing),
+        cmocka_unit_test(both_sides_try_the_spare_port_on_both_uplinks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
