@@ -30,7 +30,8 @@ struct gn_meeting {
     struct gn_meeting_members *roster;       /* NULL unless the network has a key. */
     struct gn_meeting_volunteers volunteers; /* Zeroed unless the node joins the public network. */
     struct gn_meeting_wakeups wakeups;
-    gn_time_us started_at, check_address_at;
+    gn_time_us online_at; /* The time of the first response from Mainline, or the current time before that response. */
+    gn_time_us check_address_at;
 };
 
 /* ---- This node's addresses ---- */
@@ -134,7 +135,7 @@ static bool is_unwanted_for(const struct gn_meeting *m, size_t index, gn_time_us
 
 static bool needs_dht(const struct gn_meeting *m)
 {
-    const gn_time_us age = gn_time_sub(m->env.now, m->started_at);
+    const gn_time_us age = gn_time_sub(m->env.now, m->online_at);
 
     if (m->listener) {
         const struct gn_meeting_listener_status host = gn_meeting_listener_status(m->listener);
@@ -158,6 +159,8 @@ static gn_time_us tick_modules(struct gn_meeting *m)
 {
     gn_time_us next = gn_time_add(m->env.now, TICK);
 
+    if (gn_mainline_stats(m->env.mainline).responses == 0)
+        m->online_at = m->env.now;
     for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++) {
         if (m->calls[i] && is_unwanted_for(m, i, CALL_EXPIRES)) {
             gn_meeting_call_free(m->calls[i]);
@@ -328,7 +331,7 @@ enum gn_err gn_meeting_new(struct gn_meeting **out, const struct gn_meeting_conf
                                      .endpoint.may_search = config->may_search};
     memcpy(m->env.net_id, config->net_id, sizeof config->net_id);
     m->role = config->role;
-    m->started_at = now;
+    m->online_at = now;
     m->check_address_at = GN_TIME_NEVER;
     const enum gn_err err = create_modules(m, config);
 

@@ -144,8 +144,11 @@ def a_sender_seeks_a_relay_only_while_its_receiver_waits() -> str:
         homes.lab.popen("rb", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
                         f"add rule ip block f ip saddr {relay} accept; add rule ip block f ip daddr {relay} accept; "
                         "add rule ip block f udp sport 6881 accept; add rule ip block f udp dport != 6881 drop").wait()
+        homes.lab.popen("ra", "nft", "add table ip portal; add chain ip portal f { type filter hook forward priority -10; policy drop; }").wait()
         sender, code = alice.host("send", "--internet", "--text", "hello")
-        time.sleep(10)  # The user passes the code on.
+        time.sleep(35)  # The sender starts behind a captive portal.
+        homes.lab.popen("ra", "nft", "delete table ip portal").wait()
+        time.sleep(25)  # The user passes the code on.
         bob.run("receive", code, "--yes", "--timeout", "5s", code=5)
         time.sleep(20)
         check(not volunteer.json("GET", "/v1/node")["connections"], "the volunteer sees a sender whose receiver has quit")
