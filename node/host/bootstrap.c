@@ -65,6 +65,8 @@ struct gn_bootstrap {
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
+    struct gn_addr observed;    /* The public address at which the latest responder saw this node. */
+    struct gn_addr offered;     /* The address that offer_listed_addr has given to the host. */
 };
 
 static void free_bootstrap(void *data)
@@ -170,9 +172,11 @@ static void note_responder(struct joining *j, const struct gn_contact *from)
     }
 }
 
-static void on_responder(void *owner, const struct gn_contact *from)
+static void on_responder(void *owner, const struct gn_contact *from, const struct gn_addr *observed)
 {
     struct gn_bootstrap *b = owner;
+    if (!gn_addr_is_private(observed))
+        b->observed = *observed;
     GN_LIST_FOR (n, &b->joinings)
         note_responder(GN_CONTAINER_OF(n, struct joining, node), from);
 }
@@ -529,10 +533,27 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 
 /* ---- The service ---- */
 
+/* A translated address that a bootstrap name lists is permanent, like that of a cloud machine. The host therefore tests
+ * the address as it tests a port mapping. */
+static void offer_listed_addr(struct gn_bootstrap *b)
+{
+    struct gn_host *host = b->config.host;
+    bool is_listed = false;
+    for (size_t i = 0; i < b->peers_len; i++)
+        is_listed = is_listed || gn_seeds_has(&b->peers[i].seeds, &b->observed);
+    if (b->stopped || !is_listed || gn_host_is_own_ip(host, &b->observed) || gn_host_is_proved(host, &b->offered))
+        return;
+    if (!gn_addr_eq(&b->offered, &b->observed))
+        gn_host_withdraw_addr(host, &b->offered);
+    if (gn_host_offer_addr(host, &b->observed) == GN_OK)
+        b->offered = b->observed;
+}
+
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_overlay_health health;
+    offer_listed_addr(b);
     if (now >= b->records_until)
         return gn_bootstrap_done(b);
     gn_overlay_health(gn_host_overlay(b->config.host), &health);

@@ -805,7 +805,7 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
         if (h->paths && h->paths->answered(h->paths->data, ev.cookie, &ev.from))
             return;
         if (h->responders)
-            h->responders->on_reply(h->responder_owner, &ev.from);
+            h->responders->on_reply(h->responder_owner, &ev.from, &ev.observed);
         struct gn_input in = {.type = GN_IN_REPLY};
         in.u.reply = (struct gn_input_reply){
             .txid = ev.cookie, .from = ev.from, .observed = ev.observed, .via = GN_VIA_DATAGRAM, .body = ev.body};

@@ -9,8 +9,9 @@ struct gn_host;
 
 /* `from` is authenticated, and can be this host itself. The callbacks may only queue commands. */
 struct gn_host_responders {
-    /* Receives the sender of each DHT reply in a datagram, before the overlay does. */
-    void (*on_reply)(void *owner, const struct gn_contact *from);
+    /* Receives the sender of each DHT reply in a datagram, and the address that the sender saw, before the overlay
+     * does. */
+    void (*on_reply)(void *owner, const struct gn_contact *from, const struct gn_addr *observed);
     /* Receives the reply to gn_host_sample, which the overlay never sees. */
     void (*on_sample)(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply);
 };

@@ -171,6 +171,11 @@ bool gn_seeds_are_self(const struct gn_seeds *s)
     return s->len > 0;
 }
 
+bool gn_seeds_has(const struct gn_seeds *s, const struct gn_addr *addr)
+{
+    return find_seed(s, addr) != NULL;
+}
+
 bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr)
 {
     const struct gn_seed *seed = find_seed(s, addr);

@@ -52,6 +52,7 @@ void gn_seeds_note_stranger(struct gn_seeds *s, const struct gn_addr *addr);
 /* Returns an address that this node advertises although it leads to other nodes, or NULL. */
 const struct gn_addr *gn_seeds_shared_own(const struct gn_seeds *s);
 
+bool gn_seeds_has(const struct gn_seeds *s, const struct gn_addr *addr);
 bool gn_seeds_has_own(const struct gn_seeds *s); /* Returns true if this node advertises one of the addresses. */
 /* Returns true if the list is not empty, and every address leads to this node. */
 bool gn_seeds_are_self(const struct gn_seeds *s);

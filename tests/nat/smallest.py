@@ -87,6 +87,14 @@ def a_configured_server_learns_from_its_first_home_that_it_is_public():
         wait_for("the server to be public", lambda: info(hub)["reachability"] == "public", 20)
 
 
+def a_translated_node_serves_only_if_its_listed_address_is_reachable():
+    with Lab("fullcone/portres", pubs=1) as lab, NatSwarm(lab) as swarm:
+        hub = start(swarm, "pub1", "--mode", "server")
+        home, cloud = (start(swarm, host, "--bootstrap", hub.address, "--bootstrap", f"{lab.address(host)}:{PORT}") for host in "ba")
+        wait_for("the cloud machine to serve", lambda: info(cloud)["mode"] == "server", 40)
+        check(info(home)["mode"] == "client", "the home has become a server")
+
+
 def an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server():
     with Lab("portres", pubs=2) as lab, NatSwarm(lab) as swarm:
         shell(lab, "inet", "sysctl -qw net.ipv6.conf.all.forwarding=1")
@@ -116,4 +124,4 @@ def both_ends_and_the_relay_name_a_used_up_allowance():
 enter()
 main(a_default_server_relays_from_its_start_and_after_a_crash, a_configured_server_learns_from_its_first_home_that_it_is_public,
      an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server, both_ends_and_the_relay_name_a_used_up_allowance,
-     connect_names_the_relay_after_the_relay_has_restarted)
+     connect_names_the_relay_after_the_relay_has_restarted, a_translated_node_serves_only_if_its_listed_address_is_reachable)
