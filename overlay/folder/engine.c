@@ -158,7 +158,7 @@ static bool has_scanned_all(const struct gn_folder_engine *e)
            (count_of(e, GN_FOLDER_T_MISSING) == 0 || e->store.meta.held > 0);
 }
 
-/* Files that never come to rest delay this for a limited time. */
+/* Files that change continuously delay the result by at most CATCH_UP_MAX. */
 static bool has_caught_up(const struct gn_folder_engine *e)
 {
     return has_scanned_all(e) || (e->scan.stack.len == 0 && e->tree.now >= e->scan.full_at + CATCH_UP_MAX);
