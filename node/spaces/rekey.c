@@ -50,10 +50,21 @@ struct gn_rekeying {
 
 /* ---- Following a rekey ---- */
 
+/* Returns true if this node has removed the device, under its current identity or an earlier one. */
+static bool is_own_removal(const struct gn_rekeying *r, const struct gn_kv_epochs *set, const struct gn_id *device)
+{
+    for (size_t i = 0; i < gn_roster_len(r->roster) && gn_replica_ticket(r->replica)->is_owner; i++) {
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        if ((m->flags & GN_ROSTER_ORIGINAL) && gn_epochs_is_removed_by(set, device, &m->id))
+            return true;
+    }
+    return gn_epochs_is_removed_by(set, device, gn_host_id(r->env->host));
+}
+
 static void recall_removal(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh, const struct gn_id *device)
 {
     const struct gn_member *m = gn_roster_find(r->roster, device);
-    if ((m && (m->flags & GN_ROSTER_REMOVED)) || !gn_epochs_is_removed_by(fresh, device, gn_host_id(r->env->host)))
+    if ((m && (m->flags & GN_ROSTER_REMOVED)) || !is_own_removal(r, fresh, device))
         return;
     m = gn_members_enrol(r->members, device, true);
     const enum gn_err err = gn_names_mark_removed(r->env->names, device, gn_slice_str(m ? m->invitation.label : ""));

@@ -328,7 +328,7 @@ static void load_owner_note(struct gn_roster *r)
     if (!m)
         return;
     m->writer = gn_replica_ticket(r->replica)->space;
-    m->flags |= GN_ROSTER_OWNER | GN_ROSTER_SYNCED;
+    m->flags |= GN_ROSTER_OWNER | GN_ROSTER_ORIGINAL | GN_ROSTER_SYNCED;
 }
 
 static bool load_roster(struct gn_roster *r)

@@ -262,6 +262,16 @@ def a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_
         owner.options += ["--listen", owner.listen]
         owner.start().wait_ready()
         wait_for("the news of the removal", lambda: "removed;" in output(owner.cli("access")), 60)
+        owner.stop()
+        shutil.rmtree(owner.dir)
+        output(owner.cli("restore", backup, "--passphrase-file", phrase, "--new-identity"))
+        owner.options[-2:] = ["--bootstrap", friend.address]
+        owner.start().wait_ready()
+        wait_for("the notice", lambda: "rekeyed" in output(owner.cli("kv", "space", "list", "--json")), 60)
+        owner.stop()  # The restart shows that the roster stores the original id.
+        owner.start().wait_ready()
+        owner.json("POST", "/v1/spaces", {"ticket": output(friend.cli("kv", "space", "invite", "team"))})
+        wait_for("the removal by the original node", lambda: "removed;" in output(owner.cli("access")), 60)
 
 
 main(a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
