@@ -95,7 +95,7 @@ struct rewind {
     const char *path;
     gn_wall_s at, now;
     bool is_complete;    /* The history has all changes since that time. Otherwise the trash supplements it. */
-    struct gn_map moved; /* The roots of the files outside `path` that have disappeared since that time. */
+    struct gn_map moved; /* The roots of the files outside `path` that were removed or replaced since that time. */
     struct gn_map links; /* Maps the root of a symbolic link to the offset of its target in `targets`. */
     struct gn_buffer targets;
     bool has_links;            /* True once `links` has been filled. */
@@ -103,6 +103,7 @@ struct rewind {
     struct gn_map dirs;        /* Maps the id of a directory that has changed since that time to a struct old_dir. */
     struct gn_buffer new_dirs; /* A stack of the directories that did not exist at that time. */
     bool keeps_new;            /* A file of that time is gone, so each new file may be its only copy. */
+    bool lacks_files;          /* The folder has files that this machine ignores or has not selected. */
     struct gn_folder_rewound *result;
 };
 
@@ -398,7 +399,7 @@ static void survey_history(struct rewind *r)
         if (gn_folder_path_within(p.path, r->path) || p.content.length == 0)
             continue;
         gn_folder_index_load(r->trash->local.index, &row, p.path);
-        if (row.base.content.kind == GN_FOLDER_ABSENT && (was_current(r, &p) || row.created_at <= r->at) &&
+        if (!gn_folder_content_eq(&row.base.content, &p.content) && (was_current(r, &p) || row.created_at <= r->at) &&
             gn_map_add(&r->moved, &unused, &p.content.root) == GN_E_NO_MEMORY)
             gn_folder_store_fail(r->store, GN_E_NO_MEMORY);
     }
@@ -408,8 +409,12 @@ static void survey_history(struct rewind *r)
 static void survey_excluded_row(void *data, const struct gn_folder_row *row)
 {
     struct rewind *r = data;
-    if (is_late(r, row->created_at, row->changed_at) && !gn_folder_plan_find(row, NULL) &&
-        gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_FILE))
+    if (r->result->force || row->base.content.kind != GN_FOLDER_ABSENT ||
+        !gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_FILE))
+        return;
+    if (gn_folder_plan_find(row, NULL))
+        r->lacks_files = true;
+    else if (is_late(r, row->created_at, row->changed_at))
         r->keeps_new = true;
 }
 
@@ -454,7 +459,7 @@ static void survey_row(void *data, const struct gn_folder_row *row)
 static bool may_be_renamed(const struct rewind *r, const struct gn_folder_row *row)
 {
     return r->keeps_new || role_of(r, row->path) == WAS_MOVED_IN || gn_map_get(&r->moved, &row->base.content.root) ||
-           (!r->is_complete && row->base.content.mtime_ns / 1000000000 <= (int64_t)r->at);
+           ((!r->is_complete || r->lacks_files) && row->base.content.mtime_ns / 1000000000 <= (int64_t)r->at);
 }
 
 /* The removal is published here, because the scanner would hold a large number of deletions. */

@@ -2157,6 +2157,25 @@ TEST(a_rewind_keeps_a_file_that_was_moved_into_the_selection)
     assert_int_equal(rewind_to(b, "", before).removed, 1);
 }
 
+TEST(a_rewind_keeps_a_moved_file_whose_old_name_is_in_use_again)
+{
+    put(a, "d/x", "1");
+    put(a, "e/log", "0");
+    for (unsigned is_partial = 0; is_partial < 2U; is_partial++) {
+        if (is_partial)
+            select_only(b, "d");
+        settle();
+        const gn_wall_s before = wall_time(b);
+        mv(a, "e/log", "d/archived");
+        put(a, "e/log", is_partial ? "2" : "3");
+        put(a, "d/new", "4");
+        settle();
+        assert_int_equal(rewind_to(b, is_partial ? "" : "d", before).removed, 1);
+        assert_int_equal(inode_at(a, "d/archived").stat.kind, GN_FOLDER_FILE);
+        rm(a, "d/archived");
+    }
+}
+
 TEST(a_rewind_restores_the_mode_of_a_file_that_became_private_before_it_changed)
 {
     static const char *const paths[] = {"edited", "removed", "moved", "moved-and-removed"};
@@ -2420,6 +2439,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_rewind_names_the_files_that_are_being_written),
     CASE(a_rewind_keeps_a_file_that_was_moved_into_the_selection),
+    CASE(a_rewind_keeps_a_moved_file_whose_old_name_is_in_use_again),
     CASE(a_rewind_restores_the_mode_of_a_file_that_became_private_before_it_changed),
     CASE(a_selection_follows_a_move_but_not_a_deletion_with_an_older_copy),
     CASE(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart),
