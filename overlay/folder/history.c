@@ -69,6 +69,10 @@ static void record_change(struct gn_folder_store *s, struct gn_folder_row *row)
                                                            : s->wall_s;
     const uint32_t earliest = earlier(steady_s, dated),
                    latest = later(row->is_own_change ? steady_s : s->wall_s, dated);
+    if (row->is_own_change && s->setback_s > 0) {
+        s->first_guess_s = s->first_guess_s ? s->first_guess_s : latest;
+        s->last_guess_s = latest;
+    }
     if (old->kind == GN_FOLDER_DIR)
         store_period(s, &(struct gn_folder_period){.path = row->path,
                                                    .content = *old,
@@ -108,6 +112,14 @@ void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *r
         row->made_at = earlier(row->made_at, row->pending_since); /* A record can arrive after its successor. */
         row->pending_since = 0;
     }
+}
+
+void gn_folder_history_end_setback(struct gn_folder_store *s, uint64_t error_s)
+{
+    if (s->first_guess_s != 0 && error_s > 0)
+        store_period(s, &(struct gn_folder_period){
+                            .path = GN_FOLDER_ANY_PATH, .since = s->first_guess_s, .until = s->last_guess_s + error_s});
+    s->first_guess_s = s->last_guess_s = 0;
 }
 
 struct gn_folder_cursor gn_folder_history_after(const struct gn_folder_store *s, uint64_t time)

@@ -10,6 +10,7 @@
 
 #define GN_FOLDER_HISTORY_MIN 100000U /* The history keeps this many periods, and one more for each path. */
 #define GN_FOLDER_LONG_AGO 1U         /* The time of a change that may have been made at any earlier time. */
+#define GN_FOLDER_ANY_PATH "."        /* The path of a period in which the state of the whole folder is unknown. */
 
 /* A period in which a path had one content on this disk. */
 struct gn_folder_period {
@@ -32,6 +33,8 @@ void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at);
  * that the path should have. */
 void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *row,
                               const struct gn_folder_content *goal);
+/* Ends a setback of the clock, during which this disk's changes were dated `error_s` too early. */
+void gn_folder_history_end_setback(struct gn_folder_store *s, uint64_t error_s);
 /* These two functions iterate over the periods that ended after `time`, in the order of their ends. */
 struct gn_folder_cursor gn_folder_history_after(const struct gn_folder_store *s, uint64_t time);
 bool gn_folder_history_next(struct gn_folder_store *s, struct gn_folder_cursor *c, struct gn_folder_period *out);

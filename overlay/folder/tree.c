@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hex.h"
+#include "overlay/folder/history.h"
 #include "overlay/folder/path.h"
 
 /* The marker has three lines: a title, the folder's id, and the epoch and generation in hexadecimal. Its length is
@@ -132,8 +133,11 @@ static void detect_setback(struct gn_folder_tree *t)
         t->clock_offset_s = (int64_t)gn_time_max(s->meta.trash_wall, s->meta.watched_until) - now_s;
     if (s->setback_s == 0)
         t->setback_until = t->now + SETBACK_LASTS;
-    if (t->clock_offset_s - offset_s < SETBACK_MIN_S || t->now >= t->setback_until)
+    if (t->clock_offset_s - offset_s < SETBACK_MIN_S || t->now >= t->setback_until) {
+        gn_folder_history_end_setback(s,
+                                      offset_s > t->clock_offset_s + 1 ? (uint64_t)(offset_s - t->clock_offset_s) : 0);
         t->clock_offset_s = offset_s;
+    }
     s->setback_s = (uint32_t)(t->clock_offset_s - offset_s);
 }
 

@@ -392,7 +392,9 @@ static void survey_history(struct rewind *r)
     void *unused;
     for (struct gn_folder_cursor c = gn_folder_history_after(r->store, r->at);
          gn_folder_history_next(r->store, &c, &p);) {
-        if (p.content.kind == GN_FOLDER_DIR)
+        if (strcmp(p.path, GN_FOLDER_ANY_PATH) == 0 && p.since <= r->at)
+            skip_path(r, p.path, GN_FOLDER_NO_VERSION, GN_OK);
+        else if (p.content.kind == GN_FOLDER_DIR)
             remember_dir(r, &p);
         else if (is_late(r, p.made_at, p.since))
             set_role(r, p.path, WAS_BEHIND);

@@ -2082,6 +2082,22 @@ TEST(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock)
     EXPECT_EVERYWHERE("x=1");
 }
 
+TEST(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change)
+{
+    put(a, "x", "1");
+    settle();
+    run(GN_MINUTES(5));
+    const gn_wall_s before = wall_time(b);
+    b->disk.clock_offset_ns -= 1200 * SECOND_NS;
+    restart(b);
+    put(b, "own", "2");
+    settle();
+    b->disk.clock_offset_ns += 1200 * SECOND_NS;
+    run(GN_MINUTES(1));
+    assert_int_equal(rewind_to(b, "", wall_time(b)).skipped, 0);
+    assert_int_equal(rewind_to(b, "", before).skipped, 1);
+}
+
 TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
 {
     struct gn_folder_store store = {.db = gn_fdb_interface(&a->db)};
@@ -2435,6 +2451,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_restores_modes_and_empty_directories),
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
+    CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_rewind_names_the_files_that_are_being_written),
