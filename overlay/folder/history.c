@@ -114,6 +114,11 @@ void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *r
     }
 }
 
+void gn_folder_history_start_setback(struct gn_folder_store *s, uint64_t from, uint64_t to)
+{
+    store_period(s, &(struct gn_folder_period){.path = GN_FOLDER_REPEATED, .since = to, .until = from + 1U});
+}
+
 void gn_folder_history_end_setback(struct gn_folder_store *s, uint64_t error_s)
 {
     if (s->first_guess_s != 0 && error_s > 0)

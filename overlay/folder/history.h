@@ -11,6 +11,7 @@
 #define GN_FOLDER_HISTORY_MIN 100000U /* The history keeps this many periods, and one more for each path. */
 #define GN_FOLDER_LONG_AGO 1U         /* The time of a change that may have been made at any earlier time. */
 #define GN_FOLDER_ANY_PATH "."        /* The path of a period in which the state of the whole folder is unknown. */
+#define GN_FOLDER_REPEATED ".."       /* The path of a period whose times the clock has shown twice. */
 
 /* A period in which a path had one content on this disk. */
 struct gn_folder_period {
@@ -33,6 +34,8 @@ void gn_folder_history_miss(struct gn_folder_row *row, uint64_t removed_at);
  * that the path should have. */
 void gn_folder_history_update(struct gn_folder_store *s, struct gn_folder_row *row,
                               const struct gn_folder_content *goal);
+/* Records that the clock was set back from `from` to `to`. */
+void gn_folder_history_start_setback(struct gn_folder_store *s, uint64_t from, uint64_t to);
 /* Ends a setback of the clock, during which this disk's changes were dated `error_s` too early. */
 void gn_folder_history_end_setback(struct gn_folder_store *s, uint64_t error_s);
 /* These two functions iterate over the periods that ended after `time`, in the order of their ends. */

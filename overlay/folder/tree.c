@@ -129,8 +129,12 @@ static void detect_setback(struct gn_folder_tree *t)
 {
     struct gn_folder_store *s = t->store;
     const int64_t now_s = (int64_t)(t->now / GN_SECONDS(1)), offset_s = s->wall_s - now_s;
+    const int64_t checked_s = (int64_t)(gn_time_sub(t->setback_until, SETBACK_LASTS) / GN_SECONDS(1));
     if (t->setback_until == 0) /* The previous run has stored a reading of the clock. */
         t->clock_offset_s = (int64_t)gn_time_max(s->meta.trash_wall, s->meta.watched_until) - now_s;
+    else if (s->setback_s == 0 && t->clock_offset_s - offset_s >= SETBACK_MIN_S)
+        gn_folder_history_start_setback(s, (uint64_t)(checked_s + t->clock_offset_s),
+                                        checked_s + offset_s > 0 ? (uint64_t)(checked_s + offset_s) : 0);
     if (s->setback_s == 0)
         t->setback_until = t->now + SETBACK_LASTS;
     if (t->clock_offset_s - offset_s < SETBACK_MIN_S || t->now >= t->setback_until) {

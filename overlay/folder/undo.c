@@ -94,9 +94,10 @@ struct rewind {
     struct gn_folder_store *store;
     const char *path;
     gn_wall_s at, now;
-    bool is_complete;    /* The history has all changes since that time. Otherwise the trash supplements it. */
-    struct gn_map moved; /* The roots of the files outside `path` that were removed or replaced since that time. */
-    struct gn_map links; /* Maps the root of a symbolic link to the offset of its target in `targets`. */
+    gn_wall_s doubtful_until; /* A change up to this date may precede `at`, because the clock was set back. */
+    bool is_complete;         /* The history has all changes since that time. Otherwise the trash supplements it. */
+    struct gn_map moved;      /* The roots of the files outside `path` that were removed or replaced since that time. */
+    struct gn_map links;      /* Maps the root of a symbolic link to the offset of its target in `targets`. */
     struct gn_buffer targets;
     bool has_links;            /* True once `links` has been filled. */
     struct gn_map roles;       /* Maps the id of a path to its role, as one byte. */
@@ -269,7 +270,7 @@ static bool find_obstacle(struct rewind *r, const struct gn_folder_row *row)
 /* Returns true if this disk lacked a change at that time. A change in the future was recorded with a wrong clock. */
 static bool is_late(const struct rewind *r, uint64_t made_at, uint64_t arrived_at)
 {
-    return !r->result->force && r->at < arrived_at && (made_at <= r->at || made_at > r->now);
+    return !r->result->force && r->at < arrived_at && (made_at <= r->doubtful_until || made_at > r->now);
 }
 
 static bool was_behind(const struct rewind *r, const struct gn_folder_row *row)
@@ -382,6 +383,16 @@ static void remember_dir(struct rewind *r, const struct gn_folder_period *p)
     const struct old_dir dir = {.mode = p->content.mode, .was_behind = is_late(r, p->made_at, p->until)};
     if (p->since <= r->at && !gn_map_get(&r->dirs, &id))
         gn_folder_store_fail(r->store, gn_map_set(&r->dirs, &id, &dir));
+}
+
+static gn_wall_s find_end_of_doubt(struct gn_folder_store *s, gn_wall_s at)
+{
+    struct gn_folder_period p;
+    gn_wall_s end = at + s->setback_s;
+    for (struct gn_folder_cursor c = gn_folder_history_after(s, at); gn_folder_history_next(s, &c, &p);)
+        if (p.since <= at && strcmp(p.path, GN_FOLDER_REPEATED) == 0)
+            end = gn_time_max(end, p.until);
+    return end;
 }
 
 /* Marks the paths that were behind, and fills `moved` and `dirs`. */
@@ -572,6 +583,7 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
                        .store = s,
                        .path = path,
                        .at = at,
+                       .doubtful_until = find_end_of_doubt(s, at),
                        .now = (gn_wall_s)s->wall_s + s->setback_s,
                        .is_complete = at >= s->meta.periods_from,
                        .result = out};

@@ -2098,6 +2098,21 @@ TEST(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change)
     assert_int_equal(rewind_to(b, "", before).skipped, 1);
 }
 
+TEST(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated)
+{
+    settle();
+    b->disk.clock_offset_ns += 200 * SECOND_NS;
+    put(b, "own", "1");
+    settle();
+    b->disk.clock_offset_ns -= 200 * SECOND_NS;
+    const gn_wall_s after = wall_time(b);
+    for (unsigned i = 0; i < 2U; i++) {
+        assert_int_equal(rewind_to(b, "", after).skipped, 1);
+        run(GN_MINUTES(120));
+    }
+    EXPECT_EVERYWHERE("own=1");
+}
+
 TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
 {
     struct gn_folder_store store = {.db = gn_fdb_interface(&a->db)};
@@ -2452,6 +2467,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
     CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
+    CASE(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_rewind_names_the_files_that_are_being_written),
