@@ -202,7 +202,8 @@ const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_
 {
     const char *why = NULL;
     for (struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++) {
-        d->was_complete = !is_left_out(n, &d->id) && (d->was_complete || is_replica_ready(n, &d->id));
+        d->was_complete = gn_spaces_first_sync(n->spaces, &d->id) && !is_left_out(n, &d->id) &&
+                          (d->was_complete || is_replica_ready(n, &d->id));
         if (!d->was_complete) {
             explain_wait(n, buffer, &d->id);
             why = buffer;

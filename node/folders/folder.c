@@ -27,6 +27,7 @@
 #define SEND_WAIT GN_SECONDS(20)  /* A smaller selection waits this long for running transfers of unsent files. */
 #define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
+#define KEEPS_UP_AFTER GN_SECONDS(10)
 #define MARKER_MAX 1024U
 #define UNCHECKED_WARNING \
     "the paths that have left the selection may have changes that no other member has. Check that before you delete " \
@@ -84,10 +85,11 @@ struct gn_synced_folder {
     enum gn_err err;  /* Why the last worker could not start or has ended. */
     char fault[GN_API_DETAIL_MAX];
     gn_time_us restart_at, repair_due;
-    struct gn_folder_status last;             /* The last status of a worker. */
-    uint64_t received, sent;                  /* Bytes that earlier workers have transferred. */
-    enum gn_folders_state logged;             /* The last lasting state that was written to the log. */
-    uint64_t logged_damage, logged_conflicts; /* The counts of `last` that the log has seen. */
+    gn_time_us first_caught_up_at, last_caught_up_at; /* When the disk had all known changes, or 0. */
+    struct gn_folder_status last;                     /* The last status of a worker. */
+    uint64_t received, sent;                          /* Bytes that earlier workers have transferred. */
+    enum gn_folders_state logged;                     /* The last lasting state that was written to the log. */
+    uint64_t logged_damage, logged_conflicts;         /* The counts of `last` that the log has seen. */
     bool logged_repair;
     struct waiter waiters[WAITERS_MAX];
     size_t waiters_len;
@@ -375,6 +377,17 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
     return describe_folder(f, out, texts, 0);
 }
 
+static void note_catching_up(struct gn_synced_folder *f, const struct local *l)
+{
+    if (!l->worker.status.has_applied_all || l->reason || l->worker.is_stale || l->space.has_unread ||
+        *l->space.fault || f->last.lacks_batches || gn_folders_index_is_busy(f->index) ||
+        gn_folders_index_awaits_sync(f->index) || lacks_source(f))
+        return;
+    f->last_caught_up_at = gn_os_clock_now();
+    if (f->first_caught_up_at == 0)
+        f->first_caught_up_at = f->last_caught_up_at;
+}
+
 bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
 {
     struct gn_synced_folder_texts texts;
@@ -383,6 +396,10 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
     struct local l;
     examine_folder(f, &l);
     gn_probes_summarize(f->probes, &members, l.space.mark, 0);
+    /* The members of a folder that changes steadily are never all synced, so catching up repeatedly is enough. */
+    note_catching_up(f, &l);
+    if (f->last_caught_up_at - f->first_caught_up_at >= KEEPS_UP_AFTER)
+        return false;
     /* A lost file must not keep a fleet unready, but a first download waits for all members that may have it. */
     if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
         return l.is_settling || members.waiting || members.complete > 0 ||
@@ -1059,6 +1076,7 @@ static void update_folder(void *data)
     examine_folder(f, &l);
     const struct gn_probe_report own = make_report(&l, l.state);
     const bool soon = gn_probes_tick(f->probes, &own);
+    note_catching_up(f, &l);
     log_state(f, &l);
     log_findings(f);
     track_delivery(f, &l);

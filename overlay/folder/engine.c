@@ -792,16 +792,25 @@ static uint64_t count_blocked(const struct gn_folder_engine *e)
            count_of(e, GN_FOLDER_T_DAMAGED) + e->dirty.busy;
 }
 
+static bool is_walking(const struct gn_folder_engine *e)
+{
+    return !e->recovered || !has_rules(e) || e->dirty.everything || e->scan.stack.len > 0;
+}
+
+static bool is_receiving(const struct gn_folder_engine *e)
+{
+    return e->inbox.len > 0 || e->wants.open > 0 || e->wants.has_answers || e->repair_due ||
+           count_of(e, GN_FOLDER_T_READY) + count_of(e, GN_FOLDER_T_QUEUE) + gn_map_len(&e->groups.incomplete) > 0;
+}
+
 static enum gn_folder_state working_state(const struct gn_folder_engine *e)
 {
     const bool sending = count_of(e, GN_FOLDER_T_UNSENT) + count_of(e, GN_FOLDER_T_OUTBOX) > 0 && e->config.writable;
     if (e->rules.state == GN_FOLDER_RULES_EXPECTED)
         return GN_FOLDER_SYNCING;
-    if (!e->recovered || !has_rules(e) || e->dirty.everything || e->scan.stack.len > 0 ||
-        gn_folder_dirty_count(&e->dirty) > e->dirty.busy)
+    if (is_walking(e) || gn_folder_dirty_count(&e->dirty) > e->dirty.busy)
         return GN_FOLDER_SCANNING;
-    if (e->inbox.len > 0 || sending || e->wants.open > 0 || e->wants.has_answers || e->repair_due ||
-        count_of(e, GN_FOLDER_T_READY) + count_of(e, GN_FOLDER_T_QUEUE) + gn_map_len(&e->groups.incomplete) > 0)
+    if (sending || is_receiving(e))
         return GN_FOLDER_SYNCING;
     if (e->store.meta.held > 0)
         return GN_FOLDER_HELD;
@@ -844,6 +853,8 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),
         .polling = e->tree.polling,
+        .has_applied_all = !is_walking(e) && !is_receiving(e) &&
+                           meta->held + count_of(e, GN_FOLDER_T_WAITING) + count_of(e, GN_FOLDER_T_FAILED) == 0,
     };
     if (e->tree.missing)
         set_state(out, GN_FOLDER_MISSING, e->tree.missing, e->tree.missing_error);

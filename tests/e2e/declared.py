@@ -103,6 +103,14 @@ def a_fleet_founds_its_space_and_folder_only_once() -> None:
         check(output(owner, "kv", "get", "fleet/colour") == "blue", "a ready node has the keys")
         check(Path(swarm.dir, "files3/note").exists(), "a ready node has the files")
 
+        def is_ready_after_a_change() -> bool:
+            Path(swarm.dir, "files3", os.urandom(4).hex()).write_text("new")
+            time.sleep(0.1)
+            return is_ready(writer)
+
+        writer.stop()
+        writer = member(2, "write")
+        wait_for("readiness while the folder changes", is_ready_after_a_change, 100)
         output(writer, "folder", "pause", folder)
         writer.stop()
         check(member(2, "write").json("GET", "/v1/folders")["folders"][0]["state"] == "paused", "a start does not resume a folder")
