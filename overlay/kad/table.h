@@ -115,8 +115,9 @@ bool gn_table_is_exempt(const struct gn_table *t, const struct gn_addr *addr);
 bool gn_table_is_narrow(const struct gn_table *t);
 /* Returns true if the subnet of `addr` may have surplus nodes. */
 bool gn_table_admits_surplus(const struct gn_table *t, const struct gn_addr *addr);
-/* Returns true if the subnet of `addr` is exempt, or has surplus nodes in a narrow table. Such a subnet may be most of
- * the network, so it needs more than one subnet's share of queries and storage. */
+/* Returns true if the subnet of `addr` is exempt, or if the table is narrow and the subnet has surplus nodes or this
+ * node's public address. Such a subnet may be most of the network, so it needs more than one subnet's share of queries
+ * and storage. */
 bool gn_table_relies_on(const struct gn_table *t, const struct gn_addr *addr);
 
 enum gn_table_which {

@@ -637,6 +637,9 @@ static void surplus_nodes_of_a_subnet_give_way_to_other_subnets(void **state)
     begin(&f, false);
     assert_int_equal(offer_subnet(&f, 0, 1), GN_TABLE_BUCKET_PER_GROUP);
     assert_false(gn_table_relies_on(&f.table, &crowded));
+    f.table.own_groups[0] = gn_addr_group(&crowded);
+    assert_true(gn_table_relies_on(&f.table, &crowded));
+    f.table.own_groups[0] = 0;
     assert_int_equal(offer_subnet(&f, 1, 32), GN_KAD_K);
     assert_int_equal(offer_subnet(&f, 4, 32), GN_KAD_K);
     assert_true(gn_table_wants(&f.table, &other, f.now));
