@@ -98,8 +98,40 @@ static bool is_marked(const struct gn_msg_query *q, const struct gn_msg_place *p
     return false;
 }
 
-/* Returns true if the requester should store the record and lacks it. This node's own records are excluded, because
- * the publisher distributes them. */
+/* Returns true if a record has not expired. For this node's own records, the signed expiry can be earlier
+ * than the expiry of the store entry. */
+static bool is_servable(const struct gn_server *s, const struct gn_store_entry *e, gn_wall_s wall)
+{
+    struct gn_record record;
+
+    if (e->expires_at <= wall) {
+        return false;
+    }
+    return !e->owned || (gn_record_decode(&record, e->record, s->context.env->crypto) == GN_OK && record.expiry > wall);
+}
+
+/* Returns the record as other nodes get it, or an empty slice on failure. The expiry of this node's own immutable
+ * record may be far in the future, so `*copy` gets the latest expiry that other nodes accept. The caller frees `*copy`.
+ */
+static struct gn_slice export_record(const struct gn_server *s, uint8_t **copy, const struct gn_store_entry *e,
+                                     gn_wall_s wall)
+{
+    struct gn_record record;
+    size_t len = 0;
+
+    if (!e->owned || e->kind != GN_RECORD_IMMUTABLE) {
+        return e->record;
+    }
+    *copy = (uint8_t *)gn_alloc_zeroed(s->context.env->alloc, 1, e->record.len);
+    if (!*copy || gn_record_decode(&record, e->record, s->context.env->crypto) != GN_OK) {
+        return gn_slice_of(NULL, 0);
+    }
+    record.expiry = gn_record_expiry(&record, wall);
+    return gn_record_encode(*copy, &len, e->record.len, &record) == GN_OK ? gn_slice_of(*copy, len)
+                                                                          : gn_slice_of(NULL, 0);
+}
+
+/* Returns true if the requester should store the record and lacks it. */
 static bool is_wanted(const struct gn_server *s, const struct gn_server_request *query, const struct gn_store_entry *e,
                       gn_wall_s wall)
 {
@@ -107,8 +139,8 @@ static bool is_wanted(const struct gn_server *s, const struct gn_server_request 
     uint32_t distance = gn_load_u32(query->self.b) ^ gn_load_u32(e->target.b);
     struct gn_msg_place place = gn_range_place(e);
 
-    return !e->owned && e->expires_at > wall + LIFE_LEFT_S && (reach == 0 || distance < reach) &&
-           !is_marked(&query->q, &place, e->seq);
+    return (reach == 0 || distance < reach) && !is_marked(&query->q, &place, e->seq) &&
+           is_servable(s, e, wall + LIFE_LEFT_S);
 }
 
 /* Handles a batch from the store for a RECORDS query. Either requests the next batch, or replies and frees `w`. */
@@ -118,8 +150,10 @@ static enum gn_err server_records_answer(struct gn_server *s, struct gn_outbox *
     struct gn_range range = range_of(s, &w->query);
     struct gn_server_records found = {.more = answer->entries_len == BATCH};
     struct gn_msg_query *q = &w->query.q;
+    uint8_t *copies[BATCH] = {NULL};
     enum gn_err err;
 
+    GN_CHECK(answer->entries_len <= BATCH);
     if (answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         err = gn_server_reply_status(&s->context, box, &w->query, GN_MSG_BUSY);
         gn_server_wait_free(&s->waits, w);
@@ -140,15 +174,20 @@ static enum gn_err server_records_answer(struct gn_server *s, struct gn_outbox *
         }
         if (is_wanted(s, &w->query, e, wall)) {
             found.places[found.len] = q->from;
-            found.records[found.len++] = e->record;
+            found.records[found.len] = export_record(s, &copies[i], e, wall);
+            found.len += found.records[found.len].len > 0;
         }
     }
     if (found.len == 0 && found.more && w->scans < SCANS_MAX) {
-        return scan_records(s, box, w);
+        err = scan_records(s, box, w);
+    } else {
+        found.last = q->from;
+        err = gn_server_reply_records(&s->context, box, &w->query, &found);
+        gn_server_wait_free(&s->waits, w);
     }
-    found.last = q->from;
-    err = gn_server_reply_records(&s->context, box, &w->query, &found);
-    gn_server_wait_free(&s->waits, w);
+    for (size_t i = 0; i < BATCH; i++) {
+        gn_alloc_free(s->context.env->alloc, copies[i]);
+    }
     return err;
 }
 
@@ -178,32 +217,6 @@ static enum gn_err server_get_begin(struct gn_server *s, struct gn_outbox *box, 
     return err;
 }
 
-/* Replies with an immutable record that this node publishes. Its local expiry may be far in the future, so the copy
- * in the reply gets the latest expiry that other nodes accept. */
-static enum gn_err reply_owned(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
-                               const struct gn_store_entry *e, gn_wall_s wall)
-{
-    struct gn_record record;
-    uint8_t *copy;
-    size_t len = 0;
-    enum gn_err err = gn_record_decode(&record, e->record, s->context.env->crypto);
-
-    if (err != GN_OK) {
-        return gn_server_reply_contacts(&s->context, box, query, GN_MSG_NOT_FOUND);
-    }
-    copy = (uint8_t *)gn_alloc_zeroed(s->context.env->alloc, 1, e->record.len);
-    if (!copy) {
-        return gn_server_reply_status(&s->context, box, query, GN_MSG_BUSY);
-    }
-    record.expiry = gn_record_expiry(&record, wall);
-    err = gn_record_encode(copy, &len, e->record.len, &record);
-    if (err == GN_OK) {
-        err = gn_server_reply_record(&s->context, box, query, GN_MSG_OK, GN_MSG_TOO_BIG, gn_slice_of(copy, len));
-    }
-    gn_alloc_free(s->context.env->alloc, copy);
-    return err;
-}
-
 static enum gn_err reply_fetched(struct gn_server *s, struct gn_outbox *box, const struct gn_server_request *query,
                                  const struct gn_store_answer *answer, gn_wall_s wall)
 {
@@ -212,28 +225,20 @@ static enum gn_err reply_fetched(struct gn_server *s, struct gn_outbox *box, con
     if (answer->err != GN_OK && answer->err != GN_E_NOT_FOUND) {
         return gn_server_reply_status(&s->context, box, query, GN_MSG_BUSY);
     }
-    if (answer->err != GN_OK || answer->entries_len == 0 || e->expires_at <= wall) {
+    if (answer->err != GN_OK || answer->entries_len == 0 || !is_servable(s, e, wall)) {
         return gn_server_reply_contacts(&s->context, box, query, GN_MSG_NOT_FOUND);
     }
     if (query->q.kind == GN_RECORD_MUTABLE && query->q.has_known_seq && e->seq <= query->q.known_seq) {
         return gn_server_reply_contacts(&s->context, box, query, GN_MSG_OK);
     }
-    if (e->owned && e->kind == GN_RECORD_IMMUTABLE) {
-        return reply_owned(s, box, query, e, wall);
-    }
-    return gn_server_reply_record(&s->context, box, query, GN_MSG_OK, GN_MSG_TOO_BIG, e->record);
-}
+    uint8_t *copy = NULL;
+    const struct gn_slice record = export_record(s, &copy, e, wall);
+    const enum gn_err err = record.len > 0
+                                ? gn_server_reply_record(&s->context, box, query, GN_MSG_OK, GN_MSG_TOO_BIG, record)
+                                : gn_server_reply_status(&s->context, box, query, GN_MSG_BUSY);
 
-/* Returns true if a provider record has not expired. For this node's own records, the signed expiry can be earlier
- * than the expiry of the store entry. */
-static bool is_servable(const struct gn_server *s, const struct gn_store_entry *e, gn_wall_s wall)
-{
-    struct gn_record record;
-
-    if (e->expires_at <= wall) {
-        return false;
-    }
-    return !e->owned || (gn_record_decode(&record, e->record, s->context.env->crypto) == GN_OK && record.expiry > wall);
+    gn_alloc_free(s->context.env->alloc, copy);
+    return err;
 }
 
 /* Selects the provider for index `at` of the list: the newest remaining one at even indexes, and a random one at odd
