@@ -342,6 +342,11 @@ struct gn_mainline_address gn_mainline_address(const struct gn_mainline *m, enum
     return m->rpc.families[gn_mainline_rpc_index(family)].votes.agreed;
 }
 
+gn_time_us gn_mainline_responded_at(const struct gn_mainline *m)
+{
+    return m->rpc.responded_at;
+}
+
 struct gn_mainline_stats gn_mainline_stats(const struct gn_mainline *m)
 {
     struct gn_mainline_stats stats = m->rpc.stats;

@@ -134,6 +134,8 @@ void gn_mainline_check_address(struct gn_mainline *m, gn_time_us now);
 /* Ends all pauses that earlier failures have caused, because the machine's network has changed. */
 void gn_mainline_forget_failures(struct gn_mainline *m);
 struct gn_mainline_stats gn_mainline_stats(const struct gn_mainline *m);
+/* Returns the time of the latest response, or 0. */
+gn_time_us gn_mainline_responded_at(const struct gn_mainline *m);
 
 /* Opens the mutable item, without salt, of the Ed25519 key pair that is derived from `seed`. Returns NULL if there is
  * no memory or if GN_MAINLINE_TARGETS_MAX targets are open. */

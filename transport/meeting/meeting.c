@@ -14,6 +14,7 @@
 #define CALL_EXPIRES GN_MINUTES(30)    /* Spaces and the roster repeat a search sooner. */
 /* The two sides of a code rely on Mainline alone for at least these times. A guest may have started before the host's
  * record was stored. */
+#define OUTAGE_AFTER GN_SECONDS(5) /* Each side of a code polls about once a second. */
 #define GUEST_DHT_AFTER GN_SECONDS(10)
 #define HOST_DHT_AFTER GN_SECONDS(30)
 /* A node that does not poll has no other way to notice that its public address has changed. */
@@ -30,7 +31,7 @@ struct gn_meeting {
     struct gn_meeting_members *roster;       /* NULL unless the network has a key. */
     struct gn_meeting_volunteers volunteers; /* Zeroed unless the node joins the public network. */
     struct gn_meeting_wakeups wakeups;
-    gn_time_us online_at; /* The time of the first response from Mainline, or the current time before that response. */
+    gn_time_us online_at; /* The start, or the end of the latest outage. */
     gn_time_us check_address_at;
 };
 
@@ -159,7 +160,7 @@ static gn_time_us tick_modules(struct gn_meeting *m)
 {
     gn_time_us next = gn_time_add(m->env.now, TICK);
 
-    if (gn_mainline_stats(m->env.mainline).responses == 0)
+    if (gn_time_sub(m->env.now, gn_mainline_responded_at(m->env.mainline)) >= OUTAGE_AFTER)
         m->online_at = m->env.now;
     for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++) {
         if (m->calls[i] && is_unwanted_for(m, i, CALL_EXPIRES)) {
