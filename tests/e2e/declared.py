@@ -1,6 +1,7 @@
 """declared.py - nodes that take their settings from the environment, and their secrets and memberships from files."""
 import http.client
 import os
+import time
 from pathlib import Path
 
 from libswarm import Node, Swarm, check, extended, main, run, wait_for

@@ -104,7 +104,7 @@ static void all_of_both_kinds_come_in_portions_that_fit(void **state)
     end(&w);
 }
 
-static void what_is_marked_far_away_ours_or_over_is_left_out(void **state)
+static void what_is_marked_far_away_unreadable_or_over_is_left_out(void **state)
 {
     struct gn_msg_query q = {.method = GN_MSG_RECORDS, .txid = UINT64_C(77) << 32U};
     struct world w;
@@ -126,6 +126,28 @@ static void what_is_marked_far_away_ours_or_over_is_left_out(void **state)
     }
     assert_int_equal(ask_all(&w, &q, &queries), 6);
     assert_in_range(queries, 1, 3);
+    end(&w);
+}
+
+static void an_own_record_is_transferred_with_a_limited_expiry(void **state)
+{
+    struct gn_msg_query q = {.method = GN_MSG_RECORDS};
+    struct test_record own;
+    struct gn_record r;
+    struct world w;
+
+    (void)state;
+    begin_known(&w);
+    test_immutable(&own, &w.peer, "kept for a year", TEST_WALL + 365U * 86400U);
+    fake_store_put(&w.store, &(struct gn_store_entry){.kind = GN_RECORD_IMMUTABLE,
+                                                      .owned = true,
+                                                      .target = own.r.target,
+                                                      .expires_at = own.r.expiry,
+                                                      .record = test_record_slice(&own)});
+    assert_int_equal(ask(&w, &q), GN_MSG_OK);
+    assert_int_equal(w.reply.values_len, 1);
+    assert_int_equal(gn_record_decode(&r, w.reply.values[0], &w.peer.crypto), GN_OK);
+    assert_int_equal(r.expiry, TEST_WALL + GN_RECORD_TTL_MAX);
     end(&w);
 }
 
@@ -225,7 +247,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_neighbour_that_lives_there_is_told),
         cmocka_unit_test(all_of_both_kinds_come_in_portions_that_fit),
-        cmocka_unit_test(what_is_marked_far_away_ours_or_over_is_left_out),
+        cmocka_unit_test(what_is_marked_far_away_unreadable_or_over_is_left_out),
+        cmocka_unit_test(an_own_record_is_transferred_with_a_limited_expiry),
         cmocka_unit_test(no_records_come_after_the_end_that_was_asked_for),
         cmocka_unit_test(a_long_record_is_fetched_on_a_stream),
         cmocka_unit_test(a_store_that_fails_or_is_silent_is_busy),
