@@ -564,6 +564,16 @@ static int on_stateless_reset(ngtcp2_conn *conn, const ngtcp2_pkt_stateless_rese
 
 /* ---- Streams ---- */
 
+/* Lets the peer replace its closed streams. While the peer is far below its limit, one MAX_STREAMS frame covers many
+ * streams, because each frame can cost a packet and an acknowledgement. */
+static void grant_streams(struct gn_quic_link *link)
+{
+    if (link->streams_due + gn_map_len(&link->streams) >= link->q->config.streams_max / 8U) {
+        ngtcp2_conn_extend_max_streams_bidi(link->conn, link->streams_due);
+        link->streams_due = 0;
+    }
+}
+
 static int on_stream_open(ngtcp2_conn *conn, int64_t id, void *user)
 {
     struct gn_quic_stream *s;
@@ -574,6 +584,7 @@ static int on_stream_open(ngtcp2_conn *conn, int64_t id, void *user)
     (void)ngtcp2_conn_set_stream_user_data(conn, id, s);
     s->out_over = ngtcp2_is_bidi_stream(id) == 0;
     gn_qstream_notify(s, GN_QUIC_WANT_OPENED);
+    grant_streams(s->link);
     return 0;
 }
 
@@ -616,7 +627,8 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
     } else if (ngtcp2_is_bidi_stream(id) && link->streams_granted_early > 0) {
         link->streams_granted_early--;
     } else if (ngtcp2_is_bidi_stream(id)) {
-        ngtcp2_conn_extend_max_streams_bidi(conn, 1);
+        link->streams_due++;
+        grant_streams(link);
     } else {
         ngtcp2_conn_extend_max_streams_uni(conn, 1);
     }

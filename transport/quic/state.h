@@ -184,7 +184,8 @@ struct gn_quic_link {
     uint64_t extra_windows, extra_credit;
     /* Number of additional streams that send_reliable_frame has allowed the peer ahead of time. */
     uint32_t streams_granted_early;
-    bool has_issued_id; /* A NEW_CONNECTION_ID frame may be unacknowledged. See gn_qconn_timer_expired. */
+    uint32_t streams_due; /* Number of the peer's closed bidirectional streams that it may not replace yet. */
+    bool has_issued_id;   /* A NEW_CONNECTION_ID frame may be unacknowledged. See gn_qconn_timer_expired. */
     uint32_t events;
     struct gn_list_node ready_node;  /* Entry in q->ready while the connection may have packets to send. */
     struct gn_list_node event_node;  /* Entry in q->event_links while events are pending. */

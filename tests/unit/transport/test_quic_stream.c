@@ -344,6 +344,27 @@ static void the_peers_limit_of_streams_is_told_and_grows_when_streams_end(void *
     quic_pair_fini(p);
 }
 
+static void closed_streams_are_granted_again_before_the_peer_reaches_its_limit(void **state)
+{
+    struct quic_pair *p = begin(62);
+    int64_t stream;
+
+    (void)state;
+    p->side[1].config.streams_max = 64;
+    quic_pair_start(p);
+    assert_true(quic_pair_connect(p));
+    for (unsigned i = 0; i < 100 + 64; i++) {
+        stream = open_stream(p, 0);
+        assert_int_equal(put(p, 0, stream, "x", true), GN_OK);
+        (void)quic_pair_run(p, GN_SECONDS(1), NULL);
+        if (i < 100) {
+            assert_int_equal(put(p, 1, stream, "done", true), GN_OK);
+        }
+    }
+    assert_int_equal(gn_quic_stream_open(p->side[0].q, &stream, p->side[0].conn), GN_E_FULL);
+    quic_pair_fini(p);
+}
+
 static void many_streams_share_a_connection_and_all_arrive(void **state)
 {
     struct quic_pair *p = begin(61);
@@ -485,6 +506,7 @@ int main(void)
         cmocka_unit_test(a_reset_reaches_the_peer_with_its_code),
         cmocka_unit_test(a_reader_that_has_enough_stops_the_writer),
         cmocka_unit_test(the_peers_limit_of_streams_is_told_and_grows_when_streams_end),
+        cmocka_unit_test(closed_streams_are_granted_again_before_the_peer_reaches_its_limit),
         cmocka_unit_test(many_streams_share_a_connection_and_all_arrive),
         cmocka_unit_test(a_stream_that_is_asked_for_too_early_is_announced_later),
         cmocka_unit_test(what_the_peer_sent_before_it_closed_is_still_delivered),
