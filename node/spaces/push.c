@@ -36,9 +36,9 @@ struct push {
     uint64_t change;
     bool partial;  /* True if the push ends at `change`, before the end of the changes. */
     bool followed; /* True if further writes are waiting for this push. */
-    size_t len;
+    size_t len;    /* 0 for a spare stream, which waits for the next large push. */
     gn_time_us began_at;
-    bool reported;
+    bool is_pending; /* True from sending the push until its result has been reported. */
     struct gn_collect in;
     uint8_t reply[GN_KV_PUSH_REPLY];
 };
@@ -52,9 +52,9 @@ static void resume_pushes_after(struct gn_pushes *all, gn_time_us delay)
 static void report_push(struct push *p, enum gn_err err)
 {
     struct gn_pushes *all = p->all;
-    if (p->reported)
+    if (!p->is_pending)
         return;
-    p->reported = true;
+    p->is_pending = false;
     gn_members_pushed(all->members, &p->member, p->partial && !err ? 0 : p->change, err);
     struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
     if (m)
@@ -81,7 +81,7 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
     struct push *p = user;
     (void)fin;
     gn_link_consume(p->stream, data.len);
-    if (gn_collect_feed(&p->in, &data))
+    if (p->is_pending && gn_collect_feed(&p->in, &data))
         report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
 }
 
@@ -163,32 +163,56 @@ static void address_push(const struct gn_pushes *all, const struct collection *c
     GN_CHECK(frame.len == GN_KV_HELLO && !frame.overflow);
 }
 
-static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, const struct collection *c,
-                             uint64_t last)
+static enum gn_err open_push(struct gn_pushes *all, struct push **out, const struct gn_member *m)
 {
     static const struct gn_link_stream_ops ops = {.data = on_push_data, .closed = on_push_closed};
     const struct gn_contact peer = {.id = m->id, .addr = m->addr};
     struct push *p = gn_alloc_zeroed(all->env->alloc, 1, sizeof *p);
     if (!p)
         return GN_E_NO_MEMORY;
-    *p = (struct push){.all = all,
-                       .member = m->id,
-                       .change = c->partial ? c->change : last,
-                       .partial = c->partial,
-                       .len = c->out.len,
-                       .began_at = gn_os_clock_now()};
+    *p = (struct push){.all = all, .member = m->id, .began_at = gn_os_clock_now()};
     gn_collect_begin(&p->in, p->reply, sizeof p->reply);
-    enum gn_err err = gn_links_open(gn_host_links(all->env->host), &p->stream, &peer, GN_LINK_SPACE, &ops, p);
+    const enum gn_err err = gn_links_open(gn_host_links(all->env->host), &p->stream, &peer, GN_LINK_SPACE, &ops, p);
     if (err) {
         gn_alloc_free(all->env->alloc, p);
         return err;
     }
     gn_list_push_back(&all->list, &p->node);
+    *out = p;
+    return GN_OK;
+}
+
+static struct push *find_spare(struct gn_pushes *all, const struct gn_id *member)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (p->len == 0 && gn_id_eq(&p->member, member) && !gn_link_is_over(p->stream))
+            return p;
+    }
+    return NULL;
+}
+
+/* A new stream needs a round trip to get a large window, so each large push opens the stream for the next one. */
+static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, const struct collection *c,
+                             uint64_t last)
+{
+    const bool is_large = c->out.len > SMALL_BYTES;
+    struct push *p = is_large ? find_spare(all, &m->id) : NULL, *spare = NULL;
+    enum gn_err err = p ? GN_OK : open_push(all, &p, m);
+    if (err)
+        return err;
+    p->change = c->partial ? c->change : last;
+    p->partial = c->partial;
+    p->len = c->out.len;
+    p->began_at = gn_os_clock_now();
+    p->is_pending = true;
     gn_members_pushing(all->members, &m->id);
     address_push(all, c, &m->id);
     err = gn_link_write(p->stream, gn_slice_of(c->out.data, c->out.len), true);
     if (err)
         drop_push(p, err);
+    else if (is_large)
+        (void)open_push(all, &spare, m);
     return err;
 }
 
@@ -214,7 +238,7 @@ static struct push *newest_push(struct gn_pushes *all, const struct gn_id *membe
 {
     for (struct gn_list_node *n = gn_list_last(&all->list); n; n = gn_list_prev(&all->list, n)) {
         struct push *p = GN_CONTAINER_OF(n, struct push, node);
-        if (!p->reported && gn_id_eq(&p->member, member))
+        if (p->is_pending && gn_id_eq(&p->member, member))
             return p;
     }
     return NULL;
@@ -282,7 +306,7 @@ bool gn_pushes_are_sending(const struct gn_pushes *all)
         const struct push *p = GN_CONTAINER_OF(n, struct push, node);
         uint64_t in_flight = 0;
         const uint64_t unacked = gn_link_unacked(p->stream, &in_flight);
-        if (unacked > in_flight || (p->followed && !p->reported))
+        if (unacked > in_flight || (p->followed && p->is_pending))
             return true;
     }
     return all->ready;

@@ -45,6 +45,7 @@
 #define DIRECT_GROUP_MIN 8U
 #define GATHERED_MAX (UINT32_C(1) << 20U) /* The largest push of this release fits into this many bytes. */
 #define GATHERING_MAX GN_MS(250)
+#define GATHERING_RTT_MAX GN_MS(20) /* On a longer path, a push is paced, so storing it on arrival saves time. */
 
 struct gn_sync {
     const struct gn_spaces_env *env;
@@ -796,7 +797,8 @@ static void read_exchange(struct exchange *m, struct gn_slice data)
 static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
     struct exchange *m = user;
-    const bool gathers = m->is_push && !fin && gn_os_clock_now() - m->began_at <= GATHERING_MAX &&
+    const bool gathers = m->is_push && !fin && gn_link_rtt(m->stream) < GATHERING_RTT_MAX &&
+                         gn_os_clock_now() - m->began_at <= GATHERING_MAX &&
                          m->gathered.len + data.len <= GATHERED_MAX &&
                          gn_buffer_append(&m->gathered, m->sync->env->alloc, data.data, data.len);
     if (gathers)
@@ -866,7 +868,7 @@ static void admit_exchange(void *owner, struct gn_link_stream *stream, struct gn
 }
 
 static const struct gn_link_protocol protocol = {
-    .kind = GN_LINK_SPACE, .message_max = GN_KV_HELLO, .admit = admit_exchange};
+    .kind = GN_LINK_SPACE, .is_bulk = true, .message_max = GN_KV_HELLO, .admit = admit_exchange};
 
 /* Closes the exchanges that have timed out, or all exchanges if `all` is true. If `of` is not NULL, only that space
  * is affected. */

@@ -16,6 +16,7 @@
 
 struct gn_link_protocol {
     enum gn_link_kind kind;
+    bool is_bulk;       /* True if a stream gets a large receive window as soon as it opens. */
     size_t message_max; /* Size of the first message, or its maximum size if `measure` is set. */
     /* If this is not 0, an incomplete message of at least this size is admitted when the peer ends the stream. */
     size_t message_min;

@@ -4,6 +4,7 @@
 #include "transport/quic/qconn.h"
 #include "transport/quic/qstream.h"
 #include "transport/quic/quic.h"
+#include "transport/quic/quic_stream.h"
 #include "transport/quic/qwindow.h"
 
 #define DATAGRAM_OVERHEAD 29U /* Overhead of a 1-RTT packet with one DATAGRAM frame and an 8-byte connection id. */
@@ -222,6 +223,16 @@ enum gn_err gn_quic_stream_consume(struct gn_quic *q, gn_quic_conn conn, int64_t
     gn_qwindow_consumed(s, bytes);
     gn_qconn_wake(s->link);
     return GN_OK;
+}
+
+void gn_quic_stream_widen(struct gn_quic *q, gn_quic_conn conn, int64_t stream)
+{
+    struct gn_quic_stream *s;
+
+    if (find_live_stream(q, &s, conn, stream) == GN_OK) {
+        gn_qwindow_widen(s);
+        gn_qconn_wake(s->link);
+    }
 }
 
 enum gn_err gn_quic_stream_reset(struct gn_quic *q, gn_quic_conn conn, int64_t stream, uint64_t app_error)

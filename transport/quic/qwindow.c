@@ -88,21 +88,27 @@ static void extend_window(struct gn_quic_stream *s, uint64_t more)
     (void)ngtcp2_conn_extend_max_stream_offset(s->link->conn, s->id, more);
 }
 
-void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len)
+void gn_qwindow_widen(struct gn_quic_stream *s)
 {
-    const struct gn_quic_config *c = &s->link->q->config;
+    const uint64_t first = s->link->q->config.stream_window_first;
 
-    ngtcp2_conn_extend_max_offset(s->link->conn, len);
-    if (s->in_over || s->window >= c->stream_window_first || 2U * (s->received - s->consumed) < s->window) {
+    if (s->in_over || s->fin_received || s->window >= first) {
         return;
     }
-    /* Enlarge the window to stream_window_first, because some readers consume nothing until a whole message has
-     * arrived. */
-    const uint64_t window = at_most(c->stream_window_first, largest_window(s));
+    const uint64_t window = at_most(first, largest_window(s));
 
     if (window > s->window) {
         extend_window(s, window - s->window);
         set_window(s, window);
+    }
+}
+
+void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len)
+{
+    ngtcp2_conn_extend_max_offset(s->link->conn, len);
+    /* Some readers consume nothing until a whole message has arrived. */
+    if (2U * (s->received - s->consumed) >= s->window) {
+        gn_qwindow_widen(s);
     }
 }
 

@@ -19,6 +19,8 @@ uint64_t gn_qwindow_share_oneway(const struct gn_quic_config *c);
 /* Gives a new stream its initial window. s->id must be set. */
 void gn_qwindow_open(struct gn_quic_stream *s);
 void gn_qwindow_close(struct gn_quic_stream *s);
+/* Enlarges the window to config.stream_window_first, as far as the connection and the budget allow. */
+void gn_qwindow_widen(struct gn_quic_stream *s);
 /* Records that `len` bytes have arrived. s->received must already include them. */
 void gn_qwindow_received(struct gn_quic_stream *s, uint64_t len);
 /* Records that the application has consumed `len` bytes. */

@@ -7,6 +7,8 @@
 #include "transport/link/link_admission.h"
 #include "transport/link/link_disconnect.h"
 #include "transport/link/link_request.h"
+#include "transport/link/link_stream.h"
+#include "transport/quic/qconn.h"
 
 #define STREAMS (GN_LINK_ADMISSION_MAX + 1U)
 
@@ -84,7 +86,8 @@ static size_t measure_sentence(struct gn_slice data)
     return end ? (size_t)(end - data.data) + 1U : 0;
 }
 
-static const struct gn_link_protocol fixed = {.kind = GN_LINK_FOLDER, .message_max = 4, .admit = admit};
+static const struct gn_link_protocol fixed = {
+    .kind = GN_LINK_FOLDER, .is_bulk = true, .message_max = 4, .admit = admit};
 static const struct gn_link_protocol variable = {
     .kind = GN_LINK_FOLDER, .message_max = 8, .message_min = 1, .measure = measure_sentence, .admit = admit};
 
@@ -153,6 +156,17 @@ static void the_new_owner_gets_the_bytes_after_a_split_message_and_has_no_deadli
     assert_string_equal(rig.message, "yes.");
     assert_string_equal(rig.server.received, "and the rest");
     assert_true(rig.server.fin && !rig.server.closed);
+}
+
+static void only_a_bulk_stream_gets_a_large_window_before_its_first_message(void **state)
+{
+    (void)state;
+    open_with(0, "", false);
+    run_seconds(1);
+    const struct gn_link_stream *s = rig.clients[0].stream;
+    const struct gn_quic_link *link = gn_qconn_find(rig.pair.side[0].q, s->conn->conn);
+    assert_int_equal(ngtcp2_conn_get_max_stream_data_left(link->conn, s->id) >= 1000000,
+                     rig.admission.protocol->is_bulk);
 }
 
 static void a_truncated_message_of_fixed_size_is_a_bad_request(void **state)
@@ -292,6 +306,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         FIXED(the_new_owner_gets_the_bytes_after_a_split_message_and_has_no_deadline),
         VARIABLE(the_new_owner_gets_the_bytes_after_a_split_message_and_has_no_deadline),
+        FIXED(only_a_bulk_stream_gets_a_large_window_before_its_first_message),
+        VARIABLE(only_a_bulk_stream_gets_a_large_window_before_its_first_message),
         FIXED(a_truncated_message_of_fixed_size_is_a_bad_request),
         VARIABLE(a_truncated_or_endless_message_of_variable_size_gets_a_response),
         FIXED(incomplete_and_rejected_streams_expire),
