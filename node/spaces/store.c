@@ -148,7 +148,9 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     err = gn_lmdb_space_commit(s->db);
     decide_batch(s, err);
     const gn_time_us ended = gn_os_clock_now();
-    s->commit_after = ended + gn_time_min(gn_time_sub(ended - began, QUICK_COMMIT), PAUSE_MAX);
+    /* A checkpoint slows the disk only briefly, and a pause would double the delay that it causes. */
+    const gn_time_us pause_max = gn_lmdb_space_is_busy(s->db) ? 0 : PAUSE_MAX;
+    s->commit_after = ended + gn_time_min(gn_time_sub(ended - began, QUICK_COMMIT), pause_max);
     arm_commit(s, true); /* The alarm's callback notifies the waiters. */
     GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
     return err;

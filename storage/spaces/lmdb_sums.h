@@ -21,8 +21,8 @@ struct gn_space_sum_change {
 struct gn_space_sums {
     struct gn_lmdb_env *env;
     unsigned table;
-    struct gn_space_sum_delta *deltas; /* A hash table of `cap` slots, of which `len` are used. */
-    size_t len, cap;
+    struct gn_space_deltas *spaces; /* A list with the changes of each space. */
+    size_t len;                     /* An upper estimate of the number of changed sums. */
 };
 
 /* Records that an entry was added or removed. Returns false if memory is exhausted. */

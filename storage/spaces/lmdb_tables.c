@@ -24,10 +24,12 @@
 
 #define LOG_ROW_MIN 12U
 #define LOG_ROW_BYTES 16U
+#define CHANGE_KEY 12U
 #define SUM_CHANGE_KEY 6U
 #define SUM_ROW_BYTES 128U /* The space that a new sum needs in a half-filled page. */
 /* The limit on the estimate of the changed pages, which LMDB holds in memory. */
 #define DIRTY_MAX (UINT64_C(256) << 20U)
+#define SCATTERED_MAX (UINT64_C(16) << 20U)
 #define LOG_PER_INDEX 6U
 #define LARGE_CHECKPOINT (UINT64_C(4) << 20U)
 /* The log is used only while the file can grow by this much more than the estimate, which leaves space for the next
@@ -87,6 +89,11 @@ static int store_row(struct gn_space_tables *t, unsigned table, MDB_val key, MDB
 static int delete_row(struct gn_space_tables *t, unsigned table, MDB_val key)
 {
     t->changed_rows[table]++;
+    if (table == GN_SPACE_CHANGES && key.mv_size == CHANGE_KEY) {
+        const uint64_t change = gn_load_u64((const uint8_t *)key.mv_data + 4);
+        t->scattered_deletions += change != t->last_deleted + 1U;
+        t->last_deleted = change;
+    }
     return mdb_del(t->env.write, t->env.tables[table], &key, NULL);
 }
 
@@ -96,6 +103,7 @@ static void abort_transaction(struct gn_space_tables *t)
     gn_lmdb_env_abort(&t->env);
     gn_lmdb_sums_clear(&t->sums);
     memset(t->changed_rows, 0, sizeof t->changed_rows);
+    t->scattered_deletions = 0;
     t->needs_checkpoint = gn_space_log_has_records(&t->log);
 }
 
@@ -144,14 +152,35 @@ static int replay_operation(struct gn_space_tables *t, const struct gn_wal_opera
     return gn_lmdb_sums_change(&t->sums, &change) ? 0 : ENOMEM;
 }
 
-static enum gn_err replay_operations(struct gn_space_tables *t, struct gn_slice operations)
+/* Copies of the operations on the key hash index, by the first byte of the hash. Each partition changes a part of the
+ * index that fits into the CPU's cache, and the operations on one row keep their order. */
+struct index_partitions {
+    struct gn_buffer operations[256];
+};
+
+static int defer_operation(const struct gn_space_tables *t, struct index_partitions *deferred,
+                           const struct gn_wal_operation *op)
+{
+    struct gn_buffer *partition = &deferred->operations[op->key.len > 4U ? op->key.data[4] : 0];
+    const size_t len = GN_WAL_OPERATION_HEAD + op->key.len + op->value.len;
+    return gn_buffer_append(partition, t->env.alloc, op->key.data - GN_WAL_OPERATION_HEAD, len) ? 0 : ENOMEM;
+}
+
+/* `deferred` may be NULL. */
+static enum gn_err replay_operations(struct gn_space_tables *t, struct index_partitions *deferred,
+                                     struct gn_slice operations)
 {
     struct gn_reader r;
     struct gn_wal_operation op;
     int rc = 0;
     gn_reader_init(&r, operations);
-    while (rc == 0 && gn_reader_left(&r) > 0)
-        rc = gn_wal_record_read_operation(&op, &r) ? MDB_NOTFOUND : replay_operation(t, &op);
+    while (rc == 0 && gn_reader_left(&r) > 0) {
+        if (gn_wal_record_read_operation(&op, &r))
+            rc = MDB_NOTFOUND;
+        else
+            rc =
+                deferred && op.table == GN_SPACE_ENTRIES ? defer_operation(t, deferred, &op) : replay_operation(t, &op);
+    }
     return rc == MDB_NOTFOUND ? gn_lmdb_env_damaged(&t->env, "the log")
                               : gn_lmdb_env_error(&t->env, rc, "replaying the log");
 }
@@ -161,11 +190,16 @@ static enum gn_err replay_records(struct gn_space_tables *t, struct gn_slice rec
 {
     struct gn_reader r;
     enum gn_err err = GN_OK;
+    struct index_partitions deferred = {0};
     gn_reader_init(&r, records);
     while (!err && gn_reader_left(&r) > 0) {
         const bool is_stored = gn_wal_record_number(r) < first;
         const struct gn_slice operations = gn_wal_record_take(&r);
-        err = is_stored ? GN_OK : replay_operations(t, operations);
+        err = is_stored ? GN_OK : replay_operations(t, &deferred, operations);
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(deferred.operations); i++) {
+        err = err ? err : replay_operations(t, NULL, gn_buffer_slice(&deferred.operations[i]));
+        gn_buffer_fini(&deferred.operations[i], t->env.alloc);
     }
     return err;
 }
@@ -205,9 +239,9 @@ static uint64_t estimate_dirty_bytes(const struct gn_space_tables *t)
     return pages * t->env.page_bytes + 2U * logged + (uint64_t)t->sums.len * SUM_ROW_BYTES;
 }
 
-static bool can_hold_dirty_bytes(const struct gn_space_tables *t, uint64_t dirty)
+static bool can_hold_dirty_bytes(uint64_t room, uint64_t dirty)
 {
-    return dirty < DIRTY_MAX && dirty + ROOM_MIN <= gn_lmdb_env_room(&t->env);
+    return dirty < DIRTY_MAX && dirty + ROOM_MIN <= room;
 }
 
 /* Returns the size that the log may reach. A checkpoint of many new keys rewrites the whole index by key hash. If the
@@ -297,6 +331,16 @@ enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log)
 
 /* ---- Background checkpoints ---- */
 
+/* Random overwrites in a large store rarely share a page, so a later checkpoint would save little. It would only keep
+ * the disk from syncing the log for longer. */
+static bool has_many_scattered_pages(const struct gn_space_tables *t)
+{
+    MDB_stat st;
+    return t->scattered_deletions * t->env.page_bytes >= SCATTERED_MAX &&
+           mdb_stat(t->env.write, t->env.tables[GN_SPACE_CHANGES], &st) == 0 &&
+           (uint64_t)st.ms_leaf_pages * t->env.page_bytes >= 2U * SCATTERED_MAX;
+}
+
 enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t)
 {
     if (!gn_space_log_has_records(&t->log))
@@ -304,7 +348,8 @@ enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t)
     if (t->needs_checkpoint)
         return GN_SPACE_BACKLOG_LARGE;
     const uint64_t dirty = estimate_dirty_bytes(t);
-    if (gn_space_log_is_filling(&t->log) || (dirty >= LARGE_CHECKPOINT && !can_hold_dirty_bytes(t, 2U * dirty)))
+    if (gn_space_log_is_filling(&t->log) || has_many_scattered_pages(t) ||
+        (dirty >= LARGE_CHECKPOINT && !can_hold_dirty_bytes(t->room, 2U * dirty)))
         return GN_SPACE_BACKLOG_URGENT;
     return dirty < LARGE_CHECKPOINT ? GN_SPACE_BACKLOG_SMALL : GN_SPACE_BACKLOG_LARGE;
 }
@@ -364,7 +409,7 @@ static bool start_background(struct gn_space_tables *t)
     b->twin->batch_format = t->format;
     gn_space_log_init(&b->twin->log, t->env.alloc, NULL, true);
     if (gn_lmdb_env_open_twin(&b->twin->env, &t->env) || gn_lmdb_env_begin(&b->twin->env, false) ||
-        !can_hold_dirty_bytes(b->twin, estimate_dirty_bytes(t))) {
+        !can_hold_dirty_bytes(gn_lmdb_env_room(&b->twin->env), estimate_dirty_bytes(t))) {
         close_twin(b);
         return false;
     }
@@ -400,15 +445,18 @@ static bool request_catch_up(struct gn_space_tables *t)
 static void swap_transactions(struct gn_space_tables *t, struct gn_space_tables *twin)
 {
     const struct gn_lmdb_env outdated = t->env;
+    const struct gn_space_sums outdated_sums = t->sums;
     close_cursors(t);
     close_cursors(twin);
-    gn_lmdb_sums_clear(&t->sums);
     t->env = twin->env;
+    t->room = gn_lmdb_env_room(&t->env);
     t->sums = twin->sums;
     t->sums.env = &t->env;
     memcpy(t->changed_rows, twin->changed_rows, sizeof t->changed_rows);
+    t->scattered_deletions = twin->scattered_deletions;
     twin->env = outdated;
-    twin->sums = (struct gn_space_sums){0};
+    twin->sums = outdated_sums;
+    twin->sums.env = &twin->env;
     twin->log.frozen = gn_space_log_release(&t->log);
 }
 
@@ -418,7 +466,7 @@ static enum gn_err adopt_twin(struct gn_space_tables *t)
     struct gn_space_tables *twin = t->background.twin;
     enum gn_err err = t->background.err ? t->background.err : replay_records(twin, remaining_records(t), 0);
     if (!err)
-        err = replay_operations(twin, gn_space_log_pending(&t->log));
+        err = replay_operations(twin, NULL, gn_space_log_pending(&t->log));
     if (!err)
         swap_transactions(t, twin);
     memcpy(t->env.why, twin->env.why, sizeof t->env.why);
@@ -591,10 +639,11 @@ enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
     return err;
 }
 
-static bool can_log_batch(const struct gn_space_tables *t)
+static bool can_log_batch(struct gn_space_tables *t)
 {
+    t->room = gn_lmdb_env_room(&t->env);
     return gn_space_log_can_commit(&t->log) && t->batch_format == t->format &&
-           can_hold_dirty_bytes(t, estimate_dirty_bytes(t));
+           can_hold_dirty_bytes(t->room, estimate_dirty_bytes(t));
 }
 
 static enum gn_err commit_batch(struct gn_space_tables *t)

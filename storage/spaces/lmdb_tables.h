@@ -73,7 +73,10 @@ struct gn_space_tables {
     /* True if the transaction with the log's records was aborted. Reads replay the records, and the next batch must
      * wait for a checkpoint. */
     bool needs_checkpoint;
+    uint64_t room;                          /* The result of gn_lmdb_env_room at the last commit. */
     uint64_t changed_rows[GN_SPACE_TABLES]; /* The transaction's writes that may each have changed another page. */
+    /* The transaction's deleted entries that did not directly follow the previous one, and the last one's number. */
+    uint64_t scattered_deletions, last_deleted;
     /* The cursors of the write transaction, or NULL. LMDB skips the search from the root if a key is on the cursor's
      * page, as it is for consecutive keys and for a key that has just been looked up. */
     MDB_cursor *cursors[GN_SPACE_TABLES];

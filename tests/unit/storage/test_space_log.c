@@ -285,8 +285,11 @@ static void batches_continue_during_each_step_of_a_background_checkpoint(void **
         pthread_t worker;
         assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
         assert_int_equal(pthread_create(&worker, NULL, work_on_thread, s), 0);
-        for (unsigned i = 0; i < 20; i++)
+        for (unsigned i = 0; i < 20; i++) {
             assert_int_equal(commit_key(keys++, 4000), GN_OK);
+            assert_int_equal(gn_lmdb_space_backlog(s), GN_SPACE_BACKLOG_SMALL);
+            assert_keys(s, keys);
+        }
         assert_int_equal(pthread_join(worker, NULL), 0);
         assert_keys_survive_a_kill(keys);
     }
@@ -297,9 +300,12 @@ static void a_rollback_or_a_batch_without_the_log_completes_a_background_checkpo
 {
     uint32_t keys = 0;
     (void)state;
-    for (unsigned variant = 0; variant < 4; variant++) {
+    for (unsigned variant = 0; variant < 8; variant++) {
+        pthread_t worker = pthread_self();
         commit_keys(keys, keys + 3U);
         assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
+        if (variant & 4U)
+            assert_int_equal(pthread_create(&worker, NULL, work_on_thread, s), 0);
         commit_keys(keys + 3U, keys + 5U);
         keys += 5U;
         assert_true(gn_lmdb_space_is_busy(s) && !gn_lmdb_space_begin(s, false) && !put_key(keys, 100));
@@ -312,6 +318,8 @@ static void a_rollback_or_a_batch_without_the_log_completes_a_background_checkpo
         }
         gn_lmdb_space_rollback(s);
         assert_false(gn_lmdb_space_is_busy(s));
+        if (variant & 4U)
+            assert_int_equal(pthread_join(worker, NULL), 0);
         gn_lmdb_space_work(s); /* A worker that starts late finds no step. */
         assert_keys_survive_a_kill(keys);
     }
