@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -42,8 +43,9 @@ struct gn_daemon {
     struct gn_os_log log_sink;
     int log_file; /* The descriptor of the log file, or 0 if the log is written to stderr. */
     uv_signal_t signals[GN_ARRAY_LEN(signal_numbers)];
-    uv_timer_t watchdog;      /* Sends keep-alive messages to the service manager. */
-    uv_timer_t deadline;      /* Exits the process if the shutdown takes too long. */
+    uv_timer_t watchdog; /* Sends keep-alive messages to the service manager. */
+    uv_timer_t deadline; /* Exits the process if the shutdown takes too long. */
+    clock_t cpu_at_upkeep;
     bool restarts;            /* True if the node is stopping in order to be started again. */
     bool stops_with_terminal; /* True if the process started in a terminal and without nohup. */
 };
@@ -186,12 +188,18 @@ static void reload_on_signal(struct gn_daemon *d)
     notify_manager(d, "READY=1");
 }
 
+#define BUSY_CPU_S 10U /* A node that uses this much CPU time between two upkeeps is busy. */
+
 static void on_upkeep(void *data)
 {
     struct gn_daemon *d = data;
     gn_https_upkeep(&d->https);
     gn_api_declared_upkeep(d->node);
-    (void)malloc_trim(0);
+    /* Trimming a large heap pauses the requests, and a busy node would soon need the memory again. */
+    const clock_t cpu = clock();
+    if ((unsigned long)cpu - (unsigned long)d->cpu_at_upkeep < BUSY_CPU_S * (unsigned long)CLOCKS_PER_SEC)
+        (void)malloc_trim(0);
+    d->cpu_at_upkeep = cpu;
 }
 
 /* ---- Shutdown and signals ---- */

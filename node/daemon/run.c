@@ -40,9 +40,11 @@ enum gn_err gn_run(struct gn_daemon_restart *restart, const struct gn_config *co
     (void)signal(SIGXFSZ, SIG_IGN);
     raise_descriptors();
     refuse_core_dumps();
-    /* Use few malloc arenas and return freed memory early, so that an idle node stays small. */
+    /* Few arenas and the daemon's periodic malloc_trim keep an idle node small. The thresholds let a busy node reuse
+     * the buffers of its requests, instead of faulting in new pages for each request. */
     (void)mallopt(M_ARENA_MAX, 2);
-    (void)mallopt(M_TRIM_THRESHOLD, 256 * 1024);
+    (void)mallopt(M_MMAP_THRESHOLD, 2 * 1024 * 1024);
+    (void)mallopt(M_TRIM_THRESHOLD, 8 * 1024 * 1024);
     const enum gn_err err = gn_daemon_run(why, restart, config, data_dir, started);
     if (err)
         (void)fprintf(stderr, "ghostnet: %s\n", why);
