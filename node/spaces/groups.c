@@ -60,15 +60,15 @@ enum gn_err gn_groups_release(struct gn_groups *g, uint64_t reference, const str
 {
     const uint64_t number = gn_groups_number_of(reference);
     const unsigned index = (unsigned)(reference % GN_KV_GROUP_MAX);
-    struct gn_groups_record record;
-    struct gn_id leaves[GN_KV_GROUP_MAX];
-    uint8_t key[8];
     if (reference == 0)
         return GN_OK;
     if (number == g->open) {
         g->stored &= ~gn_kv_group_bit(index);
         return GN_OK;
     }
+    struct gn_groups_record record;
+    struct gn_id leaves[GN_KV_GROUP_MAX];
+    uint8_t key[8];
     const enum gn_err err = read_group_record(g, &record, number);
     if (err) /* A damaged record must not prevent the replacement of its entries, because that repairs the replica. */
         return err == GN_E_CORRUPT ? GN_OK : err;

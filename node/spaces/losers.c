@@ -372,12 +372,12 @@ void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e)
 enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLACE], const struct gn_kv_entry *stored,
                               const struct gn_kv_entry *e)
 {
-    uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
-    struct key_losers k;
     struct gn_space_entry row;
     struct gn_kv_entry loser;
     enum gn_err err = GN_OK;
     if (may_have_losers(l)) {
+        uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
+        struct key_losers k;
         const struct gn_slice name = name_of(l, buffer, e->key);
         err = read_key_losers(l, &k, name, e);
         if (!err)

@@ -85,14 +85,13 @@ enum gn_err gn_json_print(char **out, size_t *len, const json_t *value)
 {
     *out = NULL;
     *len = 0;
-    size_t need = value ? json_dumpb(value, NULL, 0, GN_JSON_PRINTED) : 0;
-    if (need == 0)
+    char *printed = value ? json_dumps(value, GN_JSON_PRINTED) : NULL;
+    if (!printed)
         return GN_E_NO_MEMORY;
-    char *text = malloc(need + 2);
-    if (!text)
-        return GN_E_NO_MEMORY;
-    if (json_dumpb(value, text, need, GN_JSON_PRINTED) != need) {
-        free(text);
+    const size_t need = strlen(printed);
+    char *text = realloc(printed, need + 2);
+    if (!text) {
+        free(printed);
         return GN_E_NO_MEMORY;
     }
     text[need] = '\n';

@@ -80,7 +80,7 @@ static enum gn_err read_aux(struct gn_space_tables *t, struct gn_space_aux *out,
     const enum gn_err err = gn_lmdb_tables_read(t, &txn);
     if (err)
         return err;
-    const int rc = mdb_get(txn, t->env.tables[GN_SPACE_SYSTEM], &key, &value);
+    const int rc = gn_lmdb_tables_get(t, txn, GN_SPACE_SYSTEM, key, &value);
     return rc ? gn_lmdb_env_error(&t->env, rc, "reading") : decode_aux(t, out, key, value);
 }
 

@@ -21,8 +21,17 @@
 
 _Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_SCRATCH, "a row must fit into the scratch buffer");
 
+/* A copy of a stored head. Consecutive entries usually have the same head. */
+struct cached_head {
+    uint32_t space;
+    uint16_t number;
+    size_t len; /* 0 if no head is cached. */
+    uint8_t bytes[GN_SPACE_HEAD_MAX];
+};
+
 struct gn_space_store {
     struct gn_space_tables db;
+    struct cached_head head;
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
     bool skips_hashes;                 /* True during a read whose caller needs no hashes. */
@@ -76,16 +85,19 @@ static struct gn_space_key head_key(uint32_t space, uint16_t head)
     return space_key_of(space, name, sizeof name);
 }
 
-/* Copies the head with the number `head` to `out`. Returns false if the head is missing or damaged. */
-static bool read_head(struct gn_space_store *s, MDB_txn *txn, uint8_t *out, size_t len, uint32_t space, uint16_t head)
+/* Loads a head into s->head. Returns false if the head is missing or damaged, or has a different length. */
+static bool load_head(struct gn_space_store *s, MDB_txn *txn, size_t len, uint32_t space, uint16_t head)
 {
+    if (s->head.len == len && s->head.space == space && s->head.number == head)
+        return true;
     const struct gn_space_key at = head_key(space, head);
     MDB_val key = space_key_val(&at), value;
     struct gn_slice bytes;
     if (mdb_get(txn, s->db.env.tables[GN_SPACE_INFO], &key, &value) ||
         gn_lmdb_format_unwrap(&bytes, slice_of(key), slice_of(value)) || bytes.len != len)
         return false;
-    memcpy(out, bytes.data, len);
+    s->head = (struct cached_head){.space = space, .number = head, .len = len};
+    memcpy(s->head.bytes, bytes.data, len);
     return true;
 }
 
@@ -100,8 +112,10 @@ static enum gn_err decode_entry(struct gn_space_store *s, MDB_txn *txn, struct g
     const size_t head_len = gn_space_row_head_of(&head, row);
     out->removed = (gn_load_u32(key.mv_data) & GN_SPACE_REMOVALS) != 0;
     out->change = gn_load_u64((const uint8_t *)key.mv_data + 4);
-    if ((head_len > 0 && !read_head(s, txn, s->expanded, head_len, gn_load_u32(key.mv_data), head)) ||
-        gn_space_row_decode(out, s->expanded, row))
+    if (head_len > 0 && !load_head(s, txn, head_len, gn_load_u32(key.mv_data), head))
+        return space_damaged(s, "an entry");
+    memcpy(s->expanded, s->head.bytes, sizeof s->head.bytes);
+    if (gn_space_row_decode(out, s->expanded, row))
         return space_damaged(s, "an entry");
     if (!s->skips_hashes)
         gn_space_row_derive_hash(out);
@@ -615,6 +629,7 @@ bool gn_lmdb_space_is_damaged(const struct gn_space_store *s)
 enum gn_err gn_lmdb_space_reopen(struct gn_space_store *s, uint64_t last_change)
 {
     s->change = s->committed_change = last_change;
+    s->head.len = 0;
     return gn_lmdb_tables_reopen(&s->db);
 }
 
@@ -651,6 +666,7 @@ bool gn_lmdb_space_is_tight(const struct gn_space_store *s)
 
 enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing)
 {
+    s->head.len = 0; /* A new row must not refer to a head that has since been damaged. */
     return gn_lmdb_tables_begin(&s->db, removing);
 }
 
@@ -674,6 +690,7 @@ enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
 void gn_lmdb_space_rollback(struct gn_space_store *s)
 {
     gn_lmdb_tables_rollback(&s->db);
+    s->head.len = 0;
     s->change = s->committed_change;
 }
 
@@ -800,16 +817,14 @@ static int share_head(struct gn_space_store *s, bool *shared, uint32_t space, co
     uint8_t bytes[GN_SPACE_HEAD_MAX], buffer[GN_LMDB_FORMAT_SUM + GN_SPACE_HEAD_MAX];
     uint16_t head = 0;
     const size_t len = space & GN_SPACE_REMOVALS ? 0 : gn_space_row_head(bytes, &head, e);
-    *shared = false;
-    if (len == 0)
+    *shared = len > 0 && load_head(s, s->db.env.write, len, space, head) && memcmp(s->head.bytes, bytes, len) == 0;
+    if (len == 0 || *shared)
         return 0;
     const struct gn_space_key at = head_key(space, head);
-    const struct gn_slice row = gn_slice_of(buffer, GN_LMDB_FORMAT_SUM + len);
-    MDB_val key = space_key_val(&at), value = gn_lmdb_env_val(row.data, row.len);
+    MDB_val key = space_key_val(&at), value = gn_lmdb_env_val(buffer, GN_LMDB_FORMAT_SUM + len);
     gn_lmdb_format_wrap(buffer, slice_of(key), gn_slice_of(bytes, len));
-    /* If the number is in use, LMDB points `value` to the stored head. */
     const int rc = gn_lmdb_tables_insert(&s->db, GN_SPACE_INFO, key, &value);
-    *shared = rc == 0 || (rc == MDB_KEYEXIST && gn_slice_eq(slice_of(value), row));
+    *shared = rc == 0;
     return rc == MDB_KEYEXIST ? 0 : rc;
 }
 
@@ -1055,6 +1070,7 @@ enum gn_err gn_lmdb_space_set_info(struct gn_space_store *s, uint32_t space, con
 static enum gn_err drop_info(struct gn_space_store *s, uint32_t space)
 {
     int rc = 0;
+    s->head.len = 0;
     while (rc == 0) {
         struct gn_space_key at = space_key_of(space, NULL, 0);
         MDB_val key = space_key_val(&at), value;
