@@ -14,6 +14,9 @@
 #define PUBLISH_EVERY GN_SECONDS(GN_MEETING_RECORD_RENEWAL_S)
 #define VERIFY_EVERY GN_MINUTES(5) /* Interval between checks that a storing node still has the record. */
 #define CODE_VERIFY_EVERY GN_SECONDS(20)
+/* Under packet loss, a lookup can end far from the nodes that a caller finds. A code expires before the polls would
+ * notice. */
+#define CODE_REFRESH_EVERY GN_SECONDS(40)
 #define PUBLISH_GAP GN_SECONDS(1)
 #define RETRY_MIN GN_SECONDS(2)
 #define RETRY_FAILED_MAX GN_MINUTES(2) /* The Mainline client limits the traffic of failed puts. */
@@ -30,7 +33,7 @@ struct day {
     bool is_stored, has_looked_up, has_read;
     gn_time_us publish_at; /* Time of the next put if the record does not change. */
     gn_time_us change_at;  /* Earliest time for the put of a changed record. */
-    gn_time_us poll_at, verify_at;
+    gn_time_us poll_at, verify_at, lookup_at;
     bool is_verifying;         /* The running poll of the record asks only one node. */
     gn_wall_s replaced_expiry; /* The expiry of the record before `published`, or 0. */
     struct gn_backoff retry;
@@ -138,6 +141,8 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
         read_requests(d, &ev->item);
         return;
     }
+    if (ev->op != GN_MAINLINE_POLL)
+        return;
     if (!ev->err && l->failed_polls >= OUTAGE_POLLS) {
         l->status.outages++;
         gn_meeting_listener_republish(l);
@@ -274,6 +279,7 @@ static void open_day(struct day *d, struct gn_meeting_listener *l, uint64_t day)
 
     close_day(d, env);
     *d = (struct day){.listener = l,
+                      .lookup_at = l->is_code ? gn_time_add(env->now, CODE_REFRESH_EVERY) : GN_TIME_NEVER,
                       .record = {.on_event = on_own_record, .owner = d},
                       .mailbox = {.on_event = on_own_mailbox, .owner = d}};
     gn_backoff_init(&d->retry, RETRY_MIN, PUBLISH_EVERY);
@@ -303,6 +309,12 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
     }
     if (!is_polling(l) || !gn_meeting_slot_is_idle(&d->mailbox))
         return GN_TIME_NEVER;
+    if (env->now >= d->lookup_at && l->failed_polls == 0 && gn_meeting_slot_is_idle(&d->record)) {
+        d->lookup_at = gn_time_add(env->now, CODE_REFRESH_EVERY);
+        gn_mainline_get(env->mainline, d->record.target, env->now);
+        gn_mainline_get(env->mainline, d->mailbox.target, env->now);
+        return GN_TIME_NEVER;
+    }
     if (env->now >= d->poll_at) {
         d->poll_at = gn_time_add(env->now, l->is_code ? GN_SECONDS(CODE_POLL_S) / 2U : GN_SECONDS(POLL_S));
         gn_mainline_poll(env->mainline, d->mailbox.target, 1, env->now);
