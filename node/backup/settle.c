@@ -14,6 +14,7 @@
 #include "node/files/catalog.h"
 #include "node/files/resume.h"
 #include "node/folders/settings.h"
+#include "node/names/names.h"
 #include "node/spaces/reserve.h"
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
@@ -207,6 +208,8 @@ static enum gn_err settle_files(struct settling *s, char why[GN_LMDB_STORE_WHY_M
         err = gn_lmdb_store_open(&s->env.store, why, gn_alloc_default(), options);
     if (!err)
         err = end_invitations(s);
+    if (!err)
+        err = gn_names_note_restore(s->env.store);
     if (!err)
         err = gn_backup_raise_lowest_version(s->env.store);
     if (!err)

@@ -13,6 +13,8 @@
 #include "storage/store/store.h"
 
 #define FORMAT 1U
+#define REMOVED_VALUE "names.removed"
+#define RESTORED_VALUE "names.restored"
 #define ENTRY_HEAD (2U + sizeof(struct gn_id))
 
 struct list {
@@ -27,7 +29,8 @@ struct gn_names {
     struct list current;
     struct list former; /* Oldest first. A name stays in this list when it is assigned again. */
     struct list removed;
-    struct list adopted; /* The current names that the user has not chosen. */
+    struct list restored; /* The removals from a backup that the user has not repeated since the restore. */
+    struct list adopted;  /* The current names that the user has not chosen. */
 };
 
 static bool is_same_name(struct gn_slice a, struct gn_slice b)
@@ -126,6 +129,11 @@ struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id
 bool gn_names_is_removed(const struct gn_names *names, const struct gn_id *peer)
 {
     return name_in(&names->removed, peer).len > 0;
+}
+
+bool gn_names_is_restored_removal(const struct gn_names *names, const struct gn_id *peer)
+{
+    return name_in(&names->restored, peer).len > 0;
 }
 
 const char *gn_names_expand_peer(const struct gn_names *names, char buffer[GN_NAMES_ADDRESS_MAX], const char *text)
@@ -274,9 +282,12 @@ enum gn_err gn_names_mark_removed(struct gn_names *names, const struct gn_id *pe
     char id[GN_ID_TEXT_LEN + 1U];
     struct gn_api_name entry;
     size_t count = 0;
-    for (struct gn_slice rest = entries_of(&names->removed); gn_names_next(&entry, &rest); count++)
-        if (gn_id_eq(&entry.id, peer))
-            return GN_OK;
+    const enum gn_err err =
+        gn_names_is_restored_removal(names, peer) ? replace_in(names, &names->restored, peer, NULL) : GN_OK;
+    if (err || gn_names_is_removed(names, peer))
+        return err;
+    for (struct gn_slice rest = entries_of(&names->removed); gn_names_next(&entry, &rest);)
+        count++;
     gn_id_print(id, peer);
     entry = (struct gn_api_name){
         .kind = GN_API_NAME_PEER, .id = *peer, .name = gn_names_is_valid(label) ? label : gn_slice_of(id, 8)};
@@ -310,6 +321,16 @@ static enum gn_err load_list(struct list *list, struct gn_store *store)
     return rest.len == 0 ? GN_OK : GN_E_CORRUPT;
 }
 
+enum gn_err gn_names_note_restore(struct gn_store *store)
+{
+    struct list removed = {.stored_as = REMOVED_VALUE};
+    enum gn_err err = load_list(&removed, store);
+    if (!err && removed.value)
+        err = gn_store_meta_put(store, RESTORED_VALUE, gn_slice_of(removed.value, removed.len));
+    free(removed.value);
+    return err;
+}
+
 enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_store *store)
 {
     struct gn_names *names = calloc(1, sizeof *names);
@@ -321,7 +342,8 @@ enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_
                                .current.stored_as = "names",
                                .former.stored_as = "names.former",
                                .adopted.stored_as = "names.adopted",
-                               .removed.stored_as = "names.removed"};
+                               .removed.stored_as = REMOVED_VALUE,
+                               .restored.stored_as = RESTORED_VALUE};
     enum gn_err err = load_list(&names->current, store);
     if (!err)
         err = load_list(&names->former, store);
@@ -329,6 +351,8 @@ enum gn_err gn_names_new(struct gn_names **out, struct gn_host *host, struct gn_
         err = load_list(&names->adopted, store);
     if (!err)
         err = load_list(&names->removed, store);
+    if (!err)
+        err = load_list(&names->restored, store);
     if (err)
         gn_names_free(names);
     else
@@ -344,5 +368,6 @@ void gn_names_free(struct gn_names *names)
     free(names->former.value);
     free(names->adopted.value);
     free(names->removed.value);
+    free(names->restored.value);
     free(names);
 }

@@ -56,6 +56,10 @@ GN_MUST_CHECK enum gn_err gn_names_mark_removed(struct gn_names *names, const st
 /* Deletes that record if it exists. Can return a database error. */
 GN_MUST_CHECK enum gn_err gn_names_readmit(struct gn_names *names, const struct gn_id *peer);
 bool gn_names_is_removed(const struct gn_names *names, const struct gn_id *peer);
+/* Records that the removals in `store` were restored from a backup. Can return a database error. */
+GN_MUST_CHECK enum gn_err gn_names_note_restore(struct gn_store *store);
+/* Returns true if the last removal of `peer` was restored from a backup, so that a readmission may have followed. */
+bool gn_names_is_restored_removal(const struct gn_names *names, const struct gn_id *peer);
 
 /* Returns all names in encoded form, for iteration with gn_names_next. The slice is valid until the names change. */
 struct gn_slice gn_names_entries(const struct gn_names *names);

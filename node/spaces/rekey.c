@@ -61,30 +61,47 @@ static bool is_own_removal(const struct gn_rekeying *r, const struct gn_kv_epoch
     return gn_epochs_is_removed_by(set, device, gn_host_id(r->env->host));
 }
 
-static void recall_removal(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh, const struct gn_id *device)
+/* Returns true if this node has signed the only current record, and has given the device a box in that record. */
+static bool is_own_recipient(const struct gn_rekeying *r, const struct gn_id *device)
+{
+    const struct gn_kv_epochs *set = gn_epochs_records(r->epochs);
+    struct gn_id signer;
+    if (!gn_replica_ticket(r->replica)->is_owner || set->len != 1 ||
+        !gn_kv_epochs_find(set, GN_KV_EPOCH_BOXES, device->b))
+        return false;
+    memcpy(signer.b, set->items[0].lists[GN_KV_EPOCH_BOXES].data, GN_ID_BYTES); /* The signer has the first box. */
+    const struct gn_member *m = gn_roster_find(r->roster, &signer);
+    return gn_id_eq(&signer, gn_host_id(r->env->host)) || (m && (m->flags & GN_ROSTER_ORIGINAL));
+}
+
+static void recall_decision(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh, const struct gn_id *device)
 {
     const struct gn_member *m = gn_roster_find(r->roster, device);
-    if ((m && (m->flags & GN_ROSTER_REMOVED)) || !is_own_removal(r, fresh, device))
-        return;
-    m = gn_members_enrol(r->members, device, true);
-    const enum gn_err err = gn_names_mark_removed(r->env->names, device, gn_slice_str(m ? m->invitation.label : ""));
+    const bool was_left_out = m && (m->flags & GN_ROSTER_REMOVED);
+    enum gn_err err = GN_OK;
+    if (was_left_out && gn_names_is_restored_removal(r->env->names, device) && is_own_recipient(r, device)) {
+        err = gn_names_readmit(r->env->names, device);
+    } else if (!was_left_out && is_own_removal(r, fresh, device)) {
+        m = gn_members_enrol(r->members, device, true);
+        err = gn_names_mark_removed(r->env->names, device, gn_slice_str(m ? m->invitation.label : ""));
+    }
     if (err)
         GN_LOG(r->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
                GN_F_ID("space", &gn_replica_ticket(r->replica)->space), GN_F_ERR("err", err));
 }
 
-/* A node that was restored from a backup finds its own later removals in the records. The marks are hashes, so the node
+/* A restored node finds its own later removals and readmissions in the records. The marks are hashes, so the node
  * tries the ids of the members, and those of the named peers, which may have joined after the backup. */
-static void recall_removals(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh)
+static void recall_decisions(const struct gn_rekeying *r, const struct gn_kv_epochs *fresh)
 {
     struct gn_api_name named;
     if (!r->env->names)
         return;
     for (size_t i = 0; i < gn_roster_len(r->roster); i++)
-        recall_removal(r, fresh, &gn_roster_at(r->roster, i)->id);
+        recall_decision(r, fresh, &gn_roster_at(r->roster, i)->id);
     for (struct gn_slice rest = gn_names_entries(r->env->names); gn_names_next(&named, &rest);)
         if (!gn_roster_find(r->roster, &named.id))
-            recall_removal(r, fresh, &named.id);
+            recall_decision(r, fresh, &named.id);
 }
 
 static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, bool is_new_key)
@@ -97,7 +114,7 @@ static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, boo
             r->listeners[i].rekeyed(r->listeners[i].owner);
     if (!fresh)
         return;
-    recall_removals(r, fresh);
+    recall_decisions(r, fresh);
     gn_roster_apply(r->roster, gn_epochs_records(r->epochs), fresh, is_new_key);
     /* If this commit is lost, gn_rekeying_resume applies the records again. */
     (void)gn_spaces_store_commit(gn_replica_store(r->replica));

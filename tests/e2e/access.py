@@ -274,7 +274,37 @@ def a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_
         wait_for("the removal by the original node", lambda: "removed;" in output(owner.cli("access")), 60)
 
 
-main(a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
+@extended
+def a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal():
+    with Swarm() as swarm:
+        owner, friend, found, lost = swarm.start(4)
+        phrase, backup = pathlib.Path(swarm.dir, "phrase"), f"{swarm.dir}/backup"
+        phrase.write_text("a long enough passphrase")
+        output(owner.cli("kv", "space", "new", "--name", "team"))
+        for member in friend, found, lost:
+            output(member.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", "team", "--once"))))
+        for member in found, lost:
+            member.stop()
+            output(owner.cli("access", "remove", member.id, "--yes"))
+        output(owner.cli("backup", backup, "--passphrase-file", phrase))
+        output(owner.cli("kv", "space", "rekey", "team", "--with", found.id, "--with", lost.id, "--yes"))
+        output(owner.cli("kv", "put", "team/later", "1", "--wait", "2"))
+        friend.stop()
+        owner.stop()
+        shutil.rmtree(owner.dir)
+        output(owner.cli("restore", backup, "--passphrase-file", phrase))
+        owner.options += ["--listen", owner.listen]
+        owner.start()
+        wait_for("the API", lambda: owner.cli("status").returncode == 0)
+        output(owner.cli("access", "remove", lost.id, "--yes"))
+        friend.start().wait_ready()
+        wait_for("the later write", lambda: owner.cli("kv", "get", "team/later").returncode == 0, 60)
+        check(b"has not removed" in owner.cli("access", "readmit", found.id).stderr, "the readmission is unknown")
+        check(owner.cli("access", "readmit", lost.id).returncode == 0, "the repeated removal has ended")
+
+
+main(a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
+     a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
      one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,
      a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data)

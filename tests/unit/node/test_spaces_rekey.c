@@ -659,6 +659,26 @@ static void an_owner_note_of_format_1_makes_the_original_node_an_owner(void **st
     }
 }
 
+static void a_restored_removal_of_format_1_lasts_until_the_removal_is_repeated(void **state)
+{
+    const uint8_t list[36] = {1, GN_API_NAME_PEER, 7, [34] = 1, 'x'};
+    const struct gn_id lost = {{7}};
+    struct gn_slice stored;
+    struct gn_names *loaded = NULL;
+    (void)state;
+    assert_int_equal(gn_names_mark_removed(names, &lost, gn_slice_str("x")), GN_OK);
+    assert_false(gn_names_is_restored_removal(names, &lost));
+    assert_int_equal(gn_names_note_restore(names_store), GN_OK);
+    assert_int_equal(gn_store_meta_get(names_store, &stored, "names.restored"), GN_OK);
+    assert_true(gn_slice_eq(stored, gn_slice_of(list, sizeof list)));
+    for (unsigned i = 0; i < 2U; i++) {
+        assert_int_equal(gn_names_new(&loaded, NULL, names_store), GN_OK);
+        assert_int_equal(gn_names_is_restored_removal(loaded, &lost), i == 0);
+        assert_int_equal(gn_names_mark_removed(loaded, &lost, gn_slice_str("x")), GN_OK);
+        gn_names_free(loaded);
+    }
+}
+
 static void the_owner_rekeys_when_a_removed_device_joins(void **state)
 {
     (void)state;
@@ -721,6 +741,7 @@ int main(void)
         TEST(a_stored_record_of_format_1_holds_the_version_of_a_removal),
         TEST(an_owner_note_of_format_1_makes_the_original_node_an_owner),
         TEST(a_readmitted_node_delivers_the_writes_that_replace_no_later_one),
+        TEST(a_restored_removal_of_format_1_lasts_until_the_removal_is_repeated),
         TEST(the_owner_rekeys_when_a_removed_device_joins),
         TEST(the_owner_locks_out_no_other_member_by_itself),
         TEST(a_ticket_of_a_later_rekey_suspends_the_key_across_a_restart),
