@@ -10,6 +10,7 @@
 #include "base/utf8.h"
 #include "node/spaces/author.h"
 #include "node/spaces/first_sync.h"
+#include "node/spaces/heirs.h"
 #include "node/spaces/rekey.h"
 #include "node/spaces/service.h"
 #include "node/spaces/store.h"
@@ -233,10 +234,15 @@ bool gn_attachment_awaits_majority(const struct gn_attachment *a)
 static uint64_t last_removal_ms(struct gn_replica *r)
 {
     const struct gn_id *self = gn_host_id(gn_replica_author(r)->env->host);
-    uint64_t version = 0;
-    for (size_t i = 0; i < GN_REPLICA_FORMER_MAX && version == 0; i++)
-        version = gn_kv_epochs_marked_at(gn_replica_writers(r)->epochs, self, &gn_replica_recheck(r)->former[i]);
-    return gn_kv_version_ms(version);
+    const struct gn_id *former = gn_replica_recheck(r)->former;
+    uint64_t ms = 0;
+    for (size_t i = 0; i < GN_REPLICA_FORMER_MAX && ms == 0 && !gn_id_is_zero(&former[i]); i++) {
+        const uint64_t revoked_ms = gn_replica_revoked_at(r, &former[i]) * 1000U;
+        ms = gn_kv_version_ms(gn_kv_epochs_marked_at(gn_replica_writers(r)->epochs, self, &former[i]));
+        if (revoked_ms > 0 && (ms == 0 || revoked_ms < ms))
+            ms = revoked_ms;
+    }
+    return ms;
 }
 
 void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out)
@@ -250,7 +256,7 @@ void gn_attachment_view(struct gn_attachment *a, struct gn_attachment_view *out)
                                              gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
     *out = (struct gn_attachment_view){
         .mark = space.mark,
-        .removed_ms = ticket->epoch > 0 ? last_removal_ms(replica) : 0,
+        .removed_ms = last_removal_ms(replica),
         .is_owner = ticket->is_owner,
         .is_checking = gn_replica_is_checking(replica),
         .is_removed = rekeying && gn_rekeying_is_removed(rekeying),

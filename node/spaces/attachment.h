@@ -48,7 +48,7 @@ struct gn_api_call *gn_attachment_proxy(struct gn_spaces *s, const struct gn_all
 
 struct gn_attachment_view {
     uint64_t mark;       /* Fingerprint of the entries. Equal replicas have equal fingerprints. */
-    uint64_t removed_ms; /* The time of the removal after which this node was last readmitted, or 0. */
+    uint64_t removed_ms; /* When a removal or revocation last ended one of this node's former writer keys, or 0. */
     bool is_owner;
     bool is_checking;  /* True if the replica may still drop entries because of a rekey or revocation. */
     bool is_removed;   /* True if a rekey has left this node out. */

@@ -457,8 +457,10 @@ enum gn_err gn_epochs_offer(struct gn_epochs *ep, const struct gn_kv_ticket *tic
 {
     const struct gn_kv_ticket *ours = gn_replica_ticket(ep->replica);
     const enum gn_err err = note_offered_epoch(ep, ticket->epoch);
-    if (err || (ticket->epoch == 0 && ours->epoch == 0))
+    if (err)
         return err;
+    if (ticket->epoch == 0 && ours->epoch == 0)
+        return ours->can_write && (ticket->can_write || ticket->is_owner) ? remember_writer(ep) : GN_OK;
     if (ticket->epoch >= ours->epoch && !gn_hash_equal(ticket->read_key, ours->read_key, sizeof ours->read_key)) {
         memcpy(ep->offered.b, ticket->read_key, sizeof ticket->read_key);
         if (gn_epochs_is_removed(ep))

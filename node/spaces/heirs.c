@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/os_clock.h"
 #include "node/spaces/author.h"
 
 /* Returns the replacement key (heir key) that re-signs the entries of the revoked `writer`. Every owner derives the
@@ -95,13 +96,27 @@ const struct gn_sodium_identity *gn_replica_key_of(struct gn_replica *r, const s
     return gn_id_eq(&heir->id, writer) ? heir : NULL;
 }
 
-/* Replaces the writer's grant in the open batch. */
+gn_wall_s gn_replica_revoked_at(struct gn_replica *r, const struct gn_id *writer)
+{
+    const struct gn_kv_grant *g = gn_kv_writers_find(gn_replica_writers(r), writer);
+    if (!g || g->until >= GN_KV_UNTIL_HEIR)
+        return 0;
+    return g->until == 0 ? (uint32_t)g->seq : gn_kv_version_ms(g->until) / 1000U;
+}
+
+/* Replaces the writer's grant in the open batch. When a grant ends, the counter in `seq` jumps to the time of the
+ * revocation, which `until` no longer holds. */
 static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer, uint64_t seq_bits, uint64_t until)
 {
     const struct gn_kv_grant *old = gn_kv_writers_find(gn_replica_writers(r), writer);
     GN_CHECK(old != NULL);
     struct gn_kv_grant g = *old;
     g.seq = (g.seq + 1U) | seq_bits;
+    if (until == 0 && g.until > 0) {
+        const gn_wall_s at = gn_kv_grant_has_past(old) ? gn_replica_revoked_at(r, writer) : gn_os_clock_wall();
+        const uint32_t counter = (uint32_t)g.seq;
+        g.seq += at > counter && at < UINT32_MAX ? at - counter : 0;
+    }
     g.until = until < g.until ? until : g.until;
     return gn_replica_issue_grant(r, &g);
 }

@@ -42,4 +42,7 @@ bool gn_replica_inherits_from(struct gn_replica *r, const struct gn_id *writer);
  * again and retry. */
 GN_MUST_CHECK enum gn_err gn_replica_inherit(struct gn_replica *r, struct gn_kv_entry *e);
 
+/* Returns the time of the writer's revocation, or 0. If release 0.2.0 has ended the grant, the time is in 1970. */
+gn_wall_s gn_replica_revoked_at(struct gn_replica *r, const struct gn_id *writer);
+
 #endif

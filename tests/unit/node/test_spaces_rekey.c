@@ -8,6 +8,7 @@
 #include "node/spaces/author.h"
 #include "node/spaces/conflicts.h"
 #include "node/spaces/displaced.h"
+#include "node/spaces/heirs.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/older.h"
 #include "node/spaces/rekey.h"
@@ -679,6 +680,23 @@ static void a_restored_removal_of_format_1_lasts_until_the_removal_is_repeated(v
     }
 }
 
+static void an_ended_grant_of_format_1_keeps_the_time_of_the_revocation(void **state)
+{
+    const struct gn_id revoked = invite_writer(), erased = invite_writer();
+    const gn_wall_s before = gn_os_clock_wall();
+    (void)state;
+    assert_int_equal(gn_replica_revoked_at(parts(0).replica, &revoked), 0);
+    assert_int_equal(gn_replica_freeze(parts(0).replica, &revoked), GN_OK);
+    const gn_wall_s at = gn_replica_revoked_at(parts(0).replica, &revoked);
+    assert_in_range(at, before, gn_os_clock_wall());
+    assert_int_equal(gn_replica_end_grant(parts(0).replica, &revoked), GN_OK);
+    assert_int_equal(gn_replica_erase(parts(0).replica, &erased), GN_OK);
+    restart_owner();
+    assert_int_equal(gn_kv_writers_find(gn_replica_writers(parts(0).replica), &revoked)->seq, GN_KV_SEQ_FROZEN | at);
+    assert_int_equal(gn_replica_revoked_at(parts(0).replica, &revoked), at);
+    assert_in_range(gn_replica_revoked_at(parts(0).replica, &erased), before, gn_os_clock_wall());
+}
+
 static void the_owner_rekeys_when_a_removed_device_joins(void **state)
 {
     (void)state;
@@ -742,6 +760,7 @@ int main(void)
         TEST(an_owner_note_of_format_1_makes_the_original_node_an_owner),
         TEST(a_readmitted_node_delivers_the_writes_that_replace_no_later_one),
         TEST(a_restored_removal_of_format_1_lasts_until_the_removal_is_repeated),
+        TEST(an_ended_grant_of_format_1_keeps_the_time_of_the_revocation),
         TEST(the_owner_rekeys_when_a_removed_device_joins),
         TEST(the_owner_locks_out_no_other_member_by_itself),
         TEST(a_ticket_of_a_later_rekey_suspends_the_key_across_a_restart),
