@@ -285,6 +285,7 @@ enum gn_folder_reason {
     GN_FOLDER_NO_VERSION,
     GN_FOLDER_MAYBE_RENAMED,
     GN_FOLDER_WAS_BEHIND,
+    GN_FOLDER_INCOMING,
 };
 
 struct gn_folder_problem {

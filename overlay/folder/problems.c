@@ -97,6 +97,8 @@ static const struct {
     [GN_FOLDER_MAYBE_RENAMED] = {"maybe_renamed", "was left in place, because it may be an older file with a new name"},
     [GN_FOLDER_WAS_BEHIND] = {"was_behind", "was not in sync on this machine at that time, or a clock was wrong. To "
                                             "use the older state of this machine, force the restore"},
+    [GN_FOLDER_INCOMING] =
+        {"incoming", "has a later change that has not arrived yet. Repeat the restore when the folder is synced"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

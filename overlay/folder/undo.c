@@ -468,6 +468,16 @@ static void survey_row(void *data, const struct gn_folder_row *row)
         skip_row(r, row, GN_FOLDER_NO_VERSION);
 }
 
+/* A later change that is still on its way would undo the restore. */
+static void report_incoming_row(void *data, const struct gn_folder_row *row)
+{
+    struct rewind *r = data;
+    if (row->pending_since > r->at && !was_behind(r, row) &&
+        !gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_FILE) &&
+        !gn_folder_rules_ignore(r->trash->local.rules, row->path, GN_FOLDER_DIR))
+        skip_path(r, row->path, GN_FOLDER_INCOMING, GN_OK);
+}
+
 /* Returns true if a new file may be the only copy of an older file that this rewind does not restore. */
 static bool may_be_renamed(const struct rewind *r, const struct gn_folder_row *row)
 {
@@ -603,6 +613,7 @@ enum gn_err gn_folder_undo_rewind(struct gn_folder_trash *t, const char *path, g
     survey_history(&r);
     (void)gn_folder_dirty_list_busy(t->local.dirty, SIZE_MAX, skip_busy_path, &r);
     gn_folder_index_walk_rows(t->local.index, "", survey_excluded_row, &r);
+    gn_folder_index_walk_rows(t->local.index, path, report_incoming_row, &r);
     restore_versions(&r, last, 0);
     gn_folder_index_walk_rows(t->local.index, path, survey_row, &r);
     gn_folder_index_walk_rows(t->local.index, path, remove_new_row, &r);

@@ -2113,6 +2113,24 @@ TEST(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated)
     EXPECT_EVERYWHERE("own=1");
 }
 
+TEST(a_rewind_names_a_later_change_that_has_not_arrived)
+{
+    put(a, "x", "1");
+    settle();
+    const gn_wall_s before = wall_time(b);
+    put(a, "x", "2");
+    gn_fswarm_run(&swarm, GN_SECONDS(1), 0);
+    gn_fswarm_sync(a, b);
+    gn_fmember_stop(a);
+    settle();
+    assert_int_equal(rewind_to(b, "", before).skipped, 1);
+    gn_fmember_start(a);
+    settle();
+    assert_int_equal(rewind_to(b, "", before).skipped, 0);
+    settle();
+    EXPECT_EVERYWHERE("x=1");
+}
+
 TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
 {
     struct gn_folder_store store = {.db = gn_fdb_interface(&a->db)};
@@ -2468,6 +2486,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
     CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
     CASE(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated),
+    CASE(a_rewind_names_a_later_change_that_has_not_arrived),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_rewind_names_the_files_that_are_being_written),
