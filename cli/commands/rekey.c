@@ -65,6 +65,8 @@ static void print_rekey_member(FILE *out, const json_t *m, const char *outcome)
     }
     if (has_flag(m, "shares_ticket"))
         (void)fputs("; uses the same ticket as a removed device", out);
+    if (is_in_state(m, "removed") && strcmp(gn_cli_text(m, "role"), "owner") == 0)
+        (void)fputs("; can regain access, because it has the owner's key", out);
     if (has_flag(m, "needs_upgrade") && !is_in_state(m, "removed"))
         (void)fputs("; runs an earlier release, and cannot follow a rekey until it is upgraded", out);
     (void)fputc('\n', out);

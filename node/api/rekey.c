@@ -63,7 +63,7 @@ enum gn_err gn_api_rekey_visit(const struct gn_node *n, gn_api_rekey_visit_fn vi
 bool gn_api_rekey_has_access(const struct gn_node *n, const struct gn_id *space, const struct gn_api_rekey_member *m)
 {
     struct gn_spaces_parts parts;
-    if (m->state != GN_API_REKEY_REMOVED)
+    if (m->state != GN_API_REKEY_REMOVED || m->role == GN_API_REKEY_OWNER)
         return true;
     const struct gn_member *record =
         gn_spaces_parts(n->spaces, space, &parts) ? gn_members_record(parts.members, &m->id) : NULL;

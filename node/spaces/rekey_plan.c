@@ -237,7 +237,7 @@ static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p)
     for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
         const uint64_t first_ms = m->first_ms ? m->first_ms : m->listed_ms;
-        if (!had_key(p, i) || !is_lost(p, &m->id))
+        if (!had_key(p, i) || !is_lost(p, &m->id) || (m->flags & GN_ROSTER_OWNER))
             continue;
         lost.first_ms = first_ms < lost.first_ms ? first_ms : lost.first_ms;
         lost.first_row = i < lost.first_row ? i : lost.first_row;
@@ -282,10 +282,11 @@ static enum gn_err choose_recipients(struct gn_rekey_plan *p)
     return recipients > GN_KV_EPOCH_MEMBERS_MAX ? fail_plan(p, GN_E_LIMIT, GN_API_REKEY_TOO_MANY) : GN_OK;
 }
 
+/* An owner that this node has removed earlier gets no key, and does not prevent the removal of another device. */
 static enum gn_err check_owners(struct gn_rekey_plan *p)
 {
     for (const struct gn_api_rekey_member *m = p->members; m < p->members + p->len; m++) {
-        if (m->role == GN_API_REKEY_OWNER && m->state == GN_API_REKEY_REMOVED)
+        if (m->role == GN_API_REKEY_OWNER && contains(p->req->without, p->req->without_len, &m->id))
             return fail_for_peer(p, GN_E_REFUSED, &m->id,
                                  "has the owner's key, which cannot be replaced. Copy the data to a new space");
         if (m->role == GN_API_REKEY_OWNER && m->state == GN_API_REKEY_UNCONFIRMED)

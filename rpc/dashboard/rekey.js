@@ -12,6 +12,7 @@ const label = (member) => (member.name ? `${member.name} (${short(member.id)})` 
 function describe(member, states) {
   const notes = [member.first_seen ? `first seen ${ago(Date.now() - member.first_seen * 1000)}` : "never seen by this node",
     member.shares_ticket && "uses the same ticket as the removed device",
+    member.role === "owner" && member.state === "removed" && "can regain access with the owner's key",
     member.needs_upgrade && member.state !== "removed" && "cannot follow a rekey until it is upgraded"];
   return `${label(member)} ${states[member.state]}: ${notes.filter(Boolean).join(", ")}.`;
 }

@@ -194,6 +194,17 @@ static void an_owner_stays_an_owner_after_it_has_proved_another_key(void **state
     assert_int_equal(rekey_without(&lost), GN_E_REFUSED);
 }
 
+static void a_removed_owner_does_not_prevent_another_removal(void **state)
+{
+    const struct gn_id dead = add_synced(1, &space), third = add_synced(2, &space), lost = add_synced(3, NULL);
+    (void)state;
+    assert_int_equal(gn_names_mark_removed(names, &dead, gn_slice_str("")), GN_OK);
+    assert_int_equal(rekey_without(&lost), GN_OK);
+    assert_int_equal(reported_member(&dead).state, GN_API_REKEY_REMOVED);
+    assert_int_equal(reported_member(&third).state, GN_API_REKEY_PENDING);
+    assert_int_equal(rekey_without(&dead), GN_E_REFUSED);
+}
+
 static void all_keys_are_retired_if_the_lost_device_has_switched_keys(void **state)
 {
     const struct gn_id shared = invite_writer(), stolen = invite_writer(), last = invite_writer();
@@ -733,6 +744,7 @@ int main(void)
         TEST(a_new_writer_is_unconfirmed_if_the_lost_key_is_unknown),
         TEST(a_later_member_needs_a_name_or_its_own_ticket_or_invitation),
         TEST(an_owner_stays_an_owner_after_it_has_proved_another_key),
+        TEST(a_removed_owner_does_not_prevent_another_removal),
         TEST(all_keys_are_retired_if_the_lost_device_has_switched_keys),
         TEST(an_unused_ticket_gets_a_successor_only_for_an_absent_member),
         TEST(the_successor_of_a_removed_writer_counts_as_unused),
