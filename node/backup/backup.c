@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,7 @@
 #include "node/system/os_datadir.h"
 #include "node/system/os_notify.h"
 #include "overlay/files/manifest.h"
+#include "overlay/sodium_crypto.h"
 
 #define RESTORING "restore.part" /* The subfolder of the data folder into which a backup is unpacked first. */
 #define IDENTITY_FILE "identity.key"
@@ -514,6 +516,20 @@ static enum gn_err sync_file_system(const char *folder)
     return err;
 }
 
+static enum gn_err settle_restored(const struct restoring *r)
+{
+    char why[GN_DATADIR_WHY_MAX];
+    uint8_t seed[32];
+    struct gn_sodium_identity original;
+    if (!r->job->new_identity || gn_datadir_read_identity(seed, why, r->top))
+        return gn_backup_settle(r->folder, NULL, r->job->notices);
+    gn_sodium_crypto_identity(&original, seed);
+    sodium_memzero(seed, sizeof seed);
+    const enum gn_err err = gn_backup_settle(r->folder, &original.id, r->job->notices);
+    gn_sodium_crypto_wipe(&original);
+    return err;
+}
+
 /* Moves the unpacked files into the data folder. The identity is moved and synced last, so an interrupted restore
  * never leaves a usable but incomplete node. */
 static enum gn_err move_into_place(struct restoring *r)
@@ -525,7 +541,7 @@ static enum gn_err move_into_place(struct restoring *r)
     if (r->has_blobs)
         err = sync_file_system(r->folder);
     if (!err)
-        err = gn_backup_settle(r->folder, r->job->notices);
+        err = settle_restored(r);
     if (!err && !(r->reader.seen & 1U << GN_ENTRY_FILE))
         gn_backup_notice(r->job->notices,
                          "a backup of an earlier release has no API tokens and no generated certificates. "

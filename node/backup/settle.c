@@ -16,6 +16,7 @@
 #include "node/folders/settings.h"
 #include "node/names/names.h"
 #include "node/spaces/reserve.h"
+#include "node/spaces/roster.h"
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
 #include "overlay/folder/disk.h"
@@ -37,6 +38,7 @@ struct tally {
 
 struct settling {
     const char *folder;
+    const struct gn_id *original;
     const struct gn_backup_notices *notices;
     struct gn_files_env env; /* Only the store, the blob folder's path, the allocator and the log are set. */
     struct gn_blob_entry entries[ENTRIES_AT_ONCE];
@@ -294,6 +296,8 @@ static enum gn_err settle_folders(struct settling *s, char why[GN_LMDB_STORE_WHY
         err = gn_lmdb_space_number(db, &space, space);
         if (!err)
             err = pause_folder(s, db, space);
+        if (!err && s->original)
+            err = gn_roster_note_original(db, space, s->original);
     }
     gn_lmdb_space_close(db);
     return err == GN_E_NOT_FOUND ? GN_OK : err;
@@ -353,12 +357,14 @@ static void check_setting_files(const struct settling *s)
     free(errors);
 }
 
-enum gn_err gn_backup_settle(const char *data_folder, const struct gn_backup_notices *notices)
+enum gn_err gn_backup_settle(const char *data_folder, const struct gn_id *original,
+                             const struct gn_backup_notices *notices)
 {
     struct settling *s = calloc(1, sizeof *s);
     if (!s)
         return GN_E_NO_MEMORY;
     s->folder = data_folder;
+    s->original = original;
     s->notices = notices;
     enum gn_err err = settle_database(s, "store", settle_files);
     if (!err)

@@ -8,9 +8,9 @@
  *
  *   format 1 u8 | for each such member: a record of admission.h
  *
- * An owner's note "owner-node" identifies the original machine after a restore under a new identity:
+ * A restore under a new identity writes the note "owner-node", which is emptied when the rows are next saved:
  *
- *   format 1 u8 | this node's id 32
+ *   format 1 u8 | the original node's id 32
  */
 #include "node/spaces/roster.h"
 
@@ -54,7 +54,7 @@ struct gn_roster {
     gn_time_us rekeyed_at;  /* When the read key last changed, or 0 if it has not changed since the node started. */
     gn_time_us pause_until; /* See gn_roster_update. */
     bool unsaved;
-    bool has_owner_note; /* True if OWNER_NODE has this node's id. */
+    bool has_owner_note; /* True until the rows have replaced the note OWNER_NODE. */
 };
 
 size_t gn_roster_len(const struct gn_roster *r)
@@ -253,17 +253,13 @@ static void save_roster(struct gn_roster *r)
         err = save_admissions(r, bytes, notes * NOTE_ROWS);
         err = err ? err : save_rows(r, bytes, notes * NOTE_ROWS);
     }
-    r->has_owner_note = gn_replica_ticket(r->replica)->is_owner;
-    bytes[0] = OWNER_NODE_FORMAT;
-    memcpy(bytes + 1, gn_host_id(r->env->host)->b, GN_ID_BYTES);
     if (!err && r->has_owner_note)
-        (void)!gn_replica_set_urgent_note(r->replica, OWNER_NODE, gn_slice_of(bytes, 1U + GN_ID_BYTES));
+        r->has_owner_note = gn_replica_set_urgent_note(r->replica, OWNER_NODE, gn_slice_of(bytes, 0)) != GN_OK;
     gn_alloc_free(r->env->alloc, bytes);
 }
 
 void gn_roster_update(struct gn_roster *r)
 {
-    r->unsaved |= gn_replica_ticket(r->replica)->is_owner && !r->has_owner_note;
     if ((r->unsaved || r->saved_len != gn_roster_len(r)) && gn_os_clock_now() >= r->pause_until)
         save_roster(r);
 }
@@ -314,7 +310,20 @@ static void load_admissions(struct gn_roster *r, size_t first)
     }
 }
 
-/* The node that has stored this replica has the owner's key, although it may never prove that to this node. */
+enum gn_err gn_roster_note_original(struct gn_space_store *db, uint32_t space, const struct gn_id *original)
+{
+    uint8_t note[1U + GN_ID_BYTES] = {OWNER_NODE_FORMAT};
+    memcpy(note + 1, original->b, GN_ID_BYTES);
+    enum gn_err err = gn_lmdb_space_begin(db, false);
+    if (err)
+        return err;
+    err = gn_lmdb_space_set_info(db, space, OWNER_NODE, gn_slice_of(note, sizeof note));
+    if (err)
+        gn_lmdb_space_rollback(db);
+    return err ? err : gn_lmdb_space_commit(db);
+}
+
+/* The original of a restored owner has the owner's key, although it may never prove that to this node. */
 static void load_owner_note(struct gn_roster *r)
 {
     struct gn_slice note;
@@ -323,8 +332,8 @@ static void load_owner_note(struct gn_roster *r)
         note.data[0] != OWNER_NODE_FORMAT)
         return;
     memcpy(id.b, note.data + 1, GN_ID_BYTES);
-    r->has_owner_note = gn_id_eq(&id, gn_host_id(r->env->host));
-    struct gn_member *m = gn_members_enrol(r->members, &id, true);
+    r->has_owner_note = r->unsaved = true;
+    struct gn_member *m = gn_replica_ticket(r->replica)->is_owner ? gn_members_enrol(r->members, &id, true) : NULL;
     if (!m)
         return;
     m->writer = gn_replica_ticket(r->replica)->space;

@@ -42,4 +42,8 @@ void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
 void gn_roster_apply(struct gn_roster *r, const struct gn_kv_epochs *all, const struct gn_kv_epochs *fresh,
                      bool is_new_key);
 
+/* Commits to a restored database that the node `original` has the same replica. Returns the errors of the store. */
+GN_MUST_CHECK enum gn_err gn_roster_note_original(struct gn_space_store *db, uint32_t space,
+                                                  const struct gn_id *original);
+
 #endif
