@@ -153,7 +153,9 @@ void gn_folder_deletions_review(struct gn_folder_deletions *d, bool found_more, 
     const bool more_expected = deleted >= BURST_FILES || (deleted > 0 && gn_folder_dirty_count(d->local.dirty) > 0);
     /* A hold lasts until the user decides, even if other members have brought some of the files back. */
     d->rests_until = now + deleted * REST_PER_PATH_US;
-    const bool is_most = lost > GN_FOLDER_HOLD_FILES && 2U * lost > (files > packed ? files - packed : 0);
+    /* A small folder that rotates its files can delete more files in one burst than it has ever held. */
+    const bool is_most = lost > GN_FOLDER_HOLD_FILES && files > GN_FOLDER_HOLD_FILES &&
+                         2U * lost > (files > packed ? files - packed : 0);
     if (lost > 0 && (meta->held > 0 || is_most || has_left_selection(d))) {
         if (meta->held == 0 || !found_more)
             review_missing(d);

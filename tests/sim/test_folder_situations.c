@@ -2131,6 +2131,22 @@ TEST(a_rewind_names_a_later_change_that_has_not_arrived)
     EXPECT_EVERYWHERE("x=1");
 }
 
+TEST(a_small_folder_that_rotates_its_files_holds_no_deletion)
+{
+    char name[16];
+    settle();
+    for (unsigned i = 0; i < 400; i++) {
+        (void)snprintf(name, sizeof name, "f%u", i);
+        put(a, name, name);
+        (void)snprintf(name, sizeof name, "f%u", i - 8);
+        if (i >= 8)
+            rm(a, name);
+        gn_fswarm_run(&swarm, GN_MS(200), 0);
+    }
+    settle();
+    assert_int_equal(status(b).files, 8);
+}
+
 TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
 {
     struct gn_folder_store store = {.db = gn_fdb_interface(&a->db)};
@@ -2487,6 +2503,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
     CASE(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated),
     CASE(a_rewind_names_a_later_change_that_has_not_arrived),
+    CASE(a_small_folder_that_rotates_its_files_holds_no_deletion),
     CASE(too_many_concurrent_records_are_reported_until_the_path_is_saved),
     CASE(a_rewind_does_not_remove_files_that_were_selected_later),
     CASE(a_rewind_names_the_files_that_are_being_written),
