@@ -2138,13 +2138,15 @@ TEST(a_small_folder_that_rotates_its_files_holds_no_deletion)
     for (unsigned i = 0; i < 400; i++) {
         (void)snprintf(name, sizeof name, "f%u", i);
         put(a, name, name);
-        (void)snprintf(name, sizeof name, "f%u", i - 8);
-        if (i >= 8)
+        (void)snprintf(name, sizeof name, "f%u", i - 50);
+        if (i >= 50)
             rm(a, name);
-        gn_fswarm_run(&swarm, GN_MS(200), 0);
+        if (i % 25 == 24)
+            gn_fswarm_run(&swarm, GN_MS(400), 0);
     }
     settle();
-    assert_int_equal(status(b).files, 8);
+    assert_int_equal(status(a).held, 0);
+    assert_int_equal(status(b).files, 50);
 }
 
 TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
