@@ -5,7 +5,7 @@
 # shellcheck source=../libimage.sh
 . /run/source/tests/cluster/libimage.sh
 
-docker() { if [ "$1" = compose ]; then docker-compose --progress quiet "${@:2}"; else RUST_LOG=error podman --log-level fatal "$@"; fi; }
+docker() { if [ "$1" = compose ]; then docker-compose --progress quiet "${@:2}"; else podman --log-level fatal "$@"; fi; }
 
 prepare_for_containers
 mount -t tmpfs tmpfs /dev/shm
