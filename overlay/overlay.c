@@ -1045,6 +1045,7 @@ enum gn_err gn_overlay_step(struct gn_overlay *o, struct gn_outbox *out, const s
         gn_op_settle_round(k);
     }
     if (k->server && !was_server) {
+        gn_key_transfer_note_server(k, &o->key_transfer);
         gn_maintain_introduce(k, &o->maintain);
     }
     if (k->probe) {

@@ -8,13 +8,10 @@
 /* Delay before this node first fetches records from its neighbours. By then, they have added it to their routing
  * tables. */
 #define FIRST_US GN_SECONDS(10)
-#define AGAIN_US GN_SECONDS(10)
 #define RETRY_US GN_SECONDS(2)
 #define EVERY_US GN_MINUTES(5)
 #define HIGH_CHURN_US GN_SECONDS(90) /* Interval at which records are fetched from a neighbour under high churn. */
 #define TIMEOUT_US GN_SECONDS(30)    /* Time limit for reading the local store and receiving one reply. */
-/* Number of key transfers that run in quick succession after this node has joined. */
-#define INITIAL_TRANSFERS 3U
 /* The delay before the first early attempt of a fleet's server. The delay doubles for each further attempt. */
 #define EARLY_US GN_MS(50)
 #define EARLY_ATTEMPTS 6U
@@ -82,9 +79,16 @@ void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, con
     }
 }
 
+void gn_key_transfer_note_server(struct gn_kad *k, struct gn_key_transfer *h)
+{
+    if (!h->run && h->early == 0 && (k->without & GN_WITHOUT_KEY_TRANSFER) == 0) {
+        arm_key_transfer(k, RETRY_US);
+    }
+}
+
 bool gn_key_transfer_has_fetched(const struct gn_key_transfer *h)
 {
-    return h->finished >= (h->early > 0 ? INITIAL_TRANSFERS : 1U);
+    return h->finished == GN_KEY_TRANSFER_SOURCES;
 }
 
 static void drop_run(struct gn_kad *k, struct gn_key_transfer *h)
@@ -111,14 +115,21 @@ static void abort_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
     }
 }
 
+static uint32_t source_mark(const struct gn_kad *k, gn_book_handle peer)
+{
+    return gn_load_u32(gn_book_get(k->book, peer)->id.b + GN_ID_BYTES - 4U);
+}
+
 static void finish_key_transfer(struct gn_kad *k, struct gn_key_transfer *h)
 {
     GN_LOG(k->env->log, GN_LOG_DEBUG, "kad.handover.done", GN_F_U64("queries", h->run->queries),
            GN_F_U64("records", h->run->taken));
+    if (!gn_key_transfer_has_fetched(h)) {
+        h->sources[h->finished++] = source_mark(k, h->run->peer);
+    }
     drop_run(k, h);
-    h->finished = (uint8_t)(h->finished + (h->finished < INITIAL_TRANSFERS));
-    if (h->finished < INITIAL_TRANSFERS) {
-        arm_key_transfer(k, h->early > 0 ? EARLY_US : AGAIN_US);
+    if (!gn_key_transfer_has_fetched(h)) {
+        arm_key_transfer(k, EARLY_US);
     } else if (!arm_early_attempt(k, h)) {
         arm_key_transfer(k, gn_rpc_is_high_churn(&k->rpc) ? HIGH_CHURN_US : EVERY_US);
     }
@@ -216,14 +227,22 @@ void gn_key_transfer_stored(struct gn_kad *k, struct gn_key_transfer *h, const s
 /* ---- Querying a neighbour ---- */
 
 /* Samples a few of the k closest nodes, and returns the one that replied most recently, or 0 if there is none. The
- * choice is random so that neighbours that all lack a record do not query only each other. */
-static gn_book_handle pick_key_source(struct gn_kad *k)
+ * choice is random so that neighbours that all lack a record do not query only each other. The first transfers use
+ * different nodes. */
+static gn_book_handle pick_key_source(struct gn_kad *k, const struct gn_key_transfer *t)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
     gn_book_handle near[GN_KAD_K], best = 0;
     size_t n = gn_table_closest(&k->table, near, GN_KAD_K, &filter);
     uint32_t best_s = 0;
 
+    for (unsigned used = 0; used < t->finished && !gn_key_transfer_has_fetched(t); used++) {
+        for (size_t i = 0; i < n && n > 1; i++) {
+            if (source_mark(k, near[i]) == t->sources[used]) {
+                near[i] = near[--n];
+            }
+        }
+    }
     for (unsigned i = 0; i < PICKS && n > 0; i++) {
         gn_book_handle h = near[gn_rng_below(k->env->rng, n)];
         struct gn_table_entry e = gn_table_find(&k->table, &gn_book_get(k->book, h)->id);
@@ -241,7 +260,7 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
     bool again = h->again != 0;
 
     (void)gn_growth_check(k);
-    gn_book_handle peer = again ? h->again : gn_book_hold(k->book, pick_key_source(k));
+    gn_book_handle peer = again ? h->again : gn_book_hold(k->book, pick_key_source(k, h));
 
     h->again = 0;
     drop_run(k, h); /* If the previous key transfer is still running, it has timed out. */

@@ -22,6 +22,7 @@
 #define GN_KEY_TRANSFER_TENTHS 260U
 /* Maximum number of records that are fetched in one key transfer. It equals the default storage quota of one subnet. */
 #define GN_KEY_TRANSFER_RECORDS 1000U
+#define GN_KEY_TRANSFER_SOURCES 3U    /* A new server queries this many neighbours in quick succession. */
 #define GN_KEY_TRANSFER_QUERIES 1024U /* Maximum number of queries per transfer. */
 #define GN_KEY_TRANSFER_DATAGRAMS 16U /* After this many queries, a transfer switches from datagrams to streams. */
 
@@ -36,9 +37,10 @@ struct gn_key_transfer {
      * is none. This field holds a reference. */
     gn_book_handle again;
     uint32_t restart_at; /* The early attempts start again when the routing table has this many peers. */
-    uint8_t finished;    /* Number of completed transfers, up to the three that follow joining. */
-    uint8_t early;       /* Number of early attempts that have been scheduled. */
-    uint32_t received;   /* Number of records that all transfers have received. */
+    uint32_t sources[GN_KEY_TRANSFER_SOURCES]; /* The last id bytes of the first `finished` sources. */
+    uint8_t finished;                          /* Number of completed transfers, up to the three that follow joining. */
+    uint8_t early;                             /* Number of early attempts that have been scheduled. */
+    uint32_t received;                         /* Number of records that all transfers have received. */
 };
 
 void gn_key_transfer_init(struct gn_kad *k, struct gn_key_transfer *h, struct gn_server *server);
@@ -50,7 +52,9 @@ unsigned gn_key_transfer_tenths(const struct gn_kad *k);
  * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. The attempts start again
  * whenever the routing table has grown by half, because the earlier peers may all have been new. */
 void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from);
-/* Returns true if this node has fetched its share of the records. A server that makes early attempts needs three
+/* Schedules a transfer soon, because this node has just changed from a client to a server. */
+void gn_key_transfer_note_server(struct gn_kad *k, struct gn_key_transfer *h);
+/* Returns true if this node has fetched its share of the records. A server needs three
  * transfers, because many of its neighbours may be as new as the server itself. */
 bool gn_key_transfer_has_fetched(const struct gn_key_transfer *h);
 /* Handles GN_ALARM_KEY_TRANSFER by aborting any running transfer and starting the next. */

@@ -153,6 +153,36 @@ static void a_server_of_a_fleet_awaits_more_records_than_three_ordinary_transfer
     step_net_free(n);
 }
 
+static void a_public_server_has_fetched_only_after_asking_three_different_neighbours(void **state)
+{
+    (void)state;
+    for (unsigned seed = 1; seed <= 20; seed++) {
+        struct step_net *n = step_net_new(&(struct step_net_config){.seed = seed, .nodes = 4});
+        struct gn_command put = {.type = GN_CMD_PUT};
+        struct gn_overlay_health health = {0};
+        struct gn_crypto crypto;
+        struct gn_record r;
+
+        step_net_join_all(n, GN_MS(20));
+        step_net_run(n, GN_MINUTES(7));
+        put.record = gn_slice_of(bytes, step_net_record(n, 0, bytes, 0, "value", 7200));
+        step_net_crypto(n, 0, &crypto);
+        assert_int_equal(gn_record_decode(&r, put.record, &crypto), GN_OK);
+        assert_true(step_net_finish(n, step_net_command(n, 0, &put), GN_SECONDS(30)));
+        for (unsigned i = 1; i < 4; i++) {
+            step_net_kill(n, i);
+            step_net_drop_store(n, i);
+            assert_true(step_net_restart(n, i, true));
+        }
+        for (unsigned i = 0; i < 300 && !health.has_fetched; i++) {
+            step_net_run(n, GN_MS(100));
+            gn_overlay_health(step_net_overlay(n, 3), &health);
+        }
+        assert_true(health.has_fetched && step_net_holds(n, 3, &r.target));
+        step_net_free(n);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +191,7 @@ int main(void)
         cmocka_unit_test(large_values_come_on_streams),
         cmocka_unit_test(who_lacks_nothing_is_sent_nothing),
         cmocka_unit_test(a_server_of_a_fleet_awaits_more_records_than_three_ordinary_transfers_fetch),
+        cmocka_unit_test(a_public_server_has_fetched_only_after_asking_three_different_neighbours),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
