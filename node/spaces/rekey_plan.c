@@ -311,9 +311,9 @@ static bool removes_unknown_admission(const struct gn_rekey_plan *p)
  * member that still uses the space has lost that flag by responding. */
 static bool may_be_running(const struct gn_rekey_plan *p, const struct gn_member *m)
 {
-    const bool was_just_asked =
-        m->reach != GN_MEMBER_UNREACHABLE && gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE;
-    return !(m->flags & GN_ROSTER_FORGOTTEN) && (m->answered_at >= p->began_at || m->wants_query || was_just_asked);
+    const bool had_no_time =
+        m->reach != GN_MEMBER_UNREACHABLE && (m->wants_query || gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE);
+    return !(m->flags & GN_ROSTER_FORGOTTEN) && (m->answered_at >= p->began_at || had_no_time);
 }
 
 /* Scripts for 0.2.0 remove a writer although a later reader is left out, so such a reader causes only a warning. */

@@ -112,6 +112,21 @@ def named_and_invited_members_get_the_key_and_a_copied_ticket_does_not():
         check({m["id"] for m in members if m["state"] == "removed"} == {lost.id, thief.id}, members)
 
 
+@extended
+def leaving_out_an_unreachable_member_needs_no_consent():
+    with Swarm() as swarm:
+        owner, lost, stopped = swarm.start(3)
+        space = output(owner.cli("kv", "space", "new"))
+        ticket = output(owner.cli("kv", "space", "invite", space, "--write"))
+        for node in lost, stopped:
+            output(node.cli("kv", "space", "join", ticket))
+            wait_for("the member", lambda node=node: permissions(owner, node) == [("space", "write")])
+        stopped.stop()
+        output(owner.cli("kv", "put", "--space", space, "key", "value"))
+        wait_for("the failed sync", lambda: "unreachable" in output(owner.cli("kv", "space", "members", space)), 90)
+        output(owner.cli("access", "remove", lost.id, "--yes"))
+
+
 def a_removal_finds_a_device_that_got_the_key_from_another_member():
     with Swarm() as swarm:
         owner, friend, lost = swarm.start(3)
@@ -307,4 +322,5 @@ main(a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
      a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
      one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,
-     a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data)
+     a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data,
+     leaving_out_an_unreachable_member_needs_no_consent)
