@@ -195,7 +195,8 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
     else
         (void)snprintf(
             out, GN_API_DETAIL_MAX,
-            "the node has no complete copy of %.8s yet, which the setting join-space or join-folder requires", text);
+            "the node has no complete copy of %.8s yet, which the setting join-space or join-folder requires%s", text,
+            has_synced_folder(n, id) ? ". See 'ghostnet folder status'" : "");
 }
 
 const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MAX])

@@ -468,7 +468,7 @@ static void survey_row(void *data, const struct gn_folder_row *row)
         skip_row(r, row, GN_FOLDER_NO_VERSION);
 }
 
-/* A later change that is still on its way would undo the restore. */
+/* A later change that has not arrived yet would undo the restore. */
 static void report_incoming_row(void *data, const struct gn_folder_row *row)
 {
     struct rewind *r = data;
