@@ -65,7 +65,7 @@ struct gn_bootstrap {
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
-    struct gn_addr observed;    /* The public address at which the latest responder saw this node. */
+    struct gn_addr observed;    /* The latest translated address that a peer has seen and a name lists. */
     struct gn_addr offered;     /* The address that offer_listed_addr has given to the host. */
 };
 
@@ -175,8 +175,9 @@ static void note_responder(struct joining *j, const struct gn_contact *from)
 static void on_responder(void *owner, const struct gn_contact *from, const struct gn_addr *observed)
 {
     struct gn_bootstrap *b = owner;
-    if (!gn_addr_is_private(observed))
-        b->observed = *observed;
+    for (size_t i = 0; i < b->peers_len && !gn_addr_is_private(observed); i++)
+        if (gn_seeds_has(&b->peers[i].seeds, observed) && !gn_host_is_own_ip(b->config.host, observed))
+            b->observed = *observed;
     GN_LIST_FOR (n, &b->joinings)
         note_responder(GN_CONTAINER_OF(n, struct joining, node), from);
 }
@@ -538,10 +539,7 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 static void offer_listed_addr(struct gn_bootstrap *b)
 {
     struct gn_host *host = b->config.host;
-    bool is_listed = false;
-    for (size_t i = 0; i < b->peers_len; i++)
-        is_listed = is_listed || gn_seeds_has(&b->peers[i].seeds, &b->observed);
-    if (b->stopped || !is_listed || gn_host_is_own_ip(host, &b->observed) || gn_host_is_proved(host, &b->offered))
+    if (b->stopped || b->observed.family == GN_ADDR_NONE || gn_host_is_proved(host, &b->offered))
         return;
     if (!gn_addr_eq(&b->offered, &b->observed))
         gn_host_withdraw_addr(host, &b->offered);
