@@ -8,6 +8,7 @@
 #include "node/api/relay.h"
 #include "node/host/advice.h"
 #include "node/mainline/mainline.h"
+#include "overlay/kad/table.h"
 #include "overlay/reachable.h"
 
 static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
@@ -127,6 +128,12 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
     struct gn_traversal_nat_report nat;
     gn_traversal_status(n->reach, &reach);
     read_nat(n, &nat);
+    if (reached > 0 && !gn_overlay_is_server(o) && gn_overlay_peers_len(o) < GN_KAD_K &&
+        observed.family != GN_ADDR_NONE && !gn_host_is_own_ip(n->host, &observed) &&
+        strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0)
+        gn_machine_say(
+            r, "announce", "warn", "on a cloud machine, set --announce to the public address, or use --mode server",
+            "the network has few servers, and this node stores no values although peers have passed its NAT");
     if (reach.relays_len > 0 && (!reach.direct || gn_overlay_is_presumed(o))) {
         print_relays(relays, sizeof relays, &reach);
         gn_machine_say(r, name, "ok", advise_on_nat(&nat), "peers reach this node through %zu relay%s: %s",
