@@ -400,6 +400,8 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
     note_catching_up(f, &l);
     if (f->last_caught_up_at - f->first_caught_up_at >= KEEPS_UP_AFTER)
         return false;
+    if (f->settings.paused && !f->is_restored) /* The user has chosen to do without the latest files. */
+        return f->was_joined;
     /* A lost file must not keep a fleet unready, but a first download waits for all members that may have it. */
     if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
         return l.is_settling || members.waiting || members.complete > 0 ||

@@ -854,7 +854,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),
         .polling = e->tree.polling,
         .has_applied_all = !is_walking(e) && !is_receiving(e) &&
-                           meta->held + count_of(e, GN_FOLDER_T_WAITING) + count_of(e, GN_FOLDER_T_FAILED) == 0,
+                           count_of(e, GN_FOLDER_T_WAITING) + count_of(e, GN_FOLDER_T_FAILED) == 0,
     };
     if (e->tree.missing)
         set_state(out, GN_FOLDER_MISSING, e->tree.missing, e->tree.missing_error);

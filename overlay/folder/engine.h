@@ -253,7 +253,7 @@ struct gn_folder_status {
     struct gn_folder_check check;
     bool was_repaired;    /* The owner sets this if it has repaired the database for this run. */
     bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */
-    bool has_applied_all; /* The disk has every received change. Local changes may still be pending. */
+    bool has_applied_all; /* The disk has every received change. Local changes may be pending or held. */
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
     bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };

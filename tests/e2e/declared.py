@@ -114,7 +114,9 @@ def a_fleet_founds_its_space_and_folder_only_once() -> None:
         wait_for("readiness while the folder changes", is_ready_after_a_change, 100)
         output(writer, "folder", "pause", folder)
         writer.stop()
-        check(member(2, "write").json("GET", "/v1/folders")["folders"][0]["state"] == "paused", "a start does not resume a folder")
+        writer = member(2, "write")
+        check(writer.json("GET", "/v1/folders")["folders"][0]["state"] == "paused", "a start does not resume a folder")
+        wait_for("readiness with a paused folder", lambda: is_ready(writer), 60)
 
 
 @extended
