@@ -214,11 +214,6 @@ bool gn_overlay_is_presumed(const struct gn_overlay *o)
     return gn_probe_is_presumed(&o->kad);
 }
 
-bool gn_overlay_is_dialled(const struct gn_overlay *o)
-{
-    return o->kad.server && (gn_probe_is_public(&o->kad) || !gn_probe_is_presumed(&o->kad));
-}
-
 uint32_t gn_overlay_network_size(const struct gn_overlay *o, unsigned *samples)
 {
     if (samples) {

@@ -15,7 +15,5 @@ bool gn_overlay_is_reachable_from(const struct gn_overlay *o, const struct gn_ad
 bool gn_overlay_is_public(const struct gn_overlay *o);
 /* Returns true if this node is a DHT server only because it presumes that it is reachable (overlay/kad/probe.h). */
 bool gn_overlay_is_presumed(const struct gn_overlay *o);
-/* Returns true for a server, unless its NAT may admit only the hosts that it has contacted. */
-bool gn_overlay_is_dialled(const struct gn_overlay *o);
 
 #endif

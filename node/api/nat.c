@@ -143,7 +143,7 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
     if (reached > 0) {
         gn_machine_say(r, name, "ok", NULL,
                        "%llu connection tests from previously uncontacted peers have reached this node", reached);
-        return gn_overlay_is_dialled(o) ? "public" : "unproved";
+        return gn_overlay_is_server(o) ? "public" : "unproved";
     }
     if (gn_overlay_is_public(o) && gn_overlay_is_server(o))
         return check_presumed(n, r);

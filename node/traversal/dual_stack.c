@@ -82,7 +82,7 @@ static void update_role(struct gn_dual_stack *d, bool relaying, gn_time_us now)
 {
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     const size_t len = gn_host_addrs(d->host, addrs);
-    const bool is_server = gn_overlay_is_dialled(gn_host_overlay(d->host));
+    const bool is_server = gn_overlay_is_server(gn_host_overlay(d->host));
     const bool v4 = is_reachable(d, addrs, len, GN_ADDR_V4), v6 = is_reachable(d, addrs, len, GN_ADDR_V6);
     const uint8_t server_family = v4 == v6 ? GN_ADDR_NONE : v4 ? GN_ADDR_V4 : GN_ADDR_V6;
     const uint8_t family = is_server ? server_family : family_to_dial(addrs, len);

@@ -246,7 +246,7 @@ static void probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *to)
 {
     const struct gn_traversal *r = ctx;
     /* A node that uses Mainline may be a server only for its own LAN, and then still depends on hole punching. */
-    const bool is_server = !r->meeting && gn_overlay_is_dialled(gn_host_overlay(r->config.host));
+    const bool is_server = !r->meeting && gn_overlay_is_server(gn_host_overlay(r->config.host));
 
     if (is_server || (r->tunnel && gn_traversal_tunnel_url(r->tunnel)))
         gn_host_probe(r->config.host, cookie, to);
@@ -333,7 +333,7 @@ static bool is_dialled(void *ctx)
 {
     const struct gn_traversal *r = ctx;
 
-    return gn_overlay_is_dialled(gn_host_overlay(r->config.host));
+    return gn_overlay_is_server(gn_host_overlay(r->config.host));
 }
 
 static bool needs_relay(void *ctx)

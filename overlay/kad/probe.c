@@ -180,7 +180,7 @@ static void evaluate_proofs(struct gn_kad *k, const struct gn_observed *seen)
                    GN_F_ADDR("addr", &a->addr));
         }
         update_presumption(k, a);
-        server = server || gn_proof_serves(a);
+        server = server || gn_proof_holds(a);
     }
     if (k->mode == GN_MODE_AUTO && k->server != server) {
         k->server = server;
@@ -488,8 +488,8 @@ static enum gn_err send_probe(struct gn_kad *k, gn_book_handle to, struct gn_msg
 }
 
 /* Asks two nodes in different networks to test this node's reachability. The first dials back itself, unless the
- * tested address is a NAT mapping in a network without a key. The second delegates to a third node. A private network
- * needs only the first. Returns false if no node is available. */
+ * tested address is a NAT mapping. The second delegates to a third node. A private network needs only the first.
+ * Returns false if no node is available. */
 static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
 {
     struct gn_proof *a = &k->probe->proofs[at];
@@ -505,7 +505,7 @@ static bool ask_for_dial_backs(struct gn_kad *k, unsigned at)
     if (at >= GN_PROBE_SEEN) {
         q.reached = a->addr;
     }
-    if (k->all_private || k->table.has_network_key || !is_nat_mapping(k->probe, at)) {
+    if (k->all_private || !is_nat_mapping(k->probe, at)) {
         (void)send_probe(k, x, &q, (uint8_t)at); /* If the query cannot be sent, the next round tries again. */
         w.not_group = gn_addr_wide_group(&gn_book_get(k->book, x)->addr);
         x = pick_probe_helper(k, &w);
@@ -527,7 +527,7 @@ static void conclude_dial_backs(struct gn_proof *a)
     }
     if (a->failures >= GN_PROBE_FAILURES) {
         a->groups_len = 0; /* The address must be proved reachable again from scratch. */
-        a->dialled_back = a->passes_nat = false;
+        a->dialled_back = false;
         a->proved = false;
     }
     a->answered = false;
@@ -585,11 +585,6 @@ static bool is_known_sender(struct gn_kad *k, const struct gn_probe_query *v)
     return v->is_acquainted || (k->sent && gn_recent_sends_lately(k->sent, v->from, k->now));
 }
 
-static bool is_from_new_port(struct gn_kad *k, const struct gn_probe_query *v)
-{
-    return k->sent && !gn_recent_sends_lately_port(k->sent, v->from, k->now);
-}
-
 /* Returns true if a NAT or firewall that blocks unsolicited packets would have dropped this query. */
 static bool is_unsolicited(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *v,
                            unsigned at)
@@ -600,7 +595,7 @@ static bool is_unsolicited(struct gn_kad *k, const struct gn_observed *seen, con
         /* A sender in this node's own network may be behind the same router, so it proves nothing. */
         return !is_known && !(seen && gn_addr_wide_group(&seen->majority) == gn_addr_wide_group(v->from));
     }
-    return !is_known || (v->nonce && is_from_new_port(k, v));
+    return !is_known || (v->nonce && k->sent && !gn_recent_sends_lately_port(k->sent, v->from, k->now));
 }
 
 static void add_group(struct gn_proof *a, uint64_t group)
@@ -680,10 +675,6 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
     const bool is_new_visit = !a->proved && visit > a->visit && may_presume(k, a, visit);
     const bool is_proof = is_unsolicited(k, seen, query, at);
 
-    if (is_asked && k->table.has_network_key && is_nat_mapping(p, at) && is_from_new_port(k, query) &&
-        !(seen && gn_addr_same_ip(&seen->majority, query->from))) {
-        a->passes_nat = true;
-    }
     if (is_new_visit) {
         a->visit = (uint8_t)visit;
     }
@@ -691,7 +682,7 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
         add_group(a, gn_addr_wide_group(query->from));
         a->dialled_back = a->dialled_back || is_asked;
     }
-    if (is_new_visit || is_proof || is_asked) {
+    if (is_new_visit || is_proof) {
         evaluate_proofs(k, seen);
         arm_probe(k);
     }
@@ -699,11 +690,8 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
 
 bool gn_probe_may_succeed(const struct gn_kad *k)
 {
-    const struct gn_proof *v4 = k->probe ? &k->probe->proofs[gn_probe_seen_at(GN_ADDR_V4)] : NULL;
-    const bool is_early = v4 && v4->tries < GN_PROBE_FEW;
-
-    if (k->all_private || (is_early && k->table.has_network_key && v4->addr.family != GN_ADDR_NONE)) {
-        return is_early;
+    if (k->probe && k->all_private) {
+        return k->probe->proofs[gn_probe_seen_at(GN_ADDR_V4)].tries < GN_PROBE_FEW;
     }
     for (unsigned i = 0; k->probe && i < GN_PROBE_PROOFS; i++) {
         if (i < GN_PROBE_SEEN ? k->probe->is_direct[i] : k->probe->proofs[i].addr.family != GN_ADDR_NONE) {

@@ -19,9 +19,6 @@
  * group is known. An unsolicited query also counts. The test is repeated hourly, and two consecutive failures revoke
  * the proof. A proof also ends when the node has lost all of its previous interface addresses of that family.
  *
- * A fleet of cloud machines has no uncontacted address. With a network key, any dial-back through the NAT therefore
- * makes the node a server. Until the address is proved, that node keeps its relays and does not count as public.
- *
  * The only server of a network has no peer to ask for a dial-back, and after a restart its clients' queries do not look
  * unsolicited. An address is therefore presumed reachable if peers query it while no other server is known. When a
  * server becomes known, the presumption ends unless a dial-back confirms it in time.
@@ -78,7 +75,6 @@ struct gn_proof {
     uint8_t visit;     /* A value of enum gn_proof_visit. */
     bool answered;     /* A dial-back has arrived in the current round. */
     bool dialled_back; /* One of `groups` was added by a dial-back, which no earlier traffic can have let in. */
-    bool passes_nat;   /* In a network with a key, a dial-back from an uncontacted port has passed the NAT. */
     bool proved;
 };
 
@@ -86,12 +82,6 @@ struct gn_proof {
 static inline bool gn_proof_holds(const struct gn_proof *a)
 {
     return a->proved || a->presumed_until != 0;
-}
-
-/* Returns true if the node is a DHT server at this address. */
-static inline bool gn_proof_serves(const struct gn_proof *a)
-{
-    return gn_proof_holds(a) || a->passes_nat;
 }
 
 #define GN_PROBE_PROOFS (GN_PROBE_SEEN + GN_SELF_OUTER_MAX)

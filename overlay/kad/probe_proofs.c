@@ -11,7 +11,7 @@ bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to)
         return gn_addr_is_private(to) || k->probe->among_routed;
     }
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
-        if (gn_proof_serves(&k->probe->proofs[i]) && k->probe->proofs[i].addr.family == to->family) {
+        if (gn_proof_holds(&k->probe->proofs[i]) && k->probe->proofs[i].addr.family == to->family) {
             return true;
         }
     }

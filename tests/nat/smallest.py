@@ -95,19 +95,6 @@ def a_translated_node_serves_only_if_its_listed_address_is_reachable():
         check(info(home)["mode"] == "client", "the home has become a server")
 
 
-def a_translated_member_serves_and_keeps_its_relay():
-    with Lab("restricted/portres", pubs=1) as lab, NatSwarm(lab) as swarm:
-        key = os.path.join(swarm.dir, "network.key")
-        with open(key, "w") as f:
-            f.write(os.urandom(32).hex())
-        private = ("--network", "fleet", "--network-key", key)
-        hub = start(swarm, "pub1", "--mode", "server", *private)
-        home, member = (start(swarm, host, "--bootstrap", hub.address, *private) for host in "ba")
-        wait_for("the member to serve", lambda: info(member)["mode"] == "server" and info(member)["relays"], 40)
-        transfer(swarm, member, home, b"content" * 1000)
-        check(info(home)["mode"] == "client", "the home has become a server")
-
-
 def an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server():
     with Lab("portres", pubs=2) as lab, NatSwarm(lab) as swarm:
         shell(lab, "inet", "sysctl -qw net.ipv6.conf.all.forwarding=1")
@@ -137,5 +124,4 @@ def both_ends_and_the_relay_name_a_used_up_allowance():
 enter()
 main(a_default_server_relays_from_its_start_and_after_a_crash, a_configured_server_learns_from_its_first_home_that_it_is_public,
      an_ipv4_home_fetches_from_an_ipv6_server_through_a_default_server, both_ends_and_the_relay_name_a_used_up_allowance,
-     connect_names_the_relay_after_the_relay_has_restarted, a_translated_node_serves_only_if_its_listed_address_is_reachable,
-     a_translated_member_serves_and_keeps_its_relay)
+     connect_names_the_relay_after_the_relay_has_restarted, a_translated_node_serves_only_if_its_listed_address_is_reachable)
