@@ -73,8 +73,8 @@ struct gn_command {
     struct gn_contact contact;
     struct gn_id target;
     uint8_t kind; /* For GET, the kind of record to fetch (enum gn_record_kind). */
-    /* Number of copies (GET of a mutable record) or acknowledgements (PUT) to wait for. 0 selects 3. The operation
-     * still succeeds if fewer nodes reply. */
+    /* Number of copies (GET of a mutable record) or acknowledgements (PUT) to wait for. For a GET, 0 selects 3. The
+     * operation still succeeds if fewer nodes reply. */
     uint8_t replies_min;
     uint64_t cas_seq;
     struct gn_slice record; /* For PUT, the encoded and signed record (overlay/msg/record.h). */

@@ -444,12 +444,30 @@ static bool are_too_few(const struct gn_kad *k, size_t copies)
     return copies == 0 || 2U * copies < (k->table.len < replicas ? k->table.len : replicas);
 }
 
-/* Returns true if a caller's put must wait for slow nodes, because `copies` is too small. An isolated node does not
- * wait. */
+/* Returns true if this node should store the record itself, because it is among the k closest nodes or close enough
+ * to the key. */
+static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
+{
+    const struct gn_lookup *l = &op->lookup;
+    uint8_t slots[GN_KAD_K];
+    size_t len = gn_lookup_closest(l, slots, GN_KAD_K);
+    uint32_t distance = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
+
+    if (!k->server || op->write.ticket != 0 || op->type == GN_CMD_GET) {
+        return false;
+    }
+    return len < GN_KAD_K || distance < l->goal.reach ||
+           gn_id_closer(&op->target, &k->table.self, &gn_book_get(k->book, l->nodes[slots[len - 1U]].contact)->id) < 0;
+}
+
+/* Returns true if a caller's put must wait for slow nodes, because the `copies` on other nodes are too few for the
+ * network or for the caller. An isolated node does not wait. */
 static bool needs_more_copies(const struct gn_kad *k, const struct gn_op *op, size_t copies)
 {
-    return op->type == GN_CMD_PUT && op->id != 0 && !op->reported && op->write.ticket == 0 &&
-           !k->rpc.lookup_unanswered && are_too_few(k, copies);
+    if (op->type != GN_CMD_PUT || op->id == 0 || op->reported || op->write.ticket != 0 || k->rpc.lookup_unanswered) {
+        return false;
+    }
+    return are_too_few(k, copies) || (copies < op->replies_min && copies + is_local_holder(k, op) < op->replies_min);
 }
 
 /* Reports to the publisher whether enough nodes store the record. This happens when the caller gets its result,
@@ -727,22 +745,6 @@ void gn_op_settle_kept(struct gn_kad *k)
             end_if_settled(k, op);
         }
     }
-}
-
-/* Returns true if this node should store the record itself, because it is among the k closest nodes or close enough
- * to the key. */
-static bool is_local_holder(const struct gn_kad *k, const struct gn_op *op)
-{
-    const struct gn_lookup *l = &op->lookup;
-    uint8_t slots[GN_KAD_K];
-    size_t len = gn_lookup_closest(l, slots, GN_KAD_K);
-    uint32_t distance = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
-
-    if (!k->server || op->write.ticket != 0 || op->type == GN_CMD_GET) {
-        return false;
-    }
-    return len < GN_KAD_K || distance < l->goal.reach ||
-           gn_id_closer(&op->target, &k->table.self, &gn_book_get(k->book, l->nodes[slots[len - 1U]].contact)->id) < 0;
 }
 
 /* Sends a request to read or write the operation's record in the local store. */
@@ -1639,7 +1641,7 @@ static enum gn_err copy_command(struct gn_kad *k, struct gn_op *op, const struct
     op->kind = c->kind;
     op->write.cas_seq = c->cas_seq;
     op->write.ttl_s = c->ttl_s;
-    op->replies_min = c->replies_min ? c->replies_min : 3;
+    op->replies_min = c->replies_min == 0 && c->type == GN_CMD_GET ? 3 : c->replies_min;
     if (c->type == GN_CMD_PING || c->type == GN_CMD_BOOTSTRAP) {
         if (!gn_addr_is_usable(&c->contact.addr)) {
             return GN_E_INVALID;

@@ -53,6 +53,28 @@ static void get_waits_for_the_only_holder_when_it_becomes_slow(void **state)
     }
 }
 
+static void put_waits_for_a_slow_holder_if_the_caller_needs_its_copy(void **state)
+{
+    static uint8_t bytes[GN_RECORD_BYTES_MAX];
+
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(round_trips); i++) {
+        for (uint8_t copies = 3; copies <= 4; copies++) {
+            struct step_net *n =
+                step_net_new(&(struct step_net_config){.seed = 1, .nodes = 4, .latency_max_us = GN_MS(1)});
+            step_net_join_all(n, GN_MS(20));
+            step_net_run(n, GN_SECONDS(90));
+            step_net_slow_down(n, 3, round_trips[i]);
+            const struct gn_slice record = gn_slice_of(bytes, step_net_record(n, 0, bytes, 0, "value", 7200));
+            const struct step_net_op *op =
+                run_command(n, 0, (struct gn_command){.type = GN_CMD_PUT, .record = record, .replies_min = copies});
+            assert_int_equal(op->err, GN_OK);
+            assert_int_equal(op->stored, copies);
+            step_net_free(n);
+        }
+    }
+}
+
 static void nodes_join_put_and_get_over_long_round_trips(void **state)
 {
     (void)state;
@@ -74,6 +96,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(get_waits_for_the_only_holder_when_it_becomes_slow),
+        cmocka_unit_test(put_waits_for_a_slow_holder_if_the_caller_needs_its_copy),
         cmocka_unit_test(nodes_join_put_and_get_over_long_round_trips),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
