@@ -253,8 +253,10 @@ static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const str
 {
     const struct gn_member *row = gn_roster_at(p->roster, member);
     const struct gn_api_rekey_member *m = &p->members[member];
-    const bool is_chosen = local_name(p, &m->id).len > 0 || (row->flags & GN_ROSTER_CONFIRMED) ||
-                           (m->first_seen > 0 && m->first_seen <= p->req->joined_before);
+    /* A time replaces the choice of the last rekey, which may have preceded the discovery of a theft. */
+    const bool is_chosen = local_name(p, &m->id).len > 0 ||
+                           (p->req->joined_before ? m->first_seen > 0 && m->first_seen <= p->req->joined_before
+                                                  : (row->flags & GN_ROSTER_CONFIRMED) != 0);
     const bool is_verified =
         m->admission.kind == GN_API_ADMISSION_INVITATION ||
         (m->admission.kind == GN_API_ADMISSION_TICKET && !lost->may_hold_any_key && !may_hold_any_key(p, member));

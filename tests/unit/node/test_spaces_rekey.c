@@ -435,6 +435,17 @@ static void a_time_decides_which_users_of_one_ticket_stay(void **state)
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
+static void a_time_replaces_the_choice_of_the_last_rekey(void **state)
+{
+    const struct gn_id fleet = invite_writer(), lost = add_synced(1, &fleet), thief = add_synced(2, &fleet);
+    const gn_wall_s loss = gn_os_clock_wall() - 60U;
+    (void)state;
+    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
+    assert_int_equal(
+        rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
+    assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
+}
+
 static void a_clock_change_does_not_reorder_the_members(void **state)
 {
     const struct gn_id earlier = add_synced(1, NULL), lost = add_synced(2, NULL), thief = add_synced(3, NULL);
@@ -759,6 +770,7 @@ int main(void)
         TEST(a_member_with_unsendable_writes_is_not_equal),
         TEST(a_removed_id_stays_removed_until_a_rekey_lists_it),
         TEST(a_time_decides_which_users_of_one_ticket_stay),
+        TEST(a_time_replaces_the_choice_of_the_last_rekey),
         TEST(a_clock_change_does_not_reorder_the_members),
         TEST(a_slow_clock_does_not_backdate_a_new_member),
         TEST(a_running_member_is_left_out_only_with_consent_and_then_drops_its_key),
