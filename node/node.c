@@ -828,7 +828,7 @@ void gn_node_run(struct gn_node *n)
 
 /* ---- Shutdown ---- */
 
-#define FOLDER_DELIVERY_TIME GN_MS(2750) /* The spaces need the rest of the five seconds of a shutdown. */
+#define FOLDER_DELIVERY_TIME GN_SECONDS(20) /* The spaces get the rest of GN_NODE_DEPARTURE_TIME. */
 
 static void on_host_closed(void *data)
 {
@@ -865,15 +865,16 @@ static void on_spaces_closed(void *data)
 static void on_spaces_flushed(void *data)
 {
     struct gn_node *n = data;
-    if (n->spaces && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
-        gn_spaces_announce_departure(n->spaces);
     gn_spaces_close(n->spaces, on_spaces_closed, n);
 }
 
 static void on_folders_closed(void *data)
 {
     struct gn_node *n = data;
-    gn_spaces_flush(n->spaces, on_spaces_flushed, n);
+    if (n->spaces && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
+        gn_spaces_depart(n->spaces, n->draining_since + GN_NODE_DEPARTURE_TIME, on_spaces_flushed, n);
+    else
+        gn_spaces_flush(n->spaces, on_spaces_flushed, n);
 }
 
 static void close_folders(void *data)

@@ -60,6 +60,8 @@ GN_MUST_CHECK enum gn_err gn_node_apply_mainline(struct gn_node *n, const struct
 void gn_node_run(struct gn_node *n);
 /* Sets the most verbose level that is passed to the front end's log sink. */
 void gn_node_set_log_level(struct gn_node *n, enum gn_log_level level);
+/* The longest time for which a node with the setting `ephemeral` delivers its data after gn_node_drain. */
+#define GN_NODE_DEPARTURE_TIME GN_SECONDS(50)
 /* Starts the shutdown. The node stops joining and reports that it is not ready, but its services stay open so that
  * pending API requests can finish. */
 void gn_node_drain(struct gn_node *n);

@@ -165,7 +165,7 @@ static bool is_replica_ready(struct gn_node *n, const struct gn_id *id)
         return false;
     const struct gn_api_replica_state state = gn_first_sync_state(first_sync);
     return (!state.incomplete || state.offline) && !gn_spaces_state(n->spaces, id).damaged &&
-           !gn_folders_is_behind(n->folders, id);
+           !gn_first_sync_is_catching_up(first_sync) && !gn_folders_is_behind(n->folders, id);
 }
 
 static bool is_left_out(struct gn_node *n, const struct gn_id *id)
@@ -183,6 +183,9 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
     gn_id_print(text, id);
     if (is_left_out(n, id))
         (void)snprintf(out, GN_API_DETAIL_MAX, "%.8s was rekeyed without this node, which needs a new ticket", text);
+    else if (first_sync && gn_first_sync_is_catching_up(first_sync))
+        (void)snprintf(out, GN_API_DETAIL_MAX,
+                       "the node is asking the members of %.8s for the writes that it has missed", text);
     else if (missing > 0)
         (void)snprintf(out, GN_API_DETAIL_MAX,
                        "the node waits for a member that has a copy of %.8s, or for %zu more of its founders", text,

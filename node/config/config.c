@@ -152,7 +152,8 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .metavar = "yes|no",
          .type = GN_CONF_BOOL,
          .default_text = "no",
-         .help = "when stopping, announce to the members of spaces and folders that this node will not return"},
+         .help = "when stopping, deliver the data of spaces and folders for up to 50 s, and announce that this node "
+                 "will not return"},
     [GN_CONF_API] = {.section = "api",
                      .name = "listen",
                      .flag = "api",

@@ -221,8 +221,9 @@ static void on_api_drained(void *node)
 
 static void drain_daemon(struct gn_daemon *d)
 {
+    const gn_time_us departure = gn_config_bool(d->node->config, GN_CONF_EPHEMERAL) ? GN_NODE_DEPARTURE_TIME : 0;
     gn_node_drain(d->node);
-    (void)uv_timer_start(&d->deadline, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
+    (void)uv_timer_start(&d->deadline, on_deadline, SHUTDOWN_TIMEOUT_MS + departure / GN_MS(1), 0);
     gn_redis_listener_close(d->redis);
     gn_rpc_server_drain(d->api, API_DRAIN_TIMEOUT, on_api_drained, d->node);
 }

@@ -10,6 +10,7 @@
 #define NOTE "first-sync"      /* The note has one byte, an enum phase. A replica without the note is complete. */
 #define NOTE_REFUSED "refused" /* The id of a member whose entries this replica lacks, or an empty value. */
 #define SILENCE GN_SECONDS(4)
+#define SEARCH GN_SECONDS(10) /* A restarted node looks this long for a member with a complete replica. */
 #define RECOUNT GN_SECONDS(15)
 #define WAIT_MAX_S 86400U
 
@@ -22,12 +23,12 @@ struct gn_first_sync {
     struct gn_members *members;
     enum phase phase;
     bool is_leaving;
+    bool was_complete; /* True if the replica was complete when the node started. */
     gn_time_us opened_at;
     size_t founders; /* See gn_first_sync_set_founders. */
     uint64_t ticket_epoch;
     bool may_be_new, is_declared;
-    struct gn_id counted[GN_MEMBERS_MAX]; /* The members that seemed to be running at `counted_at`. */
-    size_t counted_len;
+    size_t counted_len; /* The number of members that seemed to be running at `counted_at`. */
     gn_time_us counted_at;
     struct gn_id refused;  /* The value of NOTE_REFUSED, or zero. */
     gn_time_us tracked_at; /* The time of the last sync that has shown or ended a refusal. */
@@ -48,6 +49,7 @@ struct waiter {
 static void enter_phase(struct gn_first_sync *f, enum phase phase)
 {
     f->phase = phase;
+    f->was_complete &= phase == COMPLETE;
     gn_members_set_incomplete(f->members, f->is_leaving || phase == AWAITED ||
                                               (phase == OFFLINE && !gn_replica_ticket(f->replica)->is_owner));
 }
@@ -119,6 +121,7 @@ struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct 
         enter_phase(f, note.data[0] <= OFFLINE ? (enum phase)note.data[0] : AWAITED);
     if (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len == GN_ID_BYTES)
         memcpy(f->refused.b, note.data, GN_ID_BYTES);
+    f->was_complete = f->phase == COMPLETE;
     return f;
 }
 
@@ -151,6 +154,19 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
     return (struct gn_api_replica_state){
         .incomplete = f->phase != COMPLETE, .offline = f->phase == OFFLINE, .cursor = gn_spaces_store_cursor(f->store)};
+}
+
+bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const gn_time_us response_wait = gn_members_have_completed(f->members) ? 2U * GN_MEMBERS_OVERDUE : SEARCH;
+    for (size_t i = 0; f->was_complete && i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        const bool is_sending = m->heard_at && m->failures == 0 && now - m->heard_at < SILENCE;
+        if (!m->candidate && (!m->synced_at || m->last.cut) && (is_sending || now - f->opened_at < response_wait))
+            return true;
+    }
+    return false;
 }
 
 bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members)
@@ -189,7 +205,7 @@ bool gn_first_sync_lacks_source(const struct gn_first_sync *f)
 
 void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const struct gn_kv_ticket *ticket)
 {
-    f->founders = founders < GN_MEMBERS_MAX ? founders : GN_MEMBERS_MAX;
+    f->founders = founders;
     f->ticket_epoch = ticket->epoch;
     f->may_be_new = founders > 0 && ticket->peers_len == 0;
 }
@@ -201,7 +217,8 @@ size_t gn_first_sync_awaited_majority(const struct gn_first_sync *f)
     /* Each later rekey may have removed a member, whose replacement cannot join before the tickets are replaced. */
     const uint64_t epoch = gn_replica_ticket(f->replica)->epoch;
     const uint64_t rekeys = epoch > f->ticket_epoch ? epoch - f->ticket_epoch : 0;
-    return rekeys < f->founders ? (f->founders - 1U - (size_t)rekeys) / 2U + 1U : 1U;
+    const size_t voters = f->founders < GN_MEMBERS_MAX ? f->founders : GN_MEMBERS_MAX;
+    return rekeys < voters ? (voters - 1U - (size_t)rekeys) / 2U + 1U : 1U;
 }
 
 static bool has_majority(struct gn_first_sync *f)
@@ -224,16 +241,21 @@ static bool has_majority(struct gn_first_sync *f)
            gn_replica_key_state(f->replica) == GN_REPLICA_KEY_CURRENT;
 }
 
-/* Lists the members that seem to be running, and syncs with them again if they are enough. */
+/* Marks the members that seem to be running, and syncs with them again if they are enough. */
 static void count_founders(struct gn_first_sync *f)
 {
     f->counted_at = gn_os_clock_now();
     f->counted_len = 0;
-    for (size_t i = 0; i < gn_members_known_len(f->members) && f->counted_len < GN_MEMBERS_MAX; i++)
-        if (gn_members_record_at(f->members, i)->reach == GN_MEMBER_REACHED)
-            f->counted[f->counted_len++] = gn_members_record_at(f->members, i)->id;
-    for (size_t i = 0; f->counted_len + 1U >= f->founders && i < f->counted_len; i++)
-        gn_members_require_sync(f->members, gn_members_record(f->members, &f->counted[i]));
+    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
+        struct gn_member *m = gn_members_record_at(f->members, i);
+        m->is_founder = m->reach == GN_MEMBER_REACHED;
+        f->counted_len += m->is_founder;
+        if (m->reach == GN_MEMBER_REPORTED && !m->is_active && !m->must_sync)
+            gn_members_require_sync(f->members, m); /* A large space would not activate this member. */
+    }
+    for (size_t i = 0; f->counted_len + 1U >= f->founders && i < gn_members_known_len(f->members); i++)
+        if (gn_members_record_at(f->members, i)->is_founder)
+            gn_members_require_sync(f->members, gn_members_record_at(f->members, i));
 }
 
 /* Returns true if enough members have reported that they have never synced, and no member remains to be tried. Each
@@ -246,10 +268,7 @@ static bool have_founders_met(struct gn_first_sync *f)
         const struct gn_member *m = gn_members_record_at(f->members, i);
         if (m->synced_at ? !m->last.is_incomplete : m->is_active && m->reach == GN_MEMBER_REPORTED)
             return false;
-    }
-    for (size_t i = 0; i < f->counted_len; i++) {
-        const struct gn_member *m = gn_members_record(f->members, &f->counted[i]);
-        met += m && m->synced_at > f->counted_at;
+        met += m->is_founder && m->synced_at > f->counted_at;
     }
     if (met < f->founders && (f->counted_len + 1U < f->founders || gn_os_clock_now() - f->counted_at > RECOUNT))
         count_founders(f);

@@ -24,9 +24,10 @@ void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call ma
 GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
 /* Records on disk that an incomplete replica may be used as it is. Also forgets that entries were refused. */
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
-/* Sets the size of the fleet, including this node, of which at most GN_MEMBERS_MAX members count. The first sync then
- * needs a majority of the other members, because a single member may have been removed since `ticket` was issued. If no
- * node has issued the ticket, and all members have met and are incomplete, the space is new and therefore complete. */
+/* Sets the size of the fleet, including this node. The first sync then
+ * needs a majority of the other members, or of GN_MEMBERS_MAX, because a single member may have been removed since
+ * `ticket` was issued. If no node has issued the ticket, and all members have met and are incomplete, the space is new
+ * and therefore complete. */
 void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const struct gn_kv_ticket *ticket);
 /* Returns the size of that majority while the replica waits for it and must not be used, and 0 otherwise. */
 size_t gn_first_sync_awaited_majority(const struct gn_first_sync *f);
@@ -39,6 +40,8 @@ bool gn_first_sync_lacks_source(const struct gn_first_sync *f);
 void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving);
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 
+/* Returns true while a replica that was complete at the node's start may be receiving the writes that it has missed. */
+bool gn_first_sync_is_catching_up(const struct gn_first_sync *f);
 /* Returns true if this node's replica is known to lack entries, so that it must not complete another replica. */
 bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members);
 /* Returns true if the finished `session` with `peer` must not count as a first sync. May schedule another sync. */

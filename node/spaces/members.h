@@ -100,6 +100,8 @@ struct gn_member {
      * earlier write may have been replaced by a later write that was not sent. */
     uint64_t pushed_part;
 
+    bool is_founder; /* first_sync.c has found the member running at its last count of the founders. */
+
     struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
     bool is_awaited; /* That module still needs the member's report. Such members do not take each other's slots. */
 

@@ -83,6 +83,11 @@ struct gn_spaces {
     struct gn_sync *sync;
     struct gn_announce *announce;
     struct gn_writes *writes;
+    struct {
+        void (*done)(void *data); /* NULL unless gn_spaces_depart is waiting. */
+        void *data;
+        gn_time_us until;
+    } departure;
     struct gn_epoch_server *epoch_server;
     struct gn_list spaces;
     int64_t clock_ms; /* Value of gn_members_clock_ms at the last tick. */
@@ -896,10 +901,18 @@ static void start_leaving(struct space *sp, struct gn_api_call *call)
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
 }
 
+static void start_last_sync(struct space *sp)
+{
+    sp->last_sync.since = gn_os_clock_now();
+    gn_first_sync_set_leaving(sp->first_sync, true);
+    gn_members_retry(sp->members);
+}
+
 static void leave_after_last_sync(struct space *sp)
 {
     struct gn_api_call *call = sp->last_sync.call;
-    if (gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
+    if (gn_os_clock_now() - sp->last_sync.since < GN_UNSENT_WAIT &&
+        gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
         gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
         return;
     }
@@ -923,9 +936,7 @@ void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const s
         start_leaving(sp, call);
     } else {
         sp->last_sync.call = call;
-        sp->last_sync.since = gn_os_clock_now();
-        gn_first_sync_set_leaving(sp->first_sync, true);
-        gn_members_retry(sp->members);
+        start_last_sync(sp);
         leave_after_last_sync(sp);
     }
 }
@@ -949,6 +960,43 @@ static void remove_space(struct space *sp)
         fail_call(s, call, err);
     else
         gn_api_done(call, &left);
+}
+
+/* ---- Departing from all spaces ---- */
+
+static void continue_departure(struct gn_spaces *s)
+{
+    void (*done)(void *data) = s->departure.done;
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (!sp->leave_call && gn_os_clock_now() < s->departure.until &&
+            gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
+            gn_alarm_within(s->env.tick, GN_SPACES_SOON);
+            return;
+        }
+    }
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        if (sp->leave_call)
+            continue;
+        if (!gn_unsent_is_confirmed(sp->replica, sp->members, sp->last_sync.since))
+            GN_LOG(s->env.log, GN_LOG_WARN, "spaces.unsent", GN_F_ID("space", &gn_replica_ticket(sp->replica)->space));
+        gn_announce_departure(sp->announce);
+    }
+    s->departure.done = NULL;
+    done(s->departure.data);
+}
+
+void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *data), void *data)
+{
+    s->departure.until = until;
+    s->departure.done = done;
+    s->departure.data = data;
+    if (!gn_list_is_empty(&s->spaces))
+        (void)gn_spaces_store_commit(s->store);
+    GN_LIST_FOR (n, &s->spaces)
+        start_last_sync(GN_CONTAINER_OF(n, struct space, node));
+    continue_departure(s);
 }
 
 /* ---- Periodic work ---- */
@@ -1039,6 +1087,8 @@ static void on_tick_alarm(void *owner)
 {
     struct gn_spaces *s = owner;
     gn_writes_check_flush(s->writes);
+    if (s->departure.done)
+        continue_departure(s);
     if (gn_list_is_empty(&s->spaces) || gn_group_is_closing(s->env.group))
         return;
     const bool clock_was_set = was_clock_set(s);
@@ -1162,12 +1212,6 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     if (!s->writes || !s->sync || !s->announce || !s->epoch_server)
         return GN_E_NO_MEMORY;
     return resume_spaces(s, why);
-}
-
-void gn_spaces_announce_departure(struct gn_spaces *s)
-{
-    GN_LIST_FOR (n, &s->spaces)
-        gn_announce_departure(GN_CONTAINER_OF(n, struct space, node)->announce);
 }
 
 void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data)

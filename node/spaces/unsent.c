@@ -14,8 +14,6 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 
-#define LAST_SYNC_WAIT GN_SECONDS(3)
-
 struct unsent {
     struct gn_api_space_left *out;
     struct gn_replica *replica;
@@ -106,16 +104,25 @@ static bool holds_replica(const struct gn_replica *replica, const struct gn_memb
            !m->last.withheld && !(m->flags & GN_ROSTER_REMOVED);
 }
 
+bool gn_unsent_is_confirmed(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since)
+{
+    for (size_t i = 0; i < gn_members_records_len(members); i++) {
+        const struct gn_member *m = gn_members_record_at(members, i);
+        if (holds_replica(replica, m, since) && m->equal_at >= since)
+            return true;
+    }
+    return false;
+}
+
 bool gn_unsent_awaits_sync(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since)
 {
     bool is_pending = false;
     for (size_t i = 0; i < gn_members_len(members); i++) {
         const struct gn_member *m = gn_members_at(members, i);
-        if (holds_replica(replica, m, since) && m->equal_at >= since)
-            return false;
-        is_pending |= !m->candidate && m->last.began_at < since && m->refused_at < since;
+        is_pending |= !m->candidate && (m->last.began_at < since || m->last.cut) && m->refused_at < since &&
+                      (m->failures == 0 || gn_os_clock_now() - since < GN_UNSENT_WAIT);
     }
-    return is_pending && gn_os_clock_now() - since < LAST_SYNC_WAIT;
+    return is_pending && !gn_unsent_is_confirmed(replica, members, since);
 }
 
 static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *e, uint64_t change)

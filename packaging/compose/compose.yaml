@@ -21,7 +21,7 @@ x-service: &service
   restart: unless-stopped
   healthcheck: # `up --wait` returns when every node has joined and has a complete replica.
     {test: [CMD, ghostnet, status, --ready], interval: 5s, timeout: 5s, start_period: 5m}
-  stop_grace_period: 10s # Podman otherwise kills the node immediately.
+  stop_grace_period: 60s # An ephemeral node needs up to 55 s to deliver its data over a slow link.
 
 services:
   owner:

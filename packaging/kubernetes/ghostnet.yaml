@@ -41,7 +41,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 10 # A node shuts down within 5 s.
+      terminationGracePeriodSeconds: 60 # A node without a volume needs up to 55 s to deliver its data.
       securityContext:
         fsGroup: 4747
         fsGroupChangePolicy: OnRootMismatch

@@ -211,6 +211,61 @@ def members_forget_an_ephemeral_node_when_it_stops() -> None:
         check(output(owner, "kv", "get", "fleet/last") == "words", "the last write has arrived")
 
 
+def import_keys(node: Node, count: int, *options: str) -> None:
+    lines = "".join(f"key{i}={os.urandom(500).hex()}\n" for i in range(count))
+    result = node.cli("kv", "put", "--from", "-", "--space", "fleet", *options, stdin=lines.encode())
+    check(result.returncode == 0, f"the import has failed: {result.stderr!r}")
+
+
+def count_keys(node: Node) -> int:
+    return len(output(node, "kv", "list", "--space", "fleet").splitlines())
+
+
+@extended
+def ephemeral_nodes_deliver_their_writes_to_a_slow_member() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=3)
+        guests = [start(swarm, i, join_space=keys / "write.ticket", bootstrap=owner.address, ephemeral="yes") for i in (1, 2)]
+        wait_for("the new fleet", lambda: all(map(is_ready, guests)), 100)
+        output(owner, "limits", "down=300KB")
+        import_keys(guests[0], 2000, "--wait", "2")
+        for guest in guests:
+            guest.process.terminate()
+        for guest in guests:
+            guest.wait_end(56)
+        check(count_keys(owner) == 2000, f"the owner has {count_keys(owner)} of 2000 keys")
+
+
+@extended
+def a_returning_node_is_ready_only_with_the_writes_that_it_missed() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
+        settings = {"join_space": keys / "write.ticket", "bootstrap": owner.address}
+        guest = start(swarm, 1, **settings)
+        wait_for("the new fleet", lambda: is_ready(guest), 100)
+        guest.stop()
+        import_keys(owner, 1000)
+        output(owner, "limits", "up=300KB")
+        guest = start(swarm, 1, **settings)
+        wait_for("readiness", lambda: is_ready(guest), 60)
+        check(count_keys(guest) == 1000, f"the ready node has {count_keys(guest)} of 1000 keys")
+
+
+@extended
+def every_founder_of_a_large_fleet_counts() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=36)
+        for i in range(1, 35):
+            start(swarm, i, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("all founders but one", lambda: " 1 more of its founders" in output(owner, "status", "--json"), 100)
+        check(not is_ready(owner), "the missing founder may have the data")
+        start(swarm, 35, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("the last founder", lambda: is_ready(owner), 100)
+
+
 @extended
 def a_folder_survives_the_loss_of_its_nodes() -> None:
     with Swarm() as swarm:
@@ -233,10 +288,10 @@ def a_folder_survives_the_loss_of_its_nodes() -> None:
         wait_for("the conflict copy", lambda: list(theirs.glob("last*conflict*")), 60)
         check(not (theirs / "last").exists(), "the deleted file has not returned")
 
-        output(guest, "limits", "up=200KB")
+        output(guest, "limits", "up=100KB")
         (theirs / "big").write_bytes(os.urandom(4 << 20))
         wait_for("the download", lambda: owner.json("GET", "/v1/folders")["folders"][0]["pending_bytes"], 30)
-        guest.stop()
+        guest.stop(56)
         check("folder.unsent" in Path(f"{guest.dir}.log").read_text(), "the unsent file is logged")
         owner.stop()
         owner = member(3, ours)
@@ -247,4 +302,5 @@ if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
          a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops,
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
-         empty_members_are_not_synced_until_the_owner_confirms)
+         empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
+         a_returning_node_is_ready_only_with_the_writes_that_it_missed, every_founder_of_a_large_fleet_counts)

@@ -46,7 +46,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 10 # A node shuts down within 5 s.
+      terminationGracePeriodSeconds: 60 # A node without a volume needs up to 55 s to deliver its data.
       securityContext: {{- toYaml $v.podSecurityContext | nindent 8 }}
       {{- with $v.podSpec }}{{ toYaml . | nindent 6 }}{{ end }}
       containers:
