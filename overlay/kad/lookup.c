@@ -126,7 +126,8 @@ static struct alike find_alike(const struct gn_kad *k, const struct gn_lookup *l
         if (++rank == GN_LOOKUP_PER_GROUP && i >= position) {
             a.demoted = l->order[i];
         }
-        if (!gn_table_admits_surplus(&k->table, addr) || gn_addr_same_ip(&contact_at(k, l, l->order[i])->addr, addr)) {
+        if (!gn_table_is_own_subnet(&k->table, addr) && (!gn_table_admits_surplus(&k->table, addr) ||
+                                                         gn_addr_same_ip(&contact_at(k, l, l->order[i])->addr, addr))) {
             a.counted++;
             a.farthest = node->state == GN_LOOKUP_NEW && node->path == path ? i : a.farthest;
         }

@@ -17,8 +17,9 @@
  * misleads only one path. Each path has its own share of the shortlist and of alpha, and must finish by itself.
  *
  * The shortlist has at most two nodes of one subnet. If the subnet may have surplus nodes (table.h), that limit applies
- * to each IP address, and the nodes after the two closest of a subnet are surplus. A surplus node never evicts or
- * replaces a node that is not surplus, so one subnet cannot keep a lookup from reaching the others.
+ * to each IP address outside this node's own subnet, and the nodes after the two closest of a subnet are surplus. A
+ * surplus node never evicts or replaces a node that is not surplus, so one subnet cannot keep a lookup from reaching
+ * the others.
  *
  * A lookup can also have a reach. It then queries all nodes within that distance, however many there are
  * (docs/design/dht.md, "Hostile nodes").

@@ -696,14 +696,14 @@ bool gn_table_is_narrow(const struct gn_table *t)
     return t->subnets < GN_KAD_K;
 }
 
-static bool is_own_subnet(const struct gn_table *t, const struct gn_addr *addr)
+bool gn_table_is_own_subnet(const struct gn_table *t, const struct gn_addr *addr)
 {
     return gn_addr_group(addr) == t->own_groups[addr->family == GN_ADDR_V6];
 }
 
 bool gn_table_admits_surplus(const struct gn_table *t, const struct gn_addr *addr)
 {
-    return gn_table_is_narrow(t) || is_own_subnet(t, addr);
+    return gn_table_is_narrow(t) || gn_table_is_own_subnet(t, addr);
 }
 
 /* Returns the number of entries whose subnet has this hash, saturating at 15. If the count is low, the table need
@@ -768,7 +768,7 @@ static bool is_diverse(const struct gn_table *t, const struct gn_contact *c, enu
 static bool may_be_surplus(const struct gn_table *t, const struct gn_contact *c)
 {
     return gn_table_admits_surplus(t, &c->addr) && count_alike_in_bucket(t, c, GN_BUCKET_SAME_SUBNET) < GN_KAD_K &&
-           is_diverse(t, c, GN_BUCKET_SAME_IP);
+           (gn_table_is_own_subnet(t, &c->addr) || is_diverse(t, c, GN_BUCKET_SAME_IP));
 }
 
 /* Returns the index of the last surplus node among the first `len` of a bucket, or GN_BUCKET_NOWHERE. */
@@ -787,7 +787,7 @@ bool gn_table_relies_on(const struct gn_table *t, const struct gn_addr *addr)
     if (gn_table_is_exempt(t, addr) || !gn_table_is_narrow(t)) {
         return gn_table_is_exempt(t, addr);
     }
-    return (is_own_subnet(t, addr) && !gn_addr_is_private(addr)) ||
+    return (gn_table_is_own_subnet(t, addr) && !gn_addr_is_private(addr)) ||
            (t->has_surplus && count_alike(t, &(struct gn_contact){.addr = *addr}, GN_BUCKET_SAME_SUBNET,
                                           GN_TABLE_PER_GROUP + 1U) > GN_TABLE_PER_GROUP);
 }

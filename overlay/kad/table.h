@@ -10,7 +10,8 @@
  * subnets is narrow, and these limits would starve it. They then apply to each IP address, and a subnet may have k
  * nodes in a bucket. These surplus nodes yield to nodes of other subnets, and are removed when the table reaches k
  * subnets. Only this node's own subnet keeps its surplus nodes, so that a data centre remains a complete DHT when it
- * loses the rest of the network. There are no limits with a network key, or for private addresses on a private network.
+ * loses the rest of the network. That subnet has no limit for each IP address, because a server may run many nodes.
+ * There are no limits with a network key, or for private addresses on a private network.
  */
 #ifndef GN_OVERLAY_KAD_TABLE_H
 #define GN_OVERLAY_KAD_TABLE_H
@@ -113,6 +114,7 @@ bool gn_table_has_live(const struct gn_table *t, size_t wanted, gn_time_us now);
 bool gn_table_is_exempt(const struct gn_table *t, const struct gn_addr *addr);
 /* Returns true if the table has fewer than k subnets. */
 bool gn_table_is_narrow(const struct gn_table *t);
+bool gn_table_is_own_subnet(const struct gn_table *t, const struct gn_addr *addr);
 /* Returns true if the subnet of `addr` may have surplus nodes. */
 bool gn_table_admits_surplus(const struct gn_table *t, const struct gn_addr *addr);
 /* Returns true if the subnet of `addr` is exempt, or if the table is narrow and the subnet has surplus nodes or this

@@ -88,6 +88,7 @@ static void one_subnet_forms_a_full_dht_just_above_each_limit(void **state)
 
         assert_full_dht((struct step_net_config){.nodes = nodes, .one_subnet = nodes}, true);
         assert_full_dht((struct step_net_config){.nodes = nodes, .one_subnet = nodes, .ipv6 = true}, true);
+        assert_full_dht((struct step_net_config){.nodes = nodes, .one_subnet = nodes, .is_one_host = true}, true);
         assert_full_dht((struct step_net_config){.nodes = nodes, .one_subnet = nodes, .has_network_key = true}, true);
         assert_full_dht((struct step_net_config){.nodes = nodes, .local = true}, true);
     }

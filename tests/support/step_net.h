@@ -31,6 +31,7 @@ struct step_net_config {
     unsigned one_subnet;    /* This many of the first nodes share one public /24, or one /64 with `ipv6`. */
     bool is_subnet_private; /* That subnet is private instead, and is routed without NAT. A bootstrap name lists all
                                nodes. */
+    bool is_one_host;       /* The nodes of that subnet share one IP address. */
     bool ipv6;
     bool has_network_key;
     uint32_t keys_per_group_max;

@@ -60,7 +60,8 @@ static void set_addr(const struct step_net *n, struct node *node, unsigned numbe
     if (number < n->config.one_subnet) {
         *a = (struct gn_addr){.family = n->config.ipv6 ? GN_ADDR_V6 : GN_ADDR_V4, .ip = {42, 200}, .port = 4000};
         a->ip[0] = n->config.is_subnet_private ? 10 : a->ip[0];
-        a->ip[n->config.ipv6 ? 15 : 3] = (uint8_t)(number + 1U);
+        a->ip[n->config.ipv6 ? 15 : 3] = (uint8_t)(n->config.is_one_host ? 1U : number + 1U);
+        a->port = (uint16_t)(a->port + (n->config.is_one_host ? number : 0));
         return;
     }
     a->ip[0] = (uint8_t)(20U + number % 60U); /* another /16 for each, nearly */
