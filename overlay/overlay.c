@@ -97,6 +97,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
     out->declined = o->kad.probe ? o->kad.probe->declined : 0;
+    out->is_private = o->kad.all_private && !o->kad.probe->among_routed;
     out->is_narrow = gn_table_is_narrow(t);
     out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);
 }
@@ -616,7 +617,8 @@ static void learn_from_overdue_reply(struct gn_overlay *o, const struct gn_input
 static void drop_contacts_out_of_scope(const struct gn_kad *k, struct gn_msg_reply *reply, const struct gn_addr *source)
 {
     const bool is_routed =
-        k->table.has_network_key && (k->mode == GN_MODE_SERVER || (k->all_private && k->probe->is_listed));
+        (k->table.has_network_key && (k->mode == GN_MODE_SERVER || (k->all_private && k->probe->is_listed))) ||
+        (k->all_private && gn_probe_is_inside(k->probe, source));
     size_t kept = 0;
 
     for (size_t i = 0; i < reply->contacts_len; i++) {

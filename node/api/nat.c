@@ -8,6 +8,7 @@
 #include "node/api/relay.h"
 #include "node/host/advice.h"
 #include "node/mainline/mainline.h"
+#include "overlay/health.h"
 #include "overlay/kad/table.h"
 #include "overlay/reachable.h"
 
@@ -59,6 +60,13 @@ static bool is_all_private(const struct gn_node *n)
         if (!gn_addr_is_private(&addrs[i]))
             return false;
     return len > 0;
+}
+
+static bool is_among_private_peers(struct gn_node *n)
+{
+    struct gn_overlay_health health;
+    gn_overlay_health(gn_host_overlay(n->host), &health);
+    return is_all_private(n) ? !gn_advice_knows_public_peer(n->host) : health.is_private;
 }
 
 /* Returns true while the first attempt to contact the configured bootstrap nodes is running. */
@@ -151,13 +159,13 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
         gn_machine_say(r, name, "ok", NULL, "the node is still contacting its bootstrap peers");
         return "unknown";
     }
-    if (is_all_private(n) && !gn_advice_knows_public_peer(n->host)) {
+    if (is_among_private_peers(n)) {
         if (!gn_overlay_is_server(o) && gn_overlay_peers_len(o) > 0 && !n->mainline &&
             strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0)
             gn_machine_say(r, "announce", "warn",
                            "set --announce to the published port's address, or use --mode client",
                            "no peer has reached this node through its NAT, so it stores no values for other nodes");
-        gn_machine_say(r, name, "ok", NULL, "all addresses are private, so %s",
+        gn_machine_say(r, name, "ok", NULL, "all %saddresses are private, so %s", is_all_private(n) ? "" : "IPv4 ",
                        n->mainline ? "peers on other networks reach this node by hole punching"
                                    : "only nodes on the same local network can reach this node");
         return n->mainline ? "behind-nat" : "private";

@@ -215,6 +215,13 @@ static void arm_probe(struct gn_kad *k)
     gn_alarms_set(&k->alarms, &k->timers, GN_ALARM_PROBE, serves_private_network(k) ? GN_TIME_NEVER : first);
 }
 
+static void reclassify_network(struct gn_kad *k)
+{
+    classify_network(k);
+    evaluate_proofs(k, NULL);
+    arm_probe(k);
+}
+
 static void restart_proof(struct gn_kad *k, struct gn_proof *a)
 {
     a->tries = 0;
@@ -346,15 +353,14 @@ void gn_probe_self(struct gn_kad *k, const struct gn_input_self *self)
     p->local = self->local;
     p->own_len = (uint8_t)own_len;
     p->own_private = k->table.allow_private && own_len > 0;
+    const bool has_ipv4 = find_own(self->known, own_len, GN_ADDR_V4) != NULL;
     for (size_t i = 0; i < own_len; i++) {
         p->own[i] = self->known[i];
-        p->own_private = p->own_private && gn_addr_is_private(&p->own[i]);
+        p->own_private &= gn_addr_is_private(&p->own[i]) || (has_ipv4 && p->own[i].family == GN_ADDR_V6);
         want_seen(k, &p->own[i]);
     }
     want_outer(k, self->outer_len > 0 ? self->known + self->own_len : NULL, outer_len);
-    classify_network(k);
-    evaluate_proofs(k, NULL);
-    arm_probe(k);
+    reclassify_network(k);
 }
 
 void gn_probe_listed(struct gn_kad *k)
@@ -363,9 +369,7 @@ void gn_probe_listed(struct gn_kad *k)
         return;
     }
     k->probe->is_listed = true;
-    classify_network(k);
-    evaluate_proofs(k, NULL);
-    arm_probe(k);
+    reclassify_network(k);
 }
 
 void gn_probe_reset(struct gn_kad *k)
@@ -407,11 +411,11 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
     p->has_joined = p->has_joined || joins;
     p->among_many = p->among_many || k->table.len >= GN_KAD_K;
     p->unheard = false;
-    if (!gn_addr_is_private(from) && gn_addr_is_private(observed)) {
+    if (!gn_probe_is_inside(p, from) && gn_addr_is_private(observed)) {
         p->among_routed = true;
-    } else if (!gn_addr_is_private(from)) {
+    } else if (!gn_probe_is_inside(p, from)) {
         p->among_public = true;
-    } else if (gn_addr_is_private(observed)) {
+    } else if (gn_probe_is_inside(p, observed)) {
         p->among_private = true;
     }
     if (observed->family != GN_ADDR_NONE && !gn_addr_is_private(observed)) {
@@ -638,9 +642,7 @@ static void note_private_query(struct gn_kad *k, const struct gn_probe_query *v)
     }
     p->is_open = p->among_private = true;
     p->unheard = false;
-    classify_network(k);
-    evaluate_proofs(k, NULL);
-    arm_probe(k);
+    reclassify_network(k);
 }
 
 void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const struct gn_probe_query *query)
@@ -649,6 +651,11 @@ void gn_probe_on_query(struct gn_kad *k, const struct gn_observed *seen, const s
 
     if (!p) {
         return;
+    }
+    if (k->all_private && !gn_probe_is_inside(p, query->from) && gn_probe_is_inside(p, query->dialled) &&
+        !gn_addr_is_private(query->dialled)) {
+        p->among_public = true; /* An outside peer uses this node's public IPv6 address. */
+        reclassify_network(k);
     }
     if (k->all_private || gn_addr_is_private(query->from)) {
         note_private_query(k, query);

@@ -2,9 +2,11 @@
  * server.
  *
  * On a private network a node is a server immediately. A network is private if private addresses are allowed, all
- * local addresses are private, and no peer has replied from a public address. For a node that a bootstrap name lists,
- * in a network with a key, a public peer counts only if a NAT separates the two. A node that every peer sees through
- * a NAT, such as a container, first needs an announced address, one dial-back or one unsolicited request.
+ * local addresses are private, and no peer has replied from a public address. If the node has a private IPv4 address,
+ * its own IPv6 /48 counts as private too, because dual-stack pods and LANs have public IPv6 addresses. For a node that
+ * a bootstrap name lists, in a network with a key, a public peer counts only if a NAT separates the two. A node that
+ * every peer sees through a NAT, such as a container, first needs an announced address, one dial-back or one
+ * unsolicited request.
  *
  * Elsewhere, each address must be proved by dial-backs. The node sends PROBE_ME with a nonce, and another node sends
  * a PING with that nonce to the address. The PING counts only if a restrictive NAT or firewall would have dropped
@@ -100,7 +102,7 @@ struct gn_probe {
     uint32_t declined; /* Number of replies with the status CLIENT. */
     uint8_t own_len;
     uint8_t next_requester;
-    bool own_private;   /* There is at least one interface address, and all of them are private. */
+    bool own_private;   /* There is at least one interface address, and all of them count as private. */
     bool local;         /* There is no route out of the local network. */
     bool among_private; /* A peer with a private address has seen this node at a private address, or reached it. */
     bool among_public;  /* A peer has replied from a public address, and not as described for among_routed. */
@@ -160,6 +162,8 @@ void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer); /* Handles a
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
+/* Returns true if `addr` is private, or is in the public /48 of a node whose IPv4 addresses are private. */
+bool gn_probe_is_inside(const struct gn_probe *p, const struct gn_addr *addr);
 /* Returns true if this node may send its contact to `to`, because it is reachable in that address family or private
  * network. */
 bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to);

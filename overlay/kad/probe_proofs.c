@@ -2,13 +2,23 @@
 #include "overlay/kad/kad.h"
 #include "overlay/kad/probe.h"
 
+bool gn_probe_is_inside(const struct gn_probe *p, const struct gn_addr *addr)
+{
+    for (size_t i = 0; p->own_private && addr->family == GN_ADDR_V6 && i < p->own_len; i++) {
+        if (p->own[i].family == GN_ADDR_V6 && gn_addr_group(&p->own[i]) == gn_addr_group(addr)) {
+            return true;
+        }
+    }
+    return gn_addr_is_private(addr);
+}
+
 bool gn_probe_introduces(const struct gn_kad *k, const struct gn_addr *to)
 {
     if (k->mode != GN_MODE_AUTO || !k->probe) {
         return true;
     }
     if (k->all_private) {
-        return gn_addr_is_private(to) || k->probe->among_routed;
+        return gn_probe_is_inside(k->probe, to) || k->probe->among_routed;
     }
     for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {
         if (gn_proof_holds(&k->probe->proofs[i]) && k->probe->proofs[i].addr.family == to->family) {

@@ -1,6 +1,7 @@
 /* tests/step/test_dial_backs.c - the dial-backs that a server sends for other nodes. */
 #include "tests/support/gn_cmocka.h"
 
+#include "overlay/reachable.h"
 #include "tests/support/step_script.h"
 
 #define SERVERS 4U
@@ -87,12 +88,54 @@ static void replies_in_one_family_do_not_restart_the_test_of_the_other(void **st
     script_end(&s);
 }
 
+static void hear_reply(struct script *s, const struct gn_addr *from, const struct gn_addr *observed)
+{
+    struct gn_command ping = {.type = GN_CMD_PING, .contact = {.id = script_peer(1).id, .addr = *from}};
+    struct gn_input in = {.type = GN_IN_REPLY};
+    uint8_t body[GN_DATAGRAM_BODY_MAX];
+    size_t len = 0;
+
+    s->sent_len = 0;
+    s->done = false;
+    script_command(s, &ping);
+    const struct gn_msg_reply reply = {.status = GN_MSG_OK, .txid = s->sent[0].q.txid};
+    assert_int_equal(gn_msg_reply_encode(body, &len, sizeof body, &reply), GN_OK);
+    in.u.reply = (struct gn_input_reply){.txid = s->sent[0].txid,
+                                         .from = ping.contact,
+                                         .observed = *observed,
+                                         .via = GN_VIA_DATAGRAM,
+                                         .body = gn_slice_of(body, len)};
+    assert_int_equal(script_step(s, &in), GN_OK);
+}
+
+static void dual_stack_pods_are_servers_until_an_outside_peer_replies(void **state)
+{
+    const struct gn_addr own[] = {{.family = GN_ADDR_V4, .ip = {10, 1, 0, 2}, .port = 4000},
+                                  {.family = GN_ADDR_V6, .ip = {0x2a, 1, [15] = 2}, .port = 4000}},
+                         pod = {.family = GN_ADDR_V6, .ip = {0x2a, 1, [15] = 3}, .port = 4000},
+                         outside = {.family = GN_ADDR_V6, .ip = {0x2a, 1, [5] = 1, [15] = 3}, .port = 4000};
+    struct gn_input in = {.type = GN_IN_SELF};
+    struct script s;
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_AUTO, own);
+    in.u.self = (struct gn_input_self){.contact.id = s.self, .addrs = own, .addrs_len = 2, .known = own, .own_len = 2};
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    hear_reply(&s, &pod, &own[1]);
+    assert_true(gn_overlay_is_reachable_from(s.o, &pod));
+    assert_false(gn_overlay_is_reachable_from(s.o, &outside));
+    hear_reply(&s, &outside, &own[1]);
+    assert_false(gn_overlay_is_server(s.o));
+    script_end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_are_not_queried_after_their_dial_backs_fail),
         cmocka_unit_test(members_that_start_together_are_all_dialled_back),
         cmocka_unit_test(replies_in_one_family_do_not_restart_the_test_of_the_other),
+        cmocka_unit_test(dual_stack_pods_are_servers_until_an_outside_peer_replies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
