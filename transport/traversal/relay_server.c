@@ -19,6 +19,7 @@ struct client {
     struct gn_traversal_stream *stream;
     struct gn_relay_reader reader;
     gn_time_us until;     /* Expiry time of the reservation, or 0 if there is none. */
+    struct gn_addr addr;  /* The client's address in the last RESERVED. */
     uint64_t token;       /* The token of the initiator's end of the circuit. */
     gn_time_us notice_at; /* The earliest time at which this client learns of another refused circuit. */
     bool has_circuit;
@@ -87,6 +88,7 @@ static void on_reserve(struct client *v)
         return;
     }
     v->until = gn_time_add(gn_traversal_io_now(s->config.env->io), GN_TRAVERSAL_RESERVATION);
+    v->addr = peer.addr;
     send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_RESERVED,
                                                   .seconds = (uint32_t)(GN_TRAVERSAL_RESERVATION / GN_SECONDS(1)),
                                                   .rate = (uint32_t)s->config.relay.circuit_rate,
@@ -239,6 +241,15 @@ static void notify_moved_peers(struct gn_traversal_relay_server *s)
                                                        .addr = moved.peer.addr});
 }
 
+/* A client renews its reservation as soon as it has moved, which can be before the connection has its new path. */
+static void follow_client(struct client *v)
+{
+    const struct gn_addr addr = gn_traversal_stream_addr(v->stream);
+
+    if (gn_addr_is_usable(&addr) && !gn_addr_is_relayed(&addr) && !gn_addr_eq(&addr, &v->addr))
+        on_reserve(v);
+}
+
 void gn_traversal_relay_server_tick(struct gn_traversal_relay_server *s)
 {
     const gn_time_us now = gn_traversal_io_now(s->config.env->io);
@@ -262,6 +273,8 @@ void gn_traversal_relay_server_tick(struct gn_traversal_relay_server *s)
         struct client *v = GN_CONTAINER_OF(n, struct client, node);
         if (v->write_failed || (v->until > 0 && (v->until < now || has_retired)))
             gn_traversal_stream_abort(v->stream, GN_LINK_DONE);
+        else if (v->until > 0 && s->willing_at == now)
+            follow_client(v);
     }
 }
 
