@@ -993,3 +993,25 @@ int64_t gn_members_clock_off(const struct gn_members *ms)
         return one_ahead;
     return behind * 2U > known ? one_behind : 0;
 }
+
+bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *writer)
+{
+    for (size_t i = 0; i < ms->len; i++) {
+        const struct gn_member *m = ms->active[i];
+        if (m->clock_known && gn_kv_clock_agrees(ahead_ms(m)) && gn_id_eq(&m->writer, writer))
+            return gn_kv_writers_check(ms->writers, writer, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_OK;
+    }
+    return false;
+}
+
+bool gn_members_confirm_clock(const struct gn_members *ms)
+{
+    for (size_t i = 0; i < gn_members_known_len(ms); i++) {
+        const struct gn_member *m = gn_members_record_at(ms, i);
+        const bool may_be_later = m->clock_known ? ahead_ms(m) > (int64_t)GN_KV_DRIFT_MS
+                                                 : m->last_ms + GN_MEMBERS_CONTACT_LAG_MS > gn_os_clock_wall_ms();
+        if (may_be_later && !(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)))
+            return false;
+    }
+    return true;
+}

@@ -137,7 +137,54 @@ def what_a_member_refused_for_its_date_comes_when_the_clock_is_right():
             swarm.drain()
 
 
+def share_a_fast_clock(swarm):
+    """Two members with a fast clock exchange the key "k" while a third member is stopped. Then both clocks are corrected.
+    Returns the space and the three members, of which the third is still stopped, or None if clocks cannot be moved."""
+    env, move = movable_clock(swarm.dir)
+    if not env:
+        return None
+    a, b = swarm.start(2, env=env)
+    c, = swarm.start(1)
+    for node in a, b, c:
+        node.options += ["--listen", node.listen]  # The members find each other again after a restart.
+    space = a.json("POST", "/v1/spaces", {})["id"]
+    for node in b, c:
+        join(a, space, node)
+    check(a.cli("kv", "put", "other", "o", "--space", space, "--wait", "3").returncode == 0, "the first write failed")
+    for node in c, b, a:
+        node.stop()
+    for seconds in 365 * DAY, 0:
+        move(seconds)
+        for node in a, b:
+            node.start().wait_ready()
+        wait_for("a sync", lambda: all(n.json("GET", "/v1/spaces")["spaces"][0]["reached"] for n in (a, b)))
+        if seconds:
+            check(a.cli("kv", "put", "k", "fast", "--space", space, "--wait", "2").returncode == 0, "the write failed")
+            for node in b, a:
+                node.stop()
+    return space, a, b, c
+
+
+def join(owner, space, node):
+    node.json("POST", "/v1/spaces", {"ticket": owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]})
+
+
+def entries_of_two_fast_clocks_reach_all_members_after_the_correction():
+    with Swarm() as swarm:
+        if not (shared := share_a_fast_clock(swarm)):
+            return "SKIPPED: the clock cannot be moved"
+        space, a, b, c = shared
+        c.start().wait_ready()
+        wait_for("the misdated key", lambda: c.ask("GET", f"/v1/kv/{space}/k")[2] == b"fast", 20)
+        wait_for("equal versions", lambda: len({tuple(e["version"] for e in n.json("GET", f"/v1/kv/{space}")["entries"])
+                                                for n in (a, b, c)}) == 1, 20)
+        check(not b.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"], "the misdated copy remains as a conflict")
+        c.ask("PUT", f"/v1/kv/{space}/k", b"later")
+        wait_for("a later write", lambda: all(n.ask("GET", f"/v1/kv/{space}/k")[2] == b"later" for n in (a, b)), 20)
+
+
 if __name__ == "__main__":
     main(a_wrong_clock_is_told_and_leaves_nobody_alone, a_clock_that_is_set_wrong_while_running_is_told,
          two_nodes_that_disagree_talk_and_say_so, a_clock_that_was_years_ahead_has_lost_nothing,
-         what_a_member_refused_for_its_date_comes_when_the_clock_is_right)
+         what_a_member_refused_for_its_date_comes_when_the_clock_is_right,
+         entries_of_two_fast_clocks_reach_all_members_after_the_correction)
