@@ -67,10 +67,18 @@ static enum gn_err save_phase(struct gn_first_sync *f, enum phase phase)
     return GN_OK;
 }
 
+/* Entries with a future date count unless their sender alone has a fast clock, or cannot write. Such a member could
+ * otherwise keep every new replica incomplete. */
 static bool has_refused_entries(const struct gn_members *members)
 {
     const enum gn_kv_refusal why = gn_members_why_incomplete(members);
-    return why == GN_KV_REFUSED_SPACE || (why == GN_KV_REFUSED_AHEAD && gn_members_clock_off(members) > 0);
+    for (size_t i = 0; why == GN_KV_REFUSED_AHEAD && i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (m->last.refused_here == why &&
+            (gn_members_clock_off(members) > 0 || gn_members_share_clock(members, &m->writer)))
+            return true;
+    }
+    return why == GN_KV_REFUSED_SPACE;
 }
 
 /* `member` is NULL to clear the note. */
