@@ -605,7 +605,8 @@ static void note_clock(struct exchange *m, const struct gn_kv_event *event)
             gn_members_clock_off(sp->members) < 0
                 ? "this node's clock is ahead of the other members' clocks. The node cannot write until its clock is "
                   "corrected"
-                : "this node's clock is behind the other members' clocks, so the node refuses their new entries");
+                : "this node refuses new entries, because another member's clock shows a later time. The node cannot "
+                  "know which clock is wrong, so check both clocks");
 }
 
 static void note_hello(struct exchange *m, const struct gn_kv_event *event)

@@ -129,6 +129,8 @@ def what_a_member_refused_for_its_date_comes_when_the_clock_is_right():
             a.process.send_signal(signal.SIGCONT)
             wait_for("a sync with the wrong clock", lambda: any(
                 event in node.tail() for node in (a, b) for event in ("spaces.clock", "spaces.refused")), 30)
+            earlier = b if seconds < 0 else a
+            wait_for("a report that blames neither clock", lambda: "cannot know which clock" in open(earlier.dir + ".log").read())
             move(0)
             check(b.ask("PUT", f"/v1/kv/{space}/l", b"w")[0] == 200, "it may not write")
             wait_for("the key", lambda: b.ask("GET", f"/v1/kv/{space}/k")[2] == b"v", 5)
