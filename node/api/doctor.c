@@ -128,6 +128,10 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "store", "fail", "join each missing space or folder with a new ticket, or restore a backup",
                        "damage has destroyed the permissions of %zu replica%s, which the node no longer serves",
                        spaces.locked, spaces.locked == 1 ? "" : "s");
+    if (spaces.has_lost_space)
+        gn_machine_say(r, "store", "fail",
+                       "join each missing one again or restore a backup, then delete spaces/damaged.mdb",
+                       "damage may have destroyed a whole space or synced folder");
     if (!gn_id_is_zero(&spaces.damaged))
         gn_machine_say(r, "store", "fail",
                        "start another member, restore a backup, or accept the loss with 'ghostnet kv space offline ID'",

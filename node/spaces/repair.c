@@ -181,8 +181,16 @@ size_t gn_repair_count_locked(struct gn_spaces_store *store)
 {
     size_t count = 0;
     for (uint32_t number = 0; (number = next_locked(store, number));)
-        count++;
+        count += !gn_spaces_store_is_empty(store, number);
     return count;
+}
+
+bool gn_repair_has_lost_space(struct gn_spaces_store *store)
+{
+    for (uint32_t number = 0; (number = next_locked(store, number));)
+        if (gn_spaces_store_is_empty(store, number))
+            return gn_lmdb_repair_has_copy(gn_spaces_store_db(store));
+    return false;
 }
 
 /* The place of an entry is a hash of the space's id and the key, so any entry identifies the space. */

@@ -2,7 +2,8 @@
  *
  * A replica that may have lost rows stays usable, but counts as damaged until a sync has refilled it or the user has
  * accepted the loss. A replica that has lost its ticket or its grants is locked. The node does not load it, and thus
- * does not serve it, until the user joins the space again.
+ * does not serve it, until the user joins the space again. A locked replica without entries is lost, because nothing
+ * identifies its space. The node reports that loss until the user deletes "damaged.mdb".
  */
 #ifndef GN_NODE_SPACES_REPAIR_H
 #define GN_NODE_SPACES_REPAIR_H
@@ -37,7 +38,8 @@ bool gn_repair_is_marked(const struct gn_replica *replica);
 /* Records on disk that the replica no longer waits for a refill. Does nothing if it does not wait. */
 GN_MUST_CHECK enum gn_err gn_repair_accept(struct gn_repair *r);
 
-size_t gn_repair_count_locked(struct gn_spaces_store *store);
+size_t gn_repair_count_locked(struct gn_spaces_store *store); /* Does not count lost replicas. */
+bool gn_repair_has_lost_space(struct gn_spaces_store *store);
 /* Returns the number of the locked replica of `space`, or 0 if there is none. */
 uint32_t gn_repair_find_locked(struct gn_spaces_store *store, const struct gn_id *space);
 

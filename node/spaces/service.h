@@ -32,6 +32,7 @@ void gn_spaces_leave_with(struct gn_spaces *s, struct gn_api_call *call, const s
 struct gn_spaces_storage {
     enum gn_err failure;  /* See gn_spaces_store_failure. */
     size_t locked;        /* The number of locked replicas (repair.h). */
+    bool has_lost_space;  /* True if damage may have destroyed a whole replica (repair.h). */
     struct gn_id damaged; /* The first space or folder that waits for a refill, or zero. */
 };
 struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s);

@@ -484,7 +484,8 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
 struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s)
 {
     struct gn_spaces_storage out = {.failure = gn_spaces_store_failure(s->store),
-                                    .locked = gn_repair_count_locked(s->store)};
+                                    .locked = gn_repair_count_locked(s->store),
+                                    .has_lost_space = gn_repair_has_lost_space(s->store)};
     GN_LIST_FOR (n, &s->spaces) {
         const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         if (gn_repair_is_damaged(&sp->repair) && gn_id_is_zero(&out.damaged))

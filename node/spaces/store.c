@@ -948,6 +948,13 @@ bool gn_spaces_store_is_locked(struct gn_spaces_store *s, uint32_t number)
            gn_lmdb_space_info(s->db, &info, number, NOTE_WRITERS) == GN_E_NOT_FOUND;
 }
 
+bool gn_spaces_store_is_empty(struct gn_spaces_store *s, uint32_t number)
+{
+    static const uint8_t first[GN_KV_PLACE];
+    struct gn_space_entry row;
+    return gn_lmdb_space_next(s->db, &row, number, first) == GN_E_NOT_FOUND;
+}
+
 /* Uses `spare`, which may be NULL, if the stored ticket is missing. */
 static enum gn_err load_replica(struct gn_spaces_store *s, struct gn_replica **out, uint32_t number,
                                 const struct gn_kv_ticket *spare)
@@ -987,21 +994,21 @@ enum gn_err gn_replica_unlock(struct gn_replica **out, struct gn_spaces_store *s
     return err;
 }
 
-/* Loads a replica unless it is locked. Deletes a replica that the node was leaving, or that is locked and empty. */
+/* Loads a replica unless it is locked. Deletes a replica that the node was leaving, or a lost one whose report the
+ * user has ended (repair.h). */
 static enum gn_err resume_replica(struct gn_spaces_store *s, uint32_t number)
 {
-    static const uint8_t first[GN_KV_PLACE];
     struct gn_replica *r = NULL;
-    struct gn_space_entry row;
     struct gn_slice ticket;
     if (gn_lmdb_space_info(s->db, &ticket, number, NOTE_TICKET) == GN_OK && ticket.len == 0)
         return gn_spaces_store_discard(s, number);
     if (!gn_spaces_store_is_locked(s, number))
         return load_replica(s, &r, number, NULL);
+    if (gn_spaces_store_is_empty(s, number) && !gn_lmdb_repair_has_copy(s->db))
+        return gn_spaces_store_discard(s, number);
     GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.locked",
            GN_F_STR("why", "damage has destroyed a space's ticket or grants"));
-    return gn_lmdb_space_next(s->db, &row, number, first) == GN_E_NOT_FOUND ? gn_spaces_store_discard(s, number)
-                                                                            : GN_OK;
+    return GN_OK;
 }
 
 /* Advances the change counter to the current time in microseconds. If the folder was restored from an older copy,

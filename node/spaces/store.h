@@ -108,6 +108,7 @@ GN_MUST_CHECK enum gn_err gn_replica_leave(struct gn_replica *r);
 GN_MUST_CHECK enum gn_err gn_replica_drop(struct gn_replica *r, bool *done);
 /* Returns true if the stored replica `number` has lost its ticket or its grants (repair.h). */
 bool gn_spaces_store_is_locked(struct gn_spaces_store *s, uint32_t number);
+bool gn_spaces_store_is_empty(struct gn_spaces_store *s, uint32_t number);
 /* Loads a locked replica, with `ticket` in place of a lost ticket. gn_replica_improve then saves the permissions. */
 GN_MUST_CHECK enum gn_err gn_replica_unlock(struct gn_replica **out, struct gn_spaces_store *s, uint32_t number,
                                             const struct gn_kv_ticket *ticket);

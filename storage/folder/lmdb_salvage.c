@@ -26,8 +26,9 @@ static bool on_salvaged_table(void *data, struct gn_slice name)
     return true;
 }
 
-static void on_salvage_damage(void *data)
+static void on_salvage_damage(void *data, bool loses_rows)
 {
+    (void)loses_rows;
     struct salvage_walk *w = data;
     w->result.has_loss = true;
     w->has_damaged_table |= w->in_table;

@@ -158,8 +158,9 @@ static void read_setting(struct auditing *a, struct gn_slice key, struct gn_slic
     }
 }
 
-static void note_damage(void *data)
+static void note_damage(void *data, bool loses_rows)
 {
+    (void)loses_rows;
     struct auditing *a = data;
     a->out->has_damage[a->table] = true;
 }
@@ -175,7 +176,7 @@ static bool audit_row(void *data, struct gn_slice key, struct gn_slice value)
         if (a->table == GN_SPACE_SYSTEM && key.data[0] == GN_SPACE_MIRROR)
             a->out->is_inconsistent = true;
         else
-            note_damage(a);
+            note_damage(a, true);
         break;
     case GN_SPACE_ROW_ENTRY:
         expect_index_rows(a, key, &row.entry);

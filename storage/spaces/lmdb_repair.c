@@ -16,6 +16,7 @@
 #include "storage/store/lmdb_format.h"
 
 #define DATABASE "data.mdb"
+#define DAMAGED_DATABASE "damaged.mdb"
 #define WORK_FOLDER "repair"
 #define BATCH_ROWS 256U /* This many rows of any size fit into one batch. */
 /* The search for changed bits hashes at most this many bytes in one repair, which takes a few seconds. */
@@ -27,7 +28,7 @@ struct repair {
     int fd; /* The old database. */
     struct gn_space_audit audit;
     struct gn_space_log log; /* The old log. */
-    bool has_log_gap, has_loss;
+    bool has_log_gap, has_loss, has_unreadable_metadata;
     bool is_replaced;          /* True if the new database has taken the place of the old one. */
     struct gn_space_store *to; /* The store that is being written, and its tables. */
     struct gn_space_tables *tables;
@@ -202,9 +203,10 @@ static bool on_old_row(void *data, struct gn_slice key, struct gn_slice value)
     return r->err == GN_OK;
 }
 
-static void on_old_damage(void *data)
+static void on_old_damage(void *data, bool loses_rows)
 {
     struct repair *r = data;
+    r->has_unreadable_metadata |= loses_rows && (r->table == GN_SPACE_INFO || r->table == GN_SPACE_SYSTEM);
     r->audit.has_damage[r->table] = true;
 }
 
@@ -301,6 +303,16 @@ static bool has_unknown_loss(const struct repair *r)
            (has_damage[GN_SPACE_ENTRIES] && (has_damage[GN_SPACE_CHANGES] || r->audit.has_format_1));
 }
 
+/* Returns true if a space may have lost all of its rows. `has_spaces` says whether any space has survived. */
+static bool may_lack_spaces(const struct repair *r, bool has_spaces)
+{
+    const bool *has_damage = r->audit.has_damage;
+    const bool are_both_copies_damaged =
+        has_damage[GN_SPACE_INFO] && (has_damage[GN_SPACE_SYSTEM] || !r->audit.has_mirror);
+    return (r->has_unreadable_metadata && are_both_copies_damaged) ||
+           (r->audit.header != GN_LMDB_HEADER_NEWER && !has_spaces);
+}
+
 /* A watcher may hold the change number of a lost log record, so more numbers are skipped than a log can contain. */
 static enum gn_err derive_rows(struct repair *r)
 {
@@ -312,14 +324,15 @@ static enum gn_err derive_rows(struct repair *r)
         err = each_row(r, GN_SPACE_SYSTEM, GN_SPACE_AUX_RECORD, index_record_row);
     if (!err)
         err = gn_lmdb_space_skip(r->to, r->audit.last_change + lost_changes);
-    for (uint32_t space = 0; !err && gn_lmdb_space_number(r->to, &space, space) == GN_OK;) {
+    uint32_t space = 0;
+    while (!err && gn_lmdb_space_number(r->to, &space, space) == GN_OK) {
         err = gn_lmdb_space_forget(r->to, space);
         if (!err && has_unknown_loss(r))
             err = mark_loss(r, space);
         else if (!err && may_lack_commits(r))
             err = mark_rewind(r, space);
     }
-    return err;
+    return !err && may_lack_spaces(r, space > 0) ? mark_loss(r, space + 1U) : err;
 }
 
 /* ---- Files ---- */
@@ -361,19 +374,23 @@ static void remove_work_folder(const struct repair *r)
     (void)rmdir(path_of(r, path, WORK_FOLDER));
 }
 
-/* A file system without hard links keeps no copy. */
+/* A file system without hard links gets an empty file instead of a copy. */
 static void set_aside(const struct repair *r, const char *name, const char *copy)
 {
     char from[PATH_MAX], to[PATH_MAX];
     (void)unlink(path_of(r, to, copy));
-    (void)!link(path_of(r, from, name), to);
+    if (link(path_of(r, from, name), to) == 0 || errno == ENOENT)
+        return;
+    const int fd = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        (void)close(fd);
 }
 
 static enum gn_err replace_database(struct repair *r)
 {
     char from[PATH_MAX], to[PATH_MAX];
     if (r->has_loss) {
-        set_aside(r, DATABASE, "damaged.mdb");
+        set_aside(r, DATABASE, DAMAGED_DATABASE);
         set_aside(r, GN_SPACE_LOG_FILE, "damaged.log");
     }
     if (rename(path_of(r, from, WORK_FOLDER "/" DATABASE), path_of(r, to, DATABASE)) != 0)
@@ -447,6 +464,13 @@ enum gn_err gn_lmdb_repair_store(struct gn_space_store *s)
         describe_failure(env->why, env->path, err);
     end_repair(r);
     return err ? err : reopened;
+}
+
+bool gn_lmdb_repair_has_copy(struct gn_space_store *s)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/" DAMAGED_DATABASE, gn_lmdb_space_tables(s)->env.path);
+    return access(path, F_OK) == 0;
 }
 
 /* ---- Opening ---- */

@@ -6,7 +6,8 @@
  * changes nothing.
  *
  * Each space that may have lost rows gets a non-empty metadata value GN_SPACE_INFO_DAMAGED. The old files are then kept
- * as "damaged.mdb" and "damaged.log". All watch cursors expire.
+ * as "damaged.mdb" and "damaged.log". If a space may have vanished entirely, a new and otherwise empty space gets that
+ * value in its place. All watch cursors expire.
  */
 #ifndef GN_STORAGE_SPACES_LMDB_REPAIR_H
 #define GN_STORAGE_SPACES_LMDB_REPAIR_H
@@ -26,5 +27,7 @@ GN_MUST_CHECK enum gn_err gn_lmdb_repair_open(struct gn_space_store **out, bool 
                                               const struct gn_lmdb_store_options *options);
 /* Repairs an open store, which must have no open batch. After an error, gn_lmdb_space_error has the details. */
 GN_MUST_CHECK enum gn_err gn_lmdb_repair_store(struct gn_space_store *s);
+/* Returns true if the user has not deleted the file "damaged.mdb" yet. */
+bool gn_lmdb_repair_has_copy(struct gn_space_store *s);
 
 #endif

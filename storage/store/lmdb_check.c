@@ -415,7 +415,7 @@ static enum gn_err walk_tree(struct check *c, const struct tree_head *t, bool ma
 static enum gn_err tolerate(struct check *c, enum gn_err e)
 {
     if (e == GN_E_CORRUPT)
-        c->visitor->on_damage(c->visitor->data);
+        c->visitor->on_damage(c->visitor->data, true);
     return e == GN_E_CORRUPT ? GN_OK : e;
 }
 
@@ -424,7 +424,7 @@ static void check_order(struct check *c, const uint8_t *key, size_t len, bool is
 {
     const int order = memcmp(key, c->last_key, len < c->last_key_len ? len : c->last_key_len);
     if (order < 0 || (order == 0 && len + c->is_after_separator <= c->last_key_len))
-        c->visitor->on_damage(c->visitor->data);
+        c->visitor->on_damage(c->visitor->data, false);
     memcpy(c->last_key, key, len);
     c->last_key_len = len;
     c->is_after_separator = is_separator;

@@ -32,8 +32,9 @@ struct gn_lmdb_visitor {
     bool (*on_row)(void *data, struct gn_slice key, struct gn_slice value);
     /* If this callback is set, the walk reports each damaged part of the current table, and continues with the rows
      * that are still readable. The walk then also checks the order and the number of the rows. Pages that belong to no
-     * table are reported under an empty name. Damage to the header or to the list of tables remains an error. */
-    void (*on_damage)(void *data);
+     * table are reported under an empty name. Damage to the header or to the list of tables remains an error.
+     * `loses_rows` is false if a key is only out of order. */
+    void (*on_damage)(void *data, bool loses_rows);
     /* With `on_damage`, this makes the walk rely on the list of free pages. A table's reference to a free page is not
      * followed, and the rows of pages that are neither free nor referenced are visited last. */
     bool finds_orphans;

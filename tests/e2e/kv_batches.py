@@ -220,6 +220,25 @@ def a_replica_without_its_ticket_is_locked_until_the_node_joins_again():
         check(a.cli("kv", "get", "key", "--space", space).stdout.strip() == b"value" and not store_fails(a), "the key is lost")
 
 
+def a_space_that_has_lost_all_rows_is_reported_until_the_copy_is_deleted():
+    with Swarm() as swarm:
+        (a,), space, _ = team(swarm, 1)
+        put(a, space, "key", "precious")
+        a.stop()
+        with open(os.path.join(a.dir, "spaces", "data.mdb"), "r+b") as f:
+            pages = list(iter(lambda: f.read(4096), b""))
+            f.seek(0)
+            f.writelines(bytes(4096) if b"ticket" in page or b"precious" in page else page for page in pages)
+        for _ in range(2):
+            restart(a)
+            check(a.json("GET", "/v1/spaces")["spaces"] == [], "the space has survived")
+            check(b"a whole space" in a.cli("kv", "space", "list").stderr and store_fails(a), "the loss is not reported")
+            a.stop()
+        restart(a)
+        os.remove(os.path.join(a.dir, "spaces", "damaged.mdb"))
+        check(not store_fails(a), "the report remains")
+
+
 def deleting_a_prefix_removes_exactly_its_keys_on_all_members():
     with Swarm() as swarm:
         (a, b), space, _ = team(swarm, 2)
@@ -294,6 +313,7 @@ if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
          a_batch_that_does_not_fit_leaves_nothing, a_damaged_replica_is_reported_until_a_member_has_refilled_it,
+         a_space_that_has_lost_all_rows_is_reported_until_the_copy_is_deleted,
          a_replica_without_its_ticket_is_locked_until_the_node_joins_again,
          large_batches_reach_the_members_in_several_pushes, the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write,
          deleting_a_prefix_removes_exactly_its_keys_on_all_members, export_and_import_copy_a_space_of_several_batches)

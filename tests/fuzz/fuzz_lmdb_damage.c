@@ -150,8 +150,9 @@ static bool accept_row(void *data, struct gn_slice key, struct gn_slice value)
     return true;
 }
 
-static void note_damage(void *is_damaged)
+static void note_damage(void *is_damaged, bool loses_rows)
 {
+    (void)loses_rows;
     *(bool *)is_damaged = true;
 }
 
