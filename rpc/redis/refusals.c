@@ -8,7 +8,7 @@
 static const struct {
     const char *names, *reason;
 } refusals[] = {
-    {"incr* decr* setnx msetnx getset getdel append setrange setbit bitfield bitop rename* copy watch unwatch eval* "
+    {"incr* decr* setnx msetnx getset getdel append setrange setbit bitfield bitop rename* copy watch eval* "
      "script fcall* function",
      GN_REDIS_NOT_ATOMIC},
     {"flushdb flushall", "it would empty the space on every member. Use 'ghostnet kv del --prefix'"},

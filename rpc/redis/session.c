@@ -16,6 +16,7 @@
 
 struct transaction {
     enum { NO_TRANSACTION, QUEUING, REJECTED } state;
+    bool is_conditional; /* The client has sent WATCH, and may have ignored the refusal. */
     struct gn_buffer requests;
     size_t len;
 };
@@ -134,15 +135,26 @@ static void end_transaction(struct gn_redis_context *c)
 {
     struct transaction *t = &session_of(c)->transaction;
     const bool discards = gn_resp_is(c->args[0], "discard");
-    if (t->state == NO_TRANSACTION)
+    if (t->state == NO_TRANSACTION) {
         gn_resp_error(&c->reply, "ERR %s without MULTI", discards ? "DISCARD" : "EXEC");
-    else if (discards)
+        return;
+    }
+    if (discards)
         gn_resp_status(&c->reply, "OK");
+    else if (t->is_conditional)
+        gn_resp_error(&c->reply, "EXECABORT Transaction discarded, because WATCH was refused: " GN_REDIS_NOT_ATOMIC);
     else if (t->state == REJECTED)
         gn_resp_error(&c->reply, "EXECABORT Transaction discarded because of previous errors.");
     else
         run_queued_commands(c, t);
     t->state = NO_TRANSACTION;
+    t->is_conditional = false;
+}
+
+static void run_unwatch(struct gn_redis_context *c)
+{
+    session_of(c)->transaction.is_conditional = false;
+    gn_resp_status(&c->reply, "OK");
 }
 
 static void run_subscribe(struct gn_redis_context *c)
@@ -179,6 +191,7 @@ static const struct gn_redis_command session_commands[] = {
     {"multi", run_multi, 1, 1, GN_REDIS_NOT_QUEUED},
     {"exec", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
     {"discard", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
+    {"unwatch", run_unwatch, 1, 1, 0},
     {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
     {"unsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED},
@@ -231,13 +244,24 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
     return false;
 }
 
+/* Some clients ignore errors, so the commands that depend on a refused command must fail too. */
+static void record_refusal(struct gn_redis_session *s)
+{
+    const struct gn_slice name = s->context.backend->request.args[0];
+    struct transaction *t = &s->transaction;
+    t->state = t->state == QUEUING ? REJECTED : t->state;
+    t->is_conditional |= gn_resp_is(name, "watch");
+}
+
 static void run_request(struct gn_redis_session *s, const struct gn_redis_command *command, struct gn_slice bytes)
 {
     struct transaction *t = &s->transaction;
     if (!admit_command(s, command)) {
-        t->state = t->state == QUEUING ? REJECTED : t->state;
+        record_refusal(s);
     } else if (t->state == NO_TRANSACTION || (command->flags & GN_REDIS_NOT_QUEUED)) {
         dispatch_request(&s->context, command);
+    } else if (t->is_conditional) { /* After EXECABORT, phpredis would wait for the replies of queued commands. */
+        gn_resp_error(&s->context.reply, "ERR cannot queue '%s', because WATCH was refused", command->name);
     } else if (t->requests.len + bytes.len <= GN_API_KV_BATCH_BYTES &&
                gn_buffer_append(&t->requests, NULL, bytes.data, bytes.len)) {
         t->len++;

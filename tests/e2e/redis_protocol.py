@@ -176,6 +176,7 @@ def bad_commands_fail_alone_and_give_the_reason() -> None:
         client = Client(node.redis, token_of(node))
         for command in "INCR n", "SET n 1 PX 900 NX", "GETDEL n", "WATCH n", "EVAL return 0", "EXPIRE n 5 GT":
             client.refuses(command, "write concurrently")
+        client.expect("UNWATCH", OK)
         client.refuses("HSET n a 1", "only strings")
         client.refuses("SUBSCRIBE chat", "invalid channel")
         client.refuses([b"no\r\n+OK"], "'no??+OK'")
@@ -195,6 +196,17 @@ def bad_commands_fail_alone_and_give_the_reason() -> None:
             client.socket.sendall(start + commands)
             client.socket.shutdown(1)
             check(client.input.read() == expected, f"the replies after {start!r}")
+        swarm.drain()
+
+
+def commands_that_depend_on_a_refused_command_fail() -> None:
+    with Swarm() as swarm:
+        node = serve(swarm)
+        client = Client(node.redis, token_of(node))
+        replies = client.pipeline("WATCH n", "EXEC", "MULTI", "SET n 1", "EXEC", "GET n")
+        check("WATCH was refused" in str(replies[4]) and replies[5] is None, replies)
+        for start in [], ["WATCH n", "UNWATCH"], ["WATCH n", "MULTI", "DISCARD"]:
+            check(client.pipeline(*start, "MULTI", "SET n 1", "EXEC")[-1] == [OK], f"the transaction after {start}")
         swarm.drain()
 
 
@@ -265,5 +277,6 @@ def express_keeps_its_sessions_when_a_member_is_killed() -> str:
 if __name__ == "__main__":
     main(random_commands_get_the_replies_of_a_real_redis, real_clients_need_only_an_address_and_credentials, tokens_keep_their_limits,
          bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
+         commands_that_depend_on_a_refused_command_fail,
          a_full_replica_is_not_reported_as_missing_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
