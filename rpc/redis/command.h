@@ -17,10 +17,11 @@ enum gn_redis_flag {
     GN_REDIS_BEFORE_AUTH = 4U,
     GN_REDIS_WHILE_SUBSCRIBED = 8U, /* The command is allowed for a RESP2 subscriber. */
     GN_REDIS_NOT_QUEUED = 16U,      /* The command also runs immediately after MULTI. */
+    GN_REDIS_NO_DATABASE = 32U,     /* The command does not depend on the selected database. */
     /* The remaining flags distinguish the commands that share a function. */
-    GN_REDIS_MILLISECONDS = 32U,
-    GN_REDIS_ABSOLUTE = 64U,
-    GN_REDIS_PATTERNS = 128U,
+    GN_REDIS_MILLISECONDS = 64U,
+    GN_REDIS_ABSOLUTE = 128U,
+    GN_REDIS_PATTERNS = 256U,
 };
 
 struct gn_redis_context {

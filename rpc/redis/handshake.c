@@ -13,6 +13,7 @@ static bool log_in(struct gn_redis_context *c, struct gn_slice user, struct gn_s
     const char *why = gn_redis_backend_log_in(c->backend, &c->login, user, password);
     if (why) {
         c->backend->api->denied++;
+        c->login.is_authenticated = false; /* Later commands are not meant for the space of an earlier login. */
         gn_resp_error(&c->reply, "WRONGPASS %s", why);
     }
     return !why;
@@ -155,14 +156,6 @@ static void run_info(struct gn_redis_context *c)
     gn_resp_text(&c->reply, text);
 }
 
-static void run_select(struct gn_redis_context *c)
-{
-    if (gn_resp_is(c->args[1], "0"))
-        gn_resp_status(&c->reply, "OK");
-    else
-        gn_resp_error(&c->reply, "ERR DB index is out of range: expected 0. The user name selects the space");
-}
-
 static void run_echo(struct gn_redis_context *c)
 {
     gn_resp_string(&c->reply, c->args[1]);
@@ -171,10 +164,9 @@ static void run_echo(struct gn_redis_context *c)
 const struct gn_redis_command gn_redis_handshake_commands[] = {
     {"auth", run_auth, 2, 3, GN_REDIS_BEFORE_AUTH},
     {"hello", run_hello, 1, 0, GN_REDIS_BEFORE_AUTH},
-    {"client", run_client, 2, 0, 0},
-    {"config", run_config, 2, 0, 0},
-    {"info", run_info, 1, 0, GN_REDIS_BATCHED},
-    {"select", run_select, 2, 2, GN_REDIS_BATCHED},
-    {"echo", run_echo, 2, 2, GN_REDIS_BATCHED},
+    {"client", run_client, 2, 0, GN_REDIS_NO_DATABASE},
+    {"config", run_config, 2, 0, GN_REDIS_NO_DATABASE},
+    {"info", run_info, 1, 0, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
+    {"echo", run_echo, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {.name = NULL},
 };

@@ -27,6 +27,7 @@ struct gn_redis_session {
     struct transaction transaction;
     enum gn_redis_state state;
     bool is_ending;
+    bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
     struct gn_api_call call;
     struct gn_buffer input;
     struct gn_resp_writer output;
@@ -157,6 +158,13 @@ static void run_unwatch(struct gn_redis_context *c)
     gn_resp_status(&c->reply, "OK");
 }
 
+/* admit_command has refused every database except 0. */
+static void run_select(struct gn_redis_context *c)
+{
+    session_of(c)->lacks_database = false;
+    gn_resp_status(&c->reply, "OK");
+}
+
 static void run_subscribe(struct gn_redis_context *c)
 {
     gn_redis_subscriber_add(&session_of(c)->subscriber);
@@ -191,12 +199,13 @@ static const struct gn_redis_command session_commands[] = {
     {"multi", run_multi, 1, 1, GN_REDIS_NOT_QUEUED},
     {"exec", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
     {"discard", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
-    {"unwatch", run_unwatch, 1, 1, 0},
+    {"unwatch", run_unwatch, 1, 1, GN_REDIS_NO_DATABASE},
+    {"select", run_select, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
     {"unsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"punsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
-    {"ping", run_ping, 1, 2, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_BATCHED},
+    {"ping", run_ping, 1, 2, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {"quit", run_quit, 1, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_BEFORE_AUTH | GN_REDIS_NOT_QUEUED},
     {.name = NULL},
 };
@@ -238,6 +247,10 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
         gn_resp_error(&c->reply, "ERR '%s' is not allowed while the connection has subscriptions", command->name);
     } else if (s->transaction.state != NO_TRANSACTION && !(flags & (GN_REDIS_BATCHED | GN_REDIS_NOT_QUEUED))) {
         gn_resp_error(&c->reply, "ERR '%s' is not allowed in a transaction", command->name);
+    } else if (command->run == run_select && !gn_resp_is(request->args[1], "0")) {
+        gn_resp_error(&c->reply, "ERR DB index is out of range: expected 0. The user name selects the space");
+    } else if (s->lacks_database && !(flags & (GN_REDIS_NO_DATABASE | GN_REDIS_BEFORE_AUTH | GN_REDIS_NOT_QUEUED))) {
+        gn_resp_error(&c->reply, "ERR cannot run '%s', because SELECT was refused. Select database 0", command->name);
     } else {
         return true;
     }
@@ -251,6 +264,7 @@ static void record_refusal(struct gn_redis_session *s)
     struct transaction *t = &s->transaction;
     t->state = t->state == QUEUING ? REJECTED : t->state;
     t->is_conditional |= gn_resp_is(name, "watch");
+    s->lacks_database |= gn_resp_is(name, "select");
 }
 
 static void run_request(struct gn_redis_session *s, const struct gn_redis_command *command, struct gn_slice bytes)
@@ -301,7 +315,8 @@ static bool extend_group(struct gn_redis_session *s)
     const enum gn_err err =
         gn_resp_parse(request, gn_slice_of(next, s->input.len - s->group_size), request_size_max(s));
     const struct gn_redis_command *command = !err && request->len > 0 ? find_command(request->args[0]) : NULL;
-    const bool is_batched = command && (command->flags & GN_REDIS_BATCHED);
+    /* SELECT runs alone, because it would affect the earlier commands of a group that is repeated. */
+    const bool is_batched = command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select;
     if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched))
         return false;
     if (err) {

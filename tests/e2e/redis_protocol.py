@@ -204,9 +204,16 @@ def commands_that_depend_on_a_refused_command_fail() -> None:
         node = serve(swarm)
         client = Client(node.redis, token_of(node))
         replies = client.pipeline("WATCH n", "EXEC", "MULTI", "SET n 1", "EXEC", "GET n")
-        check("WATCH was refused" in str(replies[4]) and replies[5] is None, replies)
+        check(all("WATCH was refused" in str(reply) for reply in replies[3:5]) and replies[5] is None, replies)
         for start in [], ["WATCH n", "UNWATCH"], ["WATCH n", "MULTI", "DISCARD"]:
             check(client.pipeline(*start, "MULTI", "SET n 1", "EXEC")[-1] == [OK], f"the transaction after {start}")
+        replies = client.pipeline("SET a 1", ["SET", "", 1], "SELECT 1", "SET n 2", "GET n", "PING", "SELECT 0", "GET n")
+        check([is_error(reply) for reply in replies] == [False, True, True, True, True, False, False, False], replies)
+        check("SELECT was refused" in replies[3][1] and replies[-1] == b"1", replies)
+        replies = client.pipeline("MULTI", "SELECT 1", "SET n 2", "EXEC", "SELECT 0", "GET n")
+        check("EXECABORT" in str(replies[3]) and replies[-1] == b"1", replies)
+        client.refuses(["AUTH", "missing", token_of(node)], "WRONGPASS")
+        client.refuses("SET n 2", "NOAUTH")
         swarm.drain()
 
 
