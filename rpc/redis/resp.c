@@ -82,6 +82,29 @@ static bool looks_like_http(const struct gn_resp_request *r)
                           (r->len == 3U && r->args[2].len > 5U && memcmp(r->args[2].data, "HTTP/", 5) == 0));
 }
 
+static bool is_quote(uint8_t byte)
+{
+    return byte == '"' || byte == '\'';
+}
+
+/* The line has r->size bytes, and ends with LF. Words borrow the line, so escape sequences cannot be decoded. */
+static enum gn_err split_line(struct gn_resp_request *r, const uint8_t *line)
+{
+    for (size_t at = 0; at < r->size; at++) {
+        if (line[at] <= ' ')
+            continue;
+        const uint8_t quote = is_quote(line[at]) ? line[at++] : 0;
+        const size_t start = at;
+        while (quote ? line[at] != quote && line[at] != '\\' && line[at] != '\n'
+                     : line[at] > ' ' && !is_quote(line[at]))
+            at++;
+        r->args[r->len++] = gn_slice_of(line + start, at - start);
+        if ((quote && line[at++] != quote) || line[at] > ' ')
+            return reject_request(r, "expected quotes around a whole word, without a backslash between them");
+    }
+    return GN_OK;
+}
+
 static enum gn_err parse_inline(struct gn_resp_request *r, struct gn_slice input)
 {
     _Static_assert(INLINE_MAX / 2U <= GN_RESP_ARGS_MAX, "the words of a line must fit into a request");
@@ -91,18 +114,8 @@ static enum gn_err parse_inline(struct gn_resp_request *r, struct gn_slice input
     if (!end)
         return input.len < INLINE_MAX ? GN_E_AGAIN : reject_request(r, "expected a line of at most 16384 bytes");
     r->size = (size_t)(end - input.data) + 1U;
-    for (size_t at = 0, start = 0; at < r->size; at++) {
-        if (input.data[at] > ' ')
-            continue;
-        if (at > start)
-            r->args[r->len++] = gn_slice_of(input.data + start, at - start);
-        start = at + 1U;
-    }
-    if (looks_like_http(r))
-        return GN_E_REFUSED;
-    if (memchr(input.data, '"', r->size) || memchr(input.data, '\'', r->size))
-        return reject_request(r, "an inline command cannot contain quotes");
-    return GN_OK;
+    const enum gn_err err = split_line(r, input.data);
+    return looks_like_http(r) ? GN_E_REFUSED : err;
 }
 
 enum gn_err gn_resp_parse(struct gn_resp_request *out, struct gn_slice input, size_t size_max)

@@ -217,6 +217,20 @@ def commands_that_depend_on_a_refused_command_fail() -> None:
         swarm.drain()
 
 
+def inline_commands_accept_quoted_words() -> None:
+    with Swarm() as swarm:
+        node = serve(swarm)
+        client = Client(node.redis, token_of(node))
+        client.socket.sendall(b"""MSET k "a 'b" 'l m' ""\r\n""")
+        check(client.read() == OK, "the quotes were refused")
+        client.expect(["MGET", "k", "l m"], [b"a 'b", b""])
+        for word in b'"a', b'"a"b', b'a"b"', rb'"a\n"':
+            client = Client(node.redis, token_of(node))
+            client.socket.sendall(b"ECHO %s\n" % word)
+            check(b"expected quotes" in client.input.read(), word)
+        swarm.drain()
+
+
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
     def connect(node: Any) -> Client:
         return Client(node.redis, space, token_of(node))
@@ -285,5 +299,6 @@ if __name__ == "__main__":
     main(random_commands_get_the_replies_of_a_real_redis, real_clients_need_only_an_address_and_credentials, tokens_keep_their_limits,
          bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
          commands_that_depend_on_a_refused_command_fail,
+         inline_commands_accept_quoted_words,
          a_full_replica_is_not_reported_as_missing_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
