@@ -446,6 +446,17 @@ void gn_redis_session_end(struct gn_redis_session *s)
     s->is_ending = true;
 }
 
+void gn_redis_session_break_deadlock(struct gn_redis_session *s)
+{
+    if (s->state != GN_REDIS_READY || s->group_len > 0 || s->is_ending || has_output_space(s) ||
+        gn_redis_session_wants_input(s))
+        return;
+    s->context.backend->api->redis.refused++;
+    s->is_ending = true;
+    gn_resp_error(&s->output, "ERR the pipeline is too large: expected at most 15 MiB of unread replies. This command "
+                              "and the later commands were not run");
+}
+
 struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner), void *owner)
 {
     struct gn_redis_session *s = gn_alloc_zeroed(NULL, 1, sizeof *s);

@@ -33,5 +33,8 @@ void gn_redis_session_sent(struct gn_redis_session *s, size_t len);
 bool gn_redis_session_is_authenticated(const struct gn_redis_session *s);
 /* Makes gn_redis_session_run end the session, as soon as no commit is pending. */
 void gn_redis_session_end(struct gn_redis_session *s);
+/* Call this if the client has stopped reading. If the input and the output are both full, the client may be blocked in
+ * sending a pipeline. The session then ends with an error and discards its input, so that the client can read. */
+void gn_redis_session_break_deadlock(struct gn_redis_session *s);
 
 #endif

@@ -14,6 +14,7 @@
 
 #define GRACE_S 10U     /* A client has this long to authenticate, and to close the connection after its session. */
 #define STALLED_S 60U   /* A client that accepts no output or keepalive probe for this long is disconnected. */
+#define DEADLOCK_S 10U  /* A client that accepts no output for this long may be blocked in sending. */
 #define ACCEPTS_MAX 64U /* The number of connections that one loop iteration accepts. */
 
 struct gn_redis_listener {
@@ -231,6 +232,8 @@ static void on_second(uv_timer_t *timer)
         struct connection *c = GN_CONTAINER_OF(n, struct connection, node);
         c->grace_s = c->state == LINGERING || !gn_redis_session_is_authenticated(c->session) ? c->grace_s + 1U : 0;
         c->stalled_s += gn_redis_session_output(c->session)->len > 0;
+        if (c->stalled_s > DEADLOCK_S)
+            gn_redis_session_break_deadlock(c->session);
         if (c->grace_s > GRACE_S || c->stalled_s > STALLED_S) {
             l->counters->timeouts++;
             drop_connection(c);

@@ -231,6 +231,16 @@ def inline_commands_accept_quoted_words() -> None:
         swarm.drain()
 
 
+@extended
+def a_pipeline_that_is_too_large_gets_an_error() -> None:
+    with Swarm() as swarm:
+        node = serve(swarm, f"{swarm.dir}/ghostnet.sock")
+        client = Client(node.redis, token_of(node))
+        client.socket.sendall(encode(["ECHO", b"v" * 60000]) * 500)
+        check(b"-ERR the pipeline is too large" in client.input.read()[-200:], "the last reply is not the error")
+        swarm.drain()
+
+
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
     def connect(node: Any) -> Client:
         return Client(node.redis, space, token_of(node))
@@ -300,5 +310,6 @@ if __name__ == "__main__":
          bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
          commands_that_depend_on_a_refused_command_fail,
          inline_commands_accept_quoted_words,
+         a_pipeline_that_is_too_large_gets_an_error,
          a_full_replica_is_not_reported_as_missing_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
