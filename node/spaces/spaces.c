@@ -184,6 +184,8 @@ static struct gn_api_replica_state replica_state_of(const struct space *sp)
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
     state.is_member = true;
     state.is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
+    state.is_slow =
+        gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_AHEAD && gn_members_clock_off(sp->members) > 0;
     state.damaged = gn_repair_is_damaged(&sp->repair);
     if (state.damaged) {
         state.offline = !state.incomplete && gn_repair_is_usable(&sp->repair);

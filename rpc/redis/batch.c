@@ -51,6 +51,9 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b)
     else if (state.is_full)
         gn_redis_batch_fail(b, GN_E_NO_SPACE,
                             GN_API_SPACE_INCOMPLETE ", because the disk is full or spaces-max is reached");
+    else if (state.is_slow)
+        gn_redis_batch_fail(b, GN_E_REFUSED,
+                            GN_API_SPACE_INCOMPLETE ", because this node's clock is more than 5 minutes slow");
     return !b->error[0];
 }
 

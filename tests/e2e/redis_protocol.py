@@ -241,6 +241,22 @@ def a_pipeline_that_is_too_large_gets_an_error() -> None:
         swarm.drain()
 
 
+@extended
+def a_member_with_a_slow_clock_refuses_reads() -> str:
+    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+    if SANITIZED or not library:
+        return "SKIPPED: this case needs the plain build and libfaketime"
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        b.stop()
+        Client(a.redis, space, token_of(a)).expect("SET new 1", OK)
+        b.env = {**os.environ, "LD_PRELOAD": str(library), "FAKETIME": "-360", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        b.start().wait_ready()
+        reader = Client(b.redis, space, token_of(b))
+        wait_for("the refusal", lambda: "clock" in str(reader.call("GET new")), 60)
+    return ""
+
+
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
     def connect(node: Any) -> Client:
         return Client(node.redis, space, token_of(node))
@@ -311,5 +327,6 @@ if __name__ == "__main__":
          commands_that_depend_on_a_refused_command_fail,
          inline_commands_accept_quoted_words,
          a_pipeline_that_is_too_large_gets_an_error,
+         a_member_with_a_slow_clock_refuses_reads,
          a_full_replica_is_not_reported_as_missing_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
