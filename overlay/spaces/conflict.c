@@ -128,9 +128,22 @@ bool gn_kv_conflict_has_effect(const struct gn_kv_entry *loser, const struct gn_
     return gn_kv_entry_is_live((loser->flags & GN_KV_TOMBSTONE) ? winner : loser, wall);
 }
 
+bool gn_kv_conflict_may_be_renewal(const struct gn_kv_entry *e)
+{
+    for (size_t i = 0; i < e->seen_len; i++)
+        if (e->seen[i].version + 1U == e->version)
+            return !(e->flags & GN_KV_TOMBSTONE);
+    return false;
+}
+
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
 {
-    return !((loser->flags | winner->flags) & GN_KV_TOMBSTONE) && (loser->expires != 0 || winner->expires == 0);
+    if ((loser->flags | winner->flags) & GN_KV_TOMBSTONE)
+        return false;
+    /* The version of a renewal does not show its time, so the winner's expiry may be the outdated one. */
+    if (gn_kv_conflict_may_be_renewal(loser))
+        return loser->expires == winner->expires;
+    return loser->expires != 0 || winner->expires == 0;
 }
 
 struct gn_slice gn_kv_loser_encode(uint8_t *out, const struct gn_kv_loser *loser)

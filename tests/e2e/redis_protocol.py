@@ -9,7 +9,7 @@ import shutil
 import subprocess
 from typing import Any
 
-from kv_conflicts import make_team, restart, write_apart
+from kv_conflicts import losers, make_team, restart, write_apart
 from libredis import OK, QUEUED, Client, encode, is_error, real_redis, serve, token_of
 from libswarm import PATIENCE, SANITIZED, Swarm, check, extended, main, wait_for
 
@@ -257,6 +257,18 @@ def a_member_with_a_slow_clock_refuses_reads() -> str:
     return ""
 
 
+def a_renewal_that_loses_against_older_renewals_is_a_conflict() -> None:
+    def renew(node: Any, *times: int) -> None:
+        for time in times:
+            Client(node.redis, space, token_of(node)).expect(["EXPIREAT", "first", FUTURE + time], 1)
+
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        write_apart([a, b], (b, lambda node: renew(node, 10, 11)), (a, lambda node: renew(node, 3600)))
+        restart([a, b], space)
+        wait_for("the conflict", lambda: losers(a, space) == [("first", "1")], 30)
+
+
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
     def connect(node: Any) -> Client:
         return Client(node.redis, space, token_of(node))
@@ -328,5 +340,6 @@ if __name__ == "__main__":
          inline_commands_accept_quoted_words,
          a_pipeline_that_is_too_large_gets_an_error,
          a_member_with_a_slow_clock_refuses_reads,
+         a_renewal_that_loses_against_older_renewals_is_a_conflict,
          a_full_replica_is_not_reported_as_missing_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
