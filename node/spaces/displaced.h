@@ -2,7 +2,7 @@
  *
  * A node that has not learned of a rekey or revocation still accepts writes of the removed device. The entry that such
  * a write replaces may exist nowhere else, so its author keeps it for GN_KV_MARK_S as an auxiliary record under the
- * key's place.
+ * key's place. Renewals of the value extend that time (renewals.h).
  *
  * A device that shares this node's write ticket can imitate this node's entries. The hash of such a received entry is
  * therefore recorded too, which costs nothing for local writes.

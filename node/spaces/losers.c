@@ -256,7 +256,7 @@ static enum gn_err remove_loser(struct gn_losers *l, struct gn_slice name, uint6
     return gn_lmdb_aux_remove(gn_lmdb_space_tables(l->db), &id);
 }
 
-static bool have_equal_values(const struct gn_losers *l, const struct gn_kv_entry *a, const struct gn_kv_entry *b)
+bool gn_losers_have_equal_values(const struct gn_losers *l, const struct gn_kv_entry *a, const struct gn_kv_entry *b)
 {
     struct gn_slice x, y;
     if (l->ticket->seal != GN_KV_SEAL_OPEN || a->value.len != b->value.len)
@@ -273,7 +273,7 @@ static bool have_different_effects(const struct gn_losers *l, const struct gn_kv
                                    const struct gn_kv_entry *winner)
 {
     return gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()) &&
-           !(gn_kv_conflict_depends_on_values(loser, winner) && have_equal_values(l, loser, winner));
+           !(gn_kv_conflict_depends_on_values(loser, winner) && gn_losers_have_equal_values(l, loser, winner));
 }
 
 /* An uncertain order is left to the replicas that have stored the loser, because duplicates often arrive late. */

@@ -46,6 +46,8 @@ struct gn_losers {
 void gn_losers_init(struct gn_losers *l, struct gn_space_store *db, uint32_t number, const struct gn_kv_ticket *ticket,
                     const struct gn_cipher *cipher, const struct gn_kv_writers *writers);
 
+/* Compares the plaintext values of two entries, if this node can decrypt them. Does not call the store. */
+bool gn_losers_have_equal_values(const struct gn_losers *l, const struct gn_kv_entry *a, const struct gn_kv_entry *b);
 /* Returns true if an arriving `loser` should be kept, because it is concurrent with `winner` and has a different
  * effect. Does not call the store, and does not verify signatures. */
 bool gn_losers_is_conflict(const struct gn_losers *l, const struct gn_kv_entry *loser,

@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "node/names/names.h"
 #include "node/spaces/checkpoint.h"
+#include "node/spaces/renewals.h"
 #include "node/spaces/sealing.h"
 #include "node/spaces/source.h"
 #include "overlay/spaces/epoch.h"
@@ -443,6 +444,8 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
         err = gn_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
         err = gn_lmdb_space_put(r->store->db, r->number, &row);
+    if (!err && slot->found)
+        err = gn_renewals_follow(&r->losers, slot->place, &slot->entry, e);
     if (!err)
         gn_replica_see(r, e->version);
     return gn_spaces_store_fail_on(r->store, err);
@@ -806,6 +809,8 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
     err = gn_losers_add(&r->losers, &slot.entry);
     if (!err || err == GN_E_STALE)
         err = gn_groups_release(&r->groups, slot.group, &slot.rank.hash);
+    if (!err)
+        err = gn_renewals_follow(&r->losers, place, &slot.entry, NULL);
     return err ? err
                : gn_lmdb_space_retract(r->store->db, r->number, place, &slot.entry.writer,
                                        gn_os_clock_wall() + GN_KV_MARK_S);

@@ -2,10 +2,12 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/author.h"
 #include "node/spaces/heirs.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/service.h"
 #include "overlay/sodium_crypto.h"
+#include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
@@ -134,6 +136,41 @@ static void a_revoked_writer_can_be_erased_later(void **state)
     assert_true(world_run_until(&sw.w, is_erased, NULL));
 }
 
+static gn_wall_s displaced_until(const char *key)
+{
+    struct gn_replica_slot slot;
+    struct gn_space_aux record;
+    const struct gn_losers *l = gn_replica_losers(replica(0));
+    assert_int_equal(gn_replica_lookup(replica(0), &slot, gn_slice_str(key)), GN_OK);
+    const struct gn_space_aux_id id = {l->number, GN_SPACE_AUX_DISPLACED, gn_slice_of(slot.place, GN_KV_PLACE)};
+    return gn_lmdb_aux_get(gn_lmdb_space_tables(l->db), &record, &id) ? 0 : record.ends;
+}
+
+static bool is_displaced(void *key)
+{
+    return displaced_until(key) != 0;
+}
+
+static bool is_overwritten(void *key)
+{
+    return has(0, key, "3");
+}
+
+static void a_renewed_value_is_kept_until_it_is_overwritten(void **state)
+{
+    char key[] = "of the owner";
+    struct gn_kv_entry e = {.key = gn_slice_str(key), .value = gn_slice_str("1")};
+    const struct gn_kv_change renewal = {.expires = gn_os_clock_wall() + 10U * GN_KV_MARK_S, .is_renewal = true};
+    (void)state;
+    assert_int_equal(gn_replica_write(replica(1), &e, &renewal), GN_OK);
+    gn_replica_request_sync(replica(1));
+    assert_true(world_run_until(&sw.w, is_displaced, key));
+    assert_true(displaced_until(key) >= renewal.expires);
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, key, "3"), GN_OK);
+    assert_true(world_run_until(&sw.w, is_overwritten, key));
+    assert_true(displaced_until(key) <= gn_os_clock_wall() + GN_KV_MARK_S);
+}
+
 /* As a node does that was ended right after the revocation, or was of a version that did no more. */
 static void a_restart_goes_on_with_what_a_revocation_has_begun(void **state)
 {
@@ -244,6 +281,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(entries_that_only_the_writer_has_are_collected_before_it_is_revoked, start,
                                         end),
         cmocka_unit_test_setup_teardown(a_revoked_writer_can_be_erased_later, start, end),
+        cmocka_unit_test_setup_teardown(a_renewed_value_is_kept_until_it_is_overwritten, start, end),
         cmocka_unit_test_setup_teardown(a_restart_goes_on_with_what_a_revocation_has_begun, start, end),
         cmocka_unit_test_setup_teardown(an_entry_that_the_owner_does_not_collect_becomes_a_conflict, start, end),
         cmocka_unit_test_setup_teardown(leaving_saves_an_uncollected_entry, start, end),
