@@ -82,6 +82,17 @@ enum gn_err gn_intake_weigh(struct gn_replica *r, const struct gn_intake *in)
     return result;
 }
 
+/* Returns true if the item has only tombstones, and `first` replaces a larger entry. */
+static bool frees_space(const struct gn_intake *in, const struct candidate *first)
+{
+    struct gn_kv_entry e;
+    bool frees = first->slot.found && first->slot.entry.bytes.len > first->entry.bytes.len;
+    for (unsigned i = 0; i < in->item.proof.size && frees; i++)
+        frees = in->item.entries[i].len == 0 ||
+                (gn_kv_entry_decode(&e, in->item.entries[i]) == GN_OK && (e.flags & GN_KV_TOMBSTONE));
+    return frees;
+}
+
 static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, const struct gn_intake *in,
                                    unsigned index, const struct gn_id *leaves)
 {
@@ -93,7 +104,10 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
         return err == GN_E_AGAIN ? gn_replica_inherit(r, &c->entry) : err;
     }
     /* The first entry reserves room for all, so that no commit separates the entries from their record. */
-    enum gn_err err = in->stored == 0 ? gn_replica_reserve(r, in->item.len, false) : GN_OK;
+    enum gn_err err = GN_OK;
+    if (in->stored == 0)
+        err = frees_space(in, c) ? gn_replica_reserve_deletions(r, in->item.len)
+                                 : gn_replica_reserve(r, in->item.len, false);
     if (!err && in->stored == 0 && in->item.is_group)
         err = gn_spaces_store_fail_on(gn_replica_store(r),
                                       gn_groups_receive(gn_replica_groups(r), &in->item.proof, leaves));

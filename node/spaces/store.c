@@ -21,6 +21,7 @@
  * that a slow disk leaves time for other work. Writes that arrive during a commit share the next one. */
 #define QUICK_COMMIT GN_MS(5)
 #define PAUSE_MAX GN_MS(50)
+#define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
 #define SMALL_BATCH_BYTES 65536U /* The `committing` callback is called only for batches of up to this size. */
@@ -70,6 +71,7 @@ struct gn_spaces_store {
     bool watched;
     uint64_t lost;
     enum gn_err why_lost;
+    gn_time_us full_until;
     enum gn_err why_last; /* Result of the last batch. */
     /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
      * on a slow disk. */
@@ -111,6 +113,8 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
     s->batch_is_atomic = false;
     s->why_last = err;
     s->lost += err != GN_OK;
+    if (err == GN_E_NO_SPACE)
+        s->full_until = gn_os_clock_now() + FULL_FOR;
     if (err) {
         GN_LIST_FOR (n, &s->replicas) {
             gn_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
@@ -212,6 +216,11 @@ static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
 {
     /* Unless the store is nearly full, the write shares a batch with ordinary writes. */
     return join_batch(s, gn_lmdb_space_is_tight(s->db));
+}
+
+bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
+{
+    return gn_os_clock_now() < s->full_until;
 }
 
 bool gn_spaces_store_in_batch(const struct gn_spaces_store *s)
@@ -416,6 +425,17 @@ enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, bool is_atomic)
     r->store->batch_len += len - 1U;
     r->store->batch_is_atomic |= is_atomic;
     return GN_OK;
+}
+
+enum gn_err gn_replica_reserve_deletions(struct gn_replica *r, size_t len)
+{
+    const bool use_reserve = gn_spaces_store_is_full(r->store);
+    GN_CHECK(len > 0 && len <= GN_SPACE_DROP);
+    if (!fits_batch(r->store, len, use_reserve))
+        (void)gn_spaces_store_commit(r->store);
+    const enum gn_err err = join_batch(r->store, use_reserve);
+    r->store->batch_len += err ? 0 : len - 1U;
+    return err;
 }
 
 enum gn_err gn_replica_reserve_urgent(struct gn_replica *r)

@@ -219,6 +219,11 @@ GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_ent
 /* Opens a batch if necessary, and reserves it for the next `len` entries, which then reach the disk together or not at
  * all. If `is_atomic` is true, they are not sent to other members before they are on disk. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, bool is_atomic);
+/* Works like gn_replica_reserve, for tombstones that free space. In a full store, they may use the reserve, and share
+ * no batch with values, because a value that does not fit would roll them back. */
+GN_MUST_CHECK enum gn_err gn_replica_reserve_deletions(struct gn_replica *r, size_t len);
+/* Returns true if a batch has recently failed for lack of space. */
+bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
 /* Opens a batch for one write that frees space, and that is therefore allowed when the store is full. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve_urgent(struct gn_replica *r);
 /* Stores an encoded entry in `slot`. An entry of format 2 must have the position `index` in the open group, unless the

@@ -156,18 +156,31 @@ def a_missing_replica_is_not_reported_as_missing_keys() -> None:
         client.refuses("SET a 1", "read-only")
 
 
+def overfill(swarm: Swarm, *options: Any) -> tuple[Client, Client]:
+    """Returns a client of the writer of the keys 0 to 99, and a client of a member that has no room for all of them."""
+    (a, b), space = make_team(swarm, ["write"])
+    check(b.cli("config", "set", "storage.spaces-max", "4MiB").returncode == 0, "the limit was not set")
+    b.stop()
+    b.start().wait_ready()
+    writer, reader = (Client(node.redis, space, token_of(node)) for node in (a, b))
+    for key in range(100):
+        writer.pipeline(["SET", key, "x" * 60000, *options], "WAIT 1 20")
+    wait_for("the refusal", lambda: "spaces-max" in str(reader.call("GET missing")), 60)
+    return writer, reader
+
+
+def wait_for_recovery(writer: Client, reader: Client) -> None:
+    """Each WAIT starts a sync, so the test need not wait for the periodic one."""
+    wait_for("the recovery", lambda: writer.pipeline("SET new 1", "WAIT 1 500") and reader.call("GET new") == b"1", 60)
+
+
 @extended
-def a_full_replica_is_not_reported_as_missing_keys() -> None:
+def a_full_replica_refuses_reads_until_keys_are_deleted() -> None:
     with Swarm(LISTEN) as swarm:
-        (a, b), space = make_team(swarm, ["write"])
-        check(b.cli("config", "set", "storage.spaces-max", "4MiB").returncode == 0, "the limit was not set")
-        b.stop()
-        writer = Client(a.redis, space, token_of(a))
-        for key in range(100):
-            writer.expect(f"SET {key} {'x' * 60000}", OK)
-        b.start().wait_ready()
-        reader = Client(b.redis, space, token_of(b))
-        wait_for("the refusal", lambda: "spaces-max" in str(reader.call("GET missing")), 60)
+        writer, reader = overfill(swarm)
+        writer.expect(["DEL", *range(80)], 80)
+        wait_for_recovery(writer, reader)
+        reader.expect("DBSIZE", 22)
 
 
 def bad_commands_fail_alone_and_give_the_reason() -> None:
@@ -341,5 +354,5 @@ if __name__ == "__main__":
          a_pipeline_that_is_too_large_gets_an_error,
          a_member_with_a_slow_clock_refuses_reads,
          a_renewal_that_loses_against_older_renewals_is_a_conflict,
-         a_full_replica_is_not_reported_as_missing_keys,
+         a_full_replica_refuses_reads_until_keys_are_deleted,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)
