@@ -568,6 +568,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     struct gn_kad *k = &o->kad;
     gn_time_us took = gn_time_sub(k->now, call->sent_at);
     const gn_time_us sample = gn_rpc_sample_of(call, k->now);
+    const size_t known = k->table.len;
 
     note_heard(k, &in->from);
     if (sample > 0) {
@@ -583,7 +584,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     if (in->via == GN_VIA_DATAGRAM) {
         gn_probe_heard(k, &in->from.addr, &in->observed);
     }
-    gn_key_transfer_note_reply(k, &o->key_transfer, &in->from.addr);
+    gn_key_transfer_note_reply(k, &o->key_transfer, &in->from, k->table.len > known);
     if (o->observed) {
         gn_public_address_heard(k, o->observed,
                                 k->all_private ? gn_load_u64(in->from.id.b) : gn_addr_wide_group(&in->from.addr),

@@ -65,13 +65,16 @@ static bool arm_early_attempt(struct gn_kad *k, struct gn_key_transfer *h)
     return true;
 }
 
-void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from)
+void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from, bool is_new)
 {
-    if (k->table.len < h->restart_at || !k->server || !gn_table_relies_on(&k->table, from) ||
+    if (is_new && h->until_restart > 0 && gn_table_is_near(&k->table, &from->id)) {
+        h->until_restart--;
+    }
+    if (h->until_restart > 0 || !k->server || !gn_table_relies_on(&k->table, &from->addr) ||
         (k->without & GN_WITHOUT_KEY_TRANSFER) != 0) {
         return;
     }
-    h->restart_at = (uint32_t)(k->table.len + k->table.len / 2U + 1U);
+    h->until_restart = (uint8_t)((k->table.len < GN_KAD_K ? k->table.len : GN_KAD_K) / 2U + 1U);
     h->finished = 0;
     h->early = 1;
     if (!h->run) {

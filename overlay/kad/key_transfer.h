@@ -36,9 +36,9 @@ struct gn_key_transfer {
     /* A neighbour that refused a query because it did not know this node yet, and that is retried once. 0 if there
      * is none. This field holds a reference. */
     gn_book_handle again;
-    uint32_t restart_at; /* The early attempts start again when the routing table has this many peers. */
     uint32_t sources[GN_KEY_TRANSFER_SOURCES]; /* The last id bytes of the first `finished` sources. */
     uint8_t finished;                          /* Number of completed transfers, up to the three that follow joining. */
+    uint8_t until_restart;                     /* The early attempts start again after this many new neighbours. */
     uint8_t early;                             /* Number of early attempts that have been scheduled. */
     uint32_t received;                         /* Number of records that all transfers have received. */
 };
@@ -50,8 +50,10 @@ void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
 /* Records that a peer has replied. A new server of a private network or a data centre then makes several early
  * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. The attempts start again
- * whenever the routing table has grown by half, because the earlier peers may all have been new. */
-void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_addr *from);
+ * whenever the closest peers have grown by half, because the earlier ones may all have been new. `is_new` says that
+ * the reply has added the peer to the routing table. */
+void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from,
+                                bool is_new);
 /* Schedules a transfer soon, because this node has just changed from a client to a server. */
 void gn_key_transfer_note_server(struct gn_kad *k, struct gn_key_transfer *h);
 /* Returns true if this node has fetched its share of the records. A server needs three
