@@ -1,4 +1,4 @@
-/* node/spaces/displaced.c - stores and reads this node's replaced entries. */
+/* node/spaces/displaced.c - stores and reads replaced entries. */
 #include "node/spaces/displaced.h"
 
 #include <string.h>
@@ -66,28 +66,59 @@ static bool is_same_write(const struct gn_kv_entry *a, const struct gn_kv_entry 
            gn_slice_eq(a->value, b->value);
 }
 
+/* A folder has its own history, and a node's own earlier writes need no protection from that node. */
+static bool replaces_other_node(struct gn_replica *r, const struct gn_replica_slot *slot, const struct gn_kv_entry *e)
+{
+    const struct gn_kv_entry *old = &slot->entry;
+    return slot->found && !gn_replica_losers(r)->is_reserved && !is_same_write(e, old) &&
+           (old->is_grouped && e->is_grouped ? !gn_kv_conflict_is_same_node(old->author, e->author)
+                                             : !gn_id_eq(&old->writer, &e->writer));
+}
+
 enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e)
 {
     if (gn_id_eq(&e->writer, &gn_replica_ticket(r)->space)) /* The owner's key is never retired. */
         return GN_OK;
     const bool replaces_own = slot->found && gn_displaced_is_own(r, &slot->entry), imitates = looks_like_own(r, e);
-    if (replaces_own ? is_same_write(e, &slot->entry) : !imitates)
+    const bool keeps = replaces_own || replaces_other_node(r, slot, e);
+    if (replaces_own ? is_same_write(e, &slot->entry) : !imitates && !keeps)
         return GN_OK;
     enum gn_err err = GN_OK;
-    if (replaces_own)
-        err = gn_lmdb_aux_put(displaced_tables(r),
-                              &(struct gn_space_aux){.id = displaced_id(r, GN_SPACE_AUX_DISPLACED, slot->place),
-                                                     .value = slot->entry.bytes,
-                                                     .ends = gn_os_clock_wall() + GN_KV_MARK_S});
+    if (keeps) {
+        const gn_wall_s ends = gn_os_clock_wall() + GN_KV_MARK_S;
+        err = gn_lmdb_aux_put(
+            displaced_tables(r),
+            &(struct gn_space_aux){
+                .id = displaced_id(r, replaces_own ? GN_SPACE_AUX_DISPLACED : GN_SPACE_AUX_REPLACED, slot->place),
+                .value = slot->entry.bytes,
+                .ends = replaces_own ? ends : gn_time_min(ends, gn_kv_entry_ends(&slot->entry))});
+    }
     if (!err && imitates)
         err = mark_foreign(r, slot->place, e);
     return gn_spaces_store_fail_on(gn_replica_store(r), err ? err : gn_replica_lookup(r, slot, e->key));
 }
 
-bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE])
+static bool find_kept(struct gn_replica *r, struct gn_kv_entry *out, enum gn_space_aux_kind kind,
+                      const uint8_t place[GN_KV_PLACE])
 {
-    const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_DISPLACED, place);
+    const struct gn_space_aux_id id = displaced_id(r, kind, place);
     struct gn_space_aux record;
     return gn_lmdb_aux_get(displaced_tables(r), &record, &id) == GN_OK &&
            gn_kv_entry_decode(out, record.value) == GN_OK && gn_kv_entry_ends(out) > gn_os_clock_wall();
+}
+
+bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE])
+{
+    return find_kept(r, out, GN_SPACE_AUX_DISPLACED, place);
+}
+
+enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                    const struct gn_kv_entry *removed)
+{
+    struct gn_kv_entry old;
+    if (!find_kept(r, &old, GN_SPACE_AUX_REPLACED, place) ||
+        !gn_kv_conflict_is_resolved(removed, (struct gn_kv_seen){old.author, old.version}))
+        return GN_OK;
+    const enum gn_err err = gn_losers_add(gn_replica_losers(r), &old);
+    return err == GN_E_STALE ? GN_OK : err;
 }

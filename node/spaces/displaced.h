@@ -1,8 +1,9 @@
-/* node/spaces/displaced.h - keeps this node's entries that another writer has replaced, in case a removal undoes that.
+/* node/spaces/displaced.h - keeps the entries that another node has replaced, in case a removal undoes that.
  *
  * A node that has not learned of a rekey or revocation still accepts writes of the removed device. The entry that such
  * a write replaces may exist nowhere else, so its author keeps it for GN_KV_MARK_S as an auxiliary record under the
- * key's place. Renewals of the value extend that time (renewals.h).
+ * key's place. Renewals of the value extend that time (renewals.h). The author may have left or been restored, so
+ * the other members keep the entry too. They cannot sign it again, and can only list it as a conflict.
  *
  * A device that shares this node's write ticket can imitate this node's entries. The hash of such a received entry is
  * therefore recorded too, which costs nothing for local writes.
@@ -21,5 +22,9 @@ GN_MUST_CHECK enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_repl
                                             const struct gn_kv_entry *e);
 /* Reads the kept entry for `place`, which is valid until the next call on the store. Returns false if there is none. */
 bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE]);
+/* Call this after the entry `removed` has left `place`. If that entry had replaced a third node's entry, lists the
+ * latter as a conflict, which ends when its author restores it. The slices of `removed` need not be valid. */
+GN_MUST_CHECK enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                                  const struct gn_kv_entry *removed);
 
 #endif

@@ -192,7 +192,7 @@ struct key_loser {
     enum { HIDDEN, FOREIGN, OWN } priority; /* A full key discards the lowest priority first. */
     bool is_dismissed;
     bool is_same;      /* The loser is the same write as `compared`. */
-    bool has_replaced; /* The loser has directly replaced `compared`. */
+    bool has_replaced; /* The loser has directly replaced `compared`, and its writer was allowed to do so. */
 };
 
 struct key_losers {
@@ -216,7 +216,9 @@ static bool collect_key_loser(void *data, const struct gn_losers_item *item)
         out->is_same = out->is_dismissed
                            ? e->version == item->loser.version && (e->author == item->author || !e->is_grouped)
                            : gn_kv_conflict_is_same_write(e, &item->loser.entry);
-        out->has_replaced = gn_kv_conflict_is_resolved(&item->loser.entry, (struct gn_kv_seen){e->author, e->version});
+        out->has_replaced =
+            gn_kv_conflict_is_resolved(&item->loser.entry, (struct gn_kv_seen){e->author, e->version}) &&
+            gn_kv_writers_check_entry(k->losers->writers, &item->loser.entry) == GN_OK;
     }
     return ++k->len < GN_ARRAY_LEN(k->items);
 }

@@ -172,8 +172,10 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
     switch (fault) {
     case INTACT:
         return GN_OK;
-    case REVOKED:
-        return remove_entry(r, e, place);
+    case REVOKED: {
+        const enum gn_err err = remove_entry(r, e, place);
+        return err ? err : gn_displaced_list_other(r, place, e);
+    }
     case INHERITED:
         return gn_replica_inherit(r, e);
     case RENAMED:

@@ -26,6 +26,7 @@ enum gn_space_aux_kind {
     GN_SPACE_AUX_CONFLICT = 2,  /* An entry that has lost against a concurrent write. */
     GN_SPACE_AUX_DISPLACED = 3, /* An entry of this node that another writer has replaced. */
     GN_SPACE_AUX_FOREIGN = 4,   /* The hash of a received entry that has this node's writer key. */
+    GN_SPACE_AUX_REPLACED = 5,  /* An entry of another node that a third node has replaced. */
 };
 
 struct gn_space_aux_id {

@@ -239,6 +239,59 @@ static void an_entry_that_the_owner_does_not_collect_becomes_a_conflict(void **s
     spaces_member_stop(&sw, 2);
 }
 
+static bool third_has_value(void *value)
+{
+    return has(2, "of the owner", value);
+}
+
+static bool count_loser(void *count, const struct gn_losers_item *item)
+{
+    (void)item;
+    ++*(unsigned *)count;
+    return true;
+}
+
+static unsigned count_third_losers(void)
+{
+    unsigned count = 0;
+    assert_int_equal(gn_losers_list(gn_replica_losers(replica(2)), gn_slice_str("of the owner"), true, gn_slice_str(""),
+                                    count_loser, &count),
+                     GN_OK);
+    return count;
+}
+
+static bool third_lists_both_writes(void *data)
+{
+    (void)data;
+    return third_has_value(NULL) && count_third_losers() == 2;
+}
+
+static bool third_has_restored_value(void *data)
+{
+    (void)data;
+    return third_has_value("1") && count_third_losers() == 1;
+}
+
+static void a_replaced_write_survives_a_revocation_without_its_author(void **state)
+{
+    (void)state;
+    assert_int_equal(world_node_start(&sw.w, 2, false), GN_OK);
+    spaces_member_start(&sw, 2);
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
+    assert_int_equal(spaces_join(&sw, 2, &a, a.ticket), GN_OK);
+    assert_true(world_run_until(&sw.w, third_has_synced, NULL));
+    assert_int_equal(gn_replica_end_grant(replica(0), &writer), GN_OK);
+    const struct gn_kv_grant ended = *gn_kv_writers_find(gn_replica_writers(replica(0)), &writer);
+    spaces_member_stop(&sw, 0);
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, "of the owner", "late"), GN_OK);
+    assert_true(world_run_until(&sw.w, third_has_value, "late"));
+    assert_int_equal(gn_replica_take_grant(replica(2), &ended), GN_OK);
+    assert_true(world_run_until(&sw.w, third_lists_both_writes, NULL));
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, third_has_restored_value, NULL));
+    spaces_member_stop(&sw, 2);
+}
+
 static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     (void)call;
@@ -284,6 +337,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_renewed_value_is_kept_until_it_is_overwritten, start, end),
         cmocka_unit_test_setup_teardown(a_restart_goes_on_with_what_a_revocation_has_begun, start, end),
         cmocka_unit_test_setup_teardown(an_entry_that_the_owner_does_not_collect_becomes_a_conflict, start, end),
+        cmocka_unit_test_setup_teardown(a_replaced_write_survives_a_revocation_without_its_author, start, end),
         cmocka_unit_test_setup_teardown(leaving_saves_an_uncollected_entry, start, end),
         cmocka_unit_test_setup_teardown(a_sync_does_not_confirm_the_write_of_a_revoked_writer, start, end),
     };
