@@ -108,6 +108,7 @@ bool gn_internet_poll(struct gn_internet_search *s, const struct gn_node *node, 
     }
     const bool has_record = !gn_id_is_zero(&call->peer);
     const bool is_cut_off = status.problem && gn_overlay_peers_len(gn_host_overlay(node->host)) == 0;
+    s->awaits_volunteer = (s->awaits_volunteer || status.meeting.needs_dht) && !status.meeting.lacks_volunteers;
     if (has_record)
         gn_rendezvous_add_host(rendezvous, &call->peer);
     s->failure = status.problem ? status.problem : has_record ? call->failure : NULL;

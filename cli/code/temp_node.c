@@ -23,6 +23,7 @@
 #define ADVICE_VIA_MAX 3U
 #define CODE_LIFETIME GN_MINUTES(60)
 #define SEARCH_TIMEOUT GN_SECONDS(45)
+#define VOLUNTEER_SEARCH_TIMEOUT GN_SECONDS(80) /* Volunteers are the last resort, so that search starts late. */
 #define USED_CODE_HINT "The code may also have expired or been used already"
 #define HINT_DELAY GN_SECONDS(8)
 #define OTHER_COMMAND_DELAY GN_SECONDS(5)
@@ -408,16 +409,22 @@ static void warn_if_unjoined(struct gn_temp_node *t)
                    via, gn_config_text(&t->settings, GN_CONF_NETWORK));
 }
 
+static gn_time_us search_timeout(const struct gn_temp_node *t)
+{
+    if (t->cli->timeout_us)
+        return t->cli->timeout_us;
+    return t->is_host ? CODE_LIFETIME : t->internet.awaits_volunteer ? VOLUNTEER_SEARCH_TIMEOUT : SEARCH_TIMEOUT;
+}
+
 int gn_temp_node_connect(struct gn_temp_node *t)
 {
     char waiting[64];
     const struct gn_rendezvous_status *status = gn_rendezvous_status(t->rendezvous);
-    const gn_time_us timeout = t->cli->timeout_us ? t->cli->timeout_us : t->is_host ? CODE_LIFETIME : SEARCH_TIMEOUT;
     bool warned = false, hinted = t->is_host || gn_supervisor_is_present(t->cli);
     t->search_began = t->search_began ? t->search_began : gn_os_clock_boot();
     (void)snprintf(waiting, sizeof waiting, "%s for %s", t->is_host ? "waiting" : "searching", t->peer_role);
     for (;;) {
-        const gn_time_us waited = gn_os_clock_boot() - t->search_began;
+        const gn_time_us waited = gn_os_clock_boot() - t->search_began, timeout = search_timeout(t);
         for (; t->is_host && t->failures_shown < status->failed; t->failures_shown++) {
             gn_progress_end(&t->bar);
             gn_cli_say(t->cli, "warning: a peer tried a wrong code (attempt %u of %u)", t->failures_shown + 1U,
@@ -448,7 +455,7 @@ int gn_temp_node_connect(struct gn_temp_node *t)
     }
     gn_progress_end(&t->bar);
     if (status->state == GN_RENDEZVOUS_SEARCHING)
-        return fail_search(t, timeout);
+        return fail_search(t, search_timeout(t));
     return status->state == GN_RENDEZVOUS_REJECTED ? fail_rejected(t) : GN_EXIT_DONE;
 }
 

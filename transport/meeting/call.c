@@ -291,7 +291,7 @@ static void report_to_search(struct gn_meeting_call *c)
 static void poll_record(struct gn_meeting_call *c)
 {
     const struct gn_meeting_env *env = c->env;
-    const gn_time_us interval = gn_time_sub(env->now, c->wanted_since) / POLL_DIVISOR;
+    const gn_time_us interval = c->status.is_code ? POLL_MIN : gn_time_sub(env->now, c->wanted_since) / POLL_DIVISOR;
 
     if (c->state == READING || env->now < c->poll_at || !gn_meeting_slot_is_idle(&c->record_slot))
         return;

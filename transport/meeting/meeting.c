@@ -12,11 +12,11 @@
 #define CALL_AFTER GN_SECONDS(1)
 #define CALL_REPLACEABLE GN_SECONDS(2) /* A call that no search has wanted for this long can make room for another. */
 #define CALL_EXPIRES GN_MINUTES(30)    /* Spaces and the roster repeat a search sooner. */
-/* The two sides of a code rely on Mainline alone for at least these times. A guest may have started before the host's
- * record was stored. */
-#define OUTAGE_AFTER GN_SECONDS(5) /* Each side of a code polls about once a second. */
-#define GUEST_DHT_AFTER GN_SECONDS(10)
+#define OUTAGE_AFTER GN_SECONDS(5)     /* Each side of a code polls about once a second. */
+/* The two sides of a code rely on Mainline alone for at least these times, because the DHT reveals the code's key. A
+ * guest cannot distinguish a late host from a host in the other IP version, so the guest waits longer than the host. */
 #define HOST_DHT_AFTER GN_SECONDS(30)
+#define GUEST_DHT_AFTER GN_SECONDS(35)
 /* A node that does not poll has no other way to notice that its public address has changed. */
 #define CHECK_ADDRESS_EVERY GN_MINUTES(5)
 
@@ -152,8 +152,11 @@ static bool needs_volunteers(const struct gn_meeting *m)
 {
     if (m->role == GN_MEETING_NODE || needs_dht(m))
         return true;
-    return m->listener ? gn_meeting_listener_status(m->listener).needs_relay
-                       : gn_meeting_call_status(m->calls[0]).failure != NULL;
+    if (m->listener)
+        return gn_meeting_listener_status(m->listener).needs_relay;
+    const struct gn_meeting_call_status guest = gn_meeting_call_status(m->calls[0]);
+
+    return guest.failure && guest.has_requested;
 }
 
 static gn_time_us tick_modules(struct gn_meeting *m)
@@ -284,6 +287,7 @@ void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out
                                       .calls = m->calls_created,
                                       .members = m->roster ? gn_meeting_roster_len(m->roster) : 0,
                                       .volunteers = m->volunteers.found,
+                                      .lacks_volunteers = m->volunteers.has_searched && m->volunteers.found == 0,
                                       .needs_dht = needs_dht(m),
                                       .is_volunteer = m->volunteers.is_announced};
     if (m->listener)

@@ -46,6 +46,7 @@ struct gn_meeting_status {
     uint64_t calls;                     /* Number of calls that have been created. */
     size_t members;                     /* Number of other members in the roster. */
     size_t volunteers;                  /* Number of volunteers that the latest lookup has found. */
+    bool lacks_volunteers;              /* That lookup has ended without a result. */
     bool needs_dht;                     /* Mainline cannot bring the two sides of the code together. */
     bool is_volunteer;                  /* This node is announced as a volunteer. */
 };

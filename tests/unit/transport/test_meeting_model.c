@@ -1,0 +1,194 @@
+/* tests/unit/transport/test_meeting_model.c - two meetings against a model of the Mainline DHT, in virtual time. */
+#include <sodium.h>
+#include <string.h>
+
+#include "tests/support/gn_cmocka.h"
+#include "tests/support/mainline_model.h"
+#include "transport/meeting/meeting.h"
+
+#define HOMES 2U
+#define FLIGHTS_MAX 64U
+#define STEP GN_MS(100) /* This is also the round-trip time. */
+#define START GN_SECONDS(1000)
+#define START_WALL (UINT64_C(20000) * GN_MEETING_DAY_S + 20000U)
+
+struct flight {
+    struct gn_addr from;
+    size_t len;
+    uint8_t data[GN_KRPC_RESPONSE_MAX];
+};
+
+struct home {
+    struct gn_meeting *meeting;
+    struct gn_id id;
+    struct gn_addr addr;
+    unsigned loss_percent; /* The share of the incoming packets that is dropped. */
+    bool is_offline, has_sought_volunteers;
+    gn_time_us tick_at;
+    struct flight flights[FLIGHTS_MAX];
+    size_t flights_len;
+};
+
+static struct {
+    struct mainline_model *model;
+    struct home homes[HOMES];
+    struct gn_rng rng;
+    gn_time_us now;
+} net;
+
+static struct home *const host = &net.homes[0], *const caller = &net.homes[1];
+
+static void send_query(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
+{
+    struct home *h = ctx;
+    struct flight *f = &h->flights[h->flights_len];
+    (void)ttl;
+    if (h->is_offline || mainline_model_node_at(net.model, to) < 0)
+        return;
+    h->has_sought_volunteers |= memmem(datagram.data, datagram.len, "9:get_peers", 11) != NULL;
+    f->from = *to;
+    f->len = mainline_model_respond(net.model, f->data, datagram, &h->addr, to, net.now);
+    h->flights_len += f->len > 0 && gn_rng_below(&net.rng, 100) >= h->loss_percent;
+    assert_true(h->flights_len < FLIGHTS_MAX);
+}
+
+static void set_hosts(void *ctx)
+{
+    const struct gn_addr hosts[] = {mainline_model_addr(0, GN_ADDR_V4), mainline_model_addr(1, GN_ADDR_V4)};
+    gn_mainline_set_bootstrap(gn_meeting_client(((struct home *)ctx)->meeting), hosts, 2);
+}
+
+static void describe(void *ctx, struct gn_meeting_node *out, const struct gn_meeting_endpoint *own)
+{
+    (void)ctx, (void)out, (void)own;
+}
+
+static void ignore_record(void *ctx, const struct gn_id *peer, struct gn_slice candidates)
+{
+    (void)ctx, (void)peer, (void)candidates;
+}
+
+static bool is_named(void *ctx, const struct gn_id *peer)
+{
+    (void)ctx, (void)peer;
+    return false;
+}
+
+static enum gn_meeting_demand demand(void *ctx, const struct gn_id *peer)
+{
+    (void)ctx, (void)peer;
+    return GN_MEETING_FOR_USER;
+}
+
+static bool admit_ports(void *ctx, const struct gn_punch_request *request)
+{
+    (void)ctx, (void)request;
+    return true;
+}
+
+static void ignore_step(void *ctx, enum gn_traversal_what what, const struct gn_id *peer, const struct gn_addr *via,
+                        const char *why)
+{
+    (void)ctx, (void)what, (void)peer, (void)via, (void)why;
+}
+
+static const struct gn_meeting_calls calls = {.send = send_query,
+                                              .bootstrap = set_hosts,
+                                              .describe = describe,
+                                              .record = ignore_record,
+                                              .is_named = is_named,
+                                              .demand = demand,
+                                              .ports = admit_ports,
+                                              .note = ignore_step};
+
+static int close_net(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < HOMES; i++)
+        gn_meeting_free(net.homes[i].meeting);
+    if (net.model)
+        mainline_model_free(net.model);
+    memset(&net, 0, sizeof net);
+    return 0;
+}
+
+static void open_net(uint64_t seed)
+{
+    close_net(NULL);
+    net.model = mainline_model_new(seed, 200, (struct mainline_mix){.dead = 40, .utorrent = 35});
+    net.now = START;
+    gn_rng_init_test(&net.rng, seed, 0);
+}
+
+static void start(struct home *h, enum gn_meeting_role role)
+{
+    const uint8_t number = (uint8_t)(h - net.homes), seed[32] = {number};
+    struct gn_meeting_config config = {
+        .calls = &calls, .ctx = h, .role = role, .code = {{7}}, .is_public = role != GN_MEETING_NODE};
+    gn_rng_bytes(&net.rng, config.rng_seed, sizeof config.rng_seed);
+    assert_int_equal(crypto_sign_seed_keypair(config.self.id.b, config.self.secret, seed), 0);
+    assert_int_equal(gn_meeting_new(&h->meeting, &config, net.now), GN_OK);
+    gn_mainline_set_families(gn_meeting_client(h->meeting), true, false);
+    h->id = config.self.id;
+    h->addr = (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, number, 1, 1}, .port = 4747};
+}
+
+static void pass(gn_time_us duration)
+{
+    for (const gn_time_us end = net.now + duration; net.now < end; net.now += STEP) {
+        for (struct home *h = net.homes; h < net.homes + HOMES; h++) {
+            if (!h->meeting || (h->flights_len == 0 && net.now < h->tick_at))
+                continue;
+            for (const struct flight *f = h->flights; f < h->flights + h->flights_len; f++)
+                (void)gn_meeting_receive(h->meeting, gn_slice_of(f->data, f->len), &f->from, net.now);
+            h->flights_len = 0;
+            h->tick_at = gn_meeting_tick(h->meeting, net.now, START_WALL + net.now / GN_SECONDS(1));
+        }
+    }
+}
+
+static struct gn_meeting_status status_of(const struct home *h)
+{
+    struct gn_meeting_status status;
+    gn_meeting_status(h->meeting, &status);
+    return status;
+}
+
+static void a_guest_avoids_volunteers_while_its_host_is_briefly_offline(void **state)
+{
+    (void)state;
+    for (unsigned outage_s = 0; outage_s <= 20; outage_s += 5) {
+        open_net(outage_s);
+        start(host, GN_MEETING_HOST);
+        start(caller, GN_MEETING_GUEST);
+        while (status_of(host).listener.requests == 0) {
+            host->is_offline = net.now < START + GN_SECONDS(outage_s);
+            assert_true(net.now < START + GN_MINUTES(1));
+            (void)gn_meeting_want(caller->meeting, &host->id, START, net.now);
+            pass(STEP);
+            assert_false(status_of(caller).needs_dht || status_of(host).needs_dht);
+            assert_false(caller->has_sought_volunteers || host->has_sought_volunteers);
+        }
+    }
+}
+
+static void a_guest_without_a_record_turns_to_volunteers_before_it_gives_up(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        open_net(seed);
+        caller->loss_percent = 20;
+        start(caller, GN_MEETING_GUEST);
+        pass(GN_SECONDS(40));
+        assert_true(status_of(caller).needs_dht && caller->has_sought_volunteers);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_guest_avoids_volunteers_while_its_host_is_briefly_offline),
+        cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
+    };
+    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, close_net);
+}
