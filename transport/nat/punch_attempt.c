@@ -72,6 +72,12 @@ static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action
     request.packet.ttl = a->holds < LOW_TTL_HOLDS ? GN_PUNCH_TTL : 0;
     if ((action == GN_PUNCH_SEND_FROM_ALL || action == GN_PUNCH_SEND_FROM_SPARE) && a->plan.has_two_uplinks) {
         (void)a->plan.calls->ports(a->plan.owner, &request);
+        if (action == GN_PUNCH_SEND_FROM_SPARE) {
+            /* The flow to an unused port makes a router that alternates between two uplinks choose the same uplink for
+             * both addresses of the peer. A probe to that uplink then passes, whichever address the peer sends from. */
+            request.packet.to.port = request.spare;
+            (void)a->plan.calls->ports(a->plan.owner, &request);
+        }
         request.packet.to = *last;
     }
     return a->plan.calls->ports(a->plan.owner, &request);

@@ -252,6 +252,49 @@ static void ignore_event(void *owner, enum gn_punch_event event, const struct gn
     (void)owner, (void)event, (void)addr;
 }
 
+/* The flows of a spare port, in the order in which its router sees them first. */
+struct flows {
+    struct gn_addr to[8];
+    size_t len;
+};
+
+static size_t find_flow(const struct flows *flows, const struct gn_addr *to)
+{
+    size_t at = 0;
+
+    while (at < flows->len && !gn_addr_eq(&flows->to[at], to))
+        at++;
+    return at;
+}
+
+static bool note_flow(void *owner, const struct gn_punch_request *request)
+{
+    struct flows *flows = owner;
+
+    if (request->action == GN_PUNCH_SEND_FROM_SPARE && find_flow(flows, &request->packet.to) == flows->len)
+        flows->to[flows->len++] = request->packet.to;
+    return true;
+}
+
+static void an_alternating_router_gives_the_spare_port_one_uplink(void **state)
+{
+    const struct gn_punch_calls calls = {.ports = note_flow};
+    const uint8_t shared[GN_PUNCH_SECRET] = {1};
+    struct flows flows = {.len = 0};
+    struct gn_punch_attempt a = {0};
+    struct gn_punch_plan plan = {
+        .calls = &calls, .owner = &flows, .is_initiator = true, .has_two_uplinks = true, .fallback = GN_PUNCH_SPARE};
+
+    (void)state;
+    for (uint8_t i = 1; i <= 2; i++)
+        plan.targets[plan.targets_len++] = (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, 1, 1, i}, .port = 4747};
+    gn_punch_attempt_begin(&a, &plan, shared, 0);
+    const size_t first = find_flow(&flows, &plan.targets[0]), second = find_flow(&flows, &plan.targets[1]);
+
+    assert_true(first < flows.len && second < flows.len);
+    assert_int_equal(first % 2, second % 2);
+}
+
 static void both_sides_try_the_spare_port_on_both_uplinks(void **state)
 {
     const struct gn_punch_calls calls = {
@@ -291,6 +334,7 @@ int main(void)
         cmocka_unit_test(a_search_hits_one_of_the_ports_that_are_held_open),
         cmocka_unit_test(a_router_that_loses_its_port_to_strangers_keeps_it),
         cmocka_unit_test(probes_of_others_and_our_own_come_to_nothing),
+        cmocka_unit_test(an_alternating_router_gives_the_spare_port_one_uplink),
         cmocka_unit_test(both_sides_try_the_spare_port_on_both_uplinks),
     };
 
