@@ -238,6 +238,11 @@ void gn_mainline_forget_failures(struct gn_mainline *m)
         m->targets[i]->budget_full_at = 0;
 }
 
+void gn_mainline_pause_refreshes(struct gn_mainline *m, bool is_paused)
+{
+    m->rpc.are_refreshes_paused = is_paused;
+}
+
 static void check_doubts(struct gn_mainline *m, gn_time_us now)
 {
     if (m->rpc.families[0].votes.doubt + m->rpc.families[1].votes.doubt == 0) {

@@ -133,6 +133,8 @@ struct gn_mainline_address gn_mainline_address(const struct gn_mainline *m, enum
 void gn_mainline_check_address(struct gn_mainline *m, gn_time_us now);
 /* Ends all pauses that earlier failures have caused, because the machine's network has changed. */
 void gn_mainline_forget_failures(struct gn_mainline *m);
+/* While `is_paused` is true, polls query only the storing nodes that are known, and start no lookup. */
+void gn_mainline_pause_refreshes(struct gn_mainline *m, bool is_paused);
 struct gn_mainline_stats gn_mainline_stats(const struct gn_mainline *m);
 /* Returns the time of the latest response, or 0. */
 gn_time_us gn_mainline_responded_at(const struct gn_mainline *m);

@@ -40,8 +40,9 @@ struct gn_mainline_rpc {
     size_t bootstrap_len;
     struct gn_mainline_pending pending[GN_MAINLINE_PENDING_MAX]; /* The oldest query is first. */
     size_t pending_len;
-    gn_time_us responded_at; /* Time of the latest response. */
-    gn_time_us moved_at;     /* Time at which a known public address last changed, which voids all write tokens. */
+    gn_time_us responded_at;   /* Time of the latest response. */
+    gn_time_us moved_at;       /* Time at which a known public address last changed, which voids all write tokens. */
+    bool are_refreshes_paused; /* Polls start no lookup. */
     struct gn_mainline_stats stats;
     uint8_t packet[GN_KRPC_QUERY_MAX];
 };

@@ -111,7 +111,7 @@ static void start_poll(struct gn_mainline_target *t, struct gn_mainline_rpc *rpc
     const bool failed_recently = t->has_lookup && t->storing == 0 && now < t->looked_up_at + RETRY_LOOKUP_AFTER;
     if (failed_recently && rpc->responded_at <= t->looked_up_at) {
         end(t, GN_E_UNREACHABLE);
-    } else if (is_over_budget(t, rpc, now)) {
+    } else if (rpc->are_refreshes_paused || is_over_budget(t, rpc, now)) {
         /* A single query is enough to notice the end of an outage. */
         rpc->families[rpc->families[0].votes.len == 0].needs_vote |= t->storing == 0;
         poll_nodes(t);

@@ -52,7 +52,7 @@ struct gn_meeting_call {
     unsigned free_rounds;   /* Number of rounds that a waiting user still gets outside the budget. */
     bool is_free;           /* The call is outside the budget. */
     gn_time_us new_user_at; /* Time from which a waiting user counts as a new user. */
-    gn_time_us charged;     /* The call's share of the used budget. */
+    uint64_t charged;       /* The bytes that the call has taken from the budget and from the allowance. */
     struct gn_meeting_slot record_slot, mailbox_slot;
     struct gn_meeting_record record;
     int64_t seq;                      /* The version of `record`. */
@@ -99,8 +99,10 @@ static gn_time_us refill_time(const struct gn_meeting_env *env, uint64_t bytes)
 
 static bool is_within_budget(const struct gn_meeting_call *c)
 {
-    return c->is_free || gn_time_sub(c->env->budget_full_at, c->env->now) <=
-                             refill_time(c->env, BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0));
+    const gn_time_us limit = refill_time(c->env, BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0));
+
+    return c->is_free || (gn_time_sub(c->env->budget_full_at, c->env->now) <= limit &&
+                          gn_meeting_allowance(c->env) != GN_MEETING_SPENT);
 }
 
 static void charge_call(struct gn_meeting_call *c)
@@ -108,12 +110,14 @@ static void charge_call(struct gn_meeting_call *c)
     struct gn_meeting_env *env = c->env;
     const uint64_t bytes = gn_mainline_take_bytes(c->record_slot.target) +
                            gn_mainline_take_bytes(c->mailbox_slot.target) + c->attempt.probes * PROBE_BYTES;
-    const gn_time_us cost = refill_time(env, bytes);
 
+    gn_meeting_charge(env, c->attempt.probes * PROBE_BYTES); /* The queries have been charged already. */
     c->attempt.probes = 0;
-    if (!c->is_free) {
-        env->budget_full_at = gn_time_add(gn_time_max(env->budget_full_at, env->now), cost);
-        c->charged += cost;
+    if (c->is_free) {
+        gn_meeting_refund(env, bytes);
+    } else {
+        env->budget_full_at = gn_time_add(gn_time_max(env->budget_full_at, env->now), refill_time(env, bytes));
+        c->charged += bytes;
     }
 }
 
@@ -125,7 +129,8 @@ static void follow_demand(struct gn_meeting_call *c)
         c->status.is_code ? GN_MEETING_FOR_USER : env->calls->demand(env->ctx, &c->status.peer);
 
     if (demand == GN_MEETING_CONNECTED) {
-        env->budget_full_at = gn_time_sub(env->budget_full_at, c->charged);
+        env->budget_full_at = gn_time_sub(env->budget_full_at, refill_time(env, c->charged));
+        gn_meeting_refund(env, c->charged);
         c->charged = c->new_user_at = 0;
         c->rounds = c->tries = 0;
     } else if (demand == GN_MEETING_FOR_USER) {

@@ -4,8 +4,9 @@
  * pauses for up to two hours and only polls the record. A new record ends the pause, unless it is the hourly renewal. A
  * call sends no packet once the node has stopped searching for the peer.
  *
- * Except for the first rounds for a waiting user, all calls share one budget of bytes, and pause while it is empty. A
- * call that reaches its peer returns its bytes to the budget.
+ * Except for the first rounds for a waiting user, all calls share one budget of bytes, and pause while it is empty.
+ * That budget is the calls' share of the node's allowance (env.h). A call that reaches its peer returns its bytes to
+ * both.
  */
 #ifndef GN_TRANSPORT_MEETING_CALL_H
 #define GN_TRANSPORT_MEETING_CALL_H

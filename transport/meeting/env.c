@@ -1,5 +1,27 @@
-/* transport/meeting/env.c - opens, writes and closes the item of a slot. */
+/* transport/meeting/env.c - keeps the daily allowance, and opens, writes and closes the item of a slot. */
 #include "transport/meeting/env.h"
+
+/* The allowance grows by 8.64 MB a day. The node may be ahead of that rate by the following numbers of bytes. */
+#define ALLOWANCE_PER_BYTE (GN_SECONDS(1) / 100U)
+#define LOW_AFTER_BYTES 900000U
+#define SPENT_AFTER_BYTES 1150000U
+
+enum gn_meeting_allowance gn_meeting_allowance(const struct gn_meeting_env *env)
+{
+    const uint64_t ahead = gn_time_sub(env->paid_at, env->now) / ALLOWANCE_PER_BYTE;
+
+    return ahead >= SPENT_AFTER_BYTES ? GN_MEETING_SPENT : ahead >= LOW_AFTER_BYTES ? GN_MEETING_LOW : GN_MEETING_AMPLE;
+}
+
+void gn_meeting_charge(struct gn_meeting_env *env, uint64_t bytes)
+{
+    env->paid_at = gn_time_add(gn_time_max(env->paid_at, env->now), bytes * ALLOWANCE_PER_BYTE);
+}
+
+void gn_meeting_refund(struct gn_meeting_env *env, uint64_t bytes)
+{
+    env->paid_at = gn_time_sub(env->paid_at, bytes * ALLOWANCE_PER_BYTE);
+}
 
 bool gn_meeting_slot_open(struct gn_meeting_slot *slot, const struct gn_meeting_env *env, enum gn_meeting_kind kind,
                           const struct gn_id *topic, uint64_t day)

@@ -62,6 +62,7 @@ struct gn_meeting_env {
     struct gn_meeting_identity self;
     uint8_t net_id[16];
     gn_time_us budget_full_at; /* Time at which the budget that all calls share has recovered completely. */
+    gn_time_us paid_at;        /* Time at which the daily allowance has covered all background traffic so far. */
     /* meeting.c updates the following fields before it calls a module. */
     gn_time_us now;
     gn_wall_s wall;
@@ -78,6 +79,17 @@ struct gn_meeting_slot {
     struct gn_meeting_keys keys;
     uint64_t day;
 };
+
+/* All traffic of a node for which no user is waiting shares an allowance of under 10 MB a day. */
+enum gn_meeting_allowance {
+    GN_MEETING_AMPLE,
+    GN_MEETING_LOW,   /* The mailbox is polled less often. */
+    GN_MEETING_SPENT, /* Only those polls and the checks of the public address continue. */
+};
+
+enum gn_meeting_allowance gn_meeting_allowance(const struct gn_meeting_env *env);
+void gn_meeting_charge(struct gn_meeting_env *env, uint64_t bytes);
+void gn_meeting_refund(struct gn_meeting_env *env, uint64_t bytes);
 
 /* Closes the slot, and opens it for another item. Returns false if there is no memory or no free target. */
 bool gn_meeting_slot_open(struct gn_meeting_slot *slot, const struct gn_meeting_env *env, enum gn_meeting_kind kind,

@@ -10,7 +10,8 @@
 #define SEEN_MAX 32U
 #define SEEN_BYTES 16U /* A request is recognized by the start of its ephemeral key. */
 #define POLL_S 5U
-#define CODE_POLL_S 2U /* A waiting user's mailbox is polled twice in this time, in case a packet is lost. */
+#define SLOW_POLL_S 15U /* The interval while the allowance is low. A caller waits for 20 s. */
+#define CODE_POLL_S 2U  /* A waiting user's mailbox is polled twice in this time, in case a packet is lost. */
 #define PUBLISH_EVERY GN_SECONDS(GN_MEETING_RECORD_RENEWAL_S)
 #define VERIFY_EVERY GN_MINUTES(5) /* Interval between checks that a storing node still has the record. */
 #define CODE_VERIFY_EVERY GN_SECONDS(20)
@@ -290,6 +291,13 @@ static void open_day(struct day *d, struct gn_meeting_listener *l, uint64_t day)
         close_day(d, env);
 }
 
+static gn_time_us poll_interval(const struct gn_meeting_listener *l)
+{
+    if (l->is_code)
+        return GN_SECONDS(CODE_POLL_S) / 2U;
+    return GN_SECONDS(gn_meeting_allowance(l->env) == GN_MEETING_AMPLE ? POLL_S : SLOW_POLL_S);
+}
+
 static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
 {
     const struct gn_meeting_env *env = l->env;
@@ -302,7 +310,8 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
         open_day(d, l, day);
     if (!d->record.target)
         return GN_TIME_NEVER;
-    publish_if_due(d);
+    if (gn_meeting_allowance(env) != GN_MEETING_SPENT)
+        publish_if_due(d);
     if (d->is_stored && env->now >= d->verify_at && gn_meeting_slot_is_idle(&d->record)) {
         d->is_verifying = true;
         gn_mainline_poll(env->mainline, d->record.target, 1, env->now);
@@ -316,7 +325,7 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
         return GN_TIME_NEVER;
     }
     if (env->now >= d->poll_at) {
-        d->poll_at = gn_time_add(env->now, l->is_code ? GN_SECONDS(CODE_POLL_S) / 2U : GN_SECONDS(POLL_S));
+        d->poll_at = gn_time_add(env->now, poll_interval(l));
         gn_mainline_poll(env->mainline, d->mailbox.target, 1, env->now);
     }
     return d->poll_at;

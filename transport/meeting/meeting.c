@@ -33,6 +33,7 @@ struct gn_meeting {
     struct gn_meeting_wakeups wakeups;
     gn_time_us online_at; /* The start, or the end of the latest outage. */
     gn_time_us check_address_at;
+    uint64_t charged; /* The client's traffic that has been charged to the allowance. */
 };
 
 /* ---- This node's addresses ---- */
@@ -159,6 +160,18 @@ static bool needs_volunteers(const struct gn_meeting *m)
     return guest.failure && guest.has_requested;
 }
 
+/* A user is waiting for all traffic of a code, so only a node is charged. */
+static void charge_traffic(struct gn_meeting *m)
+{
+    const struct gn_mainline_stats stats = gn_mainline_stats(m->env.mainline);
+    const uint64_t total = stats.bytes_sent + stats.bytes_received;
+
+    if (m->role == GN_MEETING_NODE)
+        gn_meeting_charge(&m->env, total - m->charged);
+    m->charged = total;
+    gn_mainline_pause_refreshes(m->env.mainline, gn_meeting_allowance(&m->env) == GN_MEETING_SPENT);
+}
+
 static gn_time_us tick_modules(struct gn_meeting *m)
 {
     gn_time_us next = gn_time_add(m->env.now, TICK);
@@ -175,6 +188,8 @@ static gn_time_us tick_modules(struct gn_meeting *m)
     }
     if (m->listener)
         next = gn_time_min(next, gn_meeting_listener_tick(m->listener));
+    if (gn_meeting_allowance(&m->env) == GN_MEETING_SPENT)
+        return next;
     if (m->roster)
         gn_meeting_roster_tick(m->roster);
     if (needs_volunteers(m))
@@ -191,6 +206,7 @@ gn_time_us gn_meeting_tick(struct gn_meeting *m, gn_time_us now, gn_wall_s wall)
     if (now >= m->check_address_at || !m->env.node.is_reachable)
         m->check_address_at = gn_time_add(now, CHECK_ADDRESS_EVERY);
     (void)run_client(m);
+    charge_traffic(m);
     describe_node(m);
     if (m->listener && m->outages != gn_meeting_listener_status(m->listener).outages) {
         m->outages++;

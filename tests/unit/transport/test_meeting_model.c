@@ -184,11 +184,38 @@ static void a_guest_without_a_record_turns_to_volunteers_before_it_gives_up(void
     }
 }
 
+/* Returns true if a request of a waiting user reaches the other home within a minute. */
+static bool request_arrives(const struct home *from, const struct home *to)
+{
+    const gn_time_us search = net.now;
+    const uint64_t requests = status_of(to).listener.requests;
+    for (; net.now < search + GN_MINUTES(1) && status_of(to).listener.requests == requests; pass(STEP))
+        (void)gn_meeting_want(from->meeting, &to->id, search, net.now);
+    return status_of(to).listener.requests > requests;
+}
+
+static void a_node_that_loses_packets_stays_under_ten_megabytes_a_day(void **state)
+{
+    (void)state;
+    for (unsigned loss = 30; loss <= 75; loss += 15) {
+        open_net(loss);
+        host->loss_percent = loss;
+        start(host, GN_MEETING_NODE);
+        pass(GN_SECONDS(GN_MEETING_DAY_S));
+        const struct gn_mainline_stats stats = status_of(host).mainline;
+        assert_in_range(stats.bytes_sent + stats.bytes_received, 1, 10000000);
+        start(caller, GN_MEETING_NODE);
+        pass(GN_SECONDS(20));
+        assert_true(loss > 60 || (request_arrives(caller, host) && request_arrives(host, caller)));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_guest_avoids_volunteers_while_its_host_is_briefly_offline),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
+        cmocka_unit_test(a_node_that_loses_packets_stays_under_ten_megabytes_a_day),
     };
     return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, close_net);
 }
