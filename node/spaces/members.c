@@ -1003,15 +1003,3 @@ bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *wri
     }
     return false;
 }
-
-bool gn_members_confirm_clock(const struct gn_members *ms)
-{
-    for (size_t i = 0; i < gn_members_known_len(ms); i++) {
-        const struct gn_member *m = gn_members_record_at(ms, i);
-        const bool may_be_later = m->clock_known ? ahead_ms(m) > (int64_t)GN_KV_DRIFT_MS
-                                                 : m->last_ms + GN_MEMBERS_CONTACT_LAG_MS > gn_os_clock_wall_ms();
-        if (may_be_later && !(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)))
-            return false;
-    }
-    return true;
-}

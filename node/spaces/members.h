@@ -284,9 +284,6 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
 
 /* ---- Clock comparison ---- */
 
-/* The stored time of the last contact with a reachable member lags behind by at most this much. */
-#define GN_MEMBERS_CONTACT_LAG_MS 86400000U
-
 /* Returns the wall-clock time minus the machine's uptime, in milliseconds. The result changes only when the wall
  * clock is adjusted. */
 int64_t gn_members_clock_ms(void);
@@ -299,8 +296,5 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
 int64_t gn_members_clock_off(const struct gn_members *ms);
 /* Returns true if a member that holds the valid key `writer` has a clock that agrees with the local clock. */
 bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *writer);
-/* Returns true if no member can vouch for a later time than the local clock shows. A member that has not reported its
- * clock since this node started can do so, unless the last contact was certainly before the local time. */
-bool gn_members_confirm_clock(const struct gn_members *ms);
 
 #endif

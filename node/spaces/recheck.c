@@ -25,25 +25,21 @@ bool gn_replica_can_wait(struct gn_replica *r)
     return !check->converts && gn_os_clock_now() - check->began <= CHECK_DELAY_MAX;
 }
 
-void gn_replica_redate(struct gn_replica *r, const struct gn_members *members)
+void gn_replica_redate(struct gn_replica *r)
 {
-    if (!gn_replica_recheck(r)->witnesses)
+    if (!gn_replica_recheck(r)->redates)
         gn_replica_check_again(r);
-    gn_replica_recheck(r)->witnesses = members;
+    gn_replica_recheck(r)->redates = true;
 }
 
-/* Returns true if the entry has a future date for which no clock vouches. The members that confirmed the time of an
- * earlier sync may have corrected their clocks since. The entry of another writer counts only if that writer is present
- * with the same clock, so that it will deliver a new version. */
-static bool has_false_date(struct gn_replica *r, const struct gn_kv_entry *e, bool is_ours)
+/* Returns true if this node's entry has a date that no other clock has confirmed, so that no member can store it. */
+static bool has_false_date(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    const struct gn_members *members = gn_replica_recheck(r)->witnesses;
-    if (!members || !gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()) ||
-        !gn_kv_version_is_ahead(e->version, gn_host_wall(gn_replica_author(r)->env->host) * 1000U))
+    if (!gn_replica_recheck(r)->redates || !gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()))
         return false;
-    if (is_ours && gn_kv_version_is_ahead(e->version, gn_replica_absence(r)->synced_at * 1000U))
-        return true;
-    return (is_ours || gn_members_share_clock(members, &e->writer)) && gn_members_confirm_clock(members);
+    const gn_wall_s confirmed =
+        gn_time_max(gn_replica_absence(r)->synced_at, gn_host_wall(gn_replica_author(r)->env->host));
+    return gn_kv_version_is_ahead(e->version, confirmed * 1000U);
 }
 
 static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
@@ -55,8 +51,6 @@ static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
 
 static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
-    /* The members that have turned the misdated entry into a conflict will remove that conflict. */
-    gn_kv_conflict_resolve(e, &(struct gn_kv_seen){e->author, e->version}, e->is_grouped);
     e->version = gn_replica_next_version(r);
     for (size_t i = 0; i < e->seen_len; i++)
         if (e->seen[i].version >= e->version && !gn_kv_version_is_ahead(e->seen[i].version, gn_os_clock_wall_ms()))
@@ -64,7 +58,7 @@ static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
     return sign_backdated(r, e);
 }
 
-enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, MISDATED, LAPSING, GROUPED, UNSENT };
+enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, LAPSING, GROUPED, UNSENT };
 
 /* Returns the version of the removal after which this readmitted node has written `e`, or 0. */
 static uint64_t removal_before(struct gn_replica *r, const struct gn_kv_entry *e)
@@ -118,8 +112,8 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     const bool is_ours = gn_id_eq(&e->writer, gn_replica_writer(r)) &&
                          !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
                          !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer);
-    if (has_false_date(r, e, is_ours))
-        return is_ours ? AHEAD : MISDATED;
+    if (is_ours && has_false_date(r, e))
+        return AHEAD;
     if (is_ours && gn_absence_must_renew(r, e))
         return LAPSING;
     if (e->is_grouped && !gn_replica_writes_groups(r) && gn_replica_key_of(r, &e->writer) &&
@@ -184,8 +178,6 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
         return sign_with_current_key(r, e);
     case AHEAD:
         return redate_entry(r, e);
-    case MISDATED:
-        return gn_replica_retract(r, place);
     case LAPSING:
         gn_absence_renew(r, e);
         return gn_replica_sign(r, e, gn_replica_identity(r));

@@ -2,18 +2,15 @@
 #ifndef GN_NODE_SPACES_RECHECK_H
 #define GN_NODE_SPACES_RECHECK_H
 
-#include "node/spaces/members.h"
 #include "node/spaces/store.h"
 
 /* Returns true if the pending check of all entries may still be postponed. Waiting is useful because a running sync
  * may be about to deliver replacements for the entries that the check would remove. */
 bool gn_replica_can_wait(struct gn_replica *r);
 
-/* Starts a check that gives new versions to the entries that this node wrote while its clock was fast. Such
- * entries of other writers become conflicts, because they would win against their new versions. Call this only if a
- * member whose clock agrees has refused entries, because the local clock alone might be slow instead. Borrows `members`
- * for the calls of gn_replica_check. */
-void gn_replica_redate(struct gn_replica *r, const struct gn_members *members);
+/* Starts a check that gives new versions to the entries that this node wrote while its clock was fast. Call this only
+ * if a member whose clock agrees has refused entries, because the local clock alone might be slow instead. */
+void gn_replica_redate(struct gn_replica *r);
 
 enum gn_replica_check {
     GN_REPLICA_CHECKED, /* The check has finished, or it has failed and should not be retried immediately. */

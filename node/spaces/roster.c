@@ -39,6 +39,7 @@
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
 #define SAVE_AFTER_MS 60000U          /* The last contact with a lost member is saved if it is newer by this much. */
+#define SAVE_ANY_AFTER_MS 86400000U   /* The same threshold for a reachable member. */
 #define SAVE_PAUSE_PER_ROW GN_MS(100) /* This pause limits the rate of writes to about 2 kB/s. */
 
 _Static_assert(ROW <= GN_ADMISSION_BYTES && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
@@ -179,7 +180,7 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
         m->last_ms =
             gn_time_max(now_ms - (gn_os_clock_now() - contact_at) / GN_MS(1), gn_time_min(m->first_ms, now_ms));
     }
-    r->unsaved |= m->last_ms > m->saved_ms + (m->failures > 0 ? SAVE_AFTER_MS : GN_MEMBERS_CONTACT_LAG_MS);
+    r->unsaved |= m->last_ms > m->saved_ms + (m->failures > 0 ? SAVE_AFTER_MS : SAVE_ANY_AFTER_MS);
     if (m->synced_at)
         change_flags(r, m, GN_ROSTER_SYNCED, 0);
     if (m->heard_at > r->rekeyed_at && m->heard_at > m->answered_at)

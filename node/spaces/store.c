@@ -743,8 +743,7 @@ bool gn_replica_is_checking(const struct gn_replica *r)
 void gn_replica_end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
-    r->check.active = r->check.converts = false;
-    r->check.witnesses = NULL;
+    r->check.active = r->check.converts = r->check.redates = false;
     r->check.renews_from = 0;
     enum gn_err err = open_reserve_batch(s);
     if (!err)

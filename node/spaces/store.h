@@ -271,15 +271,14 @@ struct gn_replica_heirs {
     bool unsaved;
 };
 #define GN_REPLICA_FORMER_MAX 8U
-struct gn_members;
 /* The progress of recheck.c through one replica. gn_replica_check_again resets it. */
 struct gn_replica_recheck {
-    bool active;                        /* True while a check of all entries is in progress. It resumes at `from`. */
-    bool repaired;                      /* True if the current check has changed or removed an entry. */
-    bool converts;                      /* True if older.c has requested the check. */
-    const struct gn_members *witnesses; /* The argument of gn_replica_redate if it has requested the check, or NULL. */
-    gn_wall_s renews_from;              /* If this is not 0, the check renews this node's deletions since this time. */
-    uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
+    bool active;           /* True while a check of all entries is in progress. It resumes at `from`. */
+    bool repaired;         /* True if the current check has changed or removed an entry. */
+    bool converts;         /* True if older.c has requested the check. */
+    bool redates;          /* True if gn_replica_redate has requested the check. */
+    gn_wall_s renews_from; /* If this is not 0, the check renews this node's deletions since this time. */
+    uint64_t dropped;      /* Number of entries that the check has turned into conflicts, and has not reported yet. */
     /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
     uint64_t abandoned_grants;
     gn_time_us began, ended;

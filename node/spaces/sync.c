@@ -488,7 +488,7 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     if (!m->refused)
         m->space->problem[0] = '\0'; /* Clear the message, because the problem is resolved. */
     else if (result->refused[GN_KV_REFUSED_AHEAD] > 0 && gn_kv_session_clocks_agree(m->session))
-        gn_replica_redate(m->space->replica, m->space->members);
+        gn_replica_redate(m->space->replica);
 }
 
 static void note_store_error(struct gn_sync_space *sp, enum gn_err err)

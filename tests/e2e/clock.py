@@ -171,26 +171,12 @@ def join(owner, space, node):
     node.json("POST", "/v1/spaces", {"ticket": owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]})
 
 
-def entries_of_two_fast_clocks_reach_all_members_after_the_correction():
-    with Swarm() as swarm:
-        if not (shared := share_a_fast_clock(swarm)):
-            return "SKIPPED: the clock cannot be moved"
-        space, a, b, c = shared
-        c.start().wait_ready()
-        wait_for("the misdated key", lambda: c.ask("GET", f"/v1/kv/{space}/k")[2] == b"fast", 20)
-        wait_for("equal versions", lambda: len({tuple(e["version"] for e in n.json("GET", f"/v1/kv/{space}")["entries"])
-                                                for n in (a, b, c)}) == 1, 20)
-        check(not b.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"], "the misdated copy remains as a conflict")
-        c.ask("PUT", f"/v1/kv/{space}/k", b"later")
-        wait_for("a later write", lambda: all(n.ask("GET", f"/v1/kv/{space}/k")[2] == b"later" for n in (a, b)), 20)
-
-
 def a_member_that_refused_future_dates_completes_no_replica():
     with Swarm() as swarm:
         if not (shared := share_a_fast_clock(swarm)):
             return "SKIPPED: the clock cannot be moved"
         space, a, b, c = shared
-        for node in b, a:  # The date remains while the second member is away.
+        for node in b, a:
             node.stop()
         for node in a, c:
             node.start().wait_ready()
@@ -199,13 +185,10 @@ def a_member_that_refused_future_dates_completes_no_replica():
         join(a, space, new)
         wait_for("syncs with both members", lambda: new.json("GET", "/v1/spaces")["spaces"][0]["reached"] == 2, 20)
         check(new.cli("kv", "space", "wait", space, "--timeout", "1s").returncode != 0, "the replica counts as complete")
-        b.start().wait_ready()
-        wait_for("the complete replica", lambda: b'"k"' in (e := new.cli("kv", "export", "--space", space)).stdout and not e.returncode, 30)
 
 
 if __name__ == "__main__":
     main(a_wrong_clock_is_told_and_leaves_nobody_alone, a_clock_that_is_set_wrong_while_running_is_told,
          two_nodes_that_disagree_talk_and_say_so, a_clock_that_was_years_ahead_has_lost_nothing,
          what_a_member_refused_for_its_date_comes_when_the_clock_is_right,
-         entries_of_two_fast_clocks_reach_all_members_after_the_correction,
          a_member_that_refused_future_dates_completes_no_replica)
