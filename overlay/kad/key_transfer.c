@@ -15,7 +15,8 @@
 /* The delay before the first early attempt of a fleet's server. The delay doubles for each further attempt. */
 #define EARLY_US GN_MS(50)
 #define EARLY_ATTEMPTS 6U
-#define EARLY_LIMIT_FACTOR 256U /* The first transfers of such a server may exceed the limits by this factor. */
+#define EARLY_LIMIT_FACTOR 256U        /* The first transfers of such a server may exceed the limits by this factor. */
+#define NEW_NEIGHBOURS (GN_KAD_K / 4U) /* The early attempts start again after at most this many new neighbours. */
 #define PICKS 3U
 /* Number of records per read of the local store. It is small because the store returns complete records. */
 #define BATCH 16U
@@ -74,7 +75,7 @@ void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, con
         (k->without & GN_WITHOUT_KEY_TRANSFER) != 0) {
         return;
     }
-    h->until_restart = (uint8_t)((k->table.len < GN_KAD_K ? k->table.len : GN_KAD_K) / 2U + 1U);
+    h->until_restart = (uint8_t)(k->table.len / 2U < NEW_NEIGHBOURS ? k->table.len / 2U + 1U : NEW_NEIGHBOURS);
     h->finished = 0;
     h->early = 1;
     if (!h->run) {

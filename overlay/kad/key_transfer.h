@@ -50,7 +50,7 @@ void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
 /* Records that a peer has replied. A new server of a private network or a data centre then makes several early
  * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. The attempts start again
- * whenever the closest peers have grown by half, because the earlier ones may all have been new. `is_new` says that
+ * whenever several neighbours are new, because the earlier ones may all have been new. `is_new` says that
  * the reply has added the peer to the routing table. */
 void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from,
                                 bool is_new);
