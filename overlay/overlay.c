@@ -97,7 +97,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
     out->declined = o->kad.probe ? o->kad.probe->declined : 0;
-    out->is_private = o->kad.all_private && !o->kad.probe->among_routed;
+    out->is_private = o->kad.probe && o->kad.all_private && !o->kad.probe->among_routed;
     out->is_narrow = gn_table_is_narrow(t);
     out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);
 }
