@@ -58,18 +58,28 @@ static bool is_own_group(const struct gn_probe *p, uint64_t group)
     return false;
 }
 
-/* Returns true if one of the k closest live contacts is outside `group`, which is a /16 or /32 network. Only contacts
- * of the address family `family` count, unless that is GN_ADDR_NONE. */
-static bool knows_others(struct gn_kad *k, uint64_t group, uint8_t family)
+/* Returns true if a packet from `addr` has probably not passed the firewall of this node's network. */
+static bool is_own_network(const struct gn_probe *p, const struct gn_addr *addr)
+{
+    return gn_addr_is_private(addr) || is_own_group(p, gn_addr_wide_group(addr));
+}
+
+/* Returns true if one of the k closest live contacts could add a second group to the proof `a`. After a dial-back from
+ * another network, only contacts of the same address family can. A proof from this node's own network is doubtful as
+ * soon as any other network is known, but the second address family of a data centre is not another network. */
+static bool knows_others(struct gn_kad *k, const struct gn_proof *a)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
     gn_book_handle near[GN_KAD_K];
     size_t len = gn_table_closest(&k->table, near, GN_KAD_K, &filter);
+    const bool is_local = is_own_group(k->probe, a->groups[0]);
 
     for (size_t i = 0; i < len; i++) {
         const struct gn_addr *addr = &gn_book_get(k->book, near[i])->addr;
 
-        if (gn_addr_wide_group(addr) != group && (family == GN_ADDR_NONE || addr->family == family)) {
+        if (is_local
+                ? !is_own_network(k->probe, addr)
+                : gn_addr_wide_group(addr) != a->groups[0] && (!a->dialled_back || addr->family == a->addr.family)) {
             return true;
         }
     }
@@ -113,11 +123,7 @@ static bool is_proof_enough(struct gn_kad *k, unsigned at, const struct gn_obser
     if (is_nat_mapping(k->probe, at)) {
         return a->groups_len == GN_PROBE_GROUPS && is_stable(k, seen, a->addr.family);
     }
-    /* Contacts of the other address family cannot send a second dial-back, so the node does not wait for them. */
-    const uint8_t family = a->dialled_back && !is_own_group(k->probe, a->groups[0]) ? a->addr.family : GN_ADDR_NONE;
-
-    return a->groups_len == GN_PROBE_GROUPS ||
-           (a->groups_len == 1 && a->tries >= GN_PROBE_FEW && !knows_others(k, a->groups[0], family));
+    return a->groups_len == GN_PROBE_GROUPS || (a->groups_len == 1 && a->tries >= GN_PROBE_FEW && !knows_others(k, a));
 }
 
 /* Presumptions in `family` do not count, because they would sustain themselves. */
@@ -330,8 +336,7 @@ static bool withdraw_local_proofs(struct gn_probe *p, const struct gn_addr *from
         const struct gn_addr *own =
             a->proved && a->groups_len == 1 ? find_own(p->own, p->own_len, a->addr.family) : NULL;
 
-        if (own && a->groups[0] == gn_addr_wide_group(own) && !gn_addr_is_private(from) &&
-            !is_own_group(p, gn_addr_wide_group(from))) {
+        if (own && a->groups[0] == gn_addr_wide_group(own) && !is_own_network(p, from)) {
             a->proved = false;
             withdrawn = true;
         }

@@ -162,7 +162,8 @@ void gn_probe_declined(struct gn_kad *k, const struct gn_id *peer); /* Handles a
 /* Returns true if `dialled` is certainly not an address of this node, which means that another node forwarded the
  * query. */
 bool gn_probe_is_foreign(const struct gn_kad *k, const struct gn_addr *dialled);
-/* Returns true if `addr` is private, or is in the public /48 of a node whose IPv4 addresses are private. */
+/* Returns true if `addr` is private, or is in the public /48 of a node whose IPv4 addresses are private. For a listed
+ * node, the whole /32 counts. */
 bool gn_probe_is_inside(const struct gn_probe *p, const struct gn_addr *addr);
 /* Returns true if this node may send its contact to `to`, because it is reachable in that address family or private
  * network. */

@@ -4,8 +4,10 @@
 
 bool gn_probe_is_inside(const struct gn_probe *p, const struct gn_addr *addr)
 {
+    uint64_t (*const group_of)(const struct gn_addr *) = p->is_listed ? gn_addr_wide_group : gn_addr_group;
+
     for (size_t i = 0; p->own_private && addr->family == GN_ADDR_V6 && i < p->own_len; i++) {
-        if (p->own[i].family == GN_ADDR_V6 && gn_addr_group(&p->own[i]) == gn_addr_group(addr)) {
+        if (p->own[i].family == GN_ADDR_V6 && group_of(&p->own[i]) == group_of(addr)) {
             return true;
         }
     }

@@ -1,6 +1,8 @@
 /* tests/step/test_dial_backs.c - the dial-backs that a server sends for other nodes. */
 #include "tests/support/gn_cmocka.h"
 
+#include <string.h>
+
 #include "overlay/reachable.h"
 #include "tests/support/step_script.h"
 
@@ -88,9 +90,10 @@ static void replies_in_one_family_do_not_restart_the_test_of_the_other(void **st
     script_end(&s);
 }
 
-static void hear_reply(struct script *s, const struct gn_addr *from, const struct gn_addr *observed)
+static void hear_reply(struct script *s, enum gn_command_type type, const struct gn_contact *from,
+                       const struct gn_addr *observed)
 {
-    struct gn_command ping = {.type = GN_CMD_PING, .contact = {.id = script_peer(1).id, .addr = *from}};
+    struct gn_command ping = {.type = type, .contact = *from};
     struct gn_input in = {.type = GN_IN_REPLY};
     uint8_t body[GN_DATAGRAM_BODY_MAX];
     size_t len = 0;
@@ -98,6 +101,7 @@ static void hear_reply(struct script *s, const struct gn_addr *from, const struc
     s->sent_len = 0;
     s->done = false;
     script_command(s, &ping);
+    s->sent[0].open = false;
     const struct gn_msg_reply reply = {.status = GN_MSG_OK, .txid = s->sent[0].q.txid};
     assert_int_equal(gn_msg_reply_encode(body, &len, sizeof body, &reply), GN_OK);
     in.u.reply = (struct gn_input_reply){.txid = s->sent[0].txid,
@@ -121,11 +125,61 @@ static void dual_stack_pods_are_servers_until_an_outside_peer_replies(void **sta
     script_begin_at(&s, GN_MODE_AUTO, own);
     in.u.self = (struct gn_input_self){.contact.id = s.self, .addrs = own, .addrs_len = 2, .known = own, .own_len = 2};
     assert_int_equal(script_step(&s, &in), GN_OK);
-    hear_reply(&s, &pod, &own[1]);
+    hear_reply(&s, GN_CMD_PING, &(struct gn_contact){.id = script_peer(1).id, .addr = pod}, &own[1]);
     assert_true(gn_overlay_is_reachable_from(s.o, &pod));
     assert_false(gn_overlay_is_reachable_from(s.o, &outside));
-    hear_reply(&s, &outside, &own[1]);
+    hear_reply(&s, GN_CMD_PING, &(struct gn_contact){.id = script_peer(2).id, .addr = outside}, &own[1]);
     assert_false(gn_overlay_is_server(s.o));
+    script_end(&s);
+}
+
+/* Sends the dial-back that each open PROBE_ME has requested, from another port of the peer that was asked. */
+static void dial_back(struct script *s)
+{
+    for (size_t i = 0, len = s->sent_len; i < len; i++) {
+        struct gn_msg_query ping = {.method = GN_MSG_PING, .txid = 1, .has_nonce = true};
+        struct gn_input in = {.type = GN_IN_QUERY};
+        uint8_t body[GN_DATAGRAM_BODY_MAX];
+        size_t body_len = 0;
+
+        if (s->sent[i].q.method != GN_MSG_PROBE_ME) {
+            continue;
+        }
+        memcpy(ping.nonce, s->sent[i].q.nonce, sizeof ping.nonce);
+        assert_int_equal(gn_msg_query_encode(body, &body_len, sizeof body, &ping), GN_OK);
+        in.u.query = (struct gn_input_query){
+            .addr = s->sent[i].to.addr, .addr_proved = true, .reply_max = 1000, .body = gn_slice_of(body, body_len)};
+        in.u.query.addr.port++;
+        assert_int_equal(script_step(s, &in), GN_OK);
+    }
+}
+
+static void a_data_centre_with_two_address_families_proves_its_servers(void **state)
+{
+    const struct gn_addr own[] = {{.family = GN_ADDR_V4, .ip = {81, 62, 45, 2}, .port = 4000},
+                                  {.family = GN_ADDR_V6, .ip = {0x2a, 1, [15] = 2}, .port = 4000}};
+    struct gn_input in = {.type = GN_IN_SELF};
+    struct script s;
+
+    (void)state;
+    script_begin_at(&s, GN_MODE_AUTO, own);
+    in.u.self = (struct gn_input_self){.contact.id = s.self, .addrs = own, .addrs_len = 2, .known = own, .own_len = 2};
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        struct gn_contact peer = {.id = script_peer(1U + i).id, .addr = own[i]};
+
+        peer.addr.ip[i == 0 ? 3 : 15]++;
+        hear_reply(&s, GN_CMD_BOOTSTRAP, &peer, &own[i]);
+        script_answer_all(&s);
+    }
+    for (unsigned i = 0; i < 50; i++) {
+        s.sent_len = 0;
+        script_wait_us(&s, GN_MS(200));
+        script_answer_all(&s);
+        dial_back(&s);
+    }
+    assert_true(gn_overlay_is_reachable_from(s.o, &own[0]));
+    assert_true(gn_overlay_is_reachable_from(s.o, &own[1]));
     script_end(&s);
 }
 
@@ -136,6 +190,7 @@ int main(void)
         cmocka_unit_test(members_that_start_together_are_all_dialled_back),
         cmocka_unit_test(replies_in_one_family_do_not_restart_the_test_of_the_other),
         cmocka_unit_test(dual_stack_pods_are_servers_until_an_outside_peer_replies),
+        cmocka_unit_test(a_data_centre_with_two_address_families_proves_its_servers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
