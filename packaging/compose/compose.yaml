@@ -29,10 +29,11 @@ services:
     container_name: ${COMPOSE_PROJECT_NAME}-owner # A fixed name prevents a second container with this identity.
     environment:
       <<: *settings
+      GHOSTNET_SET_API_TOKEN: "" # With the shared token, every node and client could request the owner's ticket.
       GHOSTNET_SET_IDENTITY: /run/secrets/identity.key
       GHOSTNET_SET_JOIN_SPACE: /run/secrets/owner.ticket
       GHOSTNET_SET_FOUNDERS: ${NODES:-3} # The number of nodes, including the owner and the keeper.
-    secrets: [network.key, api.token, read.token, identity.key, owner.ticket]
+    secrets: [network.key, read.token, identity.key, owner.ticket]
     volumes: [owner:/data]
 
   keeper: # Only named volumes survive `down`. This node keeps the writes that arrive while the owner is not running.

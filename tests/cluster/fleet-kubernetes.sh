@@ -12,6 +12,7 @@ scale() { deploy "$1" && wait_for "$1 pods" has_pods "$1"; }
 prepare_fleet $((count + 2))
 run_fleet Kubernetes /run/engine/hosts
 [ "$(find /var/lib/kubelet/pods -type f -name owner.ticket | wc -l)" = 1 ] || fail "expected the owner's ticket in exactly one pod"
+[ "$(find /var/lib/kubelet/pods -type f -path '*secret*' -name api.token | wc -l)" = $((count - 1)) ] || fail "expected api.token in all pods but the owner"
 while read -r address _; do
     curl -fsS --oauth2-bearer "$(cat keys/read.token)" "http://$address:4780/metrics" >metrics
 done </run/engine/hosts

@@ -13,7 +13,7 @@ secret: ghostnet # The existing Secret with the files from `ghostnet secrets`. E
 space: true # The pod RELEASE-owner-0 gets owner.ticket and identity.key, and the other pods get `ticket`.
 ticket: write.ticket
 folder: "" # A directory below /data that all nodes sync, with the tickets from `ghostnet secrets DIR folder`.
-tokens: true # All nodes accept api.token and read.token, and the Service RELEASE-api leads to the ready nodes.
+tokens: true # All nodes accept read.token. All but the owner accept api.token, and the Service RELEASE-api leads to the ready ones.
 podMonitor: false # Lets the Prometheus Operator scrape /metrics with read.token.
 
 settings: # Any key of `ghostnet config set`, with a value or a list of values. Keep the spelling of these two keys.

@@ -8,7 +8,10 @@
 {{- $labels := printf "{app: %s%s}" $.Release.Name (ternary ", role: owner" "" $isOwner) }}
 {{- $settings := dict "bootstrap" (printf "%s:4747" $.Release.Name) }}
 {{- $files := dict "network-key" "network.key" }}
-{{- if $v.tokens }}{{ $files = merge $files (dict "api-token" "api.token" "api-read-token" "read.token") }}{{ end }}
+{{- /* With api.token, every pod and client could request the owner's ticket from the owner. */}}
+{{- $servesClients := and $v.tokens (or (not $isOwner) (and (eq $v.kind "StatefulSet") (eq (int $v.replicas) 1))) }}
+{{- if $servesClients }}{{ $files = set $files "api-token" "api.token" }}{{ end }}
+{{- if $v.tokens }}{{ $files = set $files "api-read-token" "read.token" }}{{ end }}
 {{- if $isOwner }}
 {{- $files = merge $files (dict "identity" "identity.key" "join-space" "owner.ticket") }}
 {{- $settings = set $settings "founders" $v.replicas }}
@@ -42,7 +45,7 @@ spec:
     matchLabels: {{ $labels }}
   template:
     metadata:
-      labels: {{ $labels }}
+      labels: {{ if $servesClients }}{{ trimSuffix "}" $labels }}, api: clients}{{ else }}{{ $labels }}{{ end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -57,6 +60,7 @@ spec:
           {{- end }}
           env:
             {{- range $key, $value := mergeOverwrite $settings $v.settings }}
+            {{- if kindIs "invalid" $value }}{{ continue }}{{ end }}
             {{- if kindIs "float64" $value }}{{ $value = toJson $value }}{{ end }}
             {{- if kindIs "bool" $value }}{{ $value = ternary "on" "off" $value }}{{ end }}{{/* YAML reads off as false. */}}
             - {name: GHOSTNET_SET_{{ regexReplaceAll "[.-]" $key "_" | upper }}, value: {{ join "\n" $value | quote }}}

@@ -15,6 +15,6 @@ metadata:
   name: {{ .Release.Name }}-api
 spec:
   sessionAffinity: ClientIP # A client then reads its own writes.
-  selector: {app: {{ .Release.Name }}}
+  selector: {app: {{ .Release.Name }}, api: clients}
   ports: [{name: api, port: 4780, targetPort: api}]
 {{- end }}
