@@ -15,7 +15,7 @@ struct export
     struct gn_rpc_target listing;
     bool as_pairs;
     size_t printed;
-    bool is_incomplete, is_offline, is_damaged; /* The state of the replica when the first page was read. */
+    bool is_incomplete, is_offline, is_damaged, is_full; /* The state of the replica when the first page was read. */
 };
 
 static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
@@ -95,6 +95,11 @@ static int report_export(const struct export *ex)
                            "kv export: this replica is incomplete, because it was damaged. The output has only %zu "
                            "key%s. Start another member, or accept the loss with 'ghostnet kv space offline'",
                            ex->printed, gn_cli_plural((double)ex->printed));
+    if (ex->is_full)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: this replica is incomplete, because it is full. The output has only %zu key%s. "
+                           "Export on another member",
+                           ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_incomplete && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because it has never synced. The output has only "
@@ -129,6 +134,7 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
         code = next_page(&ex, &page, prefix);
         const bool is_damaged = json_is_true(json_object_get(page, "damaged"));
         ex.is_damaged |= is_damaged;
+        ex.is_full |= json_is_true(json_object_get(page, "full"));
         if (is_first || is_damaged) {
             ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
             ex.is_offline = json_is_true(json_object_get(page, "offline"));

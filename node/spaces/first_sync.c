@@ -177,6 +177,11 @@ bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
     return false;
 }
 
+bool gn_first_sync_has_refused(const struct gn_first_sync *f)
+{
+    return has_refused_entries(f->members) || !gn_id_is_zero(&f->refused);
+}
+
 bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members)
 {
     struct gn_slice note;
@@ -258,8 +263,6 @@ static void count_founders(struct gn_first_sync *f)
         struct gn_member *m = gn_members_record_at(f->members, i);
         m->is_founder = m->reach == GN_MEMBER_REACHED;
         f->counted_len += m->is_founder;
-        if (m->reach == GN_MEMBER_REPORTED && !m->is_active && !m->must_sync)
-            gn_members_require_sync(f->members, m); /* A large space would not activate this member. */
     }
     for (size_t i = 0; f->counted_len + 1U >= f->founders && i < gn_members_known_len(f->members); i++)
         if (gn_members_record_at(f->members, i)->is_founder)
@@ -270,18 +273,23 @@ static void count_founders(struct gn_first_sync *f)
  * must respond both before and after one count, because a replaced node would otherwise count under two ids. */
 static bool have_founders_met(struct gn_first_sync *f)
 {
+    const gn_time_us recount = RECOUNT * (1U + f->founders / GN_MEMBERS_MAX);
     size_t met = 1;
+    bool has_untried = false;
     gn_members_widen(f->members);
     for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
-        const struct gn_member *m = gn_members_record_at(f->members, i);
-        if (m->synced_at ? !m->last.is_incomplete : m->is_active && m->reach == GN_MEMBER_REPORTED)
+        struct gn_member *m = gn_members_record_at(f->members, i);
+        if (m->synced_at && !m->last.is_incomplete)
             return false;
+        if (!m->is_active && (m->must_sync || m->reach == GN_MEMBER_REPORTED))
+            gn_members_require_sync(f->members, m); /* The members of a large fleet take turns. */
+        has_untried |= !m->synced_at && m->reach == GN_MEMBER_REPORTED;
         met += m->is_founder && m->synced_at > f->counted_at;
     }
-    if (met < f->founders && (f->counted_len + 1U < f->founders || gn_os_clock_now() - f->counted_at > RECOUNT))
+    if (met < f->founders && (f->counted_len + 1U < f->founders || gn_os_clock_now() - f->counted_at > recount))
         count_founders(f);
     /* A member that has the data gets some time to appear, in case the fleet has more members than founders. */
-    return met >= f->founders && gn_os_clock_now() - f->opened_at > SILENCE;
+    return met >= f->founders && !has_untried && gn_os_clock_now() - f->opened_at > SILENCE;
 }
 
 size_t gn_first_sync_missing_founders(const struct gn_first_sync *f)

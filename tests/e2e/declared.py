@@ -254,6 +254,19 @@ def a_returning_node_is_ready_only_with_the_writes_that_it_missed() -> None:
 
 
 @extended
+def a_full_replica_is_not_ready() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
+        guest = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address, storage_spaces_max="4MiB")
+        wait_for("the new fleet", lambda: is_ready(guest), 100)
+        import_keys(owner, 6000)
+        wait_for("the refusal", lambda: not is_ready(guest), 30)
+        check(guest.cli("kv", "export", "--space", "fleet").returncode == 1, "a partial export has succeeded")
+        check(is_ready(owner), "the complete replica is not ready")
+
+
+@extended
 def every_founder_of_a_large_fleet_counts() -> None:
     with Swarm() as swarm:
         keys = create_secrets(swarm, "space")
@@ -303,4 +316,4 @@ if __name__ == "__main__":
          a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops,
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
-         a_returning_node_is_ready_only_with_the_writes_that_it_missed, every_founder_of_a_large_fleet_counts)
+         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_is_not_ready, every_founder_of_a_large_fleet_counts)
