@@ -30,7 +30,8 @@
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
 #define SAMPLE_PAUSE_MIN GN_SECONDS(4)
-#define SAMPLE_CONTACTS 3U /* The node joins through this many contacts of an unknown responder. */
+#define ECHO_PAUSE GN_MS(150) /* The pause after a sample that has looped back. */
+#define SAMPLE_CONTACTS 3U    /* The node joins through this many contacts of an unknown responder. */
 /* Readiness waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
 #define RECORDS_WAIT GN_SECONDS(15)
 #define TEXT_MAX 384U
@@ -56,7 +57,7 @@ struct gn_bootstrap {
     size_t peers_len;
     struct gn_list joinings;
     struct gn_group group; /* Each attempt in progress holds the group. */
-    struct gn_alarm timer;
+    struct gn_alarm timer, resample;
     struct gn_rng rng;
     bool first_round_done, joined, stopped;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
@@ -495,6 +496,12 @@ static void join_through(struct gn_bootstrap *b, const struct gn_contact *contac
     (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later sample tries again. */
 }
 
+static void repeat_sample(struct configured *c)
+{
+    c->sample_at = 0;
+    gn_alarm_within(&c->bootstrap->resample, ECHO_PAUSE);
+}
+
 /* Behind a load balancer, the main port reaches another node. The reply's contacts, of which the first is the
  * responder, have direct addresses. */
 static void on_sample(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply)
@@ -505,7 +512,7 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
         if (!is_own_id(b, &from->id))
             gn_seeds_note_stranger(&c->seeds, &from->addr);
         else if (gn_seeds_note_echoes(&c->seeds, &from->addr, 1))
-            c->sample_at = 0;
+            repeat_sample(c);
     }
     if (is_own_id(b, &from->id) || gn_host_table_addr(b->config.host, &known, &from->id))
         return;
@@ -530,6 +537,13 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
             gn_host_sample(b->config.host, gn_rng_u64(&b->rng), &addr);
         return;
     }
+}
+
+static void on_resample(void *data)
+{
+    struct gn_bootstrap *b = data;
+    if (!b->stopped)
+        sample_due_name(b, gn_os_clock_now());
 }
 
 /* ---- The service ---- */
@@ -599,6 +613,7 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     b->records_until = gn_time_add(gn_os_clock_now(), RECORDS_WAIT);
     gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
     gn_alarm_init(&b->timer, &b->group, on_timer, b);
+    gn_alarm_init(&b->resample, &b->group, on_resample, b);
     gn_list_init(&b->joinings);
     gn_host_watch_responders(config->host, &responders, b);
     *out = b;

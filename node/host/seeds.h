@@ -13,8 +13,8 @@
 #define GN_SEEDS_PAUSE_MIN GN_SECONDS(15)
 #define GN_SEEDS_PAUSE_MAX GN_MINUTES(10)
 /* An address leads only to this node after this many consecutive samples have looped back. One reply proves nothing,
- * because a load balancer also chooses this node at times. */
-#define GN_SEEDS_ECHOES 3U
+ * because a load balancer also chooses this node at times. With one other node, a series has odds of 1 in 65,536. */
+#define GN_SEEDS_ECHOES 16U
 
 struct gn_seed;
 
