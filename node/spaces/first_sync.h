@@ -24,10 +24,9 @@ void gn_first_sync_free(struct gn_first_sync *f); /* `f` may be NULL. No call ma
 GN_MUST_CHECK enum gn_err gn_first_sync_require(struct gn_first_sync *f);
 /* Records on disk that an incomplete replica may be used as it is. Also forgets that entries were refused. */
 GN_MUST_CHECK enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f);
-/* Sets the size of the fleet, including this node. The first sync then
- * needs a majority of the other members, or of GN_MEMBERS_MAX, because a single member may have been removed since
- * `ticket` was issued. If no node has issued the ticket, and all members have met and are incomplete, the space is new
- * and therefore complete. */
+/* Sets the size of the fleet, including this node. The first sync then needs a majority of the other members, of which
+ * at most GN_MEMBERS_MAX count, because a single member may have been removed since `ticket` was issued. If no node has
+ * issued the ticket, and all members have met and are incomplete, the space is new and therefore complete. */
 void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const struct gn_kv_ticket *ticket);
 /* Returns the size of that majority while the replica waits for it and must not be used, and 0 otherwise. */
 size_t gn_first_sync_awaited_majority(const struct gn_first_sync *f);
