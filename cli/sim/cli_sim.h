@@ -38,7 +38,7 @@
 #include "sim/report/invariants.h"
 #include "sim/run/plan.h"
 #include "sim/run/sim.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/latency.h"
 
 /* The `ghostnet sim` commands. The last row has a NULL name. */
 extern const struct gn_cli_command gn_cli_sim_commands[];
@@ -108,7 +108,7 @@ struct gn_cli_sim_threads;
  * is used. Prints an error and returns false if the option is invalid. */
 bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_threads **out, uint32_t nodes);
 /* Returns the pool's interface for the simulator, or NULL if `c` is NULL. */
-const struct gn_world_threads *gn_cli_sim_threads_world(const struct gn_cli_sim_threads *c);
+const struct gn_testbed_threads *gn_cli_sim_threads_testbed(const struct gn_cli_sim_threads *c);
 void gn_cli_sim_threads_free(struct gn_cli_sim_threads *c);
 
 /* ---- run.c ---- */

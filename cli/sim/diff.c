@@ -85,13 +85,13 @@ static int build_digest(struct side *s, uint64_t events_of, uint64_t last)
     return -1;
 }
 
-static void print_side(const struct side *s, const struct gn_world_event *e, bool ended)
+static void print_side(const struct side *s, const struct gn_testbed_event *e, bool ended)
 {
     if (ended) {
         (void)printf("  %s: no further event in this second\n", s->path);
         return;
     }
-    if (e->kind == GN_WORLD_ENTRY) {
+    if (e->kind == GN_TESTBED_ENTRY) {
         (void)printf("  %s: at %.6f s, node %" PRIu32 " gets the plan action '%s'; resulting hash %016" PRIx64 "\n",
                      s->path, (double)e->at / 1e6, e->place, e->number < GN_ACTIONS ? gn_actions[e->number].name : "?",
                      e->hash);
@@ -99,10 +99,10 @@ static void print_side(const struct side *s, const struct gn_world_event *e, boo
     }
     (void)printf("  %s: at %.6f s, node %" PRIu32 " handles a %s event from node %" PRIu32 " (sequence number %" PRIu32
                  "); resulting hash %016" PRIx64 "\n",
-                 s->path, (double)e->at / 1e6, e->place, gn_world_event_name(e->kind), e->from, e->number, e->hash);
+                 s->path, (double)e->at / 1e6, e->place, gn_testbed_event_name(e->kind), e->from, e->number, e->hash);
 }
 
-static json_t *event_json(const struct gn_world_event *e, bool ended)
+static json_t *event_json(const struct gn_testbed_event *e, bool ended)
 {
     char hash[17];
 
@@ -110,7 +110,7 @@ static json_t *event_json(const struct gn_world_event *e, bool ended)
     return ended ? json_null()
                  : json_pack("{s:f,s:I,s:I,s:I,s:s,s:s}", "at_s", (double)e->at / 1e6, "node", (json_int_t)e->place,
                              "from", (json_int_t)e->from, "number", (json_int_t)e->number, "kind",
-                             gn_world_event_name(e->kind), "hash", hash);
+                             gn_testbed_event_name(e->kind), "hash", hash);
 }
 
 static void print_json(const struct gn_digest_difference *d)

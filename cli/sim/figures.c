@@ -28,7 +28,7 @@ static void print_traffic(const struct gn_sim_report *r)
 
 static void print_sealing(const struct gn_sim_report *r)
 {
-    if (r->fidelity != GN_WORLD_MODEL) {
+    if (r->fidelity != GN_TESTBED_MODEL) {
         (void)printf("  sealing     %" PRIu64 " key agreements, %" PRIu64 " key rotations, %" PRIu64 " REKEY, %" PRIu64
                      " RETRY, %" PRIu64 " queries resent as a result\n",
                      r->agreed, r->epochs, r->rekeys, r->retries, r->repeated);
@@ -37,9 +37,9 @@ static void print_sealing(const struct gn_sim_report *r)
 
 static void print_streams(const struct gn_sim_report *r)
 {
-    const struct gn_world_streams *s = &r->streams;
+    const struct gn_testbed_streams *s = &r->streams;
 
-    if (r->fidelity == GN_WORLD_QUIC) {
+    if (r->fidelity == GN_TESTBED_QUIC) {
         (void)printf("  quic        %" PRIu64 " of %" PRIu64 " queries answered on streams; %" PRIu64 " of %" PRIu64
                      " connections established, %" PRIu64 " resumed, %" PRIu64 " lost; %" PRIu64 " packets, %" PRIu64
                      " retransmitted\n",
@@ -247,7 +247,7 @@ static json_t *faults_json(const struct gn_sim_report *r)
 
 static json_t *sealing_json(const struct gn_sim_report *r)
 {
-    return json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "fidelity", gn_world_fidelity_name(r->fidelity), "agreed",
+    return json_pack("{s:s,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "fidelity", gn_testbed_fidelity_name(r->fidelity), "agreed",
                      (json_int_t)r->agreed, "epochs", (json_int_t)r->epochs, "rekeys", (json_int_t)r->rekeys, "retries",
                      (json_int_t)r->retries, "repeated", (json_int_t)r->repeated, "unsealed", (json_int_t)r->unsealed,
                      "forged", (json_int_t)r->forged);
@@ -255,7 +255,7 @@ static json_t *sealing_json(const struct gn_sim_report *r)
 
 static json_t *streams_json(const struct gn_sim_report *r)
 {
-    const struct gn_world_streams *s = &r->streams;
+    const struct gn_testbed_streams *s = &r->streams;
 
     return json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:I}", "queries", (json_int_t)r->stream_queries, "answered",
                      (json_int_t)s->answered, "dials", (json_int_t)s->dials, "connected", (json_int_t)s->connected,

@@ -102,7 +102,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
     if (!gn_cli_sim_start_threads(cli, &threads, head.nodes)) {
         return GN_EXIT_USAGE;
     }
-    recorded.threads = gn_cli_sim_threads_world(threads);
+    recorded.threads = gn_cli_sim_threads_testbed(threads);
     out->err = gn_sim_new(&s, &recorded);
     if (out->err != GN_OK) {
         gn_cli_sim_threads_free(threads);

@@ -13,7 +13,7 @@
 #include "sim/models/spaces/trial.h"
 #include "sim/models/traversal/trial.h"
 #include "sim/scenario/parse.h"
-#include "sim/world/cities.h"
+#include "sim/testbed/cities.h"
 
 #define MATRIX_MAX ((size_t)32 << 20U)
 
@@ -128,7 +128,7 @@ static int fit_trace(const struct gn_cli *cli, struct gn_cli_sim_input *in, bool
                      : t->places > GN_SIM_NODES_MIN                     ? t->places
                                                                         : GN_SIM_NODES_MIN;
 
-    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_WORLD_PLACES_MAX)) {
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX)) {
         return GN_EXIT_USAGE;
     }
     if (nodes < t->places) {

@@ -18,14 +18,14 @@ static int parse_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
 
     uint32_t level = text ? 0 : s->net.fidelity;
 
-    while (text && level < GN_WORLD_FIDELITIES && strcmp(text, gn_world_fidelity_name(level)) != 0) {
+    while (text && level < GN_TESTBED_FIDELITIES && strcmp(text, gn_testbed_fidelity_name(level)) != 0) {
         level++;
     }
-    if (level == GN_WORLD_FIDELITIES) {
+    if (level == GN_TESTBED_FIDELITIES) {
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --fidelity '%.40s': expected model, sealed or quic", text);
     }
     s->net.fidelity = level;
-    if (level != GN_WORLD_MODEL && (s->hostile_percent > 0 || s->sybils > 0)) {
+    if (level != GN_TESTBED_MODEL && (s->hostile_percent > 0 || s->sybils > 0)) {
         return gn_cli_fail(GN_EXIT_USAGE, "%s has hostile nodes with chosen ids, which require --fidelity model",
                            s->name);
     }
@@ -42,7 +42,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     o->matrix = in->matrix.spots > 0 ? &in->matrix : NULL;
     o->trace = in->scenario.trace_file[0] != '\0' ? &in->trace : NULL;
     o->seed = 1;
-    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_WORLD_PLACES_MAX) ||
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX) ||
         !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX)) {
         return GN_EXIT_USAGE;
     }

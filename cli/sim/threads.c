@@ -1,4 +1,4 @@
-/* cli/sim/threads.c - the thread pool that runs the shards of a simulation (sim/world/world_shards.c).
+/* cli/sim/threads.c - the thread pool that runs the shards of a simulation (sim/testbed/testbed_shards.c).
  *
  * The threads synchronize up to a thousand times per virtual second, which is too often to sleep each time. A
  * waiting thread therefore spins first, and sleeps only if the wait is long. A single thread is faster when there is
@@ -39,7 +39,7 @@ struct choice {
 };
 
 struct gn_cli_sim_threads {
-    struct gn_world_threads world;
+    struct gn_testbed_threads testbed;
     struct choice choice;
     void (*job)(void *ctx, unsigned i);
     void *job_ctx;
@@ -160,7 +160,7 @@ static void run_brief(void *ctx, void (*job)(void *job_ctx, unsigned i), void *j
     if (c->choice.together) {
         run_on_workers(c, job, job_ctx);
     } else {
-        for (unsigned i = 0; i < c->world.size; i++) {
+        for (unsigned i = 0; i < c->testbed.size; i++) {
             job(job_ctx, i);
         }
     }
@@ -196,7 +196,7 @@ static struct gn_cli_sim_threads *new_threads(unsigned size)
     if (!c) {
         return NULL;
     }
-    c->world = (struct gn_world_threads){.ctx = c, .run = run_on_workers, .run_brief = run_brief, .size = size};
+    c->testbed = (struct gn_testbed_threads){.ctx = c, .run = run_on_workers, .run_brief = run_brief, .size = size};
     c->choice = (struct choice){.together = true, .left = PERIOD_FIRST, .period = PERIOD_FIRST};
     (void)pthread_mutex_init(&c->lock, NULL);
     (void)pthread_cond_init(&c->changed, NULL);
@@ -218,8 +218,8 @@ bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_thread
     uint64_t size = nodes >= THREADED_NODES_MIN && processors > 0 ? (uint64_t)processors : 1;
 
     *out = NULL;
-    size = size < GN_WORLD_SHARDS_MAX ? size : GN_WORLD_SHARDS_MAX;
-    if (!gn_cli_sim_parse_number(cli, "threads", &size, 1, GN_WORLD_SHARDS_MAX)) {
+    size = size < GN_TESTBED_SHARDS_MAX ? size : GN_TESTBED_SHARDS_MAX;
+    if (!gn_cli_sim_parse_number(cli, "threads", &size, 1, GN_TESTBED_SHARDS_MAX)) {
         return false;
     }
     if (size > 1) {
@@ -231,7 +231,7 @@ bool gn_cli_sim_start_threads(const struct gn_cli *cli, struct gn_cli_sim_thread
     return true;
 }
 
-const struct gn_world_threads *gn_cli_sim_threads_world(const struct gn_cli_sim_threads *c)
+const struct gn_testbed_threads *gn_cli_sim_threads_testbed(const struct gn_cli_sim_threads *c)
 {
-    return c ? &c->world : NULL;
+    return c ? &c->testbed : NULL;
 }

@@ -29,7 +29,7 @@ struct gn_adversary_capture {
 
 struct gn_adversary {
     const struct gn_alloc *alloc;
-    struct gn_world *world;
+    struct gn_testbed *testbed;
     const struct gn_oracle *oracle;
     uint64_t seed;
     struct gn_adversary_member *members;
@@ -60,7 +60,7 @@ static size_t name_members(const struct gn_adversary *a, struct gn_contact *out,
     size_t len = have;
 
     for (uint32_t i = 0; i < a->len; i++) {
-        const struct gn_contact *c = gn_world_contact(a->world, a->members[i].place);
+        const struct gn_contact *c = gn_testbed_contact(a->testbed, a->members[i].place);
         size_t at = len;
 
         while (at > 0 && gn_id_closer(target, &c->id, &out[at - 1U].id) < 0) {
@@ -82,7 +82,7 @@ static size_t name_honest(const struct gn_adversary *a, struct gn_contact *out, 
     size_t len = gn_oracle_nearest(a->oracle, places, GN_MSG_CONTACTS_MAX, target);
 
     for (size_t i = 0; i < len; i++) {
-        out[i] = *gn_world_contact(a->world, places[i]);
+        out[i] = *gn_testbed_contact(a->testbed, places[i]);
     }
     return len;
 }
@@ -98,7 +98,7 @@ static size_t name_junk(struct gn_adversary *a, struct gn_adversary_member *m, s
         memset(&out[i], 0, sizeof out[i]);
         gn_adversary_id(&out[i].id, target, JUNK_BITS, a->seed, draw);
         if (i % 2U == 0 && a->oracle->len > 0) {
-            out[i].addr = gn_world_contact(a->world, a->oracle->entries[any].place)->addr;
+            out[i].addr = gn_testbed_contact(a->testbed, a->oracle->entries[any].place)->addr;
         } else {
             out[i].addr = (struct gn_addr){.family = GN_ADDR_V4, .port = 4747};
             out[i].addr.ip[0] = 198;
@@ -170,7 +170,7 @@ static void adversary_answer(struct gn_adversary *a, struct gn_adversary_member 
     GN_CHECK(err == GN_OK);
     fx.u.reply.reply_to = in->reply_to;
     fx.u.reply.body = gn_slice_of(body, len);
-    gn_world_hostile_emit(a->world, m->place, &fx);
+    gn_testbed_hostile_emit(a->testbed, m->place, &fx);
 }
 
 #define INTRODUCE_EVERY GN_SECONDS(4)
@@ -204,7 +204,7 @@ bool gn_adversary_find(enum gn_adversary_kind *out, const char *name)
 
 /* ---- Setup and teardown ---- */
 
-enum gn_err gn_adversary_new(struct gn_adversary **out, const struct gn_alloc *alloc, struct gn_world *world,
+enum gn_err gn_adversary_new(struct gn_adversary **out, const struct gn_alloc *alloc, struct gn_testbed *testbed,
                              const struct gn_oracle *oracle, uint64_t seed)
 {
     struct gn_adversary *a = gn_alloc_zeroed(alloc, 1, sizeof *a);
@@ -214,7 +214,7 @@ enum gn_err gn_adversary_new(struct gn_adversary **out, const struct gn_alloc *a
         return GN_E_NO_MEMORY;
     }
     a->alloc = alloc;
-    a->world = world;
+    a->testbed = testbed;
     a->oracle = oracle;
     a->seed = seed;
     return GN_OK;
@@ -243,15 +243,15 @@ enum gn_err gn_adversary_add(struct gn_adversary *a, uint32_t place, enum gn_adv
             return GN_E_NO_MEMORY;
         }
     }
-    enum gn_err err = gn_world_start_hostile(a->world, place, id);
+    enum gn_err err = gn_testbed_start_hostile(a->testbed, place, id);
     if (err != GN_OK) {
         return err;
     }
     a->members[a->len] = (struct gn_adversary_member){.id = *id, .place = place, .kind = (uint8_t)kind};
     a->len++;
-    gn_world_hostile_wake(a->world, place,
-                          gn_world_now(a->world) +
-                              gn_draw_below(adversary_draw(a, &a->members[a->len - 1U]), (uint32_t)INTRODUCE_EVERY));
+    gn_testbed_hostile_wake(a->testbed, place,
+                            gn_testbed_now(a->testbed) +
+                                gn_draw_below(adversary_draw(a, &a->members[a->len - 1U]), (uint32_t)INTRODUCE_EVERY));
     return GN_OK;
 }
 
@@ -298,11 +298,11 @@ static void send_hostile_query(struct gn_adversary *a, struct gn_adversary_membe
     struct gn_effect fx = {.type = GN_FX_QUERY};
 
     fx.u.query.txid = adversary_draw(a, m);
-    fx.u.query.to = *gn_world_contact(a->world, place);
+    fx.u.query.to = *gn_testbed_contact(a->testbed, place);
     fx.u.query.via = GN_VIA_DATAGRAM;
     fx.u.query.introduce = introduce;
     fx.u.query.body = body;
-    gn_world_hostile_emit(a->world, m->place, &fx);
+    gn_testbed_hostile_emit(a->testbed, m->place, &fx);
 }
 
 static void query_honest_node(struct gn_adversary *a, struct gn_adversary_member *m, uint32_t place,
@@ -364,7 +364,7 @@ static void replay_writes(struct gn_adversary *a, struct gn_adversary_member *m)
 
 static void act_member(struct gn_adversary *a, struct gn_adversary_member *m)
 {
-    gn_time_us now = gn_world_now(a->world);
+    gn_time_us now = gn_testbed_now(a->testbed);
 
     if (now >= m->introduce_at) {
         m->introduce_at = now + INTRODUCE_EVERY;
@@ -375,9 +375,9 @@ static void act_member(struct gn_adversary *a, struct gn_adversary_member *m)
     }
     if (m->kind == GN_ADVERSARY_FLOOD) {
         flood_victims(a, m);
-        gn_world_hostile_wake(a->world, m->place, now + FLOOD_EVERY);
+        gn_testbed_hostile_wake(a->testbed, m->place, now + FLOOD_EVERY);
     }
-    gn_world_hostile_wake(a->world, m->place, m->introduce_at);
+    gn_testbed_hostile_wake(a->testbed, m->place, m->introduce_at);
 }
 
 void gn_adversary_step(void *ctx, uint32_t place, const struct gn_input *in)

@@ -13,8 +13,8 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
-#include "sim/world/oracle.h"
-#include "sim/world/world.h"
+#include "sim/testbed/oracle.h"
+#include "sim/testbed/testbed.h"
 
 enum gn_adversary_kind {
     GN_ADVERSARY_DROPPER, /* Replies with the nodes that really are closest to the target, but stores nothing. */
@@ -37,11 +37,11 @@ struct gn_adversary_totals {
     uint64_t answered; /* Responses that hostile nodes received to their own queries. */
 };
 
-/* Creates an adversary without any hostile nodes. Borrows `world` and `oracle`, which lists the honest nodes. */
+/* Creates an adversary without any hostile nodes. Borrows `testbed` and `oracle`, which lists the honest nodes. */
 GN_MUST_CHECK enum gn_err gn_adversary_new(struct gn_adversary **out, const struct gn_alloc *alloc,
-                                           struct gn_world *world, const struct gn_oracle *oracle, uint64_t seed);
+                                           struct gn_testbed *testbed, const struct gn_oracle *oracle, uint64_t seed);
 void gn_adversary_free(struct gn_adversary *a);
-/* Implements the world's `hostile` hook. `ctx` is the struct gn_adversary. */
+/* Implements the testbed's `hostile` hook. `ctx` is the struct gn_adversary. */
 void gn_adversary_step(void *ctx, uint32_t place, const struct gn_input *in);
 
 /* Starts a hostile node at the node index `place`, which must be unoccupied. May return GN_E_NO_MEMORY. */

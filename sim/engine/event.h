@@ -16,7 +16,7 @@ struct gn_event {
     uint32_t to;   /* Index of the simulated node that receives the event. */
     uint32_t from; /* Index of the simulated node that caused the event. */
     uint32_t seq;  /* Sequence number among the events caused by `from`. */
-    uint32_t ref;  /* Event kind and argument, encoded as described in sim/world/world_state.h. */
+    uint32_t ref;  /* Event kind and argument, encoded as described in sim/testbed/testbed_state.h. */
 };
 
 _Static_assert(sizeof(struct gn_event) == 24, "an event must be 24 bytes long");

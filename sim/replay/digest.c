@@ -23,7 +23,7 @@ static bool add_second(struct gn_digest *l, uint64_t sum, uint64_t events)
     return true;
 }
 
-static bool add_event(struct gn_digest *l, const struct gn_world_event *e)
+static bool add_event(struct gn_digest *l, const struct gn_testbed_event *e)
 {
     if (l->events_len == GN_DIGEST_EVENTS_MAX) {
         return true;
@@ -41,7 +41,7 @@ static void on_second(void *ctx, uint64_t sum, uint64_t events)
     (void)add_second(ctx, sum, events);
 }
 
-static void on_event(void *ctx, const struct gn_world_event *e)
+static void on_event(void *ctx, const struct gn_testbed_event *e)
 {
     struct gn_digest *l = ctx;
 
@@ -53,7 +53,7 @@ static void on_event(void *ctx, const struct gn_world_event *e)
 void gn_digest_init(struct gn_digest *l, const struct gn_alloc *alloc, uint64_t second)
 {
     *l = (struct gn_digest){.alloc = alloc, .second = second};
-    l->watch = (struct gn_world_watch){.ctx = l, .second = on_second, .event = on_event};
+    l->watch = (struct gn_testbed_watch){.ctx = l, .second = on_second, .event = on_event};
 }
 
 void gn_digest_fini(struct gn_digest *l)
@@ -67,7 +67,7 @@ void gn_digest_fini(struct gn_digest *l)
 
 /* ---- Comparing ---- */
 
-static bool is_same_event(const struct gn_world_event *a, const struct gn_world_event *b)
+static bool is_same_event(const struct gn_testbed_event *a, const struct gn_testbed_event *b)
 {
     return a->at == b->at && a->place == b->place && a->from == b->from && a->number == b->number &&
            a->kind == b->kind && a->hash == b->hash;
@@ -86,8 +86,8 @@ static void compare_events(struct gn_digest_difference *out, const struct gn_dig
     out->ended_a = i == a->events_len;
     out->ended_b = i == b->events_len;
     out->has_events = !out->ended_a || !out->ended_b;
-    out->a = out->ended_a ? (struct gn_world_event){0} : a->events[i];
-    out->b = out->ended_b ? (struct gn_world_event){0} : b->events[i];
+    out->a = out->ended_a ? (struct gn_testbed_event){0} : a->events[i];
+    out->b = out->ended_b ? (struct gn_testbed_event){0} : b->events[i];
 }
 
 void gn_digest_compare(struct gn_digest_difference *out, const struct gn_digest *a, const struct gn_digest *b)
@@ -126,12 +126,12 @@ size_t gn_digest_print_second(char out[GN_DIGEST_LINE_MAX], const struct gn_dige
 
 size_t gn_digest_print_event(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l, size_t event)
 {
-    const struct gn_world_event *e = &l->events[event];
+    const struct gn_testbed_event *e = &l->events[event];
 
     return printed_length(snprintf(out, GN_DIGEST_LINE_MAX,
                                    "event %" PRIu64 ".%06u %" PRIu32 " %" PRIu32 " %" PRIu32 " %s %016" PRIx64 "\n",
                                    e->at / GN_SECONDS(1), (unsigned)(e->at % GN_SECONDS(1)), e->place, e->from,
-                                   e->number, gn_world_event_name(e->kind), e->hash));
+                                   e->number, gn_testbed_event_name(e->kind), e->hash));
 }
 
 size_t gn_digest_print_end(char out[GN_DIGEST_LINE_MAX], const struct gn_digest *l)
@@ -188,8 +188,8 @@ static bool parse_kind(struct in *in, unsigned *out)
     if (!gn_text_word(&word, &in->line)) {
         return false;
     }
-    for (*out = 0; *out <= GN_WORLD_ENTRY; ++*out) {
-        if (gn_text_is(word, gn_world_event_name(*out))) {
+    for (*out = 0; *out <= GN_TESTBED_ENTRY; ++*out) {
+        if (gn_text_is(word, gn_testbed_event_name(*out))) {
             return word.data[0] != '?';
         }
     }
@@ -205,7 +205,7 @@ static bool is_line_over(struct in *in)
 
 static enum gn_err read_event(struct in *in, struct gn_digest *l)
 {
-    struct gn_world_event e = {0};
+    struct gn_testbed_event e = {0};
     uint64_t place = 0, from = 0, number = 0;
 
     if (!parse_number(in, &e.at, 6, GN_HOURS(24 * 365)) || !parse_number(in, &place, 0, UINT32_MAX) ||

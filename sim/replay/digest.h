@@ -21,8 +21,8 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/slice.h"
+#include "sim/testbed/testbed.h"
 #include "sim/text/text.h"
-#include "sim/world/world.h"
 
 #define GN_DIGEST_NO_SECOND UINT64_MAX
 #define GN_DIGEST_LINE_MAX 256U
@@ -38,11 +38,11 @@ struct gn_digest_second {
 
 struct gn_digest {
     const struct gn_alloc *alloc;
-    struct gn_world_watch watch; /* The observer to put into gn_sim_options so that a run fills this digest. */
+    struct gn_testbed_watch watch; /* The observer to put into gn_sim_options so that a run fills this digest. */
     struct gn_digest_second *seconds;
     size_t seconds_len, seconds_cap;
     uint64_t second; /* The virtual second whose events are recorded individually, or GN_DIGEST_NO_SECOND. */
-    struct gn_world_event *events;
+    struct gn_testbed_event *events;
     size_t events_len, events_cap;
     bool no_memory; /* True if the digest is incomplete because an allocation failed. */
     char build[48]; /* Human-readable build id from the file's header. */
@@ -59,7 +59,7 @@ struct gn_digest_difference {
     bool has_events;
     /* True if digest A (or B) has run out of events in `second` at the point of the difference. */
     bool ended_a, ended_b;
-    struct gn_world_event a, b;
+    struct gn_testbed_event a, b;
 };
 
 /* Initializes a digest that keeps the events of `second`. Borrows `alloc`. The struct must not be moved afterwards. */

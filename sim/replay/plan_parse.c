@@ -90,7 +90,7 @@ static enum gn_err read_pair(struct in *in, struct gn_slice *name, struct gn_sli
     return GN_OK;
 }
 
-static enum gn_err read_net(struct in *in, struct gn_world_net *net)
+static enum gn_err read_net(struct in *in, struct gn_testbed_net *net)
 {
     struct gn_slice word = {0}, name = {0}, value = {0};
 
@@ -147,10 +147,10 @@ static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_
 
     if (f->kind == GN_PLAN_TEXT_NET) {
         err = read_net(in, &p->head.net);
-        return err != GN_OK || gn_world_net_is_usable(&p->head.net)
+        return err != GN_OK || gn_testbed_net_is_usable(&p->head.net)
                    ? err
                    : FAIL(in, "an mtu of %u is too small: nodes need at least %u bytes, and could never join",
-                          p->head.net.mtu_bytes, GN_WORLD_MTU_LEAST);
+                          p->head.net.mtu_bytes, GN_TESTBED_MTU_LEAST);
     }
     if (f->kind == GN_PLAN_TEXT_REST) {
         rest = in->line;

@@ -16,7 +16,7 @@ const struct gn_plan_text_field gn_plan_text_fields[] = {
     {"build", GN_PLAN_TEXT_TEXT, false, AT(build), 0, 0},
     {"scenario", GN_PLAN_TEXT_TEXT, false, AT(head.scenario), 0, 0},
     {"seed", GN_PLAN_TEXT_U64, false, AT(head.seed), 0, UINT64_MAX},
-    {"nodes", GN_PLAN_TEXT_U32, false, AT(head.nodes), 1, GN_WORLD_PLACES_MAX},
+    {"nodes", GN_PLAN_TEXT_U32, false, AT(head.nodes), 1, GN_TESTBED_PLACES_MAX},
     {"begin", GN_PLAN_TEXT_TIME, false, AT(head.begin), 0, GN_PLAN_END_MAX},
     {"work-end", GN_PLAN_TEXT_TIME, false, AT(head.work_end), 0, GN_PLAN_END_MAX},
     {"end", GN_PLAN_TEXT_TIME, false, AT(head.end), 0, GN_PLAN_END_MAX},
@@ -97,7 +97,7 @@ static void put_plain(struct out *o, const char *text, uint8_t least)
 }
 
 /* Prints the network parameters that are not zero. The parser sets omitted parameters to zero. */
-static void put_net(struct out *o, const struct gn_world_net *net)
+static void put_net(struct out *o, const struct gn_testbed_net *net)
 {
     const char *before = "";
 

@@ -38,7 +38,7 @@ enum gn_plan_text_kind {
     GN_PLAN_TEXT_HEX,    /* A uint64_t as 16 hexadecimal digits. */
     GN_PLAN_TEXT_TIME,   /* A gn_time_us in seconds, or "never". */
     GN_PLAN_TEXT_SWITCH, /* A bool as "yes" or "no". */
-    GN_PLAN_TEXT_NET,    /* A struct gn_world_net as a list of name=number pairs. */
+    GN_PLAN_TEXT_NET,    /* A struct gn_testbed_net as a list of name=number pairs. */
 };
 
 /* Describes one header line. The lines must appear in the order of the table, each at most once. */

@@ -58,7 +58,7 @@ static enum gn_err try_candidate(struct work *w, bool *kept)
     gn_time_us at = 0;
     enum gn_err err;
 
-    if (!gn_world_net_is_usable(&w->candidate.head.net)) {
+    if (!gn_testbed_net_is_usable(&w->candidate.head.net)) {
         *kept = false;
         return GN_OK;
     }

@@ -38,14 +38,14 @@ _Static_assert(sizeof nat_words / sizeof *nat_words == GN_NAT_KINDS + 1U, "every
 
 static enum gn_err run_start(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    return gn_world_is_up(s->world, e->place) || gn_world_is_hostile(s->world, e->place)
+    return gn_testbed_is_up(s->testbed, e->place) || gn_testbed_is_hostile(s->testbed, e->place)
                ? GN_OK
                : gn_sim_start(s, e->place, e->word == GN_START_FRESH);
 }
 
 static enum gn_err run_crash(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    if (gn_world_is_up(s->world, e->place)) {
+    if (gn_testbed_is_up(s->testbed, e->place)) {
         gn_sim_crash(s, e->place);
     }
     return GN_OK;
@@ -53,7 +53,7 @@ static enum gn_err run_crash(struct gn_sim *s, const struct gn_plan_entry *e)
 
 static enum gn_err run_leave(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    if (gn_world_is_up(s->world, e->place)) {
+    if (gn_testbed_is_up(s->testbed, e->place)) {
         gn_sim_leave(s, e->place);
     }
     return GN_OK;
@@ -65,9 +65,9 @@ static enum gn_err run_cut(struct gn_sim *s, const struct gn_plan_entry *e)
     uint32_t span = (uint32_t)(e->args[1] > 0 ? e->args[1] : GN_SECONDS(1));
 
     if (e->act == GN_ACTION_SPLIT) {
-        gn_groups_make(&groups, (enum gn_groups_kind)e->word, (unsigned)e->args[0], span, gn_world_now(s->world));
+        gn_groups_make(&groups, (enum gn_groups_kind)e->word, (unsigned)e->args[0], span, gn_testbed_now(s->testbed));
     } else {
-        gn_groups_make(&groups, GN_GROUPS_ISLANDS, 2, 0, gn_world_now(s->world));
+        gn_groups_make(&groups, GN_GROUPS_ISLANDS, 2, 0, gn_testbed_now(s->testbed));
     }
     gn_sim_cut(s, e->act == GN_ACTION_HEAL ? NULL : &groups);
     return GN_OK;
@@ -78,7 +78,7 @@ static enum gn_err run_sever(struct gn_sim *s, const struct gn_plan_entry *e)
     struct gn_groups groups;
     uint32_t other = e->args[1] > 0 ? (uint32_t)e->args[1] - 1U : GN_GROUPS_ALL;
 
-    gn_groups_sever(&groups, (uint32_t)e->args[0] - 1U, other, gn_world_now(s->world));
+    gn_groups_sever(&groups, (uint32_t)e->args[0] - 1U, other, gn_testbed_now(s->testbed));
     gn_sim_cut(s, &groups);
     return GN_OK;
 }
@@ -86,7 +86,8 @@ static enum gn_err run_sever(struct gn_sim *s, const struct gn_plan_entry *e)
 static enum gn_err run_nat(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     s->has_nats = true;
-    return gn_world_is_up(s->world, e->place) ? GN_OK : gn_world_set_nat(s->world, e->place, (enum gn_nat_kind)e->word);
+    return gn_testbed_is_up(s->testbed, e->place) ? GN_OK
+                                                  : gn_testbed_set_nat(s->testbed, e->place, (enum gn_nat_kind)e->word);
 }
 
 static enum gn_err run_clock(struct gn_sim *s, const struct gn_plan_entry *e)
@@ -96,38 +97,38 @@ static enum gn_err run_clock(struct gn_sim *s, const struct gn_plan_entry *e)
     /* The deadlines of the node's running operations were computed with the old clock, so those operations are not
      * checked. */
     gn_sim_op_excuse(s, e->place);
-    return e->act == GN_ACTION_DRIFT ? gn_world_drift(s->world, e->place, (int32_t)(int64_t)e->args[0])
-                                     : gn_world_jump(s->world, e->place, (int64_t)e->args[0]);
+    return e->act == GN_ACTION_DRIFT ? gn_testbed_drift(s->testbed, e->place, (int32_t)(int64_t)e->args[0])
+                                     : gn_testbed_jump(s->testbed, e->place, (int64_t)e->args[0]);
 }
 
 static enum gn_err run_sleep(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     enum gn_clock_sleep sleep = e->act == GN_ACTION_FREEZE ? GN_CLOCK_FROZEN : GN_CLOCK_SUSPENDED;
 
-    return gn_world_is_up(s->world, e->place) ? gn_sim_sleep(s, e->place, sleep, e->args[0]) : GN_OK;
+    return gn_testbed_is_up(s->testbed, e->place) ? gn_sim_sleep(s, e->place, sleep, e->args[0]) : GN_OK;
 }
 
 static enum gn_err run_disk(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    gn_world_set_full(s->world, e->place, e->word == GN_DISK_FULL);
+    gn_testbed_set_full(s->testbed, e->place, e->word == GN_DISK_FULL);
     return GN_OK;
 }
 
 static enum gn_err run_rot(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    return gn_world_rot(s->world, e->place, e->args[0]);
+    return gn_testbed_rot(s->testbed, e->place, e->args[0]);
 }
 
 static enum gn_err run_reseed(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    gn_world_reseed(s->world, e->args[0]);
+    gn_testbed_reseed(s->testbed, e->args[0]);
     return GN_OK;
 }
 
 /* Starts a hostile node at an unoccupied node index. Does nothing if the value to attack was never stored. */
 static enum gn_err run_hostile(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    bool here = gn_world_is_up(s->world, e->place) || gn_world_is_hostile(s->world, e->place);
+    bool here = gn_testbed_is_up(s->testbed, e->place) || gn_testbed_is_hostile(s->testbed, e->place);
 
     return here ? GN_OK : gn_sim_hostile(s, e->place, (enum gn_adversary_kind)e->word, (uint32_t)e->args[0]);
 }
@@ -135,15 +136,15 @@ static enum gn_err run_hostile(struct gn_sim *s, const struct gn_plan_entry *e)
 static enum gn_err run_net(struct gn_sim *s, const struct gn_plan_entry *e)
 {
     const struct gn_plan_net_field *field = &gn_plan_net_fields[e->word];
-    struct gn_world_net net = s->head.net;
+    struct gn_testbed_net net = s->head.net;
 
     gn_plan_net_set(&net, field, (uint32_t)(e->args[0] < field->most ? e->args[0] : field->most));
-    if (!gn_world_net_is_usable(&net)) {
+    if (!gn_testbed_net_is_usable(&net)) {
         /* Skip this change of the network parameters, because no node could work with the result. */
         return GN_OK;
     }
     s->head.net = net;
-    gn_world_set_net(s->world, &s->head.net);
+    gn_testbed_set_net(s->testbed, &s->head.net);
     gn_sim_disturbed(s);
     return GN_OK;
 }

@@ -27,7 +27,7 @@ bool gn_sim_holds(struct gn_sim *s, bool claim, const char *invariant, const cha
         (void)vsnprintf(text, sizeof text, format, args);
         va_end(args);
     }
-    gn_sim_claims_add(&s->claims, gn_world_now(s->world) - s->origin, claim, invariant, text);
+    gn_sim_claims_add(&s->claims, gn_testbed_now(s->testbed) - s->origin, claim, invariant, text);
     gn_sim_record_claim(s, invariant, claim ? NULL : text);
     return claim;
 }
@@ -65,17 +65,17 @@ static uint32_t most_alike(struct gn_sim_inspector *l, size_t len)
  * responding. */
 static bool is_client(const struct gn_sim *s, const struct gn_contact *c)
 {
-    uint32_t place = s->has_nats ? gn_world_place_at(s->world, &c->addr) : GN_WORLD_PLACES_MAX;
+    uint32_t place = s->has_nats ? gn_testbed_place_at(s->testbed, &c->addr) : GN_TESTBED_PLACES_MAX;
 
-    return place < s->head.nodes && gn_nat_hides(gn_world_nat(s->world, place)) && !s->places[place].was_open;
+    return place < s->head.nodes && gn_nat_hides(gn_testbed_nat(s->testbed, place)) && !s->places[place].was_open;
 }
 
 static void inspect_bucket(const struct gn_sim *s, struct gn_sim_inspector *l, struct gn_sim_check *out, uint32_t place,
                            unsigned bucket)
 {
-    const struct gn_id *self = &gn_world_contact(s->world, place)->id;
-    size_t waiting,
-        len = gn_overlay_contacts(gn_world_overlay(s->world, place), bucket, l->contacts, GN_SIM_PEERS_MAX, &waiting);
+    const struct gn_id *self = &gn_testbed_contact(s->testbed, place)->id;
+    size_t waiting, len = gn_overlay_contacts(gn_testbed_overlay(s->testbed, place), bucket, l->contacts,
+                                              GN_SIM_PEERS_MAX, &waiting);
     uint32_t held = (uint32_t)(len - waiting);
 
     len = len < GN_SIM_PEERS_MAX ? len : GN_SIM_PEERS_MAX;
@@ -95,7 +95,7 @@ static void inspect_bucket(const struct gn_sim *s, struct gn_sim_inspector *l, s
 
 static void inspect_table(const struct gn_sim *s, struct gn_sim_inspector *l, struct gn_sim_check *out, uint32_t place)
 {
-    const struct gn_overlay *o = gn_world_overlay(s->world, place);
+    const struct gn_overlay *o = gn_testbed_overlay(s->testbed, place);
 
     for (unsigned i = 0; i < gn_overlay_buckets_len(o); i++) {
         inspect_bucket(s, l, out, place, i);
@@ -114,7 +114,7 @@ static void inspect_tables(void *ctx, unsigned shard)
 
     for (uint32_t i = 0; i < s->checks_len; i++) {
         uint32_t place = place_to_check(s, i);
-        if (gn_world_shard_of(s->world, place) == shard && gn_world_is_up(s->world, place)) {
+        if (gn_testbed_shard_of(s->testbed, place) == shard && gn_testbed_is_up(s->testbed, place)) {
             s->checks[i] = (struct gn_sim_check){0};
             inspect_table(s, &s->inspectors[shard], &s->checks[i], place);
         }
@@ -138,10 +138,10 @@ static void judge_table(struct gn_sim *s, const struct gn_sim_check *l, uint32_t
 
 void gn_sim_check_tables(struct gn_sim *s)
 {
-    gn_world_share(s->world, inspect_tables, s);
+    gn_testbed_share(s->testbed, inspect_tables, s);
     for (uint32_t i = 0; i < s->checks_len; i++) {
         uint32_t place = place_to_check(s, i);
-        if (gn_world_is_up(s->world, place)) {
+        if (gn_testbed_is_up(s->testbed, place)) {
             judge_table(s, &s->checks[i], place);
         }
     }
@@ -152,7 +152,7 @@ enum gn_err gn_sim_inspectors_new(struct gn_sim *s)
 {
     s->checks_len = s->head.nodes / ROUND + 1U;
     s->checks = gn_alloc_zeroed(&s->meter.alloc, s->checks_len, sizeof *s->checks);
-    s->inspectors = gn_alloc_zeroed(&s->meter.alloc, gn_world_shards(s->world), sizeof *s->inspectors);
+    s->inspectors = gn_alloc_zeroed(&s->meter.alloc, gn_testbed_shards(s->testbed), sizeof *s->inspectors);
     s->check_at = 1;
     return s->checks && s->inspectors ? GN_OK : GN_E_NO_MEMORY;
 }
@@ -170,7 +170,7 @@ uint64_t gn_sim_id_hash(const struct gn_id *id)
 bool gn_sim_is_calm(const struct gn_sim *s)
 {
     return s->measuring && !s->cut && s->head.recover != GN_TIME_NEVER &&
-           gn_world_now(s->world) >= gn_time_add(s->calm_from, s->head.recover);
+           gn_testbed_now(s->testbed) >= gn_time_add(s->calm_from, s->head.recover);
 }
 
 /* Finds up to `cap` nodes that are closest to `target` and reachable from `requester`. Writes their indexes to `out`
@@ -184,8 +184,8 @@ static size_t nearest_reachable(struct gn_sim *s, uint32_t *out, size_t cap, uin
     size_t found = gn_oracle_nearest(&s->oracle, places, most, target), len = 0;
 
     for (size_t i = 0; i < found && len < cap; i++) {
-        bool apart = s->cut && (!gn_world_reaches(s->world, places[i], requester) ||
-                                !gn_world_reaches(s->world, requester, places[i]));
+        bool apart = s->cut && (!gn_testbed_reaches(s->testbed, places[i], requester) ||
+                                !gn_testbed_reaches(s->testbed, requester, places[i]));
         if (places[i] != requester && !apart) {
             out[len++] = places[i];
         }
@@ -199,7 +199,7 @@ void gn_sim_nearest(struct gn_sim *s, struct gn_id *out, uint32_t requester, con
 
     memset(out, 0, sizeof *out);
     if (nearest_reachable(s, &place, 1, requester, target) == 1) {
-        *out = gn_world_contact(s->world, place)->id;
+        *out = gn_testbed_contact(s->testbed, place)->id;
     }
 }
 
@@ -241,7 +241,7 @@ static void check_true_k(struct gn_sim *s, const struct gn_sim_op *op, const str
     size_t len = nearest_reachable(s, places, GN_SIM_K, op->place, &op->target), found = 0, late = 0;
 
     for (size_t i = 0; i < len; i++) {
-        const struct gn_id *id = &gn_world_contact(s->world, places[i])->id;
+        const struct gn_id *id = &gn_testbed_contact(s->testbed, places[i])->id;
         bool there = false;
         for (size_t j = 0; j < event->closest_len && !there; j++) {
             there = gn_id_eq(&event->closest[j].id, id);

@@ -60,8 +60,8 @@ static enum gn_err tally_copies(struct gn_sim *s, struct copy_tally *t)
     }
     qsort(t->rows, t->len, sizeof *t->rows, by_target);
     for (uint32_t place = 0; place < s->head.nodes; place++) {
-        if (gn_world_is_up(s->world, place)) {
-            gn_world_each_record(s->world, place, count_copy, t);
+        if (gn_testbed_is_up(s->testbed, place)) {
+            gn_testbed_each_record(s->testbed, place, count_copy, t);
         }
     }
     return GN_OK;
@@ -73,10 +73,10 @@ static void observe_copies(struct gn_sim *s, struct copy_tally *t)
     qsort(t->rows, t->len, sizeof *t->rows, by_number);
     for (size_t i = 0; i < t->len; i++) {
         struct gn_sim_value *v = t->rows[i].value;
-        if (t->rows[i].copies > 0 || v->had_copies || gn_world_wall(s->world) < v->expires_at) {
+        if (t->rows[i].copies > 0 || v->had_copies || gn_testbed_wall(s->testbed) < v->expires_at) {
             s->observer.copies(s->observer.ctx,
                                &(struct gn_observer_copies){.at = gn_sim_now(s),
-                                                            .age = gn_world_now(s->world) - v->acknowledged_at,
+                                                            .age = gn_testbed_now(s->testbed) - v->acknowledged_at,
                                                             .value = v->number,
                                                             .copies = t->rows[i].copies});
         }
@@ -90,7 +90,7 @@ static void record_copies(struct gn_sim *s, struct copy_tally *t)
     struct gn_recorder_copies sample = {.at = gn_sim_now(s)};
 
     for (size_t i = 0; i < t->len; i++) {
-        if (gn_world_wall(s->world) < t->rows[i].value->expires_at) {
+        if (gn_testbed_wall(s->testbed) < t->rows[i].value->expires_at) {
             t->rows[sample.values++] = t->rows[i];
         }
     }

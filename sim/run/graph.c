@@ -45,7 +45,7 @@ static uint32_t reachable_place(const struct gn_sim *s, uint32_t from, const str
     uint32_t place = gn_oracle_find(&s->oracle, &p->contact.id);
     bool cut = s->cut;
 
-    if (place == GN_ORACLE_NONE || (cut && !gn_world_reaches(s->world, from, place))) {
+    if (place == GN_ORACLE_NONE || (cut && !gn_testbed_reaches(s->testbed, from, place))) {
         return GN_ORACLE_NONE;
     }
     return place;
@@ -53,7 +53,7 @@ static uint32_t reachable_place(const struct gn_sim *s, uint32_t from, const str
 
 static unsigned buckets_of(const struct gn_sim *s, uint32_t place)
 {
-    return gn_overlay_buckets_len(gn_world_overlay(s->world, place));
+    return gn_overlay_buckets_len(gn_testbed_overlay(s->testbed, place));
 }
 
 static void connect_bucket(struct walk *w, uint32_t place, unsigned bucket)
@@ -184,7 +184,7 @@ static void walk_network(struct walk *w)
         w->parent[i] = i;
         if (s->places[i].joined) {
             w->order[w->len++] =
-                (struct gn_oracle_entry){.head = gn_load_u64(gn_world_contact(s->world, i)->id.b), .place = i};
+                (struct gn_oracle_entry){.head = gn_load_u64(gn_testbed_contact(s->testbed, i)->id.b), .place = i};
         }
     }
     qsort(w->order, w->len, sizeof *w->order, by_head);
@@ -210,7 +210,7 @@ void gn_sim_record_graph(struct gn_sim *s, const char *label)
     if (w.parent && w.size && w.order) { /* If allocation fails, the report simply omits the graph. */
         w.graph = &r->graphs[r->graphs_len++];
         (void)snprintf(w.graph->label, sizeof w.graph->label, "%s", label);
-        w.graph->at = gn_world_now(s->world) - s->origin;
+        w.graph->at = gn_testbed_now(s->testbed) - s->origin;
         walk_network(&w);
     }
     gn_alloc_free(r->alloc, w.order);

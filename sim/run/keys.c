@@ -12,7 +12,7 @@ static const char *on_write_event(struct gn_sim *s, struct gn_sim_op *op, const 
 
     s->key_counts.acknowledged += event->err == GN_OK;
     if (event->err == GN_OK && op->version > key->acknowledged) {
-        gn_wall_s began = gn_world_wall(s->world) - (gn_world_now(s->world) - op->began) / GN_SECONDS(1);
+        gn_wall_s began = gn_testbed_wall(s->testbed) - (gn_testbed_now(s->testbed) - op->began) / GN_SECONDS(1);
         key->acknowledged = op->version;
         key->target = op->target;
         key->expires_at = began + gn_sim_ttl(s, GN_RECORD_TTL_MAX);
@@ -28,16 +28,16 @@ enum gn_err gn_sim_write_key(struct gn_sim *s, uint32_t place, uint32_t number, 
         return GN_E_NO_MEMORY;
     }
     struct gn_sim_key *key = &s->keys[number];
-    struct gn_crypto crypto = gn_world_crypto(s->world, place);
+    struct gn_crypto crypto = gn_testbed_crypto(s->testbed, place);
     uint8_t salt[8], value[8], bytes[KEY_RECORD_MAX];
     size_t len = 0;
     struct gn_record r = {.kind = GN_RECORD_MUTABLE,
-                          .owner = gn_world_contact(s->world, place)->id,
+                          .owner = gn_testbed_contact(s->testbed, place)->id,
                           .salt = gn_slice_of(salt, sizeof salt),
                           .seq = key->written + 1U,
                           .flags = deletes ? GN_RECORD_TOMBSTONE : 0,
                           .value = gn_slice_of(value, deletes ? 0 : sizeof value),
-                          .expiry = gn_world_wall_of(s->world, place) + gn_sim_ttl(s, GN_RECORD_TTL_MAX)};
+                          .expiry = gn_testbed_wall_of(s->testbed, place) + gn_sim_ttl(s, GN_RECORD_TTL_MAX)};
 
     gn_store_u64(salt, number);
     gn_store_u64(value, r.seq);
@@ -79,7 +79,7 @@ static const char *score_read(struct gn_sim *s, const struct gn_sim_op *op, enum
 
 static const char *on_read_event(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_event *event)
 {
-    struct gn_crypto crypto = gn_world_crypto(s->world, op->place);
+    struct gn_crypto crypto = gn_testbed_crypto(s->testbed, op->place);
     struct gn_record r;
 
     if (event->type == GN_OPEV_DONE) {

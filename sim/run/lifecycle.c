@@ -17,7 +17,7 @@
 static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
 {
     struct gn_sim_place *p = &s->places[place];
-    const struct gn_id *id = &gn_world_contact(s->world, place)->id;
+    const struct gn_id *id = &gn_testbed_contact(s->testbed, place)->id;
 
     GN_CHECK(!listed || p->joined);
     if (p->listed == listed) {
@@ -33,20 +33,20 @@ static enum gn_err set_listed(struct gn_sim *s, uint32_t place, bool listed)
 
 static bool is_server(struct gn_sim *s, uint32_t place)
 {
-    return gn_overlay_is_server(gn_world_overlay(s->world, place));
+    return gn_overlay_is_server(gn_testbed_overlay(s->testbed, place));
 }
 
 static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
 {
     struct gn_sim_place *p = &s->places[place];
-    GN_CHECK(gn_world_is_up(s->world, place));
+    GN_CHECK(gn_testbed_is_up(s->testbed, place));
 
     if (err == GN_OK) {
         s->joined += !p->joined;
         p->joined = true;
         err = set_listed(s, place, is_server(s, place));
     } else {
-        err = gn_sim_alarm(s, gn_world_now(s->world) + RETRY_JOIN_AFTER, place, GN_SIM_RETRY_JOIN, p->life);
+        err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + RETRY_JOIN_AFTER, place, GN_SIM_RETRY_JOIN, p->life);
     }
     s->err = s->err != GN_OK ? s->err : err;
 }
@@ -64,7 +64,7 @@ static void finish_join(struct gn_sim *s, uint32_t place, enum gn_err err)
 static unsigned count_live_peers(struct gn_sim *s, uint32_t place, bool *has_bootstrap)
 {
     struct gn_peer_info *peers = s->inspectors[0].peers;
-    size_t len = gn_overlay_peers(gn_world_overlay(s->world, place), peers, PEERS_SAMPLED);
+    size_t len = gn_overlay_peers(gn_testbed_overlay(s->testbed, place), peers, PEERS_SAMPLED);
     unsigned live = 0;
 
     *has_bootstrap = false;
@@ -78,7 +78,7 @@ static unsigned count_live_peers(struct gn_sim *s, uint32_t place, bool *has_boo
 static void schedule_check(struct gn_sim *s, uint32_t place)
 {
     enum gn_err err =
-        gn_sim_alarm(s, gn_world_now(s->world) + CHECK_EVERY, place, GN_SIM_CHECK_BOOTSTRAP, s->places[place].life);
+        gn_sim_alarm(s, gn_testbed_now(s->testbed) + CHECK_EVERY, place, GN_SIM_CHECK_BOOTSTRAP, s->places[place].life);
 
     s->err = s->err != GN_OK ? s->err : err;
 }
@@ -98,7 +98,7 @@ static void on_bootstrapped(struct gn_sim *s, uint32_t place, enum gn_err err)
 
 static enum gn_err join_through(struct gn_sim *s, uint32_t place, uint32_t other)
 {
-    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = *gn_world_contact(s->world, other)};
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .contact = *gn_testbed_contact(s->testbed, other)};
     struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_JOIN, place, 0);
 
     if (!op) {
@@ -126,15 +126,15 @@ enum gn_err gn_sim_check_bootstrap(struct gn_sim *s, uint32_t place, uint32_t li
     const struct gn_sim_place *p = &s->places[place];
     bool has_bootstrap = false;
 
-    if (life != p->life || !gn_world_is_up(s->world, place)) {
+    if (life != p->life || !gn_testbed_is_up(s->testbed, place)) {
         return GN_OK;
     }
     if (p->joined && count_live_peers(s, place, &has_bootstrap) >= HEALTHY_PEERS) {
         return GN_OK;
     }
     if (p->joined && !has_bootstrap) {
-        bool is_same = gn_world_is_up(s->world, p->via) &&
-                       (uint32_t)gn_sim_id_hash(&gn_world_contact(s->world, p->via)->id) == p->via_hash;
+        bool is_same = gn_testbed_is_up(s->testbed, p->via) &&
+                       (uint32_t)gn_sim_id_hash(&gn_testbed_contact(s->testbed, p->via)->id) == p->via_hash;
         uint32_t other = is_same ? p->via : gn_sim_random_node(s, place, true);
         if (other != place) {
             return join_through(s, place, other);
@@ -152,8 +152,8 @@ enum gn_err gn_sim_relist(struct gn_sim *s)
     enum gn_err err = GN_OK;
 
     for (uint32_t i = first; err == GN_OK && s->has_nats && i < s->head.nodes; i += RELIST_EVERY_S) {
-        if (s->places[i].joined && gn_world_nat(s->world, i) != GN_NAT_NONE) {
-            bool server = is_server(s, i), hidden = gn_nat_hides(gn_world_nat(s->world, i));
+        if (s->places[i].joined && gn_testbed_nat(s->testbed, i) != GN_NAT_NONE) {
+            bool server = is_server(s, i), hidden = gn_nat_hides(gn_testbed_nat(s->testbed, i));
             (void)gn_sim_holds(s, !server || !hidden, "nat.client",
                                "node %u acts as a DHT server, but is unreachable behind a NAT", i);
             err = set_listed(s, i, server && !hidden);
@@ -166,11 +166,11 @@ enum gn_err gn_sim_start(struct gn_sim *s, uint32_t place, bool fresh)
 {
     GN_CHECK(!s->places[place].joined && !s->places[place].listed && !s->places[place].asleep);
     gn_sim_record_life(s, place, true);
-    enum gn_err err = gn_world_start(s->world, place, fresh || s->places[place].life == 0);
+    enum gn_err err = gn_testbed_start(s->testbed, place, fresh || s->places[place].life == 0);
 
     s->places[place].life++;
-    s->places[place].was_open |= !gn_nat_hides(gn_world_nat(s->world, place));
-    s->places[place].since = gn_world_now(s->world);
+    s->places[place].was_open |= !gn_nat_hides(gn_testbed_nat(s->testbed, place));
+    s->places[place].since = gn_testbed_now(s->testbed);
     if (err == GN_OK && s->head.warm && gn_sim_now(s) < GN_SIM_WARM_AT) {
         return GN_OK; /* gn_sim_warm will fill the routing table and mark the node as joined. */
     }
@@ -181,14 +181,15 @@ enum gn_err gn_sim_retry_join(struct gn_sim *s, uint32_t place, uint32_t life)
 {
     const struct gn_sim_place *p = &s->places[place];
 
-    return life == p->life && gn_world_is_up(s->world, place) && gn_world_is_awake(s->world, place) && !p->joined
+    return life == p->life && gn_testbed_is_up(s->testbed, place) && gn_testbed_is_awake(s->testbed, place) &&
+                   !p->joined
                ? bootstrap_node(s, place)
                : GN_OK;
 }
 
 enum gn_err gn_sim_grown(struct gn_sim *s, uint32_t place)
 {
-    if (gn_world_is_awake(s->world, place)) {
+    if (gn_testbed_is_awake(s->testbed, place)) {
         finish_join(s, place, GN_OK);
     } else {
         s->places[place].asleep = true;
@@ -213,21 +214,21 @@ static void forget_node(struct gn_sim *s, uint32_t place)
     s->places[place].asleep = false;
     gn_sim_op_forget(s, place);
     gn_sim_orphan_values(s, place);
-    s->crashed_at = gn_world_now(s->world);
+    s->crashed_at = gn_testbed_now(s->testbed);
     gn_sim_record_life(s, place, false);
 }
 
 void gn_sim_crash(struct gn_sim *s, uint32_t place)
 {
     forget_node(s, place);
-    gn_world_stop(s->world, place);
+    gn_testbed_stop(s->testbed, place);
     gn_sim_disturbed(s);
 }
 
 void gn_sim_leave(struct gn_sim *s, uint32_t place)
 {
     forget_node(s, place);
-    gn_world_leave(s->world, place);
+    gn_testbed_leave(s->testbed, place);
     gn_sim_disturbed(s);
 }
 
@@ -236,22 +237,22 @@ enum gn_err gn_sim_sleep(struct gn_sim *s, uint32_t place, enum gn_clock_sleep s
     struct gn_sim_place *p = &s->places[place];
     enum gn_err err = GN_OK;
 
-    if (!gn_world_is_awake(s->world, place)) {
+    if (!gn_testbed_is_awake(s->testbed, place)) {
         return GN_OK;
     }
     gn_sim_op_excuse(s, place);
     p->asleep = p->joined;
     withdraw_node(s, place);
-    err = gn_world_sleep(s->world, place, sleep, span);
+    err = gn_testbed_sleep(s->testbed, place, sleep, span);
     gn_sim_disturbed(s);
-    return err == GN_OK ? gn_sim_alarm(s, gn_world_now(s->world) + span, place, GN_SIM_WAKE, p->life) : err;
+    return err == GN_OK ? gn_sim_alarm(s, gn_testbed_now(s->testbed) + span, place, GN_SIM_WAKE, p->life) : err;
 }
 
 enum gn_err gn_sim_wake(struct gn_sim *s, uint32_t place, uint32_t life)
 {
     struct gn_sim_place *p = &s->places[place];
 
-    if (life != p->life || !gn_world_is_up(s->world, place) || !p->asleep || p->joined) {
+    if (life != p->life || !gn_testbed_is_up(s->testbed, place) || !p->asleep || p->joined) {
         return GN_OK;
     }
     p->asleep = false;
@@ -270,13 +271,13 @@ static uint32_t count_joined(const struct gn_sim *s)
 
 void gn_sim_begin(struct gn_sim *s)
 {
-    struct gn_world_totals totals;
-    gn_time_us now = gn_world_now(s->world);
+    struct gn_testbed_totals totals;
+    gn_time_us now = gn_testbed_now(s->testbed);
     uint32_t up = 0, joined = 0;
 
     GN_CHECK(!s->measuring);
     GN_CHECK_SLOW(count_joined(s) == s->joined);
-    gn_world_totals(s->world, &totals);
+    gn_testbed_totals(s->testbed, &totals);
     s->bytes_at_begin = totals.bytes;
     memcpy(s->bytes_for_at_begin, totals.bytes_for, sizeof s->bytes_for_at_begin);
     s->up_at_begin = totals.up_us;
@@ -285,7 +286,7 @@ void gn_sim_begin(struct gn_sim *s)
      * it. */
     gn_sim_disturbed(s);
     for (uint32_t i = 0; i < s->head.nodes; i++) {
-        bool judged = gn_world_is_up(s->world, i) && gn_world_nat(s->world, i) != GN_NAT_BLOCKED &&
+        bool judged = gn_testbed_is_up(s->testbed, i) && gn_testbed_nat(s->testbed, i) != GN_NAT_BLOCKED &&
                       !s->places[i].asleep && s->places[i].since + JOINED_WITHIN <= now;
         up += judged;
         joined += judged && s->places[i].joined;
@@ -297,7 +298,7 @@ void gn_sim_begin(struct gn_sim *s)
 void gn_sim_cut(struct gn_sim *s, const struct gn_groups *groups)
 {
     gn_sim_record_fault(s, "partition", groups != NULL);
-    gn_world_set_groups(s->world, groups);
+    gn_testbed_set_groups(s->testbed, groups);
     gn_sim_partition_changes(s, groups != NULL);
     s->cut = groups != NULL;
     gn_sim_disturbed(s);

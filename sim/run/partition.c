@@ -13,14 +13,14 @@
 
 static bool is_settled(const struct gn_sim *s, uint32_t place)
 {
-    return s->places[place].listed && s->places[place].since + SETTLED <= gn_world_now(s->world);
+    return s->places[place].listed && s->places[place].since + SETTLED <= gn_testbed_now(s->testbed);
 }
 
 static bool knows_place(struct gn_sim *s, uint32_t place, uint32_t other)
 {
-    const struct gn_overlay *o = gn_world_overlay(s->world, place);
-    const struct gn_id *id = &gn_world_contact(s->world, other)->id;
-    unsigned bucket = gn_id_common_bits(&gn_world_contact(s->world, place)->id, id);
+    const struct gn_overlay *o = gn_testbed_overlay(s->testbed, place);
+    const struct gn_id *id = &gn_testbed_contact(s->testbed, other)->id;
+    unsigned bucket = gn_id_common_bits(&gn_testbed_contact(s->testbed, place)->id, id);
     size_t len = bucket < gn_overlay_buckets_len(o) ? gn_sim_peers(s, place, bucket) : 0;
 
     for (size_t i = 0; i < len; i++) {
@@ -34,7 +34,7 @@ static bool knows_place(struct gn_sim *s, uint32_t place, uint32_t other)
 static bool knows_nearest(struct gn_sim *s, uint32_t place)
 {
     uint32_t near[2];
-    size_t len = gn_oracle_nearest(&s->oracle, near, 2, &gn_world_contact(s->world, place)->id);
+    size_t len = gn_oracle_nearest(&s->oracle, near, 2, &gn_testbed_contact(s->testbed, place)->id);
     uint32_t other = len > 0 && near[0] != place ? near[0] : near[len > 1];
 
     return len < 2 || !is_settled(s, other) || knows_place(s, place, other);
@@ -57,9 +57,9 @@ static uint32_t count_apart(struct gn_sim *s, uint32_t *settled)
 
 static uint64_t bytes_so_far(const struct gn_sim *s)
 {
-    struct gn_world_totals totals;
+    struct gn_testbed_totals totals;
 
-    gn_world_totals(s->world, &totals);
+    gn_testbed_totals(s->testbed, &totals);
     return totals.bytes;
 }
 
@@ -67,7 +67,7 @@ void gn_sim_partition_changes(struct gn_sim *s, bool cut)
 {
     s->healing = !cut && s->cut;
     if (s->healing) {
-        s->healed_at = gn_world_now(s->world);
+        s->healed_at = gn_testbed_now(s->testbed);
         s->healed_bytes = bytes_so_far(s);
         s->heals.ended++;
     }
@@ -75,7 +75,7 @@ void gn_sim_partition_changes(struct gn_sim *s, bool cut)
 
 void gn_sim_partition_tick(struct gn_sim *s)
 {
-    gn_time_us took = s->healing ? gn_world_now(s->world) - s->healed_at : 0;
+    gn_time_us took = s->healing ? gn_testbed_now(s->testbed) - s->healed_at : 0;
     uint32_t settled;
 
     if (!s->healing) {

@@ -7,54 +7,54 @@
 #include "base/array.h"
 #include "base/check.h"
 #include "sim/run/action.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/latency.h"
 
 #define MILLION 1000000U
 
 const struct gn_plan_net_field gn_plan_net_fields[] = {
-    {"loss", offsetof(struct gn_world_net, loss_ppm), MILLION},
-    {"duplicate", offsetof(struct gn_world_net, duplicate_ppm), MILLION},
-    {"reorder", offsetof(struct gn_world_net, reorder_ppm), MILLION},
-    {"corrupt", offsetof(struct gn_world_net, corrupt_ppm), MILLION},
-    {"jitter", offsetof(struct gn_world_net, jitter_percent), 100},
-    {"latency", offsetof(struct gn_world_net, latency), GN_LATENCY_MATRIX},
-    {"burst-gap", offsetof(struct gn_world_net, burst_gap_us), UINT32_MAX},
-    {"burst", offsetof(struct gn_world_net, burst_us), UINT32_MAX},
-    {"burst-loss", offsetof(struct gn_world_net, burst_loss_ppm), MILLION},
-    {"up", offsetof(struct gn_world_net, up_kbit), GN_WORLD_KBIT_MAX},
-    {"down", offsetof(struct gn_world_net, down_kbit), GN_WORLD_KBIT_MAX},
-    {"queue", offsetof(struct gn_world_net, queue_bytes), UINT32_MAX},
-    {"narrow", offsetof(struct gn_world_net, narrow_ppm), MILLION},
-    {"mtu", offsetof(struct gn_world_net, mtu_bytes), 65535},
-    {"nat-timeout", offsetof(struct gn_world_net, nat_timeout_us), UINT32_MAX},
-    {"nat-rebind", offsetof(struct gn_world_net, nat_rebind_us), UINT32_MAX},
-    {"nat-preserve", offsetof(struct gn_world_net, nat_preserve), 1},
-    {"nat-hairpin", offsetof(struct gn_world_net, nat_hairpin), 1},
-    {"disk-slow", offsetof(struct gn_world_net, disk_slow_ppm), MILLION},
-    {"disk-delay", offsetof(struct gn_world_net, disk_slow_us), UINT32_MAX},
-    {"disk-error", offsetof(struct gn_world_net, disk_error_ppm), MILLION},
-    {"disk-forget", offsetof(struct gn_world_net, disk_forget_ppm), MILLION},
-    {"disk-torn", offsetof(struct gn_world_net, disk_torn_ppm), MILLION},
-    {"disk-spare", offsetof(struct gn_world_net, disk_spare), 1},
-    {"fidelity", offsetof(struct gn_world_net, fidelity), GN_WORLD_FIDELITIES - 1U},
-    {"k", offsetof(struct gn_world_net, k), GN_WORLD_K_MAX},
-    {"alpha", offsetof(struct gn_world_net, alpha), GN_WORLD_ALPHA_MAX},
-    {"replicas", offsetof(struct gn_world_net, replicas), GN_WORLD_K_MAX},
-    {"slow", offsetof(struct gn_world_net, slow_us), (uint32_t)GN_SECONDS(1)},
-    {"timeout", offsetof(struct gn_world_net, timeout_us), (uint32_t)GN_TUNING_TIMEOUT_MAX},
-    {"refresh", offsetof(struct gn_world_net, refresh_s), 3600},
-    {"region1", offsetof(struct gn_world_net, regions[0]), GN_REGIONS_MOST},
-    {"region2", offsetof(struct gn_world_net, regions[1]), GN_REGIONS_MOST},
-    {"region3", offsetof(struct gn_world_net, regions[2]), GN_REGIONS_MOST},
-    {"region4", offsetof(struct gn_world_net, regions[3]), GN_REGIONS_MOST},
-    {"region5", offsetof(struct gn_world_net, regions[4]), GN_REGIONS_MOST},
-    {"region6", offsetof(struct gn_world_net, regions[5]), GN_REGIONS_MOST},
-    {"no-key-transfer", offsetof(struct gn_world_net, no_key_transfer), 1},
-    {"private", offsetof(struct gn_world_net, is_private), 1},
+    {"loss", offsetof(struct gn_testbed_net, loss_ppm), MILLION},
+    {"duplicate", offsetof(struct gn_testbed_net, duplicate_ppm), MILLION},
+    {"reorder", offsetof(struct gn_testbed_net, reorder_ppm), MILLION},
+    {"corrupt", offsetof(struct gn_testbed_net, corrupt_ppm), MILLION},
+    {"jitter", offsetof(struct gn_testbed_net, jitter_percent), 100},
+    {"latency", offsetof(struct gn_testbed_net, latency), GN_LATENCY_MATRIX},
+    {"burst-gap", offsetof(struct gn_testbed_net, burst_gap_us), UINT32_MAX},
+    {"burst", offsetof(struct gn_testbed_net, burst_us), UINT32_MAX},
+    {"burst-loss", offsetof(struct gn_testbed_net, burst_loss_ppm), MILLION},
+    {"up", offsetof(struct gn_testbed_net, up_kbit), GN_TESTBED_KBIT_MAX},
+    {"down", offsetof(struct gn_testbed_net, down_kbit), GN_TESTBED_KBIT_MAX},
+    {"queue", offsetof(struct gn_testbed_net, queue_bytes), UINT32_MAX},
+    {"narrow", offsetof(struct gn_testbed_net, narrow_ppm), MILLION},
+    {"mtu", offsetof(struct gn_testbed_net, mtu_bytes), 65535},
+    {"nat-timeout", offsetof(struct gn_testbed_net, nat_timeout_us), UINT32_MAX},
+    {"nat-rebind", offsetof(struct gn_testbed_net, nat_rebind_us), UINT32_MAX},
+    {"nat-preserve", offsetof(struct gn_testbed_net, nat_preserve), 1},
+    {"nat-hairpin", offsetof(struct gn_testbed_net, nat_hairpin), 1},
+    {"disk-slow", offsetof(struct gn_testbed_net, disk_slow_ppm), MILLION},
+    {"disk-delay", offsetof(struct gn_testbed_net, disk_slow_us), UINT32_MAX},
+    {"disk-error", offsetof(struct gn_testbed_net, disk_error_ppm), MILLION},
+    {"disk-forget", offsetof(struct gn_testbed_net, disk_forget_ppm), MILLION},
+    {"disk-torn", offsetof(struct gn_testbed_net, disk_torn_ppm), MILLION},
+    {"disk-spare", offsetof(struct gn_testbed_net, disk_spare), 1},
+    {"fidelity", offsetof(struct gn_testbed_net, fidelity), GN_TESTBED_FIDELITIES - 1U},
+    {"k", offsetof(struct gn_testbed_net, k), GN_TESTBED_K_MAX},
+    {"alpha", offsetof(struct gn_testbed_net, alpha), GN_TESTBED_ALPHA_MAX},
+    {"replicas", offsetof(struct gn_testbed_net, replicas), GN_TESTBED_K_MAX},
+    {"slow", offsetof(struct gn_testbed_net, slow_us), (uint32_t)GN_SECONDS(1)},
+    {"timeout", offsetof(struct gn_testbed_net, timeout_us), (uint32_t)GN_TUNING_TIMEOUT_MAX},
+    {"refresh", offsetof(struct gn_testbed_net, refresh_s), 3600},
+    {"region1", offsetof(struct gn_testbed_net, regions[0]), GN_REGIONS_MOST},
+    {"region2", offsetof(struct gn_testbed_net, regions[1]), GN_REGIONS_MOST},
+    {"region3", offsetof(struct gn_testbed_net, regions[2]), GN_REGIONS_MOST},
+    {"region4", offsetof(struct gn_testbed_net, regions[3]), GN_REGIONS_MOST},
+    {"region5", offsetof(struct gn_testbed_net, regions[4]), GN_REGIONS_MOST},
+    {"region6", offsetof(struct gn_testbed_net, regions[5]), GN_REGIONS_MOST},
+    {"no-key-transfer", offsetof(struct gn_testbed_net, no_key_transfer), 1},
+    {"private", offsetof(struct gn_testbed_net, is_private), 1},
     {0},
 };
 
-uint32_t gn_plan_net_get(const struct gn_world_net *net, const struct gn_plan_net_field *field)
+uint32_t gn_plan_net_get(const struct gn_testbed_net *net, const struct gn_plan_net_field *field)
 {
     uint32_t value;
 
@@ -62,7 +62,7 @@ uint32_t gn_plan_net_get(const struct gn_world_net *net, const struct gn_plan_ne
     return value;
 }
 
-void gn_plan_net_set(struct gn_world_net *net, const struct gn_plan_net_field *field, uint32_t value)
+void gn_plan_net_set(struct gn_testbed_net *net, const struct gn_plan_net_field *field, uint32_t value)
 {
     memcpy((uint8_t *)net + field->offset, &value, sizeof value);
 }

@@ -15,7 +15,7 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/time.h"
-#include "sim/world/world.h"
+#include "sim/testbed/testbed.h"
 
 #define GN_PLAN_NAME_MAX 32U
 #define GN_PLAN_END_MAX GN_HOURS(24 * 15) /* Maximum virtual duration of a plan. */
@@ -47,7 +47,7 @@ struct gn_plan_head {
     gn_time_us warm_up;  /* How long churn runs before `begin`. */
     gn_time_us work_end; /* No new operations start after this time. */
     gn_time_us end;      /* End of the run. It can be earlier than `begin` or `work_end` if the run was stopped. */
-    struct gn_world_net net;
+    struct gn_testbed_net net;
     gn_time_us recover;   /* Grace period after a fault in which lookups may fail. */
     gn_time_us ttl;       /* Lifetime of the records that are put, or 0 for the longest possible lifetime. */
     uint32_t concurrency; /* Number of queued operations that one node runs concurrently. 0 means 1. */
@@ -58,17 +58,17 @@ struct gn_plan_head {
     bool warm;        /* If true, the initial nodes start with full routing tables. */
 };
 
-/* Describes one uint32_t field of struct gn_world_net, so that plans can refer to the field by name. */
+/* Describes one uint32_t field of struct gn_testbed_net, so that plans can refer to the field by name. */
 struct gn_plan_net_field {
     const char *name;
-    size_t offset; /* Offset of the field in struct gn_world_net. */
+    size_t offset; /* Offset of the field in struct gn_testbed_net. */
     uint32_t most;
 };
 /* The network parameters that a plan can set. The last row has a NULL name. */
 extern const struct gn_plan_net_field gn_plan_net_fields[];
 
-uint32_t gn_plan_net_get(const struct gn_world_net *net, const struct gn_plan_net_field *field);
-void gn_plan_net_set(struct gn_world_net *net, const struct gn_plan_net_field *field, uint32_t value);
+uint32_t gn_plan_net_get(const struct gn_testbed_net *net, const struct gn_plan_net_field *field);
+void gn_plan_net_set(struct gn_testbed_net *net, const struct gn_plan_net_field *field, uint32_t value);
 
 /* The result of running a plan. All fields are zero if the plan has not been run. */
 struct gn_plan_result {

@@ -9,12 +9,12 @@
 static enum gn_err arm_queue(struct gn_sim *s, uint32_t place, gn_time_us after)
 {
     s->queues[place].is_armed = true;
-    return gn_sim_alarm(s, gn_world_now(s->world) + after, place, GN_SIM_RUN_QUEUE, 0);
+    return gn_sim_alarm(s, gn_testbed_now(s->testbed) + after, place, GN_SIM_RUN_QUEUE, 0);
 }
 
 static bool is_queue_abandoned(const struct gn_sim *s, uint32_t place)
 {
-    return !gn_world_is_up(s->world, place) || s->queues[place].life != s->places[place].life ||
+    return !gn_testbed_is_up(s->testbed, place) || s->queues[place].life != s->places[place].life ||
            gn_sim_now(s) > s->head.work_end;
 }
 

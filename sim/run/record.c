@@ -11,25 +11,25 @@
 
 static gn_time_us time_since_origin(const struct gn_sim *s)
 {
-    return gn_world_now(s->world) - s->origin;
+    return gn_testbed_now(s->testbed) - s->origin;
 }
 
 /* ---- Packets, nodes and operations ---- */
 
-static void on_packet(void *ctx, const struct gn_world_packet *p)
+static void on_packet(void *ctx, const struct gn_testbed_packet *p)
 {
-    static const uint8_t kinds[] = {[GN_WORLD_SENT] = GN_TRAIL_ARRIVES,
-                                    [GN_WORLD_LOST] = GN_TRAIL_LOST,
-                                    [GN_WORLD_CUT_OFF] = GN_TRAIL_CUT,
-                                    [GN_WORLD_NO_NODE] = GN_TRAIL_NOBODY_THERE,
-                                    [GN_WORLD_REFUSED] = GN_TRAIL_REFUSED};
+    static const uint8_t kinds[] = {[GN_TESTBED_SENT] = GN_TRAIL_ARRIVES,
+                                    [GN_TESTBED_LOST] = GN_TRAIL_LOST,
+                                    [GN_TESTBED_CUT_OFF] = GN_TRAIL_CUT,
+                                    [GN_TESTBED_NO_NODE] = GN_TRAIL_NOBODY_THERE,
+                                    [GN_TESTBED_REFUSED] = GN_TRAIL_REFUSED};
     struct gn_sim *s = ctx;
     struct gn_recorder *r = s->recorder;
     unsigned method = p->method < GN_SERIES_METHODS ? p->method : 0;
-    bool leaves = p->fate == GN_WORLD_SENT || p->fate == GN_WORLD_LOST || p->fate == GN_WORLD_CUT_OFF ||
-                  p->to == GN_WORLD_NOWHERE;
+    bool leaves = p->fate == GN_TESTBED_SENT || p->fate == GN_TESTBED_LOST || p->fate == GN_TESTBED_CUT_OFF ||
+                  p->to == GN_TESTBED_NOWHERE;
     struct gn_trail_entry entry = {.at = time_since_origin(s),
-                                   .until = p->fate == GN_WORLD_SENT ? p->arrives - s->origin : time_since_origin(s),
+                                   .until = p->fate == GN_TESTBED_SENT ? p->arrives - s->origin : time_since_origin(s),
                                    .from = p->from,
                                    .to = p->to,
                                    .kind = kinds[p->fate],
@@ -44,12 +44,12 @@ static void on_packet(void *ctx, const struct gn_world_packet *p)
         gn_recorder_count(r, GN_SERIES_FOR + (p->why < GN_SERIES_WHYS ? p->why : GN_SERIES_WHYS - 1U), entry.at,
                           p->bytes);
     }
-    if (p->fate == GN_WORLD_LOST || p->fate == GN_WORLD_CUT_OFF) {
-        gn_recorder_count(r, p->fate == GN_WORLD_LOST ? GN_SERIES_DROPPED : GN_SERIES_CUT, entry.at, 1);
+    if (p->fate == GN_TESTBED_LOST || p->fate == GN_TESTBED_CUT_OFF) {
+        gn_recorder_count(r, p->fate == GN_TESTBED_LOST ? GN_SERIES_DROPPED : GN_SERIES_CUT, entry.at, 1);
     }
 }
 
-void gn_sim_record_begin(struct gn_sim *s, struct gn_world_hooks *hooks)
+void gn_sim_record_begin(struct gn_sim *s, struct gn_testbed_hooks *hooks)
 {
     if (s->recorder) {
         gn_recorder_plan(s->recorder, s->head.begin, s->head.work_end);
@@ -163,7 +163,7 @@ void gn_sim_record_claim(struct gn_sim *s, const char *invariant, const char *fa
 /* Adds a node's contacts to `out`, and counts a contact as dead if its node is down or has not joined. */
 static void count_dead_contacts(struct gn_sim *s, uint32_t place, struct gn_recorder_tables *out)
 {
-    const struct gn_overlay *o = gn_world_overlay(s->world, place);
+    const struct gn_overlay *o = gn_testbed_overlay(s->testbed, place);
 
     out->tables++;
     for (unsigned i = 0; i < gn_overlay_buckets_len(o); i++) {

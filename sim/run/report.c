@@ -25,7 +25,7 @@ static gn_time_us percentile_of(const struct gn_sim_times *sorted, unsigned perc
 }
 
 /* Converts a byte count to thousandths of a byte per second of node uptime. */
-static uint64_t traffic_rate(const struct gn_sim *s, const struct gn_world_totals *totals, uint64_t bytes)
+static uint64_t traffic_rate(const struct gn_sim *s, const struct gn_testbed_totals *totals, uint64_t bytes)
 {
     uint64_t up_s = (totals->up_us - s->up_at_begin) / GN_SECONDS(1);
 
@@ -45,7 +45,7 @@ static void report_hostile(struct gn_sim *s, struct gn_sim_report *out)
     out->hostile_asked = hostile->asked;
     out->hostile_swallowed = hostile->swallowed;
     out->hostile_denied = hostile->denied;
-    out->density_alarms = gn_world_density_alarms(s->world);
+    out->density_alarms = gn_testbed_density_alarms(s->testbed);
 }
 
 /* Copies the requested settings of the run into the report. */
@@ -82,7 +82,7 @@ static void report_values(const struct gn_sim *s, struct gn_sim_report *out)
         bool gone = v->lost || v->orphaned;
         out->values_before_crash += v->before_crash;
         out->values_before_crash_gone += v->before_crash && gone;
-        out->values_expired += v->acknowledged && !gone && gn_world_wall(s->world) >= v->expires_at;
+        out->values_expired += v->acknowledged && !gone && gn_testbed_wall(s->testbed) >= v->expires_at;
     }
     out->not_started = s->not_started;
     out->keys = s->key_counts;
@@ -95,10 +95,10 @@ static void report_values(const struct gn_sim *s, struct gn_sim_report *out)
 
 void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
 {
-    struct gn_world_totals totals;
-    const struct gn_world_totals *measured = s->has_work_ended ? &s->at_work_end : &totals;
+    struct gn_testbed_totals totals;
+    const struct gn_testbed_totals *measured = s->has_work_ended ? &s->at_work_end : &totals;
 
-    gn_world_totals(s->world, &totals);
+    gn_testbed_totals(s->testbed, &totals);
     sort_times(&s->latencies);
     sort_times(&s->reads);
     memset(out, 0, sizeof *out); /* Clear the padding too, because reports are compared with memcmp. */
@@ -108,7 +108,7 @@ void gn_sim_report(struct gn_sim *s, struct gn_sim_report *out)
     out->seed = s->head.seed;
     out->virtual_us = gn_sim_now(s);
     out->events = totals.events;
-    out->trace_hash = gn_world_hash(s->world);
+    out->trace_hash = gn_testbed_hash(s->testbed);
     out->bytes_per_node = s->meter.bytes_most / s->head.nodes;
     out->claims = s->claims;
     out->p50_us = percentile_of(&s->latencies, 50);

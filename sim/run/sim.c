@@ -7,13 +7,13 @@
 #include "sim/engine/draw.h"
 #include "sim/run/action.h"
 #include "sim/run/state.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/latency.h"
 
 #define STORE_US GN_MS(2)
 
 static enum gn_err on_tick(struct gn_sim *s)
 {
-    gn_time_us now = gn_world_now(s->world);
+    gn_time_us now = gn_testbed_now(s->testbed);
     enum gn_err err = gn_sim_relist(s);
 
     err = err == GN_OK ? gn_sim_count_copies(s) : err;
@@ -21,14 +21,14 @@ static enum gn_err on_tick(struct gn_sim *s)
         return err;
     }
     if (!s->has_work_ended && gn_sim_now(s) + GN_SECONDS(1) > s->head.work_end) {
-        gn_world_totals(s->world, &s->at_work_end);
+        gn_testbed_totals(s->testbed, &s->at_work_end);
         s->has_work_ended = true;
     }
     gn_sim_op_overdue(s);
     gn_sim_check_tables(s);
     gn_sim_partition_tick(s);
-    if (s->head.net.fidelity != GN_WORLD_MODEL) {
-        uint64_t forged = gn_world_forged(s->world);
+    if (s->head.net.fidelity != GN_TESTBED_MODEL) {
+        uint64_t forged = gn_testbed_forged(s->testbed);
         (void)gn_sim_holds(s, forged == 0, "seal.refuses", "%u corrupted datagrams passed authentication",
                            (unsigned)forged);
     }
@@ -102,7 +102,7 @@ enum gn_err gn_sim_head(struct gn_plan_head *out, const struct gn_sim_options *o
     }
     nodes = nodes > 0 ? nodes : o->scenario->nodes;
     duration = duration > 0 ? duration : o->scenario->duration;
-    if (nodes < GN_SIM_NODES_MIN || nodes > GN_WORLD_PLACES_MAX || duration < GN_SIM_DURATION_MIN ||
+    if (nodes < GN_SIM_NODES_MIN || nodes > GN_TESTBED_PLACES_MAX || duration < GN_SIM_DURATION_MIN ||
         duration > GN_SIM_DURATION_MAX) {
         return GN_E_INVALID;
     }
@@ -137,30 +137,30 @@ static bool may_be_hostile(const struct gn_sim_options *o)
 
 static enum gn_err build_sim(struct gn_sim *s, const struct gn_sim_options *o)
 {
-    struct gn_world_config config = {.seed = s->head.seed,
-                                     .places = s->head.nodes,
-                                     .net = s->head.net,
-                                     .matrix = o->matrix,
-                                     .store_us = STORE_US,
-                                     .age = s->head.warm ? GN_SIM_GROWN_AGE : 0,
-                                     .keep_tables = s->head.keep_tables,
-                                     .threads = may_be_hostile(o) ? NULL : o->threads,
-                                     .meter = &s->meter,
-                                     .one_count = true};
-    struct gn_world_hooks hooks = {
+    struct gn_testbed_config config = {.seed = s->head.seed,
+                                       .places = s->head.nodes,
+                                       .net = s->head.net,
+                                       .matrix = o->matrix,
+                                       .store_us = STORE_US,
+                                       .age = s->head.warm ? GN_SIM_GROWN_AGE : 0,
+                                       .keep_tables = s->head.keep_tables,
+                                       .threads = may_be_hostile(o) ? NULL : o->threads,
+                                       .meter = &s->meter,
+                                       .one_count = true};
+    struct gn_testbed_hooks hooks = {
         .ctx = s, .watch = o->watch, .op = gn_sim_on_op, .alarm = on_alarm, .hostile = on_hostile, .hostile_ctx = s};
     gn_sim_record_begin(s, &hooks);
     enum gn_err err = GN_E_INVALID;
 
-    if (!gn_world_net_is_usable(&s->head.net)) {
+    if (!gn_testbed_net_is_usable(&s->head.net)) {
         return err;
     }
     if (s->head.net.latency != GN_LATENCY_MATRIX || o->matrix) {
-        err = gn_world_new(&s->world, &config, &hooks);
+        err = gn_testbed_new(&s->testbed, &config, &hooks);
     }
 
     if (err == GN_OK) {
-        err = gn_adversary_new(&s->adversary, &s->meter.alloc, s->world, &s->oracle, s->head.seed);
+        err = gn_adversary_new(&s->adversary, &s->meter.alloc, s->testbed, &s->oracle, s->head.seed);
     }
     s->plan = o->plan;
     if (err == GN_OK && !s->plan) {
@@ -177,7 +177,7 @@ static enum gn_err set_clocks(struct gn_sim *s)
 {
     enum gn_err err;
 
-    s->origin = gn_world_now(s->world);
+    s->origin = gn_testbed_now(s->testbed);
     s->end = s->origin + s->head.end;
     err = gn_sim_alarm(s, s->origin + s->head.begin, 0, GN_SIM_BEGIN, 0);
     if (err == GN_OK && s->head.warm) {
@@ -220,7 +220,7 @@ void gn_sim_free(struct gn_sim *s)
     if (!s) {
         return;
     }
-    gn_world_free(s->world);
+    gn_testbed_free(s->testbed);
     gn_expand_free(s->expand);
     for (uint32_t i = 0; i < s->ops_len; i++) {
         gn_alloc_free(&s->meter.alloc, s->ops[i]->asked);
@@ -243,7 +243,7 @@ void gn_sim_free(struct gn_sim *s)
 
 /* ---- Running ---- */
 
-/* Each plan entry runs after all world events up to and including its time. The result therefore does not depend on
+/* Each plan entry runs after all testbed events up to and including its time. The result therefore does not depend on
  * how the caller divides the run into calls. */
 enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
 {
@@ -251,18 +251,18 @@ enum gn_err gn_sim_run(struct gn_sim *s, gn_time_us until)
 
     until = gn_time_min(until, s->head.end);
     while (err == GN_OK && s->entry.at <= until) {
-        err = gn_world_run(s->world, s->origin + s->entry.at);
+        err = gn_testbed_run(s->testbed, s->origin + s->entry.at);
         if (err == GN_OK) {
             gn_sim_record_entry(s, &s->entry);
             err = gn_actions[s->entry.act].run(s, &s->entry);
-            gn_world_report_entry(s->world, s->entry.place, s->entry.act);
+            gn_testbed_report_entry(s->testbed, s->entry.place, s->entry.act);
         }
         if (err == GN_OK) {
             err = s->err != GN_OK ? s->err : next_entry(s);
         }
     }
     if (err == GN_OK) {
-        err = gn_world_run(s->world, s->origin + until);
+        err = gn_testbed_run(s->testbed, s->origin + until);
     }
     return err != GN_OK ? err : s->err;
 }
@@ -275,7 +275,7 @@ void gn_sim_record_end(struct gn_sim *s)
 
 unsigned gn_sim_shards(const struct gn_sim *s)
 {
-    return gn_world_shards(s->world);
+    return gn_testbed_shards(s->testbed);
 }
 
 gn_time_us gn_sim_begins(const struct gn_sim *s)
@@ -285,7 +285,7 @@ gn_time_us gn_sim_begins(const struct gn_sim *s)
 
 uint64_t gn_sim_events(const struct gn_sim *s)
 {
-    return gn_world_events(s->world);
+    return gn_testbed_events(s->testbed);
 }
 
 gn_time_us gn_sim_end(const struct gn_sim *s)
@@ -295,5 +295,5 @@ gn_time_us gn_sim_end(const struct gn_sim *s)
 
 bool gn_sim_is_over(const struct gn_sim *s)
 {
-    return gn_world_now(s->world) >= s->end;
+    return gn_testbed_now(s->testbed) >= s->end;
 }

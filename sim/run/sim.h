@@ -32,7 +32,7 @@ struct gn_sim_options {
     const struct gn_scenario *scenario;
     const struct gn_churn_trace *trace;     /* Borrowed churn trace, if the scenario uses one. */
     const struct gn_latency_matrix *matrix; /* Borrowed latency table, if the scenario or plan needs one. */
-    /* Number of nodes, from GN_SIM_NODES_MIN to GN_WORLD_PLACES_MAX, or 0 for the scenario's default. */
+    /* Number of nodes, from GN_SIM_NODES_MIN to GN_TESTBED_PLACES_MAX, or 0 for the scenario's default. */
     uint32_t nodes;
     uint64_t seed;
     gn_time_us duration; /* Length of the measurement, or 0 for the scenario's default. */
@@ -40,9 +40,9 @@ struct gn_sim_options {
     bool warm;           /* If true, nodes start with full routing tables instead of joining one by one. */
     /* Borrowed plan to run, or NULL. A plan replaces all fields above except `matrix` and `memory_max`. */
     const struct gn_plan *plan;
-    const struct gn_world_watch *watch; /* Borrowed observer that is notified of every event, or NULL. */
+    const struct gn_testbed_watch *watch; /* Borrowed observer that is notified of every event, or NULL. */
     /* Borrowed thread pool that runs groups of nodes in parallel, or NULL to run on the calling thread. */
-    const struct gn_world_threads *threads;
+    const struct gn_testbed_threads *threads;
     struct gn_recorder *recorder; /* Borrowed recorder that collects data for a report, or NULL. */
     struct gn_observer observer;  /* Receives the raw data of the run. */
 };
@@ -98,11 +98,11 @@ struct gn_sim_report {
     gn_time_us duration_us; /* Requested length of the measurement. */
     gn_time_us warm_up_us;  /* How long churn ran before the measurement. */
     bool warm;
-    struct gn_world_net net; /* The network parameters at the start of the run. */
-    /* An enum gn_world_fidelity. The counters on the next line are copied from struct gn_world_totals. */
+    struct gn_testbed_net net; /* The network parameters at the start of the run. */
+    /* An enum gn_testbed_fidelity. The counters on the next line are copied from struct gn_testbed_totals. */
     uint32_t fidelity;
     uint64_t rekeys, retries, repeated, agreed, epochs, unsealed, forged;
-    struct gn_world_streams streams; /* QUIC counters, which are zero unless the fidelity is `quic`. */
+    struct gn_testbed_streams streams; /* QUIC counters, which are zero unless the fidelity is `quic`. */
     uint64_t stream_queries;
     uint32_t hostile; /* Number of hostile nodes. */
     uint64_t hostile_asked, hostile_swallowed, hostile_denied, density_alarms;

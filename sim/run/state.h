@@ -14,7 +14,7 @@
  *   check.c       invariant checks and the scoring of lookups
  *   report.c      the final metrics
  *   record.c      data for the report; graph.c samples the connectivity
- *   world.c       helpers for alarms, random choices and routing tables
+ *   testbed.c       helpers for alarms, random choices and routing tables
  */
 #ifndef GN_SIM_RUN_STATE_H
 #define GN_SIM_RUN_STATE_H
@@ -23,8 +23,8 @@
 #include "sim/engine/meter.h"
 #include "sim/run/expand.h"
 #include "sim/run/sim.h"
-#include "sim/world/oracle.h"
-#include "sim/world/world.h"
+#include "sim/testbed/oracle.h"
+#include "sim/testbed/testbed.h"
 
 #define GN_SIM_K 16U
 /* When a run skips the joining phase (a warm start), the network behaves as if it had been running for this long. */
@@ -174,13 +174,13 @@ struct gn_sim_check {
 
 struct gn_sim {
     const struct gn_action *actions; /* Points to gn_actions, so that record.c does not depend on action.c. */
-    struct gn_meter meter;           /* Counts all memory of the run, including the world. */
+    struct gn_meter meter;           /* Counts all memory of the run, including the testbed. */
     struct gn_plan_head head;
     struct gn_expand *expand;   /* Source of entries when running a scenario, otherwise NULL. */
     const struct gn_plan *plan; /* Source of entries when replaying a plan, otherwise NULL. */
     size_t plan_next;
     struct gn_plan_entry entry; /* The next entry to execute. Its time is GN_TIME_NEVER after the last entry. */
-    struct gn_world *world;
+    struct gn_testbed *testbed;
     struct gn_recorder *recorder; /* Collects data for the report. NULL if no report was requested. */
     struct gn_oracle oracle;
     struct gn_adversary *adversary;
@@ -202,15 +202,15 @@ struct gn_sim {
     bool has_clock_jumps;
     struct gn_sim_times latencies; /* Durations of the lookups whose result was checked. */
     struct gn_sim_times reads;     /* For each successful read, the time until the first copy of the value arrived. */
-    gn_time_us origin;             /* World time at which the run started. */
-    gn_time_us end;                /* World time at which the run ends. */
-    gn_time_us calm_from;          /* World time of the latest fault. */
+    gn_time_us origin;             /* Testbed time at which the run started. */
+    gn_time_us end;                /* Testbed time at which the run ends. */
+    gn_time_us calm_from;          /* Testbed time of the latest fault. */
     bool cut;                      /* True during a partition. */
     bool healing;                  /* True from the end of a partition until the network has reconnected. */
-    gn_time_us healed_at;          /* World time at which the latest partition ended. */
+    gn_time_us healed_at;          /* Testbed time at which the latest partition ended. */
     uint64_t healed_bytes;         /* Total bytes that all nodes had sent at `healed_at`. */
     struct gn_sim_heals heals;
-    gn_time_us crashed_at; /* World time at which a node last crashed or left. */
+    gn_time_us crashed_at; /* Testbed time at which a node last crashed or left. */
     bool measuring;
     uint32_t check_at; /* Index of the node whose routing table is checked next. */
     /* Scratch space for inspecting routing tables, one element per simulation thread. */
@@ -224,7 +224,7 @@ struct gn_sim {
     gn_time_us up_at_begin;
     /* The totals at the end of the workload, which are valid if `has_work_ended` is true. The traffic metrics exclude
      * the rest of the run, in which the last operations finish and all values are read. */
-    struct gn_world_totals at_work_end;
+    struct gn_testbed_totals at_work_end;
     bool has_work_ended;
     enum gn_err err; /* First error inside a callback. gn_sim_run returns it after the step. */
     uint64_t lookups_started, lookups_judged, lookups_succeeded, lookups_exact, hops, hops_of;
@@ -236,7 +236,7 @@ struct gn_sim {
     struct gn_sim_claims claims;
 };
 
-/* ---- world.c ---- */
+/* ---- testbed.c ---- */
 enum gn_err gn_sim_alarm(struct gn_sim *s, gn_time_us at, uint32_t place, enum gn_sim_alarm_kind what,
                          uint32_t argument);
 uint64_t gn_sim_draw(struct gn_sim *s, uint32_t place);
@@ -351,7 +351,7 @@ bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
 #define GN_SIM_RECORD_TABLES 2048U /* Maximum number of routing tables sampled for the report. */
 /* Records the final routing tables and graph. */
 void gn_sim_record_last(struct gn_sim *s);
-void gn_sim_record_begin(struct gn_sim *s, struct gn_world_hooks *hooks);
+void gn_sim_record_begin(struct gn_sim *s, struct gn_testbed_hooks *hooks);
 void gn_sim_record_life(struct gn_sim *s, uint32_t place, bool begins);
 /* Records the start of an operation if `end` is NULL, and otherwise its result. */
 void gn_sim_record_op(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *end);

@@ -28,7 +28,7 @@ struct warm_start {
 static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned bucket, size_t first, size_t end)
 {
     const uint32_t size = (uint32_t)(end - first), cap = gn_table_bucket_cap(bucket), count = size < cap ? size : cap;
-    const gn_book_handle *references = w->contacts + gn_world_shard_of(w->s->world, place) * w->all.len;
+    const gn_book_handle *references = w->contacts + gn_testbed_shard_of(w->s->testbed, place) * w->all.len;
     const uint64_t stream = gn_draw_stream(w->s->head.seed, place, GN_DRAW_WORKLOAD);
     uint32_t ranks[GN_TABLE_WIDEST * TRIES], others[GN_TABLE_WIDEST * TRIES], delays[GN_TABLE_WIDEST * TRIES];
     gn_book_handle contacts[GN_TABLE_WIDEST];
@@ -47,7 +47,7 @@ static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned buc
         }
         from += width;
     }
-    gn_world_distances(w->s->world, delays, place, others, (size_t)count * TRIES);
+    gn_testbed_distances(w->s->testbed, delays, place, others, (size_t)count * TRIES);
     for (uint32_t i = 0; i < count; i++) {
         uint64_t best = UINT64_MAX; /* The upper half is the delay, and the lower half is the index. */
         for (uint32_t j = i * TRIES; j < (i + 1U) * TRIES; j++) {
@@ -57,7 +57,7 @@ static void fill_bucket(const struct warm_start *w, uint32_t place, unsigned buc
         others[i] = others[(uint32_t)best];
         contacts[i] = references[ranks[(uint32_t)best]];
     }
-    gn_world_introduce(w->s->world, place, others, contacts, count);
+    gn_testbed_introduce(w->s->testbed, place, others, contacts, count);
 }
 
 static void fill_table(const struct warm_start *w, uint32_t place, uint64_t head)
@@ -83,9 +83,9 @@ static void fill_tables(void *ctx, unsigned shard)
 
     for (size_t i = 0; i < w->up.len; i++) {
         const struct gn_oracle_entry *node = &w->up.entries[i];
-        if (gn_world_shard_of(w->s->world, node->place) == shard) {
+        if (gn_testbed_shard_of(w->s->testbed, node->place) == shard) {
             fill_table(w, node->place, node->head);
-            gn_world_warm_start(w->s->world, node->place, w->calm, (uint32_t)w->all.len);
+            gn_testbed_warm_start(w->s->testbed, node->place, w->calm, (uint32_t)w->all.len);
         }
     }
 }
@@ -96,8 +96,9 @@ static enum gn_err list_nodes(struct gn_sim *s, struct gn_oracle *out, bool only
 
     gn_oracle_cluster_begins(out);
     for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
-        if (gn_world_is_up(s->world, i) && (!only_servers || gn_overlay_is_server(gn_world_overlay(s->world, i)))) {
-            err = gn_oracle_add(out, &gn_world_contact(s->world, i)->id, i);
+        if (gn_testbed_is_up(s->testbed, i) &&
+            (!only_servers || gn_overlay_is_server(gn_testbed_overlay(s->testbed, i)))) {
+            err = gn_oracle_add(out, &gn_testbed_contact(s->testbed, i)->id, i);
         }
     }
     gn_oracle_cluster_ends(out);
@@ -109,7 +110,7 @@ static enum gn_err list_nodes(struct gn_sim *s, struct gn_oracle *out, bool only
 static enum gn_err introduce_servers(struct warm_start *w)
 {
     const struct gn_alloc *alloc = &w->s->meter.alloc;
-    const size_t len = w->all.len, total = len * gn_world_shards(w->s->world);
+    const size_t len = w->all.len, total = len * gn_testbed_shards(w->s->testbed);
     size_t held = 0;
 
     w->places = gn_alloc_zeroed(alloc, len + 1U, sizeof *w->places);
@@ -117,13 +118,13 @@ static enum gn_err introduce_servers(struct warm_start *w)
     enum gn_err err = w->places && w->contacts ? GN_OK : GN_E_NO_MEMORY;
     for (; err == GN_OK && held < total; held++) {
         w->places[held % len] = w->all.entries[held % len].place;
-        err = gn_world_hold_contact(w->s->world, &w->contacts[held], (unsigned)(held / len), w->places[held % len]);
+        err = gn_testbed_hold_contact(w->s->testbed, &w->contacts[held], (unsigned)(held / len), w->places[held % len]);
     }
     if (err == GN_OK) {
-        gn_world_share(w->s->world, fill_tables, w);
+        gn_testbed_share(w->s->testbed, fill_tables, w);
     }
     for (size_t i = 0; i < held; i++) {
-        gn_world_drop_contact(w->s->world, (unsigned)(i / len), w->contacts[i]);
+        gn_testbed_drop_contact(w->s->testbed, (unsigned)(i / len), w->contacts[i]);
     }
     gn_alloc_free(alloc, w->contacts);
     gn_alloc_free(alloc, w->places);
@@ -141,7 +142,7 @@ enum gn_err gn_sim_warm(struct gn_sim *s)
     err = err == GN_OK ? introduce_servers(&w) : err;
     gn_oracle_cluster_begins(&s->oracle);
     for (uint32_t i = 0; err == GN_OK && i < s->head.nodes; i++) {
-        err = gn_world_is_up(s->world, i) ? gn_sim_grown(s, i) : GN_OK;
+        err = gn_testbed_is_up(s->testbed, i) ? gn_sim_grown(s, i) : GN_OK;
     }
     gn_oracle_cluster_ends(&s->oracle);
     gn_oracle_fini(&w.all);

@@ -55,8 +55,8 @@ struct gn_sim_op *gn_sim_op_take(struct gn_sim *s, enum gn_sim_op_type type, uin
     op->value = 0;
     op->stored = 0;
     op->asked_len = 0;
-    op->began = gn_world_now(s->world);
-    op->deadline = gn_world_when(s->world, place, timeout > 0 ? timeout : TIMEOUT);
+    op->began = gn_testbed_now(s->testbed);
+    op->deadline = gn_testbed_when(s->testbed, place, timeout > 0 ? timeout : TIMEOUT);
     op->excused = false;
     return op;
 }
@@ -87,10 +87,10 @@ static void observe_op(const struct gn_sim *s, const struct gn_sim_op *op, const
     const bool writes = op->type == GN_SIM_OP_PUT || op->type == GN_SIM_OP_WRITE_KEY;
 
     if (s->observer.op) {
-        char region[GN_WORLD_REGION_MAX];
-        gn_world_name_region(s->world, region, op->place);
+        char region[GN_TESTBED_REGION_MAX];
+        gn_testbed_name_region(s->testbed, region, op->place);
         s->observer.op(s->observer.ctx, &(struct gn_observer_op){.began = op->began - s->origin,
-                                                                 .took = gn_world_now(s->world) - op->began,
+                                                                 .took = gn_testbed_now(s->testbed) - op->began,
                                                                  .name = names[op->type],
                                                                  .result = result,
                                                                  .region = region,
@@ -124,7 +124,7 @@ enum gn_err gn_sim_op_start(struct gn_sim *s, struct gn_sim_op *op, struct gn_co
         s->queues[op->place].running++;
     }
     gn_sim_record_op(s, op, NULL);
-    err = gn_world_command(s->world, op->place, command);
+    err = gn_testbed_command(s->testbed, op->place, command);
     if (err == GN_OK || !op->running) {
         return s->err;
     }
@@ -155,7 +155,7 @@ void gn_sim_op_forget(struct gn_sim *s, uint32_t place)
 
 void gn_sim_op_overdue(struct gn_sim *s)
 {
-    gn_time_us now = gn_world_now(s->world);
+    gn_time_us now = gn_testbed_now(s->testbed);
 
     for (uint32_t i = 0; i < s->ops_len; i++) {
         struct gn_sim_op *op = s->ops[i];
@@ -202,7 +202,7 @@ static void note_hop(struct gn_sim *s, struct gn_sim_op *op, const struct gn_hop
 
 static void op_done(struct gn_sim *s, struct gn_sim_op *op, const struct gn_op_event *event)
 {
-    gn_time_us now = gn_world_now(s->world);
+    gn_time_us now = gn_testbed_now(s->testbed);
     const char *result = NULL;
 
     gn_sim_record_op(s, op, event);
@@ -258,7 +258,7 @@ void gn_sim_on_op(void *ctx, uint32_t place, const struct gn_op_event *event)
         if (op->type == GN_SIM_OP_READ_KEY) {
             (void)op->on_key_event(s, op, event);
         } else if (!op->found && op->type == GN_SIM_OP_GET) {
-            gn_sim_keep_time(s, &s->reads, gn_world_now(s->world) - op->began);
+            gn_sim_keep_time(s, &s->reads, gn_testbed_now(s->testbed) - op->began);
         }
         op->found = true;
         break;
@@ -301,7 +301,8 @@ enum gn_err gn_sim_lookup(struct gn_sim *s, uint32_t place, uint64_t target)
     struct gn_command c = {.type = GN_CMD_FIND, .flags = GN_CMDF_EXPLAIN};
 
     if (!s->places[place].joined) {
-        s->lookups_unjoined += s->measuring && gn_world_is_up(s->world, place) && gn_world_is_awake(s->world, place);
+        s->lookups_unjoined +=
+            s->measuring && gn_testbed_is_up(s->testbed, place) && gn_testbed_is_awake(s->testbed, place);
         return GN_OK;
     }
     struct gn_sim_op *op = gn_sim_op_take(s, GN_SIM_OP_LOOKUP, place, 0);
@@ -327,7 +328,7 @@ gn_wall_s gn_sim_ttl(const struct gn_sim *s, gn_wall_s longest)
 
 bool gn_sim_may_have_expired(const struct gn_sim *s, gn_wall_s expires_at)
 {
-    return gn_world_wall(s->world) + (s->head.ttl == 0 || s->has_clock_jumps ? EXPIRY_SPARE : EXPIRY_SPARE_SHORT) >=
+    return gn_testbed_wall(s->testbed) + (s->head.ttl == 0 || s->has_clock_jumps ? EXPIRY_SPARE : EXPIRY_SPARE_SHORT) >=
            expires_at;
 }
 
@@ -366,9 +367,9 @@ static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t p
 {
     uint8_t value[GN_SIM_VALUE_MAX];
     struct gn_record r = {.kind = GN_RECORD_IMMUTABLE,
-                          .expiry = gn_world_wall_of(s->world, place) + gn_sim_ttl(s, GN_RECORD_TTL_MAX)};
+                          .expiry = gn_testbed_wall_of(s->testbed, place) + gn_sim_ttl(s, GN_RECORD_TTL_MAX)};
     uint64_t draw = gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, v->number);
-    struct gn_crypto crypto = gn_world_crypto(s->world, place);
+    struct gn_crypto crypto = gn_testbed_crypto(s->testbed, place);
     size_t bytes = 0;
     enum gn_err err;
 
@@ -378,7 +379,7 @@ static size_t make_record(struct gn_sim *s, uint8_t *out, size_t cap, uint32_t p
     r.value = gn_slice_of(value, len);
     gn_record_set_target(&r, &crypto);
     v->target = r.target;
-    v->expires_at = gn_record_expiry(&r, gn_world_wall(s->world));
+    v->expires_at = gn_record_expiry(&r, gn_testbed_wall(s->testbed));
     err = gn_record_sign(&r, out, &bytes, cap, &crypto);
     GN_CHECK(err == GN_OK);
     return bytes;
@@ -398,11 +399,11 @@ static enum gn_err put_value(struct gn_sim *s, uint32_t place, struct gn_sim_val
     op->value = (uint32_t)(v - s->values);
     if (s->head.providers) {
         make_target(&v->target, gn_draw(s->head.seed, 0, GN_DRAW_WORKLOAD, v->number));
-        v->provider = gn_world_contact(s->world, place)->id;
+        v->provider = gn_testbed_contact(s->testbed, place)->id;
         c.type = GN_CMD_PROVIDE;
         c.target = v->target;
         c.ttl_s = s->head.once ? (uint32_t)gn_sim_ttl(s, GN_RECORD_TTL_PROVIDER) : 0;
-        v->expires_at = gn_world_wall(s->world) + (c.ttl_s > 0 ? c.ttl_s : GN_RECORD_TTL_PROVIDER);
+        v->expires_at = gn_testbed_wall(s->testbed) + (c.ttl_s > 0 ? c.ttl_s : GN_RECORD_TTL_PROVIDER);
     } else {
         c.record = gn_slice_of(record, make_record(s, record, sizeof record, place, v, len));
     }
@@ -438,7 +439,7 @@ static bool has_value_expired(const struct gn_sim *s, const struct gn_sim_value 
 /* Returns true if the value has expired by the true time, so it can no longer count as lost. */
 static bool has_value_ended(const struct gn_sim *s, const struct gn_sim_value *v)
 {
-    return gn_world_wall(s->world) >= v->expires_at;
+    return gn_testbed_wall(s->testbed) >= v->expires_at;
 }
 
 /* ---- Holders of a value ---- */
@@ -447,9 +448,9 @@ static bool has_value_ended(const struct gn_sim *s, const struct gn_sim_value *v
 
 static bool holds_value(const struct gn_sim *s, uint32_t place, const struct gn_sim_value *v)
 {
-    return gn_world_is_up(s->world, place) &&
-           (s->head.providers ? gn_world_holds_provider(s->world, place, &v->target, &v->provider)
-                              : gn_world_holds(s->world, place, GN_RECORD_IMMUTABLE, &v->target));
+    return gn_testbed_is_up(s->testbed, place) &&
+           (s->head.providers ? gn_testbed_holds_provider(s->testbed, place, &v->target, &v->provider)
+                              : gn_testbed_holds(s->testbed, place, GN_RECORD_IMMUTABLE, &v->target));
 }
 
 /* Returns the index of a running node other than `except` that stores the value, or NO_PLACE. The closest nodes are
@@ -493,7 +494,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     }
     GN_CHECK(!v->acknowledged);
     v->acknowledged = true;
-    v->acknowledged_at = gn_world_now(s->world);
+    v->acknowledged_at = gn_testbed_now(s->testbed);
     v->before_crash = s->crashed_at < s->origin + s->head.begin;
     s->values_acknowledged++;
     /* A crash during the put may have removed all the nodes that stored the value. */
@@ -555,7 +556,7 @@ enum gn_err gn_sim_hostile(struct gn_sim *s, uint32_t place, enum gn_adversary_k
     }
     make_target(&id, gn_draw(s->head.seed, place, GN_DRAW_FAULT, UINT64_C(1) << 36U));
     if (number != GN_SIM_VALUE_NONE) {
-        bits = gn_id_common_bits(&v->target, &gn_world_contact(s->world, nearest)->id) + 1U;
+        bits = gn_id_common_bits(&v->target, &gn_testbed_contact(s->testbed, nearest)->id) + 1U;
         gn_adversary_id(&id, &v->target, bits, s->head.seed, place);
     }
     gn_sim_disturbed(s);
@@ -595,7 +596,7 @@ enum gn_err gn_sim_read_all(struct gn_sim *s)
         }
     }
     for (uint32_t i = 0; err == GN_OK && i < s->values_len; i++) {
-        err = gn_sim_alarm(s, gn_world_now(s->world) + READ_SPAN * i / s->values_len, 0, GN_SIM_RECHECK, i);
+        err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + READ_SPAN * i / s->values_len, 0, GN_SIM_RECHECK, i);
     }
     return err;
 }
@@ -643,14 +644,14 @@ void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
     /* A value is declared lost after RECHECKS consecutive reads have failed to find it. A failed read is not counted
      * during a network partition, or if the value has already expired according to the reader's clock. */
     bool unsure = is_unsure(s, v, event);
-    bool excused = unsure || s->cut || gn_world_wall_of(s->world, op->place) >= v->expires_at;
+    bool excused = unsure || s->cut || gn_testbed_wall_of(s->testbed, op->place) >= v->expires_at;
     v->misses += !excused;
     if (v->misses >= RECHECKS) {
         count_lost(s, v);
         return;
     }
     gn_time_us after = unsure ? UNSURE_AFTER : RECHECK_AFTER;
-    enum gn_err err = gn_sim_alarm(s, gn_world_now(s->world) + after, 0, GN_SIM_RECHECK, op->value);
+    enum gn_err err = gn_sim_alarm(s, gn_testbed_now(s->testbed) + after, 0, GN_SIM_RECHECK, op->value);
 
     s->err = s->err != GN_OK ? s->err : err;
 }

@@ -95,7 +95,7 @@ static const char *check_topic_effect(const struct gn_scenario *s, const struct 
 
 const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_param *k)
 {
-    const struct gn_world_net *n = &s->net;
+    const struct gn_testbed_net *n = &s->net;
     const struct rule rules[] = {
         {"network", " burst_loss ", n->burst_us > 0, "without burst_gap and burst_length"},
         {"network", " burst_gap burst_length ", n->burst_loss_ppm > 0, "without burst_loss"},

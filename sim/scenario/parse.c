@@ -10,8 +10,8 @@
 #include "base/units.h"
 #include "overlay/msg/record.h"
 #include "sim/scenario/params.h"
-#include "sim/world/cities.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/cities.h"
+#include "sim/testbed/latency.h"
 
 /* A typical session and a typical offline period must together last at least this long. */
 #define TURN_LEAST GN_SECONDS(1)
@@ -94,7 +94,7 @@ static bool parse_rate(void *to, struct gn_slice v, const struct gn_param *k)
     }
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
         if (strip_suffix(&v, units[i].unit)) {
-            return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_WORLD_KBIT_MAX &&
+            return gn_text_decimal(&x, gn_text_trim(v), 0) == GN_OK && x <= GN_TESTBED_KBIT_MAX &&
                    parse_u32(to, x * units[i].kbit, k);
         }
     }
@@ -660,7 +660,7 @@ static bool nodes_fail(const struct gn_scenario *s)
 }
 
 /* Returns true if the network can lose or delay packets, which includes bandwidth limits and small MTUs. */
-static bool packets_fail(const struct gn_world_net *n)
+static bool packets_fail(const struct gn_testbed_net *n)
 {
     bool lost = n->loss_ppm > 0 || n->corrupt_ppm > 0 || (n->burst_us > 0 && n->burst_loss_ppm > 0);
     bool late = n->reorder_ppm > 0 || n->up_kbit > 0 || n->down_kbit > 0;
@@ -685,11 +685,11 @@ static enum gn_err check_network(const struct reader *r)
 {
     const struct gn_scenario *s = r->s;
 
-    if (!gn_world_net_is_usable(&s->net)) {
+    if (!gn_testbed_net_is_usable(&s->net)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0,
                             "[network] mtu = %" PRIu32
                             " is too small: nodes need an MTU of at least %u bytes, as IPv6 does, and could never join",
-                            s->net.mtu_bytes, GN_WORLD_MTU_LEAST);
+                            s->net.mtu_bytes, GN_TESTBED_MTU_LEAST);
     }
     if (s->net.regions[0] != 0 && s->net.latency != (r->has_sites ? GN_LATENCY_MATRIX : GN_LATENCY_CITIES)) {
         return gn_text_fail(r->e, GN_E_INVALID, 0, "[regions] places requires [network] latency = %s",

@@ -7,8 +7,8 @@
 #include "base/units.h"
 #include "sim/scenario/params.h"
 #include "sim/scenario/parse.h"
-#include "sim/world/cities.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/cities.h"
+#include "sim/testbed/latency.h"
 
 struct printer {
     char *out;
@@ -93,7 +93,7 @@ static void put_span(struct printer *p, const struct gn_distribution *s)
     put(p, "%s", text);
 }
 
-static void put_region(struct printer *p, const struct gn_world_net *net, uint32_t index)
+static void put_region(struct printer *p, const struct gn_testbed_net *net, uint32_t index)
 {
     uint32_t city = gn_regions_city(net->regions[index]);
 
@@ -105,14 +105,14 @@ static void put_region(struct printer *p, const struct gn_world_net *net, uint32
 }
 
 /* Prints the region with this number, or nothing for 0. */
-static void put_chosen_region(struct printer *p, const struct gn_world_net *net, uint32_t number)
+static void put_chosen_region(struct printer *p, const struct gn_testbed_net *net, uint32_t number)
 {
     if (number > 0) {
         put_region(p, net, number - 1U);
     }
 }
 
-static void put_regions(struct printer *p, const struct gn_world_net *net)
+static void put_regions(struct printer *p, const struct gn_testbed_net *net)
 {
     for (unsigned i = 0; i < GN_REGIONS_MAX && gn_regions_is_set(net->regions[i]); i++) {
         put(p, "%s", i > 0 ? ", " : "");

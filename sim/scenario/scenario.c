@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "sim/world/latency.h"
+#include "sim/testbed/latency.h"
 
 /* Default settings. They must match gn_params_begin in sim/scenario/params.c. */
 #define USUAL USUAL_BUT_CUT, .cut_at = {.percent = 25}

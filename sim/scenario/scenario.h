@@ -13,7 +13,7 @@
 #include "sim/models/gossip/trial.h"
 #include "sim/scenario/churn.h"
 #include "sim/scenario/trace.h"
-#include "sim/world/world.h"
+#include "sim/testbed/testbed.h"
 
 #define GN_SCENARIO_NAME_MAX 32U
 #define GN_SCENARIO_LINE_MAX 160U
@@ -83,7 +83,7 @@ struct gn_scenario {
     struct gn_scenario_burst burst;
     struct gn_scenario_keys keys;
 
-    struct gn_world_net net;                 /* Network and disk parameters that apply to all nodes. */
+    struct gn_testbed_net net;               /* Network and disk parameters that apply to all nodes. */
     char latency_file[GN_SCENARIO_PATH_MAX]; /* Path of the latency table, which the caller must load. */
 
     struct gn_churn churn;

@@ -60,7 +60,7 @@ static void tell_size(struct sim_rig *r, const char *when)
     GN_CHECK(off);
     for (uint32_t i = 0; i < r->config.honest; i++) {
         unsigned samples;
-        uint32_t size = gn_overlay_network_size(gn_world_overlay(r->world, i), &samples);
+        uint32_t size = gn_overlay_network_size(gn_testbed_overlay(r->testbed, i), &samples);
         uint64_t n = r->config.honest;
         if (samples >= 4) {
             off[len++] = (size > n ? size - n : n - size) * 1000U / n;
@@ -101,7 +101,7 @@ static bool names_nearest(struct sim_rig *r, const struct sim_rig_op *op)
 {
     uint32_t nearest[2];
     size_t len = gn_oracle_nearest(&r->oracle, nearest, 2, &op->target);
-    const struct gn_id *id = &gn_world_contact(r->world, nearest[len > 1 && nearest[0] == op->place])->id;
+    const struct gn_id *id = &gn_testbed_contact(r->testbed, nearest[len > 1 && nearest[0] == op->place])->id;
 
     for (size_t i = 0; i < op->closest_len; i++) {
         if (gn_id_eq(&op->closest[i], id)) {
@@ -188,8 +188,8 @@ static void count_false_alarms(struct sim_rig *r)
 
     sim_rig_stir(r, 6, GN_MINUTES(1));
     for (uint32_t i = 0; i < r->config.honest; i++) {
-        alarms += gn_overlay_counters(gn_world_overlay(r->world, i))->density_alarms;
-        lookups += gn_overlay_counters(gn_world_overlay(r->world, i))->lookups_done;
+        alarms += gn_overlay_counters(gn_testbed_overlay(r->testbed, i))->density_alarms;
+        lookups += gn_overlay_counters(gn_testbed_overlay(r->testbed, i))->lookups_done;
     }
     tell("lookups without a crowd", (double)lookups, "");
     tell("false alarms", (double)alarms, "");
@@ -255,7 +255,7 @@ static int bench_put(uint32_t nodes, unsigned without, uint64_t seed)
 {
     struct sim_rig_config config = {
         .seed = seed, .honest = nodes, .net = {.jitter_percent = 5, .loss_ppm = 10000}, .without = (uint8_t)without};
-    struct gn_world_totals was, is;
+    struct gn_testbed_totals was, is;
     struct sim_rig_op *ops[PUTS];
     uint64_t took[PUTS], stored = 0, in_all = 0, acknowledged = 0, lost = 0, least = 99;
     struct gn_id keys[PUTS];
@@ -263,9 +263,9 @@ static int bench_put(uint32_t nodes, unsigned without, uint64_t seed)
 
     sim_rig_new(&r, &config);
     sim_rig_stir(&r, 6, GN_MINUTES(2));
-    gn_world_totals(r.world, &was);
+    gn_testbed_totals(r.testbed, &was);
     sim_rig_run(&r, PUTS * GN_MS(300) + GN_SECONDS(21));
-    gn_world_totals(r.world, &is);
+    gn_testbed_totals(r.testbed, &is);
     uint64_t idle = is.bytes - was.bytes, idle_packets = is.queries + is.replies - was.queries - was.replies;
     was = is;
     for (unsigned i = 0; i < PUTS; i++) {
@@ -273,7 +273,7 @@ static int bench_put(uint32_t nodes, unsigned without, uint64_t seed)
         sim_rig_run(&r, GN_MS(300));
     }
     sim_rig_run(&r, GN_SECONDS(21));
-    gn_world_totals(r.world, &is);
+    gn_testbed_totals(r.testbed, &is);
     for (unsigned i = 0; i < PUTS; i++) {
         unsigned holders = sim_rig_holders(&r, &keys[i]);
         took[i] = ops[i]->elapsed;
@@ -305,12 +305,12 @@ static int bench_sweep(uint32_t nodes, unsigned keys, unsigned without, uint64_t
         .seed = seed, .honest = nodes, .net = {.jitter_percent = 5}, .without = (uint8_t)without};
     struct gn_command again = {.type = GN_CMD_REPUBLISH, .timeout_us = GN_HOURS(1)};
     struct gn_overlay_counters was;
-    struct gn_world_totals before, after;
+    struct gn_testbed_totals before, after;
     struct sim_rig r;
 
     sim_rig_new(&r, &config);
     sim_rig_stir(&r, 5, GN_MINUTES(1));
-    const struct gn_overlay *o = gn_world_overlay(r.world, 0);
+    const struct gn_overlay *o = gn_testbed_overlay(r.testbed, 0);
     for (unsigned i = 0; i < keys; i++) {
         struct gn_id key;
         (void)sim_rig_put(&r, 0, 100, GN_CMDF_KEEP, &key);
@@ -318,14 +318,14 @@ static int bench_sweep(uint32_t nodes, unsigned keys, unsigned without, uint64_t
     }
     sim_rig_run(&r, GN_SECONDS(21));
     was = *gn_overlay_counters(o);
-    gn_world_totals(r.world, &before);
-    gn_time_us began = gn_world_now(r.world);
+    gn_testbed_totals(r.testbed, &before);
+    gn_time_us began = gn_testbed_now(r.testbed);
     struct sim_rig_op *op = sim_rig_command(&r, 0, &again);
     while (!op->done) {
         sim_rig_run(&r, GN_MS(200));
     }
     const struct gn_overlay_counters *is = gn_overlay_counters(o);
-    gn_world_totals(r.world, &after);
+    gn_testbed_totals(r.testbed, &after);
     double queries = (double)(is->queries_for[GN_WHY_PUBLISH] - was.queries_for[GN_WHY_PUBLISH]);
     double bytes = (double)(after.bytes_for[GN_WHY_PUBLISH] - before.bytes_for[GN_WHY_PUBLISH]);
     tell("keys published", (double)op->round.published, "");
@@ -335,7 +335,7 @@ static int bench_sweep(uint32_t nodes, unsigned keys, unsigned without, uint64_t
     tell("lookups a key", (double)(is->lookups_started - was.lookups_started) / keys, "");
     tell("queries a key", queries / keys, "");
     tell("bytes a key", bytes / keys, "B");
-    tell("time", (double)(gn_world_now(r.world) - began) / 1e6, "s");
+    tell("time", (double)(gn_testbed_now(r.testbed) - began) / 1e6, "s");
     sim_rig_free(&r);
     return 0;
 }

@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "sim/scenario/trace.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/latency.h"
 #include "tests/support/fuzz.h"
 
 static void check_matrix(struct gn_slice text)

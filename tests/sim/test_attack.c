@@ -23,7 +23,7 @@ static bool names(const struct sim_rig *r, const struct sim_rig_op *op)
 {
     uint32_t nearest[2];
     size_t len = gn_oracle_nearest(&r->oracle, nearest, 2, &op->target);
-    const struct gn_id *id = &gn_world_contact(r->world, nearest[len > 1 && nearest[0] == op->place])->id;
+    const struct gn_id *id = &gn_testbed_contact(r->testbed, nearest[len > 1 && nearest[0] == op->place])->id;
 
     for (size_t i = 0; i < op->closest_len; i++) {
         if (gn_id_eq(&op->closest[i], id)) {
@@ -174,7 +174,7 @@ static void what_is_replayed_changes_nothing(void **state)
         assert_true(ops[i]->found);
     }
     for (uint32_t i = 0; i < 60; i++) {
-        bad += gn_overlay_counters(gn_world_overlay(r.world, i))->tokens_bad;
+        bad += gn_overlay_counters(gn_testbed_overlay(r.testbed, i))->tokens_bad;
     }
     assert_true(gn_adversary_totals(r.adversary)->replayed > 100);
     assert_true(bad > 10); /* a token is good for him who asked for it */
@@ -184,18 +184,18 @@ static void what_is_replayed_changes_nothing(void **state)
 static void flood_is_cut_off_and_others_are_served(void **state)
 {
     struct sim_rig_config config = {.seed = 6, .honest = 60, .hostile = 3, .net = {.jitter_percent = 5}};
-    struct gn_world_totals was, is;
+    struct gn_testbed_totals was, is;
     uint64_t limited = 0;
     struct sim_rig r;
 
     (void)state;
     sim_rig_new(&r, &config);
     (void)spread(&r, GN_ADVERSARY_FLOOD, 3);
-    gn_world_totals(r.world, &was);
+    gn_testbed_totals(r.testbed, &was);
     sim_rig_run(&r, GN_MINUTES(1));
-    gn_world_totals(r.world, &is);
+    gn_testbed_totals(r.testbed, &is);
     for (uint32_t i = 0; i < 60; i++) {
-        limited += gn_overlay_counters(gn_world_overlay(r.world, i))->rate_limited;
+        limited += gn_overlay_counters(gn_testbed_overlay(r.testbed, i))->rate_limited;
     }
     uint64_t flooded = gn_adversary_totals(r.adversary)->flooded;
     assert_true(flooded > 30000 && limited > 0);

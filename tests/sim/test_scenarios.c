@@ -15,7 +15,7 @@ static void the_same_seed_gives_the_same_run_however_it_is_cut(void **state)
     struct gn_sim *s = NULL;
 
     (void)state;
-    sim_run(&a, "churn", 40, 5, GN_MINUTES(4), GN_WORLD_MODEL);
+    sim_run(&a, "churn", 40, 5, GN_MINUTES(4), GN_TESTBED_MODEL);
     assert_int_equal(gn_sim_new(&s, &o), GN_OK);
     assert_int_equal(gn_sim_run(s, GN_HOURS(100)), GN_OK); /* in one piece */
     gn_sim_report(s, &b);
@@ -25,7 +25,7 @@ static void the_same_seed_gives_the_same_run_however_it_is_cut(void **state)
     assert_int_equal(a.bytes_per_node, b.bytes_per_node);
     assert_int_equal(a.lookups_started, b.lookups_started);
     assert_true(a.events > 10000);
-    sim_run(&c, "churn", 40, 6, GN_MINUTES(4), GN_WORLD_MODEL);
+    sim_run(&c, "churn", 40, 6, GN_MINUTES(4), GN_TESTBED_MODEL);
     assert_int_not_equal(a.trace_hash, c.trace_hash);
 }
 
@@ -34,7 +34,7 @@ static void calm_lookups_find_the_closest_nodes(void **state)
     struct gn_sim_report r;
 
     (void)state;
-    sim_run(&r, "lookup", 200, 1, GN_MINUTES(10), GN_WORLD_MODEL);
+    sim_run(&r, "lookup", 200, 1, GN_MINUTES(10), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_true(r.claims.checked > 5000);
     assert_true(r.lookups_judged > 200);
@@ -76,12 +76,12 @@ static void lookups_survive_churn_and_a_bad_network(void **state)
     struct gn_sim_report r;
 
     (void)state;
-    sim_run(&r, "churn", 100, 2, GN_MINUTES(20), GN_WORLD_MODEL);
+    sim_run(&r, "churn", 100, 2, GN_MINUTES(20), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_true(r.stops > 10 && r.starts > r.nodes && r.lost > 0 && r.duplicated > 0);
     assert_true(r.corrupted > 0 && r.refused > 0 && r.refused <= r.corrupted);
     assert_true(r.lookups_judged > 100 && r.lookups_succeeded * 100U >= r.lookups_judged * 99U);
-    sim_run(&r, "bamboo", 60, 3, GN_MINUTES(6), GN_WORLD_MODEL);
+    sim_run(&r, "bamboo", 60, 3, GN_MINUTES(6), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_true(r.stops > 100);
     assert_true(r.lookups_succeeded * 100U >= r.lookups_judged * 98U);
@@ -118,7 +118,7 @@ static void acknowledged_values_survive_a_crash_of_thirty_percent(void **state)
     struct gn_sim_report r;
 
     (void)state;
-    sim_run(&r, "kv", 120, 4, GN_MINUTES(8), GN_WORLD_MODEL);
+    sim_run(&r, "kv", 120, 4, GN_MINUTES(8), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_true(r.stops > 20 && r.stops < 60);
     assert_true(r.values_acknowledged > 40);
@@ -131,15 +131,15 @@ static void the_network_is_whole_again_after_a_crash_and_after_a_partition(void 
     struct gn_sim_report r;
 
     (void)state;
-    sim_run(&r, "crash", 100, 5, GN_MINUTES(24), GN_WORLD_MODEL);
+    sim_run(&r, "crash", 100, 5, GN_MINUTES(24), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_true(r.stops > 30 && r.lookups_judged > 300);
-    sim_run(&r, "partition", 60, 6, GN_MINUTES(24), GN_WORLD_MODEL);
+    sim_run(&r, "partition", 60, 6, GN_MINUTES(24), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_true(r.cut > 100 && r.lookups_judged > 300);
     for (size_t i = 0; i < 3; i++) { /* three kinds of partition, the longest lasts for two hours */
         const uint64_t seed = (const uint64_t[]){8, 9, 11}[i];
-        sim_run(&r, "long-partition", 40, seed, GN_HOURS(3), GN_WORLD_MODEL);
+        sim_run(&r, "long-partition", 40, seed, GN_HOURS(3), GN_TESTBED_MODEL);
         assert_int_equal(r.claims.violated, 0);
         assert_int_equal(r.heals.ended, 1);
         assert_int_equal(r.heals.whole, 1);
@@ -154,7 +154,7 @@ static void nodes_behind_nats_are_in_nobodys_table(void **state)
     struct gn_sim_report r;
 
     (void)state;
-    sim_run(&r, "nat", 150, 3, GN_MINUTES(40), GN_WORLD_MODEL);
+    sim_run(&r, "nat", 150, 3, GN_MINUTES(40), GN_TESTBED_MODEL);
     assert_int_equal(r.claims.violated, 0);
     assert_int_equal(r.values_lost, 0);
     assert_true(r.lookups_judged > 500 && r.lookups_succeeded * 100U >= r.lookups_judged * 99U);
@@ -297,7 +297,7 @@ static void sizes_outside_of_the_limits_are_refused(void **state)
     o.nodes = GN_SIM_NODES_MIN - 1U;
     assert_int_equal(gn_sim_new(&s, &o), GN_E_INVALID);
     assert_null(s);
-    o.nodes = GN_WORLD_PLACES_MAX + 1U;
+    o.nodes = GN_TESTBED_PLACES_MAX + 1U;
     assert_int_equal(gn_sim_new(&s, &o), GN_E_INVALID);
     o.nodes = 0;
     o.duration = GN_SIM_DURATION_MIN - 1U;

@@ -8,7 +8,7 @@
 #include "tests/support/sim_run.h"
 
 static void run(struct gn_sim_report *out, const char *name, uint32_t nodes, uint64_t seed, gn_time_us duration,
-                enum gn_world_fidelity fidelity)
+                enum gn_testbed_fidelity fidelity)
 {
     sim_run(out, name, nodes, seed, duration, fidelity);
     assert_int_equal(out->claims.violated, 0);
@@ -29,8 +29,8 @@ static void calm_lookups_are_right_and_exact_under_both(void **state)
     struct gn_sim_report model, sealed;
 
     (void)state;
-    run(&model, "lookup", 40, 1, GN_MINUTES(65), GN_WORLD_MODEL);
-    run(&sealed, "lookup", 40, 1, GN_MINUTES(65), GN_WORLD_SEALED);
+    run(&model, "lookup", 40, 1, GN_MINUTES(65), GN_TESTBED_MODEL);
+    run(&sealed, "lookup", 40, 1, GN_MINUTES(65), GN_TESTBED_SEALED);
     assert_int_equal(sealed.lookups_started, model.lookups_started); /* the users do the same */
     assert_int_equal(sealed.lookups_succeeded, sealed.lookups_judged);
     assert_int_equal(model.lookups_succeeded, model.lookups_judged);
@@ -47,8 +47,8 @@ static void lookups_survive_churn_under_both(void **state)
     struct gn_sim_report model, sealed;
 
     (void)state;
-    run(&model, "churn", 50, 2, GN_MINUTES(65), GN_WORLD_MODEL);
-    run(&sealed, "churn", 50, 2, GN_MINUTES(65), GN_WORLD_SEALED);
+    run(&model, "churn", 50, 2, GN_MINUTES(65), GN_TESTBED_MODEL);
+    run(&sealed, "churn", 50, 2, GN_MINUTES(65), GN_TESTBED_SEALED);
     assert_int_equal(sealed.stops, model.stops);
     assert_int_equal(sealed.starts, model.starts);
     assert_true(model.lookups_succeeded * 100U >= model.lookups_judged * 99U);
@@ -64,8 +64,8 @@ static void acknowledged_values_survive_under_both(void **state)
     struct gn_sim_report model, sealed;
 
     (void)state;
-    run(&model, "kv", 40, 4, GN_MINUTES(65), GN_WORLD_MODEL);
-    run(&sealed, "kv", 40, 4, GN_MINUTES(65), GN_WORLD_SEALED);
+    run(&model, "kv", 40, 4, GN_MINUTES(65), GN_TESTBED_MODEL);
+    run(&sealed, "kv", 40, 4, GN_MINUTES(65), GN_TESTBED_SEALED);
     assert_int_equal(sealed.puts_started, model.puts_started);
     assert_true(sealed.values_acknowledged > 40);
     assert_int_equal(sealed.values_lost + model.values_lost, 0);
@@ -81,7 +81,7 @@ static void nats_clocks_and_restarts_do_not_stop_sealed_nodes(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        run(&r, names[i], 40, 3, GN_MINUTES(12), GN_WORLD_SEALED);
+        run(&r, names[i], 40, 3, GN_MINUTES(12), GN_TESTBED_SEALED);
         assert_int_equal(r.values_lost, 0);
         assert_true(r.agreed > 500);
     }
@@ -92,10 +92,10 @@ static void the_same_seed_gives_the_same_run(void **state)
     struct gn_sim_report a, b;
 
     (void)state;
-    run(&a, "churn", 30, 5, GN_MINUTES(5), GN_WORLD_SEALED);
-    run(&b, "churn", 30, 5, GN_MINUTES(5), GN_WORLD_SEALED);
+    run(&a, "churn", 30, 5, GN_MINUTES(5), GN_TESTBED_SEALED);
+    run(&b, "churn", 30, 5, GN_MINUTES(5), GN_TESTBED_SEALED);
     assert_true(a.trace_hash == b.trace_hash && a.events == b.events && a.bytes_per_node == b.bytes_per_node);
-    run(&b, "churn", 30, 6, GN_MINUTES(5), GN_WORLD_SEALED);
+    run(&b, "churn", 30, 6, GN_MINUTES(5), GN_TESTBED_SEALED);
     assert_false(a.trace_hash == b.trace_hash);
 }
 

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "sim/run/sim.h"
-#include "sim/world/world.h"
+#include "sim/testbed/testbed.h"
 #include "tests/support/sim_run.h"
 
 struct threads {
-    struct gn_world_threads world;
+    struct gn_testbed_threads testbed;
     uint64_t calls;
 };
 
@@ -18,17 +18,18 @@ static void run_in_turn(void *ctx, void (*job)(void *job_ctx, unsigned i), void 
     struct threads *c = ctx;
 
     c->calls++;
-    for (unsigned i = 0; i < c->world.size; i++) {
-        job(job_ctx, c->calls % 2U == 0 ? i : c->world.size - 1U - i);
+    for (unsigned i = 0; i < c->testbed.size; i++) {
+        job(job_ctx, c->calls % 2U == 0 ? i : c->testbed.size - 1U - i);
     }
 }
 
 static void run(struct gn_sim_report *out, struct gn_sim_options *o, unsigned shards)
 {
-    struct threads threads = {.world = {.ctx = &threads, .run = run_in_turn, .run_brief = run_in_turn, .size = shards}};
+    struct threads threads = {
+        .testbed = {.ctx = &threads, .run = run_in_turn, .run_brief = run_in_turn, .size = shards}};
     struct gn_sim *s = NULL;
 
-    o->threads = &threads.world;
+    o->threads = &threads.testbed;
     assert_int_equal(gn_sim_new(&s, o), GN_OK);
     assert_int_equal(gn_sim_shards(s), shards);
     assert_int_equal(gn_sim_run(s, GN_HOURS(100)), GN_OK);
@@ -76,13 +77,13 @@ static void a_grown_network_is_the_same_too(void **state)
 /* Who looks at each packet, and hostile nodes, want one thing after the other. */
 static void some_runs_have_one_shard_only(void **state)
 {
-    struct threads threads = {.world = {.ctx = &threads, .run = run_in_turn, .run_brief = run_in_turn, .size = 4}};
-    struct gn_sim_options o = {.nodes = 40, .seed = 1, .duration = GN_MINUTES(1), .threads = &threads.world};
+    struct threads threads = {.testbed = {.ctx = &threads, .run = run_in_turn, .run_brief = run_in_turn, .size = 4}};
+    struct gn_sim_options o = {.nodes = 40, .seed = 1, .duration = GN_MINUTES(1), .threads = &threads.testbed};
     struct gn_scenario sealed = *gn_scenario_find("lookup");
     struct gn_sim *s = NULL;
 
     (void)state;
-    sealed.net.fidelity = GN_WORLD_SEALED;
+    sealed.net.fidelity = GN_TESTBED_SEALED;
     const struct gn_scenario *const scenarios[] = {gn_scenario_find("sybil"), gn_scenario_find("eclipse"), &sealed};
     for (size_t i = 0; i < 3; i++) {
         o.scenario = scenarios[i];
@@ -96,11 +97,11 @@ static void some_runs_have_one_shard_only(void **state)
 static void a_memory_limit_holds_for_all_shards_together(void **state)
 {
     struct gn_sim_options o = {.scenario = gn_scenario_find("kv"), .nodes = 60, .seed = 1, .duration = GN_MINUTES(1)};
-    struct threads threads = {.world = {.ctx = &threads, .run = run_in_turn, .run_brief = run_in_turn, .size = 3}};
+    struct threads threads = {.testbed = {.ctx = &threads, .run = run_in_turn, .run_brief = run_in_turn, .size = 3}};
     unsigned ended = 0;
 
     (void)state;
-    o.threads = &threads.world;
+    o.threads = &threads.testbed;
     for (o.memory_max = 200000; o.memory_max < 4000000; o.memory_max += 111111) {
         ended += sim_run_out_of_memory(&o);
     }

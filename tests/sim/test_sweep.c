@@ -33,7 +33,7 @@ static const struct sim_rig_op *publish_again(struct sim_rig *r)
 
 static uint64_t lookups(const struct sim_rig *r)
 {
-    return gn_overlay_counters(gn_world_overlay(r->world, 0))->lookups_started;
+    return gn_overlay_counters(gn_testbed_overlay(r->testbed, 0))->lookups_started;
 }
 
 /* Of the 16 nodes that are closest to each key, how many hold it? In thousandths. */
@@ -46,8 +46,8 @@ static unsigned overlap(const struct sim_rig *r)
         size_t len = gn_oracle_nearest(&r->oracle, places, 16, &keys[i]);
 
         for (size_t j = 0; j < len; j++) {
-            held += gn_world_is_up(r->world, places[j]) &&
-                    gn_world_holds(r->world, places[j], GN_RECORD_IMMUTABLE, &keys[i]);
+            held += gn_testbed_is_up(r->testbed, places[j]) &&
+                    gn_testbed_holds(r->testbed, places[j], GN_RECORD_IMMUTABLE, &keys[i]);
         }
     }
     return held * 1000U / (KEYS * 16U);
@@ -60,10 +60,10 @@ static void add_newcomers(struct sim_rig *r, uint32_t number)
         struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
         uint32_t place = r->config.honest + i;
 
-        assert_int_equal(gn_world_start(r->world, place, true), GN_OK);
-        c.contact = *gn_world_contact(r->world, i);
+        assert_int_equal(gn_testbed_start(r->testbed, place, true), GN_OK);
+        c.contact = *gn_testbed_contact(r->testbed, i);
         (void)sim_rig_command(r, place, &c);
-        assert_int_equal(gn_oracle_add(&r->oracle, &gn_world_contact(r->world, place)->id, place), GN_OK);
+        assert_int_equal(gn_oracle_add(&r->oracle, &gn_testbed_contact(r->testbed, place)->id, place), GN_OK);
         sim_rig_run(r, GN_MS(50));
     }
     sim_rig_run(r, GN_MINUTES(3));
@@ -124,8 +124,8 @@ static void region_that_died_meanwhile_is_looked_up_again(void **state)
     sim_rig_run(&r, GN_SECONDS(5)); /* a region is known, its keys are on their way */
     assert_false(op->done);
     for (uint32_t i = 1; i < config.honest; i += 2) {
-        gn_oracle_remove(&r.oracle, &gn_world_contact(r.world, i)->id);
-        gn_world_stop(r.world, i);
+        gn_oracle_remove(&r.oracle, &gn_testbed_contact(r.testbed, i)->id);
+        gn_testbed_stop(r.testbed, i);
         gone++;
     }
     while (!op->done) {

@@ -61,14 +61,14 @@ static void must(enum gn_err err)
 
 void sim_rig_new(struct sim_rig *r, const struct sim_rig_config *config)
 {
-    struct gn_world_config w = {.seed = config->seed,
-                                .places = config->honest + config->hostile,
-                                .one_subnet = config->one_subnet,
-                                .net = config->net,
-                                .store_us = GN_MS(2),
-                                .paths = config->paths,
-                                .without = config->without};
-    struct gn_world_hooks hooks = {.ctx = r, .op = on_op, .alarm = on_alarm, .hostile = on_hostile, .hostile_ctx = r};
+    struct gn_testbed_config w = {.seed = config->seed,
+                                  .places = config->honest + config->hostile,
+                                  .one_subnet = config->one_subnet,
+                                  .net = config->net,
+                                  .store_us = GN_MS(2),
+                                  .paths = config->paths,
+                                  .without = config->without};
+    struct gn_testbed_hooks hooks = {.ctx = r, .op = on_op, .alarm = on_alarm, .hostile = on_hostile, .hostile_ctx = r};
 
     memset(r, 0, sizeof *r);
     r->config = *config;
@@ -77,16 +77,16 @@ void sim_rig_new(struct sim_rig *r, const struct sim_rig_config *config)
         abort();
     }
     gn_oracle_init(&r->oracle, gn_alloc_default());
-    must(gn_world_new(&r->world, &w, &hooks));
-    must(gn_adversary_new(&r->adversary, gn_alloc_default(), r->world, &r->oracle, config->seed));
+    must(gn_testbed_new(&r->testbed, &w, &hooks));
+    must(gn_adversary_new(&r->adversary, gn_alloc_default(), r->testbed, &r->oracle, config->seed));
     for (uint32_t i = 0; i < config->honest; i++) {
-        must(gn_world_start(r->world, i, true));
+        must(gn_testbed_start(r->testbed, i, true));
         if (i > 0) {
             struct gn_command c = {.type = GN_CMD_BOOTSTRAP};
-            c.contact = *gn_world_contact(r->world, gn_draw_below(sim_rig_draw(r), i));
+            c.contact = *gn_testbed_contact(r->testbed, gn_draw_below(sim_rig_draw(r), i));
             (void)sim_rig_command(r, i, &c);
         }
-        must(gn_oracle_add(&r->oracle, &gn_world_contact(r->world, i)->id, i));
+        must(gn_oracle_add(&r->oracle, &gn_testbed_contact(r->testbed, i)->id, i));
         sim_rig_run(r, JOIN_APART);
     }
     sim_rig_run(r, GN_MINUTES(2));
@@ -94,7 +94,7 @@ void sim_rig_new(struct sim_rig *r, const struct sim_rig_config *config)
 
 void sim_rig_free(struct sim_rig *r)
 {
-    gn_world_free(r->world);
+    gn_testbed_free(r->testbed);
     gn_adversary_free(r->adversary);
     gn_oracle_fini(&r->oracle);
     free(r->ops);
@@ -102,7 +102,7 @@ void sim_rig_free(struct sim_rig *r)
 
 void sim_rig_run(struct sim_rig *r, gn_time_us for_us)
 {
-    must(gn_world_run(r->world, gn_world_now(r->world) + for_us));
+    must(gn_testbed_run(r->testbed, gn_testbed_now(r->testbed) + for_us));
 }
 
 uint64_t sim_rig_draw(struct sim_rig *r)
@@ -135,7 +135,7 @@ void sim_rig_cluster(struct sim_rig *r, enum gn_adversary_kind kind, const struc
     uint32_t nearest;
 
     GN_CHECK(gn_oracle_nearest(&r->oracle, &nearest, 1, key) == 1);
-    unsigned bits = gn_id_common_bits(key, &gn_world_contact(r->world, nearest)->id) + 1U;
+    unsigned bits = gn_id_common_bits(key, &gn_testbed_contact(r->testbed, nearest)->id) + 1U;
     for (uint32_t i = 0; i < number; i++) {
         gn_adversary_id(&id, key, bits, r->config.seed, sim_rig_draw(r) & UINT32_MAX);
         sim_rig_add(r, kind, &id);
@@ -150,7 +150,7 @@ struct sim_rig_op *sim_rig_command(struct sim_rig *r, uint32_t place, struct gn_
     op->place = place;
     op->target = c->target;
     c->op = r->ops_len;
-    must(gn_world_command(r->world, place, c));
+    must(gn_testbed_command(r->testbed, place, c));
     return op;
 }
 
@@ -171,9 +171,9 @@ struct sim_rig_op *sim_rig_get(struct sim_rig *r, uint32_t place, const struct g
 /* Which value it is follows from the number of draws so far. */
 static size_t make(struct sim_rig *r, uint8_t *out, size_t cap, uint32_t place, size_t len, struct gn_id *target)
 {
-    struct gn_record record = {.kind = GN_RECORD_IMMUTABLE, .expiry = gn_world_wall(r->world) + 7200U};
+    struct gn_record record = {.kind = GN_RECORD_IMMUTABLE, .expiry = gn_testbed_wall(r->testbed) + 7200U};
     uint64_t draw = gn_draw(r->config.seed, 0, GN_DRAW_WORKLOAD, r->draws);
-    struct gn_crypto crypto = gn_world_crypto(r->world, place);
+    struct gn_crypto crypto = gn_testbed_crypto(r->testbed, place);
     uint8_t value[VALUE_MAX];
     size_t bytes = 0;
 
@@ -225,7 +225,7 @@ unsigned sim_rig_holders(const struct sim_rig *r, const struct gn_id *target)
     unsigned n = 0;
 
     for (uint32_t i = 0; i < r->config.honest; i++) {
-        n += gn_world_is_up(r->world, i) && gn_world_holds(r->world, i, GN_RECORD_IMMUTABLE, target);
+        n += gn_testbed_is_up(r->testbed, i) && gn_testbed_holds(r->testbed, i, GN_RECORD_IMMUTABLE, target);
     }
     return n;
 }

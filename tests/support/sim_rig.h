@@ -12,15 +12,15 @@
 
 #include "overlay/io.h"
 #include "sim/adversary/adversary.h"
-#include "sim/world/oracle.h"
-#include "sim/world/world.h"
+#include "sim/testbed/oracle.h"
+#include "sim/testbed/testbed.h"
 
 struct sim_rig_config {
     uint64_t seed;
     uint32_t honest;
     uint32_t hostile;    /* places for hostile nodes, behind those of the honest ones */
     uint32_t one_subnet; /* This many of the last nodes, hostile or honest, share one /24. */
-    struct gn_world_net net;
+    struct gn_testbed_net net;
     uint8_t paths, without; /* as in struct gn_overlay_config */
 };
 
@@ -41,7 +41,7 @@ struct sim_rig_op {
 
 struct sim_rig {
     struct sim_rig_config config;
-    struct gn_world *world;
+    struct gn_testbed *testbed;
     struct gn_oracle oracle;
     struct gn_adversary *adversary;
     struct sim_rig_op *ops;

@@ -15,7 +15,7 @@ void sim_print_violations(const char *scenario, uint64_t seed, const struct gn_s
 }
 
 void sim_run(struct gn_sim_report *out, const char *scenario, uint32_t nodes, uint64_t seed, gn_time_us duration,
-             enum gn_world_fidelity fidelity)
+             enum gn_testbed_fidelity fidelity)
 {
     const struct gn_scenario *found = gn_scenario_find(scenario);
     GN_CHECK(found);

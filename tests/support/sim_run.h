@@ -9,7 +9,7 @@
 
 /* To the end, in steps of some seconds; prints what was violated. */
 void sim_run(struct gn_sim_report *out, const char *scenario, uint32_t nodes, uint64_t seed, gn_time_us duration,
-             enum gn_world_fidelity fidelity);
+             enum gn_testbed_fidelity fidelity);
 /* Within options->memory_max, which must hold. True: that ended it before its time. */
 bool sim_run_out_of_memory(const struct gn_sim_options *options);
 void sim_print_violations(const char *scenario, uint64_t seed, const struct gn_sim_claims *c);

@@ -2,7 +2,7 @@
  *
  * Create the links with gn_links_new. To shut down, call gn_links_drain, gn_links_stop and gn_links_free in that
  * order. All functions must be called from one thread. The module does no I/O: a driver supplies the time and sends
- * the packets. link/uv_links.h is the driver for libuv, and sim/world/streams.h is the driver for the simulator.
+ * the packets. link/uv_links.h is the driver for libuv, and sim/testbed/streams.h is the driver for the simulator.
  *
  * The first byte of a stream is its kind (enum gn_link_kind). The client opens a stream and writes a request, and
  * the peer passes the stream to the service that is registered for that kind.

@@ -2,7 +2,7 @@
 #include "sim/models/gossip/access.h"
 
 #include "sim/engine/draw.h"
-#include "sim/world/path.h"
+#include "sim/testbed/path.h"
 
 #define PACKET_PAYLOAD 1200U
 #define PACKET_OVERHEAD 64U /* The headers of IPv4, UDP and QUIC, and the authentication tag. */

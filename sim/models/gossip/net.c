@@ -10,8 +10,8 @@
 #include "sim/engine/meter.h"
 #include "sim/engine/wheel.h"
 #include "sim/models/gossip/access.h"
-#include "sim/world/latency.h"
-#include "sim/world/null_crypto.h"
+#include "sim/testbed/latency.h"
+#include "sim/testbed/null_crypto.h"
 
 #define WALL UINT64_C(1800000000) /* Unix time at virtual time 0. */
 /* Maximum one-way delay of a member's access link, which is added to the delay between cities. */

@@ -1,6 +1,6 @@
 /* sim/models/gossip/net.h - simulates one topic, with the real gossip engine on every member and measured latencies.
  *
- * This model is separate from the DHT simulation in sim/world, so that 10,000 members can run on one core. A simple
+ * This model is separate from the DHT simulation in sim/testbed, so that 10,000 members can run on one core. A simple
  * directory stands in for the DHT's provider records. It keeps the newest GN_GNET_RECORDS records, and lists crashed
  * members until their records expire.
  */

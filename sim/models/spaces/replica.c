@@ -63,11 +63,11 @@ static enum gn_err read_next(void *ctx, struct gn_slice *entry, uint64_t *group,
     return GN_E_NOT_FOUND;
 }
 
-void gn_krep_init(struct gn_krep *r, const struct gn_id *id, const struct gn_id *space, uint64_t world_key)
+void gn_krep_init(struct gn_krep *r, const struct gn_id *id, const struct gn_id *space, uint64_t testbed_key)
 {
     memset(r, 0, sizeof *r);
     r->id = *id;
-    r->signer = (struct gn_null_signer){.key = world_key, .id = &r->id};
+    r->signer = (struct gn_null_signer){.key = testbed_key, .id = &r->id};
     gn_null_crypto_init(&r->crypto, &r->signer);
     gn_kv_writers_init(&r->writers, gn_alloc_default(), space);
     r->source =

@@ -5,7 +5,7 @@
 #include "overlay/spaces/session.h"
 #include "overlay/spaces/validate.h"
 #include "overlay/spaces/write.h"
-#include "sim/world/null_crypto.h"
+#include "sim/testbed/null_crypto.h"
 
 #define GN_KREP_KEYS 12U
 /* Maximum size of an encoded entry. The simulated keys and values are short. */
@@ -34,7 +34,7 @@ struct gn_krep {
 };
 
 /* Initializes an empty replica. `space` is the id of the space's owner. The struct must not be moved afterwards. */
-void gn_krep_init(struct gn_krep *r, const struct gn_id *id, const struct gn_id *space, uint64_t world_key);
+void gn_krep_init(struct gn_krep *r, const struct gn_id *id, const struct gn_id *space, uint64_t testbed_key);
 void gn_krep_fini(struct gn_krep *r);
 
 /* Returns the row for a key, or NULL if the key was never written. The pointer is valid until the replica changes. */

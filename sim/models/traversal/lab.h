@@ -1,7 +1,7 @@
 /* sim/models/traversal/lab.h - simulates NAT traversal with the daemon's own traversal engine and QUIC code.
  *
  * The delay of a packet is the sum of the two nodes' access delays. The DHT is replaced by a list of records that
- * responds after one round trip (sim/world simulates the real DHT). The results depend only on the random seed.
+ * responds after one round trip (sim/testbed simulates the real DHT). The results depend only on the random seed.
  * GnuTLS uses real random numbers and the real clock, but neither affects a metric.
  */
 #ifndef GN_SIM_MODELS_TRAVERSAL_LAB_H

@@ -2,7 +2,7 @@
 #ifndef GN_SIM_MODELS_TRAVERSAL_ROUTERS_H
 #define GN_SIM_MODELS_TRAVERSAL_ROUTERS_H
 
-#include "sim/world/nat.h"
+#include "sim/testbed/nat.h"
 
 struct gn_sim_router {
     const char *name;

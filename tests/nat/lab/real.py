@@ -27,7 +27,7 @@ from libswarm import PROGRAM  # noqa: E402
 
 EVERY_S = 10.0  # between two lookups of a node
 SETTLE_S = 60
-ACCESS_MS = 22  # round trip that the simulator adds to a matrix, on average: sim/world/world.c
+ACCESS_MS = 22  # round trip that the simulator adds to a matrix, on average: sim/testbed/world.c
 HEADERS = 28  # of IPv4 and UDP
 SCENARIO = """[scenario]
 name = real

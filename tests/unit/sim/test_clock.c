@@ -1,7 +1,7 @@
 /* tests/unit/sim/test_clock.c - monotonic and wall time of a machine whose clocks are wrong. */
 #include "tests/support/gn_cmocka.h"
 
-#include "sim/world/clock.h"
+#include "sim/testbed/clock.h"
 
 #define T GN_SECONDS(1000)
 

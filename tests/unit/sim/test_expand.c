@@ -113,7 +113,7 @@ static void values_are_numbered_in_the_order_of_time_and_read_after_they_were_pu
     gn_plan_fini(&p);
 }
 
-/* So that a long trace serves a smaller world, too. */
+/* So that a long trace serves a smaller testbed, too. */
 static void steps_of_a_trace_at_places_that_are_not_there_are_left_out(void **state)
 {
     struct gn_churn_step steps[] = {{GN_SECONDS(5), 3, GN_CHURN_CRASH},
@@ -230,7 +230,7 @@ static void the_action_net_names_every_parameter(void **state)
         assert_string_equal(words[n], gn_plan_net_fields[n].name);
     }
     assert_null(words[n]);
-    assert_int_equal(n * sizeof(uint32_t), sizeof(struct gn_world_net));
+    assert_int_equal(n * sizeof(uint32_t), sizeof(struct gn_testbed_net));
 }
 
 int main(void)

@@ -2,7 +2,7 @@
 #include "tests/support/gn_cmocka.h"
 
 #include "sim/engine/draw.h"
-#include "sim/world/groups.h"
+#include "sim/testbed/groups.h"
 
 static void a_whole_network_blocks_no_node(void **state)
 {

@@ -25,13 +25,13 @@ static void climb(struct gn_digest *l, uint64_t seed, uint64_t events_of)
     assert_false(l->no_memory);
 }
 
-/* Of the plan, which are no events of the world. */
+/* Of the plan, which are no events of the testbed. */
 static size_t entries(const struct gn_digest *l)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < l->events_len; i++) {
-        n += l->events[i].kind == GN_WORLD_ENTRY;
+        n += l->events[i].kind == GN_TESTBED_ENTRY;
     }
     return n;
 }

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "sim/engine/draw.h"
-#include "sim/world/cities.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/cities.h"
+#include "sim/testbed/latency.h"
 #include "tests/support/failing_alloc.h"
 
 #define PLACES 2000U

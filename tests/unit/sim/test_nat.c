@@ -1,7 +1,7 @@
 /* tests/unit/sim/test_nat.c - which packets get in through which NAT, at which port, for how long. */
 #include "tests/support/gn_cmocka.h"
 
-#include "sim/world/nat.h"
+#include "sim/testbed/nat.h"
 #include "tests/support/failing_alloc.h"
 
 #define T GN_SECONDS(1000)

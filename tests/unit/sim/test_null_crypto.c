@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "sim/world/null_crypto.h"
+#include "sim/testbed/null_crypto.h"
 
 static struct gn_id id_of(uint8_t x)
 {

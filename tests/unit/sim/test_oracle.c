@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "sim/world/cities.h"
-#include "sim/world/oracle.h"
+#include "sim/testbed/cities.h"
+#include "sim/testbed/oracle.h"
 
 #define NODES 300U
 

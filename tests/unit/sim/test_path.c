@@ -1,7 +1,7 @@
 /* tests/unit/sim/test_path.c - bursts have their share and length whatever is sent; queues drain and overflow. */
 #include "tests/support/gn_cmocka.h"
 
-#include "sim/world/path.h"
+#include "sim/testbed/path.h"
 
 #define GOOD ((uint32_t)GN_SECONDS(9))
 #define BAD ((uint32_t)GN_SECONDS(1))

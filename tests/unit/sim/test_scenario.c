@@ -6,7 +6,7 @@
 
 #include "sim/engine/draw.h"
 #include "sim/scenario/parse.h"
-#include "sim/world/latency.h"
+#include "sim/testbed/latency.h"
 
 static enum gn_err parse(struct gn_scenario *s, struct gn_text_error *e, const char *text)
 {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "sim/engine/draw.h"
-#include "sim/world/path.h"
+#include "sim/testbed/path.h"
 
 #define LAN_DELAY 200U
 #define INTERNET_HOPS 8U  /* A packet with a lower TTL leaves its router but does not reach another site. */

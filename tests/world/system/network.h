@@ -1,6 +1,6 @@
 /* tests/world/system/network.h - the sites of the virtual internet, and the routing of datagrams between machines.
  *
- * A site is a LAN with multicast, a router and an uplink. The router translates IPv4 addresses as sim/world/nat.h
+ * A site is a LAN with multicast, a router and an uplink. The router translates IPv4 addresses as sim/testbed/nat.h
  * describes, and is a stateful firewall for IPv6. A site without a NAT gives public addresses to its machines.
  */
 #ifndef GN_TESTS_WORLD_SYSTEM_NETWORK_H
@@ -8,7 +8,7 @@
 
 #include "base/list.h"
 #include "base/slice.h"
-#include "sim/world/nat.h"
+#include "sim/testbed/nat.h"
 #include "tests/world/system/machine.h"
 
 #define SITES_MAX 50U
@@ -33,7 +33,7 @@ struct packet {
  * for every packet that the setting drops. */
 struct uplink {
     enum gn_nat_kind nat;
-    bool nat_clashes; /* An unsolicited IPv4 packet takes the port away, as sim/world/nat.h describes. */
+    bool nat_clashes; /* An unsolicited IPv4 packet takes the port away, as sim/testbed/nat.h describes. */
     uint32_t nat_timeout_s;
     uint32_t delay_ms; /* The one-way delay to the core of the internet. */
     uint32_t kbit;     /* The bandwidth in each direction. */
