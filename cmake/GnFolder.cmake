@@ -14,7 +14,7 @@ function(gn_folder name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "BELOW;THIRD")
     list(TRANSFORM arg_BELOW PREPEND gn_)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${name}/*.c)
-    list(FILTER sources EXCLUDE REGEX "/cli/main\\.c$")
+    list(FILTER sources EXCLUDE REGEX "/cli/main\\.c$|/sim/world/") # These files belong to programs.
     list(FILTER sources EXCLUDE REGEX "${GN_LEFT_OUT}")
     if(NOT sources)
         add_library(gn_${name} INTERFACE)

@@ -14,7 +14,7 @@ if(NOT GN_HAS_WRAP)
     return()
 endif()
 
-file(GLOB_RECURSE world_sources CONFIGURE_DEPENDS ${tests_dir}/world/*.c)
+file(GLOB_RECURSE world_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/world/*.c ${tests_dir}/world/*.c)
 
 # Each WRAP macro in the sources names a function for --wrap.
 set(world_wrapped "")
@@ -40,7 +40,7 @@ list(FILTER uv_functions EXCLUDE REGEX
 list(TRANSFORM uv_functions REPLACE ".+" "UNSUPPORTED(\\0)")
 list(JOIN uv_functions "\n" uv_functions)
 file(CONFIGURE OUTPUT world_unsupported.c @ONLY CONTENT [[
-#include "tests/world/system/scheduler.h"
+#include "sim/world/system/scheduler.h"
 #define UNSUPPORTED(name) \
     __attribute__((weak, visibility("hidden"))) void name(void); \
     void name(void) { world_fail("unsupported", "a node called %s, which the virtual system does not provide", #name); }

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sim/world/nodes.h"
 #include "tests/world/generate.h"
-#include "tests/world/nodes.h"
 #include "tests/world/run.h"
 #include "tests/world/shrink.h"
 

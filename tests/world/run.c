@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "tests/world/faults.h"
-#include "tests/world/system/mainline.h"
-#include "tests/world/system/sockets.h"
+#include "sim/world/faults.h"
+#include "sim/world/system/mainline.h"
+#include "sim/world/system/sockets.h"
 #include "tests/world/users/trees.h"
 
 #define RECOVERY_TIME GN_MINUTES(5) /* All promises must be fulfilled this long after the faults have ended. */

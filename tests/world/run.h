@@ -2,8 +2,8 @@
 #ifndef GN_TESTS_WORLD_RUN_H
 #define GN_TESTS_WORLD_RUN_H
 
+#include "sim/world/system/scheduler.h"
 #include "tests/world/plan.h"
-#include "tests/world/system/scheduler.h"
 
 enum verbosity {
     SILENT, /* Even the message of a failed GN_CHECK is suppressed. */

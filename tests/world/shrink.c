@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "tests/world/nodes.h"
+#include "sim/world/nodes.h"
 #include "tests/world/run.h"
 
 struct shrinker {

@@ -8,7 +8,7 @@
 
 #include "base/base64.h"
 #include "overlay/spaces/version.h"
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 #include "tests/world/users/spaces.h"
 
 #define SHARED_KEYS 4U

@@ -9,8 +9,8 @@
 
 #include "base/check.h"
 #include "base/os_file.h"
+#include "sim/world/faults.h"
 #include "storage/spaces/lmdb_repair.h"
-#include "tests/world/faults.h"
 #include "tests/world/users/spaces.h"
 #include "tests/world/users/trees.h"
 

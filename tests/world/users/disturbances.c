@@ -1,7 +1,7 @@
 /* tests/world/users/disturbances.c - follows the outages, changes of path and stops that can affect a stream. */
 #include "tests/world/users/disturbances.h"
 
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 
 #define OUTAGE_MAX GN_SECONDS(20)
 #define RECOVERY_TIME GN_SECONDS(30) /* Two disturbances count as separate if this much time lies between them. */

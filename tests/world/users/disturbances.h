@@ -7,7 +7,7 @@
 #ifndef GN_TESTS_WORLD_USERS_DISTURBANCES_H
 #define GN_TESTS_WORLD_USERS_DISTURBANCES_H
 
-#include "tests/world/nodes.h"
+#include "sim/world/nodes.h"
 
 struct disturbances {
     unsigned nodes[2];

@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "overlay/kad/table.h"
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 
 #define SUBNETS_MAX 3U
 #define WRITERS 4U

@@ -3,14 +3,14 @@
  * At each write, each sync and each acknowledgement, several images of the node's store are opened and compared with
  * the acknowledged batches. Some of these images also replace the node's own files.
  */
-#include "tests/world/system/power.h"
+#include "sim/world/system/power.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "sim/world/faults.h"
 #include "storage/spaces/lmdb_repair.h"
-#include "tests/world/faults.h"
 
 #define POWER_KEYS 24U
 #define KEY_PREFIX "power/"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 
 #define BATCH_MAX 2000U
 #define PARALLEL_MAX 120U /* Twice this number of connections must fit into the API server. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 #include "tests/world/users/spaces.h"
 
 #define BATCH_KEYS 20U

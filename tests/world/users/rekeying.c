@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 #include "tests/world/users/lockout.h"
 
 #define WRITES_MAX 512U

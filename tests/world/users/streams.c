@@ -4,7 +4,7 @@
  * program at the other end can check every byte.
  */
 #include "base/check.h"
-#include "tests/world/system/tcp.h"
+#include "sim/world/system/tcp.h"
 #include "tests/world/users/disturbances.h"
 #include "tests/world/users/users.h"
 

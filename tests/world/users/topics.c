@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/world/faults.h"
+#include "sim/world/faults.h"
 
 #define MESSAGES_MAX 8192U /* Further messages are not published. */
 #define BURST_MAX 100U

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "tests/world/system/volume.h"
+#include "sim/world/system/volume.h"
 
 #define CONTENT_MAX 200000U
 #define HEADER_MAX 16U

@@ -3,8 +3,8 @@
 #ifndef GN_TESTS_WORLD_USERS_USERS_H
 #define GN_TESTS_WORLD_USERS_USERS_H
 
-#include "tests/world/client.h"
-#include "tests/world/nodes.h"
+#include "sim/world/client.h"
+#include "sim/world/nodes.h"
 #include "tests/world/plan.h"
 
 #define SPACES_MAX 3U
