@@ -2,7 +2,9 @@
 #ifndef GN_SIM_WORLD_FAULTS_H
 #define GN_SIM_WORLD_FAULTS_H
 
-#include "tests/world/users/users.h"
+#include "sim/world/client.h"
+#include "sim/world/nodes.h"
+#include "sim/world/users.h"
 
 extern const struct verb fault_verbs[];
 

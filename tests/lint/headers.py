@@ -36,7 +36,7 @@ def include_options():
 
 
 def compile_problems(path, options):
-    gnu = ["-D_GNU_SOURCE"] if is_system(path) or path.startswith(("node/", "cli/", "tests/")) else []
+    gnu = ["-D_GNU_SOURCE"] if is_system(path) or path.startswith(("node/", "cli/", "sim/world/", "tests/")) else []
     with tempfile.TemporaryDirectory() as folder:
         alone = pathlib.Path(folder) / "alone.c"
         alone.write_text(f'#include "{path}"\n#include "{path}"\nextern int gn_lint_unused;\n')

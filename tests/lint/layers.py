@@ -15,6 +15,7 @@ MAY = {
     "rpc": {"base", "transport", "rpc"},
     "node": {"base", "overlay", "storage", "transport", "rpc", "node"},
     "sim": {"base", "overlay", "storage", "transport", "sim"},
+    "sim/world": {"base", "overlay", "storage", "transport", "rpc", "node", "sim", "sim/world"},
     "cli": {"base", "overlay", "storage", "transport", "rpc", "node", "sim", "cli"},
     "include": set(),
     "include/ghostnet/deprecated.h": {"base", "transport"},
@@ -36,6 +37,7 @@ LIBRARIES = {
     "node": r".*",
     "cli": r".*",
     "sim": r"",
+    "sim/world": r".*",
     "include": r"",
     "include/ghostnet/log_sink.h": r"pthread\.h",
 }
@@ -48,8 +50,13 @@ def includes(source):
             yield number, match.group(1), match.group(2)
 
 
+def layer_of(path):
+    """sim/world is a program of its own, which replaces the operating system under complete nodes."""
+    return "sim/world" if path.startswith("sim/world/") else path.split("/")[0]
+
+
 def layer_problems(path, source, exists=lambda p: True):
-    folder = path.split("/")[0]
+    folder = layer_of(path)
     problems = []
     for number, kind, name in includes(source):
         where = f"{path}:{number}: "
@@ -60,7 +67,7 @@ def layer_problems(path, source, exists=lambda p: True):
                 problems.append(f"{where}<{name}> belongs into a file named os_, uv_ or lmdb_, or another folder")
         elif name.split("/")[0] not in FOLDERS or not exists(name):
             problems.append(f'{where}"{name}" is not a path from the root')
-        elif name.split("/")[0] not in MAY.get(path, MAY[folder]):
+        elif layer_of(name) not in MAY.get(path, MAY[folder]):
             problems.append(f"{where}{folder} must not include {name}")
         elif folder == "sim" and name.startswith("transport/") and is_system(name):
             problems.append(f"{where}sim may include only the pure files of transport")
@@ -100,6 +107,8 @@ must_refuse(layer_problems("node/x.c", '#include "sim/run/sim.h"\n'), "a node th
 must_refuse(layer_problems("sim/x.c", '#include "node/node.h"\n'), "a simulator that knows the node")
 must_refuse(layer_problems("include/ghostnet/x.h", '#include "base/err.h"\n'), "a public header that needs the tree")
 must_refuse(layer_problems("include/ghostnet/x.h", "#include <uv.h>\n"), "a public header that needs libuv")
+must_refuse(layer_problems("cli/x.c", '#include "sim/world/nodes.h"\n'), "the virtual system in the main program")
+must_refuse(layer_problems("sim/world/x.c", '#include "tests/world/plan.h"\n'), "a product that needs the tests")
 must_accept(layer_problems("base/x.h", "#include <ghostnet/errors.h>\n"), "a public header")
 must_accept(layer_problems("cli/sim/x.c", '#include "sim/run/sim.h"\n'), "the program")
 must_accept(layer_problems("transport/uv_x.c", '#include <uv.h>\n#include "base/err.h"\n'), "libuv in a uv_ file")

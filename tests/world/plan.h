@@ -11,30 +11,10 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "sim/world/users.h"
+
 #define PLAN_ACTIONS_MAX 2048U
 #define PLAN_LINE_MAX 200U
-#define PARAMETERS_MAX 6U
-
-struct parameter {
-    const char *name;
-    unsigned max;
-    const char *choices; /* Words separated by '|', which stand for 0, 1 and so on. NULL for a number. */
-};
-
-struct action {
-    uint32_t at_ms;
-    const struct verb *verb;
-    unsigned args[PARAMETERS_MAX]; /* In the order of the verb's parameters. */
-    bool is_packet_fault;          /* Set during the run if the action took effect and can drop packets. */
-    uint64_t hits;                 /* The packets that the fault has dropped. */
-};
-
-/* A table of verbs ends with an entry that has no name. */
-struct verb {
-    const char *name;
-    void (*run)(struct action *a);
-    struct parameter parameters[PARAMETERS_MAX];
-};
 
 struct plan {
     uint64_t seed;

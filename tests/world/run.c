@@ -13,8 +13,8 @@
 
 #include "base/check.h"
 #include "sim/world/faults.h"
-#include "sim/world/system/mainline.h"
 #include "sim/world/system/sockets.h"
+#include "tests/world/mainline_dht.h"
 #include "tests/world/users/trees.h"
 
 #define RECOVERY_TIME GN_MINUTES(5) /* All promises must be fulfilled this long after the faults have ended. */
@@ -126,7 +126,7 @@ static _Noreturn void run_child(struct result *result, const char *folder, enum 
     scheduler_init(&result->outcome, verbosity >= TRACE);
     machine_init_all(plan->seed);
     network_init(plan->seed, sockets_deliver);
-    mainline_init(plan->seed);
+    mainline_dht_init(plan->seed);
     nodes_init(folder, verbosity >= DEBUG);
     network_trace_packets(verbosity == PACKETS);
     faults_init(users);

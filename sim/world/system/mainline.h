@@ -4,12 +4,16 @@
 #define GN_SIM_WORLD_SYSTEM_MAINLINE_H
 
 #include "sim/world/system/network.h"
-#include "tests/support/mainline_model.h"
 
-/* Starts the inspection of packets. No machine may use Mainline yet. */
-void mainline_init(uint64_t seed);
-/* Sets the programs, the churn and the load of a DHT that has not been created yet. */
-void mainline_set_programs(struct mainline_mix mix);
+/* A model of the DHT's nodes. */
+struct mainline_dht {
+    void (*create)(unsigned dead, unsigned old, unsigned lying);
+    bool (*has_node)(const struct gn_addr *addr);
+    void (*respond)(const struct packet *p);
+};
+
+/* Borrows `dht`, and starts the inspection of packets. No machine may use Mainline yet. */
+void mainline_init(const struct mainline_dht *dht);
 /* Creates the DHT with these percentages of faulty nodes, unless it exists already. */
 void mainline_create(unsigned dead, unsigned old, unsigned lying);
 /* Records that the machine's user has enabled Mainline. */

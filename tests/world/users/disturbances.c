@@ -2,6 +2,7 @@
 #include "tests/world/users/disturbances.h"
 
 #include "sim/world/faults.h"
+#include "tests/world/users/users.h"
 
 #define OUTAGE_MAX GN_SECONDS(20)
 #define RECOVERY_TIME GN_SECONDS(30) /* Two disturbances count as separate if this much time lies between them. */

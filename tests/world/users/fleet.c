@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "overlay/kad/table.h"
 #include "sim/world/faults.h"
+#include "tests/world/users/users.h"
 
 #define SUBNETS_MAX 3U
 #define WRITERS 4U

@@ -1,6 +1,6 @@
 /* tests/world/users/meeting.c - users who expect their homes to find each other again soon after a fault. */
 #include "sim/world/faults.h"
-#include "sim/world/system/mainline.h"
+#include "tests/world/mainline_dht.h"
 #include "tests/world/users/spaces.h"
 #include "tests/world/users/trees.h"
 

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "sim/world/faults.h"
 #include "storage/spaces/lmdb_repair.h"
+#include "tests/world/users/users.h"
 
 #define POWER_KEYS 24U
 #define KEY_PREFIX "power/"

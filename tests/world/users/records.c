@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "sim/world/faults.h"
+#include "tests/world/users/users.h"
 
 #define BATCH_MAX 2000U
 #define PARALLEL_MAX 120U /* Twice this number of connections must fit into the API server. */

@@ -7,6 +7,7 @@
 
 #include "sim/world/faults.h"
 #include "tests/world/users/lockout.h"
+#include "tests/world/users/users.h"
 
 #define WRITES_MAX 512U
 #define CONTESTED_MAX 2U

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "sim/world/faults.h"
+#include "tests/world/users/users.h"
 
 #define MESSAGES_MAX 8192U /* Further messages are not published. */
 #define BURST_MAX 100U

@@ -14,22 +14,6 @@
 #define RECORDS_MAX 4U
 #define HOLDERS_MAX 4U
 
-/* A promise that has not been fulfilled yet. */
-struct problem {
-    const char *invariant;
-    char detail[400];
-};
-
-struct users {
-    const struct verb *verbs;
-    /* These three functions may be NULL. `backup_at` is the time at which the restored backup was requested. */
-    void (*node_started)(unsigned node);
-    void (*node_restored)(unsigned node, gn_time_us backup_at);
-    void (*power_lost)(unsigned node);
-    /* Called repeatedly after the last fault has ended, until it returns true or the time is up. May be NULL. */
-    bool (*check)(struct problem *out);
-};
-
 extern const struct users space_users, registry_users, conflict_users, file_users, folder_users, topic_users,
     stream_users, record_users, meeting_users, power_users, damage_users, rotation_users, rekeying_users, fleet_users,
     network_users;
