@@ -148,6 +148,10 @@ struct gn_folder_plan gn_folder_plan_path(const struct gn_folder_actors *actors,
         return plan;
     }
     choose_goal(&plan, row);
+    /* A removal can drop the version that has made the path private. No user has then made the path readable. */
+    if ((row->base.content.mode & ~plan.goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
+        plan.goal.kind == row->base.content.kind && !gn_folder_plan_knows(actors, row, row->base.vector))
+        plan.goal.mode |= GN_FOLDER_MODE_PRIVATE;
     plan.action = choose_action(&plan, actors, row);
     GN_CHECK(plan.winner || plan.goal.kind == GN_FOLDER_ABSENT || plan.goal.kind == GN_FOLDER_DIR);
     /* Content that is still live is never replaced or removed. */

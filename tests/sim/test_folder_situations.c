@@ -1716,6 +1716,29 @@ TEST(changes_that_a_revocation_drops_become_conflict_copies)
     EXPECT_TREE(b, "d/ d/y~=2 x=1 z=valid z~=revoked");
 }
 
+TEST(a_revocation_makes_no_private_path_readable)
+{
+    static const char *const paths[] = {"d", "edited", "x"};
+    put(a, "d/y", "1");
+    put(a, "edited", "1");
+    put(a, "x", "1");
+    settle();
+    a->partition = 1;
+    put(c, "edited", "2");
+    for (size_t i = 0; i < GN_ARRAY_LEN(paths); i++)
+        set_attributes(c, paths[i], GN_FOLDER_MODE_PRIVATE, inode_at(c, paths[i]).stat.mtime_ns);
+    settle();
+    gn_fswarm_revoke(c);
+    a->partition = 0;
+    settle();
+    assert_non_null(strstr(listing(b), "edited=1"));
+    for (size_t i = 0; i < GN_ARRAY_LEN(paths); i++)
+        assert_int_equal(inode_at(b, paths[i]).stat.mode, GN_FOLDER_MODE_PRIVATE);
+    put(b, "x", "secret");
+    settle();
+    assert_int_equal(inode_at(a, "x").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
 TEST(a_version_that_a_revocation_drops_loses_against_a_valid_edit)
 {
     put(a, "x", "1");
@@ -2457,6 +2480,7 @@ static const struct CMUnitTest tests[] = {
     CASE(changes_that_a_revocation_drops_become_conflict_copies),
     CASE(a_version_that_a_revocation_drops_loses_against_a_valid_edit),
     CASE(a_readmitted_member_delivers_only_the_changes_that_replace_no_later_one),
+    CASE(a_revocation_makes_no_private_path_readable),
     CASE(a_revoked_member_with_a_new_permission_publishes_again),
     CASE(a_revocation_makes_no_conflict_copy_of_a_file_that_was_overwritten_offline),
     CASE(format_3_stores_that_a_revocation_has_broken_a_group),
