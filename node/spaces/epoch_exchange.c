@@ -19,6 +19,7 @@
 #define DIALS_MAX 8U      /* A member without a connection is dialled only while fewer queries than this are new. */
 #define FETCHES_MAX 4U    /* Maximum number of those queries that fetch records. */
 #define RESPONSES_MAX 32U /* Maximum number of responses with records that are being sent. More are refused. */
+#define FOLLOW_UPS_MAX 8U /* An owner sends at most this many queries to an inactive member after a rekey. */
 #define WRITE_MAX ((size_t)32768)
 #define SILENCE GN_SECONDS(15)
 #define PAUSE_MIN \
@@ -314,6 +315,12 @@ static bool is_partner(const struct gn_epoch_exchange *x, const struct gn_member
            gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
 }
 
+/* An owner reports which members lack the key, so it queries each of them once, and again while the member responds. */
+static bool is_followed_by_owner(const struct gn_epoch_exchange *x, const struct gn_member *m)
+{
+    return gn_replica_ticket(x->replica)->is_owner && m->answered_at >= m->asked_at && m->attempts < FOLLOW_UPS_MAX;
+}
+
 static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_member *m)
 {
     const bool lacks_records = gn_epochs_are_missing(x->epochs);
@@ -325,9 +332,8 @@ static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_memb
     /* An owner learns the members' releases while they are online. */
     if (m->heard_at > m->asked_at && !m->answered_at && (lacks_records || gn_replica_ticket(x->replica)->is_owner))
         return true;
-    const bool is_pending = records_of(x)->len > 0 && (m->flags & GN_ROSTER_CONFIRMED) &&
-                            !(m->flags & (GN_ROSTER_INFORMED | GN_ROSTER_FORGOTTEN));
-    return (is_pending || lacks_records) && m->failures == 0 && is_partner(x, m) &&
+    const bool is_pending = records_of(x)->len > 0 && !(m->flags & (GN_ROSTER_INFORMED | GN_ROSTER_FORGOTTEN));
+    return (is_pending || lacks_records) && ((m->failures == 0 && is_partner(x, m)) || is_followed_by_owner(x, m)) &&
            (!m->asked_at || gn_os_clock_now() - m->asked_at >= gn_delay_doubled(PAUSE_MIN, m->attempts, PAUSE_MAX));
 }
 
