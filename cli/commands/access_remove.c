@@ -64,7 +64,8 @@ static void print_report(FILE *out, const json_t *report, const char *heading)
     for (size_t i = 0; i < json_array_size(steps); i++)
         print_step(out, json_array_get(steps, i));
     if (json_array_size(steps) == 0)
-        (void)fputs("  this node knows of no permission of that device. If another member has invited it to a folder "
+        (void)fputs("  this node knows of no permission that the device still has. If another member has invited it to "
+                    "a folder "
                     "or space,\n"
                     "  run 'rekey' with --without ID --force\n",
                     out);
@@ -157,6 +158,18 @@ static void warn_about_pending_members(const json_t *steps)
     json_decref(pending);
 }
 
+static bool is_recipient(const json_t *steps, const json_t *id)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *members = json_object_get(json_array_get(steps, i), "members");
+        for (size_t k = 0; k < json_array_size(members); k++)
+            if (json_equal(json_object_get(json_array_get(members, k), "id"), id) &&
+                !has_state(json_array_get(members, k), "removed"))
+                return true;
+    }
+    return false;
+}
+
 static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
 {
     const json_t *steps = json_object_get(report, "steps");
@@ -173,6 +186,11 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                                    strcmp(gn_cli_text(step, "kind"), "folder") == 0 ? "folder" : "kv space",
                                    gn_cli_text(step, "id"));
     }
+    for (size_t i = 0; i < json_array_size(keep); i++)
+        if (!is_recipient(steps, json_array_get(keep, i)))
+            gn_cli_warn("--with %.8s has no effect on folders and spaces. To bring back a member that was left out, "
+                        "run 'rekey --with'",
+                        json_string_value(json_array_get(keep, i)));
     warn_about_pending_members(steps);
     gn_cli_say(cli,
                "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "

@@ -10,6 +10,7 @@
 #include "cli/commands/kv_conflicts.h"
 #include "cli/commands/names.h"
 #include "cli/commands/own_keys.h"
+#include "cli/commands/rekey.h"
 #include "cli/commands/ticket.h"
 #include "cli/commands/value.h"
 #include "cli/term/table.h"
@@ -510,6 +511,8 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
             (void)snprintf(last, sizeof last, "%s", gn_cli_text(entry, "key"));
         }
         more = json_is_true(json_object_get(answer, "more"));
+        if (!*after)
+            gn_cli_rekey_warn_removed(answer);
         if (!*after && json_is_true(json_object_get(answer, "incomplete")))
             gn_cli_warn("this replica is incomplete, because it %s. Keys may be missing",
                         json_is_true(json_object_get(answer, "damaged")) ? "was damaged" : "has never synced");

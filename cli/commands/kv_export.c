@@ -4,6 +4,7 @@
 
 #include "base/base64.h"
 #include "cli/commands/kv_bulk.h"
+#include "cli/commands/rekey.h"
 #include "cli/commands/value.h"
 #include "rpc/json/kv_file.h"
 
@@ -136,6 +137,7 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
         ex.is_damaged |= is_damaged;
         ex.is_full |= json_is_true(json_object_get(page, "full"));
         if (is_first || is_damaged) {
+            gn_cli_rekey_warn_removed(page);
             ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
             ex.is_offline = json_is_true(json_object_get(page, "offline"));
         }

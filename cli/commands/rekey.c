@@ -15,6 +15,7 @@
 #define JOIN_TIMEOUT_MS 2000U
 #define JOIN_POLL_US 20000U
 #define REQUEST_TIMEOUT GN_SECONDS(120)
+#define FUTURE_MAX_S 60U
 #define NAME_MAX_SHOWN 160U
 
 struct rekey {
@@ -26,14 +27,14 @@ struct rekey {
     json_t *without, *with; /* Arrays of ids. */
 };
 
-static bool is_in_state(const json_t *member, const char *state)
-{
-    return strcmp(gn_cli_text(member, "state"), state) == 0;
-}
-
 static bool has_flag(const json_t *object, const char *name)
 {
     return json_is_true(json_object_get(object, name));
+}
+
+static bool is_in_state(const json_t *member, const char *state)
+{
+    return strcmp(has_flag(member, "unchecked") ? "unchecked" : gn_cli_text(member, "state"), state) == 0;
 }
 
 static size_t count_members(const json_t *report, const char *state)
@@ -74,10 +75,12 @@ static void print_rekey_member(FILE *out, const json_t *m, const char *outcome)
 
 void gn_cli_rekey_print_members(FILE *out, const json_t *members, bool is_plan)
 {
-    static const char *const outcomes[][3] = {{"member", "has the current key", "gets the new key"},
-                                              {"pending", "has not learned of the rekey yet", ""},
-                                              {"unconfirmed", "got no key", "gets no key unless you pass --with"},
-                                              {"removed", "is locked out", "is locked out"}};
+    static const char *const outcomes[][3] = {
+        {"member", "has the current key", "gets the new key"},
+        {"pending", "has not learned of the rekey yet", ""},
+        {"unchecked", "may have the current key, which only the owner checks", ""},
+        {"unconfirmed", "got no key", "gets no key unless you pass --with"},
+        {"removed", "is locked out", "is locked out"}};
     for (size_t k = 0; k < GN_ARRAY_LEN(outcomes); k++)
         for (size_t i = 0; i < json_array_size(members); i++)
             if (is_in_state(json_array_get(members, i), outcomes[k][0]))
@@ -117,6 +120,12 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
     if (has_folder)
         gn_cli_warn("files that the removed device changes on such a member later become conflict copies. If files are "
                     "then missing, run 'ghostnet folder restore FOLDER --at TIME' on that member");
+}
+
+void gn_cli_rekey_warn_removed(const json_t *response)
+{
+    if (has_flag(response, "removed"))
+        gn_cli_warn("this replica receives no changes, because the space was rekeyed without this node");
 }
 
 void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *id)
@@ -276,6 +285,9 @@ int gn_cli_rekey_add_options(const struct gn_cli *cli, json_t *body)
             GN_EXIT_USAGE,
             "invalid --joined-before '%.60s': expected a time such as '2026-03-01 14:30', an age such as 2h, or 'now'",
             when);
+    if (when && at > (json_int_t)(gn_os_clock_wall() + FUTURE_MAX_S)) /* A mistyped date would give a thief the key. */
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --joined-before '%.60s': expected a time in the past, or 'now'",
+                           when);
     if ((when && json_object_set_new(body, "joined_before", json_integer(at)) != 0) ||
         (gn_cli_value(cli, "force") && json_object_set_new(body, "force", json_true()) != 0))
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory");

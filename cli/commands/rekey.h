@@ -41,5 +41,7 @@ void gn_cli_rekey_print_status(struct gn_cli *cli, const char *collection, const
 void gn_cli_rekey_warn_pending(size_t count, bool has_folder);
 /* Prepares `members` for printing if the space `id` is sealed, where readers and storage-only members look alike. */
 void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *id);
+/* Warns if the field "removed" of a response says that a rekey has left this node out. */
+void gn_cli_rekey_warn_removed(const json_t *response);
 
 #endif

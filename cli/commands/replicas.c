@@ -31,7 +31,11 @@ int gn_cli_replica_wait(struct gn_cli *cli)
     init_target(&target, cli->args[1], "/synced");
     gn_rpc_target_query(&target, "timeout", gn_slice_str(seconds));
     struct gn_rpc_request request = {.method = "GET", .target = target.text, .timeout_us = timeout + RESPONSE_TIMEOUT};
-    return gn_cli_request(cli, &request, 0, NULL, NULL);
+    const int code = gn_cli_request(cli, &request, 0, NULL, NULL);
+    json_t *state = code ? NULL : gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    gn_cli_rekey_warn_removed(state);
+    json_decref(state);
+    return code;
 }
 
 int gn_cli_replica_offline(struct gn_cli *cli)

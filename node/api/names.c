@@ -9,6 +9,8 @@
 #include "node/access/messages.h"
 #include "node/api/api.h"
 #include "node/api/redeem.h"
+#include "node/spaces/service.h"
+#include "node/spaces/tickets.h"
 #include "node/streams/streams.h"
 #include "overlay/spaces/ticket.h"
 
@@ -197,37 +199,13 @@ static void space_add(void *node, struct gn_api_call *call, const struct gn_api_
         add_named_space(node, call, req);
 }
 
-struct writer_search {
-    struct gn_slice name;
-    struct gn_id *found;
-    enum gn_err err;
-};
-
-/* Searches the space's writers for the requested name. Revoked writers are considered only if no active writer
- * matches, because the name of a revoked writer can be reused. */
-static void on_writers_listed(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
-{
-    struct writer_search *search = inner->asker;
-    const struct gn_api_writers *writers = result;
-    size_t matches = 0;
-    (void)detail;
-    for (unsigned revoked = 0; !err && revoked <= 1 && matches == 0; revoked++) {
-        for (size_t i = 0; i < writers->len; i++) {
-            if (writers->items[i].revoked != (revoked == 1) || !gn_slice_eq(writers->items[i].name, search->name))
-                continue;
-            *search->found = writers->items[i].id;
-            matches++;
-        }
-    }
-    search->err = err ? err : matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
-}
-
 static enum gn_err writer_find(void *node, struct gn_id *out, const struct gn_id *space, struct gn_slice name)
 {
-    struct writer_search search = {.name = name, .found = out, .err = GN_E_NOT_FOUND};
-    gn_spaces_writers(((struct gn_node *)node)->spaces,
-                      &(struct gn_api_call){.finish = on_writers_listed, .asker = &search}, space);
-    return search.err;
+    struct gn_spaces *spaces = ((struct gn_node *)node)->spaces;
+    struct gn_spaces_parts parts;
+    return gn_spaces_parts(spaces, space, &parts)
+               ? gn_tickets_find_writer(out, parts.replica, gn_spaces_rekeying(spaces, space), name)
+               : GN_E_NOT_FOUND;
 }
 
 const struct gn_api_ops gn_api_names_ops = {

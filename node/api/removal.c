@@ -32,6 +32,7 @@ struct removal {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_id peer;
+    gn_wall_s joined_before;
     bool dry_run;
     bool is_locked_out;                /* True if a rotation of the network key has left the device out. */
     struct gn_permissions permissions; /* Also owns the strings and arrays of the steps. */
@@ -272,23 +273,24 @@ static void add_open_step(struct removal *r, const struct gn_api_permission *ope
                                                 : "every device of the network is admitted"};
 }
 
-/* A space whose key the device has already lost needs a step if the last rekey has not named the device, or if members
- * have not learned of that rekey. A space without a record of the device gets a tentative step, because the device may
- * have joined through another member since the last sync. */
+/* A space whose key the device has already lost needs a step if the last rekey has not named the device, if members
+ * have not learned of that rekey, or if a member has joined after the requested time. A space without a record of the
+ * device gets a tentative step, because the device may have joined through another member since the last sync. */
 static void add_unlisted_space(void *removal, const char *kind, const struct gn_api_rekey_report *report)
 {
     struct removal *r = removal;
     struct gn_spaces_parts parts;
-    bool is_known = false, was_member = false, has_pending = false;
+    bool is_known = false, was_member = false, has_pending = false, has_later = false;
     (void)kind;
     for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++) {
         is_known |= gn_id_eq(&m->id, &r->peer);
         was_member |= gn_id_eq(&m->id, &r->peer) && !gn_api_rekey_has_access(r->node, &report->space, m);
         has_pending |= m->state == GN_API_REKEY_PENDING && !m->is_forgotten;
+        has_later |= m->state != GN_API_REKEY_REMOVED && r->joined_before && m->first_seen > r->joined_before;
     }
     if ((is_known && !was_member) || report->refusal || !gn_spaces_parts(r->node->spaces, &report->space, &parts))
         return;
-    const bool is_done = gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->peer);
+    const bool is_done = !has_later && gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->peer);
     for (size_t i = 0; i < r->permissions.open_len && (has_pending || !is_done); i++) {
         const struct gn_api_permission *open = &r->permissions.open[i];
         if (open->basis != GN_API_BY_TICKET || !gn_id_eq(&open->resource.id, &report->space))
@@ -379,7 +381,12 @@ void gn_api_access_remove(void *node, struct gn_api_call *call, const struct gn_
         gn_api_fail(call, n->closing ? GN_E_CLOSED : invalid ? GN_E_INVALID : GN_E_NO_MEMORY, invalid);
         return;
     }
-    *r = (struct removal){.node = n, .call = call, .peer = peer, .dry_run = req->dry_run, .pending = 1};
+    *r = (struct removal){.node = n,
+                          .call = call,
+                          .peer = peer,
+                          .joined_before = req->joined_before,
+                          .dry_run = req->dry_run,
+                          .pending = 1};
     r->is_locked_out = n->rotation && !gn_rotation_member_awaits_restart(n->rotation) &&
                        gn_key_history_locks_out(n->dir.path, gn_config_text(n->config, GN_CONF_NETWORK_KEY), &peer);
     if (gn_permissions_collect(&r->permissions, n) == GN_OK) {

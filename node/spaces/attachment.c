@@ -14,6 +14,7 @@
 #include "node/spaces/rekey.h"
 #include "node/spaces/service.h"
 #include "node/spaces/store.h"
+#include "node/spaces/tickets.h"
 #include "overlay/spaces/epoch.h"
 
 /* A write outlives its attachment if the attachment is freed first. */
@@ -298,16 +299,7 @@ bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id 
 {
     const struct gn_kv_writers *writers = gn_replica_writers(a->parts.replica);
     const struct gn_kv_grant *grant = gn_kv_writers_find(writers, writer);
-    if (!gn_kv_epochs_find(writers->epochs, GN_KV_EPOCH_SUCCESSORS, writer->b))
-        return gn_kv_writers_is_retired(writers, writer) || (grant && (grant->seq & GN_KV_SEQ_FROZEN));
-    /* A key with a successor may belong only to remaining members. A readmission marks the key of a removed one. */
-    for (size_t i = 0; i < gn_members_known_len(a->parts.members); i++) {
-        const struct gn_member *m = gn_members_record_at(a->parts.members, i);
-        if (((m->flags & GN_ROSTER_REMOVED) && gn_id_eq(&m->writer, writer)) ||
-            gn_kv_epochs_marked_at(writers->epochs, &m->id, writer) != 0)
-            return true;
-    }
-    return false;
+    return gn_kv_writers_is_retired(writers, writer) || (grant && (grant->seq & GN_KV_SEQ_FROZEN));
 }
 
 struct gn_members *gn_attachment_members(const struct gn_attachment *a)
@@ -317,23 +309,11 @@ struct gn_members *gn_attachment_members(const struct gn_attachment *a)
 
 enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_id *out, struct gn_slice text)
 {
-    const struct gn_kv_writers *writers = gn_replica_writers(a->parts.replica);
-    size_t matches = 0;
-    if (gn_id_parse(out, (const char *)text.data, text.len) == GN_OK) {
-        const struct gn_member *m = gn_members_record(a->parts.members, out);
-        if (m)
-            *out = m->writer;
-        return gn_kv_writers_find(writers, out) ? GN_OK : GN_E_NOT_FOUND;
-    }
-    for (size_t i = 0; i < writers->len; i++) {
-        const struct gn_kv_grant *g = &writers->items[i];
-        if (g->until == GN_KV_VERSION_MAX && !gn_kv_writers_is_retired(writers, &g->writer) &&
-            gn_slice_eq(gn_slice_of(g->name, g->name_len), text)) {
-            *out = g->writer;
-            matches++;
-        }
-    }
-    return matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
+    const struct gn_rekeying *rekeying = gn_spaces_rekeying(a->spaces, &a->space);
+    if (gn_id_parse(out, (const char *)text.data, text.len) != GN_OK)
+        return gn_tickets_find_writer(out, a->parts.replica, rekeying, text);
+    *out = gn_rekeying_current_writer(rekeying, out);
+    return gn_kv_writers_find(gn_replica_writers(a->parts.replica), out) ? GN_OK : GN_E_NOT_FOUND;
 }
 
 struct gn_slice gn_attachment_writer_name(const struct gn_attachment *a, const struct gn_id *writer)

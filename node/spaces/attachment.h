@@ -67,7 +67,7 @@ void gn_attachment_on_rekey(struct gn_attachment *a, void (*rekeyed)(void *owner
  * cannot follow a rekey. */
 bool gn_attachment_lacks_rekey(const struct gn_attachment *a, const struct gn_id *id, bool *needs_upgrade);
 bool gn_attachment_refuses(const struct gn_attachment *a, const struct gn_id *peer); /* See gn_replica_refuses. */
-/* Returns true if the writer key was revoked, or if a rekey has taken the key from a removed device. */
+/* Returns true if the writer key was revoked or retired. This node cannot know which devices had a retired key. */
 bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id *writer);
 /* These two functions return pointers that stay valid until the node leaves the space. */
 const struct gn_kv_ticket *gn_attachment_ticket(const struct gn_attachment *a);

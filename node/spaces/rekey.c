@@ -83,7 +83,10 @@ static void recall_decision(const struct gn_rekeying *r, const struct gn_kv_epoc
         err = gn_names_readmit(r->env->names, device);
     } else if (!was_left_out && is_own_removal(r, fresh, device)) {
         m = gn_members_enrol(r->members, device, true);
-        err = gn_names_mark_removed(r->env->names, device, gn_slice_str(m ? m->invitation.label : ""));
+        const struct gn_api_admission admission =
+            m ? gn_rekey_plan_admission(m, gn_kv_writers_find(gn_replica_writers(r->replica), &m->writer))
+              : (struct gn_api_admission){0};
+        err = gn_names_mark_removed(r->env->names, device, gn_slice_str(admission.label));
     }
     if (err)
         GN_LOG(r->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
@@ -177,7 +180,9 @@ enum gn_err gn_rekeying_save_replaced_keys(struct gn_rekeying *r)
 
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer)
 {
-    return gn_epochs_current_writer(r->epochs, writer);
+    const struct gn_member *m = gn_roster_find(r->roster, writer);
+    const bool is_node = m && !gn_kv_writers_find(gn_replica_writers(r->replica), writer);
+    return gn_epochs_current_writer(r->epochs, is_node ? &m->writer : writer);
 }
 
 bool gn_rekeying_is_unused_successor(const struct gn_rekeying *r, const struct gn_id *writer)

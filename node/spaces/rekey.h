@@ -48,9 +48,10 @@ bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member);
 /* Works like gn_roster_note_invited. */
 void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
                               const struct gn_api_admission *invitation);
-/* These three functions work like those of epochs.h. */
+/* These two functions work like those of epochs.h. */
 GN_MUST_CHECK enum gn_err gn_rekeying_save_replaced_keys(struct gn_rekeying *r);
 GN_MUST_CHECK enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket);
+/* Works like gn_epochs_current_writer. `writer` may also be the id of a member that has proved a writer key. */
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer);
 /* Returns true if a rekey has created the key only in case an absent member needs it, and no member is using it. */
 bool gn_rekeying_is_unused_successor(const struct gn_rekeying *r, const struct gn_id *writer);

@@ -107,8 +107,7 @@ bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn
     return m->release == GN_KV_RELEASE_OLDER;
 }
 
-/* `grant` is the grant of the member's writer key, or NULL. */
-static struct gn_api_admission describe_admission(const struct gn_member *m, const struct gn_kv_grant *grant)
+struct gn_api_admission gn_rekey_plan_admission(const struct gn_member *m, const struct gn_kv_grant *grant)
 {
     struct gn_api_admission out = m->invitation;
     char key[GN_ID_TEXT_LEN + 1U];
@@ -137,7 +136,9 @@ static void describe_member(const struct gn_rekey_plan *p, struct gn_api_rekey_m
                                         .needs_upgrade = gn_rekey_plan_needs_upgrade(set, m),
                                         .is_forgotten = (m->flags & GN_ROSTER_FORGOTTEN) != 0,
                                         .writer = writer,
-                                        .admission = describe_admission(m, grant)};
+                                        .admission = gn_rekey_plan_admission(m, grant)};
+    out->is_unchecked = out->state == GN_API_REKEY_PENDING && !out->needs_upgrade && !m->is_active &&
+                        !gn_replica_ticket(p->replica)->is_owner && gn_roster_len(p->roster) > GN_MEMBERS_MAX;
     if (m->flags & GN_ROSTER_OWNER)
         out->role = GN_API_REKEY_OWNER;
     else if (grant)
@@ -253,16 +254,18 @@ static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const str
 {
     const struct gn_member *row = gn_roster_at(p->roster, member);
     const struct gn_api_rekey_member *m = &p->members[member];
-    /* A time replaces the choice of the last rekey, which may have preceded the discovery of a theft. */
-    const bool is_chosen = local_name(p, &m->id).len > 0 ||
-                           (p->req->joined_before ? m->first_seen > 0 && m->first_seen <= p->req->joined_before
-                                                  : (row->flags & GN_ROSTER_CONFIRMED) != 0);
+    if (m->is_forgotten && m->role != GN_API_REKEY_OWNER)
+        return false;
+    if (local_name(p, &m->id).len > 0)
+        return true;
+    /* A time replaces all other rules, because the last rekey may have preceded the discovery of a theft. */
+    if (p->req->joined_before)
+        return m->first_seen > 0 && m->first_seen <= p->req->joined_before;
     const bool is_verified =
         m->admission.kind == GN_API_ADMISSION_INVITATION ||
         (m->admission.kind == GN_API_ADMISSION_TICKET && !lost->may_hold_any_key && !may_hold_any_key(p, member));
     const bool is_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms && member < lost->first_row;
-    return (!m->is_forgotten || m->role == GN_API_REKEY_OWNER) &&
-           (is_chosen || (!m->shares_ticket && (is_verified || is_earlier)));
+    return (row->flags & GN_ROSTER_CONFIRMED) || (!m->shares_ticket && (is_verified || is_earlier));
 }
 
 static enum gn_err choose_recipients(struct gn_rekey_plan *p)
@@ -322,7 +325,7 @@ static bool may_be_running(const struct gn_rekey_plan *p, const struct gn_member
 static enum gn_err check_consent(struct gn_rekey_plan *p)
 {
     char id[GN_ID_TEXT_LEN + 1U] = "";
-    const bool counts_unknown = p->req->without_len == 0 || removes_unknown_admission(p);
+    const bool counts_unknown = p->req->without_len == 0 || p->req->joined_before || removes_unknown_admission(p);
     size_t running = 0;
     for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
@@ -333,11 +336,11 @@ static enum gn_err check_consent(struct gn_rekey_plan *p)
     }
     if (running == 0 || p->req->dry_run || p->req->exact || p->req->force)
         return GN_OK;
-    (void)snprintf(
-        p->why, sizeof p->why,
-        "not rekeyed, because running members would get no key (up to %zu, such as %.8s). Keep them with --with "
-        "PEER or --joined-before TIME, or leave them out with --force",
-        running, id);
+    (void)snprintf(p->why, sizeof p->why,
+                   "not rekeyed, because %zu member%s that may be running, such as %.8s, would get no key. Keep "
+                   "members with --with "
+                   "PEER%s, or leave them out with --force",
+                   running, running == 1 ? "" : "s", id, p->req->joined_before ? "" : " or --joined-before TIME");
     return GN_E_REFUSED;
 }
 

@@ -39,6 +39,8 @@ struct gn_rekey_plan {
 struct gn_id gn_rekey_plan_last_key(const struct gn_replica *replica, const struct gn_id *writer);
 /* Returns true if the member's release cannot read the records in `set`. */
 bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn_member *m);
+/* Returns how the member has joined. `grant` is the grant of its writer key, or NULL. */
+struct gn_api_admission gn_rekey_plan_admission(const struct gn_member *m, const struct gn_kv_grant *grant);
 /* Fills `members` with the current state of the roster. */
 void gn_rekey_plan_describe(struct gn_rekey_plan *p);
 /* Makes the plan for p->req. Returns GN_E_NOT_FOUND if req->without names no member, GN_E_INVALID or GN_E_LIMIT.

@@ -186,6 +186,7 @@ static struct gn_api_replica_state replica_state_of(const struct space *sp)
     state.is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
     state.is_slow =
         gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_AHEAD && gn_members_clock_off(sp->members) > 0;
+    state.is_removed = gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
     state.damaged = gn_repair_is_damaged(&sp->repair);
     if (state.damaged) {
         state.offline = !state.incomplete && gn_repair_is_usable(&sp->repair);

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/os_random.h"
+#include "node/names/names.h"
+#include "node/spaces/author.h"
 #include "node/spaces/rekey.h"
 #include "overlay/sodium_crypto.h"
 
@@ -99,10 +101,9 @@ enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *ho
     return GN_OK;
 }
 
-void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica,
-                             const struct gn_rekeying *rekeying)
+static size_t list_writers(struct gn_api_writer items[GN_KV_WRITERS_MAX], const struct gn_replica *replica,
+                           const struct gn_rekeying *rekeying)
 {
-    struct gn_api_writer items[GN_KV_WRITERS_MAX];
     const struct gn_kv_writers *writers = gn_replica_writers(replica);
     size_t len = 0;
     for (size_t i = 0; i < writers->len; i++) {
@@ -115,5 +116,32 @@ void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *
                                                   .revoked = g->until != GN_KV_VERSION_MAX ||
                                                              gn_kv_writers_is_retired(writers, &g->writer)};
     }
-    gn_api_done(call, &(struct gn_api_writers){.items = items, .len = len});
+    return len;
+}
+
+void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica,
+                             const struct gn_rekeying *rekeying)
+{
+    struct gn_api_writer items[GN_KV_WRITERS_MAX];
+    gn_api_done(call, &(struct gn_api_writers){.items = items, .len = list_writers(items, replica, rekeying)});
+}
+
+enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica, const struct gn_rekeying *rekeying,
+                                   struct gn_slice name)
+{
+    struct gn_api_writer items[GN_KV_WRITERS_MAX];
+    const struct gn_names *names = gn_replica_author(replica)->env->names;
+    const size_t len = list_writers(items, replica, rekeying);
+    struct gn_id peer, peers_key = {{0}};
+    size_t matches = 0;
+    if (names && gn_names_find_peer(names, &peer, name))
+        peers_key = gn_rekeying_current_writer(rekeying, &peer);
+    /* The name of a revoked writer can be reused, so such a writer counts only if no valid writer matches. */
+    for (unsigned revoked = 0; revoked <= 1 && matches == 0; revoked++)
+        for (const struct gn_api_writer *w = items; w < items + len; w++)
+            if (w->revoked == (revoked == 1) && (gn_slice_eq(w->name, name) || gn_id_eq(&w->id, &peers_key))) {
+                *out = w->id;
+                matches++;
+            }
+    return matches == 0 ? GN_E_NOT_FOUND : matches > 1 ? GN_E_INVALID : GN_OK;
 }

@@ -17,5 +17,9 @@ GN_MUST_CHECK enum gn_err gn_tickets_export(struct gn_api_call *call, const stru
 /* Finishes `call` with a struct gn_api_writers, which lists the writers that tickets have added. */
 void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica,
                              const struct gn_rekeying *rekeying);
+/* Finds a writer by the name of its ticket or the local name of its node. Returns GN_E_NOT_FOUND, or GN_E_INVALID if
+ * several writers match. */
+GN_MUST_CHECK enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica,
+                                                 const struct gn_rekeying *rekeying, struct gn_slice name);
 
 #endif

@@ -14,7 +14,7 @@ function describe(member, states) {
     member.shares_ticket && "uses the same ticket as the removed device",
     member.role === "owner" && member.state === "removed" && "can regain access with the owner's key",
     member.needs_upgrade && member.state !== "removed" && "cannot follow a rekey until it is upgraded"];
-  return `${label(member)} ${states[member.state]}: ${notes.filter(Boolean).join(", ")}.`;
+  return `${label(member)} ${member.unchecked ? "may have the current key" : states[member.state]}: ${notes.filter(Boolean).join(", ")}.`;
 }
 
 const PENDING_ADVICE = "Until then, a removed device can read and write through that member, so start or upgrade it.";

@@ -210,6 +210,32 @@ def an_offline_member_follows_through_another_member_and_keeps_its_writes():
         wait_for("the revocation", lambda: away.cli("kv", "put", "--space", space, "k", "v").returncode == 6)
 
 
+def revoke_accepts_a_local_name_unless_another_writer_has_that_label():
+    with Swarm() as swarm:
+        space, owner, lost = team(swarm, 2)
+        invite(owner, space, "--write", "--name", "spare")
+        for name, code in ("spare", 2), ("laptop", 0):
+            say(owner, "peers", "name", name, lost.id)
+            say(owner, "kv", "space", "revoke", space, name, code=code)
+        writers = owner.json("GET", f"/v1/spaces/{space}/writers")["writers"]
+        check([w["name"] for w in writers if w["revoked"]] == ["n1"], writers)
+
+
+def a_repeated_removal_applies_a_corrected_time():
+    with Swarm() as swarm:
+        space, owner, lost = team(swarm, 2)
+        thief = swarm.start(1)[0]
+        join(thief, space, lost.ticket)
+        put(owner, space, "k", "v", wait=3)
+        command = "access", "remove", lost.id, "--yes", "--joined-before"
+        for _ in range(2):
+            say(owner, *command, "now")
+        check(state(owner, space)["epoch"] == 1, "the same request has caused another rekey")
+        say(owner, *command, "1h", "--force")
+        check(states(state(owner, space))[thief.id] == "removed", "the later member has the key")
+        check(b"has no effect" in owner.cli(*command, "now", "--with", thief.id).stderr, "--with is ignored silently")
+
+
 def a_member_that_was_left_out_returns_with_its_writes():
     with Swarm() as swarm:
         space, owner, first, second = team(swarm, 3)
@@ -223,6 +249,8 @@ def a_member_that_was_left_out_returns_with_its_writes():
         restart(owner)
         wait_for("the notice", lambda: state(first, space)["removed"], 20)
         check("no member will accept" in say(first, "kv", "put", "--space", space, "k", "v", code=6), "a write looks successful")
+        for words in ("list", "--space"), ("export", "--space"), ("space", "wait"):
+            check(b"receives no changes" in first.cli("kv", *words, space).stderr, f"{words} hides the removal")
         check("was removed" in say(first, "kv", "space", "join", invite(owner, space, "--once"), code=6), "an invitation readmits")
         with ghostnet.Client(data_dir=owner.dir) as client:
             check([m.state for m in client.space(space).rekey_state().members] == ["removed"] * 2, "a member is left")
@@ -301,6 +329,7 @@ def slips_change_nothing_and_a_suspicious_member_gets_no_key():
         public = say(owner, "kv", "space", "new", "--public", "--sealed")
         check("space revoke" in say(owner, "kv", "space", "rekey", public, "--old-tickets", code=6), "a public space")
         invite(owner, space, "--write", "--name", "spare")
+        say(owner, *command, "--without", lost.id, "--joined-before", f"@{int(time.time()) + 3600}", code=2)
         lost.kill()
         join(thief, space, lost.ticket)
         code, text = answer(owner, b"n\n", *command, "--without", lost.id)
@@ -357,4 +386,5 @@ if __name__ == "__main__":
     main(a_removed_device_receives_nothing_later_also_under_a_new_id, a_member_that_was_left_out_returns_with_its_writes,
          slips_change_nothing_and_a_suspicious_member_gets_no_key, an_offline_member_follows_through_another_member_and_keeps_its_writes,
          concurrent_rekeys_and_a_restored_member_end_with_one_key, a_node_refuses_the_gossip_of_a_device_that_it_has_removed,
+         revoke_accepts_a_local_name_unless_another_writer_has_that_label, a_repeated_removal_applies_a_corrected_time,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "node/names/names.h"
+#include "node/spaces/attachment.h"
 #include "node/spaces/author.h"
 #include "node/spaces/conflicts.h"
 #include "node/spaces/displaced.h"
@@ -558,6 +559,49 @@ static void a_removed_node_is_notified_although_it_never_syncs(void **state)
     assert_true(world_run_until(&sw.w, has_key_state, &(enum gn_replica_key_state){GN_REPLICA_KEY_WITHHELD}));
 }
 
+static bool is_informed(void *member)
+{
+    return (((const struct gn_member *)member)->flags & GN_ROSTER_INFORMED) != 0;
+}
+
+static void only_the_owner_of_a_large_space_checks_the_inactive_members(void **state)
+{
+    const struct gn_id *id = gn_host_id(sw.w.nodes[1].host);
+    struct gn_id absent = {{1}};
+    (void)state;
+    join_and_sync(GN_API_SPACE_WRITE);
+    assert_int_equal(rekey((struct gn_api_rekey){.keep = id, .keep_len = 1}), GN_OK);
+    assert_int_equal(rekey((struct gn_api_rekey){.dry_run = true}), GN_OK); /* This ends the pending syncs. */
+    for (unsigned i = 0; i < 2U * GN_MEMBERS_MAX; i++) {
+        absent.b[1]++;
+        gn_members_enrol(parts(i % 2U).members, &absent, true)->flags |= GN_ROSTER_FORGOTTEN;
+    }
+    gn_spaces_rekey_state(sw.members[1].spaces, &(struct gn_api_call){.finish = on_report}, &space);
+    assert_true(reported_member(&absent).is_unchecked);
+
+    assert_true(gn_members_remove(parts(1).members, gn_host_id(sw.w.nodes[0].host)));
+    assert_true(gn_members_remove(parts(0).members, id));
+    struct gn_member *m = gn_members_record(parts(0).members, id);
+    m->flags &= ~(unsigned)GN_ROSTER_INFORMED;
+    read_state();
+    assert_false(reported_member(id).is_unchecked);
+    assert_true(world_run_until(&sw.w, is_informed, m));
+}
+
+static void a_folder_trusts_no_retired_key_whose_user_is_unknown(void **state)
+{
+    const struct gn_id stolen = invite_writer();
+    (void)state;
+    (void)add_synced(1, NULL); /* The key gets a successor, because this member is absent. */
+    const struct gn_id lost = add_reported(2);
+    assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = UINT32_MAX}),
+                     GN_OK);
+    assert_memory_not_equal(successor_of(&stolen).b, stolen.b, GN_ID_BYTES);
+    struct gn_attachment *folder = gn_attachment_new(sw.members[0].spaces, gn_alloc_default(), &space);
+    assert_true(gn_attachment_is_revoked(folder, &stolen));
+    gn_attachment_free(folder);
+}
+
 static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     (void)call;
@@ -777,6 +821,8 @@ int main(void)
         TEST(only_a_rekey_of_more_than_512_members_needs_an_upgrade),
         TEST(concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody),
         TEST(a_running_member_needs_consent_even_if_it_is_inactive),
+        TEST(only_the_owner_of_a_large_space_checks_the_inactive_members),
+        TEST(a_folder_trusts_no_retired_key_whose_user_is_unknown),
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
