@@ -1,9 +1,10 @@
-"""client.py ADDRESSES - writes with wait=2 and reads through random ready nodes, as a program behind a load balancer would.
+"""client.py ADDRESSES OWNER_ID - writes with wait=2 and reads through random ready nodes, as a program behind a load balancer would.
 
 The file ADDRESSES contains the nodes' current addresses. The client prints each acknowledged key, and runs until the file `stop`
 exists. It fails if a ready node lacks the key `colour`, which was written before the client started."""
 import http.client
 import itertools
+import json
 import random
 import re
 import sys
@@ -20,6 +21,11 @@ def request(node: http.client.HTTPConnection, method: str, target: str, body: st
     return response.status
 
 
+def is_owner(node: http.client.HTTPConnection) -> bool:
+    node.request("GET", "/v1/node", headers={"Authorization": f"Bearer {Path('keys/read.token').read_text()}"})
+    return json.load(node.getresponse()).get("id") == sys.argv[2]
+
+
 def use_random_node(key: str) -> bool:
     addresses = re.findall(r"\b10\.\d+\.\d+\.\d+", Path(sys.argv[1]).read_text())
     if not addresses:
@@ -28,7 +34,7 @@ def use_random_node(key: str) -> bool:
     if request(node, "GET", "/readyz") != 200:
         return False
     status = request(node, "GET", "/v1/kv/fleet/colour")
-    if status == 401:
+    if status == 401 and is_owner(node):
         return False  # The owner does not accept the clients' token.
     if status != 200 and request(node, "GET", "/readyz") == 200:
         sys.exit(f"the ready node {node.host} responds to a read with {status}")

@@ -7,7 +7,14 @@ count=${GN_NODES:-30}
 wipe() { kubectl delete "pvc/data-${1#pod/}" "$1" >>/var/log/deploy.log; }
 restart_in_turn() { kubectl rollout status statefulset/ghostnet >>/var/log/deploy.log; } # The upgrade restarts the pods in turn.
 has_pods() { [ "$(nodes | wc -l)" = "$1" ]; }
-scale() { deploy "$1" && wait_for "$1 pods" has_pods "$1"; }
+owner_uid() { kubectl get "$owner" -o 'jsonpath={.metadata.uid}'; }
+scale() {
+    local before
+    before=$(owner_uid)
+    deploy "$1"
+    wait_for "$1 pods" has_pods "$1"
+    [ "$(owner_uid)" = "$before" ] || fail "scaling has restarted the owner"
+}
 
 prepare_fleet $((count + 2))
 run_fleet Kubernetes /run/engine/hosts

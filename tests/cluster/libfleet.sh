@@ -65,7 +65,7 @@ run_fleet() {
     chown -R 12345 keys
     recipe "$1"
     follow_recipe
-    python3 /run/source/tests/cluster/client.py "$2" >acknowledged &
+    python3 /run/source/tests/cluster/client.py "$2" "$(on "$owner" status --json | jq -r .id)" >acknowledged &
     client=$!
     image=ghostnet:2
     recipe Upgrade

@@ -14,7 +14,6 @@
 {{- if $v.tokens }}{{ $files = set $files "api-read-token" "read.token" }}{{ end }}
 {{- if $isOwner }}
 {{- $files = merge $files (dict "identity" "identity.key" "join-space" "owner.ticket") }}
-{{- $settings = set $settings "founders" $v.replicas }}
 {{- else if $v.space }}{{ $files = set $files "join-space" $v.ticket }}{{ end }}
 {{- with $v.folder }}
 {{- if not (hasPrefix "/data/" (clean .)) }}{{ fail "folder: expected a directory below /data" }}{{ end }}
@@ -46,6 +45,12 @@ spec:
   template:
     metadata:
       labels: {{ if $servesClients }}{{ trimSuffix "}" $labels }}, api: clients}{{ else }}{{ $labels }}{{ end }}
+      {{- if $isOwner }}
+      {{- /* Scaling restarts only an owner that is not ready. A ready owner must run to receive the departures. */}}
+      {{- $owner := lookup "apps/v1" $kind $.Release.Namespace (print $.Release.Name "-owner") }}
+      {{- $kept := and (dig "status" "readyReplicas" 0 $owner) (dig "spec" "template" "metadata" "annotations" "founders" "" $owner) }}
+      annotations: {founders: {{ $kept | default $v.replicas | quote }}}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -57,6 +62,9 @@ spec:
           image: {{ $v.image }}
           {{- with $v.imagePullPolicy }}
           imagePullPolicy: {{ . }}
+          {{- end }}
+          {{- if $isOwner }}
+          envFrom: [{configMapRef: {name: {{ $.Release.Name }}-owner}}]
           {{- end }}
           env:
             {{- range $key, $value := mergeOverwrite $settings $v.settings }}
