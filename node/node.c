@@ -828,7 +828,7 @@ void gn_node_run(struct gn_node *n)
 
 /* ---- Shutdown ---- */
 
-#define FOLDER_DELIVERY_TIME GN_SECONDS(20) /* The spaces get the rest of GN_NODE_DEPARTURE_TIME. */
+#define FOLDER_DELIVERY_TIME GN_SECONDS(40) /* The spaces get the rest of GN_NODE_DEPARTURE_TIME. */
 
 static void on_host_closed(void *data)
 {

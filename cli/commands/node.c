@@ -18,7 +18,8 @@
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
 
-#define STOP_POLL_US 20000U /* The interval at which `stop` checks whether the node has exited. */
+#define STOP_WAIT GN_SECONDS(60) /* An ephemeral node can need 55 s to deliver its data. */
+#define STOP_POLL_US 20000U      /* The interval at which `stop` checks whether the node has exited. */
 
 /* Returns the exit code of `run`. Errors that a restart cannot fix get their own codes, so that systemd does not
  * retry them (see packaging/systemd). Errors that may be temporary, such as a port in use or a full disk, give
@@ -115,7 +116,7 @@ static int cmd_stop(struct gn_cli *cli)
     gn_rpc_client_free(cli->client); /* Close the connection, because the node waits for its clients before it exits. */
     cli->client = NULL;
     /* Poll the lock instead of the pid, because the lock is released even while the process is a zombie. */
-    gn_time_us until = gn_time_add(gn_os_clock_now(), cli->timeout_us ? cli->timeout_us : GN_SECONDS(10));
+    gn_time_us until = gn_time_add(gn_os_clock_now(), cli->timeout_us ? cli->timeout_us : STOP_WAIT);
     while (gn_datadir_is_locked(cli->data_dir)) {
         if (gn_os_clock_now() > until)
             return gn_cli_fail(GN_EXIT_TIMEOUT,

@@ -18,6 +18,7 @@
 #include "node/folders/survey.h"
 #include "node/loop/loop.h"
 #include "node/spaces/first_sync.h"
+#include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
 
 #define IDLE_TICK GN_SECONDS(1)
@@ -28,6 +29,7 @@
 #define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
 #define KEEPS_UP_AFTER GN_SECONDS(10)
+#define NOTE_READY "was-ready" /* This note of the space has one byte, the format 1. */
 #define MARKER_MAX 1024U
 #define UNCHECKED_WARNING \
     "the paths that have left the selection may have changes that no other member has. Check that before you delete " \
@@ -79,8 +81,10 @@ struct gn_synced_folder {
     bool worker_writes;
     uint64_t worker_removed_ms;
 
-    bool is_new;      /* True from adding or joining until the first worker starts. */
-    bool was_joined;  /* True if the folder was added or joined since the node started. */
+    bool is_new;     /* True from adding or joining until the first worker starts. */
+    bool was_joined; /* True if the folder was added or joined since the node started. */
+    bool was_ready;  /* True if gn_synced_folder_is_behind has ever found the folder up to date. */
+    bool is_departing;
     bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
     enum gn_err err;  /* Why the last worker could not start or has ended. */
     char fault[GN_API_DETAIL_MAX];
@@ -117,7 +121,7 @@ struct local {
     struct gn_folders_worker_view worker;
     enum gn_folders_state state;
     bool is_partial; /* True if this node keeps only selected paths. */
-    bool is_deselecting;
+    bool is_deselecting, is_departing, is_established;
     bool is_settling; /* True if the engine has no work, but has not seen all of its inputs yet. */
     const char *reason, *cause;
 };
@@ -161,7 +165,9 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
 {
     *l = (struct local){.state = GN_FOLDERS_SCANNING,
                         .is_partial = f->settings.only_len > 0,
-                        .is_deselecting = f->deselection.call != NULL};
+                        .is_departing = f->is_departing,
+                        .is_established = f->was_ready || f->first_caught_up_at,
+                        .is_deselecting = f->deselection.call || f->is_departing};
     gn_attachment_view(f->space, &l->space);
     if (f->is_restored) {
         l->state = GN_FOLDERS_PAUSED;
@@ -186,7 +192,8 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
 
 static struct gn_probe_report make_report(const struct local *l, enum gn_folders_state state)
 {
-    struct gn_probe_report report = {.mark = l->space.mark, .state = state};
+    struct gn_probe_report report = {
+        .mark = l->space.mark, .state = state, .is_departing = l->is_departing, .is_established = l->is_established};
     if (l->is_deselecting)
         report.state = GN_FOLDERS_SYNCING;
     else if (state == GN_FOLDERS_BLOCKED && l->worker.status.error == GN_E_NO_SPACE)
@@ -388,7 +395,7 @@ static void note_catching_up(struct gn_synced_folder *f, const struct local *l)
         f->first_caught_up_at = f->last_caught_up_at;
 }
 
-bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
+static bool lags_members(struct gn_synced_folder *f)
 {
     struct gn_synced_folder_texts texts;
     struct gn_probe_summary members;
@@ -402,12 +409,31 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
         return false;
     if (f->settings.paused && !f->is_restored) /* The user has chosen to do without the latest files. */
         return f->was_joined;
-    /* A lost file must not keep a fleet unready, but a first download waits for all members that may have it. */
+    /* A lost file must not keep a fleet unready, but a first download waits for all members that may have it, unless an
+     * established member lacks a file too. */
     if (make_report(&l, l.state).cause == GN_FOLDERS_CAUSE_UNAVAILABLE)
         return l.is_settling || members.waiting || members.complete > 0 ||
-               (f->was_joined && members.reached < members.known);
+               (!l.is_established && members.lacking == 0 && members.reached < members.known);
     const enum gn_folders_state state = decide_state(f, &l, 0, &texts, &blocked_by);
     return state != GN_FOLDERS_SYNCED && state != GN_FOLDERS_ALONE && gn_id_is_zero(&blocked_by);
+}
+
+bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
+{
+    struct gn_spaces_parts parts;
+    if (lags_members(f))
+        return true;
+    if (!f->was_ready && !f->settings.paused && gn_spaces_parts(f->env->spaces, &f->id, &parts))
+        f->was_ready = gn_replica_set_urgent_note(parts.replica, NOTE_READY, gn_slice_str("\x01")) == GN_OK;
+    return false;
+}
+
+static bool has_ready_note(const struct gn_synced_folder *f)
+{
+    struct gn_spaces_parts parts;
+    struct gn_slice note;
+    return gn_spaces_parts(f->env->spaces, &f->id, &parts) &&
+           gn_replica_note(parts.replica, &note, NOTE_READY) == GN_OK;
 }
 
 static void log_state(struct gn_synced_folder *f, const struct local *l)
@@ -664,12 +690,11 @@ static bool start_deselection(struct gn_synced_folder *f, struct gn_api_call *ca
         start_worker(f);
     if (!f->index)
         return false;
-    f->deselection =
-        (struct deselection){.call = call,
-                             .settings = *settings,
-                             .began_at = now,
-                             .until = gn_time_min(until, now + (f->settings.paused ? STATUS_WAIT : SEND_WAIT)),
-                             .mode = mode};
+    f->deselection = (struct deselection){.call = call,
+                                          .settings = *settings,
+                                          .began_at = now,
+                                          .until = f->settings.paused ? gn_time_min(until, now + STATUS_WAIT) : until,
+                                          .mode = mode};
     f->survey_due = f->deselection.began_at;
     scan_unwatched(f);
     update_soon(f);
@@ -760,12 +785,24 @@ static void report_unsent(struct gn_synced_folder *f, struct gn_api_call *call, 
     gn_api_done(call, &folder);
 }
 
-void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
+static void query_unsent(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
 {
     struct gn_folders_settings nothing = {.only_len = sizeof GN_FOLDER_OWN_DIR}; /* No synced path is selected. */
     memcpy(nothing.only, GN_FOLDER_OWN_DIR, sizeof GN_FOLDER_OWN_DIR);
     if (!start_deselection(f, call, &nothing, QUERY, until))
         report_unsent(f, call, &(struct gn_folders_unsent){.err = GN_E_AGAIN});
+}
+
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call)
+{
+    query_unsent(f, call, gn_os_clock_now() + SEND_WAIT);
+}
+
+void gn_synced_folder_depart(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until)
+{
+    f->is_departing = true;
+    gn_probes_depart(f->probes);
+    query_unsent(f, call, until);
 }
 
 /* Returns the warning for a deselection that takes effect, or NULL. */
@@ -822,7 +859,9 @@ static void end_survey(struct gn_synced_folder *f, struct gn_folders_unsent unse
     if (!d->needs_index)
         unsent.deletions = unsent.held;
     const bool is_sent = unsent.files.count == 0 && (d->mode != QUERY || unsent.deletions.count == 0);
-    const gn_time_us wait = is_sent ? (d->is_contested ? STATUS_WAIT : 0) : d->was_sending ? SEND_WAIT : 0;
+    const gn_time_us wait = is_sent          ? (d->is_contested ? STATUS_WAIT : 0)
+                            : d->was_sending ? gn_time_sub(d->until, d->began_at)
+                                             : 0;
     if (!d->is_surveyed) {
         f->unsent = unsent;
         if (unsent.err)
@@ -861,6 +900,9 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         d->was_sending =
             members.waiting || (members.reached > 0 &&
                                 (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
+        /* A departing node that may have the last copies also waits for an absent member. */
+        d->was_sending |=
+            f->is_departing && members.known > 0 && (members.were_complete == 0 || l->state == GN_FOLDERS_SCANNING);
         /* Without a complete member, this node may have the last copy of any file. An absent member probably has
          * the received files, so its absence causes a warning instead of a refusal. */
         const bool all =
@@ -1126,6 +1168,7 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
     }
     f->is_new = f->was_joined = is_new;
+    f->was_ready = has_ready_note(f);
     f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
     gn_group_init(&f->group, env->loop, NULL, destroy_folder, f);
     gn_alarm_init(&f->update, &f->group, update_folder, f);

@@ -64,9 +64,12 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f); /* See gn_folders_i
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);
-/* Waits for running transfers, but not past `until`, and finishes `call` with a struct gn_api_folder whose warning
+/* Waits up to 20 s for running transfers, and finishes `call` with a struct gn_api_folder whose warning
  * names the unsent files. */
-void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until);
+void gn_synced_folder_find_unsent(struct gn_synced_folder *f, struct gn_api_call *call);
+/* The same for a stopping node whose files will be deleted. It waits at most until `until`, and the members no longer
+ * rely on its copies. */
+void gn_synced_folder_depart(struct gn_synced_folder *f, struct gn_api_call *call, gn_time_us until);
 
 /* One of the user's requests of message.h. */
 struct gn_folders_command {

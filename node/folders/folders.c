@@ -320,7 +320,7 @@ void gn_folders_control(void *service, struct gn_api_call *call, const struct gn
     if (!folder)
         return;
     if (req->action == GN_API_FOLDER_FIND_UNSENT) {
-        gn_synced_folder_find_unsent(folder, call, GN_TIME_NEVER);
+        gn_synced_folder_find_unsent(folder, call);
         return;
     }
     if (req->action == GN_API_FOLDER_SCAN) {
@@ -556,7 +556,7 @@ void gn_folders_deliver(struct gn_folders *all, gn_time_us until, void (*done)(v
             continue;
         all->deliveries++;
         slot->delivery.finish = on_folder_delivered;
-        gn_synced_folder_find_unsent(slot->folder, &slot->delivery, until);
+        gn_synced_folder_depart(slot->folder, &slot->delivery, until);
     }
     const gn_time_us now = gn_os_clock_now();
     gn_alarm_at(&all->delivered, all->deliveries > 0 ? gn_time_max(now, until) + LAST_SURVEY_WAIT : now);

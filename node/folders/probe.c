@@ -51,6 +51,7 @@ struct gn_probes {
     bool has_roll_call;
     uint64_t roll_mark; /* The fingerprint of the index when the roll call began. */
     gn_time_us refreshed_at;
+    bool is_departing;
 };
 
 /* ---- Messages ---- */
@@ -290,12 +291,23 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
 
 /* ---- Reading the reports ---- */
 
+void gn_probes_depart(struct gn_probes *p)
+{
+    p->is_departing = true;
+}
+
+bool gn_probe_is_departing(const struct gn_member *entry)
+{
+    return entry->probe && entry->probe->report.is_departing;
+}
+
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
 {
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct gn_probe *m = entry->probe;
-        if (!entry->candidate && !is_fresh(m, since) && (seems_reachable(m, entry) || may_be_cut_off(p, m)))
+        if (!entry->candidate && !gn_probe_is_departing(entry) && !is_fresh(m, since) &&
+            (seems_reachable(m, entry) || may_be_cut_off(p, m)))
             return true;
     }
     return false;
@@ -316,9 +328,11 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
             out->waiting = true;
             out->waiting_for = entry->id;
         }
-        if (entry->candidate || (m && m->has_left))
+        if (entry->candidate || (m && m->has_left) || (p->is_departing && gn_probe_is_departing(entry)))
             continue;
         out->known++;
+        out->were_complete += m && m->report.mark == mark && m->report.state == GN_FOLDERS_SYNCED &&
+                              m->report.cause < GN_FOLDERS_CAUSE_PARTIAL;
         out->reached += is_fresh(m, 0);
         out->partial += m && m->report.state == GN_FOLDERS_SYNCED && m->report.cause >= GN_FOLDERS_CAUSE_PARTIAL;
         if (!seems_reachable(m, entry))
@@ -326,6 +340,8 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
         if (is_fresh(m, since) && gn_folders_state_is_stuck(m->report.state)) {
             out->stuck_reason = gn_folders_state_reason(m->report.state, m->report.cause);
             out->stuck = entry->id;
+            out->lacking +=
+                m->report.is_established && m->report.mark == mark && m->report.cause == GN_FOLDERS_CAUSE_UNAVAILABLE;
         } else if (!is_fresh(m, since) || m->report.mark != mark || has_work(&m->report)) {
             out->waiting = true;
             out->waiting_for = entry->id;

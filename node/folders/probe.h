@@ -48,10 +48,16 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own);
 /* Returns true if a member that is believed to be reachable has not responded to a probe that began after `since`. */
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since);
 
+/* Leaves departing members out of later summaries, so that nodes that stop together do not wait for each other. */
+void gn_probes_depart(struct gn_probes *p);
+bool gn_probe_is_departing(const struct gn_member *entry);
+
 struct gn_probe_summary {
     size_t partial; /* Members that have last reported a selection or their own ignore rules. */
     size_t known, reached;
-    size_t complete; /* Members that are synced with the same index, and that keep all paths. */
+    size_t were_complete; /* Members that were complete at their last report, even if they are absent now. */
+    size_t lacking;       /* Established members that have the same index, and cannot get some of its files. */
+    size_t complete;      /* Members that are synced with the same index, and that keep all paths. */
     bool waiting; /* True if a member that is believed to be reachable has work, another index, or has not responded. */
     struct gn_id waiting_for;
     const char *stuck_reason; /* Why the reachable member `stuck` cannot sync, or NULL if no member is stuck. */

@@ -6,6 +6,8 @@
 
 #define SEAL_KEY_BYTES 32U
 #define FLAG_SCAN 1U
+#define FLAG_DEPARTING 2U
+#define FLAG_ESTABLISHED 4U
 
 static void make_proof(uint8_t out[GN_PROBE_PROOF_BYTES], const struct gn_probe_parties *parties)
 {
@@ -22,7 +24,9 @@ void gn_probe_report_encode(uint8_t out[GN_PROBE_REPORT_BYTES], const struct gn_
     gn_store_u64(out + GN_PROBE_PROOF_BYTES, report->mark);
     out[GN_PROBE_PROOF_BYTES + 8U] = (uint8_t)report->state;
     out[GN_PROBE_REPORT_MIN] = (uint8_t)report->cause;
-    out[GN_PROBE_REPORT_MIN + 1U] = report->wants_scan ? FLAG_SCAN : 0;
+    out[GN_PROBE_REPORT_MIN + 1U] =
+        (uint8_t)((report->wants_scan ? FLAG_SCAN : 0) | (report->is_departing ? FLAG_DEPARTING : 0) |
+                  (report->is_established ? FLAG_ESTABLISHED : 0));
 }
 
 bool gn_probe_report_decode(struct gn_probe_report *out, const struct gn_probe_parties *parties, struct gn_slice bytes)
@@ -36,9 +40,11 @@ bool gn_probe_report_decode(struct gn_probe_report *out, const struct gn_probe_p
                                     .state = state < GN_FOLDERS_STATES ? state : GN_FOLDERS_SYNCING,
                                     .lacks_cause = bytes.len < GN_PROBE_REPORT_BYTES};
     if (!out->lacks_cause) {
-        const uint8_t cause = bytes.data[GN_PROBE_REPORT_MIN];
+        const uint8_t cause = bytes.data[GN_PROBE_REPORT_MIN], flags = bytes.data[GN_PROBE_REPORT_MIN + 1U];
         out->cause = cause < GN_FOLDERS_CAUSES ? cause : GN_FOLDERS_CAUSE_UNKNOWN;
-        out->wants_scan = (bytes.data[GN_PROBE_REPORT_MIN + 1U] & FLAG_SCAN) != 0;
+        out->wants_scan = (flags & FLAG_SCAN) != 0;
+        out->is_departing = (flags & FLAG_DEPARTING) != 0;
+        out->is_established = (flags & FLAG_ESTABLISHED) != 0;
     }
     return gn_hash_equal(proof, bytes.data, sizeof proof);
 }

@@ -21,8 +21,10 @@ struct gn_probe_report {
     uint64_t mark;
     enum gn_folders_state state;
     enum gn_folders_cause cause;
-    bool lacks_cause; /* The sender runs 0.1.0, which does not report its own ignore rules. */
-    bool wants_scan;  /* In a request, asks the receiver to scan the directories that it cannot watch. */
+    bool lacks_cause;    /* The sender runs 0.1.0, which does not report its own ignore rules. */
+    bool is_departing;   /* The sender is stopping, and its files will be deleted. */
+    bool is_established; /* The sender has finished its first download. */
+    bool wants_scan;     /* In a request, asks the receiver to scan the directories that it cannot watch. */
 };
 
 struct gn_probe_parties {

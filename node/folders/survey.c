@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "node/folders/probe.h"
 #include "overlay/folder/path.h"
 
 #define QUERIES_MAX 256U
@@ -62,7 +63,13 @@ static void on_query_done(void *data, uint64_t tag, enum gn_folder_pull_outcome 
 
 static size_t list_members(void *data, struct gn_contact *out, size_t max)
 {
-    return gn_folders_contents_sources(((struct gn_folders_survey *)data)->config.space, out, max);
+    struct gn_attachment *space = ((struct gn_folders_survey *)data)->config.space;
+    const size_t sources = gn_folders_contents_sources(space, out, max);
+    size_t len = 0;
+    for (size_t i = 0; i < sources; i++)
+        if (!gn_probe_is_departing(gn_members_find(gn_attachment_members(space), &out[i].id)))
+            out[len++] = out[i];
+    return len;
 }
 
 void gn_folders_survey_receive(struct gn_folders_survey *s, struct gn_folders_message *m)

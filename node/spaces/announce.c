@@ -12,6 +12,7 @@
 #include "node/spaces/cipher.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/outgoing.h"
+#include "node/spaces/push.h"
 #include "node/spaces/rekey.h"
 #include "node/spaces/watches.h"
 #include "overlay/msg/record.h"
@@ -63,7 +64,6 @@ struct gn_announce_space {
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
 #define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
 #define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
-#define DEPARTURE "\x01"           /* This message is too short for an entry, so earlier releases ignore it. */
 #define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
 #define RESCUE_PAUSE_MAX GN_MINUTES(2)
 #define PAD_TO 256U
@@ -124,7 +124,7 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
     const bool is_valid =
         crypto_aead_xchacha20poly1305_ietf_decrypt(plain, &len, NULL, sealed.data + NONCE, sealed.len - NONCE, NULL, 0,
                                                    sealed.data, key.b) == 0;
-    if (is_valid && gn_slice_eq(gn_slice_of(plain, (size_t)len), gn_slice_str(DEPARTURE)))
+    if (is_valid && gn_slice_eq(gn_slice_of(plain, (size_t)len), gn_slice_str(GN_PUSHES_DEPARTURE)))
         (void)gn_rekeying_forget(sp->rekeying, &message->publisher);
     else if (is_valid && !gn_replica_refuses(sp->replica, &message->publisher))
         store_gossiped_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
@@ -167,8 +167,7 @@ static enum gn_err publish_message(struct gn_announce_space *sp, struct gn_slice
 
 void gn_announce_departure(struct gn_announce_space *sp)
 {
-    (void)!publish_message(sp,
-                           gn_slice_str(DEPARTURE)); /* After a failure, the members list this node as unreachable. */
+    (void)!publish_message(sp, gn_slice_str(GN_PUSHES_DEPARTURE));
 }
 
 struct gossip_batch {

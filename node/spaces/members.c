@@ -397,7 +397,11 @@ void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *cont
 
 void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour)
 {
-    struct gn_member *m = is_neighbour ? add_member(ms, peer, true) : gn_members_record(ms, &peer->id);
+    struct gn_member *m = gn_members_record(ms, &peer->id);
+    if (m && (m->flags & GN_ROSTER_FORGOTTEN) && !m->is_active && gn_os_clock_now() - m->listed_at < LINGER)
+        return; /* A departing node stays in the topic until it exits. A node that has returned starts a sync itself. */
+    if (is_neighbour)
+        m = add_member(ms, peer, true);
     if (!m)
         return;
     m->is_neighbour = is_neighbour;
@@ -422,6 +426,7 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
     if (!m)
         return false;
     m->reach = GN_MEMBER_DORMANT;
+    m->listed_at = gn_os_clock_now();
     m->failures = 0;
     m->is_neighbour = m->must_sync = m->is_awaited = false;
     if (!m->is_active)

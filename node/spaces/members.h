@@ -99,6 +99,7 @@ struct gn_member {
     /* push.c records the last change of an acknowledged partial push. That change is not recorded in `has`, because an
      * earlier write may have been replaced by a later write that was not sent. */
     uint64_t pushed_part;
+    bool knows_departure; /* push.c has notified the member that this node will not return. */
 
     bool is_founder; /* first_sync.c has found the member running at its last count of the founders. */
 

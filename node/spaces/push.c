@@ -19,13 +19,15 @@
 #define BYTES_PER_SECOND 131072U /* The timeout of a push grows by one second for each multiple of this size. */
 #define TIMEOUT_MIN GN_SECONDS(2)
 #define TIMEOUT_PTOS 4U
+#define NOTICES_MAX 128U /* The limit on unacknowledged notices of a departure. */
 
 struct gn_pushes {
     const struct gn_spaces_env *env;
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_list list;
-    bool ready; /* True if the next tick should try to push the waiting writes. */
+    bool is_departing; /* True if all pushes announce the departure. */
+    bool ready;        /* True if the next tick should try to push the waiting writes. */
 };
 
 struct push {
@@ -55,6 +57,8 @@ static void report_push(struct push *p, enum gn_err err)
     if (!p->is_pending)
         return;
     p->is_pending = false;
+    if (all->is_departing && err)
+        err = GN_E_AGAIN; /* A busy member refuses the stream, and is tried again after a short pause. */
     gn_members_pushed(all->members, &p->member, p->partial && !err ? 0 : p->change, err);
     struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
     if (m)
@@ -81,8 +85,12 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
     struct push *p = user;
     (void)fin;
     gn_link_consume(p->stream, data.len);
-    if (p->is_pending && gn_collect_feed(&p->in, &data))
-        report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
+    if (!p->is_pending || !gn_collect_feed(&p->in, &data))
+        return;
+    struct gn_member *m = p->all->is_departing ? gn_members_record(p->all->members, &p->member) : NULL;
+    if (m)
+        m->knows_departure = true;
+    report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
 }
 
 static void on_push_closed(void *user, enum gn_err err)
@@ -298,6 +306,28 @@ void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
     }
     gn_alloc_free(all->env->alloc, d.small.out.data);
     gn_alloc_free(all->env->alloc, d.large.out.data);
+}
+
+bool gn_pushes_announce_departure(struct gn_pushes *all)
+{
+    uint8_t bytes[GN_KV_HELLO + GN_KV_PUSH_OVERHEAD + sizeof GN_PUSHES_DEPARTURE + END_BYTES];
+    struct collection c = {0};
+    size_t pending = 0;
+    const bool is_retry = all->is_departing;
+    all->is_departing = true;
+    gn_writer_init(&c.out, bytes, sizeof bytes);
+    gn_writer_zeros(&c.out, GN_KV_HELLO);
+    gn_kv_push_entry(&c.out, gn_slice_str(GN_PUSHES_DEPARTURE));
+    gn_kv_push_end(&c.out);
+    for (size_t i = 0; i < gn_members_known_len(all->members) && pending < NOTICES_MAX; i++) {
+        const struct gn_member *m = gn_members_record_at(all->members, i);
+        if (m->knows_departure || m->reach == GN_MEMBER_DORMANT || m->silent)
+            continue;
+        pending++;
+        if (m->pushes == 0 && (!is_retry || gn_os_clock_now() >= m->push_after))
+            (void)send_push(all, m, &c, 0);
+    }
+    return pending == 0;
 }
 
 bool gn_pushes_are_sending(const struct gn_pushes *all)

@@ -13,6 +13,10 @@
 #include "node/spaces/members.h"
 #include "node/spaces/store.h"
 
+/* As an item of a push or as a gossip message, this says that the sender will not return. It is too short for an entry,
+ * so earlier releases ignore it. */
+#define GN_PUSHES_DEPARTURE "\x01"
+
 /* The pushes of one space that are in flight. */
 struct gn_pushes;
 
@@ -28,6 +32,9 @@ bool gn_pushes_reach_all(const struct gn_pushes *all);
 /* Delivers this node's writes up to the change `last` to all members. `first` is the oldest change that a caller is
  * waiting for. */
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last);
+/* Pushes GN_PUSHES_DEPARTURE to the members that seem to be running, 128 at a time. Returns true if all of
+ * them have replied. Call it repeatedly, after the last sync has ended. */
+bool gn_pushes_announce_departure(struct gn_pushes *all);
 /* Returns true if a push has unsent bytes, or if further writes wait for their push. */
 bool gn_pushes_are_sending(const struct gn_pushes *all);
 /* Aborts pushes that have timed out. Returns true if a member is ready for writes that had to wait for an earlier push.

@@ -68,9 +68,8 @@ void gn_spaces_write_held(struct gn_spaces *s, struct gn_api_call *call, const s
  */
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data);
 
-/* Replaces gn_spaces_flush for a node that will not return. Syncs each replica with a member that stays, at most until
- * `until`, and asks the members to forget this node. `done` must call gn_spaces_close, because a sync would undo that.
- */
+/* Replaces gn_spaces_flush for a node that will not return. Syncs each replica with a member that stays, asks the
+ * members to forget this node, and calls `done` by `until`. That function must call gn_spaces_close. */
 void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *data), void *data);
 
 /* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all earlier writes of this

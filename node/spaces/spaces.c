@@ -87,6 +87,7 @@ struct gn_spaces {
         void (*done)(void *data); /* NULL unless gn_spaces_depart is waiting. */
         void *data;
         gn_time_us until;
+        bool is_announcing; /* True after the last syncs. The spaces then do no other work. */
     } departure;
     struct gn_epoch_server *epoch_server;
     struct gn_list spaces;
@@ -593,10 +594,9 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->first_sync = sp->members ? gn_first_sync_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
-    sp->sync = sp->revocations ? gn_sync_add(s->sync, replica, sp->members, sp->revocations) : NULL;
-    sp->rekeying = sp->sync ? gn_rekeying_new(s->epoch_server, replica, sp->members, on_rekeyed, sp) : NULL;
-    sp->announce =
-        sp->rekeying ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
+    sp->rekeying = sp->revocations ? gn_rekeying_new(s->epoch_server, replica, sp->members, on_rekeyed, sp) : NULL;
+    sp->sync = sp->rekeying ? gn_sync_add(s->sync, replica, sp->members, sp->revocations, sp->rekeying) : NULL;
+    sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
     sp->writes = sp->announce ? gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce) : NULL;
     if (!sp->writes) {
         free_space(sp);
@@ -884,6 +884,17 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
     gn_spaces_leave_with(s, call, &(struct gn_api_space_leave){.space = *space});
 }
 
+static void end_contacts(struct space *sp)
+{
+    gn_announce_leave(sp->announce);
+    gn_writes_leave(sp->writes);
+    gn_first_sync_close(sp->first_sync);
+    gn_revocations_close(sp->revocations);
+    gn_rekeying_close(sp->rekeying);
+    gn_pushes_close(sp->pushes);
+    gn_sync_leave(sp->sync);
+}
+
 static void start_leaving(struct space *sp, struct gn_api_call *call)
 {
     struct gn_spaces *s = sp->spaces;
@@ -895,13 +906,7 @@ static void start_leaving(struct space *sp, struct gn_api_call *call)
         return;
     }
     sp->leave_call = call;
-    gn_announce_leave(sp->announce);
-    gn_writes_leave(sp->writes);
-    gn_first_sync_close(sp->first_sync);
-    gn_revocations_close(sp->revocations);
-    gn_rekeying_close(sp->rekeying);
-    gn_pushes_close(sp->pushes);
-    gn_sync_leave(sp->sync);
+    end_contacts(sp);
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
 }
 
@@ -968,24 +973,47 @@ static void remove_space(struct space *sp)
 
 /* ---- Departing from all spaces ---- */
 
-static void continue_departure(struct gn_spaces *s)
+#define NOTICE_TIME GN_SECONDS(3)
+
+/* Returns true if the current stage of the departure has ended for this space. */
+static bool advance_departure(struct space *sp)
 {
-    void (*done)(void *data) = s->departure.done;
+    if (sp->leave_call)
+        return true;
+    if (sp->spaces->departure.is_announcing)
+        return gn_pushes_announce_departure(sp->pushes);
+    gn_members_widen(sp->members); /* The few active members of a large space may all be leaving. */
+    return !gn_unsent_delays_departure(sp->replica, sp->members, sp->last_sync.since);
+}
+
+/* Gossip reaches the members that this node does not know, but fails if the node's neighbours stop too. */
+static void start_announcing(struct gn_spaces *s)
+{
+    s->departure.is_announcing = true;
+    s->departure.until = gn_os_clock_now() + NOTICE_TIME;
     GN_LIST_FOR (n, &s->spaces) {
-        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
-        if (!sp->leave_call && gn_os_clock_now() < s->departure.until &&
-            gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
-            gn_alarm_within(s->env.tick, GN_SPACES_SOON);
-            return;
-        }
-    }
-    GN_LIST_FOR (n, &s->spaces) {
-        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         if (sp->leave_call)
             continue;
         if (!gn_unsent_is_confirmed(sp->replica, sp->members, sp->last_sync.since))
             GN_LOG(s->env.log, GN_LOG_WARN, "spaces.unsent", GN_F_ID("space", &gn_replica_ticket(sp->replica)->space));
         gn_announce_departure(sp->announce);
+        end_contacts(sp);
+    }
+}
+
+static void continue_departure(struct gn_spaces *s)
+{
+    void (*done)(void *data) = s->departure.done;
+    bool has_ended = true;
+    GN_LIST_FOR (n, &s->spaces)
+        has_ended &= advance_departure(GN_CONTAINER_OF(n, struct space, node));
+    gn_alarm_within(s->env.tick, GN_SPACES_SOON);
+    if (!has_ended && gn_os_clock_now() < s->departure.until)
+        return;
+    if (!s->departure.is_announcing) {
+        start_announcing(s);
+        return;
     }
     s->departure.done = NULL;
     done(s->departure.data);
@@ -993,7 +1021,7 @@ static void continue_departure(struct gn_spaces *s)
 
 void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *data), void *data)
 {
-    s->departure.until = until;
+    s->departure.until = until - NOTICE_TIME;
     s->departure.done = done;
     s->departure.data = data;
     if (!gn_list_is_empty(&s->spaces))
@@ -1093,7 +1121,7 @@ static void on_tick_alarm(void *owner)
     gn_writes_check_flush(s->writes);
     if (s->departure.done)
         continue_departure(s);
-    if (gn_list_is_empty(&s->spaces) || gn_group_is_closing(s->env.group))
+    if (gn_list_is_empty(&s->spaces) || s->departure.is_announcing || gn_group_is_closing(s->env.group))
         return;
     const bool clock_was_set = was_clock_set(s);
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);

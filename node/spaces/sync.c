@@ -17,6 +17,7 @@
 #include "node/spaces/intake.h"
 #include "node/spaces/older.h"
 #include "node/spaces/pings.h"
+#include "node/spaces/push.h"
 #include "node/spaces/recheck.h"
 #include "node/spaces/repair.h"
 #include "node/spaces/source.h"
@@ -64,6 +65,7 @@ struct gn_sync_space {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_revocations *revocations;
+    struct gn_rekeying *rekeying;
     unsigned held; /* Number of sync streams that refer to this space. */
     bool leaving;
     char problem[160];
@@ -87,6 +89,7 @@ struct exchange {
      * replicas. */
     bool is_push;
     bool superseded;      /* True if the exchange is being closed in favour of another exchange. */
+    bool has_departed;    /* True if the peer has announced that it will not return. */
     bool more;            /* True if the exchange has yielded and has more data to write. */
     bool refused;         /* True if the peer refused some of the entries that were sent. */
     bool refused_revoked; /* See struct gn_member_sync. */
@@ -351,7 +354,7 @@ static void on_exchange_closed(void *user, enum gn_err err)
 {
     struct exchange *m = user;
     m->stream = NULL;
-    const bool equal = m->session && gn_kv_session_is_over(m->session);
+    const bool equal = !m->has_departed && m->session && gn_kv_session_is_over(m->session);
     if (equal && !err && !m->begins && !m->is_push)
         end_needless_exchanges(m);
     if (m->space && !m->is_push)
@@ -620,6 +623,20 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     m->authenticated_at = gn_os_clock_now();
 }
 
+/* A sync that ended later would list the member again. */
+static void note_departure(struct exchange *m)
+{
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o->space != m->space || o->is_push || !o->stream || !gn_id_eq(&o->peer.id, &m->peer.id))
+            continue;
+        o->has_departed = o->superseded = true;
+        gn_link_abort(o->stream, GN_LINK_DONE);
+    }
+    (void)gn_rekeying_forget(m->space->rekeying, &m->peer.id);
+    record_entry_result(m, GN_E_STALE);
+}
+
 static void on_session_event(struct exchange *m, const struct gn_kv_event *event)
 {
     enum gn_err err;
@@ -647,7 +664,10 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         gn_older_merge(m->space->replica, m->space->members, &event->release);
         return;
     case GN_KV_EVENT_ENTRY:
-        receive_entry(m, event->entry);
+        if (m->is_push && gn_slice_eq(event->entry, gn_slice_str(GN_PUSHES_DEPARTURE)))
+            note_departure(m);
+        else
+            receive_entry(m, event->entry);
         return;
     case GN_KV_EVENT_RESULT:
         note_result(m, &event->result);
@@ -953,7 +973,7 @@ void gn_sync_tick(struct gn_sync *s)
 /* ---- Startup and shutdown ---- */
 
 struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
-                                  struct gn_revocations *revocations)
+                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying)
 {
     struct gn_sync_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
     if (!sp)
@@ -962,6 +982,7 @@ struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica,
     sp->replica = replica;
     sp->members = members;
     sp->revocations = revocations;
+    sp->rekeying = rekeying;
     gn_list_push_back(&s->spaces, &sp->node);
     return sp;
 }

@@ -10,6 +10,7 @@
 
 #include "node/spaces/env.h"
 #include "node/spaces/members.h"
+#include "node/spaces/rekey.h"
 #include "node/spaces/revoke.h"
 #include "node/spaces/store.h"
 
@@ -24,9 +25,9 @@ void gn_sync_free(struct gn_sync *s); /* `s` may be NULL. */
 /* Closes idle sessions, starts the sessions that are due, and pings unreachable members. */
 void gn_sync_tick(struct gn_sync *s);
 
-/* Adds a space. Borrows `replica`, `members` and `revocations`. Returns NULL if there is no memory. */
+/* Adds a space. Borrows all arguments. Returns NULL if there is no memory. */
 struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
-                                  struct gn_revocations *revocations);
+                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying);
 /* Ends the sessions of the space. Call this when the node leaves the space. */
 void gn_sync_leave(struct gn_sync_space *sp);
 /* Ends the running sessions of the space. Call this when the read key has changed. */

@@ -125,6 +125,21 @@ bool gn_unsent_awaits_sync(const struct gn_replica *replica, const struct gn_mem
     return is_pending && !gn_unsent_is_confirmed(replica, members, since);
 }
 
+bool gn_unsent_delays_departure(struct gn_replica *replica, const struct gn_members *members, gn_time_us since)
+{
+    uint64_t mark = 0;
+    bool is_safe = gn_replica_count(replica, &mark) == 0;
+    gn_time_us heard_at = 0; /* This stays 0 if no member remains to be tried. */
+    for (size_t i = 0; i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        is_safe |= m->equal_at && m->mark == mark && !m->last.is_incomplete;
+        if (!m->candidate && (m->last.began_at < since || m->last.cut))
+            heard_at = gn_time_max(heard_at, gn_time_max(since, m->heard_at));
+    }
+    return heard_at && (!is_safe || gn_os_clock_now() - heard_at < GN_UNSENT_WAIT) &&
+           !gn_unsent_is_confirmed(replica, members, since);
+}
+
 static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *e, uint64_t change)
 {
     if (gn_kv_writers_check_entry(gn_replica_writers(u->replica), e))

@@ -109,6 +109,11 @@ static void set(struct instance *n, enum gn_config_key key, const char *value)
         world_fail("start", "the setting %s = %s was rejected: %s", gn_config_row(key)->name, value, why);
 }
 
+void nodes_make_ephemeral(unsigned node)
+{
+    set(&nodes.instances[node], GN_CONF_EPHEMERAL, "yes");
+}
+
 /* Every node gets the simulated bootstrap host, which must have no effect unless Mainline is enabled. */
 static void configure_mainline(struct instance *n, unsigned node)
 {
@@ -175,7 +180,8 @@ static void begin_shutdown(struct instance *n)
     uv_update_time(&n->node->loop);
     gn_node_drain(n->node);
     gn_rpc_server_drain(n->api, API_DRAIN_TIMEOUT, on_api_drained, n->node);
-    n->kill_at = scheduler_now() + SHUTDOWN_TIMEOUT;
+    n->kill_at = scheduler_now() + SHUTDOWN_TIMEOUT +
+                 (gn_config_bool(&n->settings, GN_CONF_EPHEMERAL) ? GN_NODE_DEPARTURE_TIME : 0);
     n->shutdown.run = poll_shutdown;
 }
 

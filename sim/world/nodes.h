@@ -26,6 +26,7 @@ void nodes_use_mainline(enum server server);
 enum server nodes_server(void);
 /* Gives all nodes the same settings, as in a container: NETWORK_PODS_NAME for bootstrapping, and no LAN discovery. */
 void nodes_use_pod_settings(void);
+void nodes_make_ephemeral(unsigned node); /* Applies to the next stop of a running node. */
 /* The setting takes effect at the node's next start. */
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
 /* Returns true if the node's bootstrap setting leads to the seed node's present address. */

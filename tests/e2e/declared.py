@@ -302,7 +302,7 @@ def a_folder_survives_the_loss_of_its_nodes() -> None:
         check(not (theirs / "last").exists(), "the deleted file has not returned")
 
         output(guest, "limits", "up=100KB")
-        (theirs / "big").write_bytes(os.urandom(4 << 20))
+        (theirs / "big").write_bytes(os.urandom(8 << 20))
         wait_for("the download", lambda: owner.json("GET", "/v1/folders")["folders"][0]["pending_bytes"], 30)
         guest.stop(56)
         check("folder.unsent" in Path(f"{guest.dir}.log").read_text(), "the unsent file is logged")
@@ -311,9 +311,49 @@ def a_folder_survives_the_loss_of_its_nodes() -> None:
         wait_for("readiness without the lost file", lambda: is_ready(owner), 60)
 
 
+def start_folder_member(swarm: Swarm, index: int, right: str, **settings: object) -> Node:
+    return start(swarm, index, join_folder=f"{swarm.dir}/keys/folder-{right}.ticket", folder_path=f"{swarm.dir}/files{index}", **settings)
+
+
+@extended
+def nodes_that_stop_together_deliver_a_file_to_the_member_that_stays() -> None:
+    with Swarm() as swarm:
+        create_secrets(swarm, "folder")
+        owner = start_folder_member(swarm, 0, "owner", founders=3)
+        guests = [start_folder_member(swarm, i, "write", bootstrap=owner.address, ephemeral="yes") for i in (1, 2)]
+        wait_for("the new fleet", lambda: all(map(is_ready, guests)), 100)
+        owner.stop()
+        Path(swarm.dir, "files1/big").write_bytes(os.urandom(1 << 20))
+        wait_for("the second copy", Path(swarm.dir, "files2/big").exists, 60)
+        for guest in guests:
+            guest.process.terminate()
+        time.sleep(10)  # The owner is absent for longer than a probe waits.
+        start_folder_member(swarm, 0, "owner")
+        for guest in guests:
+            guest.wait_end(56)
+        wait_for("the owner's copy", Path(swarm.dir, "files0/big").exists)
+
+
+@extended
+def a_new_node_is_ready_without_a_file_that_the_fleet_has_lost() -> None:
+    with Swarm() as swarm:
+        create_secrets(swarm, "folder")
+        owner = start_folder_member(swarm, 0, "owner", founders=2)
+        guest = start_folder_member(swarm, 1, "write", bootstrap=owner.address)
+        wait_for("the new fleet", lambda: is_ready(owner) and is_ready(guest), 100)
+        output(guest, "limits", "up=100KB")
+        Path(swarm.dir, "files1/big").write_bytes(os.urandom(8 << 20))
+        wait_for("the download", lambda: owner.json("GET", "/v1/folders")["folders"][0]["pending_bytes"], 30)
+        new = start_folder_member(swarm, 2, "write", bootstrap=owner.address)
+        wait_for("the new node's download", lambda: new.json("GET", "/v1/folders")["folders"][0]["received_bytes"], 60)
+        guest.stop()
+        wait_for("readiness without the lost file", lambda: is_ready(new), 60)
+
+
 if __name__ == "__main__":
     main(secrets_from_files_are_used_and_checked, a_setup_script_can_be_repeated, a_fleet_founds_its_space_and_folder_only_once,
          a_ticket_from_before_a_rekey_does_not_replace_the_new_keys, a_replaced_node_is_only_one_founder, members_forget_an_ephemeral_node_when_it_stops,
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
+         nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
          a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_is_not_ready, every_founder_of_a_large_fleet_counts)

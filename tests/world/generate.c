@@ -979,6 +979,8 @@ void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes)
         const unsigned duration_ms = add_fleet_change(g, at_ms);
         add(g, at_ms, "audit");
         at_ms += duration_ms;
+        if (count == 1 && chance(g, 30))
+            add(g, at_ms + 1, "depart pods=%u", g->nodes * 2 / 3);
     }
 }
 

@@ -12,6 +12,7 @@
 #define WRITERS 4U
 #define VALUES_MAX 256U /* The values of further audits are checked only once. */
 #define SETTLE_TIME GN_MINUTES(2)
+#define DEPARTURE_TIME GN_SECONDS(10)
 #define AUDIT_INTERVAL GN_SECONDS(5)
 #define WRITE_TIME GN_SECONDS(3) /* A put returns before its last copies are written. */
 
@@ -151,6 +152,72 @@ static void run_redeploy(struct action *a)
     }
 }
 
+/* ---- Departures ---- */
+
+static void join_new_space(char space[GN_ID_TEXT_LEN + 1])
+{
+    const struct response *r = client_wait(&(struct call){.json = json_object()}, "POST /v1/spaces");
+    snprintf(space, GN_ID_TEXT_LEN + 1, "%s", text_field(r->json, "id"));
+    r = client_wait(&(struct call){.json = json_pack("{ss}", "right", "write")}, "POST /v1/spaces/%s/tickets", space);
+    json_t *body = json_pack("{ss}", "ticket", text_field(r->json, "ticket"));
+    for (unsigned node = 1; node < fleet.pods; node++)
+        client_wait(&(struct call){.node = node, .json = json_incref(body)}, "POST /v1/spaces");
+    json_decref(body);
+    scheduler_run_until(scheduler_now() + GN_SECONDS(40));
+}
+
+static void check_departures(unsigned node)
+{
+    size_t i, k;
+    json_t *replica, *member;
+    const struct response *r = client_wait(&(struct call){.node = node}, "GET /v1/replicas");
+    GN_CHECK(r->status == 200);
+    json_array_foreach(json_object_get(r->json, "replicas"), i, replica)
+    {
+        json_array_foreach(json_object_get(replica, "members"), k, member)
+        {
+            unsigned pod = 0;
+            while (pod < fleet.pods && strcmp(nodes_id(pod), text_field(member, "id")) != 0)
+                pod++;
+            if (pod == fleet.pods)
+                world_fail("departure", "node %u still lists the member %s", node, text_field(member, "id"));
+        }
+    }
+}
+
+/* All pods join a space. The surplus pods are ephemeral, write a key each, and stop together. They may reach only each
+ * other at first. */
+static void run_depart(struct action *a)
+{
+    char space[GN_ID_TEXT_LEN + 1];
+    const unsigned before = fleet.pods, after = a->args[0];
+    if (after == 0 || after >= before)
+        return;
+    for (unsigned node = 0; node < before; node++)
+        await_ready(node);
+    join_new_space(space);
+    const gn_time_us healed_at = scheduler_now() + GN_SECONDS(a->args[1]);
+    for (unsigned node = after; node < before; node++)
+        network_isolate_pod(machine_at(node), healed_at);
+    for (unsigned node = after; node < before; node++) {
+        const struct call call = {.node = node, .bytes = gn_slice_str("last")};
+        if (client_wait(&call, "PUT /v1/kv/%s/%u", space, node)->status / 100 != 2)
+            world_fail("departure", "node %u cannot write", node);
+        nodes_make_ephemeral(node);
+    }
+    run_scale(a);
+    world_trace("== the pods have departed");
+    if (a->args[1] == 0 && scheduler_now() > healed_at + DEPARTURE_TIME)
+        world_fail("departure", "the pods needed %u s to stop",
+                   (unsigned)((scheduler_now() - healed_at) / GN_SECONDS(1)));
+    scheduler_run_until(scheduler_now() + SETTLE_TIME);
+    for (unsigned node = after; node < before; node++)
+        if (client_wait(&(struct call){0}, "GET /v1/kv/%s/%u", space, node)->status != 200)
+            world_fail("departure", "the last write of node %u is lost", node);
+    for (unsigned node = 0; node < after && a->args[1] == 0; node++)
+        check_departures(node);
+}
+
 /* ---- Audits ---- */
 
 /* The routing tables must lead from every pod to the first one. This check sends no packet. */
@@ -260,6 +327,7 @@ static const struct verb verbs[] = {
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
     {"redeploy", run_redeploy, {{"isolated-s", 10, NULL}}},
+    {"depart", run_depart, {{"pods", MACHINES_MAX, NULL}, {"isolated-s", 30, NULL}}},
     {"audit", run_audit, {{.name = NULL}}},
     {.name = NULL},
 };
