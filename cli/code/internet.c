@@ -94,14 +94,25 @@ static void warn_host(struct gn_internet_search *s, const struct gn_node_mainlin
     s->warning = warning;
 }
 
+/* Whoever knows the topic can overwrite the code's items in Mainline. Only the node of --via receives the topic,
+ * unless release 0.2.0 on the other side has already given it to the volunteers. */
+static void choose_dht_keys(struct gn_rendezvous *r, const struct gn_meeting_status *meeting, const struct gn_cli *cli)
+{
+    const struct gn_id *topic = &gn_rendezvous_status(r)->topic, alias = gn_meeting_alias(topic);
+    const bool has_via = gn_cli_value(cli, "via") != NULL;
+    const bool uses_topic = meeting->is_topic_public || (has_via && !meeting->has_contacted_volunteers);
+    gn_rendezvous_set_key(r, GN_RENDEZVOUS_TOPIC, uses_topic ? topic : NULL);
+    gn_rendezvous_set_key(r, GN_RENDEZVOUS_ALIAS, has_via || meeting->needs_dht ? &alias : NULL);
+    gn_rendezvous_set_key(r, GN_RENDEZVOUS_WAKEUP, &meeting->wakeup);
+}
+
 bool gn_internet_poll(struct gn_internet_search *s, const struct gn_node *node, struct gn_rendezvous *rendezvous,
                       const struct gn_cli *cli, struct gn_progress *bar)
 {
     struct gn_node_mainline_status status;
     const struct gn_meeting_call_status *call = &status.meeting.code;
     gn_node_mainline_status(node->mainline, &status);
-    if (status.meeting.needs_dht)
-        gn_rendezvous_use_dht(rendezvous);
+    choose_dht_keys(rendezvous, &status.meeting, cli);
     if (!call->is_code) {
         warn_host(s, &status, cli, bar);
         return false;

@@ -23,7 +23,7 @@
 #define ADVICE_VIA_MAX 3U
 #define CODE_LIFETIME GN_MINUTES(60)
 #define SEARCH_TIMEOUT GN_SECONDS(45)
-#define VOLUNTEER_SEARCH_TIMEOUT GN_SECONDS(80) /* Volunteers are the last resort, so that search starts late. */
+#define VOLUNTEER_SEARCH_TIMEOUT GN_SECONDS(80) /* After failing puts, that search starts late. */
 #define USED_CODE_HINT "The code may also have expired or been used already"
 #define HINT_DELAY GN_SECONDS(8)
 #define OTHER_COMMAND_DELAY GN_SECONDS(5)
@@ -154,8 +154,7 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
                                           .crypto = &n->crypto,
                                           .purpose = t->purpose,
                                           .code = code,
-                                          .is_long = t->uses_mainline,
-                                          .uses_dht = !t->uses_mainline || gn_cli_value(t->cli, "via") != NULL};
+                                          .is_long = t->uses_mainline};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     enum gn_err err = gn_rendezvous_new(&t->rendezvous, &config);
     if (!err && t->uses_mainline)

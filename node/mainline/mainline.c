@@ -14,7 +14,6 @@
 #include "node/mainline/holes.h"
 #include "node/mainline/presence.h"
 #include "node/system/os_datadir.h"
-#include "overlay/msg/record.h"
 #include "transport/link/link_paths.h"
 
 #define SAVED_NODES "mainline.nodes" /* The name of the output of gn_mainline_save in the store and in a folder. */
@@ -315,13 +314,28 @@ static enum gn_traversal_meeting meet_peer(void *owner, const struct gn_id *peer
     return gn_meeting_want(m->meeting, peer, search, gn_links_now(links_of(m)));
 }
 
+static bool copy_target(void *out, const struct gn_store_record *record)
+{
+    *(struct gn_id *)out = record->key.target;
+    return true;
+}
+
+/* Reports a lookup that finds no provider. An alias stands for the topic that a host of release 0.2.0 has stored here,
+ * which is the next key in the store. */
 static void on_providers_read(void *owner, const struct gn_id *key)
 {
     struct gn_node_mainline *m = owner;
-    size_t count = 0;
+    struct gn_store_scan scan = {.next = {.kind = GN_STORE_PROVIDER, .target = *key}};
+    struct gn_id next = {{0}};
 
-    if (m->is_volunteer && !gn_store_count(m->config.store, &count, GN_RECORD_PROVIDER, key, 1) && count == 0)
+    if (!m->is_volunteer || gn_store_scan(m->config.store, &scan, 1, copy_target, &next) || gn_id_eq(&next, key))
+        return;
+    const struct gn_id key_alias = gn_meeting_alias(key), next_alias = gn_meeting_alias(&next);
+
+    if (!gn_id_eq(key, &key_alias))
         gn_meeting_count_lookup(m->meeting, key);
+    else if (gn_id_eq(key, &next_alias))
+        gn_meeting_count_lookup(m->meeting, &next);
 }
 
 static bool find_open_hole(void *owner, struct gn_addr *out, const struct gn_id *peer)

@@ -33,6 +33,16 @@ struct attempt {
     /* The time at which the stream is aborted. Without a stream, the time at which a guest dials the node again. */
     gn_time_us due_at;
     bool is_announced; /* The guest has found the node in the DHT. */
+    bool is_guarded;
+};
+
+/* The repeated announcement or lookup of one key. */
+struct dht_key {
+    struct gn_rendezvous *rendezvous;
+    struct gn_id key; /* Zero if the key is not used. */
+    gn_op_id op;
+    bool has_op;
+    gn_time_us next_op_at, pause;
 };
 
 struct gn_rendezvous {
@@ -44,9 +54,7 @@ struct gn_rendezvous {
     struct gn_messages inbox;
     struct gn_group group;
     struct gn_alarm timer;
-    gn_op_id op; /* The announcement or lookup in flight. */
-    bool has_op;
-    gn_time_us next_op_at, pause;
+    struct dht_key keys[GN_RENDEZVOUS_KEYS];
     gn_time_us rejected_at; /* The time of the first failed handshake. */
 };
 
@@ -182,7 +190,8 @@ static void *accept_guest(void *owner, struct gn_link_stream *stream, const stru
 static void dial_host(struct attempt *a)
 {
     struct gn_rendezvous *r = a->rendezvous;
-    const struct gn_slice hello = gn_handshake_start(&a->handshake, &r->party, &a->peer.id);
+    const struct gn_slice hello = a->is_guarded ? gn_handshake_start_guarded(&a->handshake, &r->party, &a->peer.id)
+                                                : gn_handshake_start(&a->handshake, &r->party, &a->peer.id);
     a->due_at = gn_os_clock_now() + HANDSHAKE_TIMEOUT;
     if (gn_links_open(gn_host_links(r->config.host), &a->stream, &a->peer, GN_LINK_CODE, &attempt_ops, a))
         end_attempt(a, true);
@@ -190,13 +199,14 @@ static void dial_host(struct attempt *a)
         abort_attempt(a, GN_LINK_INTERNAL);
 }
 
-/* Remembers a node that may be the host, and dials it if it is new. Nodes beyond ATTEMPTS_MAX are ignored. */
-static void add_candidate(struct gn_rendezvous *r, const struct gn_contact *peer, bool is_announced)
+/* Remembers a node that may be the host, and dials it if it is new. Nodes beyond ATTEMPTS_MAX are ignored, and
+ * strangers can fill only half of the table. */
+static void add_candidate(struct gn_rendezvous *r, const struct gn_contact *peer, bool is_announced, bool is_guarded)
 {
-    for (size_t i = 0; i < ATTEMPTS_MAX; i++) {
+    for (size_t i = 0; i < (is_guarded ? ATTEMPTS_MAX / 2U : ATTEMPTS_MAX); i++) {
         struct attempt *a = &r->attempts[i];
         if (!a->rendezvous) {
-            *a = (struct attempt){.rendezvous = r, .peer = *peer};
+            *a = (struct attempt){.rendezvous = r, .peer = *peer, .is_guarded = is_guarded};
             dial_host(a);
         }
         if (gn_id_eq(&a->peer.id, &peer->id)) {
@@ -206,7 +216,7 @@ static void add_candidate(struct gn_rendezvous *r, const struct gn_contact *peer
     }
 }
 
-static void add_announced_host(struct gn_rendezvous *r, struct gn_slice bytes)
+static void add_announced_host(struct gn_rendezvous *r, struct gn_slice bytes, bool is_guarded)
 {
     struct gn_record record;
     if (gn_record_decode(&record, bytes, r->config.crypto) || record.kind != GN_RECORD_PROVIDER)
@@ -216,7 +226,7 @@ static void add_announced_host(struct gn_rendezvous *r, struct gn_slice bytes)
         peer.addr = record.addrs[i];
         gn_links_hint(gn_host_links(r->config.host), &peer);
     }
-    add_candidate(r, &peer, true);
+    add_candidate(r, &peer, true, is_guarded);
 }
 
 static void add_neighbours(struct gn_rendezvous *r)
@@ -224,45 +234,48 @@ static void add_neighbours(struct gn_rendezvous *r)
     struct gn_traversal_nat_report report;
     gn_traversal_nat_report(r->config.nat, &report);
     for (size_t i = 0; i < report.neighbours_len; i++)
-        add_candidate(r, &report.neighbours[i], false);
+        add_candidate(r, &report.neighbours[i], false, false);
 }
 
 /* ---- the DHT and the timer ---- */
 
 /* An announcement that succeeded is repeated at growing intervals, because the host is still learning its addresses
  * and its peers at first. */
-static void schedule_next_op(struct gn_rendezvous *r)
+static void schedule_next_op(struct dht_key *k, bool is_announced)
 {
-    const gn_time_us most = r->status.is_announced ? RENEW_MAX : RETRY_MAX;
-    r->pause = r->pause < RETRY_MIN ? RETRY_MIN : r->pause * 2U < most ? r->pause * 2U : most;
-    r->next_op_at = gn_os_clock_now() + r->pause;
+    k->pause = gn_time_min(gn_time_max(k->pause * 2U, RETRY_MIN), is_announced ? RENEW_MAX : RETRY_MAX);
+    k->next_op_at = gn_os_clock_now() + k->pause;
 }
 
 static void on_channel_event(void *data, const struct gn_op_event *ev)
 {
-    struct gn_rendezvous *r = data;
+    struct dht_key *k = data;
+    struct gn_rendezvous *r = k->rendezvous;
     if (ev->type == GN_OPEV_RECORD && !gn_group_is_closing(&r->group) && !r->party.is_host &&
         r->status.state == GN_RENDEZVOUS_SEARCHING)
-        add_announced_host(r, ev->record);
+        add_announced_host(r, ev->record, k != &r->keys[GN_RENDEZVOUS_TOPIC]);
     if (ev->type != GN_OPEV_DONE)
         return;
-    r->has_op = false;
-    r->status.is_announced = r->party.is_host && ev->stored > 0;
-    schedule_next_op(r);
+    k->has_op = false;
+    schedule_next_op(k, r->party.is_host && ev->stored > 0);
     gn_group_release(&r->group);
 }
 
-static void start_channel_op(struct gn_rendezvous *r)
+static void start_op_if_due(struct dht_key *k, gn_time_us now)
 {
-    struct gn_command command = {.type = r->party.is_host ? GN_CMD_PROVIDE : GN_CMD_GET_PROVIDERS,
-                                 .flags = GN_CMDF_STRETCH,
-                                 .ttl_s = RECORD_TTL_S};
-    command.target = r->status.topic;
-    r->has_op = gn_host_command(r->config.host, &r->op, &command, on_channel_event, r) == GN_OK;
-    if (r->has_op)
+    struct gn_rendezvous *r = k->rendezvous;
+    if (gn_id_is_zero(&k->key) || k->has_op || now < k->next_op_at ||
+        gn_overlay_peers_len(gn_host_overlay(r->config.host)) == 0)
+        return;
+    const struct gn_command command = {.type = r->party.is_host ? GN_CMD_PROVIDE : GN_CMD_GET_PROVIDERS,
+                                       .target = k->key,
+                                       .flags = GN_CMDF_STRETCH,
+                                       .ttl_s = RECORD_TTL_S};
+    k->has_op = gn_host_command(r->config.host, &k->op, &command, on_channel_event, k) == GN_OK;
+    if (k->has_op)
         gn_group_hold(&r->group);
     else
-        schedule_next_op(r);
+        schedule_next_op(k, false);
 }
 
 static bool is_rejected(const struct gn_rendezvous *r, size_t running, gn_time_us now)
@@ -271,7 +284,7 @@ static bool is_rejected(const struct gn_rendezvous *r, size_t running, gn_time_u
         return true;
     if (r->party.is_host || r->status.failed == 0)
         return false;
-    return (running == 0 && !r->has_op) || now - r->rejected_at >= REJECTED_GRACE;
+    return (running == 0 && !r->keys[GN_RENDEZVOUS_TOPIC].has_op) || now - r->rejected_at >= REJECTED_GRACE;
 }
 
 static void on_rendezvous_tick(void *data)
@@ -295,9 +308,8 @@ static void on_rendezvous_tick(void *data)
     }
     if (is_rejected(r, running, now))
         r->status.state = GN_RENDEZVOUS_REJECTED;
-    else if (r->config.uses_dht && !r->has_op && now >= r->next_op_at &&
-             gn_overlay_peers_len(gn_host_overlay(r->config.host)) > 0)
-        start_channel_op(r);
+    for (size_t i = 0; i < GN_RENDEZVOUS_KEYS && r->status.state == GN_RENDEZVOUS_SEARCHING; i++)
+        start_op_if_due(&r->keys[i], now);
 }
 
 /* ---- the owner's functions ---- */
@@ -329,6 +341,8 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
     if (!config->code)
         gn_links_serve(gn_host_links(config->host), GN_LINK_CODE, accept_guest, r);
     r->status.code = r->party.code;
+    if (!r->party.code.is_long)
+        gn_rendezvous_set_key(r, GN_RENDEZVOUS_TOPIC, &r->status.topic);
     gn_group_init(&r->group, config->loop, NULL, free_rendezvous, r);
     gn_alarm_init(&r->timer, &r->group, on_rendezvous_tick, r);
     gn_alarm_repeat(&r->timer, 0, GN_MS(TICK_MS));
@@ -341,15 +355,23 @@ const struct gn_rendezvous_status *gn_rendezvous_status(const struct gn_rendezvo
     return &r->status;
 }
 
-void gn_rendezvous_use_dht(struct gn_rendezvous *r)
+void gn_rendezvous_set_key(struct gn_rendezvous *r, enum gn_rendezvous_key which, const struct gn_id *key)
 {
-    r->config.uses_dht = true;
+    struct dht_key *k = &r->keys[which];
+    const struct gn_id next = key ? *key : (struct gn_id){{0}};
+    if (gn_id_eq(&k->key, &next))
+        return;
+    k->rendezvous = r;
+    k->key = next;
+    k->next_op_at = k->pause = 0;
+    if (k->has_op)
+        gn_host_cancel(r->config.host, k->op);
 }
 
 void gn_rendezvous_add_host(struct gn_rendezvous *r, const struct gn_id *id)
 {
     if (!r->party.is_host && r->status.state == GN_RENDEZVOUS_SEARCHING)
-        add_candidate(r, &(struct gn_contact){.id = *id}, true);
+        add_candidate(r, &(struct gn_contact){.id = *id}, true, false);
 }
 
 enum gn_err gn_rendezvous_send(struct gn_rendezvous *r, json_t *message)
@@ -406,6 +428,6 @@ void gn_rendezvous_close(struct gn_rendezvous *r)
     gn_links_serve(gn_host_links(r->config.host), GN_LINK_CODE, NULL, NULL);
     for (size_t i = 0; i < ATTEMPTS_MAX; i++)
         abort_attempt(&r->attempts[i], GN_LINK_SHUTDOWN);
-    if (r->has_op)
-        gn_host_cancel(r->config.host, r->op);
+    for (enum gn_rendezvous_key which = 0; which < GN_RENDEZVOUS_KEYS; which++)
+        gn_rendezvous_set_key(r, which, NULL);
 }

@@ -25,7 +25,15 @@ struct gn_rendezvous_config {
     enum gn_code_purpose purpose;
     const struct gn_code *code; /* The code that the guest has entered, or NULL to be the host of a new code. */
     bool is_long;               /* Makes the host draw a code for the Internet. */
-    bool uses_dht;              /* If false, the DHT does not learn the topic before gn_rendezvous_use_dht. */
+};
+
+/* The keys that a host announces in the DHT, and that a guest looks up. */
+enum gn_rendezvous_key {
+    GN_RENDEZVOUS_TOPIC, /* A short code always uses its topic. A long code uses no key at first. */
+    /* Strangers know the remaining keys, so the nodes that a guest finds there get a guarded handshake. */
+    GN_RENDEZVOUS_ALIAS,
+    GN_RENDEZVOUS_WAKEUP,
+    GN_RENDEZVOUS_KEYS,
 };
 
 enum gn_rendezvous_state {
@@ -42,7 +50,6 @@ struct gn_rendezvous_status {
     struct gn_code code;
     struct gn_id topic;     /* The key of the code's channel. */
     unsigned failed;        /* Number of handshakes that used a guess and did not succeed. */
-    bool is_announced;      /* True if a DHT node stores the host's announcement. */
     bool has_unreachable;   /* True if the guest found an announced host and could not connect to it. */
     struct gn_contact peer; /* The peer that knows the code, with the address at which it was reached. */
 };
@@ -53,7 +60,8 @@ struct gn_rendezvous;
  * error of the system's random number generator. */
 GN_MUST_CHECK enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendezvous_config *config);
 const struct gn_rendezvous_status *gn_rendezvous_status(const struct gn_rendezvous *r);
-void gn_rendezvous_use_dht(struct gn_rendezvous *r);
+/* Sets one key of a long code. A key that is NULL or zero is not used. */
+void gn_rendezvous_set_key(struct gn_rendezvous *r, enum gn_rendezvous_key which, const struct gn_id *key);
 /* Makes a searching guest try a node that has been named as the host outside the DHT. */
 void gn_rendezvous_add_host(struct gn_rendezvous *r, const struct gn_id *id);
 /* Sends `message` and takes ownership of it. Returns GN_E_NO_MEMORY if `message` is NULL, GN_E_LIMIT if it is too long,

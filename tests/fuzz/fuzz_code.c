@@ -24,7 +24,11 @@ static void check_handshake(struct gn_slice input, bool is_host)
     struct gn_handshake_party party = {.code = {.channel = 0x2041}, .purpose = GN_CODE_SEND, .is_host = is_host};
     struct gn_handshake h;
     gn_rng_init_test(&party.rng, 1, 0);
-    (void)gn_handshake_start(&h, &party, &(struct gn_id){{1}});
+    party.code.is_long = input.len % 2U == 1U;
+    if (party.code.is_long && !is_host)
+        (void)gn_handshake_start_guarded(&h, &party, &(struct gn_id){{1}});
+    else
+        (void)gn_handshake_start(&h, &party, &(struct gn_id){{1}});
     while (input.len > 0 && h.state <= GN_HANDSHAKE_SHARE_SENT)
         GN_CHECK(gn_handshake_feed(&h, &input).len <= GN_HANDSHAKE_MESSAGE_MAX);
     GN_CHECK(h.state != GN_HANDSHAKE_CONFIRMED && party.guesses <= 1);

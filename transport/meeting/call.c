@@ -246,10 +246,11 @@ static void accept_record(struct gn_meeting_call *c, const struct gn_mainline_it
         c->is_reported = false;
     }
     if (gn_id_is_zero(&c->status.peer))
-        c->status.wanted_at = c->env->now;
+        c->status.wanted_at = c->status.found_at = c->env->now;
     c->seq = item->seq;
     c->record = record;
     c->status.peer = record.id;
+    c->status.families = gn_meeting_endpoint_families(&record.endpoint);
     c->has_record = c->is_current = true;
     c->is_absent = false;
     if (has_moved)
@@ -314,6 +315,7 @@ static bool merge_requests(struct gn_meeting_call *c, struct gn_slice item)
 
     if (gn_meeting_mailbox_decode(&box, item, &c->mailbox_slot.keys))
         return false;
+    c->status.is_topic_public |= box.len == 0;
     for (size_t i = 0; i < box.len; i++) {
         if (memcmp(box.requests[i].bytes, c->request.bytes, sizeof c->request.bytes) == 0)
             has_own = true;
@@ -374,12 +376,20 @@ static void on_peer_mailbox(void *owner, const struct gn_mainline_event *ev)
     if (ev->type != GN_MAINLINE_DONE)
         return;
     if (c->state == READING)
-        c->has_mailbox = true;
+        c->has_mailbox |= ev->op == GN_MAINLINE_GET;
     else if (c->state == WRITING && ev->op == GN_MAINLINE_PUT)
         on_request_written(c, ev->err);
     else if (c->state == WRITING ||
              (c->state == WAITING && c->attempt.schedule.is_active && c->is_overwritten && c->writes < WRITES_MAX))
         write_request(c);
+}
+
+static void poll_mailbox(struct gn_meeting_call *c)
+{
+    if (c->env->now < c->check_at || !gn_meeting_slot_is_idle(&c->mailbox_slot))
+        return;
+    c->check_at = gn_time_add(c->env->now, CHECK_EVERY);
+    gn_mainline_poll(c->env->mainline, c->mailbox_slot.target, 2, c->env->now);
 }
 
 /* Opens this node's NAT, and only then asks the peer for its probes. */
@@ -464,10 +474,7 @@ static void tick_waiting(struct gn_meeting_call *c)
         c->repeat_at = GN_TIME_NEVER;
         put_mailbox(c);
     }
-    if (c->env->now >= c->check_at && gn_meeting_slot_is_idle(&c->mailbox_slot)) {
-        c->check_at = gn_time_add(c->env->now, CHECK_EVERY);
-        gn_mainline_poll(c->env->mainline, c->mailbox_slot.target, 2, c->env->now);
-    }
+    poll_mailbox(c);
     if (c->attempt.schedule.is_active)
         return;
     if (is_wanted(c) || obstacle)
@@ -498,6 +505,8 @@ gn_time_us gn_meeting_call_tick(struct gn_meeting_call *c)
         tick_waiting(c);
     if (may_send)
         poll_record(c);
+    if (c->status.is_code && !c->has_record && c->failures > 0)
+        poll_mailbox(c); /* A volunteer may report a host of release 0.2.0 (wakeup.h). */
     return next;
 }
 

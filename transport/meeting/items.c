@@ -53,6 +53,24 @@ void gn_meeting_derive_keys(struct gn_meeting_keys *out, enum gn_meeting_kind ki
     memcpy(out->cipher, both + sizeof out->seed, sizeof out->cipher);
 }
 
+struct gn_id gn_meeting_alias(const struct gn_id *topic)
+{
+    struct gn_id alias = {{0}};
+
+    memcpy(alias.b, topic->b, GN_ID_BYTES / 2U);
+    return alias;
+}
+
+struct gn_id gn_meeting_wakeup_topic(const struct gn_id *topic, unsigned families)
+{
+    const uint8_t byte = (uint8_t)families;
+    struct gn_id out;
+
+    hash_labelled(out.b, GN_ID_BYTES, "ghostnet/1 mainline wake-up", gn_slice_of(topic->b, GN_ID_BYTES),
+                  gn_slice_of(&byte, 1));
+    return out;
+}
+
 bool gn_meeting_is_recent(gn_wall_s time, gn_wall_s wall)
 {
     return (time > wall ? time - wall : wall - time) <= GN_MEETING_SKEW_S;
@@ -139,9 +157,15 @@ bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn
            gn_addr_eq(&a->second, &b->second) && a->ports_vary == b->ports_vary && a->may_search == b->may_search;
 }
 
+unsigned gn_meeting_endpoint_families(const struct gn_meeting_endpoint *e)
+{
+    return (e->v4.family != GN_ADDR_NONE ? GN_MEETING_IPV4 : 0U) |
+           (e->v6.family != GN_ADDR_NONE ? GN_MEETING_IPV6 : 0U);
+}
+
 bool gn_meeting_endpoint_is_public(const struct gn_meeting_endpoint *e)
 {
-    return e->v4.family != GN_ADDR_NONE || e->v6.family != GN_ADDR_NONE;
+    return gn_meeting_endpoint_families(e) != 0;
 }
 
 /* ---- Records ---- */

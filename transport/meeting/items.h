@@ -27,6 +27,7 @@
 #define GN_MEETING_REQUEST_BYTES 191U
 
 enum gn_meeting_kind { GN_MEETING_RECORD, GN_MEETING_MAILBOX, GN_MEETING_ROSTER };
+enum gn_meeting_family { GN_MEETING_IPV4 = 1, GN_MEETING_IPV6 = 2 };
 
 struct gn_meeting_keys {
     uint8_t seed[32]; /* The seed of the key pair that signs the Mainline item. */
@@ -88,6 +89,14 @@ struct gn_meeting_roster {
 /* Derives the keys of one item. `day` is the wall-clock time divided by GN_MEETING_DAY_S. */
 void gn_meeting_derive_keys(struct gn_meeting_keys *out, enum gn_meeting_kind kind, const uint8_t net_id[16],
                             const struct gn_id *topic, uint64_t day);
+/* Volunteers receive the next two keys instead of a code's topic, which does not follow from them. */
+/* Returns the DHT key under which the host announces itself. The key is the first half of the topic, so that a
+ * volunteer can match it with the topic that a host of release 0.2.0 has announced. */
+struct gn_id gn_meeting_alias(const struct gn_id *topic);
+/* Returns the topic of the mailbox that wakes the host if the host has exactly these `families`. */
+struct gn_id gn_meeting_wakeup_topic(const struct gn_id *topic, unsigned families);
+/* Returns the bits of enum gn_meeting_family in which the endpoint has a public address. */
+unsigned gn_meeting_endpoint_families(const struct gn_meeting_endpoint *e);
 bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b);
 bool gn_meeting_endpoint_is_public(const struct gn_meeting_endpoint *e);
 /* Returns true if the records differ at most in their expiry. */

@@ -30,11 +30,13 @@
 struct day {
     struct gn_meeting_listener *listener;
     struct gn_meeting_slot record, mailbox;
+    struct gn_meeting_slot wakeup;      /* The mailbox through which a volunteer wakes the host of a code. */
+    unsigned wakeup_families;           /* The IP versions for which that mailbox was opened. */
     struct gn_meeting_record published; /* The record of the latest put. */
     bool is_stored, has_looked_up, has_read;
     gn_time_us publish_at; /* Time of the next put if the record does not change. */
     gn_time_us change_at;  /* Earliest time for the put of a changed record. */
-    gn_time_us poll_at, verify_at, lookup_at;
+    gn_time_us poll_at, verify_at, lookup_at, wakeup_at;
     bool is_verifying;         /* The running poll of the record asks only one node. */
     gn_wall_s replaced_expiry; /* The expiry of the record before `published`, or 0. */
     struct gn_backoff retry;
@@ -118,7 +120,7 @@ static void read_requests(struct day *d, const struct gn_mainline_item *item)
 
     if (gn_meeting_mailbox_decode(&box, item->value, &d->mailbox.keys))
         return;
-    l->status.is_woken |= box.len == 0;
+    l->status.is_topic_public |= box.len == 0;
     l->may_have_quit &= item->seq <= l->requested_seq;
     for (size_t i = box.len; i-- > 0;) {
         const struct gn_meeting_sealed *sealed = &box.requests[i];
@@ -150,6 +152,30 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
     }
     l->failed_polls = ev->err ? l->failed_polls + 1U : 0U;
     d->has_read = d->has_read || !ev->err;
+}
+
+static void on_wakeup_mailbox(void *owner, const struct gn_mainline_event *ev)
+{
+    const struct day *d = owner;
+
+    d->listener->status.is_woken |= ev->type == GN_MAINLINE_ITEM;
+}
+
+static void poll_wakeup(struct day *d)
+{
+    const struct gn_meeting_env *env = d->listener->env;
+    const unsigned families = gn_meeting_endpoint_families(&env->endpoint);
+
+    if (!d->wakeup.target || d->wakeup_families != families) {
+        const struct gn_id topic = gn_meeting_wakeup_topic(&d->listener->topic, families);
+
+        d->wakeup_families = families;
+        (void)gn_meeting_slot_open(&d->wakeup, env, GN_MEETING_MAILBOX, &topic, d->record.day);
+    }
+    if (env->now >= d->wakeup_at && gn_meeting_slot_is_idle(&d->wakeup)) {
+        d->wakeup_at = gn_time_add(env->now, GN_SECONDS(CODE_POLL_S));
+        gn_mainline_poll(env->mainline, d->wakeup.target, 1, env->now);
+    }
 }
 
 /* ---- The record ---- */
@@ -271,6 +297,7 @@ static void close_day(struct day *d, const struct gn_meeting_env *env)
 {
     gn_meeting_slot_close(&d->record, env);
     gn_meeting_slot_close(&d->mailbox, env);
+    gn_meeting_slot_close(&d->wakeup, env);
     d->is_stored = false;
 }
 
@@ -282,7 +309,8 @@ static void open_day(struct day *d, struct gn_meeting_listener *l, uint64_t day)
     *d = (struct day){.listener = l,
                       .lookup_at = l->is_code ? gn_time_add(env->now, CODE_REFRESH_EVERY) : GN_TIME_NEVER,
                       .record = {.on_event = on_own_record, .owner = d},
-                      .mailbox = {.on_event = on_own_mailbox, .owner = d}};
+                      .mailbox = {.on_event = on_own_mailbox, .owner = d},
+                      .wakeup = {.on_event = on_wakeup_mailbox, .owner = d}};
     gn_backoff_init(&d->retry, RETRY_MIN, PUBLISH_EVERY);
     if (gn_meeting_slot_open(&d->record, env, GN_MEETING_RECORD, &l->topic, day) &&
         gn_meeting_slot_open(&d->mailbox, env, GN_MEETING_MAILBOX, &l->topic, day))
@@ -316,6 +344,8 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
         d->is_verifying = true;
         gn_mainline_poll(env->mainline, d->record.target, 1, env->now);
     }
+    if (l->is_code && l->has_stored && !l->status.is_woken)
+        poll_wakeup(d);
     if (!is_polling(l) || !gn_meeting_slot_is_idle(&d->mailbox))
         return GN_TIME_NEVER;
     if (env->now >= d->lookup_at && l->failed_polls == 0 && gn_meeting_slot_is_idle(&d->record)) {

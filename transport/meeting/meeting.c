@@ -13,10 +13,9 @@
 #define CALL_REPLACEABLE GN_SECONDS(2) /* A call that no search has wanted for this long can make room for another. */
 #define CALL_EXPIRES GN_MINUTES(30)    /* Spaces and the roster repeat a search sooner. */
 #define OUTAGE_AFTER GN_SECONDS(5)     /* Each side of a code polls about once a second. */
-/* The two sides of a code rely on Mainline alone for at least these times, because the DHT reveals the code's key. A
- * guest cannot distinguish a late host from a host in the other IP version, so the guest waits longer than the host. */
-#define HOST_DHT_AFTER GN_SECONDS(30)
-#define GUEST_DHT_AFTER GN_SECONDS(35)
+/* Volunteers see a host that uses the DHT, so each side of a code first retries a failing put for this long. */
+#define PUT_FAILS_AFTER GN_SECONDS(30)
+#define RECORD_MISSING_AFTER GN_SECONDS(6) /* A guest then assumes that its host has the other IP version. */
 /* A node that does not poll has no other way to notice that its public address has changed. */
 #define CHECK_ADDRESS_EVERY GN_MINUTES(5)
 
@@ -24,6 +23,7 @@ struct gn_meeting {
     struct gn_meeting_env env;
     struct gn_rng rng;
     enum gn_meeting_role role;
+    struct gn_id code;
     struct gn_meeting_listener *listener;                /* NULL for a guest. */
     struct gn_meeting_call *calls[GN_MEETING_CALLS_MAX]; /* A guest's first call is for its code. */
     uint64_t calls_created;
@@ -141,11 +141,28 @@ static bool needs_dht(const struct gn_meeting *m)
 
     if (m->listener) {
         const struct gn_meeting_listener_status host = gn_meeting_listener_status(m->listener);
-        return host.is_woken || (host.cannot_publish && age >= HOST_DHT_AFTER);
+        return host.is_woken || host.is_topic_public || (host.cannot_publish && age >= PUT_FAILS_AFTER);
     }
     const struct gn_meeting_call_status guest = gn_meeting_call_status(m->calls[0]);
 
-    return guest.failure && !guest.has_requested && age >= GUEST_DHT_AFTER;
+    if (!guest.failure || guest.has_requested)
+        return false;
+    if (gn_id_is_zero(&guest.peer))
+        return age >= RECORD_MISSING_AFTER;
+    return gn_time_min(age, gn_time_sub(m->env.now, guest.found_at)) >= PUT_FAILS_AFTER;
+}
+
+/* A guest without a record cannot distinguish an offline host from a host in the other IP version. It therefore uses a
+ * topic that only the latter host polls, so that volunteers cannot wake a host that does not need them. */
+static struct gn_id choose_wakeup(const struct gn_meeting *m, const struct gn_meeting_call_status *guest)
+{
+    const unsigned own = gn_meeting_endpoint_families(&m->env.endpoint);
+
+    if (!gn_id_is_zero(&guest->peer))
+        return gn_meeting_wakeup_topic(&m->code, guest->families);
+    if (own != GN_MEETING_IPV4 && own != GN_MEETING_IPV6)
+        return (struct gn_id){{0}};
+    return gn_meeting_wakeup_topic(&m->code, own == GN_MEETING_IPV4 ? GN_MEETING_IPV6 : GN_MEETING_IPV4);
 }
 
 /* A volunteer can list the nodes that use it, so the two sides of a code first try to meet without one. */
@@ -290,7 +307,7 @@ enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_
 
 void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key)
 {
-    if (m->env.node.may_volunteer)
+    if (m->env.node.may_volunteer && gn_meeting_allowance(&m->env) == GN_MEETING_AMPLE)
         gn_meeting_wakeup_count_lookup(&m->wakeups, &m->env, key);
 }
 
@@ -305,11 +322,15 @@ void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out
                                       .volunteers = m->volunteers.found,
                                       .lacks_volunteers = m->volunteers.has_searched && m->volunteers.found == 0,
                                       .needs_dht = needs_dht(m),
+                                      .has_contacted_volunteers = m->volunteers.known_next > 0,
                                       .is_volunteer = m->volunteers.is_announced};
     if (m->listener)
         out->listener = gn_meeting_listener_status(m->listener);
     else
         out->code = gn_meeting_call_status(m->calls[0]);
+    out->is_topic_public = out->listener.is_topic_public || out->code.is_topic_public;
+    if (!m->listener && out->needs_dht)
+        out->wakeup = choose_wakeup(m, &out->code);
 }
 
 struct gn_mainline *gn_meeting_client(const struct gn_meeting *m)
@@ -352,6 +373,7 @@ enum gn_err gn_meeting_new(struct gn_meeting **out, const struct gn_meeting_conf
                                      .endpoint.may_search = config->may_search};
     memcpy(m->env.net_id, config->net_id, sizeof config->net_id);
     m->role = config->role;
+    m->code = config->code;
     m->online_at = now;
     m->check_address_at = GN_TIME_NEVER;
     const enum gn_err err = create_modules(m, config);

@@ -9,34 +9,22 @@
 static void on_wakeup_event(void *owner, const struct gn_mainline_event *ev)
 {
     struct gn_meeting_wakeup *w = owner;
-    struct gn_meeting_record record;
     uint8_t item[GN_MEETING_MAILBOX_BYTES];
 
-    if (ev->target == w->record.target)
-        w->has_record |= gn_meeting_record_decode(&record, ev->item.value, &w->record.keys) == GN_OK;
-    else
-        w->lacks_mailbox = ev->err == GN_E_NOT_FOUND;
-    if (!w->has_record || !w->lacks_mailbox)
+    if (ev->err != GN_E_NOT_FOUND)
         return;
-    w->lacks_mailbox = false;
     gn_meeting_mailbox_encode(item, &(struct gn_meeting_mailbox){.len = 0}, &w->mailbox.keys, w->env->rng);
     gn_meeting_slot_put(&w->mailbox, w->env, gn_slice_of(item, sizeof item), true);
 }
 
 static void start_wakeup(struct gn_meeting_wakeup *w, const struct gn_meeting_env *env, const struct gn_id *topic)
 {
-    const struct gn_meeting_slot slot = {.on_event = on_wakeup_event, .owner = w};
-    const uint64_t day = env->wall / GN_MEETING_DAY_S;
-
-    gn_meeting_slot_close(&w->record, env);
-    gn_meeting_slot_close(&w->mailbox, env);
-    *w = (struct gn_meeting_wakeup){
-        .env = env, .record = slot, .mailbox = slot, .reusable_at = gn_time_add(env->now, GN_MINUTES(1))};
-    if (!gn_meeting_slot_open(&w->record, env, GN_MEETING_RECORD, topic, day) ||
-        !gn_meeting_slot_open(&w->mailbox, env, GN_MEETING_MAILBOX, topic, day))
-        return;
-    gn_mainline_get(env->mainline, w->record.target, env->now);
-    gn_mainline_get(env->mainline, w->mailbox.target, env->now);
+    w->env = env;
+    w->mailbox.on_event = on_wakeup_event;
+    w->mailbox.owner = w;
+    w->reusable_at = gn_time_add(env->now, GN_MINUTES(1));
+    if (gn_meeting_slot_open(&w->mailbox, env, GN_MEETING_MAILBOX, topic, env->wall / GN_MEETING_DAY_S))
+        gn_mainline_get(env->mainline, w->mailbox.target, env->now);
 }
 
 static struct gn_meeting_wakeup_key *find_or_add_key(struct gn_meeting_wakeups *all, const struct gn_id *key)

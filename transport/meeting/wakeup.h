@@ -1,8 +1,11 @@
 /* transport/meeting/wakeup.h - lets a volunteer wake the host of a code for a guest that cannot call that host.
  *
  * Mainline has a separate DHT for each IP version. A guest that cannot reach the host's mailbox repeatedly asks the
- * volunteers for providers of the code's topic. A volunteer then stores an empty mailbox in both DHTs, which makes the
- * host announce itself to the volunteers.
+ * volunteers for providers of a wake-up topic (items.h). A volunteer then stores an empty mailbox for that topic in
+ * both DHTs, which makes the host announce itself to the volunteers.
+ *
+ * Release 0.2.0 sends the code's own topic to the volunteers. An empty mailbox for that topic shows the other side that
+ * the topic is no longer secret, so that side uses the topic too.
  */
 #ifndef GN_TRANSPORT_MEETING_WAKEUP_H
 #define GN_TRANSPORT_MEETING_WAKEUP_H
@@ -10,12 +13,11 @@
 #include "transport/meeting/env.h"
 
 #define GN_MEETING_WAKEUP_KEYS 64U /* Number of keys whose lookups are counted. A new key replaces the idlest key. */
-#define GN_MEETING_WAKEUPS 2U      /* Maximum number of keys that are looked up in Mainline in any minute. */
+#define GN_MEETING_WAKEUPS 4U      /* Maximum number of keys that are looked up in Mainline in any minute. */
 
 struct gn_meeting_wakeup {
     const struct gn_meeting_env *env;
-    struct gn_meeting_slot record, mailbox;
-    bool has_record, lacks_mailbox;
+    struct gn_meeting_slot mailbox;
     gn_time_us reusable_at;
 };
 

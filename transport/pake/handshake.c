@@ -7,6 +7,7 @@
 #include "base/check.h"
 
 #define VERSION 1U
+#define VERSION_GUARDED 2U
 #define NONCE GN_HANDSHAKE_NONCE_BYTES
 #define SHARE GN_CPACE_SHARE_BYTES
 #define TAG 32U
@@ -111,33 +112,37 @@ static bool is_tag_valid(const struct gn_handshake *h, const uint8_t tag[TAG], c
     return sodium_memcmp(expected, tag, TAG) == 0;
 }
 
-static void write_hello_head(uint8_t out[HELLO_HEAD], const struct gn_handshake_party *p)
+static void write_hello_head(uint8_t out[HELLO_HEAD], const struct gn_handshake *h)
 {
-    out[0] = VERSION;
-    out[1] = (uint8_t)p->purpose;
-    gn_store_u16(out + 2, p->code.channel);
+    out[0] = h->is_guarded ? VERSION_GUARDED : VERSION;
+    out[1] = (uint8_t)h->party->purpose;
+    gn_store_u16(out + 2, h->is_guarded ? 0U : h->party->code.channel);
 }
 
-/* The second half of a guest's nonce proves that the guest knows the first words of a long code. */
-static void complete_nonce(uint8_t nonce[NONCE], const struct gn_handshake *h)
+/* The second half of a nonce proves that the node `author` knows the first words of a long code. */
+static void complete_nonce(uint8_t nonce[NONCE], const struct gn_handshake_party *p, const struct gn_id *author)
 {
-    const struct gn_handshake_party *p = h->party;
     uint8_t input[GN_ID_BYTES + NONCE / 2U], hash[TAG];
-    memcpy(input, p->is_host ? h->peer.b : p->self.b, GN_ID_BYTES);
+    memcpy(input, author->b, GN_ID_BYTES);
     memcpy(input + GN_ID_BYTES, nonce, NONCE / 2U);
     (void)crypto_generichash(hash, sizeof hash, input, sizeof input, p->guest_key.b, sizeof p->guest_key.b);
     memcpy(nonce + NONCE / 2U, hash, NONCE / 2U);
+}
+
+static bool proves_guest_key(const struct gn_handshake *h, const uint8_t peer_nonce[NONCE])
+{
+    uint8_t expected[NONCE];
+    memcpy(expected, peer_nonce, NONCE);
+    complete_nonce(expected, h->party, &h->peer);
+    return sodium_memcmp(expected, peer_nonce, NONCE) == 0;
 }
 
 /* A relay could try all channels and void the code, so half of the guesses are reserved for guests with the key. Guests
  * of release 0.2.0 send no proof, and use the other half. */
 static bool admits_guest(const struct gn_handshake *h)
 {
-    uint8_t expected[NONCE];
-    memcpy(expected, h->session, NONCE);
-    complete_nonce(expected, h);
-    return !h->party->code.is_long || h->party->guesses < GN_HANDSHAKE_GUESSES_MAX / 2U ||
-           sodium_memcmp(expected, h->session, NONCE) == 0;
+    return !h->party->code.is_long || proves_guest_key(h, h->session) ||
+           (!h->is_guarded && h->party->guesses < GN_HANDSHAKE_GUESSES_MAX / 2U);
 }
 
 /* Each of the next four functions handles the message in h->in, and returns the length of the reply in h->out. */
@@ -145,9 +150,12 @@ static bool admits_guest(const struct gn_handshake *h)
 static size_t on_hello(struct gn_handshake *h)
 {
     uint8_t head[HELLO_HEAD];
-    write_hello_head(head, h->party);
+    h->is_guarded = h->party->code.is_long && h->in[0] == VERSION_GUARDED;
+    write_hello_head(head, h);
     memcpy(h->session, h->in + HELLO_HEAD, NONCE);
     gn_rng_bytes(&h->party->rng, h->session + NONCE, NONCE);
+    if (h->is_guarded)
+        complete_nonce(h->session + NONCE, h->party, &h->party->self);
     h->state = GN_HANDSHAKE_REFUSED;
     if (memcmp(head, h->in, sizeof head) != 0 || !admits_guest(h) || !spend_guess(h))
         return 0;
@@ -161,7 +169,7 @@ static size_t on_host_share(struct gn_handshake *h)
 {
     memcpy(h->session + NONCE, h->in, NONCE);
     h->state = GN_HANDSHAKE_REFUSED;
-    if (!spend_guess(h) || !derive_key(h, h->in + NONCE))
+    if ((h->is_guarded && !proves_guest_key(h, h->in)) || !spend_guess(h) || !derive_key(h, h->in + NONCE))
         return 0;
     h->state = GN_HANDSHAKE_SHARE_SENT;
     memcpy(h->out, h->cpace.share, SHARE);
@@ -185,17 +193,28 @@ static size_t on_host_proof(struct gn_handshake *h)
     return 0;
 }
 
+static struct gn_slice write_hello(struct gn_handshake *h)
+{
+    gn_rng_bytes(&h->party->rng, h->session, NONCE);
+    if (h->party->code.is_long)
+        complete_nonce(h->session, h->party, &h->party->self);
+    write_hello_head(h->out, h);
+    memcpy(h->out + HELLO_HEAD, h->session, NONCE);
+    return gn_slice_of(h->out, HELLO_HEAD + NONCE);
+}
+
 struct gn_slice gn_handshake_start(struct gn_handshake *h, struct gn_handshake_party *party, const struct gn_id *peer)
 {
     *h = (struct gn_handshake){.party = party, .peer = *peer};
-    if (party->is_host)
-        return gn_slice_of(h->out, 0);
-    gn_rng_bytes(&party->rng, h->session, NONCE);
-    if (party->code.is_long)
-        complete_nonce(h->session, h);
-    write_hello_head(h->out, party);
-    memcpy(h->out + HELLO_HEAD, h->session, NONCE);
-    return gn_slice_of(h->out, HELLO_HEAD + NONCE);
+    return party->is_host ? gn_slice_of(h->out, 0) : write_hello(h);
+}
+
+struct gn_slice gn_handshake_start_guarded(struct gn_handshake *h, struct gn_handshake_party *party,
+                                           const struct gn_id *peer)
+{
+    GN_CHECK(!party->is_host && party->code.is_long);
+    *h = (struct gn_handshake){.party = party, .peer = *peer, .is_guarded = true};
+    return write_hello(h);
 }
 
 struct gn_slice gn_handshake_feed(struct gn_handshake *h, struct gn_slice *data)

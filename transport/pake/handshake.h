@@ -27,7 +27,7 @@ struct gn_handshake_party {
     struct gn_id self;
     struct gn_rng rng;      /* The generator must have a secret seed. */
     unsigned guesses;       /* Number of handshakes in which this side has sent its share. */
-    struct gn_id guest_key; /* The key with which a guest proves that it knows the first words of a long code. */
+    struct gn_id guest_key; /* The key with which a node proves that it knows the first words of a long code. */
 };
 
 enum gn_handshake_state {
@@ -44,6 +44,7 @@ struct gn_handshake {
     struct gn_handshake_party *party;
     struct gn_id peer;
     enum gn_handshake_state state;
+    bool is_guarded;
     uint8_t session[2U * GN_HANDSHAKE_NONCE_BYTES];
     struct gn_cpace cpace;
     uint8_t key[GN_CPACE_KEY_BYTES];
@@ -61,6 +62,10 @@ bool gn_handshake_derive_guest_key(struct gn_handshake_party *party);
 /* Starts a handshake with `peer`, whose id the connection has proved. Borrows `party`. Returns the bytes to send, which
  * are valid until the next call. The caller must erase `h` when the handshake is no longer needed. */
 struct gn_slice gn_handshake_start(struct gn_handshake *h, struct gn_handshake_party *party, const struct gn_id *peer);
+/* Works like gn_handshake_start for the guest of a long code, but the host must first prove the guest key. A false host
+ * therefore neither learns the channel nor uses a guess. A host of release 0.2.0 refuses this handshake. */
+struct gn_slice gn_handshake_start_guarded(struct gn_handshake *h, struct gn_handshake_party *party,
+                                           const struct gn_id *peer);
 /* Consumes bytes from `*data` up to the end of one message, and returns the bytes to send. Consumes nothing in a final
  * state. */
 struct gn_slice gn_handshake_feed(struct gn_handshake *h, struct gn_slice *data);

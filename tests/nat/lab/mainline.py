@@ -158,6 +158,27 @@ def a_sender_seeks_a_relay_only_while_its_receiver_waits() -> str:
         return f"{time.monotonic() - began:.1f} s"
 
 
+def a_volunteer_never_sees_a_sender_that_was_offline() -> None:
+    with Homes("portres/portres", pubs=1, nodes=24) as homes:
+        volunteer = homes.node("pub1", "--public", "volunteer")
+        wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
+        alice, bob, packets = homes.machine("a"), homes.machine("b"), homes.capture("pub1")
+        homes.lab.popen("ra", "nft", "add table ip portal; add chain ip portal f { type filter hook forward priority -10; policy drop; }").wait()
+        (alice.home / "file").write_text("hello")
+        sender, code = alice.host("send", "--internet", "file")
+        terminal, keyboard = (homes.stack.enter_context(open(fd, "wb", buffering=0)) for fd in os.openpty())
+        receiver = bob.start("receive", code, "-o", "copy", stdin=keyboard)
+        time.sleep(40)
+        homes.lab.popen("ra", "nft", "delete table ip portal").wait()
+        time.sleep(40)  # The two sides meet, and stay connected while the user reads the question.
+        terminal.write(b"y\n")
+        bob.ends(receiver)
+        check((bob.home / "copy").read_text() == "hello", "the copy differs")
+        alice.ends(sender)
+        seen = {".".join(map(str, packet[at:at + 4])) for packet in packets() for at in (12, 16) if packet[9] == 17 and not is_mainline(packet)}
+        check(homes.lab.address("b") in seen and homes.lab.address("a") not in seen, f"expected only the receiver, got {seen}")
+
+
 def an_unpublished_code_expires_with_exit_code_5() -> None:
     with Homes("portres", nodes=16) as homes:
         homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
@@ -506,6 +527,7 @@ if __name__ == "__main__":
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
          a_volunteer_connects_homes_without_a_common_ip_version, doctor_names_the_step_that_has_just_been_blocked,
          a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
+         a_volunteer_never_sees_a_sender_that_was_offline,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,

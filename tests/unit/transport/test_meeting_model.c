@@ -1,4 +1,4 @@
-/* tests/unit/transport/test_meeting_model.c - two meetings against a model of the Mainline DHT, in virtual time. */
+/* tests/unit/transport/test_meeting_model.c - meetings against a model of the Mainline DHT, in virtual time. */
 #include <sodium.h>
 #include <string.h>
 
@@ -6,9 +6,10 @@
 #include "tests/support/mainline_model.h"
 #include "transport/meeting/meeting.h"
 
-#define HOMES 2U
+#define HOMES 3U
 #define FLIGHTS_MAX 64U
 #define STEP GN_MS(100) /* This is also the round-trip time. */
+#define BOTH_FAMILIES (GN_MEETING_IPV4 | GN_MEETING_IPV6)
 #define START GN_SECONDS(1000)
 #define START_WALL (UINT64_C(20000) * GN_MEETING_DAY_S + 20000U)
 
@@ -21,7 +22,7 @@ struct flight {
 struct home {
     struct gn_meeting *meeting;
     struct gn_id id;
-    struct gn_addr addr;
+    struct gn_addr v4, v6;
     unsigned loss_percent; /* The share of the incoming packets that is dropped. */
     bool is_offline, has_sought_volunteers;
     gn_time_us tick_at;
@@ -36,7 +37,8 @@ static struct {
     gn_time_us now;
 } net;
 
-static struct home *const host = &net.homes[0], *const caller = &net.homes[1];
+static struct home *const host = &net.homes[0], *const caller = &net.homes[1], *const volunteer = &net.homes[2];
+static const struct gn_id code = {{7, [GN_ID_BYTES - 1U] = 7}};
 
 static void send_query(void *ctx, const struct gn_addr *to, uint8_t ttl, struct gn_slice datagram)
 {
@@ -47,20 +49,23 @@ static void send_query(void *ctx, const struct gn_addr *to, uint8_t ttl, struct 
         return;
     h->has_sought_volunteers |= memmem(datagram.data, datagram.len, "9:get_peers", 11) != NULL;
     f->from = *to;
-    f->len = mainline_model_respond(net.model, f->data, datagram, &h->addr, to, net.now);
+    f->len =
+        mainline_model_respond(net.model, f->data, datagram, to->family == GN_ADDR_V4 ? &h->v4 : &h->v6, to, net.now);
     h->flights_len += f->len > 0 && gn_rng_below(&net.rng, 100) >= h->loss_percent;
     assert_true(h->flights_len < FLIGHTS_MAX);
 }
 
 static void set_hosts(void *ctx)
 {
-    const struct gn_addr hosts[] = {mainline_model_addr(0, GN_ADDR_V4), mainline_model_addr(1, GN_ADDR_V4)};
-    gn_mainline_set_bootstrap(gn_meeting_client(((struct home *)ctx)->meeting), hosts, 2);
+    const struct gn_addr hosts[] = {mainline_model_addr(0, GN_ADDR_V4), mainline_model_addr(1, GN_ADDR_V4),
+                                    mainline_model_addr(0, GN_ADDR_V6), mainline_model_addr(1, GN_ADDR_V6)};
+    gn_mainline_set_bootstrap(gn_meeting_client(((struct home *)ctx)->meeting), hosts, 4);
 }
 
 static void describe(void *ctx, struct gn_meeting_node *out, const struct gn_meeting_endpoint *own)
 {
-    (void)ctx, (void)out, (void)own;
+    (void)own;
+    out->may_volunteer = out->is_reachable = ctx == volunteer;
 }
 
 static void ignore_record(void *ctx, const struct gn_id *peer, struct gn_slice candidates)
@@ -120,17 +125,18 @@ static void open_net(uint64_t seed)
     gn_rng_init_test(&net.rng, seed, 0);
 }
 
-static void start(struct home *h, enum gn_meeting_role role)
+static void start(struct home *h, enum gn_meeting_role role, unsigned families)
 {
     const uint8_t number = (uint8_t)(h - net.homes), seed[32] = {number};
     struct gn_meeting_config config = {
-        .calls = &calls, .ctx = h, .role = role, .code = {{7}}, .is_public = role != GN_MEETING_NODE};
+        .calls = &calls, .ctx = h, .role = role, .code = code, .is_public = role != GN_MEETING_NODE};
     gn_rng_bytes(&net.rng, config.rng_seed, sizeof config.rng_seed);
     assert_int_equal(crypto_sign_seed_keypair(config.self.id.b, config.self.secret, seed), 0);
     assert_int_equal(gn_meeting_new(&h->meeting, &config, net.now), GN_OK);
-    gn_mainline_set_families(gn_meeting_client(h->meeting), true, false);
+    gn_mainline_set_families(gn_meeting_client(h->meeting), families & GN_MEETING_IPV4, families & GN_MEETING_IPV6);
     h->id = config.self.id;
-    h->addr = (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, number, 1, 1}, .port = 4747};
+    h->v6 = (struct gn_addr){.family = GN_ADDR_V6, .ip = {0x2a, 0x50, number, 1, [15] = 1}, .port = 4747};
+    h->v4 = (struct gn_addr){.family = GN_ADDR_V4, .ip = {50, number, 1, 1}, .port = 4747};
 }
 
 static void pass(gn_time_us duration)
@@ -154,22 +160,63 @@ static struct gn_meeting_status status_of(const struct home *h)
     return status;
 }
 
-static void a_guest_avoids_volunteers_while_its_host_is_briefly_offline(void **state)
+/* Lets time pass, while the volunteer stores a mailbox for every key that the guest reveals. */
+static void pass_with_volunteer(gn_time_us duration)
 {
-    (void)state;
-    for (unsigned outage_s = 0; outage_s <= 20; outage_s += 5) {
-        open_net(outage_s);
-        start(host, GN_MEETING_HOST);
-        start(caller, GN_MEETING_GUEST);
-        while (status_of(host).listener.requests == 0) {
-            host->is_offline = net.now < START + GN_SECONDS(outage_s);
-            assert_true(net.now < START + GN_MINUTES(1));
-            (void)gn_meeting_want(caller->meeting, &host->id, START, net.now);
-            pass(STEP);
-            assert_false(status_of(caller).needs_dht || status_of(host).needs_dht);
-            assert_false(caller->has_sought_volunteers || host->has_sought_volunteers);
+    const struct gn_id alias = gn_meeting_alias(&code);
+    for (const gn_time_us end = net.now + duration; net.now < end; pass(GN_MS(500))) {
+        const struct gn_meeting_status guest = status_of(caller);
+        (void)gn_meeting_want(caller->meeting, &host->id, START, net.now);
+        if (guest.needs_dht) {
+            gn_meeting_count_lookup(volunteer->meeting, &guest.wakeup);
+            gn_meeting_count_lookup(volunteer->meeting, &alias);
         }
     }
+}
+
+static void a_volunteer_can_wake_only_a_host_without_a_common_ip_version(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 9; i++) {
+        const unsigned of_host = 1U + i / 3U, of_guest = 1U + i % 3U;
+        const bool can_meet = (of_host & of_guest) != 0;
+        open_net(i);
+        start(volunteer, GN_MEETING_NODE, BOTH_FAMILIES);
+        start(host, GN_MEETING_HOST, of_host);
+        start(caller, GN_MEETING_GUEST, of_guest);
+        host->is_offline = can_meet;
+        pass_with_volunteer(GN_SECONDS(25));
+        assert_int_equal(status_of(host).needs_dht, !can_meet);
+        pass_with_volunteer(GN_SECONDS(25));
+        host->is_offline = false;
+        pass_with_volunteer(GN_MINUTES(1));
+        assert_int_equal(status_of(host).needs_dht, !can_meet);
+        assert_int_equal(status_of(host).listener.requests > 0, can_meet);
+        assert_false(status_of(host).is_topic_public || status_of(caller).is_topic_public);
+    }
+}
+
+static void both_sides_notice_that_a_volunteer_knows_the_topic(void **state)
+{
+    (void)state;
+    open_net(1);
+    start(volunteer, GN_MEETING_NODE, BOTH_FAMILIES);
+    start(host, GN_MEETING_HOST, GN_MEETING_IPV4);
+    start(caller, GN_MEETING_GUEST, GN_MEETING_IPV6);
+    for (pass(GN_SECONDS(15)); net.now < START + GN_SECONDS(35); pass(GN_SECONDS(1)))
+        gn_meeting_count_lookup(volunteer->meeting, &code);
+    assert_true(status_of(host).is_topic_public && status_of(caller).is_topic_public);
+}
+
+static void wakeups_stay_within_the_allowance_of_a_volunteer(void **state)
+{
+    (void)state;
+    open_net(1);
+    start(volunteer, GN_MEETING_NODE, BOTH_FAMILIES);
+    for (unsigned second = 0; second < 3600; second++, pass(GN_SECONDS(1)))
+        gn_meeting_count_lookup(volunteer->meeting, &(struct gn_id){{(uint8_t)(second / 15U), 1}});
+    const struct gn_mainline_stats stats = status_of(volunteer).mainline;
+    assert_in_range(stats.bytes_sent + stats.bytes_received, 900000, 1500000);
 }
 
 static void a_guest_without_a_record_turns_to_volunteers_before_it_gives_up(void **state)
@@ -178,7 +225,7 @@ static void a_guest_without_a_record_turns_to_volunteers_before_it_gives_up(void
     for (uint64_t seed = 1; seed <= 10; seed++) {
         open_net(seed);
         caller->loss_percent = 20;
-        start(caller, GN_MEETING_GUEST);
+        start(caller, GN_MEETING_GUEST, GN_MEETING_IPV4);
         pass(GN_SECONDS(40));
         assert_true(status_of(caller).needs_dht && caller->has_sought_volunteers);
     }
@@ -200,11 +247,11 @@ static void a_node_that_loses_packets_stays_under_ten_megabytes_a_day(void **sta
     for (unsigned loss = 30; loss <= 75; loss += 15) {
         open_net(loss);
         host->loss_percent = loss;
-        start(host, GN_MEETING_NODE);
+        start(host, GN_MEETING_NODE, GN_MEETING_IPV4);
         pass(GN_SECONDS(GN_MEETING_DAY_S));
         const struct gn_mainline_stats stats = status_of(host).mainline;
         assert_in_range(stats.bytes_sent + stats.bytes_received, 1, 10000000);
-        start(caller, GN_MEETING_NODE);
+        start(caller, GN_MEETING_NODE, GN_MEETING_IPV4);
         pass(GN_SECONDS(20));
         assert_true(loss > 60 || (request_arrives(caller, host) && request_arrives(host, caller)));
     }
@@ -213,7 +260,9 @@ static void a_node_that_loses_packets_stays_under_ten_megabytes_a_day(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_guest_avoids_volunteers_while_its_host_is_briefly_offline),
+        cmocka_unit_test(a_volunteer_can_wake_only_a_host_without_a_common_ip_version),
+        cmocka_unit_test(both_sides_notice_that_a_volunteer_knows_the_topic),
+        cmocka_unit_test(wakeups_stay_within_the_allowance_of_a_volunteer),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
         cmocka_unit_test(a_node_that_loses_packets_stays_under_ten_megabytes_a_day),
     };

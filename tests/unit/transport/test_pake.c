@@ -160,6 +160,30 @@ static void each_side_allows_eight_guesses_including_abandoned_ones(void **state
     }
 }
 
+static void a_guarded_handshake_costs_no_guess_unless_both_sides_have_the_guest_key(void **state)
+{
+    (void)state;
+    enum { NO_FAULT, OTHER_KEY, ECHOED_NONCE, FAULTS };
+    struct side host, guest;
+    for (int fault = NO_FAULT; fault < FAULTS; fault++) {
+        init_sides(&host, &guest);
+        host.party.code.is_long = guest.party.code.is_long = 1;
+        guest.party.guest_key.b[0] = fault == OTHER_KEY;
+        (void)gn_handshake_start(&host.handshake, &host.party, &guest.party.self);
+        struct gn_slice message = gn_handshake_start_guarded(&guest.handshake, &guest.party, &host.party.self);
+        assert_memory_equal(message.data, "\2\1\0\0", 4);
+        message = gn_handshake_feed(&host.handshake, &message);
+        if (fault == ECHOED_NONCE)
+            memcpy(host.handshake.out, guest.handshake.session, GN_HANDSHAKE_NONCE_BYTES);
+        for (unsigned n = 1; n < 4; n++)
+            message = gn_handshake_feed(n % 2 ? &guest.handshake : &host.handshake, &message);
+        assert_int_equal(fault == OTHER_KEY ? host.handshake.state : guest.handshake.state,
+                         fault ? GN_HANDSHAKE_REFUSED : GN_HANDSHAKE_CONFIRMED);
+        assert_int_equal(guest.party.guesses, fault == NO_FAULT);
+        assert_int_equal(host.party.guesses, fault != OTHER_KEY);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +193,7 @@ int main(void)
         cmocka_unit_test(only_the_same_code_network_and_ids_are_confirmed),
         cmocka_unit_test(the_channel_is_public_and_does_not_depend_on_the_words),
         cmocka_unit_test(each_side_allows_eight_guesses_including_abandoned_ones),
+        cmocka_unit_test(a_guarded_handshake_costs_no_guess_unless_both_sides_have_the_guest_key),
     };
     return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
 }
