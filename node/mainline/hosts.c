@@ -18,17 +18,18 @@ static void on_host_resolved(void *owner, enum gn_err err, const struct gn_addr 
     struct gn_mainline_host *host = owner;
     const struct gn_mainline_hosts *h = host->all;
     struct gn_addr all[GN_MAINLINE_BOOTSTRAP_MAX];
+    const size_t share = GN_MAINLINE_BOOTSTRAP_MAX / h->len;
     size_t all_len = 0;
 
     host->resolve = NULL;
     host->has_failed = err != GN_OK;
     if (!err) {
-        host->addrs_len = len < GN_MAINLINE_HOST_ADDRS_MAX ? len : GN_MAINLINE_HOST_ADDRS_MAX;
+        host->addrs_len = len < share ? len : share;
         for (size_t i = 0; i < host->addrs_len; i++)
             host->addrs[i] = addrs[host->next++ % len];
     }
     /* The hosts alternate, so that one host with many dead addresses does not delay the other hosts. */
-    for (size_t rank = 0; rank < GN_MAINLINE_HOST_ADDRS_MAX; rank++)
+    for (size_t rank = 0; rank < share; rank++)
         for (size_t i = 0; i < h->len; i++)
             if (rank < h->hosts[i].addrs_len)
                 all[all_len++] = h->hosts[i].addrs[rank];

@@ -6,16 +6,16 @@
 #include "transport/mainline/mainline.h"
 
 #define GN_MAINLINE_HOSTS_MAX 8U
-/* Further addresses of a host are used after its next lookup. */
-#define GN_MAINLINE_HOST_ADDRS_MAX (GN_MAINLINE_BOOTSTRAP_MAX / GN_MAINLINE_HOSTS_MAX)
 
 struct gn_mainline_hosts;
 
 struct gn_mainline_host {
     struct gn_mainline_hosts *all;
     char text[GN_RESOLVE_TEXT_MAX];
-    struct gn_resolve *resolve;                       /* The running lookup, or NULL. */
-    struct gn_addr addrs[GN_MAINLINE_HOST_ADDRS_MAX]; /* The result of the latest successful lookup. */
+    struct gn_resolve *resolve; /* The running lookup, or NULL. */
+    /* The result of the latest successful lookup. The hosts get equal shares of GN_MAINLINE_BOOTSTRAP_MAX, and further
+     * addresses of a host are used after its next lookup. */
+    struct gn_addr addrs[GN_MAINLINE_BOOTSTRAP_MAX];
     size_t addrs_len, next;
     bool has_failed;
 };

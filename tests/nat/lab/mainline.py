@@ -167,13 +167,13 @@ def a_volunteer_never_sees_a_sender_that_was_offline() -> None:
         (alice.home / "file").write_text("hello")
         sender, code = alice.host("send", "--internet", "file")
         terminal, keyboard = (homes.stack.enter_context(open(fd, "wb", buffering=0)) for fd in os.openpty())
-        receiver = bob.start("receive", code, "-o", "copy", stdin=keyboard)
+        receiver = bob.start("receive", code, stdin=keyboard)
         time.sleep(40)
         homes.lab.popen("ra", "nft", "delete table ip portal").wait()
         time.sleep(40)  # The two sides meet, and stay connected while the user reads the question.
         terminal.write(b"y\n")
         bob.ends(receiver)
-        check((bob.home / "copy").read_text() == "hello", "the copy differs")
+        check((bob.home / "file").read_text() == "hello", "the copy differs")
         alice.ends(sender)
         seen = {".".join(map(str, packet[at:at + 4])) for packet in packets() for at in (12, 16) if packet[9] == 17 and not is_mainline(packet)}
         check(homes.lab.address("b") in seen and homes.lab.address("a") not in seen, f"expected only the receiver, got {seen}")
