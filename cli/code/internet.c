@@ -92,6 +92,12 @@ static void warn_host(struct gn_internet_search *s, const struct gn_node_mainlin
                    warning);
     }
     s->warning = warning;
+    s->was_cut_off |= status->problem || s->is_unpublished;
+    if (s->was_cut_off && !warning && status->meeting.listener.is_published) {
+        s->was_cut_off = false;
+        gn_progress_end(bar);
+        gn_cli_say(cli, "Mainline has now stored this machine's address, so the code can be used");
+    }
 }
 
 /* Whoever knows the topic can overwrite the code's items in Mainline. Only the node of --via receives the topic,

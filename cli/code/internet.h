@@ -16,6 +16,7 @@ struct gn_internet_search {
     const char *failure;   /* The latest reason why the guest has not reached the host, or NULL. */
     gn_time_us blocked_at; /* The time since which that reason has been certain, or 0. */
     bool awaits_volunteer; /* The guest has started to search for the host through volunteers. */
+    bool was_cut_off;      /* The host has warned that Mainline is unusable, and has not withdrawn that warning. */
     bool is_unpublished;   /* The warning only reports that no Mainline node has stored the host's record. */
 };
 

@@ -154,7 +154,7 @@ def a_sender_seeks_a_relay_only_while_its_receiver_waits() -> str:
         check(not volunteer.json("GET", "/v1/node")["connections"], "the volunteer sees a sender whose receiver has quit")
         began = time.monotonic()
         check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
-        alice.ends(sender)
+        alice.ends(sender, text="the code can be used")
         return f"{time.monotonic() - began:.1f} s"
 
 
