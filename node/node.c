@@ -947,7 +947,7 @@ void gn_node_close(struct gn_node *n)
     n->events = NULL;
     /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
     if (n->files) {
-        gn_handover_run(n->host, &n->log, on_handed_over, n);
+        gn_handover_run(n->host, &n->loop, &n->log, on_handed_over, n);
     } else if (n->host) {
         on_files_closed(n);
     } else {

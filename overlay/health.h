@@ -20,5 +20,7 @@ struct gn_overlay_health {
 };
 
 void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out);
+/* Returns a counter of the peers that have announced their departure. The counter wraps around. */
+unsigned gn_overlay_departures(const struct gn_overlay *o);
 
 #endif

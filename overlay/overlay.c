@@ -26,6 +26,7 @@ struct gn_overlay {
     struct gn_server *server;
     gn_time_us skew; /* Offset that is added to the driver's time to compensate for backward jumps of its clock. */
     bool started;    /* The scan of the store for this node's own records has been started. */
+    uint16_t departures;
     struct gn_kad kad;
     struct gn_observed *observed; /* Votes on this node's public address. NULL if the address is not tracked. */
     struct gn_maintain maintain;
@@ -79,6 +80,11 @@ void gn_overlay_prefetch_for(const struct gn_overlay *o, const struct gn_id *fro
 size_t gn_overlay_peers_len(const struct gn_overlay *o)
 {
     return o->kad.table.len;
+}
+
+unsigned gn_overlay_departures(const struct gn_overlay *o)
+{
+    return o->departures;
 }
 
 void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out)
@@ -522,6 +528,13 @@ static void note_heard(struct gn_kad *k, const struct gn_contact *from)
     gn_merge_note_heard(k, from);
 }
 
+/* The contact is a copy, because the routing table may release the original. */
+static void note_departure(struct gn_kad *k, struct gn_contact peer)
+{
+    gn_table_missed(&k->table, &peer.id, k->now);
+    gn_failed_peers_note(k, &peer, true);
+}
+
 /* Notifies the module that sent a query that the reply is overdue, or that the query has timed out. A timed-out
  * query is also freed. */
 static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
@@ -538,6 +551,9 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
         if (is_silence(copy.err) && instead != 0) {
             gn_candidates_silent(k, &copy);
         }
+    }
+    if (copy.why == GN_WHY_LEAVE && copy.stage == GN_CALL_LATE) {
+        note_departure(k, *gn_book_get(k->book, to)); /* A node that stops has no time to wait for the timeout. */
     }
     if (copy.purpose.op != 0) {
         gn_op_stalled(k, &copy);
@@ -584,7 +600,7 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
     if (in->via == GN_VIA_DATAGRAM) {
         gn_probe_heard(k, &in->from.addr, &in->observed);
     }
-    gn_key_transfer_note_reply(k, &o->key_transfer, &in->from, k->table.len > known);
+    gn_key_transfer_note_peer(k, &o->key_transfer, &in->from, k->table.len > known);
     if (o->observed) {
         gn_public_address_heard(k, o->observed,
                                 k->all_private ? gn_load_u64(in->from.id.b) : gn_addr_wide_group(&in->from.addr),
@@ -735,8 +751,9 @@ static void on_leaving(struct gn_overlay *o, const struct gn_contact *from, bool
         return;
     }
     if (addr_proved) {
-        gn_table_missed(&k->table, &from->id, k->now);
-        gn_failed_peers_note(k, from, true);
+        o->departures++;
+        gn_key_transfer_note_peer(k, &o->key_transfer, from, true);
+        note_departure(k, *from);
     } else {
         gn_candidates_ping_now(k, from);
     }
@@ -1004,7 +1021,9 @@ static void collect_counters(struct gn_kad *k)
 static enum gn_err on_stop(struct gn_overlay *o, const struct gn_input *in)
 {
     (void)in;
-    gn_maintain_save(&o->kad);
+    if (!o->kad.has_left) { /* The neighbours that stop together with this node may also return with it. */
+        gn_maintain_save(&o->kad);
+    }
     gn_failed_peers_send_leaving(&o->kad);
     return GN_OK;
 }

@@ -34,6 +34,8 @@
 #define SAMPLE_CONTACTS 3U    /* The node joins through this many contacts of an unknown responder. */
 /* Readiness waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
 #define RECORDS_WAIT GN_SECONDS(15)
+#define DEPARTURE_DELAY GN_MS(100) /* The departures within this time cause one round. */
+#define ROUNDS_MAX 4U              /* A departure starts no round while this many rounds of the name are in progress. */
 #define TEXT_MAX 384U
 
 struct configured {
@@ -44,7 +46,7 @@ struct configured {
     enum gn_err err;          /* The result of the last attempt to join. */
     bool has_joined;          /* The last attempt to join has succeeded. */
     bool is_connected;        /* In addition, an address led to a live peer when the latest round began. */
-    bool joining;             /* True while a round is in progress. */
+    unsigned rounds;          /* The number of rounds in progress. */
     struct gn_backoff backoff;
     gn_time_us due_at; /* When the next round is due, or 0 before the first round. */
     struct gn_backoff sample_backoff;
@@ -57,7 +59,7 @@ struct gn_bootstrap {
     size_t peers_len;
     struct gn_list joinings;
     struct gn_group group; /* Each attempt in progress holds the group. */
-    struct gn_alarm timer, resample;
+    struct gn_alarm timer, resample, departure;
     struct gn_rng rng;
     bool first_round_done, joined, stopped;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
@@ -371,7 +373,7 @@ static void end_first_wait(struct gn_bootstrap *b)
 static bool is_any_joining(const struct gn_bootstrap *b)
 {
     for (size_t i = 0; i < b->peers_len; i++)
-        if (b->peers[i].joining)
+        if (b->peers[i].rounds > 0)
             return true;
     return false;
 }
@@ -412,7 +414,7 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
 {
     struct configured *c = data;
     struct gn_bootstrap *b = c->bootstrap;
-    c->joining = false;
+    c->rounds--;
     if (gn_group_is_closing(&b->group))
         return;
     if (!err)
@@ -428,7 +430,7 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
 static void join_configured(struct configured *c)
 {
     struct gn_bootstrap *b = c->bootstrap;
-    c->joining = true;
+    c->rounds++;
     const enum gn_err err = begin_joining(b, c, c->text, b->first_round_done ? ROUND : FIRST_ROUND, on_peer, c);
     if (err)
         on_peer(c, err, NULL, 0);
@@ -456,7 +458,7 @@ static void read_settings(struct gn_bootstrap *b)
     for (size_t i = 0; i < b->peers_len; i++) {
         struct configured *c = &b->peers[i];
         const char *text = gn_config_text_at(b->config.settings, GN_CONF_BOOTSTRAP, i);
-        if (c->joining || (c->bootstrap && strncmp(c->text, text, sizeof c->text - 1) == 0))
+        if (c->rounds > 0 || (c->bootstrap && strncmp(c->text, text, sizeof c->text - 1) == 0))
             continue;
         gn_seeds_fini(&c->seeds);
         *c = (struct configured){.bootstrap = b};
@@ -478,13 +480,29 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
             c->due_at = now;
             b->unsettled_until = gn_time_add(now, UNSETTLED_FOR);
         }
-        if (c->joining || now < c->due_at)
+        if (c->rounds > 0 || now < c->due_at)
             continue;
         c->due_at = next_check(b, now);
         if (is_first || now < b->records_until || !skips_round(b))
             join_configured(c);
     }
     b->network_changes = changes;
+}
+
+/* A departure may be a step of a rollout, whose new nodes form a separate network around a replaced bootstrap node. An
+ * earlier round may still be waiting for the previous address of that node. */
+static void check_after_departure(void *data)
+{
+    struct gn_bootstrap *b = data;
+    for (struct configured *c = b->peers; c < b->peers + b->peers_len && !b->stopped; c++)
+        if (c->rounds < ROUNDS_MAX && !skips_round(b))
+            join_configured(c);
+}
+
+static void on_departure(void *owner)
+{
+    struct gn_bootstrap *b = owner;
+    gn_alarm_within(&b->departure, DEPARTURE_DELAY);
 }
 
 /* ---- Sampling the addresses ---- */
@@ -598,7 +616,8 @@ static void on_timer(void *data)
 
 enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstrap_config *config)
 {
-    static const struct gn_host_responders responders = {.on_reply = on_responder, .on_sample = on_sample};
+    static const struct gn_host_responders responders = {
+        .on_reply = on_responder, .on_sample = on_sample, .on_departure = on_departure};
     *out = NULL;
     struct gn_bootstrap *b = calloc(1, sizeof *b);
     if (!b)
@@ -614,6 +633,7 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
     gn_alarm_init(&b->timer, &b->group, on_timer, b);
     gn_alarm_init(&b->resample, &b->group, on_resample, b);
+    gn_alarm_init(&b->departure, &b->group, check_after_departure, b);
     gn_list_init(&b->joinings);
     gn_host_watch_responders(config->host, &responders, b);
     *out = b;

@@ -20,6 +20,7 @@
 #include "node/host/responders.h"
 #include "node/host/store.h"
 #include "node/loop/loop.h"
+#include "overlay/health.h"
 #include "overlay/kad/recent_sends.h"
 #include "overlay/kad/rpc.h"
 #include "overlay/msg/msg.h"
@@ -89,6 +90,7 @@ struct gn_host {
     /* Number of Diffie-Hellman computations that had been done when flush_after_agreement last ran. */
     uint64_t agreements;
     bool stepping;
+    bool has_left; /* gn_host_leave has been called. */
 
     struct gn_replies replies;
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
@@ -780,9 +782,12 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                 .body = ev->body};
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
     struct gn_reply_route none;
+    const unsigned departures = gn_overlay_departures(h->overlay);
     /* A rate-limited query gets no reply, so its stored reply address is discarded. */
     if (host_input(h, &in) == GN_E_LIMIT)
         (void)gn_replies_take(&h->replies, &none, token);
+    if (h->responders && departures != gn_overlay_departures(h->overlay))
+        h->responders->on_departure(h->responder_owner);
 }
 
 static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
@@ -934,6 +939,13 @@ void gn_host_note_listed(struct gn_host *h)
     host_input(h, &(struct gn_input){.type = GN_IN_LISTED});
 }
 
+void gn_host_leave(struct gn_host *h)
+{
+    h->has_left = true;
+    host_input(h, &(struct gn_input){.type = GN_IN_STOP});
+    host_run_soon(h);
+}
+
 /* ---- Effects of the overlay ---- */
 
 static void send_query(struct gn_host *h, const struct gn_effect *fx)
@@ -976,7 +988,7 @@ static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
         gn_link_query_answer(reply.stream, body);
         return;
     }
-    if (gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
+    if (!h->has_left && gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
         (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);
 }
 

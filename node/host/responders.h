@@ -14,6 +14,8 @@ struct gn_host_responders {
     void (*on_reply)(void *owner, const struct gn_contact *from, const struct gn_addr *observed);
     /* Receives the reply to gn_host_sample, which the overlay never sees. */
     void (*on_sample)(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply);
+    /* Reports that a peer has announced its departure. */
+    void (*on_departure)(void *owner);
 };
 
 /* NULL removes the callbacks. */
@@ -24,5 +26,8 @@ void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders
 void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
 /* Records that a bootstrap name has an address of this host. */
 void gn_host_note_listed(struct gn_host *h);
+/* Notifies the neighbours that this host is stopping, and answers no further DHT datagram. A neighbour whose reply is
+ * late no longer counts as responding. Commands still work. */
+void gn_host_leave(struct gn_host *h);
 
 #endif

@@ -116,14 +116,18 @@ void gn_failed_peers_send_leaving(struct gn_kad *k)
 {
     struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
     struct gn_call_for purpose = {.owner = GN_CALL_NO_OWNER, .why = GN_WHY_LEAVE};
-    gn_book_handle near[GN_FAILED_PEERS_LEAVING_MAX];
-    size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_LEAVING_MAX, &filter)
+    gn_book_handle near[GN_FAILED_PEERS_LEN];
+    size_t len = k->server ? gn_table_closest(&k->table, near, GN_FAILED_PEERS_LEN, &filter)
                            : 0; /* A node in client mode is not in any routing table, so it sends no LEAVING notice. */
 
+    k->has_left = true;
     for (size_t i = 0; i < len; i++) {
         struct gn_msg_query q = {.method = GN_MSG_PING, .flags = GN_MSG_LEAVING};
         uint32_t call;
 
+        if (i >= GN_FAILED_PEERS_LEAVING_MAX && !gn_table_relies_on(&k->table, &gn_book_get(k->book, near[i])->addr)) {
+            continue;
+        }
         if (gn_rpc_send(k, &call, near[i], GN_VIA_DATAGRAM, &q, purpose) != GN_OK) {
             return; /* The remaining neighbours will detect through timeouts that this node has left. */
         }

@@ -42,7 +42,8 @@ bool gn_failed_peers_has(const struct gn_kad *k, const struct gn_contact *c);
 bool gn_failed_peers_awaits(const struct gn_kad *k, const struct gn_contact *c);
 void gn_failed_peers_fini(struct gn_kad *k);
 
-/* Sends a PING with the LEAVING flag to the closest nodes, so that they stop returning this node to others. */
+/* Sends a PING with the LEAVING flag to the closest nodes, so that they stop returning this node to others. The
+ * limit is twice as high in a subnet on which this node relies. */
 void gn_failed_peers_send_leaving(struct gn_kad *k);
 
 #endif

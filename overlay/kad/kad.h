@@ -60,6 +60,7 @@ struct gn_kad {
     struct gn_timers timers; /* The timers of pending queries and running operations. */
     bool all_private;        /* The network appears to consist only of private addresses (probe.h). */
     bool server;             /* This node acts as a DHT server, so it sends its contact with its queries. */
+    bool has_left;           /* This node has sent its LEAVING notices. */
     /* A value of enum gn_overlay_mode. This field and the next three are copied from struct gn_overlay_config. */
     uint8_t mode;
     uint8_t paths;

@@ -15,8 +15,8 @@
 /* The delay before the first early attempt of a fleet's server. The delay doubles for each further attempt. */
 #define EARLY_US GN_MS(50)
 #define EARLY_ATTEMPTS 6U
-#define EARLY_LIMIT_FACTOR 256U        /* The first transfers of such a server may exceed the limits by this factor. */
-#define NEW_NEIGHBOURS (GN_KAD_K / 4U) /* The early attempts start again after at most this many new neighbours. */
+#define EARLY_LIMIT_FACTOR 256U /* The first transfers of such a server may exceed the limits by this factor. */
+#define CHANGES (GN_KAD_K / 4U) /* The early attempts start again after this many new or departed neighbours. */
 #define PICKS 3U
 /* Number of records per read of the local store. It is small because the store returns complete records. */
 #define BATCH 16U
@@ -66,16 +66,17 @@ static bool arm_early_attempt(struct gn_kad *k, struct gn_key_transfer *h)
     return true;
 }
 
-void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from, bool is_new)
+void gn_key_transfer_note_peer(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from,
+                               bool is_change)
 {
-    if (is_new && h->until_restart > 0 && gn_table_is_near(&k->table, &from->id)) {
+    if (is_change && h->until_restart > 0 && gn_table_is_near(&k->table, &from->id)) {
         h->until_restart--;
     }
     if (h->until_restart > 0 || !k->server || !gn_table_relies_on(&k->table, &from->addr) ||
         (k->without & GN_WITHOUT_KEY_TRANSFER) != 0) {
         return;
     }
-    h->until_restart = (uint8_t)(k->table.len / 2U < NEW_NEIGHBOURS ? k->table.len / 2U + 1U : NEW_NEIGHBOURS);
+    h->until_restart = (uint8_t)(k->table.len / 2U < CHANGES ? k->table.len / 2U + 1U : CHANGES);
     h->finished = 0;
     h->early = 1;
     if (!h->run) {
@@ -268,7 +269,7 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
 
     h->again = 0;
     drop_run(k, h); /* If the previous key transfer is still running, it has timed out. */
-    if (k->server && peer != 0) {
+    if (k->server && !k->has_left && peer != 0) {
         h->run = gn_alloc_zeroed(k->env->alloc, 1, sizeof *h->run);
     }
     if (!h->run) { /* There is no neighbour to query, this node is a client, or memory ran out. */

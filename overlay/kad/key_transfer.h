@@ -38,7 +38,7 @@ struct gn_key_transfer {
     gn_book_handle again;
     uint32_t sources[GN_KEY_TRANSFER_SOURCES]; /* The last id bytes of the first `finished` sources. */
     uint8_t finished;                          /* Number of completed transfers, up to the three that follow joining. */
-    uint8_t until_restart;                     /* The early attempts start again after this many new neighbours. */
+    uint8_t until_restart;                     /* The early attempts start again after this many changes. */
     uint8_t early;                             /* Number of early attempts that have been scheduled. */
     uint32_t received;                         /* Number of records that all transfers have received. */
 };
@@ -48,12 +48,11 @@ void gn_key_transfer_fini(struct gn_kad *k, struct gn_key_transfer *h);
 /* Returns the distance from the local id within which this node should store keys. The unit is a tenth of the mean
  * distance between adjacent nodes. */
 unsigned gn_key_transfer_tenths(const struct gn_kad *k);
-/* Records that a peer has replied. A new server of a private network or a data centre then makes several early
+/* Records a message from a peer. A new server of a private network or a data centre then makes several early
  * attempts, because a rollout stops the previous holders as soon as the new nodes are ready. The attempts start again
- * whenever several neighbours are new, because the earlier ones may all have been new. `is_new` says that
- * the reply has added the peer to the routing table. */
-void gn_key_transfer_note_reply(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from,
-                                bool is_new);
+ * whenever several neighbours have joined or left. `is_change` says that the peer has just done so. */
+void gn_key_transfer_note_peer(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_contact *from,
+                               bool is_change);
 /* Schedules a transfer soon, because this node has just changed from a client to a server. */
 void gn_key_transfer_note_server(struct gn_kad *k, struct gn_key_transfer *h);
 /* Returns true if this node has fetched its share of the records. A server needs three

@@ -263,7 +263,7 @@ static enum gn_err republish_start(struct gn_kad *k, struct gn_op *op)
 {
     op->state = GN_OP_ROUND;
     if (op->flags & GN_CMDF_HAND_OVER) {
-        gn_publish_hand_over(k->publish, k->now);
+        gn_publish_hand_over(k->publish, k->has_left, k->now);
     } else {
         gn_publish_all(k->publish, k->now);
     }

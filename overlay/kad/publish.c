@@ -101,11 +101,12 @@ struct gn_publish {
     gn_time_us deadline; /* Cached result of find_deadline. It is placed first because every step reads it. */
     bool changed;        /* The cached deadline must be recomputed. */
     bool started;
-    bool in_round;     /* A pass that republishes all of this node's records (gn_publish_all) is in progress. */
-    bool scanned;      /* This field and the next two are described in struct gn_publish_stats. */
-    bool has_lan_keys; /* Some key may have `only_on_lan` set. */
-    bool awaits_peer;  /* No node replied to a publication, and none has replied since. */
-    bool handing_over; /* The node is about to stop (gn_publish_hand_over). */
+    bool in_round;      /* A pass that republishes all of this node's records (gn_publish_all) is in progress. */
+    bool scanned;       /* This field and the next two are described in struct gn_publish_stats. */
+    bool has_lan_keys;  /* Some key may have `only_on_lan` set. */
+    bool awaits_peer;   /* No node replied to a publication, and none has replied since. */
+    bool handing_over;  /* The node is about to stop (gn_publish_hand_over). */
+    bool includes_held; /* The hand-over includes the values of other nodes. */
     uint32_t failed;
     uint32_t handed_on;
     uint32_t next_req;
@@ -136,6 +137,8 @@ struct gn_publish {
 static void publish_round_drop(struct gn_publish *p, struct gn_publish_key *key);
 static enum gn_err publish_request(struct gn_publish *p, struct gn_outbox *box, enum gn_publish_purpose purpose,
                                    struct gn_store_request *request);
+static enum gn_err publish_sweep_begin(struct gn_publish *p, gn_time_us now);
+static uint32_t count_jobs(const struct gn_publish *p, bool handoff);
 static bool publish_job_is_free(const struct gn_publish *p, bool handoff);
 static struct gn_publish_job *publish_job_acquire(struct gn_publish *p, bool handoff);
 static enum gn_err publish_job_start(struct gn_publish *p, struct gn_outbox *box, struct gn_publish_job *job,
@@ -486,7 +489,7 @@ void gn_publish_all(struct gn_publish *p, gn_time_us now)
     begin_round(p, true, now);
 }
 
-void gn_publish_hand_over(struct gn_publish *p, gn_time_us now)
+void gn_publish_hand_over(struct gn_publish *p, bool held, gn_time_us now)
 {
     struct gn_publish_job *jobs =
         (struct gn_publish_job *)gn_alloc_zeroed(p->env->alloc, INFLIGHT_LIMIT, sizeof(*jobs));
@@ -502,6 +505,7 @@ void gn_publish_hand_over(struct gn_publish *p, gn_time_us now)
     p->handing_over = true;
     p->full_until = 0;
     begin_round(p, false, now);
+    p->includes_held = held && publish_sweep_begin(p, now) == GN_OK;
 }
 
 /* Removes a key from the current pass over all records, without counting it as published or failed. */
@@ -535,7 +539,8 @@ static void publish_round_settle(struct gn_publish *p, struct gn_publish_key *ke
 
 bool gn_publish_round_ends(struct gn_publish *p)
 {
-    if (!p->in_round || p->round.left > 0 || !p->scanned) {
+    if (!p->in_round || p->round.left > 0 || !p->scanned ||
+        (p->includes_held && (p->scan || count_jobs(p, true) > 0))) {
         return false;
     }
     p->in_round = false;
@@ -1110,6 +1115,9 @@ static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
     if (e->owned || p->config.no_handoff || e->expires_at <= p->wall + LIFE_LEFT_S) {
         return false;
     }
+    if (p->includes_held) {
+        return e->kind != GN_RECORD_PROVIDER; /* A provider that is still running renews its own record. */
+    }
     if (e->stored_at > p->wall) {
         /* The clock was set back. After a large jump the record's age is unknown, so treat it as due. */
         return e->stored_at - p->wall > HELD_S;
@@ -1124,7 +1132,8 @@ static bool is_next_to_last(const struct gn_publish *p, const struct gn_store_en
 {
     unsigned bits = p->config.calls->region_bits ? p->config.calls->region_bits(p->config.ctx) : 0;
 
-    return bits > 0 && p->scan->cursor.kind != 0 && gn_id_common_bits(&p->scan->cursor.target, &e->target) >= bits;
+    return bits > 0 && !p->handing_over && p->scan->cursor.kind != 0 &&
+           gn_id_common_bits(&p->scan->cursor.target, &e->target) >= bits;
 }
 
 /* Replicates a record that is stored for another node, if that is due. Returns GN_E_AGAIN if all jobs are busy, or

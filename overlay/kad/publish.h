@@ -151,8 +151,9 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
  * running round is restarted. The round ends when each key has been attempted once or has been dropped. */
 void gn_publish_all(struct gn_publish *p, gn_time_us now);
 /* Works like gn_publish_all for a node that is about to stop. The round includes only the under-replicated values,
- * and the limit on concurrent publications is raised permanently. */
-void gn_publish_hand_over(struct gn_publish *p, gn_time_us now);
+ * and the limit on concurrent publications is raised permanently. With `held`, the round also includes the values
+ * that this node stores for other nodes. */
+void gn_publish_hand_over(struct gn_publish *p, bool held, gn_time_us now);
 /* Returns true exactly once, when the pass that gn_publish_all started has finished. */
 bool gn_publish_round_ends(struct gn_publish *p);
 /* Returns the progress of the pass that gn_publish_all started, or its result if it has finished. */

@@ -209,9 +209,9 @@ static enum gn_err push_query(struct gn_kad *k, const struct gn_call *call, stru
         fx.u.query.brief = is_brief(call);
         /* A PROBE_ME always carries this node's contact, even if the node is not a server yet. */
         fx.u.query.is_dial_back = call->why == GN_WHY_PROBE && q->method == GN_MSG_PING;
-        fx.u.query.introduce =
-            q->method == GN_MSG_PROBE_ME ||
-            (k->server && !fx.u.query.brief && !fx.u.query.is_dial_back && gn_probe_introduces(k, &fx.u.query.to.addr));
+        fx.u.query.introduce = q->method == GN_MSG_PROBE_ME ||
+                               (k->server && (!k->has_left || call->why == GN_WHY_LEAVE) && !fx.u.query.brief &&
+                                !fx.u.query.is_dial_back && gn_probe_introduces(k, &fx.u.query.to.addr));
         fx.u.query.body = gn_slice_of(body, len);
         err = gn_outbox_push(k->out, &fx);
         k->counters->queries_for[call->why] += err == GN_OK;

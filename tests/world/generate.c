@@ -941,8 +941,16 @@ static unsigned fleet_size(struct generator *g)
 /* Returns the approximate duration of the change. */
 static unsigned add_fleet_change(struct generator *g, unsigned at_ms)
 {
-    enum { SEED, PODS, SCALE, ROLLOUT };
-    const unsigned kind = PICK(g, SEED, SEED, PODS, SCALE, SCALE, ROLLOUT);
+    enum { SEED, PODS, SCALE, ROLLOUT, REINSTALL, SHRINK };
+    const unsigned kind = PICK(g, SEED, SEED, PODS, SCALE, SCALE, ROLLOUT, REINSTALL, SHRINK);
+    if (kind == REINSTALL) {
+        add(g, at_ms, "reinstall group=%u", 1 + below(g, 5));
+        return g->nodes * 1000;
+    }
+    if (kind == SHRINK) {
+        add(g, at_ms, "scale pods=%u", 2 + below(g, 8));
+        add(g, at_ms, "audit");
+    }
     if (kind == ROLLOUT) {
         const unsigned pause_s = PICK(g, 0, 1, 3);
         add(g, at_ms, "rollout pause-s=%u", pause_s);
@@ -954,7 +962,7 @@ static unsigned add_fleet_change(struct generator *g, unsigned at_ms)
         const unsigned node = below(g, g->nodes);
         add(g, at_ms, "replace node=%u volume=%s", node, PICK_WORD(g, "kept", "empty"));
     }
-    if (kind == SCALE || chance(g, 40)) {
+    if (kind == SCALE || kind == SHRINK || chance(g, 40)) {
         g->nodes = fleet_size(g);
         add(g, at_ms, "scale pods=%u", g->nodes);
     }

@@ -119,7 +119,7 @@ static void await_ready(unsigned node)
     while (!is_ready(node)) {
         if (scheduler_now() >= deadline)
             world_fail("ready", "the rollout has stopped, because node %u is not ready", node);
-        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+        scheduler_run_until(scheduler_now() + GN_MS(100));
     }
 }
 
@@ -148,6 +148,21 @@ static void run_redeploy(struct action *a)
             network_isolate_pod(machine_at(node), scheduler_now() + GN_SECONDS(a->args[0]));
         }
         for (unsigned node = quarter; node < fleet.pods; node += 4)
+            await_ready(node);
+    }
+}
+
+/* A script replaces the seed with an empty pod first, and then the other pods in groups. */
+static void run_reinstall(struct action *a)
+{
+    const unsigned group = a->args[0] > 0 ? a->args[0] : 1;
+    for (unsigned first = 0, end = 1; first < fleet.pods; first = end, end += group) {
+        end = end < fleet.pods ? end : fleet.pods;
+        for (unsigned node = first; node < end; node++)
+            faults_stop(node);
+        for (unsigned node = first; node < end; node++)
+            recreate_pod(node, true, false);
+        for (unsigned node = first; node < end; node++)
             await_ready(node);
     }
 }
@@ -286,6 +301,14 @@ static bool check_new_values(struct problem *out)
     return true;
 }
 
+static void run_fill(struct action *a)
+{
+    struct problem problem;
+    for (unsigned i = 0; i < a->args[0] && fleet.pods > 0; i += WRITERS)
+        if (!check_new_values(&problem))
+            world_trace("== not yet: %s", problem.detail);
+}
+
 static bool check_earlier_values(struct problem *out)
 {
     char key[GN_ID_TEXT_LEN + 1];
@@ -328,6 +351,8 @@ static const struct verb verbs[] = {
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
     {"redeploy", run_redeploy, {{"isolated-s", 10, NULL}}},
     {"depart", run_depart, {{"pods", MACHINES_MAX, NULL}, {"isolated-s", 30, NULL}}},
+    {"reinstall", run_reinstall, {{"group", 12, NULL}}},
+    {"fill", run_fill, {{"values", VALUES_MAX, NULL}}},
     {"audit", run_audit, {{.name = NULL}}},
     {.name = NULL},
 };
