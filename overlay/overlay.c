@@ -102,8 +102,10 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
-    out->declined = o->kad.probe ? o->kad.probe->declined : 0;
-    out->is_private = o->kad.probe && o->kad.all_private && !o->kad.probe->among_routed;
+    const struct gn_probe *p = o->kad.probe;
+    out->declined = p ? p->declined : 0;
+    out->is_private = p && o->kad.all_private && !p->among_routed;
+    out->is_untranslated = p && (p->is_direct[gn_probe_seen_at(GN_ADDR_V4)] || (p->among_routed && !p->among_public));
     out->is_narrow = gn_table_is_narrow(t);
     out->isolated = t->len > 0 && (out->responding == 0 || o->kad.rpc.lookup_unanswered);
 }

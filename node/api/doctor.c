@@ -73,10 +73,11 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
             gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "the bootstrap setting leads only to this node"
                                                             : "no bootstrap peer is configured");
     else
-        gn_machine_say(r, "peers", "fail",
-                       "check that the bootstrap peers are running, that UDP is not blocked, and that the network name "
-                       "and key match. If a bootstrap address leads to this node, pass it to --announce",
-                       "no peers are known, because none of the %zu bootstrap peers responds", wanted);
+        gn_machine_say(
+            r, "peers", "fail",
+            "check that the bootstrap peers are running, that UDP is not blocked, and that their ids, the network name "
+            "and the key match. If a bootstrap address leads to this node, pass it to --announce",
+            "no peers are known, because none of the %zu bootstrap peers responds", wanted);
 }
 
 static void check_packets(struct gn_node *n, struct gn_machine_report *r)

@@ -1,10 +1,14 @@
 /* node/api/health.c - reports isolation, a shrinking network, missing copies and lost topic messages. */
 #include "node/api/health.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "node/observe/health.h"
 #include "node/system/checks.h"
 #include "node/topics/topics.h"
+#include "overlay/health.h"
+#include "overlay/kad/table.h"
 
 struct sample {
     const char *name, *help;
@@ -67,6 +71,27 @@ void gn_api_health_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
         emit_topics(n->topics, emit, data);
 }
 
+static void report_few_servers(const struct gn_node *n, struct gn_machine_report *r)
+{
+    const struct gn_overlay *overlay = gn_host_overlay(n->host);
+    const bool is_server = gn_overlay_is_server(overlay);
+    const size_t servers = gn_overlay_peers_len(overlay) + is_server;
+    gn_machine_say(r, "peers", "warn", "use --mode server on each node that all other nodes can reach",
+                   "values get too few copies, because the network has only %zu known DHT server%s%s", servers,
+                   servers == 1 ? "" : "s", is_server ? "" : ", and this node is a client");
+}
+
+/* Returns true if this node is a client of a network with few servers, although it has no NAT. */
+static bool could_serve(const struct gn_node *n)
+{
+    const struct gn_overlay *overlay = gn_host_overlay(n->host);
+    struct gn_overlay_health dht;
+    gn_overlay_health(overlay, &dht);
+    return dht.is_untranslated && !gn_overlay_is_server(overlay) &&
+           gn_health_missing_peers(dht.responding, GN_KAD_K) > 0 &&
+           strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0;
+}
+
 /* The size estimate lags behind a network that was scaled down, so it cannot prove a failure. */
 static void report_missing_peers(const struct gn_node *n, struct gn_machine_report *r, const struct gn_api_health *h)
 {
@@ -80,6 +105,10 @@ static void report_missing_peers(const struct gn_node *n, struct gn_machine_repo
                        "with --mode client",
                        "this node cannot reach about %llu servers that its peers name, so it may miss values",
                        (unsigned long long)h->peers_missing);
+        return;
+    }
+    if (!is_named && gn_health_missing_servers(n->host) > 0) {
+        report_few_servers(n, r);
         return;
     }
     gn_machine_say(r, "peers", is_named ? "fail" : "warn",
@@ -114,8 +143,11 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "check this machine's network connection and firewall, and that the other nodes are running",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
     check_announced(n, r);
+    const bool is_needed = !health.isolated && could_serve(n);
     if (health.peers_missing > 0)
         report_missing_peers(n, r, &health);
+    else if (is_needed)
+        report_few_servers(n, r);
     if (health.shrunk_percent > 0)
         gn_machine_say(r, "size", "warn",
                        "check whether nodes have stopped or the network is split. 'ghostnet republish' restores the "
@@ -131,5 +163,5 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "check that subscribers read their messages fast enough, and publish less on slow connections",
                        "topic messages were lost in the last hour, %llu since the node started",
                        (unsigned long long)health.messages_lost);
-    return has_lost_peers || health.peers_missing > 0;
+    return has_lost_peers || health.peers_missing > 0 || is_needed;
 }

@@ -7,6 +7,7 @@
 #include "overlay/health.h"
 #include "overlay/kad/publish.h"
 #include "overlay/kad/table.h"
+#include "transport/link/link_info.h"
 
 #define PEAK_PERIOD GN_MINUTES(30)
 #define PEAK_MIN 5U /* In a smaller network, single nodes that stop would look like a collapse. */
@@ -55,6 +56,14 @@ uint64_t gn_health_missing_peers(uint64_t responding, uint64_t others)
     return expected >= PEAK_MIN && responding > 0 && 2U * responding < expected ? expected - responding : 0;
 }
 
+uint64_t gn_health_missing_servers(struct gn_host *host)
+{
+    const struct gn_links *links = gn_host_links(host);
+    const size_t connected = links ? gn_link_info_count(links, false) + gn_link_info_count(links, true) : 0;
+    const size_t known = gn_overlay_peers_len(gn_host_overlay(host));
+    return connected >= GN_KAD_K / 2U ? gn_health_missing_peers(known + 1U, connected + 1U) : 0;
+}
+
 bool gn_health_is_cut_off(const struct gn_overlay *overlay)
 {
     struct gn_overlay_health dht;
@@ -98,7 +107,8 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     h->lost = lost;
     *out = (struct gn_api_health){.isolated = dht.isolated,
                                   .peers_responding = dht.isolated ? 0 : dht.responding,
-                                  .peers_missing = dht.isolated ? 0 : missing,
+                                  .peers_missing =
+                                      dht.isolated ? 0 : gn_time_max(missing, gn_health_missing_servers(host)),
                                   .shrunk_percent = dht.isolated ? 0 : shrunk,
                                   .under_replicated = records.under_replicated,
                                   .messages_lost = lost,

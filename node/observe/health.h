@@ -31,6 +31,8 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
 /* A node should know as many peers as a value has copies, or all `others` in a smaller network. Returns the shortfall
  * if fewer than half of those peers respond. Returns 0 otherwise, and for an isolated node or a very small network. */
 uint64_t gn_health_missing_peers(uint64_t responding, uint64_t others);
+/* Returns the shortfall of servers if at least 8 peers are connected, but most of them store no values. */
+uint64_t gn_health_missing_servers(struct gn_host *host);
 /* Returns true if this node cannot reach a third of the servers that it knows of, and at least six. */
 bool gn_health_is_cut_off(const struct gn_overlay *overlay);
 /* Pings a peer if none has replied for 30 s, and looks up this node's id if the ping fails. An idle node would

@@ -89,7 +89,9 @@ static bool check_guard(struct gn_rpc_task *t)
         return true;
     t->server->denied++;
     if (verdict == GN_AUTH_WRONG_HOST)
-        gn_rpc_task_fail_as(t, 421, GN_E_REFUSED, "the Host header does not match the address of this listener");
+        gn_rpc_task_fail_as(
+            t, 421, GN_E_REFUSED,
+            "the Host header does not match the address of this listener. Other names need a valid bearer token");
     else if (verdict == GN_AUTH_WRONG_ORIGIN)
         gn_rpc_task_fail_as(t, 403, GN_E_REFUSED, "cross-origin requests are refused");
     else if (verdict == GN_AUTH_NO_TOKEN && t->token_expires != 0)

@@ -57,6 +57,17 @@ def a_node_joins_through_the_17th_address_and_reports_the_silent_ones():
         check(hub.json("GET", "/v1/node")["health"]["peers_missing"] == 0, "a network of two nodes lacks peers")
 
 
+def a_server_reports_that_its_many_peers_are_clients():
+    with Swarm() as swarm:
+        hub = swarm.start(1)[0]
+        for number in range(1, 9):
+            check(hub.json("GET", "/v1/node")["health"]["peers_missing"] == 0, f"{number} nodes lack servers")
+            node = Node(swarm, number, ["--bootstrap", hub.listen, "--mode", "client"]).start().wait_ready()
+            check(node.cli("connect", hub.id).returncode == 0, "a client cannot connect")
+        wait_for("the metric", lambda: b"\nghostnet_peers_missing 8\n" in hub.ask("GET", "/metrics")[2])
+        check(b"only 1 known DHT server" in hub.cli("doctor").stdout, "the doctor does not report the shortfall")
+
+
 def a_token_keeps_its_permissions_behind_a_service_name():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
@@ -77,4 +88,5 @@ def a_token_keeps_its_permissions_behind_a_service_name():
 
 if __name__ == "__main__":
     main(a_node_whose_only_bootstrap_peer_is_itself_is_ready, a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds,
-         a_node_joins_through_the_17th_address_and_reports_the_silent_ones, a_token_keeps_its_permissions_behind_a_service_name)
+         a_node_joins_through_the_17th_address_and_reports_the_silent_ones, a_server_reports_that_its_many_peers_are_clients,
+         a_token_keeps_its_permissions_behind_a_service_name)
