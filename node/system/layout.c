@@ -7,7 +7,8 @@
 #include "base/id.h"
 
 #define DATABASE_FILE "data.mdb"
-#define LOG_FILE "log" /* A node that was killed leaves its last writes to spaces in this file. */
+#define LOG_FILE "log"         /* A node that was killed leaves its last writes to spaces in this file. */
+#define RECEIPT_FILE "receipt" /* This file shows whether the log is complete. */
 
 static const struct gn_layout_entry layout[] = {
     {"identity.key", GN_LAYOUT_FILE, .is_secret = true},
@@ -77,7 +78,8 @@ static bool is_saved_inside(enum gn_layout_kind kind, const char *path)
         return is_id_with_suffix(path, ".data") || is_id_with_suffix(path, ".tree");
     if (kind == GN_LAYOUT_DATABASES)
         return is_id_with_suffix(path, "/" DATABASE_FILE);
-    return kind == GN_LAYOUT_DATABASE && (strcmp(path, DATABASE_FILE) == 0 || strcmp(path, LOG_FILE) == 0);
+    return kind == GN_LAYOUT_DATABASE &&
+           (strcmp(path, DATABASE_FILE) == 0 || strcmp(path, LOG_FILE) == 0 || strcmp(path, RECEIPT_FILE) == 0);
 }
 
 const struct gn_layout_entry *gn_layout_saved(const char *path)

@@ -278,10 +278,13 @@ static enum gn_err commit_with_log_row(struct gn_space_tables *t, const struct g
 
 /* LMDB reuses the pages that a transaction has freed only in the second transaction after it. An additional, tiny
  * transaction lets the next checkpoint reuse them, so that the file holds two copies of the indexes instead of three.
- * Both headers then also describe the same rows. */
+ * A full store could otherwise not use the space that a removal has freed. Both headers then also describe the same
+ * rows. */
 static enum gn_err repeat_commit(struct gn_space_tables *t, const struct gn_wal_position *next)
 {
-    const enum gn_err err = gn_lmdb_env_begin(&t->env, false);
+    enum gn_err err = gn_lmdb_env_begin(&t->env, t->uses_reserve);
+    if (!err && !next) /* LMDB skips a commit without changes, so add the row that the commit deletes. */
+        err = write_log_row(t, &(struct gn_wal_position){0});
     return err ? err : commit_with_log_row(t, next);
 }
 
@@ -305,8 +308,8 @@ static enum gn_err checkpoint(struct gn_space_tables *t, bool keep_log)
             gn_space_log_remove(&t->log);
         t->may_have_log = keep_log;
         t->format = t->batch_format;
-        if (keep_log && (is_large || t->needs_both_headers))
-            (void)repeat_commit(t, &next); /* No row changes, so an error loses nothing. */
+        if (t->uses_reserve || (keep_log && (is_large || t->needs_both_headers)))
+            (void)repeat_commit(t, keep_log ? &next : NULL); /* No row changes, so an error loses nothing. */
     }
     t->batch_format = t->format;
     abort_transaction(t);
@@ -633,8 +636,9 @@ enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
     GN_CHECK(!t->in_batch);
     t->env.why[0] = '\0';
     enum gn_err err = t->needs_checkpoint ? gn_lmdb_tables_checkpoint(t, true) : GN_OK;
+    t->uses_reserve = !err && !t->env.write && removing && gn_lmdb_env_is_tight(&t->env);
     if (!err && !t->env.write)
-        err = gn_lmdb_env_begin(&t->env, removing && gn_lmdb_env_is_tight(&t->env));
+        err = gn_lmdb_env_begin(&t->env, t->uses_reserve);
     t->in_batch = err == GN_OK;
     return err;
 }
@@ -674,7 +678,7 @@ void gn_lmdb_tables_rollback(struct gn_space_tables *t)
     /* LMDB cannot undo a part of a transaction, so the next access replays the earlier batches from the log. */
     if (t->has_writes || !gn_space_log_has_records(&t->log))
         abort_transaction(t);
-    t->in_batch = t->has_writes = t->needs_both_headers = false;
+    t->in_batch = t->has_writes = t->needs_both_headers = t->uses_reserve = false;
     t->batch_format = t->format;
 }
 

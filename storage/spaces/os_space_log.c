@@ -25,15 +25,22 @@ static void name_log(const struct gn_space_log *log, char out[PATH_MAX])
     (void)snprintf(out, PATH_MAX, "%s/" GN_SPACE_LOG_FILE, log->folder);
 }
 
+static void name_receipt(const struct gn_space_log *log, char out[PATH_MAX])
+{
+    (void)snprintf(out, PATH_MAX, "%s/" GN_SPACE_RECEIPT_FILE, log->folder);
+}
+
 void gn_space_log_init(struct gn_space_log *log, const struct gn_alloc *alloc, const char *folder, bool no_sync)
 {
-    *log = (struct gn_space_log){.alloc = alloc, .folder = folder, .no_sync = no_sync, .fd = -1};
+    *log = (struct gn_space_log){.alloc = alloc, .folder = folder, .no_sync = no_sync, .fd = -1, .receipt_fd = -1};
 }
 
 void gn_space_log_fini(struct gn_space_log *log)
 {
     if (log->fd >= 0)
         (void)close(log->fd);
+    if (log->receipt_fd >= 0)
+        (void)close(log->receipt_fd);
     gn_buffer_fini(&log->frozen, log->alloc);
     gn_buffer_fini(&log->records, log->alloc);
     gn_space_log_init(log, log->alloc, log->folder, log->no_sync);
@@ -47,10 +54,24 @@ static bool is_log_truncated(const struct gn_wal_scan *scan, size_t file_len)
     return scan->has_magic && scan->last_at > GN_WAL_BLOCK && scan->last_at > file_len / STEP * STEP;
 }
 
+/* Returns an empty slice if the receipt cannot be read. */
+static struct gn_slice read_receipt(const struct gn_space_log *log, uint8_t out[GN_WAL_RECEIPT])
+{
+    char path[PATH_MAX];
+    size_t len = 0;
+    name_receipt(log, path);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const bool is_read = fd >= 0 && !gn_os_io_read_at(fd, out, GN_WAL_RECEIPT, &len, 0);
+    if (fd >= 0)
+        (void)close(fd);
+    return gn_slice_of(out, is_read ? len : 0);
+}
+
 static int read_records(struct gn_space_log *log, int fd, struct gn_wal_position first)
 {
     struct stat st;
     size_t file_len = 0;
+    uint8_t receipt[GN_WAL_RECEIPT];
     if (fstat(fd, &st) != 0)
         return errno;
     if (st.st_size == 0)
@@ -62,7 +83,7 @@ static int read_records(struct gn_space_log *log, int fd, struct gn_wal_position
         return ENOMEM;
     const int rc = gn_os_io_read_at(fd, file, cap, &file_len, 0) ? errno : 0;
     if (rc == 0)
-        log->loaded = gn_wal_record_scan(records, gn_slice_of(file, file_len), first);
+        log->loaded = gn_wal_record_scan(records, gn_slice_of(file, file_len), read_receipt(log, receipt), first);
     gn_alloc_free(log->alloc, file);
     if (rc)
         return rc;
@@ -150,9 +171,8 @@ struct gn_slice gn_space_log_pending(const struct gn_space_log *log)
 bool gn_space_log_can_commit(const struct gn_space_log *log)
 {
     const size_t len = log->records.len - log->durable_len;
-    const size_t receipt_at = log->offset + gn_wal_record_padded(len + GN_WAL_RECORD_TAIL);
-    return log->is_usable && len > 0 && log->records.len <= log->limit && receipt_at < log->end &&
-           log->number < INT32_MAX;
+    const size_t end = log->offset + gn_wal_record_padded(len + GN_WAL_RECORD_TAIL);
+    return log->is_usable && len > 0 && log->records.len <= log->limit && end <= log->end && log->number < INT32_MAX;
 }
 
 /* Writes the open record, and fills the rest of the step with zeros if the record has extended the file. */
@@ -171,12 +191,12 @@ static int write_record(struct gn_space_log *log)
     return gn_os_io_write_at(log->fd, record, len + zeros, log->offset) ? errno : 0;
 }
 
-/* The receipt needs no sync and no error handling, because its absence only hides later damage to the last record. */
+/* The receipt needs no sync and no error handling, because its absence only hides later damage to the last records. */
 static void write_receipt(const struct gn_space_log *log)
 {
-    uint8_t receipt[GN_WAL_RECORD_HEAD + GN_WAL_RECORD_TAIL];
+    uint8_t receipt[GN_WAL_RECEIPT];
     gn_wal_record_finish(receipt, sizeof receipt, log->epoch, log->number);
-    (void)!gn_os_io_write_at(log->fd, receipt, sizeof receipt, log->offset);
+    (void)!gn_os_io_write_at(log->receipt_fd, receipt, sizeof receipt, 0);
 }
 
 int gn_space_log_commit(struct gn_space_log *log)
@@ -254,6 +274,8 @@ int gn_space_log_create(struct gn_space_log *log)
         return EIO;
     }
     log->fd = fd;
+    name_receipt(log, path);
+    log->receipt_fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
     return 0;
 }
 
@@ -281,5 +303,7 @@ void gn_space_log_remove(struct gn_space_log *log)
     char path[PATH_MAX];
     name_log(log, path);
     gn_space_log_fini(log);
+    (void)unlink(path);
+    name_receipt(log, path);
     (void)unlink(path);
 }

@@ -11,6 +11,7 @@
 #include "storage/spaces/wal_record.h"
 
 #define GN_SPACE_LOG_FILE "log"
+#define GN_SPACE_RECEIPT_FILE "receipt" /* Inside the log, the receipt would add a block to each sync. */
 /* Bounds of the limit on the total size of the records that wait for a checkpoint. */
 #define GN_SPACE_LOG_MIN ((size_t)24 << 20U)
 #define GN_SPACE_LOG_MAX ((size_t)64 << 20U)
@@ -19,7 +20,7 @@ struct gn_space_log {
     const struct gn_alloc *alloc;
     const char *folder;
     bool no_sync;
-    int fd;
+    int fd, receipt_fd;
     uint64_t epoch;
     uint32_t number;          /* The number of the next record. */
     struct gn_buffer frozen;  /* The records of a background checkpoint, which a worker thread may be reading. */

@@ -128,19 +128,19 @@ static void collect_records(struct gn_wal_scan *scan, uint8_t *out, struct gn_wa
         }
         const uint32_t number = gn_load_u32(file.data + at + NUMBER_AT);
         if (number >= next->number) {
-            const bool is_receipt = len == FRAME_BYTES;
             scan->has_gap |= number != next->number;
-            scan->has_torn_end &= is_receipt && number == next->number;
-            scan->last_at = is_receipt ? 0 : at;
+            scan->has_torn_end = false;
+            scan->last_at = at;
             memcpy(out + scan->len, file.data + at, len);
             scan->len += len;
-            next->number = is_receipt ? number : number + 1U;
+            next->number = number + 1U;
         }
         at += len;
     }
 }
 
-struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_wal_position first)
+struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_slice receipt,
+                                      struct gn_wal_position first)
 {
     struct gn_wal_scan scan = {.has_magic = file.len >= sizeof GN_WAL_MAGIC &&
                                             memcmp(file.data, GN_WAL_MAGIC, sizeof GN_WAL_MAGIC) == 0,
@@ -149,5 +149,9 @@ struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct
     const size_t oldest = scan.has_magic || first.number > 0 ? find_oldest_record(file, first) : 0;
     collect_records(&scan, out, &first, file, oldest);
     collect_records(&scan, out, &first, gn_slice_of(file.data, oldest), 0);
+    if (intact_record_len(receipt, 0, first.epoch) > 0 && gn_load_u32(receipt.data + NUMBER_AT) >= first.number) {
+        scan.has_gap |= gn_load_u32(receipt.data + NUMBER_AT) > first.number;
+        scan.last_at = 0;
+    }
     return scan;
 }

@@ -14,8 +14,9 @@
  * The file is a ring. A background checkpoint keeps the epoch, and stores the number of the first record that the
  * database lacks. Later records may overwrite the records before that number.
  *
- * A receipt is a record without operations. It is written after each sync, and the next record overwrites it. A damaged
- * last record thus leaves a gap in the numbers, whereas a record that a power cut has interrupted does not.
+ * The receipt is a record without operations that has the number of the next record. It is written to a separate file
+ * after each sync. The loss of the last records thus leaves a gap in the numbers, whereas a record that a power cut has
+ * interrupted does not.
  */
 #ifndef GN_STORAGE_SPACES_WAL_RECORD_H
 #define GN_STORAGE_SPACES_WAL_RECORD_H
@@ -31,6 +32,7 @@
 #define GN_WAL_BLOCK ((size_t)4096)
 #define GN_WAL_RECORD_HEAD 16U
 #define GN_WAL_RECORD_TAIL 8U
+#define GN_WAL_RECEIPT (GN_WAL_RECORD_HEAD + GN_WAL_RECORD_TAIL)
 #define GN_WAL_OPERATION_HEAD 8U
 
 /* These numbers are stored on disk. */
@@ -67,13 +69,15 @@ struct gn_wal_position {
 
 struct gn_wal_scan {
     size_t len;     /* The total length of the intact records. */
-    size_t last_at; /* The position of the last intact record in the file, or 0 if that is a receipt. */
+    size_t last_at; /* The position of the last intact record in the file, or 0 if the receipt covers it. */
     bool has_magic;
     bool has_torn_end; /* The last record is incomplete or damaged, which a power cut can cause. */
     bool has_gap;      /* A record is missing before an intact one, or a later epoch has overwritten the file. */
 };
-/* Copies the intact records from `first` on to `out`, in order and without padding. `out` must hold file.len bytes. */
-struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_wal_position first);
+/* Copies the intact records from `first` on to `out`, in order and without padding. `out` must hold file.len bytes. An
+ * empty or damaged `receipt` is ignored. */
+struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_slice receipt,
+                                      struct gn_wal_position first);
 /* Decodes the value of the database's row "log", which is epoch u64 | format u32 | [number u32]. */
 struct gn_wal_position gn_wal_record_position(struct gn_slice row);
 /* Returns the epoch that follows `epoch`, which is 0 if there has been none. */

@@ -28,12 +28,12 @@ static void check_operations(struct gn_slice operations)
     free(again);
 }
 
-static struct gn_wal_scan check_file(struct gn_slice file, uint64_t epoch, uint32_t first)
+static struct gn_wal_scan check_file(struct gn_slice file, struct gn_slice receipt, uint64_t epoch, uint32_t first)
 {
     struct gn_reader r;
     uint8_t *copy = malloc(file.len);
     GN_CHECK(copy);
-    const struct gn_wal_scan scan = gn_wal_record_scan(copy, file, (struct gn_wal_position){epoch, first});
+    const struct gn_wal_scan scan = gn_wal_record_scan(copy, file, receipt, (struct gn_wal_position){epoch, first});
     GN_CHECK(scan.len <= file.len);
     gn_reader_init(&r, gn_slice_of(copy, scan.len));
     while (gn_reader_left(&r) > 0)
@@ -57,11 +57,14 @@ static void check_damage(const uint8_t *data, size_t size, bool has_blocks)
         gn_wal_record_finish(file + first + number * step, record, epoch, base + (number ^ wraps));
     }
     const struct gn_slice whole = gn_slice_of(file, first + 2U * step);
-    struct gn_wal_scan scan = check_file(whole, epoch, base);
+    struct gn_wal_scan scan = check_file(whole, gn_slice_of(NULL, 0), epoch, base);
     GN_CHECK(!scan.has_gap && scan.len == 2U * record);
     file[first + at / record * step + at % record] ^= data[2] | 1U;
-    scan = check_file(whole, epoch, base);
+    scan = check_file(whole, gn_slice_of(NULL, 0), epoch, base);
     GN_CHECK(scan.has_gap == (at / record == wraps) && scan.len == record);
+    uint8_t receipt[GN_WAL_RECEIPT];
+    gn_wal_record_finish(receipt, sizeof receipt, epoch, base + 2U);
+    GN_CHECK(check_file(whole, gn_slice_of(receipt, sizeof receipt), epoch, base).has_gap);
     free(file);
 }
 
@@ -69,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size < 8U)
         return 0;
-    check_file(gn_slice_of(data, size), gn_load_u64(data), data[0] & 1U);
+    check_file(gn_slice_of(data, size), gn_slice_of(data, size), gn_load_u64(data), data[0] & 1U);
     check_damage(data, size, data[3] & 1U);
     return 0;
 }

@@ -25,7 +25,7 @@ struct content {
     size_t len;
 };
 
-static const char *const file_names[] = {"data.mdb", "log"};
+static const char *const file_names[] = {"data.mdb", "log", "receipt"};
 
 static struct {
     char folder[DISK_PATH_MAX];

@@ -90,8 +90,8 @@ static void assert_keys(struct gn_space_store *store, uint32_t expected)
 /* Copies the files as a killed process leaves them. If `damaged` is not 0, that byte of the first record is changed. */
 static void copy_files(size_t damaged)
 {
-    static const char *const names[] = {"data.mdb", "log"};
-    for (size_t i = 0; i < 2; i++) {
+    static const char *const names[] = {"data.mdb", "log", "receipt"};
+    for (size_t i = 0; i < 3; i++) {
         char path[512];
         uint8_t *bytes = NULL;
         size_t len = 0;
@@ -196,7 +196,7 @@ static void an_interrupted_last_record_is_dropped_and_reported(void **state)
         struct gn_space_store *copy = NULL;
         char log[512];
         copy_files(damaged);
-        assert_int_equal(truncate(temp_dir_join(&killed, log, "log"), 2 * GN_WAL_BLOCK), 0); /* Removes the receipt. */
+        assert_int_equal(unlink(temp_dir_join(&killed, log, "receipt")), 0);
         assert_int_equal(open_in(&copy, &killed, 0), GN_OK);
         assert_int_equal(gn_lmdb_space_has_dropped_record(copy), damaged > 0);
         assert_keys(copy, damaged > 0 ? 1 : 2);
@@ -212,6 +212,7 @@ static void a_log_that_was_truncated_between_records_is_damaged(void **state)
     commit_keys(0, 9);
     copy_files(0);
     assert_int_equal(truncate(temp_dir_join(&killed, log, "log"), 4 * GN_WAL_BLOCK), 0);
+    assert_int_equal(unlink(temp_dir_join(&killed, log, "receipt")), 0);
     assert_int_equal(open_in(&copy, &killed, 0), GN_E_CORRUPT);
 }
 
@@ -261,6 +262,24 @@ static void a_nearly_full_store_commits_without_the_log(void **state)
     assert_int_equal(gn_lmdb_space_backlog(s), GN_SPACE_BACKLOG_NONE);
     copy_files(0);
     assert_int_equal(format_of_copy(), GN_SPACE_FORMAT_COMPACT);
+}
+
+static void a_full_store_reuses_the_space_of_one_removal_immediately(void **state)
+{
+    uint32_t keys = 0;
+    (void)state;
+    gn_lmdb_space_close(s);
+    assert_int_equal(open_in(&s, &live, 2U << 20U), GN_OK);
+    while (commit_key(keys, 60000) == GN_OK)
+        keys++;
+    assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
+    while (keys > 0) {
+        uint8_t place[GN_SPACE_PLACE] = {0};
+        gn_store_u32(place, --keys * 2654435761U);
+        assert_int_equal(gn_lmdb_space_remove(s, SPACE, place), GN_OK);
+    }
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_int_equal(commit_key(0, 60000), GN_OK);
 }
 
 static void *work_on_thread(void *store)
@@ -341,10 +360,10 @@ static void the_log_wraps_around_and_never_overwrites_a_record_that_the_database
     copy_files(40); /* The first block of the ring is in use again. */
     assert_int_equal(open_in(&copy, &killed, 0), GN_E_CORRUPT);
 
-    commit_keys(keys, keys + 3093U);
+    commit_keys(keys, keys + 3094U);
     assert_true(gn_lmdb_space_is_busy(s));
-    assert_keys_survive_a_kill(keys += 3093U);
-    commit_keys(keys, keys + 1U); /* The receipt of this record needs the block of the oldest frozen record. */
+    assert_keys_survive_a_kill(keys += 3094U);
+    commit_keys(keys, keys + 1U); /* This record needs the block of the oldest frozen record. */
     assert_false(gn_lmdb_space_is_busy(s));
     assert_keys_survive_a_kill(keys + 1U);
 }
@@ -418,6 +437,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_log_wraps_around_and_never_overwrites_a_record_that_the_database_lacks,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(a_nearly_full_store_commits_without_the_log, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_full_store_reuses_the_space_of_one_removal_immediately, setup, teardown),
         cmocka_unit_test_prestate_setup_teardown(a_failing_disk_loses_no_committed_batch_and_reads_continue, setup,
                                                  teardown, &syncs),
         cmocka_unit_test_prestate_setup_teardown(a_failed_sync_is_an_error_and_its_batch_is_not_replayed, setup,

@@ -19,7 +19,7 @@
 
 enum flip_outcome { UNNOTICED, REPAIRED, REPORTED_LOSS, NEEDS_USER };
 
-static const char *const file_names[] = {"data.mdb", "log"};
+static const char *const file_names[] = {"data.mdb", "log", "receipt"};
 static bool has_flipped;
 
 /* Most zero bytes are unused, so they are rarely chosen. */
