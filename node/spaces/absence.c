@@ -6,7 +6,7 @@
 
 /* The note is: format u8 | synced_at u64 | away_since u64 | back_at u64 | forgotten u64. */
 #define NOTE_ABSENCE "absence"
-#define NOTE_GRACE "grace" /* The note is: grace_ends u64. */
+#define NOTE_GRACE "grace" /* The note is: grace_ends u64 | doubt_ends u64. */
 #define GRACE_S (UINT64_C(7) * 86400U)
 #define ABSENCE_FORMAT 1U
 #define ABSENCE_BYTES 33U
@@ -14,9 +14,9 @@
 /* The margin covers the clocks' differences, and the entries that gossip has carried since the last sync. */
 #define MARGIN_S 600U
 #define LONG_ABSENCE_S (GN_KV_MARK_S / 2U)
-#define RENEWAL_INTERVAL_S 86400U
-#define SILENCE_MAX_S (UINT64_C(365) * 86400U) /* No tombstone is renewed for a member that is silent for longer. */
-#define SHARED_RENEWALS_MAX 100000U
+#define DAY_S 86400U
+#define SILENCE_MAX_S (UINT64_C(365) * DAY_S) /* No tombstone is kept for a member that is silent for longer. */
+#define OVERDUE_BYTES_MAX (UINT64_C(32) << 20U)
 
 static gn_wall_s date_of(uint64_t version)
 {
@@ -48,8 +48,10 @@ void gn_absence_load(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     struct gn_slice note;
-    if (gn_replica_note(r, &note, NOTE_GRACE) == GN_OK && note.len == 8U)
+    if (gn_replica_note(r, &note, NOTE_GRACE) == GN_OK && note.len == 16U) {
         a->grace_ends = gn_load_u64(note.data);
+        a->doubt_ends = gn_load_u64(note.data + 8);
+    }
     if (gn_replica_note(r, &note, NOTE_ABSENCE) || note.len != ABSENCE_BYTES || note.data[0] != ABSENCE_FORMAT) {
         estimate_last_sync(r, members);
         return;
@@ -100,15 +102,17 @@ static enum gn_err screen_entry(void *replica, struct gn_slice bytes, gn_wall_s 
     uint8_t place[GN_KV_PLACE];
     if (informed == 0 || informed > forgotten + MARGIN_S || gn_kv_entry_decode(&e, bytes))
         return GN_OK;
+    if (gn_replica_losers(r)->is_reserved)
+        return GN_OK;
     /* The entry would have won against the deletion, or its key was created while no member could see it. */
     if (date_of(e.version) > forgotten || first_date_of(&e) > informed + MARGIN_S)
         return GN_OK;
     /* One of the clocks is wrong. Sending the entry could revive its key, and removing it would trust the peer. */
     if (forgotten > limit_claim(r, forgotten) + MARGIN_S)
         return GN_E_AGAIN;
-    /* An old tombstone is harmless, but the other entries of its group would be sent with it. */
+    /* A tombstone that the peer once had is harmless, but the other entries of its group would be sent with it. */
     if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
-        return e.expires <= forgotten ? GN_E_STALE : GN_OK;
+        return e.expires + MARGIN_S < informed ? GN_E_STALE : GN_OK;
     gn_kv_entry_place(place, &gn_replica_ticket(r)->space, e.key, gn_replica_crypto(r));
     const enum gn_err err = gn_spaces_store_fail_on(gn_replica_store(r), gn_replica_retract(r, place));
     gn_replica_absence(r)->withdrawn += err == GN_OK;
@@ -131,37 +135,71 @@ bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *ses
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r)
 {
     const struct gn_replica_absence *a = gn_replica_absence(r);
-    if (gn_replica_losers(r)->is_reserved)
-        return;
-    config->history = (struct gn_kv_history){.forgotten = gn_absence_claim(r), .informed = informed_until(a)};
+    if (!gn_replica_losers(r)->is_reserved)
+        config->history = (struct gn_kv_history){.forgotten = gn_absence_claim(r), .informed = informed_until(a)};
+    config->history.shared = gn_replica_author(r)->shared_date;
+    config->history.grace_ends = a->grace_ends;
     config->screen = screen_entry;
     config->screen_data = r;
 }
 
-bool gn_absence_is_in_grace(struct gn_replica *r)
+/* A period that ends more than a week from now was started by a wrong clock. */
+static bool is_running(gn_wall_s ends)
 {
-    const gn_wall_s left = gn_time_sub(gn_replica_absence(r)->grace_ends, gn_os_clock_wall());
+    const gn_wall_s left = gn_time_sub(ends, gn_os_clock_wall());
     return left > 0 && left <= GRACE_S + MARGIN_S;
 }
 
-static void set_grace_end(struct gn_replica *r, gn_wall_s ends)
+static void save_grace(struct gn_replica *r, gn_wall_s ends)
 {
-    uint8_t note[8];
+    uint8_t note[16];
     gn_replica_absence(r)->grace_ends = ends;
     gn_store_u64(note, ends);
+    gn_store_u64(note + 8, gn_replica_absence(r)->doubt_ends);
     (void)!gn_replica_set_urgent_note(r, NOTE_GRACE, gn_slice_of(note, sizeof note)); /* An error loses no write. */
 }
 
-/* Each absence has only one grace period, so that a space whose other members never return still discards tombstones.
- */
-static void start_grace_if_away(struct gn_replica *r)
+void gn_absence_extend_grace(struct gn_replica *r, gn_wall_s ends)
 {
-    const struct gn_replica_absence *a = gn_replica_absence(r);
-    const gn_wall_s now = gn_os_clock_wall(), away_from = a->synced_at + LONG_ABSENCE_S;
-    if (a->grace_ends > now + GRACE_S + MARGIN_S) /* A wrong clock has started that period. */
-        set_grace_end(r, 0);
-    if (a->synced_at > 0 && now > away_from && a->grace_ends <= away_from && !gn_replica_losers(r)->is_reserved)
-        set_grace_end(r, now + GRACE_S);
+    const gn_wall_s current = gn_replica_absence(r)->grace_ends;
+    if (ends != current && is_running(ends) && (ends > current || !is_running(current)))
+        save_grace(r, ends);
+}
+
+bool gn_absence_doubts_clock(struct gn_replica *r)
+{
+    return is_running(gn_replica_absence(r)->doubt_ends);
+}
+
+static gn_wall_s find_oldest_contact(const struct gn_members *members, gn_wall_s now)
+{
+    gn_wall_s oldest = now;
+    for (size_t i = 0; i < gn_members_known_len(members); i++) {
+        const struct gn_member *m = gn_members_record_at(members, i);
+        const gn_wall_s contact = (m->last_ms ? m->last_ms : m->listed_ms) / 1000U;
+        if (!(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) && contact + SILENCE_MAX_S >= now)
+            oldest = gn_time_min(oldest, contact);
+    }
+    return oldest;
+}
+
+/* An absence of this replica gives one week of grace, however long it was. */
+static void update_grace(struct gn_replica *r, const struct gn_members *members, gn_wall_s now)
+{
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    const gn_wall_s away_from = a->synced_at + LONG_ABSENCE_S;
+    a->checked_at = now;
+    a->oldest_contact = find_oldest_contact(members, now);
+    if (a->doubt_ends > now && !is_running(a->doubt_ends)) {
+        a->doubt_ends = 0;
+        save_grace(r, 0);
+    }
+    if (a->synced_at > 0 && now > away_from && a->doubt_ends <= away_from) {
+        a->doubt_ends = now + GRACE_S;
+        save_grace(r, a->doubt_ends);
+    }
+    if (now > a->oldest_contact + LONG_ABSENCE_S)
+        gn_absence_extend_grace(r, now - now % DAY_S + GRACE_S);
 }
 
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, const struct gn_members *members)
@@ -174,9 +212,13 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
     gn_absence_tick(r, members);
     if (gn_members_is_incomplete(members) && a->synced_at == 0) /* A new replica is as outdated as its source. */
         a->synced_at = gn_time_min(peer.informed, now);
-    start_grace_if_away(r);
-    if (gn_absence_is_in_grace(r) && forgotten + GN_KV_MARK_S > informed_until(a) + MARGIN_S)
-        set_grace_end(r, 0); /* The peer has discarded tombstones during the absence. */
+    update_grace(r, members, gn_os_clock_wall());
+    gn_absence_extend_grace(r, peer.grace_ends);
+    if (a->synced_at > now + MARGIN_S && gn_kv_session_clocks_agree(session)) { /* Two clocks were set back. */
+        a->synced_at = now;
+        a->back_at = gn_time_min(a->back_at, now);
+        a->saved_at = 0;
+    }
     if (a->synced_at > 0 && now > a->synced_at + LONG_ABSENCE_S) {
         a->away_since = informed_until(a);
         a->back_at = now;
@@ -193,6 +235,41 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
     (void)!gn_replica_set_urgent_note(r, NOTE_ABSENCE, encode_absence(note, a)); /* A later sync saves it again. */
 }
 
+/* Returns true if `e` is an expired value, and no member is expected to have an older entry for its key. */
+static bool is_dispensable(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall)
+{
+    return !(e->flags & GN_KV_TOMBSTONE) && !gn_kv_entry_is_live(e, wall) &&
+           ((e->is_grouped && e->seen_len == 0) || e->expires <= gn_replica_absence(r)->oldest_contact);
+}
+
+bool gn_absence_accepts(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall)
+{
+    const struct gn_replica_absence *a = gn_replica_absence(r);
+    if (gn_kv_entry_ends(e) <= wall)
+        return is_running(a->grace_ends) && wall > a->warned_at + DAY_S;
+    /* A fast local clock must not make this replica acknowledge a valid value without storing it. */
+    return !is_dispensable(r, e, wall) || !gn_spaces_store_needs_room(gn_replica_store(r)) ||
+           !is_dispensable(r, e, gn_host_wall_past(gn_replica_author(r)->env->host));
+}
+
+bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall, bool needs_room)
+{
+    struct gn_replica_absence *a = gn_replica_absence(r);
+    if (gn_kv_entry_ends(e) > wall)
+        return !needs_room || !is_dispensable(r, e, wall);
+    if (!is_running(a->grace_ends))
+        return false;
+    a->overdue_bytes += e->bytes.len;
+    if (!needs_room && (a->overdue_bytes <= OVERDUE_BYTES_MAX || gn_absence_doubts_clock(r)))
+        return true;
+    if (a->warned_at / DAY_S != wall / DAY_S)
+        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.deletions.limit",
+               GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("limit", OVERDUE_BYTES_MAX),
+               GN_F_STR("why", "absent members have missed too many deletions, and may revive some of the keys"));
+    a->warned_at = wall;
+    return false;
+}
+
 enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
@@ -202,29 +279,12 @@ enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry 
                                   encode_absence(note, a));
 }
 
-/* Returns the time since which two members have been silent, or UINT64_MAX. Such members may be syncing with each
- * other, and then do not notice that they are away. In a large space, most members are always silent. */
-static gn_wall_s find_partition(struct gn_replica *r, const struct gn_members *members)
-{
-    gn_wall_s first = UINT64_MAX, second = UINT64_MAX;
-    if (gn_members_known_len(members) > GN_MEMBERS_MAX || gn_replica_losers(r)->is_reserved)
-        return UINT64_MAX;
-    for (size_t i = 0; i < gn_members_known_len(members); i++) {
-        const struct gn_member *m = gn_members_record_at(members, i);
-        const gn_wall_s contact = (m->last_ms ? m->last_ms : m->listed_ms) / 1000U;
-        if ((m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) || contact + SILENCE_MAX_S < gn_os_clock_wall())
-            continue;
-        second = gn_time_min(second, gn_time_max(first, contact));
-        first = gn_time_min(first, contact);
-    }
-    return second;
-}
-
 void gn_absence_tick(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     const gn_wall_s now = gn_os_clock_wall();
-    start_grace_if_away(r);
+    if (now != a->checked_at)
+        update_grace(r, members, now);
     if (a->withdrawn > 0) {
         GN_LOG(
             gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
@@ -233,36 +293,4 @@ void gn_absence_tick(struct gn_replica *r, const struct gn_members *members)
         a->withdrawn = 0;
         gn_replica_request_sync(r); /* A member may have an older entry for one of the keys. */
     }
-    const gn_wall_s since = gn_time_min(a->synced_at, find_partition(r, members));
-    if (since == 0 || now <= since + LONG_ABSENCE_S || now / RENEWAL_INTERVAL_S == a->renewed_at / RENEWAL_INTERVAL_S)
-        return;
-    a->renewed_at = now;
-    gn_replica_check_again(r);
-    gn_replica_recheck(r)->renews_from = gn_time_sub(since, MARGIN_S);
-    a->unsent_from = gn_time_sub(a->synced_at, MARGIN_S);
-    a->shared = 0;
-}
-
-bool gn_absence_must_renew(struct gn_replica *r, const struct gn_kv_entry *e)
-{
-    const gn_wall_s from = gn_replica_recheck(r)->renews_from;
-    struct gn_replica_absence *a = gn_replica_absence(r);
-    if (from == 0 || !(e->flags & GN_KV_TOMBSTONE) || e->expires < from)
-        return false;
-    const bool is_shared = e->expires < a->unsent_from;
-    if (is_shared && a->shared++ == SHARED_RENEWALS_MAX)
-        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.deletions.limit",
-               GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("limit", SHARED_RENEWALS_MAX),
-               GN_F_STR("why", "absent members have missed too many deletions, and may revive some of the keys"));
-    if (is_shared &&
-        (a->shared > SHARED_RENEWALS_MAX || gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r)))))
-        return false;
-    return e->expires + LONG_ABSENCE_S < gn_os_clock_wall();
-}
-
-void gn_absence_renew(struct gn_replica *r, struct gn_kv_entry *e)
-{
-    if (e->expires < gn_replica_absence(r)->unsent_from)
-        e->version++; /* The tombstone must win against its copies on the reachable members. */
-    e->expires = gn_os_clock_wall();
 }

@@ -1,10 +1,12 @@
 /* node/spaces/absence.h - keeps deletions in force when a member is away for longer than tombstones are kept.
  *
- * In each sync, a member states the date of the latest deletion that it has forgotten. A replica that has been away
- * since before that date cannot know whether the member has deleted an old entry or has never received it. The replica
- * therefore turns such an entry into a conflict instead of sending it. Conversely, a node renews the tombstones of its
- * own deletions while it is away, or while two members are. The space of a synced folder has no list of conflicts, and
- * withholds nothing.
+ * While a member has been silent for between 15 days and a year, and for a week afterwards, the space is in a grace
+ * period. All members then keep their old tombstones, so that a returning member or group syncs as usual.
+ *
+ * The grace period has limits. In each sync, a member states the date of the latest deletion that it has forgotten. A
+ * replica that has been away since before that date cannot know whether the member has deleted an old entry or has
+ * never received it. The replica therefore turns such an entry into a conflict instead of sending it. The space of a
+ * synced folder has no list of conflicts, and withholds nothing.
  */
 #ifndef GN_NODE_SPACES_ABSENCE_H
 #define GN_NODE_SPACES_ABSENCE_H
@@ -23,14 +25,15 @@ bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *ses
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, const struct gn_members *members);
 /* Records that the tombstone or expired entry `row` is being discarded. Writes to the caller's open transaction. */
 GN_MUST_CHECK enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row);
-/* Returns true during the grace period after a long absence, in which old tombstones are kept and accepted. If all
- * members were away, they thus still exchange their deletions, and no entry is in doubt. */
-bool gn_absence_is_in_grace(struct gn_replica *r);
-/* Call this regularly while the space has other members. Starts the check of all entries that renews tombstones. */
+/* Adopts the end of a member's grace period, if that is later. May commit the open batch. */
+void gn_absence_extend_grace(struct gn_replica *r, gn_wall_s ends);
+/* Returns true in the first week after this replica has noticed its own absence, which a fast clock also causes. */
+bool gn_absence_doubts_clock(struct gn_replica *r);
+/* Returns false for an arriving entry that the replica would discard immediately. */
+bool gn_absence_accepts(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall);
+/* Returns false if the stored entry must be discarded. Adds an entry whose time has passed to `overdue_bytes`. */
+bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall, bool needs_room);
+/* Call this regularly, and before tombstones are discarded. */
 void gn_absence_tick(struct gn_replica *r, const struct gn_members *members);
-/* Returns true if that check must renew `e`, which is an entry of this node. */
-bool gn_absence_must_renew(struct gn_replica *r, const struct gn_kv_entry *e);
-/* Updates the fields of that tombstone, which the caller then signs. */
-void gn_absence_renew(struct gn_replica *r, struct gn_kv_entry *e);
 
 #endif

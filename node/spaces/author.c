@@ -30,8 +30,9 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     e->author = gn_replica_author_id(r);
     gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
     gn_kv_write_stamp(e, &author->seen, change, stored, gn_os_clock_wall_ms());
-    if (change->del) /* With the date of a very slow clock, the members would discard the tombstone immediately. */
-        e->expires = gn_time_max(e->expires, gn_replica_absence(r)->synced_at);
+    /* With the date of a very slow clock, the members would discard the tombstone immediately. */
+    if (change->del && gn_kv_version_is_ahead(gn_kv_version_at(author->shared_date * 1000U), e->expires * 1000U))
+        e->expires = author->shared_date;
     gn_losers_resolve(gn_replica_losers(r), e);
 }
 

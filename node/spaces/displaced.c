@@ -75,6 +75,12 @@ static bool replaces_other_node(struct gn_replica *r, const struct gn_replica_sl
                                              : !gn_id_eq(&old->writer, &e->writer));
 }
 
+/* A value that has expired is never listed as a conflict. */
+static gn_wall_s listable_until(const struct gn_kv_entry *e)
+{
+    return e->expires == 0 || (e->flags & GN_KV_TOMBSTONE) ? gn_kv_entry_ends(e) : e->expires;
+}
+
 enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e)
 {
     if (gn_id_eq(&e->writer, &gn_replica_ticket(r)->space)) /* The owner's key is never retired. */
@@ -91,7 +97,7 @@ enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot
             &(struct gn_space_aux){
                 .id = displaced_id(r, replaces_own ? GN_SPACE_AUX_DISPLACED : GN_SPACE_AUX_REPLACED, slot->place),
                 .value = slot->entry.bytes,
-                .ends = replaces_own ? ends : gn_time_min(ends, gn_kv_entry_ends(&slot->entry))});
+                .ends = replaces_own ? ends : gn_time_min(ends, listable_until(&slot->entry))});
     }
     if (!err && imitates)
         err = mark_foreign(r, slot->place, e);
@@ -110,6 +116,15 @@ static bool find_kept(struct gn_replica *r, struct gn_kv_entry *out, enum gn_spa
 bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE])
 {
     return find_kept(r, out, GN_SPACE_AUX_DISPLACED, place);
+}
+
+enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], gn_wall_s wall)
+{
+    const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_DISPLACED, place);
+    struct gn_kv_entry own;
+    if (!gn_displaced_find(r, &own, place) || listable_until(&own) > wall)
+        return GN_OK;
+    return gn_lmdb_aux_remove(displaced_tables(r), &id);
 }
 
 enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],

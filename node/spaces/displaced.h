@@ -22,6 +22,9 @@ GN_MUST_CHECK enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_repl
                                             const struct gn_kv_entry *e);
 /* Reads the kept entry for `place`, which is valid until the next call on the store. Returns false if there is none. */
 bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE]);
+/* Removes the kept entry for `place` if it is a value that has expired. Writes to the caller's open transaction. */
+GN_MUST_CHECK enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                                       gn_wall_s wall);
 /* Call this after the entry `removed` has left `place`. If that entry had replaced a third node's entry, lists the
  * latter as a conflict, which ends when its author restores it. The slices of `removed` need not be valid. */
 GN_MUST_CHECK enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],

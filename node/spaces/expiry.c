@@ -5,9 +5,15 @@
 
 #include "base/os_clock.h"
 #include "node/spaces/absence.h"
+#include "node/spaces/displaced.h"
+#include "storage/spaces/lmdb_aux.h"
 
 #define EXPIRY_CHECK GN_SECONDS(60)
-#define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are removed in one batch. */
+#define EXPIRY_CHECK_FULL GN_SECONDS(2)
+#define PAUSE_PER_KEPT_ROW \
+    GN_MS(2)              /* Each pass reads the kept rows again, so this pause limits its share of the CPU. */
+#define REPORT_TIME_S 3U  /* The watches have this long to report an expired value before a full store discards it. */
+#define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are examined in one batch. */
 #define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
 #define RENUMBER_RETRY GN_SECONDS(60)
 /* Name of the metadata value that holds `cursor`. It applies to the entire store, and is saved under space number 0. */
@@ -118,62 +124,117 @@ static void report_expired_keys(struct gn_spaces_expiry *x)
     GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.lapse.failed", GN_F_ERR("err", err));
 }
 
-/* Removes the entries that the next gn_lmdb_space_expire discards from the records of their groups, and records that
- * their replicas forget them. */
-static enum gn_err release_expired(struct gn_spaces_store *store, gn_wall_s wall)
+/* One batch of a pass over the expiry index. */
+struct removal {
+    gn_wall_s wall;
+    bool needs_room, is_last;
+    size_t removed, limit;
+};
+
+static struct gn_replica *replica_numbered(const struct gn_spaces_store *store, uint32_t number)
 {
-    struct gn_space_store *db = gn_spaces_store_db(store);
-    struct gn_space_due at = {0};
-    struct gn_space_entry row;
+    struct gn_replica *r = gn_spaces_store_next(store, NULL);
+    while (r && gn_replica_groups(r)->number != number)
+        r = gn_spaces_store_next(store, r);
+    return r;
+}
+
+/* Discards the row at x->passed, unless its replica still needs it. */
+static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step, const struct gn_space_entry *row)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    struct gn_replica *r = replica_numbered(x->store, x->passed.space);
+    const bool is_early = row->ends > step->wall;
     struct gn_groups groups;
+    struct gn_kv_entry e;
+    if (r && !gn_kv_entry_decode(&e, row->bytes) ? gn_absence_keeps(r, &e, step->wall, step->needs_room) : is_early) {
+        x->kept++;
+        return GN_OK;
+    }
+    step->removed++;
+    gn_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
+    enum gn_err err = gn_groups_release(&groups, row->group, &row->hash);
+    if (!err && r)
+        err = is_early ? gn_displaced_discard_expired(r, row->place, step->wall) : gn_absence_forget(r, row);
+    if (!err && is_early && row->ends > x->cursor.ends) /* The watches have missed this expiry. */
+        err = gn_lmdb_space_forget(db, x->passed.space);
+    return err ? err : gn_lmdb_space_discard(db, x->passed.space, row->place);
+}
+
+static enum gn_err examine_rows(struct gn_spaces_expiry *x, struct removal *step)
+{
+    const gn_wall_s until = step->wall + (step->needs_room ? GN_KV_MARK_S - REPORT_TIME_S : 0);
     enum gn_err err = GN_OK;
-    for (unsigned i = 0; i < EXPIRY_MAX && !err; i++) {
-        err = gn_lmdb_space_ending(db, &row, &at);
-        if (err || at.ends > wall)
-            return err == GN_E_NOT_FOUND ? GN_OK : err;
-        gn_groups_init(&groups, db, at.space, &(struct gn_id){{0}});
-        err = gn_groups_release(&groups, row.group, &row.hash);
-        for (struct gn_replica *r = NULL; !err && (r = gn_spaces_store_next(store, r));)
-            if (gn_replica_groups(r)->number == at.space)
-                err = gn_absence_forget(r, &row);
+    for (unsigned i = 0; i < EXPIRY_MAX && step->removed < step->limit && !err; i++) {
+        struct gn_space_entry row;
+        err = gn_lmdb_space_ending(gn_spaces_store_db(x->store), &row, &x->passed);
+        step->is_last = err == GN_E_NOT_FOUND || (!err && x->passed.ends > until);
+        if (step->is_last)
+            return GN_OK;
+        err = err ? err : examine_row(x, step, &row);
     }
     return err;
 }
 
-/* Returns true while tombstones are renewed or kept after an absence (absence.h). A full store cannot wait for that. */
-static bool must_keep_tombstones(const struct gn_spaces_store *store)
+/* Conflicts are among these records, and must survive a fast clock. */
+static enum gn_err remove_auxiliary_records(struct gn_spaces_expiry *x, struct removal *step)
 {
-    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(store, r));)
-        if (gn_absence_is_in_grace(r) || (gn_replica_is_checking(r) && gn_replica_recheck(r)->renews_from > 0))
-            return !gn_lmdb_space_is_tight(gn_spaces_store_db(store));
-    return false;
+    for (struct gn_replica *r = NULL; !step->needs_room && (r = gn_spaces_store_next(x->store, r));)
+        if (gn_absence_doubts_clock(r))
+            return GN_OK;
+    return gn_lmdb_aux_expire(gn_lmdb_space_tables(gn_spaces_store_db(x->store)), &step->removed, step->wall,
+                              step->limit);
 }
 
-/* Removes the tombstones and expired entries whose retention time (GN_KV_MARK_S) has passed. */
+/* Returns false if the next pass is not due yet. */
+static bool start_pass(struct gn_spaces_expiry *x)
+{
+    const gn_time_us pause = gn_spaces_store_is_full(x->store) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
+    if (x->pass_ended && gn_os_clock_now() - x->pass_ended < pause + x->kept * PAUSE_PER_KEPT_ROW)
+        return false;
+    x->kept = 0;
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+        gn_replica_absence(r)->overdue_bytes = 0;
+    return true;
+}
+
+/* Removes the tombstones, expired entries and auxiliary records that are no longer needed. */
 static void remove_expired(struct gn_spaces_expiry *x)
 {
     struct gn_space_store *db = gn_spaces_store_db(x->store);
-    const gn_time_us now = gn_os_clock_now();
-    size_t removed = 0;
-    if (now < x->next_removal || must_keep_tombstones(x->store))
+    if (x->passed.ends == 0 && !start_pass(x))
         return;
-    x->next_removal = now + EXPIRY_CHECK;
     (void)gn_spaces_store_commit(x->store);
-    const gn_wall_s wall = gn_host_wall_past(x->env->host);
+    struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
+    step.limit = EXPIRY_MAX >> x->halvings;
+    const struct gn_space_due from = x->passed;
     enum gn_err err = gn_lmdb_space_begin(db, true);
     if (!err)
-        err = release_expired(x->store, wall);
+        err = remove_auxiliary_records(x, &step);
     if (!err)
-        err = gn_lmdb_space_expire(db, &removed, wall, EXPIRY_MAX);
-    if (!err && removed > 0)
+        err = examine_rows(x, &step);
+    if (!err && step.removed > 0)
         err = gn_lmdb_space_commit(db);
     gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
+    if (err == GN_E_NO_SPACE && step.limit > 1) {
+        x->halvings++;
+        x->passed = from;
+        return;
+    }
     if (err)
         GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.expire.failed", GN_F_ERR("err", err));
-    if (removed > 0)
-        gn_spaces_store_notify(x->store); /* This schedules a checkpoint. */
-    if (removed == EXPIRY_MAX)
-        x->next_removal = now;
+    if (step.removed > 0)
+        gn_spaces_store_notify(x->store);                              /* This schedules a checkpoint. */
+    if (!err && step.removed > 0 && gn_spaces_store_is_full(x->store)) /* The refused entries may fit now. */
+        for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+            gn_replica_request_sync(r);
+    if (err || step.is_last) {
+        x->passed = (struct gn_space_due){0};
+        x->halvings = 0;
+        x->pass_ended = gn_os_clock_now();
+    } else {
+        gn_alarm_within(x->env->tick, GN_SPACES_SOON);
+    }
 }
 
 void gn_spaces_expiry_tick(struct gn_spaces_expiry *x)

@@ -13,7 +13,10 @@
 struct gn_spaces_expiry {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
-    gn_time_us next_removal;
+    struct gn_space_due passed; /* The last row that the current pass over the expiry index has examined, or zero. */
+    uint64_t kept;              /* Number of rows that the current or last pass has kept. */
+    gn_time_us pass_ended;
+    unsigned halvings; /* Number of times that a batch of this pass has not fitted into the reserve of a full store. */
     /* Position in the expiry index of the last key whose expiry was reported to watches. It is zero until it has
      * been loaded. */
     struct gn_space_due cursor;

@@ -4,6 +4,7 @@
 #include "base/os_clock.h"
 #include "node/spaces/absence.h"
 #include "node/spaces/conflicts.h"
+#include "node/spaces/dates.h"
 #include "node/spaces/displaced.h"
 #include "node/spaces/heirs.h"
 #include "node/spaces/older.h"
@@ -29,20 +30,6 @@ static enum gn_err more_serious(enum gn_err a, enum gn_err b)
     return severity_of(a) > severity_of(b) ? a : b;
 }
 
-/* A tombstone can outlast its time in a grace period (absence.h). The renewed copy of such a tombstone replaces it. */
-static enum gn_err judge_against_slot(struct gn_replica *r, const struct candidate *c, const struct gn_kv_rank *rank)
-{
-    const uint64_t wall_ms = gn_os_clock_wall_ms();
-    const struct gn_kv_rank *stored = c->slot.found ? &c->slot.rank : NULL;
-    if (stored && stored->version == rank->version && gn_kv_entry_ends(&c->slot.entry) <= wall_ms / 1000U &&
-        c->entry.expires > c->slot.entry.expires)
-        stored = NULL;
-    const enum gn_err err = gn_kv_judge_unsigned(rank, &c->entry, stored, gn_replica_writers(r), wall_ms);
-    if (err != GN_E_EXPIRED || stored || !gn_absence_is_in_grace(r) || gn_kv_version_is_ahead(rank->version, wall_ms))
-        return err;
-    return gn_kv_writers_check_entry(gn_replica_writers(r), &c->entry) ? err : GN_OK;
-}
-
 static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
                                const struct gn_id *hash)
 {
@@ -52,7 +39,13 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
     if (err)
         return err;
     const struct gn_kv_rank rank = gn_kv_rank_of(&c->entry, hash);
-    err = judge_against_slot(r, c, &rank);
+    const struct gn_kv_rank *stored = c->slot.found ? &c->slot.rank : NULL;
+    const uint64_t wall_ms = gn_os_clock_wall_ms();
+    if (!gn_absence_accepts(r, &c->entry, wall_ms / 1000U) &&
+        !gn_kv_judge_replaces(&c->entry, stored, gn_replica_writers(r)))
+        return GN_E_EXPIRED;
+    err = gn_kv_judge_unsigned(&rank, &c->entry, stored, gn_replica_writers(r),
+                               gn_dates_latest_ms(r, wall_ms, in->shared_date));
     const bool adopts = in->adopts && !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
                         !gn_replica_is_after_revocation(r, &c->entry);
     return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;
@@ -135,7 +128,7 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
     struct gn_id leaves[GN_KV_GROUP_MAX];
     enum gn_err result = GN_E_STALE;
     bool is_verified = in->is_verified;
-    uint64_t losers = 0;
+    uint64_t losers = 0, latest = 0;
     in->stored = 0;
     gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
     gn_replica_make_room(r, in->item.len);
@@ -154,8 +147,10 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
         if (!err)
             err = store_candidate(r, &c, in, i, leaves);
         in->stored += !err;
+        latest = !err && c.entry.version > latest ? c.entry.version : latest;
         result = more_serious(result, err);
     }
+    (void)gn_dates_share(r, gn_kv_version_ms(latest) / 1000U);
     if (in->stored > 0 && in->item.is_group && !in->adopts)
         gn_older_received_group(r, &in->item.writer);
     const enum gn_err err = gn_kv_refusal_of(result) == GN_KV_REFUSED_SPACE ? GN_OK : keep_late_losers(r, in, losers);

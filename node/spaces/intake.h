@@ -16,7 +16,8 @@ struct gn_intake {
     /* True if this node is an owner that collects the entries of the item's writer, whose revocation is in progress.
      * The entries are then signed again with the writer's heir key. */
     bool adopts;
-    size_t stored; /* Set by gn_intake_store to the number of entries that it has stored. */
+    gn_wall_s shared_date; /* The sender's shared date (dates.h), or 0. */
+    size_t stored;         /* Set by gn_intake_store to the number of entries that it has stored. */
 };
 
 /* Returns GN_OK if gn_intake_store would store an entry, assuming that the signature is valid. Stores nothing. */

@@ -5,8 +5,8 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/spaces/absence.h"
 #include "node/spaces/author.h"
+#include "node/spaces/dates.h"
 #include "node/spaces/displaced.h"
 #include "node/spaces/heirs.h"
 #include "overlay/spaces/epoch.h"
@@ -32,14 +32,9 @@ void gn_replica_redate(struct gn_replica *r)
     gn_replica_recheck(r)->redates = true;
 }
 
-/* Returns true if this node's entry has a date that no other clock has confirmed, so that no member can store it. */
-static bool has_false_date(struct gn_replica *r, const struct gn_kv_entry *e)
+static bool is_in_future(struct gn_replica *r, uint64_t version)
 {
-    if (!gn_replica_recheck(r)->redates || !gn_kv_version_is_ahead(e->version, gn_os_clock_wall_ms()))
-        return false;
-    const gn_wall_s confirmed =
-        gn_time_max(gn_replica_absence(r)->synced_at, gn_host_wall(gn_replica_author(r)->env->host));
-    return gn_kv_version_is_ahead(e->version, confirmed * 1000U);
+    return gn_kv_version_is_ahead(version, gn_dates_latest_ms(r, gn_os_clock_wall_ms(), 0));
 }
 
 static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
@@ -51,14 +46,17 @@ static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
 
 static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
-    e->version = gn_replica_next_version(r);
+    const uint64_t wall_ms = gn_os_clock_wall_ms();
+    const uint64_t shared = gn_kv_version_at(gn_dates_latest_ms(r, wall_ms, 0) + GN_DATES_LAG_S * UINT64_C(1000));
+    /* If the clocks are slow, the write must still win against the entries that it has replaced. */
+    e->version = gn_kv_version_is_ahead(shared, wall_ms) ? shared : gn_replica_next_version(r);
     for (size_t i = 0; i < e->seen_len; i++)
-        if (e->seen[i].version >= e->version && !gn_kv_version_is_ahead(e->seen[i].version, gn_os_clock_wall_ms()))
+        if (e->seen[i].version >= e->version && !is_in_future(r, e->seen[i].version))
             e->version = e->seen[i].version + 1U;
     return sign_backdated(r, e);
 }
 
-enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, LAPSING, GROUPED, UNSENT };
+enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, SHARED, GROUPED, UNSENT };
 
 /* Returns the version of the removal after which this readmitted node has written `e`, or 0. */
 static uint64_t removal_before(struct gn_replica *r, const struct gn_kv_entry *e)
@@ -112,10 +110,10 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     const bool is_ours = gn_id_eq(&e->writer, gn_replica_writer(r)) &&
                          !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
                          !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer);
-    if (is_ours && has_false_date(r, e))
-        return AHEAD;
-    if (is_ours && gn_absence_must_renew(r, e))
-        return LAPSING;
+    if (gn_replica_recheck(r)->redates && is_in_future(r, e->version)) {
+        const uint64_t network_ms = gn_host_wall(gn_replica_author(r)->env->host) * 1000U;
+        return is_ours && gn_kv_version_is_ahead(e->version, network_ms) ? AHEAD : SHARED;
+    }
     if (e->is_grouped && !gn_replica_writes_groups(r) && gn_replica_key_of(r, &e->writer) &&
         !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer))
         return GROUPED;
@@ -162,7 +160,7 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
                                 const uint8_t place[GN_KV_PLACE])
 {
     struct gn_replica_recheck *check = gn_replica_recheck(r);
-    check->repaired |= fault != INTACT;
+    check->repaired |= fault != INTACT && fault != SHARED;
     switch (fault) {
     case INTACT:
         return GN_OK;
@@ -178,9 +176,9 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
         return sign_with_current_key(r, e);
     case AHEAD:
         return redate_entry(r, e);
-    case LAPSING:
-        gn_absence_renew(r, e);
-        return gn_replica_sign(r, e, gn_replica_identity(r));
+    case SHARED:
+        check->repaired |= gn_dates_share(r, gn_kv_version_ms(e->version) / 1000U);
+        return GN_OK;
     case GROUPED:
         return gn_replica_sign(r, e, gn_replica_key_of(r, &e->writer));
     }

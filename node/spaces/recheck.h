@@ -8,8 +8,8 @@
  * may be about to deliver replacements for the entries that the check would remove. */
 bool gn_replica_can_wait(struct gn_replica *r);
 
-/* Starts a check that gives new versions to the entries that this node wrote while its clock was fast. Call this only
- * if a member whose clock agrees has refused entries, because the local clock alone might be slow instead. */
+/* Starts a check that gives new versions to this node's entries after the shared date (dates.h), and advances that date
+ * to all other entries. Call this if a member whose clock agrees has refused entries for their dates. */
 void gn_replica_redate(struct gn_replica *r);
 
 enum gn_replica_check {

@@ -175,8 +175,10 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
         m->last_ms = gn_os_clock_wall_ms();
         r->unsaved = true;
     }
-    if (m->first_ms > 0 && contact_at) {
-        const uint64_t now_ms = gn_os_clock_wall_ms();
+    /* A contact is dated only once, because the monotonic clock stands still while the machine is suspended. */
+    const uint64_t now_ms = gn_os_clock_wall_ms();
+    if (m->first_ms > 0 && contact_at && (contact_at != m->dated_at || m->last_ms > now_ms)) {
+        m->dated_at = contact_at;
         m->last_ms =
             gn_time_max(now_ms - (gn_os_clock_now() - contact_at) / GN_MS(1), gn_time_min(m->first_ms, now_ms));
     }

@@ -19,6 +19,7 @@
 #include "node/spaces/checkpoint.h"
 #include "node/spaces/cipher.h"
 #include "node/spaces/conflicts.h"
+#include "node/spaces/dates.h"
 #include "node/spaces/expiry.h"
 #include "node/spaces/first_sync.h"
 #include "node/spaces/health.h"
@@ -609,6 +610,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
         gn_members_load_writers(sp->members, members);
     gn_older_load(replica, sp->members);
+    gn_dates_load(replica);
     gn_absence_load(replica, sp->members);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
@@ -1079,8 +1081,7 @@ static void note_mark(struct space *sp)
 
 static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
 {
-    if (gn_members_known_len(sp->members) > 0)
-        gn_absence_tick(sp->replica, sp->members);
+    gn_absence_tick(sp->replica, sp->members);
     check_space(sp);
     gn_revocations_tick(sp->revocations);
     gn_rekeying_tick(sp->rekeying, gn_announce_is_public(sp->announce));

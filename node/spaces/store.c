@@ -223,6 +223,11 @@ bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
     return gn_os_clock_now() < s->full_until;
 }
 
+bool gn_spaces_store_needs_room(const struct gn_spaces_store *s)
+{
+    return gn_spaces_store_is_full(s) || gn_lmdb_space_is_tight(s->db);
+}
+
 bool gn_spaces_store_in_batch(const struct gn_spaces_store *s)
 {
     return s->db && gn_lmdb_space_in_batch(s->db);
@@ -744,7 +749,6 @@ void gn_replica_end_check(struct gn_replica *r)
 {
     struct gn_spaces_store *s = r->store;
     r->check.active = r->check.converts = r->check.redates = false;
-    r->check.renews_from = 0;
     enum gn_err err = open_reserve_batch(s);
     if (!err)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_CHECKING, gn_slice_of(NULL, 0));

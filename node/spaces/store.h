@@ -224,6 +224,8 @@ GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, b
 GN_MUST_CHECK enum gn_err gn_replica_reserve_deletions(struct gn_replica *r, size_t len);
 /* Returns true if a batch has recently failed for lack of space. */
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
+/* Returns true if the store is full or nearly full. */
+bool gn_spaces_store_needs_room(const struct gn_spaces_store *s);
 /* Opens a batch for one write that frees space, and that is therefore allowed when the store is full. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve_urgent(struct gn_replica *r);
 /* Stores an encoded entry in `slot`. An entry of format 2 must have the position `index` in the open group, unless the
@@ -244,7 +246,6 @@ void gn_replica_see(struct gn_replica *r, uint64_t version);
  * after a restart. The check:
  * - removes entries whose writer's grant no longer covers them,
  * - gives a new version to this node's entries that are dated in the future, if recheck.h has requested that,
- * - renews the deletions that this node could not send (absence.h),
  * - indexes names that can now be decrypted,
  * - signs this node's grouped entries again in format 1 if a member needs that (older.h), and
  * - on an owner's node, signs the entries of revoked writers again. */
@@ -258,9 +259,10 @@ bool gn_replica_take_news(struct gn_replica *r);
 /* The state of author.c for one replica. */
 struct gn_replica_author {
     const struct gn_spaces_env *env;
-    uint8_t *buffer; /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
-    uint64_t seen;   /* The highest entry version seen so far. */
-    uint64_t id;     /* The author of this node's entries (entry.h). */
+    uint8_t *buffer;       /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
+    uint64_t seen;         /* The highest entry version seen so far. */
+    uint64_t id;           /* The author of this node's entries (entry.h). */
+    gn_wall_s shared_date; /* See dates.h. */
 };
 /* The state of heirs.c for one replica. */
 struct gn_replica_heirs {
@@ -273,12 +275,11 @@ struct gn_replica_heirs {
 #define GN_REPLICA_FORMER_MAX 8U
 /* The progress of recheck.c through one replica. gn_replica_check_again resets it. */
 struct gn_replica_recheck {
-    bool active;           /* True while a check of all entries is in progress. It resumes at `from`. */
-    bool repaired;         /* True if the current check has changed or removed an entry. */
-    bool converts;         /* True if older.c has requested the check. */
-    bool redates;          /* True if gn_replica_redate has requested the check. */
-    gn_wall_s renews_from; /* If this is not 0, the check renews this node's deletions since this time. */
-    uint64_t dropped;      /* Number of entries that the check has turned into conflicts, and has not reported yet. */
+    bool active;      /* True while a check of all entries is in progress. It resumes at `from`. */
+    bool repaired;    /* True if the current check has changed or removed an entry. */
+    bool converts;    /* True if older.c has requested the check. */
+    bool redates;     /* True if gn_replica_redate has requested the check. */
+    uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
     /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
     uint64_t abandoned_grants;
     gn_time_us began, ended;
@@ -297,11 +298,13 @@ struct gn_replica_absence {
     gn_wall_s synced_at;           /* The last complete sync, by the slower one of the two clocks. */
     gn_wall_s away_since, back_at; /* The last long absence. */
     gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
-    gn_wall_s grace_ends;          /* The end of the grace period after the last long absence. */
-    gn_wall_s saved_at, renewed_at;
-    gn_wall_s unsent_from; /* When the last renewal started, other members had the tombstones before this date. */
-    uint64_t shared;       /* Number of those tombstones that the renewal has examined. */
-    uint64_t withdrawn;    /* Number of removed entries that have not been reported yet. */
+    gn_wall_s grace_ends;          /* Old tombstones are kept until this time. */
+    gn_wall_s doubt_ends;          /* The end of the first week after this replica has noticed its own absence. */
+    gn_wall_s oldest_contact;      /* The last contact with the awaited member that has been silent for longest. */
+    gn_wall_s saved_at, checked_at;
+    gn_wall_s warned_at;    /* When the limit on old tombstones was last reached. */
+    uint64_t overdue_bytes; /* The size of the old tombstones that the current pass of expiry.c has kept. */
+    uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
 };
 struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/absence.h"
+#include "node/spaces/dates.h"
 #include "node/spaces/first_sync.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/older.h"
@@ -516,6 +517,7 @@ static void record_entry_result(struct exchange *m, enum gn_err verdict)
 static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in, struct gn_slice item)
 {
     const enum gn_err err = gn_kv_item_decode(&in->item, item);
+    in->shared_date = gn_kv_session_peer_history(m->session).shared;
     in->adopts = !err && gn_revocations_collects(m->space->revocations, &in->item.writer, &m->peer.id);
     return err;
 }
@@ -617,6 +619,8 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_members_add(m->space->members, &m->peer);
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
     note_clock(m, event);
+    if (gn_kv_session_clocks_agree(m->session))
+        (void)gn_dates_share(m->space->replica, gn_os_clock_wall());
     gn_losers_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
     gn_older_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
@@ -664,6 +668,7 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         gn_older_merge(m->space->replica, m->space->members, &event->release);
         return;
     case GN_KV_EVENT_ENTRY:
+        gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
         if (m->is_push && gn_slice_eq(event->entry, gn_slice_str(GN_PUSHES_DEPARTURE)))
             note_departure(m);
         else

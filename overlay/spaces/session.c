@@ -166,6 +166,8 @@ static void write_history(const struct gn_kv_session *s, struct gn_writer *w)
     const size_t at = begin_kv_frame(w, GN_KV_HISTORY_FRAME);
     gn_writer_u64(w, s->config.history.forgotten);
     gn_writer_u64(w, s->config.history.informed);
+    gn_writer_u64(w, s->config.history.shared);
+    gn_writer_u64(w, s->config.history.grace_ends);
     end_kv_frame(w, at);
 }
 
@@ -629,10 +631,13 @@ static enum gn_err handle_clock(struct gn_kv_session *s, struct gn_kv_event *eve
 
 static enum gn_err handle_history(struct gn_kv_session *s, struct gn_reader *body)
 {
-    if (!s->config.screen || gn_reader_left(body) != 2U * sizeof(uint64_t))
+    if (!s->config.screen || gn_reader_left(body) != 4U * sizeof(uint64_t))
         return GN_E_MALFORMED;
     s->peer_history.forgotten = gn_time_min(gn_reader_u64(body), gn_time_sub(s->peer_wall_ms / 1000U, GN_KV_MARK_S));
     s->peer_history.informed = gn_reader_u64(body);
+    const gn_wall_s shared = gn_reader_u64(body);
+    s->peer_history.shared = gn_kv_session_clocks_agree(s) ? shared : 0;
+    s->peer_history.grace_ends = gn_reader_u64(body);
     return GN_OK;
 }
 

@@ -12,7 +12,7 @@
  *   MEMBERS  9  repeated: id 32 | length u8 | address; lists other members that the receiver can sync with.
  *               An empty MEMBERS frame says that the sender's replica is incomplete.
  *   RELEASES 12  concatenated records (releases.h); never sent to a peer of an older release
- *   HISTORY 13  forgotten u64 | informed u64 (struct gn_kv_history); sent only if the peer's nonce ends with "gn/3gn/2"
+ *   HISTORY 13  the fields of struct gn_kv_history, u64 each; sent only if the peer's nonce ends with "gn/3gn/2"
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
  *   ENTRIES  5  repeated: length u24 | item (group.h)
@@ -77,10 +77,12 @@ struct gn_kv_source {
     void *ctx;
 };
 
-/* The deletions that a replica knows, in Unix seconds. A time of 0 is unknown. */
+/* The dates that a replica states in a sync, in Unix seconds. A time of 0 is unknown. */
 struct gn_kv_history {
-    gn_wall_s forgotten; /* The date of the latest deletion whose tombstone was discarded. */
-    gn_wall_s informed;  /* The replica has received the deletions up to this time. */
+    gn_wall_s forgotten;  /* The date of the latest deletion whose tombstone was discarded. */
+    gn_wall_s informed;   /* The replica has received the deletions up to this time. */
+    gn_wall_s shared;     /* The entries up to this date keep their versions. It is 0 if the peer's clock disagrees. */
+    gn_wall_s grace_ends; /* Until this time, the replica keeps old tombstones for absent members. */
 };
 
 struct gn_kv_session_config {

@@ -15,7 +15,7 @@
  *
  * Errors:
  *   GN_E_EXPIRED     The entry was deleted or expired more than GN_KV_MARK_S ago, and replaces nothing.
- *   GN_E_LIMIT       The entry is dated more than GN_KV_DRIFT_MS in the future, unlike the stored entry.
+ *   GN_E_LIMIT       The entry is dated more than GN_KV_DRIFT_MS after both the clock and the stored entry.
  *   GN_E_NOT_FOUND   The writer has no grant.
  *   GN_E_PERMISSION  The writer has been revoked.
  *   GN_E_STALE       The stored entry is identical or newer.
@@ -27,9 +27,13 @@ GN_MUST_CHECK enum gn_err gn_kv_judge(struct gn_kv_rank *rank, const struct gn_k
 /* Returns the rank of an entry whose hash is known. */
 struct gn_kv_rank gn_kv_rank_of(const struct gn_kv_entry *e, const struct gn_id *hash);
 /* Works like gn_kv_judge, but takes the rank of `e` as an input, and skips the signature. The caller can then verify a
- * whole group, or run that expensive check on another thread. Never returns GN_E_AUTH. */
+ * whole group, or run that expensive check on another thread. The caller also decides whether the entry has expired,
+ * and passes the latest plausible date. Never returns GN_E_AUTH or GN_E_EXPIRED. */
 GN_MUST_CHECK enum gn_err gn_kv_judge_unsigned(const struct gn_kv_rank *rank, const struct gn_kv_entry *e,
                                                const struct gn_kv_rank *stored, const struct gn_kv_writers *writers,
-                                               uint64_t wall_ms);
+                                               uint64_t latest_ms);
+/* Returns true if `e` is newer than a valid stored entry, which it must then replace even if it has expired. */
+bool gn_kv_judge_replaces(const struct gn_kv_entry *e, const struct gn_kv_rank *stored,
+                          const struct gn_kv_writers *writers);
 
 #endif

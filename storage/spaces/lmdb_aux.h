@@ -38,7 +38,7 @@ struct gn_space_aux_id {
 struct gn_space_aux {
     struct gn_space_aux_id id;
     struct gn_slice value;
-    /* When gn_lmdb_space_expire discards the record, or UINT64_MAX for never. The record is readable until it has been
+    /* When gn_lmdb_aux_expire discards the record, or UINT64_MAX for never. The record is readable until it has been
      * discarded, which can be later than this time. */
     gn_wall_s ends;
 };

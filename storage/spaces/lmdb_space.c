@@ -1024,7 +1024,7 @@ enum gn_err gn_lmdb_space_retract(struct gn_space_store *s, uint32_t space, cons
                                      : gn_lmdb_space_put(s, space | GN_SPACE_REMOVALS, &record);
 }
 
-static enum gn_err remove_expired_entry(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
+enum gn_err gn_lmdb_space_discard(struct gn_space_store *s, uint32_t space, const uint8_t place[GN_SPACE_PLACE])
 {
     const struct gn_space_key at = space_key_of(space, place, GN_SPACE_PLACE);
     struct gn_space_entry old = {0};
@@ -1033,28 +1033,6 @@ static enum gn_err remove_expired_entry(struct gn_space_store *s, uint32_t space
     if (!err && found)
         err = raise_horizon(s, space, old.change);
     return err ? err : gn_lmdb_space_remove(s, space, place);
-}
-
-enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_wall_s now, size_t limit)
-{
-    for (*removed = 0; *removed < limit; ++*removed) {
-        uint8_t due[GN_SPACE_DUE] = {0};
-        MDB_val key = gn_lmdb_env_val(due, 1), value;
-        const int rc = gn_lmdb_tables_seek(&s->db, s->db.env.write, GN_SPACE_EXPIRY, &key, &value);
-        if (rc == MDB_NOTFOUND)
-            break;
-        if (rc)
-            return gn_lmdb_env_error(&s->db.env, rc, "reading");
-        if (key.mv_size != sizeof due)
-            return space_damaged(s, "an index");
-        memcpy(due, key.mv_data, sizeof due);
-        if (gn_load_u64(due) > now)
-            break;
-        enum gn_err err = remove_expired_entry(s, gn_load_u32(due + 8), due + 12);
-        if (err)
-            return err == GN_E_NOT_FOUND ? space_damaged(s, "an index") : err;
-    }
-    return gn_lmdb_aux_expire(&s->db, removed, now, limit);
 }
 
 /* ---- Writing metadata and deleting a space ---- */

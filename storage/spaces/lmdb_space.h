@@ -184,9 +184,9 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_ending(struct gn_space_store *s, struct 
 /* These two functions return the last change number that was assigned, and the last change number that is on disk. */
 uint64_t gn_lmdb_space_last_change(const struct gn_space_store *s);
 uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s);
-/* Removes up to `limit` entries and auxiliary records whose `ends` time has passed, oldest first, from all spaces. A
- * batch must be open. */
-GN_MUST_CHECK enum gn_err gn_lmdb_space_expire(struct gn_space_store *s, size_t *removed, gn_wall_s now, size_t limit);
+/* Removes an entry without a record of the removal, and raises the horizon. A batch must be open. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_discard(struct gn_space_store *s, uint32_t space,
+                                                const uint8_t place[GN_SPACE_PLACE]);
 
 /* ---- Metadata of a space, stored as named values ---- */
 

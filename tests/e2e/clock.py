@@ -171,24 +171,26 @@ def join(owner, space, node):
     node.json("POST", "/v1/spaces", {"ticket": owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]})
 
 
-def a_member_that_refused_future_dates_completes_no_replica():
+def entries_of_two_fast_clocks_reach_all_members_after_the_correction() -> str | None:
     with Swarm() as swarm:
         if not (shared := share_a_fast_clock(swarm)):
             return "SKIPPED: the clock cannot be moved"
         space, a, b, c = shared
-        for node in b, a:
-            node.stop()
-        for node in a, c:
-            node.start().wait_ready()
-        wait_for("the refusal", lambda: b"future" in c.cli("kv", "space", "list", "--json").stdout, 20)
+        b.stop()
+        c.start().wait_ready()
+        wait_for("the misdated key", lambda: c.ask("GET", f"/v1/kv/{space}/k")[2] == b"fast", 20)
         new, = swarm.start(1)
         join(a, space, new)
-        wait_for("syncs with both members", lambda: new.json("GET", "/v1/spaces")["spaces"][0]["reached"] == 2, 20)
-        check(new.cli("kv", "space", "wait", space, "--timeout", "1s").returncode != 0, "the replica counts as complete")
+        check(new.cli("kv", "space", "wait", space).returncode == 0, "the new replica stays incomplete")
+        check(new.ask("DELETE", f"/v1/kv/{space}/k")[0] == 200, "the new replica lacks the key")
+        b.start().wait_ready()
+        wait_for("the deletion", lambda: all(n.ask("GET", f"/v1/kv/{space}/k")[0] == 404 for n in (a, b, c)), 20)
+        check(not any(n.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"] for n in (a, b, c, new)), "a conflict is listed")
+    return None
 
 
 if __name__ == "__main__":
     main(a_wrong_clock_is_told_and_leaves_nobody_alone, a_clock_that_is_set_wrong_while_running_is_told,
          two_nodes_that_disagree_talk_and_say_so, a_clock_that_was_years_ahead_has_lost_nothing,
          what_a_member_refused_for_its_date_comes_when_the_clock_is_right,
-         a_member_that_refused_future_dates_completes_no_replica)
+         entries_of_two_fast_clocks_reach_all_members_after_the_correction)

@@ -183,6 +183,14 @@ def a_full_replica_refuses_reads_until_keys_are_deleted() -> None:
         reader.expect("DBSIZE", 22)
 
 
+@extended
+def a_replica_that_is_full_of_expired_values_recovers() -> None:
+    with Swarm(LISTEN) as swarm:
+        writer, reader = overfill(swarm, "EX", 15)
+        wait_for_recovery(writer, reader)
+        wait_for("room for a large value", lambda: reader.call(["SET", "large", "x" * 60000]) == OK, 60)
+
+
 def bad_commands_fail_alone_and_give_the_reason() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
@@ -355,4 +363,5 @@ if __name__ == "__main__":
          a_member_with_a_slow_clock_refuses_reads,
          a_renewal_that_loses_against_older_renewals_is_a_conflict,
          a_full_replica_refuses_reads_until_keys_are_deleted,
+         a_replica_that_is_full_of_expired_values_recovers,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)

@@ -821,24 +821,30 @@ static void add_file_updates(struct generator *g, unsigned count, unsigned from_
     }
 }
 
-/* The clock is wrong at boot, or is set while the node runs. Only the clock of node 2 is ever fast. */
-static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned node)
+/* The clock is wrong at boot, or is set while the node runs. The following nodes may have the same error. */
+static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned first)
 {
-    const char *direction = node == 2 && chance(g, 40) ? "ahead" : "behind";
-    const unsigned error_s = PICK(g, 1200, 1200, 7200, 60 * 86400);
+    const char *direction = chance(g, 40) ? "ahead" : "behind";
+    const unsigned error_s = PICK(g, 1200, 1200, 7200, 60 * 86400), count = PICK(g, 1, 1, 2, g->nodes);
     for (unsigned i = 0; i < 2; i++, at_ms += 5000 + below(g, 20000)) {
-        if (chance(g, 50))
-            add(g, at_ms, "stop node=%u by=crash", node);
-        add(g, at_ms + 1, "clock node=%u %s-s=%u", node, direction, i == 0 ? error_s : 0);
-        add(g, at_ms + 2, "start node=%u", node);
+        const bool reboots = chance(g, 50);
+        for (unsigned k = 0; k < count; k++) {
+            const unsigned node = (first + k) % g->nodes;
+            if (reboots)
+                add(g, at_ms, "stop node=%u by=crash", node);
+            add(g, at_ms + 1, "clock node=%u %s-s=%u", node, direction, i == 0 ? error_s : 0);
+            add(g, at_ms + 2, "start node=%u", node);
+        }
     }
 }
 
-/* For 40 days, some members stop or the network is split. The other members sync every ten days, or are away too. */
+/* For 40 days, some members stop or the network is split. The other members sync every ten days, or are away too.
+ * Stopped members may first be away for a year, so that no tombstones are kept for them. */
 static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add_writes)
 {
     const unsigned steps = PICK(g, 1, 4, 4);
     const unsigned stopped = PICK(g, 0, 1, 1, 2);
+    const unsigned more_days = stopped > 0 && chance(g, 50) ? 360 : 0;
     if (stopped == 0) {
         add(g, at_ms, "split before-site=%u", g->nodes > 4 ? 3U : 2U);
         add(g, at_ms + 20000 * steps + 90000, "split before-site=0");
@@ -851,14 +857,14 @@ static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add
         add(g, at_ms + 10000, "uplink site=%u state=up", g->site_of[node]);
         const unsigned back_ms = at_ms + 20000 * steps + 15000 + below(g, 120000);
         if (chance(g, 25)) { /* The machine has no battery for its clock. */
-            add(g, back_ms - 1, "clock node=%u behind-s=%u", node, 40 * 86400);
+            add(g, back_ms - 1, "clock node=%u behind-s=%u", node, (40 + more_days) * 86400);
             add(g, back_ms + delay(g, 60000), "clock node=%u", node);
         }
         add(g, back_ms, "start node=%u", node);
     }
     add_writes(g, 12, at_ms, 15000);
     for (unsigned i = 1; i <= steps; i++)
-        add(g, at_ms + 10000 + 20000 * i, "skip days=%u", 40 / steps);
+        add(g, at_ms + 10000 + 20000 * i, "skip days=%u", 40 / steps + (i == 1 ? more_days : 0));
     add_writes(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
 }
 

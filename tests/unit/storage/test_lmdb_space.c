@@ -12,6 +12,7 @@
 #include "storage/spaces/lmdb_space.h"
 #include "storage/store/lmdb_format.h"
 #include "tests/support/gn_cmocka.h"
+#include "tests/unit/storage/expire.h"
 
 #define KEYS 300U
 
@@ -299,9 +300,9 @@ static void entries_end_with_their_time(void **state)
         e.ends = k ? k * 100U : UINT64_MAX;
         assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
     }
-    assert_int_equal(gn_lmdb_space_expire(s, &removed, 300, 2), GN_OK);
+    assert_int_equal(expire_rows(s, &removed, 300, 2), GN_OK);
     assert_int_equal(removed, 2);
-    assert_int_equal(gn_lmdb_space_expire(s, &removed, 300, 100), GN_OK);
+    assert_int_equal(expire_rows(s, &removed, 300, 100), GN_OK);
     assert_int_equal(removed, 1);
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
     assert_int_equal(listed(7, "", ""), 7);
@@ -422,7 +423,7 @@ static void a_retraction_is_an_event_until_it_expires_and_then_raises_the_horizo
     assert_int_equal(listed(7, "", ""), 2);
     assert_int_equal(gn_lmdb_space_horizon(s, &horizon, 7), GN_OK);
     assert_int_equal(horizon, 0);
-    assert_int_equal(gn_lmdb_space_expire(s, &removed, 100, 10), GN_OK);
+    assert_int_equal(expire_rows(s, &removed, 100, 10), GN_OK);
     assert_int_equal(gn_lmdb_space_horizon(s, &horizon, 7), GN_OK);
     assert_int_equal(horizon, 5);
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
@@ -671,12 +672,12 @@ static void auxiliary_records_are_listed_until_they_expire_or_their_space_is_dro
     assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
     assert_int_equal(gn_lmdb_aux_remove(gn_lmdb_space_tables(s), &group), GN_OK);
     assert_int_equal(gn_lmdb_aux_remove(gn_lmdb_space_tables(s), &group), GN_E_NOT_FOUND);
-    assert_int_equal(gn_lmdb_space_expire(s, &removed, 200, 10), GN_OK);
+    assert_int_equal(expire_rows(s, &removed, 200, 10), GN_OK);
     assert_int_equal(removed, 1);
     assert_aux(7, "", "", "a b1 ");
     assert_int_equal(gn_lmdb_space_drop(s, &done, 7), GN_OK);
     assert_true(done);
-    assert_int_equal(gn_lmdb_space_expire(s, &removed, 400, 10), GN_OK);
+    assert_int_equal(expire_rows(s, &removed, 400, 10), GN_OK);
     assert_int_equal(removed, 0);
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
     assert_aux(7, "", "", "");

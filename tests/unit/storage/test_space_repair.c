@@ -7,6 +7,7 @@
 #include "storage/spaces/lmdb_repair.h"
 #include "storage/spaces/wal_record.h"
 #include "tests/support/failing_disk.h"
+#include "tests/unit/storage/expire.h"
 #include "tests/unit/storage/fixtures.h"
 
 #define SPACE 7U
@@ -19,7 +20,7 @@ struct image {
 };
 
 static struct temp_dir dir;
-static struct image database, log_file, later_log;
+static struct image database, log_file, receipt, later_log;
 static struct gn_space_store *s;
 static bool repaired;
 
@@ -69,6 +70,7 @@ static void write_images(void)
     (void)unlink(temp_dir_join(&dir, path, "data.mdb"));
     write_file(path, database.bytes, database.len);
     write_file(temp_dir_join(&dir, path, "log"), log_file.bytes, log_file.len);
+    write_file(temp_dir_join(&dir, path, "receipt"), receipt.bytes, receipt.len);
 }
 
 static int setup(void **state)
@@ -85,6 +87,7 @@ static int setup(void **state)
         commit_keys(key, key + 1U);
     database = read_image("data.mdb");
     log_file = read_image("log");
+    receipt = read_image("receipt");
     log_file.len = (2U + LOGGED_KEYS) * GN_WAL_BLOCK;
     assert_int_equal(gn_lmdb_space_checkpoint(s, true), GN_OK);
     commit_keys(0, KEYS);
@@ -99,6 +102,7 @@ static int teardown(void **state)
     gn_alloc_free(gn_alloc_default(), database.bytes);
     gn_alloc_free(gn_alloc_default(), log_file.bytes);
     gn_alloc_free(gn_alloc_default(), later_log.bytes);
+    gn_alloc_free(gn_alloc_default(), receipt.bytes);
     temp_dir_remove(&dir);
     return 0;
 }
@@ -131,7 +135,7 @@ static uint64_t check_and_close(void)
     const bool is_marked = gn_lmdb_space_info(s, &note, SPACE, GN_SPACE_INFO_DAMAGED) == GN_OK;
     assert_true(found.count == KEYS || is_marked);
     commit_keys(0, KEYS);
-    assert_int_equal(gn_lmdb_space_begin(s, true) || gn_lmdb_space_expire(s, &expired, 9999, KEYS), GN_OK);
+    assert_int_equal(gn_lmdb_space_begin(s, true) || expire_rows(s, &expired, 9999, KEYS), GN_OK);
     assert_in_range(expired, KEYS / 3U + !is_marked, KEYS / 3U + 1U);
     assert_false(gn_lmdb_space_is_damaged(s));
     gn_lmdb_space_close(s);
@@ -295,6 +299,8 @@ static void a_damaged_or_blank_last_record_is_a_marked_loss(void **state)
     assert_int_equal(count_lost_keys(), 1);
     memset(last, 0, GN_WAL_BLOCK);
     assert_int_equal(count_lost_keys(), 1);
+    memset(last - GN_WAL_BLOCK, 0, 3U * GN_WAL_BLOCK); /* The zeros now reach the end of the file. */
+    assert_int_equal(count_lost_keys(), 2);
 }
 
 static void a_blank_missing_or_later_log_is_a_marked_loss(void **state)
@@ -317,7 +323,8 @@ static void a_log_of_format_4_is_replayed(void **state)
     (void)state;
     uint8_t *blocks = memcpy(test_malloc(log_file.len), log_file.bytes, log_file.len);
     const struct gn_wal_position first = {.epoch = gn_load_u64(blocks + GN_WAL_BLOCK)};
-    log_file.len = gn_wal_record_scan(log_file.bytes, gn_slice_of(blocks, log_file.len), first).len;
+    log_file.len =
+        gn_wal_record_scan(log_file.bytes, gn_slice_of(blocks, log_file.len), gn_slice_of(NULL, 0), first).len;
     test_free(blocks);
     for (uint8_t *at; (at = memmem(database.bytes, database.len, "spaces\0\0\0\5", 10));)
         at[9] = 4;

@@ -13,7 +13,6 @@
 
 #define SHARED_KEYS 4U
 #define UPDATES_MAX 512U
-#define RENEWALS_MAX 2U /* In 40 days, the version of a tombstone is incremented at most this often. */
 
 struct update {
     unsigned space, node, key;
@@ -58,6 +57,36 @@ static void on_updated(void *context, const struct response *r)
     u->held_at[u->node] = scheduler_now();
 }
 
+static bool is_rival(const struct update *u, const struct update *other)
+{
+    return other != u && other->space == u->space && other->key == u->key && other->state != NOT_WRITTEN;
+}
+
+static bool is_held(const struct update *u, unsigned node)
+{
+    const gn_time_us joined_at = spaces_joined_at(u->space, node);
+    return joined_at != 0 && u->held_at[node] >= joined_at;
+}
+
+/* A revocation or a long absence can remove an update without a successor. */
+static bool may_be_dropped(const struct update *u)
+{
+    return spaces_revocation(u->space, u->node)->state != NOT_REVOKED || u->sent_at < skipped_at;
+}
+
+/* If a key has only one put and its deletion, a node that has had the value and now lacks it holds the deletion. */
+static void note_absent_key(const struct update *reader)
+{
+    struct update *last = NULL;
+    size_t count = 0;
+    for (struct update *u = updates; u < updates + updates_len; u++) {
+        last = is_rival(reader, u) ? u : last;
+        count += is_rival(reader, u);
+    }
+    if (count == 2 && last->task == DELETE && is_held(last->parent, reader->node) && !may_be_dropped(last->parent))
+        last->held_at[reader->node] = scheduler_now();
+}
+
 static void on_read(void *context, const struct response *r)
 {
     struct update *u = context;
@@ -71,6 +100,8 @@ static void on_read(void *context, const struct response *r)
     struct update *parent = entry ? update_of(gn_slice_of(old, len), u->node) : NULL;
     if (parent)
         parent->held_at[u->node] = scheduler_now();
+    else
+        note_absent_key(u);
     if (u->task == READ || (u->task == DELETE && !parent))
         return;
     u->parent = parent;
@@ -130,11 +161,6 @@ static void run_skip(struct action *a)
 
 /* ---- Checks ---- */
 
-static bool is_rival(const struct update *u, const struct update *other)
-{
-    return other != u && other->space == u->space && other->key == u->key && other->state != NOT_WRITTEN;
-}
-
 static bool descends_from(const struct update *u, const struct update *ancestor)
 {
     while (u && u != ancestor)
@@ -145,18 +171,6 @@ static bool descends_from(const struct update *u, const struct update *ancestor)
 static bool is_concurrent(const struct update *u, const struct update *other)
 {
     return is_rival(u, other) && !descends_from(other, u) && !descends_from(u, other);
-}
-
-static bool is_held(const struct update *u, unsigned node)
-{
-    const gn_time_us joined_at = spaces_joined_at(u->space, node);
-    return joined_at != 0 && u->held_at[node] >= joined_at;
-}
-
-/* A revocation or a long absence can remove an update without a successor. */
-static bool may_be_dropped(const struct update *u)
-{
-    return spaces_revocation(u->space, u->node)->state != NOT_REVOKED || u->sent_at < skipped_at;
 }
 
 /* An update is resolved if the current value is based on it, unless its node has written on top of it, because a
@@ -212,8 +226,7 @@ static bool read_conflicts(struct problem *out, unsigned space, unsigned node, u
         size_t len = 0;
         if (json_is_true(json_object_get(conflict, "deleted"))) {
             for (struct update *u = updates; u < updates + updates_len; u++)
-                if (u->task == DELETE &&
-                    (u->version == 0 || number_field(conflict, "version") - u->version <= RENEWALS_MAX))
+                if (u->task == DELETE && (u->version == 0 || number_field(conflict, "version") == u->version))
                     u->listed_on |= UINT64_C(1) << node;
             continue;
         }

@@ -1,0 +1,21 @@
+/* node/spaces/dates.h - the shared date of a replica, which decides whether an entry is dated in the future.
+ *
+ * The shared date is the latest date of a received entry, or at which the local clock has agreed with a member's
+ * clock. Other members may have the entries up to that date, so those entries keep their versions, and members
+ * accept them whatever their clocks show. A later entry exists only on its author's node, which can give it a new
+ * version. No node has to decide whether the clocks were fast earlier or are slow now.
+ */
+#ifndef GN_NODE_SPACES_DATES_H
+#define GN_NODE_SPACES_DATES_H
+
+#include "node/spaces/store.h"
+
+#define GN_DATES_LAG_S 60U /* The shared date lags behind by up to this much, so that it is rarely saved. */
+
+void gn_dates_load(struct gn_replica *r);
+/* Advances the shared date to `date`. Returns true if it has changed, which may commit the open batch. */
+bool gn_dates_share(struct gn_replica *r, gn_wall_s date);
+/* Returns the latest of the local time, the shared date and a member's shared date `claimed`, in milliseconds. */
+uint64_t gn_dates_latest_ms(struct gn_replica *r, uint64_t wall_ms, gn_wall_s claimed);
+
+#endif
