@@ -22,7 +22,7 @@ void gn_api_mainline_describe(const struct gn_node *n, struct gn_api_mainline *o
                                     .public_role = gn_config_text(n->config, GN_CONF_PUBLIC),
                                     .ipv4 = s->endpoint.v4,
                                     .ipv6 = s->endpoint.v6,
-                                    .ports_vary = s->endpoint.ports_vary,
+                                    .ports_vary = s->endpoint.ports_vary || s->endpoint.is_mixed,
                                     .polling = s->listener.is_polling,
                                     .announced = s->is_volunteer,
                                     .nodes = s->mainline.nodes,
@@ -116,8 +116,9 @@ static void check_public_address(const struct gn_selftest *t, struct gn_machine_
     if (t->v4.second.family != GN_ADDR_NONE)
         gn_addr_print(second, &t->v4.second);
     if (t->v4.addr.family != GN_ADDR_NONE || t->v6.addr.family != GN_ADDR_NONE)
-        gn_machine_say(r, "mainline-ip", "ok", NULL, "IPv4 %s%s%s%s, IPv6 %s", v4, *second ? " and " : "", second,
-                       t->v4.ports_vary ? " with varying ports" : "", v6);
+        gn_machine_say(r, "mainline-ip", "ok", NULL, "IPv4 %s%s%s%s%s, IPv6 %s", v4,
+                       t->v4.ports_vary ? " with varying ports" : "", *second ? " and " : "", second,
+                       t->v4.second_varies ? " with varying ports" : "", v6);
     else
         gn_machine_say(r, "mainline-ip", "warn", "the router may use many public addresses",
                        "fewer than four networks have reported the same public address");

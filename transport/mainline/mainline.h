@@ -40,6 +40,7 @@ struct gn_mainline_address {
     struct gn_addr addr;   /* The family is GN_ADDR_NONE while the address is unknown. */
     bool ports_vary;       /* True if each node sees a different port. `addr` then has one of those ports. */
     struct gn_addr second; /* The address of a second uplink that other nodes see, or family GN_ADDR_NONE. */
+    bool second_varies;    /* Works like `ports_vary` for the second uplink. */
 };
 
 /* One version of a mutable item. Its signature has been verified. */

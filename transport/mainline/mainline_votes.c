@@ -70,13 +70,15 @@ static void elect(struct gn_mainline_votes *v, const struct gn_addr *ip)
     const unsigned rivals = count_votes(v, &agreed->addr, len) + count_votes(v, &agreed->second, len);
     if (gn_addr_same_ip(ip, &agreed->addr)) {
         elected.second = agreed->second;
+        elected.second_varies = agreed->second_varies;
         if (!elected.ports_vary || !agreed->ports_vary)
             *agreed = elected;
     } else if (rivals == 0) {
         *agreed = elected;
-    } else if (gn_addr_same_ip(ip, &agreed->second) ? !elected.ports_vary
+    } else if (gn_addr_same_ip(ip, &agreed->second) ? !elected.ports_vary || !agreed->second_varies
                                                     : rivals > 1 && agreed->second.family == GN_ADDR_NONE) {
         agreed->second = elected.addr;
+        agreed->second_varies = elected.ports_vary;
     }
 }
 
@@ -86,18 +88,19 @@ static void elect_rare_uplink(struct gn_mainline_votes *v, const struct gn_addr 
     struct gn_mainline_address *agreed = &v->agreed;
     for (size_t i = 1; i < v->len && agreed->second.family == GN_ADDR_NONE && !gn_addr_same_ip(addr, &agreed->addr);
          i++)
-        if (gn_addr_eq(&v->votes[i].addr, addr) && addr->port == agreed->addr.port &&
-            count_votes(v, &agreed->addr, i) >= GN_MAINLINE_QUORUM)
+        if (gn_addr_same_ip(&v->votes[i].addr, addr) && count_votes(v, &agreed->addr, i) >= GN_MAINLINE_QUORUM) {
             agreed->second = *addr;
+            agreed->second_varies = v->votes[i].addr.port != addr->port;
+        }
 }
 
 static void drop_unused_uplink(struct gn_mainline_votes *v)
 {
     struct gn_mainline_address *agreed = &v->agreed;
     if (count_votes(v, &agreed->second, v->len) == 0)
-        agreed->second = (struct gn_addr){0};
+        *agreed = (struct gn_mainline_address){.addr = agreed->addr, .ports_vary = agreed->ports_vary};
     else if (count_votes(v, &agreed->addr, gn_mainline_votes_recent(v)) == 0)
-        *agreed = (struct gn_mainline_address){.addr = agreed->second, .ports_vary = agreed->ports_vary};
+        *agreed = (struct gn_mainline_address){.addr = agreed->second, .ports_vary = agreed->second_varies};
 }
 
 bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr)
@@ -110,7 +113,7 @@ bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by
     elect(v, addr);
     elect_rare_uplink(v, addr);
     if (old.ports_vary == v->agreed.ports_vary && gn_addr_eq(&old.addr, &v->agreed.addr) &&
-        gn_addr_eq(&old.second, &v->agreed.second))
+        gn_addr_eq(&old.second, &v->agreed.second) && old.second_varies == v->agreed.second_varies)
         return false;
     v->doubt = 0;
     /* Votes for an earlier address are dropped, so that their networks can raise the next doubt. */

@@ -42,11 +42,17 @@ const char *gn_meeting_attempt_obstacle(const struct gn_meeting_endpoint *own, c
                : NULL;
 }
 
+/* In a port search, the side with the higher rank holds ports open, and the other side guesses them. */
+static unsigned rank_of(const struct gn_meeting_endpoint *e)
+{
+    return e->ports_vary ? 2U : e->is_mixed ? 1U : 0U;
+}
+
 static bool needs_search(const struct gn_meeting_attempt *a)
 {
     const struct gn_meeting_endpoint *own = &a->env->endpoint;
 
-    return share_family(&own->v4, &a->endpoint.v4) && own->ports_vary != a->endpoint.ports_vary;
+    return share_family(&own->v4, &a->endpoint.v4) && (rank_of(own) != rank_of(&a->endpoint) || own->is_mixed);
 }
 
 static bool uses_spare_port(const struct gn_meeting_attempt *a)
@@ -74,6 +80,9 @@ const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
         return "the peer is offline, or a relay is needed, because both routers have two uplinks and can choose them "
                "so "
                "that no two addresses match";
+    if (needs_search(a) && rank_of(&a->env->endpoint) > 0 && rank_of(&a->endpoint) > 0)
+        return "the peer is offline, or a relay is needed, because both routers have an uplink that uses a different "
+               "port for each destination";
     if (!needs_search(a))
         return "the peer has not responded to a request through Mainline. It is probably offline, but the clocks may "
                "differ by more than 15 minutes";
@@ -125,10 +134,11 @@ void gn_meeting_attempt_begin(struct gn_meeting_attempt *a, const uint8_t secret
 
     plan.targets_len = list_targets(plan.targets, a);
     plan.has_two_uplinks = share_family(&a->endpoint.v4, &a->endpoint.second);
-    if (uses_spare_port(a))
+    plan.guesses_only_second = a->endpoint.is_mixed;
+    if (a->is_trusted && needs_search(a) && is_search_enabled(a))
+        plan.fallback = rank_of(&a->env->endpoint) + is_caller > rank_of(&a->endpoint) ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
+    else if (uses_spare_port(a))
         plan.fallback = GN_PUNCH_SPARE;
-    else if (a->is_trusted && needs_search(a) && is_search_enabled(a))
-        plan.fallback = a->env->endpoint.ports_vary ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
     a->is_open = false;
     gn_punch_attempt_begin(&a->schedule, &plan, secret, a->env->now);
 }

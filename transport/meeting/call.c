@@ -400,8 +400,8 @@ static void request_probes(struct gn_meeting_call *c)
         .caller = env->self.id, .endpoint = env->endpoint, .will_repeat = c->status.is_code};
 
     GN_CHECK(c->state == READING && c->has_mailbox);
-    /* A host that guesses ports or runs release 0.2.0 uses only the first address, so the uplinks alternate. */
-    if (c->tries % 2U == 1U && env->endpoint.second.family != GN_ADDR_NONE) {
+    /* A host of release 0.2.0 uses only the first address, so the uplinks alternate. */
+    if (c->tries % 2U == 1U && env->endpoint.second.family != GN_ADDR_NONE && !env->endpoint.is_mixed) {
         request.endpoint.v4 = env->endpoint.second;
         request.endpoint.second = env->endpoint.v4;
     }

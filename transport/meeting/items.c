@@ -25,7 +25,8 @@ _Static_assert(GN_MEETING_MAILBOX_BYTES == ENVELOPE + GN_MEETING_MAILBOX_REQUEST
 _Static_assert(GN_MEETING_ROSTER_BYTES == ENVELOPE + GN_MEETING_ROSTER_MEMBERS * (8U + GN_ID_BYTES),
                "size of a roster");
 
-enum { PORTS_VARY = 1, MAY_SEARCH = 2, SEEKS_RELAY = 4, WILL_REPEAT = 8 }; /* Bits of an endpoint's first byte. */
+/* Bits of an endpoint's first byte. */
+enum { PORTS_VARY = 1, MAY_SEARCH = 2, SEEKS_RELAY = 4, WILL_REPEAT = 8, IS_MIXED = 16 };
 
 /* Computes BLAKE2b of the label with its terminating zero, followed by `a` and `b`. */
 static void hash_labelled(uint8_t *out, size_t len, const char *label, struct gn_slice a, struct gn_slice b)
@@ -129,6 +130,7 @@ static struct gn_addr read_fixed_addr(struct gn_reader *r, size_t len, bool is_p
 
 static void write_endpoint(struct gn_writer *w, const struct gn_meeting_endpoint *e, unsigned flags)
 {
+    flags |= e->is_mixed ? IS_MIXED : 0U;
     gn_writer_u8(w, (uint8_t)(flags | (e->ports_vary ? PORTS_VARY : 0U) | (e->may_search ? MAY_SEARCH : 0U)));
     write_fixed_addr(w, &e->v4, V4_BYTES);
     write_fixed_addr(w, &e->v6, GN_ADDR_WIRE_MAX);
@@ -147,6 +149,7 @@ static unsigned read_endpoint(struct gn_reader *r, struct gn_meeting_endpoint *o
     struct gn_reader same_field = *r;
 
     out->second = read_fixed_addr(&same_field, V4_BYTES, false);
+    out->is_mixed = (flags & IS_MIXED) != 0 && out->second.family != GN_ADDR_NONE;
     out->lan = read_fixed_addr(r, V4_BYTES, true);
     return flags;
 }
@@ -154,7 +157,8 @@ static unsigned read_endpoint(struct gn_reader *r, struct gn_meeting_endpoint *o
 bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b)
 {
     return gn_addr_eq(&a->v4, &b->v4) && gn_addr_eq(&a->v6, &b->v6) && gn_addr_eq(&a->lan, &b->lan) &&
-           gn_addr_eq(&a->second, &b->second) && a->ports_vary == b->ports_vary && a->may_search == b->may_search;
+           gn_addr_eq(&a->second, &b->second) && a->ports_vary == b->ports_vary && a->is_mixed == b->is_mixed &&
+           a->may_search == b->may_search;
 }
 
 unsigned gn_meeting_endpoint_families(const struct gn_meeting_endpoint *e)

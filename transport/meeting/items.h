@@ -45,6 +45,7 @@ struct gn_meeting_endpoint {
     struct gn_addr lan;    /* A private IPv4 address, for a peer behind the same router. */
     struct gn_addr second; /* The public IPv4 address of a second uplink, which is encoded instead of `lan`. */
     bool ports_vary;       /* The IPv4 router uses a different port for each destination. */
+    bool is_mixed;         /* Only the second uplink uses a different port for each destination. */
     bool may_search;       /* The node takes part in port searches. */
 };
 

@@ -53,9 +53,12 @@ static void set_public_addr(struct gn_meeting *m, const struct gn_mainline_addre
     struct gn_meeting_endpoint *own = &m->env.endpoint;
 
     if (address->addr.family == GN_ADDR_V4) {
-        own->v4 = address->addr;
-        own->second = address->second;
-        own->ports_vary = address->ports_vary;
+        own->is_mixed = address->second.family != GN_ADDR_NONE && address->ports_vary != address->second_varies;
+        const bool swaps = own->is_mixed && address->ports_vary;
+
+        own->v4 = swaps ? address->second : address->addr;
+        own->second = swaps ? address->addr : address->second;
+        own->ports_vary = address->ports_vary && !own->is_mixed;
     } else {
         own->v6 = address->addr;
     }

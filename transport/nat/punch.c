@@ -73,10 +73,11 @@ void gn_punch_hold(struct gn_punch *p, gn_time_us now)
     p->until = gn_time_add(now, GN_PUNCH_SEARCH_LASTS);
 }
 
-void gn_punch_guess(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now)
+void gn_punch_guess(struct gn_punch *p, const struct gn_addr *first, const struct gn_addr *second, gn_time_us now)
 {
     gn_punch_hold(p, now);
-    p->guess = *addr;
+    p->guess[0] = *first;
+    p->guess[1] = *second;
     p->guess_at = now;
     p->guesses = 0;
 }
@@ -90,15 +91,15 @@ void gn_punch_probe(const struct gn_punch *p, struct gn_punch_packet *out, const
 
 static bool next_guess(struct gn_punch *p, struct gn_punch_packet *out, gn_time_us now)
 {
-    if (p->guess.family == GN_ADDR_NONE || p->found.family != GN_ADDR_NONE || p->guesses == GN_PUNCH_GUESSES) {
+    if (p->guess[0].family == GN_ADDR_NONE || p->found.family != GN_ADDR_NONE || p->guesses == GN_PUNCH_GUESSES) {
         p->guess_at = GN_TIME_NEVER;
         return false;
     }
     if (p->guess_at > now) {
         return false;
     }
-    p->guess.port = (uint16_t)(FIRST_PORT + gn_rng_below(p->rng, 65536U - FIRST_PORT));
-    gn_punch_probe(p, out, &p->guess);
+    gn_punch_probe(p, out, &p->guess[p->guesses % 2U]);
+    out->to.port = (uint16_t)(FIRST_PORT + gn_rng_below(p->rng, 65536U - FIRST_PORT));
     p->guess_at = gn_time_add(p->guess_at, GUESS_EVERY);
     p->guesses++;
     return true;
@@ -106,7 +107,7 @@ static bool next_guess(struct gn_punch *p, struct gn_punch_packet *out, gn_time_
 
 gn_time_us gn_punch_deadline(const struct gn_punch *p)
 {
-    gn_time_us next = p->guess.family != GN_ADDR_NONE ? p->guess_at : GN_TIME_NEVER;
+    gn_time_us next = p->guess[0].family != GN_ADDR_NONE ? p->guess_at : GN_TIME_NEVER;
 
     for (size_t i = 0; i < p->targets_len; i++)
         next = gn_time_min(next, p->targets[i].next_at);

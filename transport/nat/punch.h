@@ -49,9 +49,9 @@ struct gn_punch {
     gn_time_us began_at, until;
     struct gn_rng *rng;   /* Borrowed generator for jitter and random ports. */
     struct gn_addr found; /* The address from which a probe was acknowledged. The family is GN_ADDR_NONE until then. */
-    /* The peer's IP address at which random ports are probed. The family is GN_ADDR_NONE if no random ports are
-     * probed. */
-    struct gn_addr guess;
+    /* The peer's IP addresses at which random ports are probed in turn. The family is GN_ADDR_NONE if no random ports
+     * are probed. */
+    struct gn_addr guess[2];
     gn_time_us guess_at;
     unsigned guesses;
 };
@@ -68,8 +68,9 @@ void gn_punch_begin(struct gn_punch *p, const uint8_t secret[GN_PUNCH_SECRET], b
 void gn_punch_add(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
 /* Works like gn_punch_add, but skips the probes with a low TTL, because the peer's NAT is already open. */
 void gn_punch_add_open(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
-/* Starts probing up to GN_PUNCH_GUESSES random ports of `addr`, while the peer holds many ports open. */
-void gn_punch_guess(struct gn_punch *p, const struct gn_addr *addr, gn_time_us now);
+/* Starts probing up to GN_PUNCH_GUESSES random ports, while the peer holds many ports open. The probes alternate
+ * between the two addresses, which may be equal. */
+void gn_punch_guess(struct gn_punch *p, const struct gn_addr *first, const struct gn_addr *second, gn_time_us now);
 /* Extends the attempt's time limit, because this side is keeping many ports open while the peer probes random ports.
  * gn_punch_probe builds the packet to send from each port. */
 void gn_punch_hold(struct gn_punch *p, gn_time_us now);

@@ -148,7 +148,9 @@ static void start_search(struct gn_punch_attempt *a, gn_time_us now)
         gn_punch_hold(&a->punch, now);
         a->hold_at = now;
     } else {
-        gn_punch_guess(&a->punch, &a->plan.targets[0], now);
+        const struct gn_addr *last = &a->plan.targets[a->plan.has_two_uplinks];
+
+        gn_punch_guess(&a->punch, a->plan.guesses_only_second ? last : &a->plan.targets[0], last, now);
     }
 }
 

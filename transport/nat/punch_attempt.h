@@ -65,7 +65,8 @@ struct gn_punch_plan {
     bool opens_early;
     struct gn_addr targets[GN_PUNCH_TARGETS_MAX]; /* The fallback uses the address of each uplink. */
     size_t targets_len;
-    bool has_two_uplinks; /* The peer may send from either of the first two targets. */
+    bool has_two_uplinks;     /* The peer may send from either of the first two targets. */
+    bool guesses_only_second; /* The port of the first uplink is known. */
     enum gn_punch_fallback fallback;
 };
 

@@ -70,6 +70,24 @@ def every_pair_that_can_be_punched_transfers_a_file():
     return for_all(list(pairs), run)
 
 
+def a_home_with_two_uplinks_connects_through_either_of_them() -> str:
+    """Each case names the kind of the uplink that leads to the peer, the kind of the other uplink, and the peer's router."""
+    def run(case: str) -> str:
+        *kinds, peer = case.split()
+        used, other = ("fully-random" if kind == "varying" else "" for kind in kinds)
+        with Homes(f"portres/{peer}", nodes=32) as homes:
+            first, second = homes.lab.address("a"), "62.3.45.77"
+            ip(homes.lab, "ra", f"addr add {second}/32 dev wan")
+            ip(homes.lab, "inet", f"route add {second} via {first}")
+            destinations = ", ".join([homes.lab.address("b"), *(both[0] for both in homes.dht.addresses[::3])])
+            rules = ("add table ip two; add chain ip two post { type nat hook postrouting priority 50; }; "
+                     f"add rule ip two post oifname wan ip daddr {{ {destinations} }} snat to {second} {used}; "
+                     f"add rule ip two post oifname wan snat to {first} {other}")
+            check(homes.lab.popen("ra", "nft", rules).wait() == 0, "nft has rejected the rules")
+            return " and ".join(f"{homes.send(source, target, pause=5)[1]:.1f} s" for source, target in ("ab", "ba"))
+    return for_all(["varying stable portres", "stable varying portres", "varying varying portres", "stable varying symmetric"], run)
+
+
 def lookups_pass_through_aria2_nodes() -> str:
     with Homes("portres/portres/portres", nodes=16, aria2=12) as homes:
         packets = homes.capture("a")
@@ -527,7 +545,7 @@ if __name__ == "__main__":
          every_pair_that_can_be_punched_transfers_a_file, one_volunteer_connects_the_other_pairs,
          a_volunteer_connects_homes_without_a_common_ip_version, doctor_names_the_step_that_has_just_been_blocked,
          a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
-         a_volunteer_never_sees_a_sender_that_was_offline,
+         a_volunteer_never_sees_a_sender_that_was_offline, a_home_with_two_uplinks_connects_through_either_of_them,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,

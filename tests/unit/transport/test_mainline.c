@@ -611,14 +611,18 @@ static void two_uplinks_are_both_reported_until_one_fails(void **state)
 
 static void an_uplink_for_a_tenth_of_all_destinations_is_reported(void **state)
 {
-    struct gn_mainline_votes votes = {.len = 0};
     (void)state;
-    for (uint8_t i = 1; i < 200; i++) {
-        const struct gn_addr by = {.family = GN_ADDR_V4, .ip = {130, i, 1, 1}, .port = 6881};
-        const struct gn_addr seen = {.family = GN_ADDR_V4, .ip = {i % 10 ? 60 : 70, 1, 1, 1}, .port = 4747};
-        assert_int_equal(gn_mainline_votes_add(&votes, &by, &seen), i == 4 || i == 20);
+    for (unsigned varying = 0; varying < 4; varying++) { /* Each uplink has one bit. */
+        struct gn_mainline_votes votes = {.len = 0};
+        for (uint8_t i = 1; i < 200; i++) {
+            const struct gn_addr by = {.family = GN_ADDR_V4, .ip = {130, i, 1, 1}, .port = 6881};
+            const uint16_t port = (uint16_t)(varying & (i % 10 ? 1U : 2U) ? 5000 + i : 4747);
+            const struct gn_addr seen = {.family = GN_ADDR_V4, .ip = {i % 10 ? 60 : 70, 1, 1, 1}, .port = port};
+            assert_int_equal(gn_mainline_votes_add(&votes, &by, &seen), i == 4 || i == 20);
+        }
+        assert_int_equal(votes.agreed.second.ip[0], 70);
+        assert_int_equal(votes.agreed.ports_vary + 2 * votes.agreed.second_varies, varying);
     }
-    assert_int_equal(votes.agreed.second.ip[0], 70);
 }
 
 static void blocked_puts_cost_under_two_megabytes_a_day(void **state)

@@ -179,7 +179,7 @@ static void a_search_hits_one_of_the_ports_that_are_held_open(void **state)
         open[1024 + gn_rng_below(&rng, 65536 - 1024)] = true;
     gn_punch_begin(&guesser, secret, true, &rng, 0);
     gn_punch_begin(&holder, secret, false, &rng, 0);
-    gn_punch_guess(&guesser, &there, 0);
+    gn_punch_guess(&guesser, &there, &there, 0);
     for (gn_time_us now = 0; now < GN_PUNCH_SEARCH_LASTS; now = gn_punch_deadline(&guesser)) {
         assert_true(gn_punch_next(&guesser, &p, now));
         assert_true(gn_addr_same_ip(&p.to, &there));
@@ -194,7 +194,7 @@ static void a_search_hits_one_of_the_ports_that_are_held_open(void **state)
     assert_false(gn_punch_next(&guesser, &p, GN_SECONDS(9)));
     assert_true(gn_punch_deadline(&guesser) == GN_TIME_NEVER);
     gn_punch_begin(&guesser, secret, true, &rng, 0);
-    gn_punch_guess(&guesser, &there, 0);
+    gn_punch_guess(&guesser, &there, &there, 0);
     for (gn_time_us now = 0; now != GN_TIME_NEVER; now = gn_punch_deadline(&guesser))
         (void)gn_punch_next(&guesser, &p, now);
     assert_int_equal(guesser.guesses, GN_PUNCH_GUESSES);
