@@ -125,7 +125,7 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
                        "two machines of the owner have rekeyed the %s %.8s at the same time", kind, id);
     if (pending > 0 && !r->is_removed)
         gn_machine_say(c->report, "rekey", "warn",
-                       "start or upgrade those members, or 'forget' retired ones. A removed device can read and write "
+                       "start or upgrade those members, or remove retired ones. A removed device can read and write "
                        "through them",
                        "%zu member%s of the %s %.8s %s not learned of the rekey: %s", pending, pending == 1 ? "" : "s",
                        kind, id, pending == 1 ? "has" : "have", members);
