@@ -64,11 +64,7 @@ static void print_report(FILE *out, const json_t *report, const char *heading)
     for (size_t i = 0; i < json_array_size(steps); i++)
         print_step(out, json_array_get(steps, i));
     if (json_array_size(steps) == 0)
-        (void)fputs("  this node knows of no permission that the device still has. If another member has invited it to "
-                    "a folder "
-                    "or space,\n"
-                    "  run 'rekey' with --without ID --force\n",
-                    out);
+        (void)fputs("  this node knows of no permission that the device still has\n", out);
     (void)fflush(out);
 }
 
@@ -192,6 +188,8 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                         "run 'rekey --with'",
                         json_string_value(json_array_get(keep, i)));
     warn_about_pending_members(steps);
+    gn_cli_say(cli, "A folder or space is rekeyed only if a reachable member knows the device. To rekey another one, "
+                    "run 'rekey' with --without ID --force.");
     gn_cli_say(cli,
                "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "
                "use stay valid: see 'ghostnet access'.\nRepeat the command on each of your other nodes, with the id %s",

@@ -79,7 +79,7 @@ void gn_cli_rekey_print_members(FILE *out, const json_t *members, bool is_plan)
         {"member", "has the current key", "gets the new key"},
         {"pending", "has not learned of the rekey yet", ""},
         {"unchecked", "may have the current key, which only the owner checks", ""},
-        {"unconfirmed", "got no key", "gets no key unless you pass --with"},
+        {"unconfirmed", "got no key", "gets no key unless you pass --with or --joined-before"},
         {"removed", "is locked out", "is locked out"}};
     for (size_t k = 0; k < GN_ARRAY_LEN(outcomes); k++)
         for (size_t i = 0; i < json_array_size(members); i++)

@@ -11,6 +11,7 @@
 #include "node/config/disallow.h"
 #include "node/gateway/gateway.h"
 #include "node/rotation/member.h"
+#include "node/spaces/members.h"
 #include "node/spaces/store.h"
 #include "node/streams/streams.h"
 #include "overlay/spaces/epoch.h"
@@ -32,6 +33,7 @@ struct removal {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_id peer;
+    gn_time_us began_at;
     gn_wall_s joined_before;
     bool dry_run;
     bool is_locked_out;                /* True if a rotation of the network key has left the device out. */
@@ -196,6 +198,30 @@ static void keep_members(struct removal *r, struct gn_api_removal_step *step, co
     step->members_len = step->members ? report->members_len : 0;
 }
 
+/* Keeps a tentative step if some members have not responded, because the device may have joined through them. */
+static void report_silent_members(struct rekeying *k)
+{
+    struct removal *r = k->removal;
+    struct gn_spaces_parts parts;
+    char id[GN_ID_TEXT_LEN + 1U], detail[WHY_MAX];
+    size_t silent = 0;
+    if (!gn_spaces_parts(r->node->spaces, &k->step->permission.resource.id, &parts))
+        return;
+    for (size_t i = 0; i < gn_members_known_len(parts.members); i++) {
+        const struct gn_member *m = gn_members_record_at(parts.members, i);
+        if (!(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) && m->answered_at < r->began_at && silent++ == 0)
+            gn_id_print(id, &m->id);
+    }
+    if (silent == 0)
+        return;
+    (void)snprintf(detail, sizeof detail,
+                   "keep the key, because no reachable member knows the device. %zu member%s, such as %.8s, did not "
+                   "respond, and may still accept the device",
+                   silent, silent == 1 ? "" : "s", id);
+    set_outcome(r, k->step, r->dry_run ? GN_API_STEP_PLANNED : GN_API_STEP_DONE, detail);
+    k->is_tentative = false;
+}
+
 static void on_rekeyed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct rekeying *k = GN_CONTAINER_OF(call, struct rekeying, call);
@@ -204,7 +230,9 @@ static void on_rekeyed(struct gn_api_call *call, enum gn_err err, const char *de
         keep_members(k->removal, k->step, result);
     if (!err && !k->step->members)
         err = GN_E_NO_MEMORY;
-    if (err == GN_E_REFUSED)
+    if (k->is_tentative)
+        report_silent_members(k);
+    else if (err == GN_E_REFUSED)
         set_outcome(k->removal, k->step, GN_API_STEP_IMPOSSIBLE, detail ? detail : gn_err_text(err));
     else
         end_step(k->removal, k->step, err, "rekey without the device, and end the old tickets", detail);
@@ -387,6 +415,7 @@ void gn_api_access_remove(void *node, struct gn_api_call *call, const struct gn_
                           .joined_before = req->joined_before,
                           .dry_run = req->dry_run,
                           .pending = 1};
+    r->began_at = gn_os_clock_now();
     r->is_locked_out = n->rotation && !gn_rotation_member_awaits_restart(n->rotation) &&
                        gn_key_history_locks_out(n->dir.path, gn_config_text(n->config, GN_CONF_NETWORK_KEY), &peer);
     if (gn_permissions_collect(&r->permissions, n) == GN_OK) {

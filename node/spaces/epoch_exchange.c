@@ -44,6 +44,7 @@ struct gn_epoch_exchange {
     struct gn_roster *roster;
     struct gn_list queries, responses;
     size_t queries_len, fetches_len, responses_len;
+    struct gn_id sought;  /* See gn_epoch_exchange_seek. */
     size_t scan_at;       /* Index of the record at which the next tick continues. */
     gn_time_us report_at; /* Earliest time at which an inactive owner is queried. */
 };
@@ -221,8 +222,10 @@ static void finish_query(struct query *q)
         GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.rekey.failed",
                GN_F_ID("space", &gn_replica_ticket(x->replica)->space), GN_F_ERR("err", err));
     drop_query(q);
+    if (status.fetches && !gn_id_is_zero(&x->sought) && gn_id_eq(&status.ids[0], &x->sought))
+        (void)gn_members_enrol(x->members, &x->sought, true);
     if (is_complete)
-        compare_status(x, &peer, &status, !has_fetched);
+        compare_status(x, &peer, &status, !has_fetched && !status.fetches);
 }
 
 static void on_query_data(void *user, struct gn_slice data, bool fin)
@@ -297,7 +300,8 @@ static void start_query(struct gn_epoch_exchange *x, const struct gn_contact *pe
     gn_list_push_back(&x->queries, &q->node);
     x->queries_len++;
     x->fetches_len += q->fetches;
-    write_status(x, request, &peer->id, q->key, wanted);
+    const struct gn_kv_epoch_status lookup = {.fetches = true, .len = 1, .ids = {x->sought}};
+    write_status(x, request, &peer->id, q->key, wanted || gn_id_is_zero(&x->sought) ? wanted : &lookup);
     const struct gn_link_request_config config = {.kind = GN_LINK_EPOCH,
                                                   .peer = *peer,
                                                   .message = gn_slice_of(request, sizeof request),
@@ -385,6 +389,11 @@ void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x)
         m->attempts = 0;
     }
     gn_alarm_soon(x->env->tick);
+}
+
+void gn_epoch_exchange_seek(struct gn_epoch_exchange *x, const struct gn_id *device)
+{
+    x->sought = device ? *device : (struct gn_id){{0}};
 }
 
 /* ---- Responding ---- */
@@ -501,6 +510,14 @@ static bool add_records(struct response *r, const struct gn_id *peer, const stru
     return has_record;
 }
 
+/* Returns true if a current member asks for a device that this node knows as a member. */
+static bool seeks_known_member(const struct gn_epoch_exchange *x, const struct gn_id *peer,
+                               const struct gn_kv_epoch_status *request)
+{
+    return request->fetches && request->len == 1 && gn_roster_find(x->roster, &request->ids[0]) &&
+           peer_proves(x, peer, &request->current, gn_replica_traffic_key(x->replica, peer));
+}
+
 static void respond(struct gn_epoch_exchange *x, struct gn_link_stream *stream, const uint8_t key[32],
                     const struct gn_kv_epoch_status *request)
 {
@@ -515,7 +532,7 @@ static void respond(struct gn_epoch_exchange *x, struct gn_link_stream *stream, 
     *r = (struct response){.x = x, .stream = stream, .wrote_at = gn_os_clock_now(), .len = 1};
     gn_list_push_back(&x->responses, &r->node);
     x->responses_len++;
-    write_status(x, r->status, &peer.id, key, NULL);
+    write_status(x, r->status, &peer.id, key, seeks_known_member(x, &peer.id, request) ? request : NULL);
     r->pieces[0] = gn_slice_of(r->status, sizeof r->status);
     if (request->fetches && add_records(r, &peer.id, request) && x->responses_len <= RESPONSES_MAX) {
         gn_link_hand_over(stream, &ops, r);

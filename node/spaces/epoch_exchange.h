@@ -28,6 +28,8 @@ void gn_epoch_exchange_free(struct gn_epoch_exchange *x);
 void gn_epoch_exchange_tick(struct gn_epoch_exchange *x);
 /* Schedules a query to every member that is not removed. In a large space, only an owner queries inactive members. */
 void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x);
+/* Makes each later query ask whether the member knows `device`, which then enters the roster. NULL ends the search. */
+void gn_epoch_exchange_seek(struct gn_epoch_exchange *x, const struct gn_id *device);
 /* Resets the responses that refer to records. Call this when the records have changed. */
 void gn_epoch_exchange_reset(struct gn_epoch_exchange *x);
 

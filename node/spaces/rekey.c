@@ -491,6 +491,16 @@ static void survey_members(struct gn_rekeying *r)
             gn_members_want(r->members, &gn_members_at(r->members, i)->id, true);
 }
 
+/* A device can have joined through another member, which reports only the members that it has reached recently. */
+static const struct gn_id *find_unknown_device(const struct gn_rekeying *r)
+{
+    const struct request *q = r->request;
+    for (size_t i = 0; q && !q->done && i < q->req.without_len; i++)
+        if (!gn_roster_find(r->roster, &q->req.without[i]))
+            return &q->req.without[i];
+    return NULL;
+}
+
 static void on_expelled(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     struct gn_rekeying *r = GN_CONTAINER_OF(call, struct gn_rekeying, expulsion);
@@ -530,6 +540,7 @@ void gn_rekeying_tick(struct gn_rekeying *r, bool is_public)
         run_plan(r);
     if (r->request && r->request->done && !waits_for_members(r))
         report_outcome(r);
+    gn_epoch_exchange_seek(r->exchange, find_unknown_device(r));
     gn_epoch_exchange_tick(r->exchange);
     if (r->request || gn_rekeying_delays_check(r))
         gn_alarm_within(r->env->tick, GN_SPACES_SOON);

@@ -236,6 +236,13 @@ def a_repeated_removal_applies_a_corrected_time():
         check(b"has no effect" in owner.cli(*command, "now", "--with", thief.id).stderr, "--with is ignored silently")
 
 
+def a_removal_names_a_member_that_may_know_an_unknown_device():
+    with Swarm() as swarm:
+        _, owner, away = team(swarm, 2)
+        away.stop()
+        check(away.id[:8] in say(owner, "access", "remove", "b" + "a" * 51, "--dry-run"), "the offline member is not named")
+
+
 def a_member_that_was_left_out_returns_with_its_writes():
     with Swarm() as swarm:
         space, owner, first, second = team(swarm, 3)
@@ -387,4 +394,5 @@ if __name__ == "__main__":
          slips_change_nothing_and_a_suspicious_member_gets_no_key, an_offline_member_follows_through_another_member_and_keeps_its_writes,
          concurrent_rekeys_and_a_restored_member_end_with_one_key, a_node_refuses_the_gossip_of_a_device_that_it_has_removed,
          revoke_accepts_a_local_name_unless_another_writer_has_that_label, a_repeated_removal_applies_a_corrected_time,
+         a_removal_names_a_member_that_may_know_an_unknown_device,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)

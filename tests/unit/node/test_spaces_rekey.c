@@ -602,6 +602,18 @@ static void a_folder_trusts_no_retired_key_whose_user_is_unknown(void **state)
     gn_attachment_free(folder);
 }
 
+static void the_owner_asks_the_members_for_a_device_that_it_does_not_know(void **state)
+{
+    const struct gn_id lost = {{1}};
+    const struct gn_api_rekey request = {.without = &lost, .without_len = 1, .joined_before = UINT32_MAX};
+    (void)state;
+    join_and_sync(GN_API_SPACE_WRITE);
+    assert_int_equal(rekey(request), GN_E_NOT_FOUND);
+    assert_non_null(gn_members_enrol(parts(1).members, &lost, true));
+    assert_int_equal(rekey(request), GN_OK);
+    assert_true(gn_replica_refuses(parts(0).replica, &lost));
+}
+
 static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     (void)call;
@@ -823,6 +835,7 @@ int main(void)
         TEST(a_running_member_needs_consent_even_if_it_is_inactive),
         TEST(only_the_owner_of_a_large_space_checks_the_inactive_members),
         TEST(a_folder_trusts_no_retired_key_whose_user_is_unknown),
+        TEST(the_owner_asks_the_members_for_a_device_that_it_does_not_know),
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
