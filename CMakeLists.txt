@@ -10,6 +10,7 @@
 #   cmake/GnLibrary.cmake   libghostnet (shared and static), its pkg-config and CMake files, and installation
 #   cmake/GnCommit.cmake    the commit that `ghostnet version` prints
 #   cmake/GnFingerprint.cmake  a hash of the simulated code, which simulation plans record
+#   cmake/GnWorld.cmake     ghostnet-world, which simulates whole nodes
 #   cmake/GnManual.cmake    man pages and shell completions, which the program generates
 #   cmake/GnPackaging.cmake systemd units
 #   cmake/GnTests.cmake     unit, step, e2e, lint and fuzz tests, benchmarks
@@ -66,6 +67,7 @@ if(GN_PROGRAM)
     include(GnCommit)
     include(GnFingerprint)
     include(GnReport)
+    include(GnWorld)
     gn_embed_assets(gn_cli gn_web_assets web_page.c ${PROJECT_SOURCE_DIR}/cli/web/page/*)
     if(GN_INSTALL)
         install(TARGETS ghostnet RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

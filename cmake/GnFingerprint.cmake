@@ -12,5 +12,6 @@ add_custom_command(OUTPUT ${folder}/fingerprint.h
     DEPENDS ${sources} ${PROJECT_SOURCE_DIR}/cmake/write_fingerprint.cmake
     COMMENT "Hashing the simulated source files"
     VERBATIM)
-target_sources(gn_cli PRIVATE ${folder}/fingerprint.h)
+add_custom_target(gn_fingerprint DEPENDS ${folder}/fingerprint.h)
+add_dependencies(gn_cli gn_fingerprint)
 target_include_directories(gn_cli PRIVATE ${folder})

@@ -38,8 +38,8 @@ function(gn_folder name)
     if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
         target_compile_options(gn_${name} PRIVATE -O3) # These folders contain the simulator's hot paths.
     endif()
-    # These folders are not in the libraries, so their files need not be compiled to machine code before the program's link.
-    if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND name MATCHES "^(sim|cli)$")
+    # Only the main program links this folder, so its files need not be compiled to machine code before the program's link.
+    if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND name STREQUAL "cli")
         set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -fno-fat-lto-objects)
     endif()
     if(name MATCHES "^(rpc|node|cli)$")

@@ -5,7 +5,7 @@
 #   tests/sim/test_X.c           -> sim_X             label sim          links sim and its dependencies
 #   tests/sim/X.sh, X.py         -> sim_X             label sim
 #   tests/sim/plans/X.plan       -> sim_plan_X        label sim          the replay must violate no invariant
-#   tests/world/                 -> world_*           label sim          complete nodes: see GnWorld.cmake
+#   tests/world/                 -> world_*           label sim          complete nodes: see GnWorldTests.cmake
 #   tests/e2e/X.sh, X.py         -> e2e_X             label e2e          GN_PROGRAM names the program under test
 #   tests/e2e/test_X.c           -> e2e_X             label e2e          links all libraries
 #   tests/conformance/X.py       -> conformance_X     label conformance  tests examples/conformance-*
@@ -230,7 +230,7 @@ if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
     gn_scripts(sim 900)
 endif()
 
-include(GnWorld)
+include(GnWorldTests)
 
 file(GLOB sources CONFIGURE_DEPENDS ${tests_dir}/e2e/test_*.c)
 foreach(source IN LISTS sources)

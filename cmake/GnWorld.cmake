@@ -1,20 +1,18 @@
-# GnWorld.cmake - builds tests/world into the program `world`, which runs complete nodes on a virtual system.
+# GnWorld.cmake - builds ghostnet-world, which runs complete nodes on a virtual system. gn_world_program() also builds the
+# tests' program `world`.
 #
-# The program links the same libraries as ghostnet. Its own definitions replace libuv, and the linker's --wrap option
-# redirects the C library's socket calls. See docs/design/whole-node-simulator.md.
+# These programs link the same libraries as ghostnet. Their own definitions replace libuv, and the linker's --wrap option
+# redirects calls of the C library. See docs/design/whole-node-simulator.md.
 
-# A fortified build calls variants such as __recv_chk, which would bypass the virtual system. Link-time
-# optimisation can bypass --wrap too.
-if(GN_HARDEN OR GN_LTO)
-    return()
-endif()
+include(CheckSymbolExists)
+check_symbol_exists(__GLIBC__ stdio.h GN_HAS_GLIBC)
 check_linker_flag(C -Wl,--wrap=gn_unused GN_HAS_WRAP)
-if(NOT GN_HAS_WRAP)
-    message(STATUS "The linker has no --wrap option, so the whole-node simulator is not built")
+if(NOT GN_HAS_WRAP OR NOT GN_HAS_GLIBC OR GN_PORTABLE OR GN_FUZZ)
+    message(STATUS "The whole-node simulator is not built, because it requires Linux, glibc and the linker's option --wrap")
     return()
 endif()
 
-file(GLOB_RECURSE world_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/world/*.c ${tests_dir}/world/*.c)
+file(GLOB world_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/world/*.c ${PROJECT_SOURCE_DIR}/sim/world/system/*.c)
 
 # Each WRAP macro in the sources names a function for --wrap.
 set(world_wrapped "")
@@ -47,35 +45,38 @@ file(CONFIGURE OUTPUT world_unsupported.c @ONLY CONTENT [[
 @uv_functions@
 ]])
 
-# gn_test_support is not linked, because it has its own replacements for system calls.
-add_executable(world ${world_sources} ${tests_dir}/support/mainline_model.c ${PROJECT_BINARY_DIR}/world_unsupported.c)
-target_compile_definitions(world PRIVATE _GNU_SOURCE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(world PRIVATE gn_flags gn_sim ${all_folders} gn_uv gn_jansson gn_sodium)
-target_link_options(world PRIVATE "LINKER:${world_wrapped}")
+function(gn_world_program name)
+    add_executable(${name} ${ARGN} ${world_sources} ${PROJECT_BINARY_DIR}/world_unsupported.c)
+    target_compile_definitions(${name} PRIVATE _GNU_SOURCE)
+    target_link_libraries(${name} PRIVATE gn_flags gn_no_lto gn_sim gn_node gn_uv gn_jansson gn_sodium gn_quic gn_lmdb)
+    target_link_options(${name} PRIVATE "LINKER:${world_wrapped}")
+endfunction()
 
-# Each plan once exposed a bug. The sweep is shorter under sanitizers, which make a run about three times slower.
-file(GLOB world_plans CONFIGURE_DEPENDS ${tests_dir}/world/plans/*.plan)
-foreach(plan IN LISTS world_plans)
-    cmake_path(GET plan STEM name)
-    string(REPLACE "-" "_" name ${name})
-    gn_register(world_plan_${name} sim 300 world replay ${plan})
+# Link-time optimisation can bypass --wrap, so these programs use the machine code of the fat objects.
+add_library(gn_no_lto INTERFACE)
+target_compile_options(gn_no_lto INTERFACE -fno-lto)
+target_link_options(gn_no_lto INTERFACE -fno-lto)
+
+# The simulator has its own copy of the Python package, so that the two always match.
+set(world_folder libexec/ghostnet)
+file(MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/${world_folder})
+foreach(folder sim/world/workloads bindings/python/ghostnet)
+    cmake_path(GET folder FILENAME name)
+    file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${folder} ${PROJECT_BINARY_DIR}/${world_folder}/${name} SYMBOLIC)
+    if(GN_INSTALL)
+        install(DIRECTORY ${folder} DESTINATION ${world_folder} PATTERN __pycache__ EXCLUDE)
+    endif()
 endforeach()
-if(GN_SANITIZE)
-    set(world_seeds 21-23)
-else()
-    set(world_seeds 1-12)
-endif()
-gn_register(world_sweep sim 600 bash ${tests_dir}/world/determinism.sh $<TARGET_FILE:world> ${world_seeds})
-gn_register(world_rotation sim 300 world sweep 1-4 --rotate)
-gn_register(world_history sim 300 world sweep 1-4 --history)
-gn_register(world_fleet sim 600 world sweep 1-2 --fleet)
 
-# Each patch undoes a fix, and the plan beside the patch must then fail.
-if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
-    file(GLOB world_reverts CONFIGURE_DEPENDS ${tests_dir}/world/reverts/*.patch)
-    foreach(patch IN LISTS world_reverts)
-        cmake_path(GET patch STEM stem)
-        string(REPLACE "-" "_" name ${stem})
-        gn_register(world_revert_${name} sim 600 ${Python3_EXECUTABLE} ${tests_dir}/world/reverts.py --saved ${PROJECT_BINARY_DIR} ${stem})
-    endforeach()
+# The file calls of a 32-bit system have other names.
+if(CMAKE_SIZEOF_VOID_P EQUAL 8)
+    file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/sim/world/scenario/*.c)
+    gn_world_program(ghostnet-world ${sources})
+    add_dependencies(ghostnet-world gn_fingerprint)
+    target_compile_definitions(ghostnet-world PRIVATE MACHINES_MAX=1000U GN_VERSION="${PROJECT_VERSION}")
+    target_include_directories(ghostnet-world PRIVATE ${PROJECT_BINARY_DIR}/fingerprint)
+    set_target_properties(ghostnet-world PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${world_folder})
+    if(GN_INSTALL)
+        install(TARGETS ghostnet-world RUNTIME DESTINATION ${world_folder})
+    endif()
 endif()

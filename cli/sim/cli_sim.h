@@ -14,6 +14,7 @@
  *   pass.c          the pass criteria of a scenario
  *   figures.c       prints the metrics of one run
  *   threads.c       the thread pool for the shards
+ *   whole.c         runs whole nodes in the program ghostnet-world
  *   run.c           runs a simulation and reports its outcome
  *   gossip.c, spaces.c, traversal.c   the scenarios for topics, spaces and NAT traversal
  *   scenario_run.c  `sim run`
@@ -54,6 +55,8 @@ bool gn_cli_sim_is_interrupted(void);
 bool gn_cli_sim_parse_number(const struct gn_cli *cli, const char *name, uint64_t *out, uint64_t least, uint64_t most);
 /* Parses --memory into *out, and rejects the global option --timeout. Prints an error and returns false on failure. */
 bool gn_cli_sim_parse_limits(const struct gn_cli *cli, uint64_t *out);
+/* Parses --fidelity. Leaves *out unchanged if the option is absent. Prints an error and returns false on failure. */
+bool gn_cli_sim_parse_fidelity(const struct gn_cli *cli, uint32_t *out);
 /* Parses --jobs, which defaults to the number of CPUs. Prints an error and returns false if the value is invalid. */
 bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out);
 /* Prints an error and returns false if an option was given that only DHT scenarios support. */
@@ -129,6 +132,7 @@ struct gn_cli_sim_outcome {
     struct gn_cli_sim_pace measured;
     enum gn_err err;
     bool interrupted;
+    bool aborted;                 /* An exception or a crash has ended a run of whole nodes. */
     struct gn_scenario_pass pass; /* The scenario's pass criteria, or all zero if it has none. */
 };
 
@@ -143,12 +147,21 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
 /* Returns the reason why a run stopped before its end, or NULL if the run is complete. */
 static inline const char *gn_cli_sim_ended_early(const struct gn_cli_sim_outcome *o)
 {
-    return o->interrupted ? "interrupted" : o->err != GN_OK ? gn_err_text(o->err) : NULL;
+    return o->interrupted ? "interrupted" : o->err != GN_OK ? gn_err_text(o->err) : o->aborted ? "aborted" : NULL;
 }
+
+/* ---- whole.c ---- */
+
+/* Receives the results of a run after each virtual second, and returns false to stop the run. */
+typedef bool (*gn_cli_sim_tick_fn)(void *ctx, const struct gn_sim_report *r);
+/* Runs whole nodes, and fills `out`. If `cli` is NULL, the workload's output is discarded. Returns -1 on success, or
+ * prints an error and returns the exit code. `tick` may be NULL. */
+int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *out, const struct gn_sim_options *options,
+                         gn_cli_sim_tick_fn tick, void *ctx);
 
 /* ---- pass.c ---- */
 
-#define GN_CLI_SIM_DEMANDS 7U
+#define GN_CLI_SIM_DEMANDS 9U
 struct gn_cli_sim_demand {
     const char *name, *unit;
     double limit, value;
@@ -188,7 +201,7 @@ void gn_cli_sim_label_result(json_t *document, const struct gn_cli *cli, const c
 
 /* ---- scenario.c ---- */
 
-/* A latency table or a trace. The path is empty if the scenario has no such file. */
+/* A latency table, a trace or a program. The path is empty if the scenario has no such file. */
 struct gn_cli_sim_source {
     char path[PATH_MAX];
     char name[GN_CLI_SIM_HASH_MAX + 4U]; /* A file name that depends only on the contents. */
@@ -200,7 +213,7 @@ struct gn_cli_sim_input {
     struct gn_scenario scenario;
     struct gn_latency_matrix matrix; /* The latency table. `spots` is 0 if the scenario has none. */
     struct gn_churn_trace trace;     /* The churn trace, which is empty if the scenario has none. */
-    struct gn_cli_sim_source matrix_source, trace_source;
+    struct gn_cli_sim_source matrix_source, trace_source, program_source;
     json_t *warnings; /* An object whose keys are the warnings about the scenario. May be NULL. */
 };
 

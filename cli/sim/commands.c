@@ -9,9 +9,9 @@ static const struct gn_cli_option show_options[] = {
 static const struct gn_cli_option sim_options[] = {
     {"set", 0, "NAME=VALUE", "change a setting, such as network.loss=1%; repeat the option for more settings"},
     {"fidelity", 0, "LEVEL",
-     "level of detail: model (default), sealed (with real encryption and signatures) or quic (also with real QUIC "
-     "streams)"},
-    {"nodes", 0, "N", "number of nodes, 20 to 1048576 (default: set by the scenario)"},
+     "level of detail: model (default), sealed (with real encryption and signatures), quic (also with real QUIC "
+     "streams) or whole (complete nodes, which can run your own program)"},
+    {"nodes", 0, "N", "number of nodes, 20 to 1048576, or 2 to 1000 whole nodes (default: set by the scenario)"},
     {"seed", 0, "S", "random seed; the same seed gives the same run (default 1)"},
     {"duration", 0, "T", "simulated duration, at least 1m (default: set by the scenario)"},
     {"memory", 0, "SIZE", "stop the run if the simulation needs more memory than this"},
@@ -94,7 +94,7 @@ static const struct gn_cli_option sweep_options[] = {
     {"prepare", 0, NULL, "create the --out folder without running anything"},
     {"shard", 0, "I/N", "do only part I of N parts; number the parts from 0 or from 1"},
     STUDY_OUTPUTS,
-    {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed or quic; see `sim run`"},
+    {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed, quic or whole; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
     {"plans", 0, "FOLDER",
@@ -108,7 +108,7 @@ static const struct gn_cli_option sweep_options[] = {
 
 static const struct gn_cli_option compare_options[] = {
     {"set", 0, "NAME=VALUE", "change a setting in both scenarios, such as network.loss=1%"},
-    {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed or quic; see `sim run`"},
+    {"fidelity", 0, "LEVEL", "level of detail: model (default), sealed, quic or whole; see `sim run`"},
     {"seeds", 0, "A..B", "range of random seeds to run (default 1..10)"},
     {"jobs", 'j', "N", "seeds to run in parallel, 1 to 64 (default: one per CPU)"},
     {"plans", 0, "FOLDER", "folder for the plans of failed seeds (default: the current folder)"},

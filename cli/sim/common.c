@@ -78,6 +78,22 @@ bool gn_cli_sim_parse_limits(const struct gn_cli *cli, uint64_t *out)
     return true;
 }
 
+bool gn_cli_sim_parse_fidelity(const struct gn_cli *cli, uint32_t *out)
+{
+    const char *text = gn_cli_value(cli, "fidelity");
+
+    for (uint32_t level = 0; text && level <= GN_TESTBED_WHOLE; level++) {
+        if (strcmp(text, gn_testbed_fidelity_name(level)) == 0) {
+            *out = level;
+            return true;
+        }
+    }
+    if (text) {
+        (void)gn_cli_fail(GN_EXIT_USAGE, "invalid --fidelity '%.40s': expected model, sealed, quic or whole", text);
+    }
+    return !text;
+}
+
 bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out)
 {
     long processors = sysconf(_SC_NPROCESSORS_ONLN);
@@ -116,8 +132,9 @@ json_t *gn_cli_sim_invariants_json(const struct gn_sim_claims *c)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < c->failures_len; i++)
-        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:s}", "invariant", c->failures[i].invariant, "at_s",
-                                                    (double)c->failures[i].at / 1e6, "text", c->failures[i].text));
+        (void)json_array_append_new(list, json_pack("{s:s,s:f,s:o}", "invariant", c->failures[i].invariant, "at_s",
+                                                    (double)c->failures[i].at / 1e6, "text",
+                                                    gn_json_text(c->failures[i].text)));
     return json_pack("{s:I,s:I,s:o}", "checked", (json_int_t)c->checked, "violated", (json_int_t)c->violated,
                      "failures", list);
 }

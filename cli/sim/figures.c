@@ -28,7 +28,7 @@ static void print_traffic(const struct gn_sim_report *r)
 
 static void print_sealing(const struct gn_sim_report *r)
 {
-    if (r->fidelity != GN_TESTBED_MODEL) {
+    if (r->fidelity == GN_TESTBED_SEALED || r->fidelity == GN_TESTBED_QUIC) {
         (void)printf("  sealing     %" PRIu64 " key agreements, %" PRIu64 " key rotations, %" PRIu64 " REKEY, %" PRIu64
                      " RETRY, %" PRIu64 " queries resent as a result\n",
                      r->agreed, r->epochs, r->rekeys, r->retries, r->repeated);
@@ -141,6 +141,21 @@ static void print_keys_and_queues(const struct gn_sim_report *r)
     }
 }
 
+static void print_workload(const struct gn_sim_report *r)
+{
+    for (const struct gn_sim_metric *t = r->operations; t < r->operations + GN_SIM_NAMES_MAX && t->name[0]; t++) {
+        (void)printf("  operation   %s: %" PRIu64 " of %" PRIu64 " ok", t->name, t->ok, t->count);
+        if (t->ok > 0) {
+            (void)printf(", p50 %.1f ms, p95 %.1f ms, max %.1f ms", (double)t->p50_us / 1e3, (double)t->p95_us / 1e3,
+                         (double)t->max_us / 1e3);
+        }
+        (void)putchar('\n');
+    }
+    for (const struct gn_sim_metric *t = r->checks; t < r->checks + GN_SIM_NAMES_MAX && t->name[0]; t++) {
+        (void)printf("  check       %s: %" PRIu64 " of %" PRIu64 " passed\n", t->name, t->ok, t->count);
+    }
+}
+
 static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)
 {
     char on[32] = "of CPU time";
@@ -209,6 +224,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     }
     print_sealing(r);
     print_streams(r);
+    print_workload(r);
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
     struct gn_cli_sim_demands demands;
     gn_cli_sim_demands(&demands, o);
@@ -283,6 +299,37 @@ static json_t *keys_json(const struct gn_sim_key_counts *k)
                      (json_int_t)k->stale);
 }
 
+static json_t *metric_json(const struct gn_sim_metric *t, bool has_durations)
+{
+    return json_pack(has_durations && t->ok > 0 ? "{s:I,s:I,s:f,s:f,s:f}" : "{s:I,s:I}", "count", (json_int_t)t->count,
+                     "ok", (json_int_t)t->ok, "p50_ms", (double)t->p50_us / 1e3, "p95_ms", (double)t->p95_us / 1e3,
+                     "max_ms", (double)t->max_us / 1e3);
+}
+
+static json_t *metrics_json(const struct gn_sim_metric list[GN_SIM_NAMES_MAX], bool has_durations)
+{
+    json_t *object = json_object();
+
+    for (size_t i = 0; i < GN_SIM_NAMES_MAX && list[i].name[0]; i++) {
+        (void)json_object_set_new(object, list[i].name, metric_json(&list[i], has_durations));
+    }
+    return object;
+}
+
+/* Adds the operations and checks of whole nodes, and removes the metrics that only a testbed can observe. */
+static bool add_workload(json_t *doc, const struct gn_sim_report *r)
+{
+    json_t *workload = metric_json(&r->measured, true);
+
+    (void)json_object_del(doc, "streams");
+    (void)json_object_del(doc, "traffic_for");
+    (void)json_object_del(json_object_get(doc, "lookups"), "exact");
+    (void)json_object_del(json_object_get(doc, "values"), "overlap_percent");
+    return json_object_set_new(doc, "workload", workload) == 0 &&
+           json_object_set_new(workload, "operations", metrics_json(r->operations, true)) == 0 &&
+           json_object_set_new(workload, "checks", metrics_json(r->checks, false)) == 0;
+}
+
 /* Adds the counts of unsuccessful and unscored operations, and the pass criteria, to `doc`. Returns false if
  * allocation fails. */
 static bool add_named_losses(json_t *doc, const struct gn_cli_sim_outcome *o)
@@ -339,7 +386,8 @@ json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o)
         streams_json(r), "measured", "virtual_s", (double)o->measured.virtual_us / 1e6, "real_s",
         (double)o->measured.took_us / 1e6, "cpu_s", (double)o->measured.cpu_us / 1e6, "events",
         (json_int_t)o->measured.events, "threads", (int)r->shards);
-    bool whole = doc && more && json_object_update(doc, more) == 0 && add_named_losses(doc, o);
+    bool whole = doc && more && json_object_update(doc, more) == 0 && add_named_losses(doc, o) &&
+                 (r->fidelity != GN_TESTBED_WHOLE || add_workload(doc, r));
     json_decref(more);
     if (!whole) {
         json_decref(doc);

@@ -242,6 +242,7 @@ static int add_point(struct maker *m, size_t point)
     int code = gn_cli_sim_set_up(&run, setup, m->grid->scenario);
     code = code < 0 ? add_source(m, &setup->input.matrix_source) : code;
     code = code < 0 ? add_source(m, &setup->input.trace_source) : code;
+    code = code < 0 ? add_source(m, &setup->input.program_source) : code;
     (void)snprintf(file, sizeof file, "%s.ini", setup->hash);
     (void)json_object_set_new(m->grid->texts, file, json_string(setup->settings));
     (void)json_array_append_new(m->points, json_pack("{s:o,s:s}", "set", set, "settings_hash", setup->hash));

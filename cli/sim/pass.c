@@ -56,6 +56,9 @@ void gn_cli_sim_demands(struct gn_cli_sim_demands *d, const struct gn_cli_sim_ou
                      "values acknowledged during the whole run");
     add_share_demand(d, "reads_fresh", p->reads_fresh, r->keys.fresh, r->keys.reads, "reads of keys");
     add_demand(d, "traffic", (double)p->traffic, (double)r->traffic_bytes_per_node_s, "B/s", false);
+    add_share_demand(d, "operations_ok", p->operations_ok, r->measured.ok, r->measured.count, "operations");
+    add_demand(d, "operation_p95", (double)p->operation_p95 / 1e3,
+               r->measured.ok > 0 ? (double)r->measured.p95_us / 1e3 : NO_LATENCY, "ms", false);
 }
 
 const struct gn_cli_sim_demand *gn_cli_sim_first_unmet(const struct gn_cli_sim_demands *d)

@@ -192,6 +192,12 @@ int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const ch
         gn_plan_fini(out);
         return code;
     }
+    const char *command = cli->command->name;
+    if (out->head.net.fidelity == GN_TESTBED_WHOLE &&
+        (strcmp(command, "sim fork") == 0 || strcmp(command, "sim diff") == 0)) {
+        gn_plan_fini(out);
+        return gn_cli_fail(GN_EXIT_USAGE, "%s is a plan for whole nodes, which `%s` does not support", path, command);
+    }
     return -1;
 }
 

@@ -18,16 +18,37 @@
 
 /* ---- Main loop ---- */
 
-static void show_progress(struct gn_sim *s, gn_time_us took)
-{
-    struct gn_sim_report r;
-    double seconds = (double)took / 1e6;
+struct progress {
+    struct gn_cli_sim_outcome *out;
+    bool is_shown;
+    gn_time_us end;          /* The virtual time at which the run ends. */
+    gn_time_us began, shown; /* Both are real times. */
+};
 
-    gn_sim_report(s, &r);
-    (void)fprintf(stderr, "\r\033[K%s: %.0f of %.0f s, %.0f x real time, %.0f events/s, %u nodes up", r.scenario,
-                  (double)r.virtual_us / 1e6, (double)gn_sim_end(s) / 1e6, (double)r.virtual_us / 1e6 / seconds,
-                  (double)r.events / seconds, r.nodes_up);
+static bool is_progress_due(const struct progress *p)
+{
+    return p->is_shown && gn_os_clock_now() - p->shown >= SHOW_EVERY;
+}
+
+static void show_progress(struct progress *p, const struct gn_sim_report *r)
+{
+    p->shown = gn_os_clock_now();
+    double seconds = (double)(p->shown - p->began + 1U) / 1e6;
+    (void)fprintf(stderr, "\r\033[K%s: %.0f of %.0f s, %.0f x real time, %.0f events/s, %u nodes up", r->scenario,
+                  (double)r->virtual_us / 1e6, (double)p->end / 1e6, (double)r->virtual_us / 1e6 / seconds,
+                  (double)r->events / seconds, r->nodes_up);
     (void)fflush(stderr);
+}
+
+static bool on_whole_tick(void *ctx, const struct gn_sim_report *r)
+{
+    struct progress *p = ctx;
+
+    if (is_progress_due(p)) {
+        show_progress(p, r);
+    }
+    p->out->interrupted = gn_cli_sim_is_interrupted();
+    return !p->out->interrupted;
 }
 
 static struct gn_cli_sim_pace measure_pace(struct gn_sim *s)
@@ -52,12 +73,13 @@ static struct gn_cli_sim_pace pace_since(struct gn_sim *s, const struct gn_cli_s
                                     .events = now.events - from->events};
 }
 
-static enum gn_err run_until_over(struct gn_sim *s, bool show, struct gn_cli_sim_outcome *out)
+static enum gn_err run_until_over(struct gn_sim *s, struct progress *p)
 {
-    gn_time_us began = gn_os_clock_now(), shown = began;
+    struct gn_cli_sim_outcome *out = p->out;
     struct gn_cli_sim_pace joined = {0};
     enum gn_err err = GN_OK;
 
+    p->began = gn_os_clock_now();
     gn_cli_sim_hold_interrupts();
     while (err == GN_OK && !gn_sim_is_over(s) && !out->interrupted) {
         err = gn_sim_run(s, gn_sim_now(s) + SLICE);
@@ -65,41 +87,31 @@ static enum gn_err run_until_over(struct gn_sim *s, bool show, struct gn_cli_sim
         if (joined.virtual_us == 0 && gn_sim_now(s) >= gn_sim_begins(s)) {
             joined = measure_pace(s);
         }
-        gn_time_us now = gn_os_clock_now();
-        if (show && now - shown >= SHOW_EVERY) {
-            show_progress(s, now - began + 1U);
-            shown = now;
+        if (is_progress_due(p)) {
+            gn_sim_report(s, &out->report);
+            show_progress(p, &out->report);
         }
     }
-    out->took = gn_os_clock_now() - began + 1U;
+    out->took = gn_os_clock_now() - p->began + 1U;
     if (joined.virtual_us > 0) {
         out->measured = pace_since(s, &joined);
-    }
-    if (show) {
-        (void)fputs("\r\033[K", stderr);
     }
     return err;
 }
 
 /* ---- Setup and output ---- */
 
-static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
-                          struct gn_cli_sim_outcome *out, struct gn_cli_sim_report *report)
+static int run_testbed(const struct gn_cli *cli, struct gn_sim_options recorded, uint32_t nodes, struct progress *p)
 {
-    struct gn_sim_options recorded = *options;
+    struct gn_cli_sim_outcome *out = p->out;
     struct gn_cli_sim_threads *threads;
-    struct gn_plan_head head = {0};
     struct gn_sim *s = NULL;
-    int code = -1;
 
-    recorded.recorder = report->recorder;
     if (sodium_init() < 0) { /* This selects libsodium's fastest implementations for the CPU. */
         return gn_cli_fail(GN_EXIT_FAILED, "cannot initialize libsodium");
     }
-    if (gn_sim_head(&head, options) == GN_OK) { /* If the options are invalid, gn_sim_new returns the error below. */
-        gn_os_expect_memory((size_t)head.nodes * NODE_BYTES);
-    }
-    if (!gn_cli_sim_start_threads(cli, &threads, head.nodes)) {
+    gn_os_expect_memory((size_t)nodes * NODE_BYTES);
+    if (!gn_cli_sim_start_threads(cli, &threads, nodes)) {
         return GN_EXIT_USAGE;
     }
     recorded.threads = gn_cli_sim_threads_testbed(threads);
@@ -109,11 +121,35 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
         return gn_cli_fail(GN_EXIT_FAILED, "cannot set up the simulation: %s. Use fewer --nodes, or raise --memory",
                            gn_err_text(out->err));
     }
-    out->err = run_until_over(s, !cli->quiet && isatty(STDERR_FILENO), out);
+    out->err = run_until_over(s, p);
     gn_sim_record_end(s);
     gn_sim_report(s, &out->report);
     gn_sim_free(s);
     gn_cli_sim_threads_free(threads);
+    return -1;
+}
+
+static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options *options, const char *settings_hash,
+                          struct gn_cli_sim_outcome *out, struct gn_cli_sim_report *report)
+{
+    struct gn_sim_options recorded = *options;
+    struct progress p = {.out = out, .is_shown = !cli->quiet && isatty(STDERR_FILENO)};
+    struct gn_plan_head head;
+
+    if (gn_sim_head(&head, options) != GN_OK) {
+        return gn_cli_fail(GN_EXIT_USAGE, "the number of nodes or the duration is out of range");
+    }
+    recorded.recorder = report->recorder;
+    p.end = head.end;
+    p.began = p.shown = gn_os_clock_now();
+    int code = head.net.fidelity == GN_TESTBED_WHOLE ? gn_cli_sim_run_whole(cli, out, &recorded, on_whole_tick, &p)
+                                                     : run_testbed(cli, recorded, head.nodes, &p);
+    if (p.is_shown) {
+        (void)fputs("\r\033[K", stderr);
+    }
+    if (code >= 0) {
+        return code;
+    }
     json_t *document = gn_cli_sim_figures_json(out);
     gn_cli_sim_label_result(document, cli, settings_hash, gn_cli_sim_ended_early(out));
     if (cli->json) {

@@ -31,12 +31,12 @@ static int fail_scenario_text(const char *path, const struct gn_text_error *e)
 
 /* ---- Latency tables and churn traces ---- */
 
-static void describe_source(struct gn_cli_sim_source *out, const char *path, struct gn_slice text)
+static void describe_source(struct gn_cli_sim_source *out, const char *path, const char *type, struct gn_slice text)
 {
     char hash[GN_CLI_SIM_HASH_MAX];
 
     gn_cli_sim_hash(hash, text);
-    (void)snprintf(out->name, sizeof out->name, "%s.csv", hash);
+    (void)snprintf(out->name, sizeof out->name, "%s.%s", hash, type);
     (void)snprintf(out->path, sizeof out->path, "%s", path);
 }
 
@@ -50,7 +50,7 @@ static int load_matrix(struct gn_latency_matrix *out, struct gn_cli_sim_source *
     if (err != GN_OK) {
         return fail_unreadable(path, err, "Expected a CSV table of round-trip times in milliseconds");
     }
-    describe_source(source, path, gn_slice_of(text, len));
+    describe_source(source, path, "csv", gn_slice_of(text, len));
     err = gn_latency_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
     return err == GN_OK ? -1 : fail_scenario_text(path, &e);
@@ -74,7 +74,7 @@ static int load_trace(struct gn_churn_trace *out, struct gn_cli_sim_source *sour
         return fail_unreadable(path, err,
                                "Expected a table of events or sessions, or an availability trace in the .avt format");
     }
-    describe_source(source, path, gn_slice_of(text, len));
+    describe_source(source, path, "csv", gn_slice_of(text, len));
     err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
     return err == GN_OK ? -1 : fail_scenario_text(path, &e);
@@ -89,12 +89,43 @@ static bool resolve_scenario_path(char out[PATH_MAX], const char *scenario, cons
     return n > 0 && n < PATH_MAX;
 }
 
+/* Makes the path of the workload absolute, so that a plan can be replayed from any folder. */
+static int load_program(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *scenario)
+{
+    char *program = in->scenario.workload.program, path[PATH_MAX], absolute[PATH_MAX];
+    const char *type = strrchr(program, '.');
+    uint8_t *text = NULL;
+    size_t len = 0;
+
+    if (!program[0] || strcmp(program, "space") == 0 || strcmp(program, "folder") == 0 ||
+        strcmp(program, "files") == 0) {
+        return -1;
+    }
+    if (!type || strcmp(type, ".py") != 0) {
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid program '%s': expected space, folder, files or FILE.py",
+                           scenario, program);
+    }
+    enum gn_err err = resolve_scenario_path(path, scenario, program)
+                          ? gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_CLI_SIM_SOURCE_MAX)
+                          : GN_E_LIMIT;
+    if (err != GN_OK) {
+        return fail_unreadable(path, err, "Expected a Python file that defines main(node, machine)");
+    }
+    describe_source(&in->program_source, path, "py", gn_slice_of(text, len));
+    gn_alloc_free(gn_alloc_default(), text);
+    if (!realpath(path, absolute) || strlen(absolute) >= GN_PLAN_PATH_MAX) {
+        return fail_unreadable(path, GN_E_LIMIT, "Expected a file whose absolute path has at most 255 bytes");
+    }
+    memcpy(program, absolute, strlen(absolute) + 1U);
+    return gn_cli_sim_check_outputs(cli, path);
+}
+
 static int load_named(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *scenario)
 {
     char path[PATH_MAX];
-    int code = -1;
+    int code = load_program(cli, in, scenario);
 
-    if (in->scenario.latency_file[0] != '\0') {
+    if (code < 0 && in->scenario.latency_file[0] != '\0') {
         code =
             resolve_scenario_path(path, scenario, in->scenario.latency_file)
                 ? load_matrix(&in->matrix, &in->matrix_source, path)
@@ -125,10 +156,10 @@ static int fit_trace(const struct gn_cli *cli, struct gn_cli_sim_input *in, bool
     struct gn_scenario *s = &in->scenario;
     struct gn_churn_trace *t = &in->trace;
     uint64_t nodes = has_nodes || (t->numbered && s->nodes > t->places) ? s->nodes
-                     : t->places > GN_SIM_NODES_MIN                     ? t->places
-                                                                        : GN_SIM_NODES_MIN;
+                     : t->places > gn_sim_nodes_min(s)                  ? t->places
+                                                                        : gn_sim_nodes_min(s);
 
-    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX)) {
+    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, gn_sim_nodes_min(s), GN_TESTBED_PLACES_MAX)) {
         return GN_EXIT_USAGE;
     }
     if (nodes < t->places) {
@@ -199,7 +230,12 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
     struct gn_scenario_changes changes = {
         .list = list, .len = gn_cli_sim_changes(cli, list), .warn = add_scenario_warning, .ctx = &source};
     struct gn_text_error e = {0};
+    uint32_t fidelity = 0;
 
+    if (!gn_cli_sim_parse_fidelity(cli, &fidelity)) {
+        return GN_EXIT_USAGE;
+    }
+    changes.fidelity = gn_cli_value(cli, "fidelity") ? &fidelity : NULL;
     if (gn_scenario_parse_changed(&in->scenario, &e, text, &changes) != GN_OK) {
         return changes.failed ? gn_cli_fail(GN_EXIT_USAGE, "%s with --set: %s", path, e.why)
                               : fail_scenario_text(path, &e);

@@ -12,19 +12,20 @@
 
 /* ---- Options ---- */
 
-static int parse_fidelity(const struct gn_cli *cli, struct gn_scenario *s)
+static int check_fidelity(const struct gn_scenario *s, const struct gn_sim_options *o, uint32_t nodes)
 {
-    const char *text = gn_cli_value(cli, "fidelity");
+    const uint32_t level = s->net.fidelity;
+    struct gn_text_error e;
 
-    uint32_t level = text ? 0 : s->net.fidelity;
-
-    while (text && level < GN_TESTBED_FIDELITIES && strcmp(text, gn_testbed_fidelity_name(level)) != 0) {
-        level++;
+    if (level == GN_TESTBED_WHOLE && gn_scenario_find_unsupported(s, &e)) {
+        return gn_cli_fail(GN_EXIT_USAGE, "%s: %s", s->name, e.why);
     }
-    if (level == GN_TESTBED_FIDELITIES) {
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid --fidelity '%.40s': expected model, sealed or quic", text);
+    if (level == GN_TESTBED_WHOLE && nodes > GN_SIM_WHOLE_NODES_MAX) {
+        return gn_cli_fail(GN_EXIT_USAGE, "expected at most %u whole nodes, got %u", GN_SIM_WHOLE_NODES_MAX, nodes);
     }
-    s->net.fidelity = level;
+    if (level == GN_TESTBED_WHOLE && o->warm) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--warm does not apply to whole nodes");
+    }
     if (level != GN_TESTBED_MODEL && (s->hostile_percent > 0 || s->sybils > 0)) {
         return gn_cli_fail(GN_EXIT_USAGE, "%s has hostile nodes with chosen ids, which require --fidelity model",
                            s->name);
@@ -42,7 +43,8 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
     o->matrix = in->matrix.spots > 0 ? &in->matrix : NULL;
     o->trace = in->scenario.trace_file[0] != '\0' ? &in->trace : NULL;
     o->seed = 1;
-    if (!gn_cli_sim_parse_number(cli, "nodes", &nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX) ||
+    if (!gn_cli_sim_parse_fidelity(cli, &in->scenario.net.fidelity) ||
+        !gn_cli_sim_parse_number(cli, "nodes", &nodes, gn_sim_nodes_min(&in->scenario), GN_TESTBED_PLACES_MAX) ||
         !gn_cli_sim_parse_number(cli, "seed", &o->seed, 0, INT64_MAX)) {
         return GN_EXIT_USAGE;
     }
@@ -58,7 +60,7 @@ static int parse_options(const struct gn_cli *cli, struct gn_sim_options *o, str
                            "[burst] and [keys] need %u nodes as writers, reader and owner, but the run has %u", drivers,
                            total);
     }
-    int refused = parse_fidelity(cli, &in->scenario);
+    int refused = check_fidelity(&in->scenario, o, total);
     return refused >= 0 ? refused : gn_cli_sim_parse_limits(cli, &o->memory_max) ? -1 : GN_EXIT_USAGE;
 }
 
@@ -116,6 +118,9 @@ static void resolve_settings(struct gn_cli_sim_setup *setup)
     s.line[0] = '\0';
     (void)snprintf(s.latency_file, sizeof s.latency_file, "%s", setup->input.matrix_source.name);
     (void)snprintf(s.trace_file, sizeof s.trace_file, "%s", setup->input.trace_source.name);
+    if (setup->input.program_source.name[0]) {
+        (void)snprintf(s.workload.program, sizeof s.workload.program, "%s", setup->input.program_source.name);
+    }
     (void)gn_scenario_print(setup->settings + len, sizeof setup->settings - len, &s);
     gn_cli_sim_hash(setup->hash, gn_slice_str(setup->settings));
 }

@@ -24,6 +24,9 @@ const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
     {"writes acknowledged", "writes acknowledged", "values", "acknowledged", "writes", "%", GN_CLI_SIM_MORE},
     {"files served", "files served", NULL, "served", "fetches", "%", GN_CLI_SIM_MORE},
     {"first byte, median", "first byte p50", NULL, "first_p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    [GN_CLI_SIM_OK] = {"operations ok", "operations ok", "workload", "ok", "count", "%", GN_CLI_SIM_MORE},
+    {"operation p50", "operation p50", "workload", "p50_ms", NULL, "ms", GN_CLI_SIM_LESS},
+    [GN_CLI_SIM_OK_P95] = {"operation p95", "operation p95", "workload", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
     {"memory of a node", "memory per node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS},
     {"invariants violated", "invariants violated", "invariants", "violated", NULL, "", GN_CLI_SIM_NONE},
 };

@@ -20,10 +20,10 @@ struct gn_cli_sim_figure {
     const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
     enum gn_cli_sim_better better;
 };
-#define GN_CLI_SIM_FIGURES 17U
+#define GN_CLI_SIM_FIGURES 20U
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
 /* The indexes of the metrics that the table of seeds shows. */
-enum { GN_CLI_SIM_CORRECT = 0, GN_CLI_SIM_P95 = 2, GN_CLI_SIM_LOST = 7 };
+enum { GN_CLI_SIM_CORRECT = 0, GN_CLI_SIM_P95 = 2, GN_CLI_SIM_LOST = 7, GN_CLI_SIM_OK = 15, GN_CLI_SIM_OK_P95 = 17 };
 
 enum gn_cli_sim_state {
     GN_CLI_SIM_FAILED, /* The run reached its end, but violated an invariant or a [pass] criterion. */

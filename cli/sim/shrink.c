@@ -1,4 +1,4 @@
-/* cli/sim/shrink.c - `ghostnet sim shrink`: runs candidate plans in this process, within a time budget. */
+/* cli/sim/shrink.c - `ghostnet sim shrink`: runs candidate plans within a time budget. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -22,6 +22,8 @@ struct task {
     uint64_t runs_max;
     gn_time_us began, deadline, shown;
     bool show, interrupted;
+    bool is_broken;   /* Whole nodes could not run, and the error has been printed. */
+    enum gn_err stop; /* The reason for stopping the latest run of whole nodes. */
 };
 
 /* Updates the progress line. Returns GN_E_CANCELLED on Ctrl-C, or when the time budget or the run limit is reached. */
@@ -42,6 +44,47 @@ static enum gn_err check_shrink_budget(void *ctx, const struct gn_plan *candidat
         t->shown = now;
     }
     return GN_OK;
+}
+
+/* ---- Whole nodes ---- */
+
+/* Only the names of the violations are compared, because a workload's messages can contain ids. */
+static bool find_violation(struct task *t, const struct gn_sim_claims *c)
+{
+    struct gn_sim_failure *wanted = &t->trial.wanted;
+
+    for (size_t i = 0; i < c->failures_len; i++) {
+        if (!wanted->invariant[0] || strcmp(wanted->invariant, c->failures[i].invariant) == 0) {
+            *wanted = c->failures[i];
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool on_candidate_tick(void *ctx, const struct gn_sim_report *r)
+{
+    struct task *t = ctx;
+
+    t->stop = check_shrink_budget(t, t->trial.options.plan, r->virtual_us + 1U);
+    return t->stop == GN_OK && !find_violation(t, &r->claims);
+}
+
+static enum gn_err try_whole_nodes(void *ctx, bool *same, gn_time_us *at, const struct gn_plan *candidate)
+{
+    struct task *t = ctx;
+    struct gn_cli_sim_outcome outcome = {0};
+
+    t->trial.options.plan = candidate;
+    t->stop = check_shrink_budget(t, candidate, 0);
+    if (t->stop == GN_OK) {
+        t->trial.runs++;
+        t->is_broken = gn_cli_sim_run_whole(NULL, &outcome, &t->trial.options, on_candidate_tick, t) >= 0;
+    }
+    t->interrupted |= outcome.interrupted;
+    *same = find_violation(t, &outcome.report.claims);
+    *at = t->trial.wanted.at;
+    return t->is_broken ? GN_E_IO : t->interrupted ? GN_E_CANCELLED : t->stop;
 }
 
 /* ---- The result ---- */
@@ -82,8 +125,17 @@ static enum gn_err write_small(FILE *file, const struct gn_plan *p, struct task 
     struct gn_sim_options options = {
         .plan = p, .memory_max = t->trial.options.memory_max, .matrix = t->trial.options.matrix};
     struct gn_sim *s = NULL;
-    enum gn_err err = gn_sim_new(&s, &options);
 
+    if (p->head.net.fidelity == GN_TESTBED_WHOLE) {
+        bool has_run =
+            !t->interrupted && gn_cli_sim_run_whole(NULL, &outcome, &options, NULL, NULL) < 0 && !outcome.interrupted;
+        if (has_run && !find_violation(t, &outcome.report.claims)) {
+            (void)gn_cli_fail(GN_EXIT_FAILED,
+                              "the reduced plan did not fail again, so the program is not deterministic");
+        }
+        return gn_cli_sim_write_plan(file, &options, has_run ? &outcome : NULL);
+    }
+    enum gn_err err = gn_sim_new(&s, &options);
     if (err != GN_OK) {
         return err;
     }
@@ -146,16 +198,19 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
             return gn_cli_fail(GN_EXIT_FAILED, "out of memory: the plan is too large");
         }
     }
-    err = gn_shrink(p, &(struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails});
+    err = gn_shrink(p, p->head.net.fidelity == GN_TESTBED_WHOLE
+                           ? &(struct gn_shrink_oracle){.ctx = t, .fails = try_whole_nodes}
+                           : &(struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails});
     if (t->show) {
         (void)fputs("\r\033[K", stderr);
     }
     int code = -1;
     if (err == GN_E_NOT_FOUND) {
         code = gn_cli_fail(GN_EXIT_FAILED, "%s does not fail, so there is nothing to shrink", cli->args[0]);
-    } else if (!t->trial.wanted.invariant) {
-        code = t->interrupted
-                   ? GN_EXIT_INTERRUPTED
+    } else if (!t->trial.wanted.invariant[0]) {
+        code = t->interrupted ? GN_EXIT_INTERRUPTED
+               : t->is_broken
+                   ? GN_EXIT_FAILED
                    : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail before the time limit. Raise --budget", cli->args[0]);
     } else {
         enum gn_err written = gn_cli_sim_close_output(to, write_small(to->file, p, t));

@@ -43,8 +43,10 @@ void gn_summary_print_row(const struct gn_cli_sim_result *r)
         (void)putchar(' ');
         print_text(r->trace_hash, 16);
         (void)printf(" %9.0f %5.0f", r->events, r->up);
-        print_number(r->has[GN_CLI_SIM_CORRECT], r->values[GN_CLI_SIM_CORRECT], 9, 2);
-        print_number(r->has[GN_CLI_SIM_P95], r->values[GN_CLI_SIM_P95], 8, 0);
+        const size_t share = r->has[GN_CLI_SIM_OK] ? GN_CLI_SIM_OK : GN_CLI_SIM_CORRECT;
+        const size_t p95 = r->has[GN_CLI_SIM_OK] ? GN_CLI_SIM_OK_P95 : GN_CLI_SIM_P95;
+        print_number(r->has[share], r->values[share], 9, 2);
+        print_number(r->has[p95], r->values[p95], 8, 0);
         print_number(r->has[GN_CLI_SIM_LOST], r->lost, 6, 0);
         (void)printf(" %8.2f", r->wall_s);
     }

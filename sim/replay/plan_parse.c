@@ -131,6 +131,27 @@ static enum gn_err read_text(struct in *in, char *out, size_t cap, struct gn_sli
     return GN_OK;
 }
 
+static enum gn_err read_escaped(struct in *in, char out[GN_PLAN_PATH_MAX], const char *name)
+{
+    struct gn_slice text = gn_text_trim(in->line);
+    size_t len = 0;
+
+    for (size_t i = 0; i < text.len; i++) {
+        uint8_t c = text.data[i];
+        if (c == '%' && text.len - i > 2U && gn_hex_digit(text.data[i + 1U]) >= 0 &&
+            gn_hex_digit(text.data[i + 2U]) >= 0) {
+            c = (uint8_t)(gn_hex_digit(text.data[i + 1U]) * 16 + gn_hex_digit(text.data[i + 2U]));
+            i += 2U;
+        }
+        if (c == 0 || len == GN_PLAN_PATH_MAX - 1U) {
+            return FAIL(in, "invalid %s: expected text of at most %u bytes", name, GN_PLAN_PATH_MAX - 1U);
+        }
+        out[len++] = (char)c;
+    }
+    out[len] = '\0';
+    return GN_OK;
+}
+
 static enum gn_err read_switch(struct in *in, bool *out, struct gn_slice text, const char *name)
 {
     *out = gn_text_is(text, "yes");
@@ -151,6 +172,9 @@ static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_
                    ? err
                    : FAIL(in, "an mtu of %u is too small: nodes need at least %u bytes, and could never join",
                           p->head.net.mtu_bytes, GN_TESTBED_MTU_LEAST);
+    }
+    if (f->kind == GN_PLAN_TEXT_ESCAPED) {
+        return read_escaped(in, (char *)at, f->name);
     }
     if (f->kind == GN_PLAN_TEXT_REST) {
         rest = in->line;
@@ -185,6 +209,7 @@ static enum gn_err read_field(struct in *in, struct gn_plan *p, const struct gn_
         err = read_time(in, &number, word, f->name, (uint64_t[2]){f->least, f->most});
         memcpy(at, &number, sizeof number);
         break;
+    case GN_PLAN_TEXT_ESCAPED:
     case GN_PLAN_TEXT_REST:
     case GN_PLAN_TEXT_NET:
         break;

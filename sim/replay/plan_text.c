@@ -29,6 +29,12 @@ const struct gn_plan_text_field gn_plan_text_fields[] = {
     {"warm-up", GN_PLAN_TEXT_TIME, true, AT(head.warm_up), 0, GN_PLAN_END_MAX},
     {"ttl", GN_PLAN_TEXT_TIME, true, AT(head.ttl), 0, GN_SECONDS(GN_RECORD_TTL_MAX)},
     {"concurrency", GN_PLAN_TEXT_U32, true, AT(head.concurrency), 0, GN_PLAN_CONCURRENCY_MAX},
+    {"program", GN_PLAN_TEXT_ESCAPED, true, AT(head.workload.program), 0, 0},
+    {"arguments", GN_PLAN_TEXT_ESCAPED, true, AT(head.workload.arguments), 0, 0},
+    {"options", GN_PLAN_TEXT_ESCAPED, true, AT(head.workload.options), 0, 0},
+    {"measure", GN_PLAN_TEXT_TEXT, true, AT(head.workload.measure), 0, 0},
+    {"settle", GN_PLAN_TEXT_TIME, true, AT(head.workload.settle), 0, GN_PLAN_END_MAX},
+    {"on", GN_PLAN_TEXT_U32, true, AT(head.workload.percent), 0, 100},
     {"net", GN_PLAN_TEXT_NET, false, AT(head.net), 0, 0},
     {"hash", GN_PLAN_TEXT_HEX, true, AT(result.hash), 0, 0},
     {"violated", GN_PLAN_TEXT_U64, true, AT(result.violated), 1, UINT64_MAX},
@@ -96,6 +102,14 @@ static void put_plain(struct out *o, const char *text, uint8_t least)
     }
 }
 
+static void put_escaped(struct out *o, const uint8_t *text)
+{
+    for (const uint8_t *c = text; *c; c++) {
+        bool is_plain = *c == ' ' ? c > text && c[1] : *c > ' ' && *c < 0x7f && !strchr("%#;", *c);
+        put(o, is_plain ? "%c" : "%%%02x", *c);
+    }
+}
+
 /* Prints the network parameters that are not zero. The parser sets omitted parameters to zero. */
 static void put_net(struct out *o, const struct gn_testbed_net *net)
 {
@@ -121,6 +135,9 @@ static void put_field(struct out *o, const struct gn_plan *p, const struct gn_pl
         break;
     case GN_PLAN_TEXT_REST:
         put_plain(o, (const char *)at, ' ');
+        break;
+    case GN_PLAN_TEXT_ESCAPED:
+        put_escaped(o, at);
         break;
     case GN_PLAN_TEXT_U64:
         put(o, "%" PRIu64, load_u64(at));
@@ -151,9 +168,10 @@ static bool is_field_set(const struct gn_plan *p, const struct gn_plan_text_fiel
     if (!f->optional) {
         return true;
     }
-    return f->kind == GN_PLAN_TEXT_TEXT || f->kind == GN_PLAN_TEXT_REST || f->kind == GN_PLAN_TEXT_SWITCH
+    return f->kind == GN_PLAN_TEXT_TEXT || f->kind == GN_PLAN_TEXT_REST || f->kind == GN_PLAN_TEXT_ESCAPED ||
+                   f->kind == GN_PLAN_TEXT_SWITCH
                ? *at != '\0'
-               : load_u64(at) != 0;
+               : (f->kind == GN_PLAN_TEXT_U32 ? load_u32(at) : load_u64(at)) != 0;
 }
 
 size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *p)

@@ -25,20 +25,21 @@
 
 #define GN_PLAN_TEXT_MAGIC "ghostnet plan"
 #define GN_PLAN_TEXT_VERSION 1U
-#define GN_PLAN_TEXT_HEAD_MAX 2048U
+#define GN_PLAN_TEXT_HEAD_MAX 5120U
 #define GN_PLAN_TEXT_LINE_MAX 256U
 
 /* ---- Header fields, shared by the printer and the parser ---- */
 
 enum gn_plan_text_kind {
-    GN_PLAN_TEXT_TEXT,   /* A single word, stored in char[GN_PLAN_NAME_MAX]. */
-    GN_PLAN_TEXT_REST,   /* The rest of the line, stored in char[GN_PLAN_WHY_MAX]. */
-    GN_PLAN_TEXT_U64,    /* A uint64_t in decimal. */
-    GN_PLAN_TEXT_U32,    /* A uint32_t in decimal. */
-    GN_PLAN_TEXT_HEX,    /* A uint64_t as 16 hexadecimal digits. */
-    GN_PLAN_TEXT_TIME,   /* A gn_time_us in seconds, or "never". */
-    GN_PLAN_TEXT_SWITCH, /* A bool as "yes" or "no". */
-    GN_PLAN_TEXT_NET,    /* A struct gn_testbed_net as a list of name=number pairs. */
+    GN_PLAN_TEXT_TEXT,    /* A single word, stored in char[GN_PLAN_NAME_MAX]. */
+    GN_PLAN_TEXT_REST,    /* The rest of the line, stored in char[GN_PLAN_WHY_MAX]. */
+    GN_PLAN_TEXT_ESCAPED, /* The rest of the line with percent-encoding, stored in char[GN_PLAN_PATH_MAX]. */
+    GN_PLAN_TEXT_U64,     /* A uint64_t in decimal. */
+    GN_PLAN_TEXT_U32,     /* A uint32_t in decimal. */
+    GN_PLAN_TEXT_HEX,     /* A uint64_t as 16 hexadecimal digits. */
+    GN_PLAN_TEXT_TIME,    /* A gn_time_us in seconds, or "never". */
+    GN_PLAN_TEXT_SWITCH,  /* A bool as "yes" or "no". */
+    GN_PLAN_TEXT_NET,     /* A struct gn_testbed_net as a list of name=number pairs. */
 };
 
 /* Describes one header line. The lines must appear in the order of the table, each at most once. */

@@ -36,7 +36,7 @@ enum gn_err gn_trial_fails(void *trial, bool *same, gn_time_us *at, const struct
     while (err == GN_OK && asked == GN_OK && !*same && !gn_sim_is_over(s)) {
         err = gn_sim_run(s, gn_sim_now(s) + GN_SECONDS(1));
         const struct gn_sim_claims *claims = gn_sim_claims(s);
-        if (claims->failures_len > 0 && !t->wanted.invariant) {
+        if (claims->failures_len > 0 && !t->wanted.invariant[0]) {
             t->wanted = claims->failures[0];
         }
         const struct gn_sim_failure *f = gn_trial_find(t, claims);

@@ -10,7 +10,7 @@
 #include "sim/run/sim.h"
 
 struct gn_trial {
-    /* The violation to look for. If its invariant is NULL, it is set to the first violation that occurs. */
+    /* The violation to look for. If its invariant is empty, it is set to the first violation that occurs. */
     struct gn_sim_failure wanted;
     struct gn_sim_options options; /* Options for each run. Only `memory_max` and `matrix` are used. */
     uint64_t runs;                 /* Number of runs started so far. */

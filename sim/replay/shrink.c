@@ -267,13 +267,22 @@ static enum gn_err minimize_variable(struct work *w, struct variable k)
     return err;
 }
 
+/* The fidelity of whole nodes is fixed, and their NATs and queues would become worse with lower numbers. */
+static bool is_fixed(const struct gn_testbed_net *net, const char *field)
+{
+    return net->fidelity == GN_TESTBED_WHOLE &&
+           (strcmp(field, "fidelity") == 0 || strcmp(field, "queue") == 0 || strncmp(field, "nat-", 4) == 0);
+}
+
 static enum gn_err calm_network(struct work *w)
 {
     enum gn_err err = GN_OK;
 
     for (size_t i = 0; err == GN_OK && gn_plan_net_fields[i].name; i++) {
         uint64_t value = gn_plan_net_get(&w->plan->head.net, &gn_plan_net_fields[i]);
-        err = minimize_variable(w, (struct variable){.set = set_net, .index = i, .value = value});
+        if (!is_fixed(&w->plan->head.net, gn_plan_net_fields[i].name)) {
+            err = minimize_variable(w, (struct variable){.set = set_net, .index = i, .value = value});
+        }
     }
     return err;
 }

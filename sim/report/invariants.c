@@ -10,7 +10,7 @@ void gn_sim_claims_add(struct gn_sim_claims *c, gn_time_us now, bool holds, cons
     if (holds || c->failures_len == GN_SIM_FAILURES)
         return;
     struct gn_sim_failure *f = &c->failures[c->failures_len++];
-    f->invariant = invariant;
+    (void)snprintf(f->invariant, sizeof f->invariant, "%s", invariant);
     f->at = now;
     (void)snprintf(f->text, sizeof f->text, "%s", text);
 }

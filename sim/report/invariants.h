@@ -12,7 +12,7 @@
 #define GN_SIM_FAILURE_TEXT 240U
 
 struct gn_sim_failure {
-    const char *invariant;
+    char invariant[32];
     gn_time_us at; /* Virtual time since the start of the run. */
     char text[GN_SIM_FAILURE_TEXT];
 };

@@ -12,7 +12,7 @@
 /* An operation that has ended, or that was still running at the end of the run. */
 struct gn_observer_op {
     gn_time_us began, took;
-    const char *name, *result; /* Both are static strings. */
+    const char *name, *result; /* Both are valid during the call. */
     uint32_t place;
     const char *region; /* The name of the node's region, which is valid during the call, or NULL. */
     uint32_t item;      /* The number of the value, key or message. */

@@ -59,27 +59,27 @@ static enum gn_err run_leave(struct gn_sim *s, const struct gn_plan_entry *e)
     return GN_OK;
 }
 
-static enum gn_err run_cut(struct gn_sim *s, const struct gn_plan_entry *e)
+struct gn_groups gn_action_groups(const struct gn_plan_entry *e, gn_time_us now)
 {
-    struct gn_groups groups;
-    uint32_t span = (uint32_t)(e->args[1] > 0 ? e->args[1] : GN_SECONDS(1));
+    struct gn_groups groups = {0};
 
     if (e->act == GN_ACTION_SPLIT) {
-        gn_groups_make(&groups, (enum gn_groups_kind)e->word, (unsigned)e->args[0], span, gn_testbed_now(s->testbed));
-    } else {
-        gn_groups_make(&groups, GN_GROUPS_ISLANDS, 2, 0, gn_testbed_now(s->testbed));
+        gn_groups_make(&groups, (enum gn_groups_kind)e->word, (unsigned)e->args[0],
+                       (uint32_t)(e->args[1] > 0 ? e->args[1] : GN_SECONDS(1)), now);
+    } else if (e->act == GN_ACTION_SEVER) {
+        gn_groups_sever(&groups, (uint32_t)e->args[0] - 1U, e->args[1] > 0 ? (uint32_t)e->args[1] - 1U : GN_GROUPS_ALL,
+                        now);
+    } else if (e->act == GN_ACTION_CUT) {
+        gn_groups_make(&groups, GN_GROUPS_ISLANDS, 2, 0, now);
     }
-    gn_sim_cut(s, e->act == GN_ACTION_HEAL ? NULL : &groups);
-    return GN_OK;
+    return groups;
 }
 
-static enum gn_err run_sever(struct gn_sim *s, const struct gn_plan_entry *e)
+static enum gn_err run_cut(struct gn_sim *s, const struct gn_plan_entry *e)
 {
-    struct gn_groups groups;
-    uint32_t other = e->args[1] > 0 ? (uint32_t)e->args[1] - 1U : GN_GROUPS_ALL;
+    struct gn_groups groups = gn_action_groups(e, gn_testbed_now(s->testbed));
 
-    gn_groups_sever(&groups, (uint32_t)e->args[0] - 1U, other, gn_testbed_now(s->testbed));
-    gn_sim_cut(s, &groups);
+    gn_sim_cut(s, e->act == GN_ACTION_HEAL ? NULL : &groups);
     return GN_OK;
 }
 
@@ -139,7 +139,7 @@ static enum gn_err run_net(struct gn_sim *s, const struct gn_plan_entry *e)
     struct gn_testbed_net net = s->head.net;
 
     gn_plan_net_set(&net, field, (uint32_t)(e->args[0] < field->most ? e->args[0] : field->most));
-    if (!gn_testbed_net_is_usable(&net)) {
+    if (!gn_testbed_net_is_usable(&net) || net.fidelity == GN_TESTBED_WHOLE) {
         /* Skip this change of the network parameters, because no node could work with the result. */
         return GN_OK;
     }
@@ -228,7 +228,7 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
                          GN_ACTION_FAULT, .worldwide = true,
                          .args = {{"region", GN_SHAPE_NUMBER, 1, GN_REGIONS_MAX},
                                   {"from", GN_SHAPE_NUMBER, 0, GN_REGIONS_MAX}},
-                         .run = run_sever},
+                         .run = run_cut},
     [GN_ACTION_RESEED] = {"reseed", "changes the random seed, so that later losses, delays and node decisions differ",
                           GN_ACTION_FAULT, .worldwide = true, .args = {{"branch", GN_SHAPE_NUMBER, 0, UINT32_MAX}},
                           .run = run_reseed},

@@ -89,6 +89,8 @@ extern const struct gn_action gn_actions[GN_ACTIONS];
 /* Returns the action with this name, or NULL if the name is unknown. */
 const struct gn_action *gn_action_find(const char *name, size_t len);
 enum gn_action_id gn_action_id(const struct gn_action *a);
+/* Returns the partition that the entry starts at the time `now`. The result is zeroed for any other entry. */
+struct gn_groups gn_action_groups(const struct gn_plan_entry *e, gn_time_us now);
 /* Returns true if the entry's node index, keyword and arguments are within the limits of its action. */
 bool gn_action_is_valid(const struct gn_plan_entry *e, uint32_t nodes);
 

@@ -255,6 +255,12 @@ void gn_expand_head(struct gn_plan_head *out, const struct gn_scenario *scenario
     (void)snprintf(out->scenario, sizeof out->scenario, "%s", scenario->name);
     out->work_end = out->begin + duration;
     out->end = out->work_end + (gn_scenario_has_values(scenario) ? TAIL_VALUES : TAIL);
+    if (scenario->net.fidelity == GN_TESTBED_WHOLE) {
+        out->concurrency = 0;
+        out->workload = scenario->workload;
+        out->workload.settle = gn_time_max(out->workload.settle, gn_scenario_has_values(scenario) ? TAIL_VALUES : 0);
+        out->end = out->workload.program[0] ? out->work_end + out->workload.settle : out->end;
+    }
 }
 
 void gn_expand_warm(struct gn_plan_head *head)

@@ -36,7 +36,7 @@ const struct gn_plan_net_field gn_plan_net_fields[] = {
     {"disk-forget", offsetof(struct gn_testbed_net, disk_forget_ppm), MILLION},
     {"disk-torn", offsetof(struct gn_testbed_net, disk_torn_ppm), MILLION},
     {"disk-spare", offsetof(struct gn_testbed_net, disk_spare), 1},
-    {"fidelity", offsetof(struct gn_testbed_net, fidelity), GN_TESTBED_FIDELITIES - 1U},
+    {"fidelity", offsetof(struct gn_testbed_net, fidelity), GN_TESTBED_WHOLE},
     {"k", offsetof(struct gn_testbed_net, k), GN_TESTBED_K_MAX},
     {"alpha", offsetof(struct gn_testbed_net, alpha), GN_TESTBED_ALPHA_MAX},
     {"replicas", offsetof(struct gn_testbed_net, replicas), GN_TESTBED_K_MAX},

@@ -25,6 +25,7 @@
 #define GN_PLAN_CONCURRENCY_MAX 1024U
 #define GN_PLAN_KEYS_MAX 10000U /* Maximum number of mutable keys. */
 #define GN_PLAN_WHY_MAX 240U
+#define GN_PLAN_PATH_MAX 256U
 
 /* One action at one point in time. The action (sim/run/action.h) defines the meaning of `word` and `args`. */
 struct gn_plan_entry {
@@ -37,6 +38,17 @@ struct gn_plan_entry {
 
 _Static_assert(sizeof(struct gn_plan_entry) == 32,
                "a plan entry must stay small, because large plans are held in memory");
+
+/* The settings that only whole nodes have. */
+struct gn_plan_workload {
+    char
+        program[GN_PLAN_PATH_MAX]; /* The path of a Python file, the name of a built-in workload, or an empty string. */
+    char arguments[GN_PLAN_PATH_MAX];
+    char options[GN_PLAN_PATH_MAX]; /* The nodes' settings, as NAME=VALUE words. */
+    char measure[GN_PLAN_NAME_MAX]; /* The operation that sweeps and pass criteria use, or an empty string for all. */
+    gn_time_us settle;              /* Time between the end of the faults and the program's final checks. */
+    uint32_t percent;               /* Percentage of the machines that run the program. */
+};
 
 /* The settings of a run, without its entries. Times are relative to the start of the run. */
 struct gn_plan_head {
@@ -51,6 +63,7 @@ struct gn_plan_head {
     gn_time_us recover;   /* Grace period after a fault in which lookups may fail. */
     gn_time_us ttl;       /* Lifetime of the records that are put, or 0 for the longest possible lifetime. */
     uint32_t concurrency; /* Number of queued operations that one node runs concurrently. 0 means 1. */
+    struct gn_plan_workload workload;
     bool calm;
     bool keep_tables; /* If true, a node that restarts loads its saved routing table. */
     bool providers;   /* If true, puts and gets use provider records instead of values. */

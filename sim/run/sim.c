@@ -102,7 +102,7 @@ enum gn_err gn_sim_head(struct gn_plan_head *out, const struct gn_sim_options *o
     }
     nodes = nodes > 0 ? nodes : o->scenario->nodes;
     duration = duration > 0 ? duration : o->scenario->duration;
-    if (nodes < GN_SIM_NODES_MIN || nodes > GN_TESTBED_PLACES_MAX || duration < GN_SIM_DURATION_MIN ||
+    if (nodes < gn_sim_nodes_min(o->scenario) || nodes > GN_TESTBED_PLACES_MAX || duration < GN_SIM_DURATION_MIN ||
         duration > GN_SIM_DURATION_MAX) {
         return GN_E_INVALID;
     }
@@ -152,7 +152,7 @@ static enum gn_err build_sim(struct gn_sim *s, const struct gn_sim_options *o)
     gn_sim_record_begin(s, &hooks);
     enum gn_err err = GN_E_INVALID;
 
-    if (!gn_testbed_net_is_usable(&s->head.net)) {
+    if (!gn_testbed_net_is_usable(&s->head.net) || s->head.net.fidelity == GN_TESTBED_WHOLE) {
         return err;
     }
     if (s->head.net.latency != GN_LATENCY_MATRIX || o->matrix) {

@@ -23,6 +23,11 @@
 struct gn_recorder;
 
 #define GN_SIM_NODES_MIN 20U
+#define GN_SIM_WHOLE_NODES_MIN 2U
+#define GN_SIM_WHOLE_NODES_MAX 1000U
+#define GN_SIM_NAMES_MAX \
+    32U /* The number of different operations, and of different checks, in a run of whole nodes. \
+         */
 #define GN_SIM_DURATION_MIN GN_MINUTES(1)
 #define GN_SIM_DURATION_MAX GN_HOURS(24 * 31)
 #define GN_SIM_VALUE_NONE UINT32_MAX /* Value number for a hostile node that attacks no particular value. */
@@ -62,6 +67,13 @@ struct gn_sim_key_counts {
     /* Finished reads. A fresh read returns at least the version that was acknowledged when the read started, and a
      * stale read returns an older version. All other reads found nothing or failed. */
     uint64_t reads, fresh, stale;
+};
+
+/* The operations or checks that have the same name. Only successful operations count towards the durations. */
+struct gn_sim_metric {
+    char name[GN_PLAN_NAME_MAX]; /* An empty name marks an unused element. */
+    uint64_t count, ok;
+    gn_time_us p50_us, p95_us, max_us;
 };
 
 struct gn_sim_report {
@@ -118,9 +130,16 @@ struct gn_sim_report {
     uint64_t burst_lost, overflowed, narrowed, nat_refused, slept; /* Dropped packets, by cause. */
     uint64_t disk_errors, disk_forgotten, disk_torn, disk_rotten, disk_spared;
     uint64_t starts, stops, sent, lost, duplicated, corrupted, refused, cut;
+    /* Only whole nodes have these metrics. `measured` covers the operations that [workload] measure selects. */
+    struct gn_sim_metric operations[GN_SIM_NAMES_MAX], checks[GN_SIM_NAMES_MAX], measured;
 };
 
 struct gn_sim;
+
+static inline uint32_t gn_sim_nodes_min(const struct gn_scenario *s)
+{
+    return s->net.fidelity == GN_TESTBED_WHOLE ? GN_SIM_WHOLE_NODES_MIN : GN_SIM_NODES_MIN;
+}
 
 /* Computes the plan header for these options. Returns GN_E_INVALID if the node count or the duration is out of
  * range. */

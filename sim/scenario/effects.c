@@ -70,6 +70,10 @@ static const char *check_workload_effect(const struct gn_scenario *s, const stru
         {"burst", " concurrency ", gn_scenario_drivers(s) > 0, "without puts, gets or [keys] count"},
         {"burst", " gets_at ", s->burst.gets > 0, "without gets"},
         {"keys", " at update_at delete read_at ", keys, "without count"},
+        {"nodes", " options ", s->net.fidelity == GN_TESTBED_WHOLE, "without --fidelity whole"},
+        {"workload", " program arguments on settle measure ", s->net.fidelity == GN_TESTBED_WHOLE,
+         "without --fidelity whole"},
+        {"workload", " arguments on settle ", s->workload.program[0] != '\0', "without program"},
     };
 
     return find_broken(rules, sizeof rules / sizeof *rules, k);
@@ -154,4 +158,21 @@ bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e)
         }
     }
     return false;
+}
+
+bool gn_scenario_needs_testbed(const struct gn_param *k)
+{
+    static const struct rule rules[] = {
+        {"users", " records renew ttl ", false, ""},
+        {"network", " private ", false, ""},
+        {"nat", " carrier blocked hairpin ", false, ""},
+        {"clock", " drift_ppm freeze_every ", false, ""},
+        {"disk", " slow error forget full rot_every ", false, ""},
+        {"hostile", " share sybils ", false, ""},
+        {"overlay", " k alpha replicas slow timeout refresh key_transfer ", false, ""},
+        {"burst", " puts gets ", false, ""},
+        {"keys", " count ", false, ""},
+    };
+
+    return find_broken(rules, sizeof rules / sizeof *rules, k) != NULL;
 }

@@ -11,7 +11,7 @@
 #include "sim/run/sim.h"
 
 static const char *const latency_words[] = {"cities", "aws", "plane", NULL};
-static const char *const fidelity_words[] = {"model", "sealed", "quic", NULL};
+static const char *const fidelity_words[] = {"model", "sealed", "quic", "whole", NULL};
 static const char *const record_words[] = {"values", "providers", NULL};
 static const char *const renew_words[] = {[GN_SCENARIO_RENEW] = "yes", [GN_SCENARIO_ONCE] = "no", NULL};
 static const char *const then_words[] = {
@@ -34,7 +34,7 @@ const struct gn_param gn_params[] = {
     {"scenario", "like", GN_PARAM_LIKE, 0, 0, 0, NULL},
     {"scenario", "name", GN_PARAM_NAME, AT(name), 1, GN_SCENARIO_NAME_MAX, NULL},
     {"scenario", "line", GN_PARAM_TEXT, AT(line), 0, GN_SCENARIO_LINE_MAX, NULL},
-    {"scenario", "nodes", GN_PARAM_COUNT, AT(nodes), 20, GN_TESTBED_PLACES_MAX, NULL},
+    {"scenario", "nodes", GN_PARAM_COUNT, AT(nodes), GN_SIM_WHOLE_NODES_MIN, GN_TESTBED_PLACES_MAX, NULL},
     {"scenario", "duration", GN_PARAM_TIME, AT(duration), GN_MINUTES(1), DAYS(31), NULL},
     {"scenario", "recover", GN_PARAM_RECOVER, AT(recover), 0, DAYS(14), NULL},
     {"scenario", "calm", GN_PARAM_CALM, AT(calm), 0, 1, NULL},
@@ -177,6 +177,14 @@ const struct gn_param gn_params[] = {
     {"topic", "reach_min", GN_PARAM_SHARE, AT(topic.lowest_ppm), 0, MILLION, NULL},
     {"topic", "redundancy", GN_PARAM_SHARE, AT(topic.copies_ppm), 0, MILLION, NULL},
 
+    {"nodes", "options", GN_PARAM_TEXT, AT(workload.options), 0, GN_PLAN_PATH_MAX, NULL},
+
+    {"workload", "program", GN_PARAM_TEXT, AT(workload.program), 0, GN_PLAN_PATH_MAX, NULL},
+    {"workload", "arguments", GN_PARAM_TEXT, AT(workload.arguments), 0, GN_PLAN_PATH_MAX, NULL},
+    {"workload", "on", GN_PARAM_WHOLE, AT(workload.percent), 0, 100, NULL},
+    {"workload", "settle", GN_PARAM_TIME, AT(workload.settle), GN_SECONDS(1), DAYS(1), NULL},
+    {"workload", "measure", GN_PARAM_NAME, AT(workload.measure), 1, GN_PLAN_NAME_MAX, NULL},
+
     {"pass", "lookups_right", GN_PARAM_SHARE, AT(pass.lookups_right), 0, MILLION, NULL},
     {"pass", "lookup_p50", GN_PARAM_TIME, AT(pass.lookup_p50), 0, GN_MINUTES(1), NULL},
     {"pass", "lookup_p95", GN_PARAM_TIME, AT(pass.lookup_p95), 0, GN_MINUTES(1), NULL},
@@ -184,6 +192,8 @@ const struct gn_param gn_params[] = {
     {"pass", "values_kept", GN_PARAM_SHARE, AT(pass.values_kept), 0, MILLION, NULL},
     {"pass", "reads_fresh", GN_PARAM_SHARE, AT(pass.reads_fresh), 0, MILLION, NULL},
     {"pass", "traffic", GN_PARAM_COUNT, AT(pass.traffic), 0, 1U << 30U, NULL},
+    {"pass", "operations_ok", GN_PARAM_SHARE, AT(pass.operations_ok), 0, MILLION, NULL},
+    {"pass", "operation_p95", GN_PARAM_TIME, AT(pass.operation_p95), 0, DAYS(1), NULL},
 };
 const size_t gn_params_len = sizeof gn_params / sizeof gn_params[0];
 

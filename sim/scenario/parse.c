@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/units.h"
 #include "overlay/msg/record.h"
+#include "sim/run/sim.h"
 #include "sim/scenario/params.h"
 #include "sim/testbed/cities.h"
 #include "sim/testbed/latency.h"
@@ -597,10 +598,11 @@ static size_t size_of_value(const struct gn_param *k)
 {
     bool is_time = k->shape == GN_PARAM_TIME || k->shape == GN_PARAM_AUTO;
 
-    return is_time                     ? sizeof(gn_time_us)
-           : k->shape == GN_PARAM_SPAN ? sizeof(struct gn_distribution)
-           : k->shape == GN_PARAM_WHEN ? sizeof(struct gn_scenario_time)
-                                       : sizeof(uint32_t);
+    return is_time                                                  ? sizeof(gn_time_us)
+           : k->shape == GN_PARAM_TEXT || k->shape == GN_PARAM_NAME ? (size_t)k->most
+           : k->shape == GN_PARAM_SPAN                              ? sizeof(struct gn_distribution)
+           : k->shape == GN_PARAM_WHEN                              ? sizeof(struct gn_scenario_time)
+                                                                    : sizeof(uint32_t);
 }
 
 /* Resets the settings that have no effect, such as inherited ones, so that the scenario shows only the settings that
@@ -812,6 +814,13 @@ static enum gn_err check_topic(const struct reader *r)
 
 static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario_changes *changes)
 {
+    r->s->net.fidelity = changes->fidelity ? *changes->fidelity : r->s->net.fidelity;
+    if (r->s->nodes < gn_sim_nodes_min(r->s)) {
+        return gn_text_fail(r->e, GN_E_INVALID, line_of(r, "scenario", "nodes"),
+                            "invalid nodes '%" PRIu32 "': expected a number from %u to %" PRIu32
+                            ", or --fidelity whole",
+                            r->s->nodes, GN_SIM_NODES_MIN, GN_TESTBED_PLACES_MAX);
+    }
     complete_rate(r);
     enum gn_err err = r->s->is_topic ? check_topic(r) : check_consistency(r);
     if (err == GN_OK) {
@@ -860,4 +869,22 @@ enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_er
 enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_text_error *e, struct gn_slice text)
 {
     return gn_scenario_parse_changed(out, e, text, &(struct gn_scenario_changes){0});
+}
+
+bool gn_scenario_find_unsupported(const struct gn_scenario *s, struct gn_text_error *e)
+{
+    char value[GN_SCENARIO_PATH_MAX], usual[GN_SCENARIO_PATH_MAX];
+    struct gn_scenario defaults;
+
+    gn_params_begin(&defaults);
+    for (const struct gn_param *k = gn_params; k < gn_params + gn_params_len; k++) {
+        gn_scenario_print_param(value, s, k);
+        gn_scenario_print_param(usual, &defaults, k);
+        if (gn_scenario_needs_testbed(k) && strcmp(value, usual) != 0) {
+            (void)gn_text_fail(e, GN_E_INVALID, 0, "whole nodes cannot simulate [%s] %s = %s", k->section, k->name,
+                               value);
+            return true;
+        }
+    }
+    return false;
 }

@@ -30,8 +30,9 @@ GN_MUST_CHECK enum gn_err gn_scenario_parse(struct gn_scenario *out, struct gn_t
 struct gn_scenario_changes {
     const char *const *list; /* Each change has the form "section.name=value", and replaces the file's setting. */
     size_t len;
-    bool has_nodes; /* Receives true if the file or a change sets the number of nodes. */
-    bool failed;    /* Receives true if there are changes, and the error is not on a line of the file. */
+    const uint32_t *fidelity; /* Replaces the scenario's fidelity. May be NULL. */
+    bool has_nodes;           /* Receives true if the file or a change sets the number of nodes. */
+    bool failed;              /* Receives true if there are changes, and the error is not on a line of the file. */
     /* Is called for each setting that is ignored because it has no effect. May be NULL. */
     void (*warn)(void *ctx, const struct gn_text_error *warning);
     void *ctx;

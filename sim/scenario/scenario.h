@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "sim/adversary/adversary.h"
 #include "sim/models/gossip/trial.h"
+#include "sim/run/plan.h"
 #include "sim/scenario/churn.h"
 #include "sim/scenario/trace.h"
 #include "sim/testbed/testbed.h"
@@ -33,7 +34,9 @@ struct gn_scenario_pass {
     uint32_t reads_fresh;
     gn_time_us lookup_p50; /* Upper limits for the median and the p95 of the lookup latency. */
     gn_time_us lookup_p95;
-    uint32_t traffic; /* Maximum bytes sent per node per second. */
+    uint32_t traffic;       /* Maximum bytes sent per node per second. */
+    uint32_t operations_ok; /* The minimum success rate of the operations on whole nodes, in parts per million. */
+    gn_time_us operation_p95;
 };
 
 enum gn_scenario_renew { GN_SCENARIO_RENEW, GN_SCENARIO_ONCE };
@@ -62,6 +65,7 @@ struct gn_scenario_keys {
 #define GN_SCENARIO_WORK_DEFAULTS \
     .burst = {.at = {.percent = 10}, .writers = 1, .bytes = 256, .concurrency = 64, .gets_at = {.percent = 75}}, \
     .keys = {.update_at = {.percent = 25}, .read_at = {.percent = 75}}, \
+    .workload = {.percent = 100, .settle = GN_MINUTES(2)}, \
     .topic = {GN_GTRIAL_DEFAULTS, .talk_per_s = 1, .reach_ppm = 1000000, .lowest_ppm = 1000000}
 
 #define GN_SCENARIO_AUTO GN_TIME_NEVER
@@ -82,6 +86,7 @@ struct gn_scenario {
     gn_time_us ttl;          /* Lifetime of a record, or 0 for the longest possible lifetime. */
     struct gn_scenario_burst burst;
     struct gn_scenario_keys keys;
+    struct gn_plan_workload workload;
 
     struct gn_testbed_net net;               /* Network and disk parameters that apply to all nodes. */
     char latency_file[GN_SCENARIO_PATH_MAX]; /* Path of the latency table, which the caller must load. */
@@ -165,16 +170,19 @@ static inline bool gn_scenario_has_values(const struct gn_scenario *s)
     return s->put_every > 0 || s->burst.puts > 0;
 }
 /* Returns the number of nodes that drive bursts and keys. The writers have the lowest indexes. They are followed by the
- * reader, and then by the owner of the keys. */
+ * reader, and then by the owner of the keys. Among whole nodes, the only such node is the bootstrap node. */
 static inline uint32_t gn_scenario_drivers(const struct gn_scenario *s)
 {
-    return (s->burst.puts > 0 ? s->burst.writers : 0U) + (s->burst.gets > 0) + (s->keys.count > 0);
+    return (s->burst.puts > 0 ? s->burst.writers : 0U) + (s->burst.gets > 0) + (s->keys.count > 0) +
+           (s->net.fidelity == GN_TESTBED_WHOLE);
 }
 /* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */
 gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duration);
 /* Finds an event that the scenario schedules after its duration. Returns true and describes the event in `e` if there
  * is such an event. */
 bool gn_scenario_find_late(const struct gn_scenario *s, struct gn_text_error *e);
+/* Returns true, and describes the setting in `e`, if the scenario has a setting that whole nodes cannot honour. */
+bool gn_scenario_find_unsupported(const struct gn_scenario *s, struct gn_text_error *e);
 /* Returns the longest time that the partition can last in a measurement of `duration`. The limit leaves enough time to
  * observe the recovery. */
 gn_time_us gn_scenario_longest_cut(const struct gn_scenario *s, gn_time_us duration);

@@ -16,7 +16,7 @@
 
 const char *gn_testbed_fidelity_name(uint32_t fidelity)
 {
-    static const char *const names[GN_TESTBED_FIDELITIES] = {"model", "sealed", "quic"};
+    static const char *const names[] = {"model", "sealed", "quic", "whole"};
 
     return fidelity < GN_ARRAY_LEN(names) ? names[fidelity] : "?";
 }
@@ -49,19 +49,27 @@ void gn_testbed_name_region(const struct gn_testbed *w, char out[GN_TESTBED_REGI
 
 /* ---- Setup and teardown ---- */
 
+uint16_t gn_testbed_locate(const struct gn_testbed_config *c, uint16_t *access_us, const struct gn_latency *latency,
+                           uint32_t place)
+{
+    uint64_t draw = gn_draw(c->seed, place, GN_DRAW_IDENTITY, 0);
+    unsigned region = gn_regions_of(c->net.regions, c->seed, place, c->places);
+
+    *access_us = (uint16_t)(ACCESS_MIN_US + gn_draw_below(gn_draw_mix(draw), ACCESS_SPAN_US));
+    if (region < GN_REGIONS_MAX && latency->kind == GN_LATENCY_MATRIX) { /* The region is a row of the table. */
+        return (uint16_t)(gn_regions_city(c->net.regions[region]) % latency->spots);
+    }
+    return (uint16_t)(region < GN_REGIONS_MAX && latency->kind == GN_LATENCY_CITIES
+                          ? gn_regions_spot(c->net.regions, region, draw)
+                          : gn_latency_spot(latency, draw, place));
+}
+
 static void init_place(struct gn_testbed *w, uint32_t place)
 {
     struct gn_testbed_node *n = &w->nodes[place];
     uint64_t draw = gn_draw(w->config.seed, place, GN_DRAW_IDENTITY, 0);
 
-    unsigned region = gn_regions_of(w->config.net.regions, w->config.seed, place, w->config.places);
-    w->sites[place].spot = (uint16_t)(region < GN_REGIONS_MAX && w->latency.kind == GN_LATENCY_CITIES
-                                          ? gn_regions_spot(w->config.net.regions, region, draw)
-                                          : gn_latency_spot(&w->latency, draw, place));
-    if (region < GN_REGIONS_MAX && w->latency.kind == GN_LATENCY_MATRIX) { /* The region is a row of the table. */
-        w->sites[place].spot = (uint16_t)(gn_regions_city(w->config.net.regions[region]) % w->latency.spots);
-    }
-    w->sites[place].access_us = (uint16_t)(ACCESS_MIN_US + gn_draw_below(gn_draw_mix(draw), ACCESS_SPAN_US));
+    w->sites[place].spot = gn_testbed_locate(&w->config, &w->sites[place].access_us, &w->latency, place);
     n->timer_at = GN_TIME_NEVER;
     n->hash = gn_draw_mix(draw + 1U);
     gn_testbed_shard(w, place)->sum += n->hash;

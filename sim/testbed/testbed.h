@@ -36,6 +36,7 @@ enum gn_testbed_fidelity {
     GN_TESTBED_SEALED, /* Datagrams and signatures use real cryptography (sim/testbed/sealed.h). */
     GN_TESTBED_QUIC,   /* In addition, streams use real QUIC (sim/testbed/streams.h). */
     GN_TESTBED_FIDELITIES,
+    GN_TESTBED_WHOLE = GN_TESTBED_FIDELITIES, /* Complete nodes, which sim/world runs instead of a testbed. */
 };
 
 /* Network and disk parameters for all nodes. Zero disables a fault. Every field must be a uint32_t and be listed in
@@ -94,8 +95,14 @@ static inline bool gn_testbed_net_is_usable(const struct gn_testbed_net *net)
 struct gn_latency_matrix;
 struct gn_meter;
 
-/* Returns "model", "sealed" or "quic", or "?" for an invalid fidelity level. */
+/* Returns "model", "sealed", "quic" or "whole", or "?" for an invalid fidelity level. */
 const char *gn_testbed_fidelity_name(uint32_t fidelity);
+
+struct gn_latency;
+struct gn_testbed_config;
+/* Returns the location of a node in `latency`, and sets *access_us to the delay of its access link. */
+uint16_t gn_testbed_locate(const struct gn_testbed_config *c, uint16_t *access_us, const struct gn_latency *latency,
+                           uint32_t place);
 
 #define GN_TESTBED_SHARDS_MAX 64U
 #define GN_TESTBED_WINDOW \

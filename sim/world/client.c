@@ -13,7 +13,7 @@
 #define TARGET_MAX 200U
 #define RESPONSE_TIMEOUT GN_MINUTES(5)
 
-/* A request is never freed, because a crashed node may still refer to its connection. */
+/* Only a detached request is freed, when the node has closed its connection. */
 struct request {
     struct connection connection;
     struct gn_list_node node;
@@ -137,11 +137,8 @@ static void deliver_lines(struct request *r)
     }
 }
 
-static void on_readable(struct event *e)
+static void read_response(struct request *r)
 {
-    struct request *r = GN_CONTAINER_OF(e, struct request, connection.readable);
-    if (r->done)
-        return;
     if (r->status == 0)
         parse_head(r);
     const bool complete = r->status != 0 && parse_body(r);
@@ -149,6 +146,17 @@ static void on_readable(struct event *e)
         deliver_lines(r);
     if (complete || r->connection.node_closed)
         finish(r, complete ? r->status : 0);
+}
+
+static void on_readable(struct event *e)
+{
+    struct request *r = GN_CONTAINER_OF(e, struct request, connection.readable);
+    if (!r->done)
+        read_response(r);
+    if (r->call.is_detached && r->connection.node_closed) {
+        gn_buffer_fini(&r->connection.to_node, gn_alloc_default());
+        free(r);
+    }
 }
 
 WORLD_PRINTF(2, 0) static struct request *start_request(const struct call *call, const char *format, va_list args)

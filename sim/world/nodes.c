@@ -13,8 +13,10 @@
 #include "rpc/server/server.h"
 #include "sim/world/system/loop.h"
 #include "sim/world/system/mainline.h"
+#include "sim/world/system/memory.h"
 #include "sim/world/system/streams.h"
 #include "sim/world/system/threads.h"
+#include "sim/world/system/volume.h"
 
 #define API_DRAIN_TIMEOUT GN_SECONDS(2)
 #define SHUTDOWN_TIMEOUT GN_MS(4750)
@@ -28,6 +30,7 @@ struct instance {
     struct gn_addr seed_addr; /* The configured address, with BOOTSTRAP_ADDRESS. */
     struct event shutdown;    /* Scheduled while the node is stopping. */
     gn_time_us kill_at;
+    bool is_ready;
     bool restarts; /* The node starts again after its shutdown. */
     char id[GN_ID_TEXT_LEN + 1];
 };
@@ -38,6 +41,7 @@ static struct {
     enum network_kind network;
     bool has_default_server, use_mainline, are_pods;
     enum server server;
+    void (*configure)(unsigned node, struct gn_config *settings);
     struct instance instances[MACHINES_MAX];
 } nodes;
 
@@ -81,6 +85,11 @@ void nodes_path(char out[DISK_PATH_MAX], unsigned node, const char *name)
 void nodes_use_pod_settings(void)
 {
     nodes.are_pods = true;
+}
+
+void nodes_set_configurator(void (*configure)(unsigned node, struct gn_config *settings))
+{
+    nodes.configure = configure;
 }
 
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap)
@@ -194,6 +203,11 @@ static void on_restart(void *owner, struct gn_api_call *call)
     scheduler_add(&n->shutdown, scheduler_now() + SHUTDOWN_POLL);
 }
 
+static void on_ready(void *owner)
+{
+    ((struct instance *)owner)->is_ready = true;
+}
+
 bool nodes_start(unsigned node)
 {
     struct instance *n = &nodes.instances[node];
@@ -203,11 +217,14 @@ bool nodes_start(unsigned node)
     if (n->node)
         return false;
     configure(n, node);
+    if (nodes.configure)
+        nodes.configure(node, &n->settings);
+    n->is_ready = false;
     nodes_path(folder, node, "data");
     const struct gn_node_config config = {
         .settings = &n->settings,
         .data_dir = folder,
-        .hooks = {.restart = on_restart, .owner = n},
+        .hooks = {.ready = on_ready, .restart = on_restart, .owner = n},
         .log = {.level = nodes.debug_log ? GN_LOG_DEBUG : GN_LOG_INFO, .sink = world_is_verbose() ? on_log : NULL}};
     machine_enter(machine_at(node));
     if (gn_node_new(&n->node, why, &config) || gn_api_server_open(&n->api, why, n->node) || gn_node_start(n->node, why))
@@ -231,6 +248,8 @@ void nodes_crash(unsigned node)
     threads_kill(machine_at(node));
     loop_kill(machine_at(node));
     machine_set_suspended(machine_at(node), false);
+    memory_release(machine_at(node));
+    volume_close_watches(machine_at(node));
     nodes_path(folder, node, "");
     disk_close_all(folder);
     n->node = NULL;
@@ -293,6 +312,11 @@ bool nodes_is_up(unsigned node)
 {
     const struct instance *n = &nodes.instances[node];
     return n->node && n->shutdown.sequence == 0 && !machine_at(node)->suspended;
+}
+
+bool nodes_is_ready(unsigned node)
+{
+    return nodes_is_up(node) && nodes.instances[node].is_ready;
 }
 
 bool nodes_have_rotated(void)

@@ -11,6 +11,8 @@
 #define NODE_PARAMETER {"node", MACHINES_MAX - 1, NULL}
 /* clang-format on */
 
+struct gn_config;
+
 enum bootstrap { BOOTSTRAP_NAME, BOOTSTRAP_ADDRESS, BOOTSTRAP_NONE };
 enum network_kind { NETWORK_OPEN, NETWORK_KEY };
 /* The role of the seed node. Other nodes have a bootstrap setting only with SERVER_BOOTSTRAP. */
@@ -27,6 +29,8 @@ enum server nodes_server(void);
 /* Gives all nodes the same settings, as in a container: NETWORK_PODS_NAME for bootstrapping, and no LAN discovery. */
 void nodes_use_pod_settings(void);
 void nodes_make_ephemeral(unsigned node); /* Applies to the next stop of a running node. */
+/* `configure` can change the settings of each node that starts. */
+void nodes_set_configurator(void (*configure)(unsigned node, struct gn_config *settings));
 /* The setting takes effect at the node's next start. */
 void nodes_set_bootstrap(unsigned node, enum bootstrap bootstrap);
 /* Returns true if the node's bootstrap setting leads to the seed node's present address. */
@@ -44,6 +48,8 @@ bool nodes_was_started(unsigned node);
 bool nodes_is_running(unsigned node);
 /* Returns true if the node has started and is neither stopping nor suspended. */
 bool nodes_is_up(unsigned node);
+/* Returns true if the node is up, and its first attempt to join the network has ended. */
+bool nodes_is_ready(unsigned node);
 /* Returns the node's id as text, which is empty before its first start. */
 const char *nodes_id(unsigned node);
 /* Returns true if any node has saved a new network key. */

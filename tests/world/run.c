@@ -1,19 +1,11 @@
 /* tests/world/run.c - executes the actions of a plan, ends the faults, and waits for the promises to be fulfilled. */
 #include "tests/world/run.h"
 
-#include <fcntl.h>
-#include <signal.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "sim/world/faults.h"
-#include "sim/world/system/sockets.h"
 #include "tests/world/mainline_dht.h"
 #include "tests/world/users/trees.h"
 
@@ -102,33 +94,12 @@ static void await_promises(void)
     }
 }
 
-static void prepare_process(enum verbosity verbosity)
+static void run_child(void *context)
 {
-    struct rlimit files = {0};
-    setrlimit(RLIMIT_CPU, &(struct rlimit){.rlim_cur = CPU_SECONDS_MAX, .rlim_max = CPU_SECONDS_MAX + 1});
-    setrlimit(RLIMIT_CORE, &(struct rlimit){0});
-    getrlimit(RLIMIT_NOFILE, &files);
-    files.rlim_cur = files.rlim_max;
-    setrlimit(RLIMIT_NOFILE, &files);
-    umask(022);
-    setvbuf(stdout, NULL, _IOLBF, 0);
-    if (verbosity == SILENT)
-        dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);
-    clearenv(); /* Variables such as https_proxy and TZ would change the nodes' behaviour. */
-    setenv("TZ", "UTC0", 1);
-}
-
-static _Noreturn void run_child(struct result *result, const char *folder, enum verbosity verbosity)
-{
-    struct plan *plan = &result->plan;
+    struct plan *plan = context;
     char line[PLAN_LINE_MAX];
-    prepare_process(verbosity);
-    scheduler_init(&result->outcome, verbosity >= TRACE);
-    machine_init_all(plan->seed);
-    network_init(plan->seed, sockets_deliver);
+    setrlimit(RLIMIT_CPU, &(struct rlimit){.rlim_cur = CPU_SECONDS_MAX, .rlim_max = CPU_SECONDS_MAX + 1});
     mainline_dht_init(plan->seed);
-    nodes_init(folder, verbosity >= DEBUG);
-    network_trace_packets(verbosity == PACKETS);
     faults_init(users);
     for (struct action *a = plan->actions; a < plan->actions + plan->len; a++) {
         advance_to(GN_MS(a->at_ms));
@@ -144,50 +115,12 @@ static _Noreturn void run_child(struct result *result, const char *folder, enum 
 
 /* ---- The parent process ---- */
 
-static void create_folder(char out[DISK_PATH_MAX])
-{
-    const char *base = getenv("TMPDIR");
-    disk_join(out, base ? base : "/tmp", "ghostnet-world-XXXXXX");
-    GN_CHECK(mkdtemp(out));
-}
-
-static double seconds_of(struct timeval t)
-{
-    return (double)t.tv_sec + (double)t.tv_usec / 1e6;
-}
-
 const struct result *run_plan(const struct plan *plan, enum verbosity verbosity)
 {
     static struct result *result;
-    char folder[DISK_PATH_MAX];
-    struct rusage usage;
-    sigset_t stops, previous;
-    int status = 0;
     if (!result)
-        result = mmap(NULL, sizeof *result, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    GN_CHECK(result && result != MAP_FAILED);
-    result->outcome = (struct outcome){.finished = false};
+        result = process_share(sizeof *result);
     result->plan = *plan;
-    /* Ctrl-C and SIGTERM take effect in the parent only after it has removed the folder. */
-    sigemptyset(&stops);
-    sigaddset(&stops, SIGINT);
-    sigaddset(&stops, SIGTERM);
-    sigprocmask(SIG_BLOCK, &stops, &previous);
-    create_folder(folder);
-    fflush(NULL);
-    const pid_t child = fork();
-    if (child == 0) {
-        sigprocmask(SIG_SETMASK, &previous, NULL);
-        run_child(result, folder, verbosity);
-    }
-    GN_CHECK(child > 0 && wait4(child, &status, 0, &usage) == child);
-    disk_remove_tree(folder);
-    sigprocmask(SIG_SETMASK, &previous, NULL);
-    result->cpu_s = seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
-    if (!result->outcome.finished) {
-        snprintf(result->outcome.invariant, sizeof result->outcome.invariant, "crash");
-        snprintf(result->outcome.detail, sizeof result->outcome.detail, "the process died: %s",
-                 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "it exited by itself");
-    }
+    result->cpu_s = process_run(&result->outcome, plan->seed, verbosity, run_child, &result->plan);
     return result;
 }

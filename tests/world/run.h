@@ -2,16 +2,8 @@
 #ifndef GN_TESTS_WORLD_RUN_H
 #define GN_TESTS_WORLD_RUN_H
 
-#include "sim/world/system/scheduler.h"
+#include "sim/world/process.h"
 #include "tests/world/plan.h"
-
-enum verbosity {
-    SILENT, /* Even the message of a failed GN_CHECK is suppressed. */
-    QUIET,
-    TRACE,   /* Prints the actions, the API responses and the nodes' logs. */
-    DEBUG,   /* The logs include the debug level. */
-    PACKETS, /* Also prints every packet that a machine sends. */
-};
 
 struct result {
     struct outcome outcome;

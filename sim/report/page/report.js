@@ -296,6 +296,8 @@ function glance() {
   if (doc.keys?.reads > 0)
     tiles.push([doc.keys.fresh < doc.keys.reads ? "no" : "yes", "Were keys current?", percent(doc.keys.fresh / doc.keys.reads),
       `of ${count(doc.keys.reads)} reads returned the current version; ${count(doc.keys.stale)} returned an older version`]);
+  if (doc.workload?.count > 0)
+    tiles.push(["", "Did operations work?", percent(doc.workload.ok / doc.workload.count), `of ${count(doc.workload.count)} operations succeeded`]);
   tiles.push(["", "How much traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent per running node during the measurement"], whatBroke());
   return h("dl", { class: "tiles", id: "glance" }, tiles.map(([style, question, answer, more]) =>
     h("div", { class: `tile ${style}` }, h("dt", {}, question), h("dd", {}, h("strong", {}, breakable(answer)), h("span", {}, more)))));
@@ -455,7 +457,7 @@ function availability() {
 
 function happened() {
   const single = total(report.series.faults) > 0 ? [["other node faults", "s4", perMinute("faults")]] : [];
-  return section("time", "What happened", doc.lookups.judged + doc.values.reads > 0 && availability(),
+  return section("time", "What happened", !doc.workload && doc.lookups.judged + doc.values.reads > 0 && availability(),
     overTime({ id: "c-nodes", title: "Nodes that are up and have joined", shape: "filled", say: count, named: true,
       note: "Shaded bands mark faults. In the grey band, nodes are joining and nothing is measured.",
       traces: [["nodes up", "s1", share(sums("node_seconds"), sums("seconds"))]] }),
@@ -579,6 +581,24 @@ function streams() {
     scroll(title, table(["metric", "count", "share"], rows.map(([name, n, of]) => [name, count(n), of > 0 ? percent(n / of) : ""])))));
 }
 
+/* ---- Whole nodes ---- */
+
+function workload() {
+  const rows = Object.entries(doc.workload.operations).map(([name, o]) =>
+    [h("code", {}, name), count(o.count), percent(o.ok / o.count), ...[o.p50_ms, o.p95_ms, o.max_ms].map((ms) => (o.ok > 0 ? latency(ms) : ""))]);
+  const bytes = Object.keys(report.series).find((name) => name.startsWith("bytes."));
+  return section("workload", "Workload",
+    rows.length > 0 && wide("c-operations", "Operations", "The durations cover the successful operations.", null,
+      scroll("Operations", table(["operation", "count", "ok", "median", "p95", "maximum"], rows))),
+    doc.workload.count > 0 && overTime({ id: "c-ok", title: "Successful operations", note: "The y axis may not start at 0.",
+      say: percent, nearAll: true, traces: [["ok", "s1", share(sums("reads_found"), sums("reads_ended"))]] }),
+    doc.workload.ok > 0 && overTime({ id: "c-latency", title: "Duration of the operations", shape: "range", say: latency,
+      note: "This chart does not distinguish durations below 1 ms or above 17 s.",
+      traces: [["median", "s1", report.drawn.latency_p50_ms], ["p95", "s4", report.drawn.latency_p95_ms]] }),
+    overTime({ id: "c-traffic", title: "Bytes sent per node per second", note: "Includes the IPv4 and UDP headers.", shape: "filled",
+      measured: true, say: words.rate, traces: [["sent", "s1", share(sums(bytes), sums("node_seconds"))]] }));
+}
+
 /* ---- Routing tables ---- */
 
 function buckets() {
@@ -669,8 +689,8 @@ function draw(json) {
   document.title = `${doc.scenario}, seed ${doc.seed} - ghostnet sim`;
   document.body.prepend(head(), h("main", {}, glance(), report.baseline && baseline(),
     report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
-    happened(), doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
-    doc.sealing.fidelity === "quic" && streams(), tables(), report.settings && settings(), checks()), foot());
+    happened(), doc.workload ? workload() : [doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
+    doc.sealing.fidelity === "quic" && streams(), tables()], report.settings && settings(), checks()), foot());
   for (const scene of document.querySelectorAll(".scene")) scene.scrollTop = scene.scrollHeight;
   requestAnimationFrame(() => setTimeout(fillTables));
   const details = [...document.querySelectorAll("details")];

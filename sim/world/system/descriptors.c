@@ -10,7 +10,7 @@
 #include "sim/world/system/volume.h"
 
 #define FIRST_FD 0x40000000
-#define DESCRIPTORS_MAX 8192
+#define DESCRIPTORS_MAX ((int)MACHINES_MAX * 512)
 #define QUEUED_BYTES_MAX ((size_t)4 << 20U)
 
 static struct descriptor *table[DESCRIPTORS_MAX];

@@ -8,7 +8,9 @@
 #include "base/rng.h"
 #include "sim/world/system/scheduler.h"
 
+#ifndef MACHINES_MAX /* The build raises this limit for ghostnet-world. */
 #define MACHINES_MAX 50U
+#endif
 #define MACHINE_INTERFACE 2U /* The index of eth0. */
 
 /* Declares the original of a function that the linker's --wrap option replaces. */

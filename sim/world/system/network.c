@@ -7,13 +7,15 @@
 #include "base/check.h"
 #include "sim/engine/draw.h"
 #include "sim/testbed/path.h"
+#include "sim/world/system/memory.h"
 
 #define LAN_DELAY 200U
 #define INTERNET_HOPS 8U  /* A packet with a lower TTL leaves its router but does not reach another site. */
 #define QUEUE_MS 200U     /* The capacity of an uplink's queue, as the time that it takes to drain. */
 #define FLOWS_MAX 256U    /* Sockets per router. A further socket replaces the least valuable one. */
 #define RETIRED_MAX 1024U /* Addresses that are remembered after a machine or a site has lost them. */
-#define FIRST_OCTET 20U   /* Site N has the public IPv4 addresses (20 + N).generation.0.host. */
+#define FIRST_OCTET 20U   /* Site N has the public IPv4 addresses (20 + N % 50).(generation + N / 50).(N / 50).host. */
+#define OCTETS 50U
 #define ROUTER_HOST 1U
 
 /* The router's state for one socket on the LAN. */
@@ -29,6 +31,7 @@ struct site {
     struct uplink uplink;
     uint8_t generation; /* Changes when the site is renumbered. */
     unsigned leases;
+    unsigned first, end; /* The numbers of all machines at the site are in this range. */
     struct flow flows[FLOWS_MAX];
     size_t flows_len, flows_created;
     gn_time_us up_free, down_free; /* The times at which the two queues will be empty. */
@@ -59,6 +62,9 @@ static struct {
     struct gn_addr balanced[MACHINES_MAX][2]; /* Its clients: each pod's main port, and one other port. */
     void (*inspect)(const struct machine *m, const struct packet *p);
     void (*receive_outside)(const struct packet *p);
+    void (*carry)(unsigned from, struct packet *p);
+    uint64_t refused;
+    gn_time_us isolation_end; /* No pod is isolated after this time. */
     unsigned split_at;
     uint64_t *split_hits;
 } network;
@@ -93,16 +99,19 @@ bool network_is_split(void)
 
 static struct gn_addr public_addr(unsigned site, uint8_t family, uint8_t host)
 {
-    const uint8_t generation = network.sites[site].generation;
+    const uint8_t generation = network.sites[site].generation, low = (uint8_t)(site % OCTETS),
+                  high = (uint8_t)(site / OCTETS);
     if (family == GN_ADDR_V4)
-        return (struct gn_addr){.family = family, .ip = {(uint8_t)(FIRST_OCTET + site), generation, 0, host}};
-    return (struct gn_addr){.family = family, .ip = {0x2a, (uint8_t)site, 0, generation, [15] = host}};
+        return (struct gn_addr){.family = family,
+                                .ip = {(uint8_t)(FIRST_OCTET + low), (uint8_t)(generation + high), high, host}};
+    return (struct gn_addr){.family = family, .ip = {0x2a, low, high, generation, [15] = host}};
 }
 
 /* Returns SITES_MAX if the address belongs to no site. */
 static unsigned site_of_addr(const struct gn_addr *addr)
 {
-    const unsigned site = addr->family == GN_ADDR_V4 ? addr->ip[0] - FIRST_OCTET : addr->ip[1];
+    const unsigned low = addr->family == GN_ADDR_V4 ? addr->ip[0] - FIRST_OCTET : addr->ip[1];
+    const unsigned site = low < OCTETS ? low + OCTETS * addr->ip[2] : SITES_MAX;
     const bool is_assigned = addr->family == GN_ADDR_V4 || addr->ip[0] == 0x2a;
     return site < SITES_MAX && is_assigned && !gn_addr_is_private(addr) ? site : SITES_MAX;
 }
@@ -138,12 +147,19 @@ static void assign_addrs(struct machine *m, uint64_t *hits)
     }
 }
 
+static void add_to_site(struct site *s, const struct machine *m)
+{
+    s->first = s->end == 0 || m->index < s->first ? m->index : s->first;
+    s->end = m->index < s->end ? s->end : m->index + 1;
+}
+
 void network_attach(struct machine *m, unsigned site, enum families families, uint64_t *hits)
 {
     struct attachment *a = &network.attachments[m->index];
     GN_CHECK(site < SITES_MAX);
     if (a->families == 0 || a->site != site)
         a->host = (uint8_t)(ROUTER_HOST + 1U + network.sites[site].leases++ % 250U);
+    add_to_site(&network.sites[site], m);
     a->site = site;
     a->families = families;
     assign_addrs(m, hits);
@@ -153,6 +169,7 @@ void network_attach_pod(struct machine *m, const struct gn_addr *addr)
 {
     const bool v6 = addr->family == GN_ADDR_V6;
     network.attachments[m->index] = (struct attachment){.families = v6 ? FAMILY_V6 : FAMILY_V4, .is_pod = true};
+    add_to_site(&network.sites[0], m);
     m->addrs[v6] = *addr;
     m->addrs[!v6] = (struct gn_addr){.family = GN_ADDR_NONE};
 }
@@ -199,7 +216,8 @@ static struct flow *flow_of(unsigned site, const struct gn_addr *inside)
 {
     struct site *s = &network.sites[site];
     const bool v6 = inside->family == GN_ADDR_V6;
-    bool preserve = v6 || (s->uplink.nat != GN_NAT_SYMMETRIC && s->uplink.nat != GN_NAT_CARRIER);
+    bool preserve =
+        v6 || (s->uplink.nat != GN_NAT_SYMMETRIC && s->uplink.nat != GN_NAT_CARRIER && !s->uplink.nat_changes_ports);
     for (size_t i = 0; i < s->flows_len; i++) {
         if (gn_addr_eq(&s->flows[i].inside, inside))
             return &s->flows[i];
@@ -213,8 +231,10 @@ static struct flow *flow_of(unsigned site, const struct gn_addr *inside)
             f = &s->flows[i];
     gn_nat_free(f->nat);
     *f = (struct flow){.inside = *inside,
-                       .rules = {.timeout_us = s->uplink.nat_timeout_s * 1000000U, .preserve = preserve}};
-    GN_CHECK(gn_nat_new(&f->nat, gn_alloc_default(), v6 ? GN_NAT_PORT_BOTH : s->uplink.nat, network.seed,
+                       .rules = {.timeout_us = s->uplink.nat_timeout_s * 1000000U,
+                                 .rebind_us = s->uplink.nat_rebind_us,
+                                 .preserve = preserve}};
+    GN_CHECK(gn_nat_new(&f->nat, &lasting_alloc, v6 ? GN_NAT_PORT_BOTH : s->uplink.nat, network.seed,
                         (uint32_t)(site << 16U | s->flows_created++)) == GN_OK);
     return f;
 }
@@ -299,7 +319,7 @@ static void forward(struct packet *p, void (*run)(struct event *e), gn_time_us a
 static struct packet *new_packet(unsigned site, const struct gn_addr *from, const struct gn_addr *to,
                                  struct gn_slice data)
 {
-    struct packet *p = malloc(sizeof *p + data.len);
+    struct packet *p = gn_alloc_resize(&lasting_alloc, NULL, sizeof *p + data.len);
     GN_CHECK(p);
     *p = (struct packet){.from = *from, .to = *to, .site = site, .len = data.len};
     memcpy(p->data, data.data, data.len);
@@ -314,12 +334,13 @@ static bool is_multicast(const struct gn_addr *addr)
 void network_isolate_pod(const struct machine *m, gn_time_us until)
 {
     network.attachments[m->index].isolated_until = until;
+    network.isolation_end = gn_time_max(network.isolation_end, until);
 }
 
 /* Returns the end of the isolation of the pod that has this address, or 0 if no such pod is isolated. */
 static gn_time_us isolation_of(const struct gn_addr *addr)
 {
-    for (unsigned i = 0; i < MACHINES_MAX; i++)
+    for (unsigned i = 0; i < MACHINES_MAX && scheduler_now() < network.isolation_end; i++)
         if (network.attachments[i].isolated_until > scheduler_now() &&
             gn_addr_same_ip(&machine_at(i)->addrs[addr->family == GN_ADDR_V6], addr))
             return network.attachments[i].isolated_until;
@@ -329,7 +350,7 @@ static gn_time_us isolation_of(const struct gn_addr *addr)
 static void on_lan(struct event *e)
 {
     struct packet *p = GN_CONTAINER_OF(e, struct packet, arrival);
-    for (unsigned i = 0; i < MACHINES_MAX; i++) {
+    for (unsigned i = network.sites[p->site].first; i < network.sites[p->site].end; i++) {
         const struct gn_addr *own =
             network.attachments[i].site == p->site ? machine_addr(machine_at(i), p->to.family) : NULL;
         if (own && is_multicast(&p->to)) {
@@ -350,8 +371,24 @@ static void on_router(struct event *e)
         on_lan(e);
         return;
     }
+    network.refused++;
     count_misdirected(&p->to);
     free(p);
+}
+
+void network_set_carrier(void (*carry)(unsigned from, struct packet *p))
+{
+    network.carry = carry;
+}
+
+void network_arrive(struct packet *p, gn_time_us at)
+{
+    forward(p, on_router, at);
+}
+
+uint64_t network_refused(void)
+{
+    return network.refused;
 }
 
 static void on_internet(struct event *e)
@@ -424,7 +461,8 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     struct packet *p = new_packet(site, from, to, data);
     if (traces_packets)
         trace_packet(m, p);
-    network.inspect(m, p);
+    if (network.inspect)
+        network.inspect(m, p);
     world_count_packet();
     world_hash(to->ip, sizeof to->ip);
     world_hash(data.data, data.len);
@@ -437,10 +475,16 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     /* As with most home routers, a packet for the router's own public address does not return to the LAN. */
     p->site = site_of_addr(to);
     const bool leaves = !gn_addr_is_private(to) && p->site != site && translate_outbound(site, p);
+    const bool expires = ttl > 0 && ttl < INTERNET_HOPS;
+    if (leaves && network.carry) {
+        p->site = expires ? SITES_MAX : p->site;
+        network.carry(site, p);
+        return;
+    }
     gn_time_us at = leaves ? cross_uplink(site, p, true) : GN_TIME_NEVER;
     if (leaves && (site < network.split_at) != (p->site < network.split_at))
         at = drop(network.split_hits);
-    forward(p, on_internet, ttl > 0 && ttl < INTERNET_HOPS ? GN_TIME_NEVER : at);
+    forward(p, on_internet, expires ? GN_TIME_NEVER : at);
 }
 
 /* ---- Names ---- */

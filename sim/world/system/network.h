@@ -11,7 +11,7 @@
 #include "sim/testbed/nat.h"
 #include "sim/world/system/machine.h"
 
-#define SITES_MAX 50U
+#define SITES_MAX MACHINES_MAX
 #define NETWORK_LAN_MTU 1500U
 #define NETWORK_SEED_NAME "seed.example.org"
 #define NETWORK_PODS_NAME "pods.example.org"
@@ -34,7 +34,8 @@ struct packet {
 struct uplink {
     enum gn_nat_kind nat;
     bool nat_clashes; /* An unsolicited IPv4 packet takes the port away, as sim/testbed/nat.h describes. */
-    uint32_t nat_timeout_s;
+    bool nat_changes_ports;
+    uint32_t nat_timeout_s, nat_rebind_us;
     uint32_t delay_ms; /* The one-way delay to the core of the internet. */
     uint32_t kbit;     /* The bandwidth in each direction. */
     uint32_t loss_ppm, mtu;
@@ -67,6 +68,13 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
  * sites, after their translation by the sender's router. */
 void network_set_outside(void (*inspect)(const struct machine *m, const struct packet *p),
                          void (*receive)(const struct packet *p));
+/* Replaces the uplinks and the core of the internet. `carry` takes each packet that leaves the router of site `from`,
+ * and frees it or passes it to network_arrive. The packet's site is SITES_MAX if the packet cannot arrive anywhere. */
+void network_set_carrier(void (*carry)(unsigned from, struct packet *p));
+/* Takes `p`, which reaches the router of its site at the time `at`. GN_TIME_NEVER drops the packet. */
+void network_arrive(struct packet *p, gn_time_us at);
+/* Returns the number of packets that the routers have refused. */
+uint64_t network_refused(void);
 /* Sends a datagram, which may be fragmented, from an address outside all sites. It reaches the core of the internet
  * after `delay`. */
 void network_send_from_outside(const struct gn_addr *from, const struct gn_addr *to, struct gn_slice data,

@@ -59,11 +59,12 @@ bool scheduler_step(gn_time_us limit)
     struct gn_heap_node *first = gn_heap_peek(&scheduler.events);
     struct event *e = first ? GN_CONTAINER_OF(first, struct event, node) : NULL;
     if (!e || e->at > limit) {
-        scheduler.now = gn_time_max(scheduler.now, limit);
+        scheduler.now = scheduler.outcome->ended_at = gn_time_max(scheduler.now, limit);
         return false;
     }
     scheduler_cancel(e);
     scheduler.now = scheduler.outcome->ended_at = e->at;
+    scheduler.outcome->events++;
     e->run(e);
     return true;
 }
@@ -134,7 +135,7 @@ void *world_alloc(size_t size)
     return memory;
 }
 
-/* Crashed and running nodes are abandoned with their memory, so LeakSanitizer is turned off. */
+/* Nodes are abandoned with their memory, so LeakSanitizer is turned off. */
 int __lsan_is_turned_off(void); /* NOLINT(readability-identifier-naming) */
 int __lsan_is_turned_off(void)  /* NOLINT(readability-identifier-naming) */
 {

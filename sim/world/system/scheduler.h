@@ -27,7 +27,7 @@ struct outcome {
     char invariant[32]; /* The name of the violated invariant, or an empty string if the run passed. */
     char detail[480];
     uint64_t hash; /* Covers the time, addresses and bytes of every packet, and the status of every API response. */
-    uint64_t packets;
+    uint64_t packets, events;
     gn_time_us ended_at;
     bool finished; /* False if the process died before the run ended. */
 };

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "sim/world/system/interfaces.h"
+#include "sim/world/system/memory.h"
 #include "sim/world/system/tcp.h"
 #include "transport/udp/os_sockaddr.h"
 
@@ -249,7 +250,7 @@ WRAP(ssize_t, send, (int fd, const void *data, size_t len, int flags))
         interfaces_serve_netlink(d, gn_slice_of(data, len));
         return (ssize_t)len;
     }
-    GN_CHECK(d->connection && gn_buffer_append(&d->connection->to_client, gn_alloc_default(), data, len));
+    GN_CHECK(d->connection && gn_buffer_append(&d->connection->to_client, &lasting_alloc, data, len));
     scheduler_add(&d->connection->readable, 0);
     return (ssize_t)len;
 }

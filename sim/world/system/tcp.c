@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "sim/world/system/memory.h"
 
 static struct connection *(*acceptor)(const struct machine *m, uint16_t port);
 
@@ -51,7 +52,7 @@ ssize_t tcp_send(struct descriptor *d, const void *data, size_t len)
         return fail_with(EPIPE);
     if (accepted == 0)
         return fail_with(EAGAIN);
-    GN_CHECK(gn_buffer_append(&c->to_client, gn_alloc_default(), data, accepted));
+    GN_CHECK(gn_buffer_append(&c->to_client, &lasting_alloc, data, accepted));
     scheduler_add(&c->readable, 0);
     return (ssize_t)accepted;
 }

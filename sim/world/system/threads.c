@@ -12,7 +12,6 @@
 
 #define BUSY_RUNS_MAX 20000U /* A thread that runs this often without sleeping is spinning. */
 
-/* A thread is never freed, because an abandoned thread still waits on its semaphore. */
 struct thread {
     struct event wakeup;
     struct thread *next;
@@ -24,7 +23,8 @@ struct thread {
     nfds_t fds_len;
     gn_time_us deadline; /* On the machine's monotonic clock. */
     unsigned busy_runs;
-    bool has_ended;
+    pthread_t id;
+    bool has_ended, is_killed;
 };
 
 static struct thread *threads[MACHINES_MAX], *running;
@@ -34,6 +34,13 @@ static void acquire(sem_t *semaphore)
 {
     while (sem_wait(semaphore) != 0) {
     }
+}
+
+static void await_turn(struct thread *t)
+{
+    acquire(&t->resumed);
+    if (t->is_killed)
+        pthread_exit(NULL);
 }
 
 static void wake_soon(struct thread *t)
@@ -54,7 +61,7 @@ WRAP(int, poll, (struct pollfd * fds, nfds_t len, int timeout_ms))
     if (t->busy_runs > BUSY_RUNS_MAX)
         world_fail("busy", "a thread of node %u has not slept for %u iterations", t->machine->index, BUSY_RUNS_MAX);
     sem_post(&yielded);
-    acquire(&t->resumed);
+    await_turn(t);
     return real_poll(fds, len, 0);
 }
 
@@ -88,7 +95,7 @@ static void on_wakeup(struct event *e)
 static void *run_thread(void *data)
 {
     struct thread *t = data;
-    acquire(&t->resumed);
+    await_turn(t);
     void *result = t->function(t->data);
     t->has_ended = true;
     sem_post(&yielded);
@@ -105,6 +112,7 @@ WRAP(int, pthread_create, (pthread_t * out, const pthread_attr_t *attributes, vo
     GN_CHECK(sem_init(&t->resumed, 0, 0) == 0 && (initialized || sem_init(&yielded, 0, 0) == 0));
     initialized = true;
     GN_CHECK(real_pthread_create(out, attributes, run_thread, t) == 0);
+    t->id = *out;
     threads[m->index] = t;
     wake_soon(t);
     return 0;
@@ -129,6 +137,8 @@ void threads_kill(const struct machine *m)
         for (nfds_t i = 0; !t->has_ended && i < t->fds_len; i++)
             if (t->fds[i].fd >= 0)
                 close(t->fds[i].fd);
+        t->is_killed = true;
+        GN_CHECK(t->has_ended || (sem_post(&t->resumed) == 0 && pthread_join(t->id, NULL) == 0));
     }
     threads[m->index] = NULL;
 }

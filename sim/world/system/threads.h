@@ -11,7 +11,7 @@
 
 /* Reports that a descriptor of one of the machine's threads may have become readable. */
 void threads_notify(struct machine *m);
-/* Abandons the machine's threads, and closes the descriptors on which they wait. */
+/* Ends the machine's threads, and closes the descriptors on which they wait. */
 void threads_kill(const struct machine *m);
 
 #endif

@@ -18,16 +18,20 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "sim/run/whole.h"
+#include "sim/world/system/memory.h"
 #include "sim/world/system/power.h"
 #include "sim/world/system/threads.h"
 
 #define TICK_NS 4000000 /* The step of the timestamps. */
 #define WRITEBACK_TIME GN_SECONDS(30)
 #define INODES_MAX 1000000U
+#define REAL_FDS_MAX 65536
 #define EXFAT_MAGIC 0x2011bab0
 #define BLOCK_BYTES 4096U
 #define BLOCKS (1U << 24U)
 
+REAL(int, inotify_add_watch, (int fd, const char *path, uint32_t mask));
 REAL(int, fstat, (int fd, struct stat *out));
 REAL(int, fstatat, (int dir, const char *path, struct stat *out, int flags));
 REAL(int, openat, (int dir, const char *path, int flags, ...));
@@ -41,13 +45,14 @@ struct volume {
     struct volume_faults faults;
     mode_t fixed_mode;
     int inotify_fd;
+    bool has_new_names; /* Another process has changed a directory. */
     uint64_t inodes, changes;
     uint64_t synced_changes; /* The value of `changes` at the last syncfs. */
 };
 
 struct inode {
     struct volume *volume;
-    uint64_t number;
+    uint64_t number, real_number;
     struct timespec mtime, ctime;
     gn_time_us changed_at;
     /* The state before the first unsynced write. `bytes` is NULL if there is no such write. */
@@ -64,6 +69,9 @@ static struct volume volumes[MACHINES_MAX];
 static struct gn_map inodes; /* Maps a real inode number to its struct inode. */
 static bool any_volume;
 static dev_t device;
+static int shared_fd = -1;    /* Watches every inode, if other processes can change the volumes. */
+static struct gn_map watched; /* Maps a watch of shared_fd to its struct inode. */
+static const struct machine *inotify_owners[REAL_FDS_MAX];
 
 /* ---- Inodes ---- */
 
@@ -111,6 +119,19 @@ static void touch(struct inode *i, bool content)
     threads_notify(i->volume->machine);
 }
 
+static void watch_inode(struct inode *i, int dir, const char *path, bool is_directory)
+{
+    char name[PATH_MAX];
+    snprintf(name, sizeof name, "/proc/self/fd/%d/%s", dir, path);
+    const int watch = real_inotify_add_watch(
+        shared_fd, path[0] == '/' ? path : name,
+        IN_DONT_FOLLOW | (is_directory ? IN_CREATE | IN_MOVE | IN_DELETE : IN_MODIFY | IN_ATTRIB));
+    if (watch < 0)
+        world_fail(GN_WHOLE_SETUP, "cannot watch a machine's file: %s. Check fs.inotify.max_user_watches",
+                   strerror(errno));
+    GN_CHECK(gn_map_set(&watched, &watch, &i) == GN_OK);
+}
+
 /* Enters a new file into the table. A file outside the volumes may have the number of a deleted file. */
 static void add_inode(struct volume *v, int dir, const char *path)
 {
@@ -118,9 +139,11 @@ static void add_inode(struct volume *v, int dir, const char *path)
     if (!any_volume || real_fstatat(dir, path, &st, AT_SYMLINK_NOFOLLOW) != 0)
         return;
     const uint64_t key = st.st_ino;
-    struct inode *i = v ? world_alloc(sizeof *i) : NULL;
+    struct inode *i = v ? gn_alloc_zeroed(&lasting_alloc, 1, sizeof *i) : NULL;
     if (i)
-        *i = (struct inode){.volume = v, .number = ++v->inodes};
+        *i = (struct inode){.volume = v, .number = ++v->inodes, .real_number = key};
+    if (i && shared_fd >= 0)
+        watch_inode(i, dir, path, S_ISDIR(st.st_mode));
     GN_CHECK(gn_map_set(&inodes, &key, &i) == GN_OK);
     touch(i, true);
 }
@@ -164,7 +187,7 @@ static bool is_unsynced(const struct inode *i)
 static void remember_content(struct inode *i, int fd, size_t len)
 {
     char name[32];
-    if (is_unsynced(i))
+    if (is_unsynced(i) || shared_fd >= 0)
         return;
     snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
     const int copy = real_openat(AT_FDCWD, name, O_RDONLY | O_CLOEXEC);
@@ -227,12 +250,13 @@ bool volume_create(struct machine *m, const char *path)
     struct stat st;
     if (sizeof(long) < sizeof(off_t))
         return false;
-    GN_CHECK(!v->machine && mkdir(path, 0755) == 0 && stat(path, &st) == 0);
+    GN_CHECK(mkdir(path, 0755) == 0 && stat(path, &st) == 0);
     if (!any_volume)
-        gn_map_init(&inodes, gn_alloc_default(), sizeof(uint64_t), sizeof(struct inode *), INODES_MAX);
+        gn_map_init(&inodes, &lasting_alloc, sizeof(uint64_t), sizeof(struct inode *), INODES_MAX);
     any_volume = true;
     device = st.st_dev;
     v->machine = m;
+    free(v->path);
     v->path = strdup(path);
     v->inotify_fd = -1;
     add_inode(v, AT_FDCWD, path);
@@ -293,6 +317,76 @@ void volume_cut_power(const struct machine *m)
         nftw(volumes[m->index].path, revert_file, 16, FTW_PHYS);
 }
 
+/* A node could continue without inotify, but the run would then depend on the real machine. */
+WRAP(int, inotify_init1, (int flags))
+{
+    const int fd = real_inotify_init1(flags);
+    if (fd < 0 || fd >= REAL_FDS_MAX)
+        world_fail(GN_WHOLE_SETUP,
+                   "too many open files. Raise fs.inotify.max_user_instances, or use fewer nodes or jobs");
+    inotify_owners[fd] = machine_current();
+    return fd;
+}
+
+void volume_close_watches(const struct machine *m)
+{
+    for (int fd = 0; fd < REAL_FDS_MAX; fd++)
+        if (inotify_owners[fd] == m)
+            close(fd);
+}
+
+/* ---- Changes by other processes ---- */
+
+void volume_share_all(void)
+{
+    shared_fd = wrap_inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+    gn_map_init(&watched, &lasting_alloc, sizeof(int), sizeof(struct inode *), 0);
+}
+
+static int adopt_file(const char *path, const struct stat *st, int type, struct FTW *position)
+{
+    const struct inode *parent = type == FTW_NS || inode_of(st) ? NULL : parent_of(AT_FDCWD, path);
+    (void)position;
+    if (parent)
+        add_inode(parent->volume, AT_FDCWD, path);
+    return 0;
+}
+
+static void apply_event(const struct inotify_event *e, bool has_process_run)
+{
+    struct inode **found = gn_map_get(&watched, &e->wd), *i = found ? *found : NULL;
+    if (has_process_run && (e->mask & IN_Q_OVERFLOW))
+        world_fail(GN_WHOLE_SETUP, "a program changed more than fs.inotify.max_queued_events files without waiting");
+    if (i && (e->mask & IN_IGNORED)) { /* The file is deleted, and another file may already have its number. */
+        found = gn_map_get(&inodes, &i->real_number);
+        if (found && *found == i)
+            gn_map_remove(&inodes, &i->real_number);
+        gn_map_remove(&watched, &e->wd);
+        free(i);
+    } else if (i && has_process_run) {
+        touch(i, !(e->mask & IN_ATTRIB));
+        i->volume->has_new_names |= e->len > 0;
+    }
+}
+
+void volume_catch_up(bool has_process_run)
+{
+    _Alignas(struct inotify_event) char events[4096];
+    bool has_changes = false;
+    for (ssize_t len = 0; (len = real_read(shared_fd, events, sizeof events)) > 0; has_changes = true) {
+        for (const char *at = events; at < events + len;) {
+            const struct inotify_event *e = (const void *)at;
+            apply_event(e, has_process_run);
+            at += sizeof *e + e->len;
+        }
+    }
+    for (struct volume *v = volumes; has_changes && v < volumes + MACHINES_MAX; v++) {
+        if (v->has_new_names)
+            nftw(v->path, adopt_file, 16, FTW_PHYS);
+        v->has_new_names = false;
+    }
+}
+
 /* ---- Events ---- */
 
 WRAP(int, inotify_add_watch, (int fd, const char *path, uint32_t mask))
@@ -306,9 +400,11 @@ WRAP(int, inotify_add_watch, (int fd, const char *path, uint32_t mask))
 
 void volume_note_close(int fd)
 {
-    for (struct volume *v = volumes; any_volume && v < volumes + MACHINES_MAX; v++)
-        if (v->inotify_fd == fd)
-            v->inotify_fd = -1;
+    if (fd < 0 || fd >= REAL_FDS_MAX || !inotify_owners[fd])
+        return;
+    if (volumes[inotify_owners[fd]->index].inotify_fd == fd)
+        volumes[inotify_owners[fd]->index].inotify_fd = -1;
+    inotify_owners[fd] = NULL;
 }
 
 /* ---- Reading ---- */

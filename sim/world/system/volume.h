@@ -40,6 +40,13 @@ void volume_damage(const struct machine *m, const char *path);
 /* Returns each file with unsynced writes to its earlier content. Renames and removals are kept. */
 void volume_cut_power(const struct machine *m);
 
+/* Lets other processes change the volumes, which must not exist yet. Power cuts then undo no writes. */
+void volume_share_all(void);
+/* Must be called before and after another process runs. The second call dates that process's changes. */
+void volume_catch_up(bool has_process_run);
+/* Closes the inotify descriptors that a stopped node has left open. */
+void volume_close_watches(const struct machine *m);
+
 /* Implement read and close for real descriptors. */
 ssize_t volume_read(int fd, void *out, size_t cap);
 void volume_note_close(int fd);

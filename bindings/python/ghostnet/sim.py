@@ -1,0 +1,112 @@
+"""The machine on which `ghostnet sim run --fidelity whole` runs a program. See docs/guides/whole-nodes.md."""
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import pathlib
+import pickle
+import random
+import re
+import urllib.parse
+from dataclasses import dataclass
+from typing import Any, Iterator, MutableMapping, Protocol
+
+from . import aio, errors
+
+__all__ = ["Machine", "Shared"]
+
+
+class _Simulator(Protocol):
+    now: float
+
+    def send(self, verb: str, name: str, number: int, text: str) -> None: ...
+
+
+def _checked(name: str) -> str:
+    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_-]{1,31}", name):
+        raise ValueError(f"invalid name {name!r}: expected 1 to 31 letters, digits, - or _")
+    return name
+
+
+class Shared(MutableMapping[str, Any]):
+    """A dictionary outside the simulation, which all machines share and no fault affects. Reading returns a copy."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self._folder = folder
+
+    def _path(self, key: str) -> pathlib.Path:
+        if not isinstance(key, str) or len(key.encode()) > 80:
+            raise ValueError(f"invalid key {key!r}: expected a str of at most 80 bytes")
+        return self._folder / f"_{urllib.parse.quote(key, safe='')}"
+
+    def __getitem__(self, key: str) -> Any:
+        if not self._path(key).exists():
+            raise KeyError(key)
+        return pickle.loads(self._path(key).read_bytes())
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        data = pickle.dumps(value)
+        self._path(key).unlink(missing_ok=True)  # Some file systems write a truncated file to the disk immediately.
+        self._path(key).write_bytes(data)
+
+    def __delitem__(self, key: str) -> None:
+        if not self._path(key).exists():
+            raise KeyError(key)
+        self._path(key).unlink()
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(sorted(urllib.parse.unquote(name[1:]) for name in os.listdir(self._folder)))
+
+    def __len__(self) -> int:
+        return len(os.listdir(self._folder))
+
+    async def wait(self, key: str) -> Any:
+        """Returns the value within a second after any machine has set the key."""
+        while key not in self:
+            await asyncio.sleep(1)
+        return self[key]
+
+
+@dataclass(eq=False, repr=False)
+class Machine:
+    """A simulated machine. All times are virtual seconds since the start of the run."""
+    number: int
+    count: int  # The number of machines in the scenario.
+    starts: int  # 1 during the program's first run on this machine, 2 after the first restart, and so on.
+    node: aio.Client
+    folder: pathlib.Path  # The files survive a restart, unless the machine returns with a new identity.
+    shared: Shared
+    random: random.Random
+    begin: float  # The start of the measurement.
+    end: float  # The end of the measurement and of the faults.
+    _simulator: _Simulator
+
+    @property
+    def now(self) -> float:
+        """The true time, which wrong clocks and suspension do not affect."""
+        return self._simulator.now
+
+    def check(self, name: str, condition: object, detail: object = "the condition is false") -> bool:
+        """Counts one check of an invariant. If `condition` is false, the run continues, but fails."""
+        if hasattr(condition, "__await__") or callable(condition):
+            raise TypeError(f"invalid condition {condition!r}: expected its result, because the object itself is always true")
+        holds = bool(condition)
+        self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")
+        return holds
+
+    def record(self, name: str, seconds: float, result: str = "ok") -> None:
+        """Records an operation that has just ended. Any result other than "ok" counts as a failure."""
+        if not 0 <= seconds < 1e9:
+            raise ValueError(f"invalid duration {seconds!r}: expected 0 to 1e9 seconds")
+        self._simulator.send("record", _checked(name), round(seconds * 1e6), _checked(result))
+
+    @contextlib.contextmanager
+    def measure(self, name: str) -> Iterator[None]:
+        """Records the block as an operation. A ghostnet.Error or a timeout ends the block, and becomes the result."""
+        began, result = self.now, "ok"
+        try:
+            yield
+        except (errors.Error, asyncio.TimeoutError) as error:
+            result = getattr(error, "code", "TIMEOUT")
+        self.record(name, self.now - began, result)

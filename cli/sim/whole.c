@@ -1,0 +1,212 @@
+/* cli/sim/whole.c - starts the program ghostnet-world, and collects the results of its run of whole nodes. */
+#include "sim/run/whole.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "cli/os_compat.h"
+#include "cli/sim/cli_sim.h"
+#include "sim/report/recorder.h"
+#include "sim/run/expand.h"
+
+#define PROGRAM "libexec/ghostnet/ghostnet-world"
+
+struct run {
+    const struct gn_sim_options *options;
+    struct gn_cli_sim_outcome *out;
+    struct gn_whole_job job;
+    bool is_partitioned;
+};
+
+/* ---- Starting ---- */
+
+/* A build folder has libexec beside this program, and an installation has it one level higher. */
+static bool find_world(char out[PATH_MAX])
+{
+    char folder[PATH_MAX - sizeof PROGRAM];
+    size_t len = sizeof folder;
+
+    for (unsigned level = uv_exepath(folder, &len) == 0 ? 0 : 2; level < 2 && strrchr(folder, '/'); level++) {
+        *strrchr(folder, '/') = '\0';
+        (void)snprintf(out, PATH_MAX, "%s/" PROGRAM, folder);
+        if (access(out, X_OK) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool write_job(struct run *r, FILE *file)
+{
+    const struct gn_sim_options *o = r->options;
+    struct gn_plan expanded;
+    const struct gn_plan *plan = o->plan ? o->plan : &expanded;
+
+    gn_plan_init(&expanded, gn_alloc_default());
+    bool ok = gn_sim_head(&r->job.head, o) == GN_OK &&
+              (o->plan || gn_expand_all(&expanded, &r->job.head, o->scenario, o->trace) == GN_OK);
+    (void)snprintf(r->job.build, sizeof r->job.build, "%s", gn_cli_sim_build());
+    r->job.entries = plan->len;
+    r->job.memory_max = o->memory_max;
+    r->job.spots = o->matrix ? o->matrix->spots : 0;
+    ok = ok && fwrite(&r->job, sizeof r->job, 1, file) == 1 &&
+         (plan->len == 0 || fwrite(plan->entries, plan->len * sizeof *plan->entries, 1, file) == 1) &&
+         (!o->matrix || fwrite(o->matrix->one_way_us, sizeof(uint32_t) * r->job.spots * r->job.spots, 1, file) == 1);
+    gn_plan_fini(&expanded);
+    return ok && fflush(file) == 0 && lseek(fileno(file), 0, SEEK_SET) == 0;
+}
+
+/* Returns the stream of events, or NULL with errno set. */
+static FILE *start_world(struct run *r, pid_t *pid, const char *path)
+{
+    FILE *job = tmpfile(), *events = NULL;
+    int ends[2];
+    sigset_t none;
+
+    if (job && write_job(r, job) && pipe2(ends, O_CLOEXEC) == 0) {
+        *pid = fork();
+        if (*pid == 0) {
+            (void)sigemptyset(&none);
+            (void)sigprocmask(SIG_SETMASK, &none, NULL);
+            if (dup2(fileno(job), STDIN_FILENO) >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0) {
+                (void)execl(path, path, "--job", (char *)NULL);
+            }
+            _exit(GN_EXIT_FAILED);
+        }
+        (void)close(ends[1]);
+        events = *pid > 0 ? fdopen(ends[0], "r") : NULL;
+        if (!events) {
+            (void)close(ends[0]);
+        }
+    }
+    if (job) {
+        (void)fclose(job);
+    }
+    return events;
+}
+
+/* ---- Events ---- */
+
+static void record_tick(struct run *run, struct gn_recorder *to, const struct gn_whole_event *e)
+{
+    const struct gn_sim_report *r = &run->out->report;
+    const uint64_t totals[][2] = {{GN_SERIES_STARTS, r->starts},
+                                  {GN_SERIES_CRASHES, r->stops},
+                                  {GN_SERIES_DROPPED, r->lost},
+                                  {GN_SERIES_CUT, r->cut},
+                                  {GN_SERIES_PACKETS, r->sent},
+                                  {GN_SERIES_BYTES, e->bytes},
+                                  {GN_SERIES_READS_ENDED, r->measured.count},
+                                  {GN_SERIES_READS_FOUND, r->measured.ok},
+                                  {GN_SERIES_VIOLATED, r->claims.violated}};
+
+    gn_recorder_plan(to, run->job.head.begin, run->job.head.work_end);
+    (void)gn_recorder_tick(to, e->at, r->nodes_up);
+    for (size_t i = 0; i < GN_ARRAY_LEN(totals); i++) {
+        gn_recorder_total(to, (unsigned)totals[i][0], e->at, totals[i][1]);
+    }
+    if (run->is_partitioned != e->is_partitioned) {
+        (e->is_partitioned ? gn_recorder_fault_begins : gn_recorder_fault_ends)(to, "partition", e->at);
+    }
+    run->is_partitioned = e->is_partitioned;
+    for (to->claims_len = 0; to->claims_len < GN_SIM_NAMES_MAX && r->checks[to->claims_len].name[0]; to->claims_len++) {
+        const struct gn_sim_metric *t = &r->checks[to->claims_len];
+        to->claims[to->claims_len] = (struct gn_recorder_claim){t->name, t->count, t->count - t->ok};
+    }
+}
+
+static void record_operation(const struct run *r, const struct gn_whole_event *e)
+{
+    const struct gn_sim_options *o = r->options;
+    struct gn_observer_op op = {
+        .began = gn_time_sub(e->at, e->took), .took = e->took, .name = e->name, .result = e->text, .place = e->node};
+
+    op.item = op.queries = op.timeouts = op.hops = op.copies = GN_OBSERVER_NONE;
+    op.measured = op.began >= r->job.head.begin && op.began < r->job.head.work_end;
+    if (o->observer.op) {
+        o->observer.op(o->observer.ctx, &op);
+    }
+    if (o->recorder && e->is_selected && strcmp(e->text, "ok") == 0) {
+        gn_recorder_lookup(o->recorder, e->at, e->took, 0);
+    }
+}
+
+static int record_end(struct gn_cli_sim_outcome *out, const struct gn_whole_event *e)
+{
+    if (strcmp(e->name, GN_WHOLE_SETUP) == 0) {
+        return gn_cli_fail(GN_EXIT_FAILED, "%s", e->text);
+    }
+    if (strcmp(e->name, GN_WHOLE_MEMORY) == 0) {
+        out->err = GN_E_NO_MEMORY;
+    } else if (e->name[0]) {
+        out->aborted = true;
+        out->report.virtual_us = e->at;
+        out->report.claims.failures_len -=
+            out->report.claims.failures_len == GN_SIM_FAILURES; /* Always list this one. */
+        gn_sim_claims_add(&out->report.claims, e->at, false, e->name, e->text);
+    }
+    return -1;
+}
+
+static int read_events(struct run *r, FILE *events, gn_cli_sim_tick_fn tick, void *ctx)
+{
+    struct gn_whole_event e;
+
+    while (fread(&e, sizeof e, 1, events) == 1) {
+        if (e.kind == GN_WHOLE_END) {
+            return record_end(r->out, &e);
+        }
+        if (e.kind == GN_WHOLE_OPERATION) {
+            record_operation(r, &e);
+        } else if (fread(&r->out->report, sizeof r->out->report, 1, events) == 1) {
+            if (r->options->recorder) {
+                record_tick(r, r->options->recorder, &e);
+            }
+            if (tick && !tick(ctx, &r->out->report)) {
+                return -1;
+            }
+        }
+    }
+    r->out->interrupted = gn_cli_sim_is_interrupted();
+    return r->out->interrupted ? -1 : gn_cli_fail(GN_EXIT_FAILED, "ghostnet-world ended without a result");
+}
+
+int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *out, const struct gn_sim_options *options,
+                         gn_cli_sim_tick_fn tick, void *ctx)
+{
+    struct run r = {.options = options, .out = out, .job = {.verbose = cli && cli->verbose, .silent = !cli}};
+    const gn_time_us began = gn_os_clock_now();
+    const char *threads = cli ? gn_cli_value(cli, "threads") : NULL;
+    const char *refused = options->watch                         ? "ladder"
+                          : options->observer.copies             ? "copies"
+                          : threads && strcmp(threads, "1") != 0 ? "threads"
+                                                                 : NULL;
+    char path[PATH_MAX];
+    pid_t pid = -1;
+
+    if (refused) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--%s does not apply to whole nodes", refused);
+    }
+    if (!find_world(path)) {
+        return gn_cli_fail(GN_EXIT_NOT_FOUND,
+                           "cannot find " PROGRAM ", which runs whole nodes on 64-bit Linux. Install the package or "
+                           "the tarball, or build the target ghostnet-world");
+    }
+    gn_cli_sim_hold_interrupts();
+    FILE *events = start_world(&r, &pid, path);
+    if (!events) {
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot start %s: %s", path, strerror(errno));
+    }
+    int code = read_events(&r, events, tick, ctx);
+    (void)fclose(events);
+    (void)waitpid(pid, NULL, 0);
+    out->took = code < 0 ? gn_os_clock_now() - began + 1U : 0;
+    return code;
+}

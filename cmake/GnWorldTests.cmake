@@ -1,0 +1,37 @@
+# GnWorldTests.cmake - builds tests/world into the program `world`, and registers its plans and sweeps as tests.
+
+if(NOT COMMAND gn_world_program OR GN_HARDEN OR GN_LTO)
+    return()
+endif()
+
+# gn_test_support is not linked, because it has its own replacements for system calls.
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${tests_dir}/world/*.c)
+gn_world_program(world ${sources} ${tests_dir}/support/mainline_model.c)
+target_compile_definitions(world PRIVATE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
+# Each plan once exposed a bug. The sweep is shorter under sanitizers, which make a run about three times slower.
+file(GLOB world_plans CONFIGURE_DEPENDS ${tests_dir}/world/plans/*.plan)
+foreach(plan IN LISTS world_plans)
+    cmake_path(GET plan STEM name)
+    string(REPLACE "-" "_" name ${name})
+    gn_register(world_plan_${name} sim 300 world replay ${plan})
+endforeach()
+if(GN_SANITIZE)
+    set(world_seeds 21-23)
+else()
+    set(world_seeds 1-12)
+endif()
+gn_register(world_sweep sim 600 bash ${tests_dir}/world/determinism.sh $<TARGET_FILE:world> ${world_seeds})
+gn_register(world_rotation sim 300 world sweep 1-4 --rotate)
+gn_register(world_history sim 300 world sweep 1-4 --history)
+gn_register(world_fleet sim 600 world sweep 1-2 --fleet)
+
+# Each patch undoes a fix, and the plan beside the patch must then fail.
+if(NOT GN_SANITIZE AND NOT GN_COVERAGE)
+    file(GLOB world_reverts CONFIGURE_DEPENDS ${tests_dir}/world/reverts/*.patch)
+    foreach(patch IN LISTS world_reverts)
+        cmake_path(GET patch STEM stem)
+        string(REPLACE "-" "_" name ${stem})
+        gn_register(world_revert_${name} sim 600 ${Python3_EXECUTABLE} ${tests_dir}/world/reverts.py --saved ${PROJECT_BINARY_DIR} ${stem})
+    endforeach()
+endif()

@@ -1,0 +1,44 @@
+/* sim/run/whole.h - the messages between `ghostnet sim` and the program ghostnet-world, which runs whole nodes.
+ *
+ * Both programs are from the same build, so they exchange structs. ghostnet-world reads a job from its standard input,
+ * and writes events to its standard output. It stops when that pipe is closed.
+ */
+#ifndef GN_SIM_RUN_WHOLE_H
+#define GN_SIM_RUN_WHOLE_H
+
+#include "sim/run/sim.h"
+
+/* These two names mark the end of a run that violated no invariant, but could not continue. */
+#define GN_WHOLE_SETUP "(setup)"
+#define GN_WHOLE_MEMORY "(memory)"
+
+/* The plan's entries follow the job, and then the cells of the latency table. */
+struct gn_whole_job {
+    char build[GN_PLAN_NAME_MAX];
+    struct gn_plan_head head;
+    uint64_t entries, memory_max;
+    uint32_t spots; /* The rows of the latency table, or 0. */
+    bool verbose;   /* The nodes' logs are printed. */
+    bool silent;    /* Nothing is printed. */
+};
+
+enum gn_whole_kind {
+    GN_WHOLE_TICK,      /* A virtual second or the run has ended. A struct gn_sim_report follows. */
+    GN_WHOLE_OPERATION, /* An operation has ended, and `text` is its result. */
+    GN_WHOLE_END,       /* The last event. Unless `name` is empty, that violation has ended the run early. */
+};
+
+struct gn_whole_event {
+    enum gn_whole_kind kind;
+    gn_time_us at;
+    char name[GN_PLAN_NAME_MAX], text[GN_SIM_FAILURE_TEXT];
+    /* TICK */
+    uint64_t bytes; /* The bytes that all nodes have sent so far. */
+    bool is_partitioned;
+    /* OPERATION */
+    uint32_t node;
+    gn_time_us took;
+    bool is_selected; /* [workload] measure selects the operation. */
+};
+
+#endif

@@ -1,0 +1,108 @@
+/* sim/world/process.c - forks the process of a run, and cleans up after it. */
+#include "sim/world/process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "sim/run/whole.h"
+#include "sim/world/nodes.h"
+#include "sim/world/system/sockets.h"
+
+#define FOLDER_MAX 80U /* The paths of the Unix sockets in the folder must fit into 108 bytes. */
+
+static void prepare_process(enum verbosity verbosity)
+{
+    struct rlimit files = {0};
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    getrlimit(RLIMIT_NOFILE, &files);
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+    umask(022);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (verbosity == SILENT)
+        dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);
+    clearenv(); /* Variables such as https_proxy and TZ would change the nodes' behaviour. */
+    setenv("TZ", "UTC0", 1);
+}
+
+static bool create_folder(char out[DISK_PATH_MAX], struct outcome *outcome)
+{
+    const char *variable = getenv("TMPDIR"), *base = variable && *variable ? variable : "/tmp";
+    char *absolute = realpath(base, NULL);
+    errno = absolute ? ENAMETOOLONG : errno;
+    const bool ok = absolute && snprintf(out, DISK_PATH_MAX, "%s/ghostnet-world-XXXXXX", absolute) <= (int)FOLDER_MAX &&
+                    mkdtemp(out);
+    if (!ok) {
+        snprintf(outcome->invariant, sizeof outcome->invariant, GN_WHOLE_SETUP);
+        snprintf(outcome->detail, sizeof outcome->detail,
+                 "cannot create a folder in %.120s: %s. Set TMPDIR to another folder", base, strerror(errno));
+    }
+    free(absolute);
+    return ok;
+}
+
+static double seconds_of(struct timeval t)
+{
+    return (double)t.tv_sec + (double)t.tv_usec / 1e6;
+}
+
+double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbosity, void (*run)(void *context),
+                   void *context)
+{
+    char folder[DISK_PATH_MAX];
+    struct rusage usage;
+    sigset_t stops, previous;
+    int status = 0;
+    *outcome = (struct outcome){.finished = false};
+    if (!create_folder(folder, outcome))
+        return 0;
+    /* These signals take effect in the parent only after it has removed the folder. */
+    sigemptyset(&stops);
+    sigaddset(&stops, SIGINT);
+    sigaddset(&stops, SIGTERM);
+    sigaddset(&stops, SIGHUP);
+    sigprocmask(SIG_BLOCK, &stops, &previous);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    fflush(NULL);
+    const pid_t child = fork();
+    if (child == 0) {
+        sigprocmask(SIG_SETMASK, &previous, NULL);
+        prepare_process(verbosity);
+        scheduler_init(outcome, verbosity >= TRACE);
+        machine_init_all(seed);
+        network_init(seed, sockets_deliver);
+        network_trace_packets(verbosity == PACKETS);
+        nodes_init(folder, verbosity >= DEBUG);
+        run(context);
+        abort();
+    }
+    GN_CHECK(child > 0 && wait4(child, &status, 0, &usage) == child);
+    while (wait(NULL) > 0) { /* The user's programs end when the child has ended. */
+    }
+    disk_remove_tree(folder);
+    sigprocmask(SIG_SETMASK, &previous, NULL);
+    if (!outcome->finished) {
+        snprintf(outcome->invariant, sizeof outcome->invariant, "crash");
+        snprintf(outcome->detail, sizeof outcome->detail, "the process died: %s",
+                 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "it exited by itself");
+    }
+    return seconds_of(usage.ru_utime) + seconds_of(usage.ru_stime);
+}
+
+void *process_share(size_t size)
+{
+    void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    GN_CHECK(memory && memory != MAP_FAILED);
+    return memory;
+}

@@ -1,0 +1,182 @@
+/* sim/world/scenario/dht.c - sends the DHT's operations to the nodes, and scores the responses. */
+#include "sim/world/scenario/dht.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/map.h"
+#include "overlay/msg/record.h"
+#include "sim/run/action.h"
+#include "sim/world/client.h"
+#include "sim/world/nodes.h"
+#include "sim/world/scenario/links.h"
+#include "sim/world/scenario/results.h"
+
+#define FINAL_READS 3U /* A value is lost if this many reads at the end fail to find it. */
+#define FINAL_READS_WITHIN GN_SECONDS(30)
+
+struct operation {
+    struct event retry;
+    gn_time_us began;
+    uint64_t value;
+    struct gn_id target;
+    unsigned closest; /* The server that was closest to the target when the lookup started. */
+    unsigned attempts;
+};
+
+static struct {
+    const struct gn_plan_head *head;
+    struct gn_map keys; /* Maps the number of each acknowledged value to its key as text. */
+    gn_time_us fault_at;
+    uint64_t hops;
+    unsigned reader;
+} dht;
+
+void dht_init(const struct gn_plan_head *head)
+{
+    dht.head = head;
+    gn_map_init(&dht.keys, gn_alloc_default(), sizeof(uint64_t), GN_ID_TEXT_LEN + 1, 0);
+}
+
+void dht_note_fault(void)
+{
+    dht.fault_at = scheduler_now();
+}
+
+/* Records the operation, unless its node has stopped, and frees it. */
+static void end_operation(struct operation *o, const struct response *r, const char *name, bool is_ok)
+{
+    if (r->status != 0 && o->began >= dht.head->begin)
+        results_add_operation(r->node, name, scheduler_now() - o->began,
+                              is_ok             ? "ok"
+                              : r->status < 300 ? "wrong"
+                                                : text_field(r->json, "code"));
+    free(o);
+}
+
+/* Compares two ids in text form. An empty id is the farthest. */
+static bool is_closer(const struct gn_id *target, const char *a, const char *b)
+{
+    struct gn_id x, y;
+    return gn_id_parse(&x, a, strlen(a)) == GN_OK &&
+           (gn_id_parse(&y, b, strlen(b)) != GN_OK || gn_id_closer(target, &x, &y) < 0);
+}
+
+/* Returns the closest ready node without a NAT other than `asker`, or `asker` if there is none. */
+static unsigned find_closest(const struct gn_id *target, unsigned asker)
+{
+    unsigned best = asker;
+    for (unsigned i = 0; i < dht.head->nodes; i++)
+        if (i != asker && nodes_is_ready(i) && network_uplink(i)->nat == GN_NAT_NONE &&
+            (best == asker || is_closer(target, nodes_id(i), nodes_id(best))))
+            best = i;
+    return best;
+}
+
+/* A lookup is correct if it has found the closest server of its start or of its end. */
+static void on_found(void *context, const struct response *r)
+{
+    struct operation *o = context;
+    struct gn_sim_report *report = results_report();
+    const char *found = text_field(json_array_get(json_object_get(r->json, "nearest"), 0), "id");
+    const bool is_ok = !is_closer(&o->target, nodes_id(o->closest), found) ||
+                       !is_closer(&o->target, nodes_id(find_closest(&o->target, r->node)), found);
+    char detail[64];
+    if (o->began >= dht.head->begin && r->status != 0) {
+        dht.hops += number_field(r->json, "depth");
+        report->mean_hops_milli = dht.hops * 1000 / ++report->lookups_judged;
+        report->lookups_succeeded += is_ok;
+        report->lookups_failed += !*found;
+        snprintf(detail, sizeof detail, "node %u did not find node %u", r->node, o->closest);
+        if (dht.head->calm || (!links_are_partitioned() && o->began >= gn_time_add(dht.fault_at, dht.head->recover)))
+            results_add_check("lookup.closest", is_ok, detail);
+    }
+    report->lookups_died += o->began >= dht.head->begin && r->status == 0;
+    end_operation(o, r, "dht.lookup", is_ok);
+}
+
+static void on_put(void *context, const struct response *r)
+{
+    struct operation *o = context;
+    const char *key = text_field(r->json, "key");
+    const bool is_ok = strlen(key) == GN_ID_TEXT_LEN;
+    GN_CHECK(!is_ok || gn_map_set(&dht.keys, &o->value, key) == GN_OK);
+    results_report()->values_acknowledged += is_ok;
+    end_operation(o, r, "dht.put", is_ok);
+}
+
+static void on_got(void *context, const struct response *r)
+{
+    results_report()->gets_succeeded += r->status == 200;
+    results_report()->gets_died += r->status == 0;
+    end_operation(context, r, "dht.get", r->status == 200);
+}
+
+static void on_final_read(void *context, const struct response *r)
+{
+    struct operation *o = context;
+    results_report()->values_lost -= r->status == 200;
+    if (r->status != 200 && ++o->attempts < FINAL_READS)
+        scheduler_add(&o->retry, scheduler_now() + GN_SECONDS(10));
+    else
+        free(o);
+}
+
+static void start_final_read(struct event *e)
+{
+    struct operation *o = GN_CONTAINER_OF(e, struct operation, retry);
+    for (unsigned i = 0; i < dht.head->nodes && (i == 0 || !nodes_is_ready(dht.reader)); i++)
+        dht.reader = (dht.reader + 1) % dht.head->nodes;
+    results_report()->values_lost += o->attempts == 0; /* The value counts as lost until it is found. */
+    client_send(&(struct call){.node = dht.reader, .is_detached = true, .on_done = on_final_read, .context = o},
+                "GET /v1/records/%s", (const char *)gn_map_get(&dht.keys, &o->value));
+}
+
+static void read_all(void)
+{
+    const void *key = NULL;
+    for (uint32_t cursor = 0, i = 0; gn_map_next(&dht.keys, &cursor, &key, NULL); i++) {
+        struct operation *o = world_alloc(sizeof *o);
+        memcpy(&o->value, key, sizeof o->value);
+        o->retry.run = start_final_read;
+        scheduler_add(&o->retry, scheduler_now() + FINAL_READS_WITHIN * i / gn_map_len(&dht.keys));
+    }
+}
+
+static void start_operation(const struct gn_plan_entry *e)
+{
+    struct gn_sim_report *report = results_report();
+    struct operation *o = world_alloc(sizeof *o);
+    struct call call = {.node = e->place, .is_detached = true, .context = o};
+    char text[GN_SIM_VALUE_MAX] = "";
+    *o = (struct operation){.began = scheduler_now(), .value = e->args[0]};
+    if (e->act == GN_ACTION_LOOKUP) {
+        ++*(o->began < dht.head->begin ? &report->lookups_early : &report->lookups_started);
+        gn_store_u64(o->target.b, e->args[0]);
+        o->closest = find_closest(&o->target, e->place);
+        gn_id_print(text, &o->target);
+        call.json = json_pack("{ss}", "target", text);
+        call.on_done = on_found;
+        client_send(&call, "POST /v1/dht/find");
+    } else if (e->act == GN_ACTION_PUT) {
+        report->puts_started++;
+        memcpy(text, &o->value, sizeof o->value);
+        call.bytes = gn_slice_of(text, (size_t)e->args[1]);
+        call.on_done = on_put;
+        client_send(&call, "POST /v1/records?ttl=%u", (unsigned)GN_RECORD_TTL_MAX);
+    } else {
+        report->gets_started++;
+        call.on_done = on_got;
+        client_send(&call, "GET /v1/records/%s", (const char *)gn_map_get(&dht.keys, &o->value));
+    }
+}
+
+void dht_run(const struct gn_plan_entry *e)
+{
+    if (e->act == GN_ACTION_READ_ALL)
+        read_all();
+    else if (nodes_is_ready(e->place) && (e->act != GN_ACTION_GET || gn_map_get(&dht.keys, &e->args[0])))
+        start_operation(e);
+}

@@ -1,0 +1,20 @@
+/* sim/world/scenario/links.h - carries packets between sites as a scenario's [network], [regions] and [partition]
+ * describe.
+ *
+ * Machine N is alone at site N. It has the same location and partition group as node N of the DHT simulator.
+ */
+#ifndef GN_SIM_WORLD_SCENARIO_LINKS_H
+#define GN_SIM_WORLD_SCENARIO_LINKS_H
+
+#include "sim/run/plan.h"
+#include "sim/testbed/latency.h"
+
+/* Borrows `matrix`. */
+void links_init(const struct gn_plan_head *head, const struct gn_latency_matrix *matrix);
+/* Executes an entry that starts or ends a partition. */
+void links_partition(const struct gn_plan_entry *e);
+bool links_are_partitioned(void);
+/* Returns the bytes that all sites have sent, including the IP and UDP headers. */
+uint64_t links_bytes(void);
+
+#endif

@@ -1,0 +1,259 @@
+/* sim/world/scenario/programs.c - starts and ends the programs' processes, and gives them their turns. */
+#include "sim/world/scenario/programs.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "sim/world/nodes.h"
+#include "sim/world/scenario/bridges.h"
+#include "sim/world/scenario/results.h"
+#include "sim/world/system/volume.h"
+
+#define FINISHER MACHINES_MAX /* The number of the process that runs the final checks. */
+#define READY_POLL GN_MS(100)
+#define STOP_TIMEOUT GN_SECONDS(5)
+#define SILENCE_MAX_S 90 /* In real time. A program's own watchdog normally reports first, with a traceback. */
+#define MESSAGE_MAX 16384U
+
+struct program {
+    struct bridges bridges;
+    int fd; /* The socket for the turns, or 0 while there is no process. */
+    pid_t pid;
+    unsigned starts;
+    gn_time_us kill_at; /* 0 unless the program has been asked to end. */
+};
+
+static struct {
+    const struct gn_plan_head *head;
+    int launcher; /* The socket of the process that forks the programs, or 0 if the plan has no program. */
+    struct program list[MACHINES_MAX + 1];
+} programs;
+
+/* ---- Messages ---- */
+
+/* Takes `message`. Passes the descriptor `attached` along, unless it is negative. The next read detects a failure. */
+static void send_message(int fd, json_t *message, int attached)
+{
+    char text[MESSAGE_MAX];
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof attached)] = "";
+    struct iovec body = {.iov_base = text, .iov_len = json_dumpb(message, text, sizeof text, JSON_COMPACT)};
+    const struct cmsghdr rights = {
+        .cmsg_len = CMSG_LEN(sizeof attached), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    GN_CHECK(body.iov_len > 0 && body.iov_len <= sizeof text);
+    memcpy(control, &rights, sizeof rights);
+    memcpy(control + CMSG_LEN(0), &attached, sizeof attached);
+    sendmsg(fd,
+            &(struct msghdr){.msg_iov = &body,
+                             .msg_iovlen = 1,
+                             .msg_control = control,
+                             .msg_controllen = attached < 0 ? 0 : sizeof control},
+            MSG_NOSIGNAL);
+    json_decref(message);
+}
+
+/* Handles the messages of a process until it waits or exits. Returns the duration of its wait, or -1 after an exit. */
+static int64_t serve_turn(struct program *p, unsigned node)
+{
+    for (;;) {
+        char bytes[MESSAGE_MAX];
+        const char *verb = "", *name = "", *text = "";
+        json_int_t number = 0;
+        if (poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, SILENCE_MAX_S * 1000) == 0)
+            world_fail("program.blocked", "machine %u: the program has not yielded for %d real seconds", node,
+                       SILENCE_MAX_S);
+        const ssize_t len = recv(p->fd, bytes, sizeof bytes, 0);
+        json_t *message = len > 0 ? json_loadb(bytes, (size_t)len, 0, NULL) : NULL;
+        if (!message && p->pid == 0)
+            world_fail(GN_WHOLE_SETUP, "cannot start the workload, which requires python3, version 3.10 or later");
+        if (json_unpack(message, "[ssIs]", &verb, &name, &number, &text) != 0)
+            world_fail("program.died", "machine %u: the program's process has died", node);
+        const bool has_ended = strcmp(verb, "wait") == 0;
+        if (strcmp(verb, "start") == 0)
+            p->pid = (pid_t)number;
+        else if (strcmp(verb, "fail") == 0)
+            world_fail(name, "%s", text);
+        else
+            world_hash(&number, sizeof number);
+        if (strcmp(verb, "record") == 0)
+            results_add_operation(node, name, (gn_time_us)number, text);
+        else if (strcmp(verb, "check") == 0)
+            results_add_check(name, number != 0, text);
+        json_decref(message);
+        if (has_ended)
+            return number;
+    }
+}
+
+/* ---- Processes ---- */
+
+static void open_pair(int ends[2])
+{
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        world_fail(GN_WHOLE_SETUP, "cannot start a program: %s", strerror(errno));
+}
+
+static void launch(struct program *p, unsigned number)
+{
+    const struct gn_plan_head *h = programs.head;
+    json_t *machines = json_array();
+    int ends[2];
+    p->starts++;
+    for (unsigned i = 0; i < h->nodes; i++)
+        if (i == number || (number == FINISHER && programs.list[i].starts > 0))
+            json_array_append_new(machines, json_pack("[ii]", i, programs.list[i].starts));
+    open_pair(ends);
+    send_message(programs.launcher,
+                 json_pack("{sosbsisIsIsI}", "machines", machines, "finish", number == FINISHER, "count", h->nodes,
+                           "seed", (json_int_t)h->seed, "begin", (json_int_t)h->begin, "end", (json_int_t)h->work_end),
+                 ends[1]);
+    close(ends[1]);
+    p->fd = ends[0];
+}
+
+/* The process is waiting for its turn, and exits immediately when it reads the end of file. */
+void programs_kill(unsigned node)
+{
+    struct program *p = &programs.list[node];
+    bridges_close(&p->bridges);
+    if (p->fd > 0)
+        close(p->fd);
+    p->fd = p->pid = 0;
+    p->kill_at = 0;
+}
+
+static void on_turn(struct event *e)
+{
+    struct program *p = GN_CONTAINER_OF(e, struct program, bridges.turn);
+    const unsigned number = (unsigned)(p - programs.list), node = number == FINISHER ? SEED_NODE : number;
+    const struct machine *m = machine_at(node);
+    const struct timespec wall = machine_wall_clock(m);
+    const bool is_stopping = p->kill_at > 0;
+    if (p->fd == 0 && !nodes_is_ready(node)) {
+        scheduler_add(e, scheduler_now() + READY_POLL);
+        return;
+    }
+    if (m->suspended)
+        return;
+    if (p->fd == 0)
+        launch(p, number);
+    bridges_deliver(&p->bridges);
+    volume_catch_up(false);
+    send_message(p->fd,
+                 json_pack("[IIIb]", (json_int_t)scheduler_now(), (json_int_t)machine_monotonic(m),
+                           (json_int_t)wall.tv_sec * 1000000 + wall.tv_nsec / 1000, is_stopping),
+                 -1);
+    const int64_t wait = serve_turn(p, node);
+    volume_catch_up(true);
+    for (unsigned i = node; i < (number == FINISHER ? programs.head->nodes : node + 1); i++)
+        bridges_accept(&p->bridges, i);
+    bridges_collect(&p->bridges);
+    if (wait >= 0 && (!is_stopping || scheduler_now() < p->kill_at)) {
+        scheduler_add(e, gn_time_min(scheduler_now() + (gn_time_us)wait, is_stopping ? p->kill_at : GN_TIME_NEVER));
+        return;
+    }
+    programs_kill(number);
+    if (number == FINISHER)
+        world_pass();
+    if (is_stopping)
+        nodes_stop(node);
+}
+
+/* The launcher leads a process group, which it kills when its socket is closed. */
+static _Noreturn void become_launcher(int fd, char **environment)
+{
+    const struct gn_plan_workload *w = &programs.head->workload;
+    char own[PATH_MAX] = "", script[PATH_MAX + 32], folder[DISK_PATH_MAX];
+    GN_CHECK(readlink("/proc/self/exe", own, sizeof own - 1) > 0);
+    snprintf(script, sizeof script, "%.*s/workloads/launcher.py", (int)(strrchr(own, '/') - own), own);
+    nodes_path(folder, SEED_NODE, "..");
+    environ = environment;
+    setenv("PYTHONHASHSEED", "0", 1);
+    setenv("TZ", "UTC0", 1);
+    if (setpgid(0, 0) == 0 && dup2(fd, STDIN_FILENO) == STDIN_FILENO)
+        execlp("python3", "python3", "-B", script, folder, w->program, w->arguments, (char *)NULL);
+    _exit(EXIT_FAILURE);
+}
+
+void programs_init(const struct gn_plan_head *head, char **environment)
+{
+    int ends[2];
+    programs.head = head;
+    for (struct program *p = programs.list; p <= programs.list + FINISHER; p++) {
+        gn_list_init(&p->bridges.list);
+        p->bridges.turn.run = on_turn;
+    }
+    if (!head->workload.program[0])
+        return;
+    volume_share_all();
+    open_pair(ends);
+    if (fork() == 0)
+        become_launcher(ends[1], environment);
+    close(ends[1]);
+    programs.launcher = ends[0];
+}
+
+void programs_start(unsigned node, bool is_fresh)
+{
+    const unsigned percent = programs.head->workload.percent;
+    char home[DISK_PATH_MAX];
+    if (programs.launcher == 0 || node * percent % 100 >= percent)
+        return;
+    if (is_fresh) {
+        nodes_path(home, node, "home");
+        disk_remove_tree(home);
+        GN_CHECK(volume_create(machine_at(node), home));
+        volume_catch_up(false);
+    }
+    bridges_listen(node);
+    scheduler_add(&programs.list[node].bridges.turn, 0);
+}
+
+void programs_resume(unsigned node)
+{
+    if (programs.list[node].fd > 0)
+        scheduler_add(&programs.list[node].bridges.turn, 0);
+}
+
+void programs_stop(unsigned node)
+{
+    programs.list[node].kill_at = scheduler_now() + STOP_TIMEOUT;
+    programs_resume(node);
+    if (programs.list[node].fd == 0) {
+        programs_kill(node);
+        nodes_stop(node);
+    }
+}
+
+void programs_finish(void)
+{
+    scheduler_add(&programs.list[FINISHER].bridges.turn, 0);
+}
+
+/* Returns the proportional set size, in which the processes divide their shared pages among them. */
+static uint64_t memory_of(pid_t pid)
+{
+    char text[256];
+    uint64_t kib = 0;
+    snprintf(text, sizeof text, "/proc/%d/smaps_rollup", pid);
+    FILE *file = pid > 0 ? fopen(text, "re") : NULL;
+    while (file && kib == 0 && fgets(text, sizeof text, file))
+        kib = strncmp(text, "Pss:", 4) == 0 ? strtoull(text + 4, NULL, 10) : 0;
+    if (file)
+        fclose(file);
+    return kib * 1024;
+}
+
+uint64_t programs_memory(void)
+{
+    uint64_t bytes = memory_of(getpid());
+    for (unsigned i = 0; i < programs.head->nodes; i++)
+        bytes += memory_of(programs.list[i].pid);
+    return bytes;
+}

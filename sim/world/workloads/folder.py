@@ -1,0 +1,47 @@
+"""All machines add files to one synced folder. The arguments are the mean seconds between two files, and their bytes."""
+import asyncio
+import pathlib
+import random
+import sys
+
+from ghostnet import aio, sim
+
+INTERVAL = float(sys.argv[1]) if sys.argv[1:] else 30
+SIZE = int(sys.argv[2]) if sys.argv[2:] else 100000
+
+
+def files_of(machine: sim.Machine) -> list[pathlib.Path]:
+    return sorted(machine.folder.glob("synced/*.data"))
+
+
+def content_of(name: str) -> bytes:
+    return random.Random(name).randbytes(SIZE)
+
+
+async def main(node: aio.Client, machine: sim.Machine) -> None:
+    path = machine.folder / "synced"
+    path.mkdir(exist_ok=True)
+    if machine.number == 0 and "ticket" not in machine.shared:
+        machine.shared["ticket"] = await (await node.add_folder(path)).ticket(write=True)
+    elif not await node.folders():
+        await node.join_folder(await machine.shared.wait("ticket"), path)
+    started, seen = machine.now, set()
+    await asyncio.sleep(machine.begin - machine.now)
+    while True:
+        if machine.now < machine.end and machine.random.random() < 1 / INTERVAL / machine.count:
+            new = path / f"{machine.now}-{machine.number}.data"
+            new.write_bytes(content_of(new.name))
+            (machine.folder / new.name).touch()
+            seen.add(new)
+        for file in files_of(machine):
+            if file not in seen and (written := float(file.name.partition("-")[0])) >= started:
+                machine.record("delivery", machine.now - written)
+            seen.add(file)
+        await asyncio.sleep(1)
+
+
+async def finish(machines: list[sim.Machine]) -> None:
+    everything = {file.name for machine in machines for file in (*files_of(machine), *machine.folder.glob("*.data"))}
+    for machine in machines:
+        intact = {file.name for file in files_of(machine) if file.read_bytes() == content_of(file.name)}
+        machine.check("converged", intact == everything, f"the folder has {len(intact)} of {len(everything)} files")

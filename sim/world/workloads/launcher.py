@@ -1,0 +1,100 @@
+"""launcher.py FOLDER PROGRAM ARGUMENTS - forks one process for each start of a machine, and runs the program in it.
+
+The standard input is a socket to ghostnet-world. docs/design/whole-node-simulator.md describes the messages.
+"""
+import asyncio
+import gc
+import importlib.util
+import inspect
+import json
+import os
+import pathlib
+import random
+import shlex
+import signal
+import socket
+import sys
+from typing import Any
+
+HERE = pathlib.Path(__file__).parent
+sys.path.insert(1, str(HERE.parent))  # The simulator's copy of the package precedes any installed copy.
+
+from ghostnet import aio, sim
+from virtual_time import SETUP, Loop, Simulator, isolate
+
+FINISH_SECONDS = 600
+
+
+def load(simulator: Simulator, path: pathlib.Path) -> Any:
+    spec = importlib.util.spec_from_file_location("__workload__", path)
+    if not spec or not spec.loader or not path.is_file():
+        simulator.fail(SETUP, f"cannot read the program {path}")
+    sys.path[0] = str(path.parent)
+    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    if not inspect.iscoroutinefunction(getattr(module, "main", None)):
+        simulator.fail(SETUP, f"{path.name}: expected `async def main(node, machine)`")
+    if hasattr(module, "finish") and not inspect.iscoroutinefunction(module.finish):
+        simulator.fail(SETUP, f"{path.name}: expected `async def finish(machines)`")
+    return module
+
+
+def run(simulator: Simulator, order: dict[str, Any]) -> None:
+    """Runs `main` for one machine, or `finish` for all machines."""
+    root, name = pathlib.Path(os.path.normpath(sys.argv[1])), sys.argv[2]
+    path = pathlib.Path(name).absolute() if name.endswith(".py") else HERE / f"{name}.py"
+    sys.argv = [str(path), *shlex.split(sys.argv[3])]
+    seed = f"{order['seed']} {order['finish']} {order['machines']}"
+    (root / "shared").mkdir(exist_ok=True)
+    machines = [sim.Machine(number, order["count"], starts, aio.Client(root / f"{number:02}/ghostnet"), root / f"{number:02}/home",
+                            sim.Shared(root / "shared"), random.Random(f"{seed} {number}"), order["begin"] / 1e6, order["end"] / 1e6, simulator)
+                for number, starts in order["machines"]]
+    if not machines:
+        simulator.fail(SETUP, "no machine has run the program")
+    os.chdir(machines[0].folder)
+    os.environ["XDG_DATA_HOME"] = str(machines[0].folder.parent)
+    loop = Loop(simulator)
+    isolate(simulator, seed, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})
+    program = load(simulator, path)
+    gc.collect()  # The times of the later collections must not depend on which modules had been compiled before.
+    if not order["finish"]:
+        loop.run_program(program.main(machines[0].node, machines[0]))
+    elif hasattr(program, "finish"):
+        loop.call_later(FINISH_SECONDS, simulator.fail, "program.unfinished", f"finish has not returned within {FINISH_SECONDS} virtual seconds")
+        loop.run_program(program.finish(machines))
+
+
+def become_program(fd: int, order: dict[str, Any], label: str) -> None:
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    os.dup2(2, 1)
+    simulator = Simulator(fd, label)
+    try:
+        run(simulator, order)
+    except BaseException as error:
+        is_stop = isinstance(error, asyncio.CancelledError) and simulator.is_stopping
+        if not is_stop and not (isinstance(error, SystemExit) and not error.code):
+            simulator.fail_with(error)
+    simulator.wait(-1)
+
+
+def serve() -> None:
+    orders = socket.socket(fileno=0)
+    processes: dict[str, int] = {}
+    gc.freeze()  # The collector would otherwise copy the shared pages into every process.
+    while (received := socket.recv_fds(orders, 1 << 16, 1))[0]:
+        order, (fd,) = json.loads(received[0]), received[1]
+        label = "finish" if order["finish"] else f"machine {order['machines'][0][0]}"
+        if label in processes:
+            os.waitpid(processes[label], 0)  # The previous process may still hold locks on the machine's files.
+        processes[label] = os.fork()
+        if processes[label] == 0:
+            try:
+                become_program(fd, order, label)
+            finally:
+                os._exit(1)
+        os.close(fd)
+    os.killpg(os.getpid(), signal.SIGKILL)  # This process leads the group of all programs.
+
+
+if __name__ == "__main__":
+    serve()

@@ -1,0 +1,40 @@
+"""All machines write to one space. The argument is the mean number of seconds between two writes in the whole network."""
+import asyncio
+import sys
+
+from ghostnet import aio, sim
+
+INTERVAL = float(sys.argv[1]) if sys.argv[1:] else 10
+
+
+async def time_deliveries(space: aio.Space, machine: sim.Machine) -> None:
+    started = machine.now
+    async for change in await space.watch():
+        if float(change.value) >= started and not change.key.startswith(f"{machine.number}/"):
+            machine.record("delivery", machine.now - float(change.value))
+
+
+async def main(node: aio.Client, machine: sim.Machine) -> None:
+    if machine.number == 0 and "ticket" not in machine.shared:
+        machine.shared["ticket"] = await (await node.create_space("load")).ticket("write")
+    elif not await node.spaces():
+        await node.join_space(await machine.shared.wait("ticket"), "load")
+    space = node.space("load")
+    deliveries = asyncio.create_task(time_deliveries(space, machine))
+    await asyncio.sleep(machine.begin - machine.now)
+    while machine.now + (pause := machine.random.expovariate(1 / INTERVAL / machine.count)) < machine.end:
+        await asyncio.sleep(pause)
+        with machine.measure("write"):
+            name = str(machine.now)
+            await space.put(f"{machine.number}/{name}", name, wait=2, timeout=10)
+            (machine.folder / name).touch()
+    await deliveries
+
+
+async def finish(machines: list[sim.Machine]) -> None:
+    acknowledged = {f"{machine.number}/{path.name}" for machine in machines for path in machine.folder.iterdir()}
+    replicas = [{entry.key for entry in await machine.node.space("load").keys()} for machine in machines]
+    everything = set().union(*replicas)
+    machines[0].check("durable", acknowledged <= everything, f"no replica has {sorted(acknowledged - everything)}")
+    for machine, keys in zip(machines, replicas):
+        machine.check("converged", keys == everything, f"the replica has {len(keys)} of {len(everything)} keys")

@@ -1,0 +1,238 @@
+"""Runs the asyncio code of one process in the simulator's time, and keeps the real clock and network away from it."""
+import asyncio
+import datetime
+import io
+import itertools
+import json
+import math
+import os
+import random
+import selectors
+import signal
+import socket
+import sys
+import threading
+import time
+import traceback
+import weakref
+from typing import Any, Callable, Coroutine, NoReturn
+
+from ghostnet import _http, aio
+
+SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
+TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
+BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
+WRITE_RETRY_SECONDS = 0.002
+UNAWAITED_SECONDS = 10  # The exception of a task fails the run unless the program retrieves it within this time.
+HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
+
+
+class Simulator:
+    """The connection to ghostnet-world, and the clocks of the current turn."""
+
+    def __init__(self, fd: int, label: str) -> None:
+        self.label = label
+        self.now = 0.0
+        self._socket = socket.socket(fileno=fd)
+        self._busy_turns = 0
+        self.send("start", "", os.getpid(), "")
+        self._begin_turn()
+
+    def send(self, verb: str, name: str, number: int, text: str) -> None:
+        printable = "".join(c if c.isprintable() else " " for c in text[:239]).encode()[:239].decode(errors="ignore")
+        try:
+            self._socket.send(json.dumps([verb, name, number, printable]).encode())
+        except OSError:
+            os._exit(0)
+
+    def _begin_turn(self) -> None:
+        try:
+            now_us, self.monotonic_us, self.wall_us, self.is_stopping = json.loads(self._socket.recv(256))
+        except (OSError, ValueError):
+            os._exit(0)  # The machine has crashed, so no cleanup code may run.
+        self._busy_turns = self._busy_turns + 1 if now_us / 1e6 - self.now < 0.0009 else 0
+        self.now = now_us / 1e6
+        signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
+        signal.alarm(TURN_REAL_SECONDS)
+        if self._busy_turns > BUSY_TURNS_MAX:
+            self.fail("program.blocked", f"{self.label}: the program has made {BUSY_TURNS_MAX} requests without a pause. Add asyncio.sleep to its loop")
+
+    def wait(self, microseconds: int) -> None:
+        """Ends the turn, and returns when the next one begins. A negative time ends the process."""
+        signal.alarm(0)
+        self.send("wait", "", microseconds, "")
+        self._begin_turn()
+
+    def fail(self, name: str, text: str) -> NoReturn:
+        self.send("fail", name, 0, text)
+        os._exit(1)
+
+    def _report(self, name: str, report: traceback.TracebackException, text: str) -> NoReturn:
+        report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(HIDDEN)]
+        os.write(2, f"{self.label} failed at {self.now:.3f} s of virtual time\n{''.join(report.format())}".encode(errors="replace"))
+        own = [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0]]
+        self.fail(name, f"{self.label}: " + (f"{os.path.basename(own[-1].filename)}:{own[-1].lineno}: " if own else "") + text)
+
+    def fail_with(self, error: BaseException) -> NoReturn:
+        kind = type(error).__name__
+        name = SETUP if isinstance(error, (SyntaxError, ImportError)) else f"exception.{kind}".encode("ascii", "replace").decode()
+        self._report(name, traceback.TracebackException.from_exception(error), f"{kind}: {error}")
+
+    def refusal(self, text: str) -> Callable[..., NoReturn]:
+        """Returns a function that ends the run. It raises no exception, because the program could ignore that."""
+        def refuse(*arguments: object, **keywords: object) -> NoReturn:
+            report = traceback.TracebackException.from_exception(RuntimeError(text))
+            report.stack = traceback.extract_stack()
+            self._report("program.blocked", report, text)
+        return refuse
+
+
+# ---- The event loop ----
+
+_serial_numbers = itertools.count()
+
+
+def _serial_hash(self: Any) -> int:
+    """Replaces the hash of an address, so that a set of tasks has the same order in every run."""
+    if not hasattr(self, "_serial_number"):
+        self._serial_number = next(_serial_numbers)
+    return int(self._serial_number)
+
+
+class Task(asyncio.Task[Any]):
+    __hash__ = _serial_hash
+
+
+class Future(asyncio.Future[Any]):
+    __hash__ = _serial_hash
+
+
+class Selector(selectors.PollSelector):
+    def __init__(self, simulator: Simulator) -> None:
+        super().__init__()
+        self._simulator = simulator
+        self.main: asyncio.Task[Any] | None = None  # This task is cancelled when the machine shuts down.
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        if (ready := super().select(0)) or timeout == 0:
+            return ready
+        is_writing = any(key.events & selectors.EVENT_WRITE for key in self.get_map().values())
+        self._simulator.wait(math.ceil(min(timeout or math.inf, WRITE_RETRY_SECONDS if is_writing else 86400) * 1e6 - 0.01))
+        if self._simulator.is_stopping and self.main:
+            self.main.cancel()
+            self.main = None
+        return super().select(0)
+
+
+class Loop(asyncio.SelectorEventLoop):
+    def __init__(self, simulator: Simulator) -> None:
+        self._simulator, self._turns = simulator, Selector(simulator)
+        super().__init__(self._turns)
+        self._clock_resolution = 1e-7
+        self._failed: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()
+        self.set_exception_handler(lambda _, context: simulator.fail_with(context.get("exception") or RuntimeError(context["message"])))
+        asyncio.set_event_loop(self)
+
+    def create_future(self) -> asyncio.Future[Any]:
+        return Future(loop=self)
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        task = Task(coro, loop=self, **options)
+        task.add_done_callback(self._on_task_done)
+        return task
+
+    def _on_task_done(self, task: asyncio.Task[Any]) -> None:
+        if task._log_traceback:
+            self._failed.add(task)
+            reference = weakref.ref(task)
+            self.call_later(UNAWAITED_SECONDS, lambda: self._check_retrieved(reference()))
+
+    def _check_retrieved(self, task: asyncio.Task[Any] | None) -> None:
+        if task and task._log_traceback and (error := task.exception()):
+            self._simulator.fail_with(error)
+
+    def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
+        """Runs the function without a thread, and in no virtual time."""
+        async def call() -> Any:
+            return func(*args)
+        return self.create_task(call())
+
+    def run_program(self, coroutine: Coroutine[Any, Any, Any]) -> None:
+        """Works like asyncio.run."""
+        main = self._turns.main = self.create_task(coroutine)
+        self.run_until_complete(asyncio.wait([main]))
+        if not main.cancelled():
+            main.result()
+        if others := [task for task in asyncio.all_tasks(self) if task.cancel()]:
+            self.run_until_complete(asyncio.wait(others))
+        for task in self._failed:
+            self._check_retrieved(task)
+        main.result()
+
+
+# ---- The rest of the standard library ----
+
+class Output(io.TextIOWrapper):
+    """Writes to the standard error, and starts each line with the virtual time and the machine."""
+
+    def __init__(self, simulator: Simulator) -> None:
+        super().__init__(open(2, "wb", 0, closefd=False), "utf-8", "backslashreplace", write_through=True)
+        self._simulator, self._is_in_line = simulator, False
+
+    def write(self, text: str) -> int:
+        for line in text.splitlines(keepends=True):
+            super().write(line if self._is_in_line else f"{self._simulator.now:9.3f} {self._simulator.label}: {line}")
+            self._is_in_line = not line.endswith("\n")
+        return len(text)
+
+
+class DateTime(datetime.datetime):
+    @classmethod
+    def now(cls, tz: datetime.tzinfo | None = None) -> "DateTime":
+        return cls.fromtimestamp(time.time(), tz)
+
+    @classmethod
+    def utcnow(cls) -> "DateTime":
+        return cls.now()  # The time zone is UTC.
+
+
+def _replace_clocks(simulator: Simulator) -> None:
+    for name, field in (("time", "wall_us"), ("monotonic", "monotonic_us"), ("perf_counter", "monotonic_us")):
+        setattr(time, name, staticmethod(lambda field=field: getattr(simulator, field) / 1e6))
+        setattr(time, f"{name}_ns", staticmethod(lambda field=field: getattr(simulator, field) * 1000))
+    for name in ("gmtime", "localtime", "ctime"):
+        setattr(time, name, staticmethod(lambda at=None, real=getattr(time, name): real(time.time() if at is None else at)))
+    setattr(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
+    setattr(datetime, "datetime", DateTime)
+
+
+def _replace_randomness(seed: str) -> None:
+    entropy = random.Random(seed).randbytes
+    setattr(os, "urandom", entropy)
+    setattr(random, "_urandom", entropy)
+    setattr(random.Random, "seed", lambda self, a=None, version=2, real=random.Random.seed: real(self, entropy(16) if a is None else a, version))
+    setattr(random, "seed", getattr(random, "_inst").seed)
+    random.seed()
+    setattr(asyncio.Event, "__hash__", _serial_hash)
+
+
+def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
+    """Makes the process deterministic. It may connect only to `sockets`. This catches mistakes, and is not a sandbox."""
+    def audit(event: str, arguments: tuple[Any, ...]) -> None:
+        if event.startswith("socket.") and event not in ("socket.__new__", "socket.gethostname"):
+            if event != "socket.connect" or arguments[1] not in sockets:
+                simulator.refusal(f"{event} would use the real network. Use the node's streams instead")()
+        elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
+            simulator.refusal("another process would run in real time")()
+
+    _replace_clocks(simulator)
+    _replace_randomness(seed)
+    sys.stdout = sys.stderr = Output(simulator)
+    sys.addaudithook(audit)
+    setattr(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))
+    setattr(threading.Thread, "start", simulator.refusal("a thread would run in real time. Use an asyncio task"))
+    setattr(_http.BlockingWaiter, "wait", simulator.refusal("ghostnet.Client blocks the simulation. Use ghostnet.aio.Client"))
+    setattr(aio.Peer, "_start", simulator.refusal("a Peer would use the real network. Use the node that main receives"))
+    setattr(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
+    signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting"))
+    signal.signal(signal.SIGALRM, simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds"))
