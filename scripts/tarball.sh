@@ -32,17 +32,23 @@ bundle_libraries() {
 
 # pack_tarball ARCH PROGRAM [SYSROOT]: writes the tarball into build/tarball, and prints its path.
 pack_tarball() {
-    local triplet name folder time unit
+    local triplet name folder time unit world=libexec/ghostnet/ghostnet-world
     triplet=$(triplet_of "$1")
     name=ghostnet-$(sed -n 's/^project(ghostnet VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)-linux-$1
     folder=$root/build/tarball/$name
     rm -rf "$folder"
-    mkdir -p "$folder"/{bin,doc,lib,licenses,systemd/user}
+    mkdir -p "$folder"/{bin,doc,lib,libexec,licenses,systemd/user}
     "$triplet-strip" -o "$folder/bin/ghostnet" "$2"
     # Unlike RUNPATH, RPATH also applies to the libraries that the bundled libraries need.
     # shellcheck disable=SC2016 # expanded by the dynamic loader
     patchelf --force-rpath --set-rpath '$ORIGIN/../lib' "$folder/bin/ghostnet"
     bundle_libraries "$folder" "${3:-}" "$triplet" "$2"
+    cp -rL "${2%/*}/libexec/ghostnet" "$folder/libexec/"
+    rm -rf "$folder"/libexec/ghostnet/*/__pycache__
+    "$triplet-strip" "$folder/$world"
+    # shellcheck disable=SC2016 # expanded by the dynamic loader
+    patchelf --force-rpath --set-rpath '$ORIGIN/../../lib' "$folder/$world"
+    bundle_libraries "$folder" "${3:-}" "$triplet" "$folder/$world"
     cp -rL /usr/share/common-licenses "$folder/licenses/"
     cat >"$folder/licenses/README" <<TEXT
 The libraries in lib/ are unmodified files of Debian $(debian_version). Each file in this folder is the licence of the Debian package
@@ -68,12 +74,12 @@ build_tarball() {
     need tarball
     [ "$(debian_version)" = 12 ] || say "this tarball needs the C library of this system. Build it on Debian 12 to support Debian 12"
     if [ "$1" = "$(dpkg --print-architecture)" ]; then
-        build release ghostnet
+        build release ghostnet ghostnet-world
     else
         folder=$root/build/release-$1 sysroot=$(sysroot_of "$1")
         configure_cross "$1" "$folder" --preset release -DGN_TESTS=OFF -DGN_SHARED=OFF -DGN_INSTALL=OFF
         say "building build/release-$1"
-        ninja -C "$folder" -j "$jobs" ghostnet >&2
+        ninja -C "$folder" -j "$jobs" ghostnet ghostnet-world >&2
     fi
     shopt -s inherit_errexit
     tarball=$(pack_tarball "$1" "$folder/ghostnet" "$sysroot")
@@ -90,5 +96,6 @@ try_tarball() {
     export -f in_tree as_root
     # shellcheck disable=SC2016 # expanded by the inner shell
     jobs=$jobs unshare --net bash -c 'ip link set lo up && in_tree "$1" /opt/ghostnet/bin/ghostnet demo' try "$2"
+    in_tree "$2" /opt/ghostnet/bin/ghostnet sim run lookup --fidelity whole --nodes 5 --duration 5m
     rm -r "$2/opt/ghostnet"
 }

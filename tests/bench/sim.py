@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""sim.py [--json] [NODES...] - how fast `ghostnet sim run lookup` is, and how much memory a node takes; with GN_PEERSIM
-(tests/bench/sim.sh) also what PeerSim needs for the same job."""
+"""sim.py [--json] [NODES...] [whole] - how fast `ghostnet sim run lookup` is, and how much memory a node takes; with GN_PEERSIM
+(tests/bench/sim.sh) also what PeerSim needs for the same job. The row `whole` is an hour of 200 whole nodes with a space."""
 import json
 import os
 import subprocess
@@ -16,17 +16,27 @@ def run(nodes):
                           "--duration", VIRTUAL.get(nodes, "1m"), *(["--warm"] if nodes > 10000 else [])], stdout=subprocess.PIPE, text=True)
     if not out.stdout:
         sys.exit(f"bench: the run with {nodes} nodes ended with {out.returncode}")
-    return json.loads(out.stdout)
+    doc = json.loads(out.stdout)
+    return doc, doc["measured"], peersim.took_s(doc["measured"])  # after joining
+
+
+def run_whole():
+    before = os.times()
+    out = subprocess.run([os.environ["GN_PROGRAM"], "-q", "--json", "sim", "run", "examples/sim/whole/space.ini"], stdout=subprocess.PIPE, text=True)
+    if out.returncode != 0:
+        sys.exit(f"bench: the run with whole nodes ended with {out.returncode}: {out.stdout}")
+    doc, after = json.loads(out.stdout), os.times()
+    cpu_s = after.children_user + after.children_system - before.children_user - before.children_system
+    print(f"whole nodes: {doc['virtual_s']:.0f} virtual s in {doc['wall_s']:.0f} s and {cpu_s:.0f} CPU s, with {doc['churn']['crashes']} crashes", file=sys.stderr)
+    return doc, doc, cpu_s
 
 
 as_json = "--json" in sys.argv[1:]
-sizes = [int(a) for a in sys.argv[1:] if a.isdigit()] or [100, 1000]
+sizes = [a for a in sys.argv[1:] if a.isdigit() or a == "whole"] or ["100", "1000", "whole"]
 if not as_json:
     print(f"{'nodes':>8} {'events/s':>12} {'x real time':>12} {'bytes/node':>12}")
 for nodes in sizes:
-    doc = run(nodes)
-    part = doc["measured"]  # after joining
-    took = peersim.took_s(part)
+    doc, part, took = run_whole() if nodes == "whole" else run(int(nodes))
     rows = [("events", round(part["events"] / took), "1/s"),
             ("speed", round(part["virtual_s"] / took, 1), "x real time"),
             ("memory", doc["bytes_per_node"], "bytes/node")]
@@ -35,7 +45,7 @@ for nodes in sizes:
             print(json.dumps({"bench": "sim", "system": "ghostnet", "metric": f"{metric}_{nodes}", "value": value,
                               "unit": unit}))
     else:
-        print(f"{nodes:8} " + " ".join(f"{value:12}" for _, value, _ in rows), flush=True)
+        print(f"{nodes:>8} " + " ".join(f"{value:12}" for _, value, _ in rows), flush=True)
 for metric, ratio in peersim.compare() if "GN_PEERSIM" in os.environ else []:
     if as_json:
         print(json.dumps({"bench": "sim", "system": "ghostnet", "metric": f"{metric}, PeerSim = 1", "value": round(ratio, 3), "unit": ""}))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# tests/bench/sim.sh - the simulator: events a second, times real time, bytes a node. ./dev bench sim [--json] [NODES...]
+# tests/bench/sim.sh - the simulator: events a second, times real time, bytes a node. ./dev bench sim [--json] [NODES...] [whole]
 # apt: python3
 # all: 3 x 1000 100000
 #

@@ -72,6 +72,9 @@ diff -r /home/alice/pictures /home/alice/fetched
 TWO
 quietly alone bash /tmp/two.sh
 
+step "a workload on whole nodes"
+quietly ghostnet sim run /usr/share/doc/ghostnet/examples/sim/whole/space.ini --nodes 5 --duration 1m
+
 step "manual pages, completion, and a program built with the library"
 for file in man/man1/ghostnet.1.gz man/man5/ghostnet-config.5.gz bash-completion/completions/ghostnet; do
     [ -s /usr/share/$file ] || fail "/usr/share/$file is missing"

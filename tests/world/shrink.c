@@ -1,73 +1,50 @@
-/* tests/world/shrink.c - removes whole services, then whole nodes, and then ever smaller ranges of actions. */
+/* tests/world/shrink.c - presents a plan to the shrinker of `ghostnet sim`. */
 #include "tests/world/shrink.h"
 
 #include <string.h>
 
+#include "base/check.h"
+#include "sim/replay/shrink.h"
+#include "sim/run/action.h"
 #include "sim/world/nodes.h"
 #include "tests/world/run.h"
 
 struct shrinker {
-    struct plan *best;
+    struct plan original, candidate, *best;
     const char *invariant;
-    bool removed[PLAN_ACTIONS_MAX]; /* The actions of `best` that the next attempt omits. */
     double cpu_s;
 };
 
-/* Returns true, and keeps the smaller plan, if that plan still fails in the same way. */
-static bool attempt(struct shrinker *s)
+static enum gn_err try_candidate(void *context, bool *same, gn_time_us *at, const struct gn_plan *entries)
 {
-    static struct plan candidate;
-    candidate.seed = s->best->seed;
-    candidate.len = 0;
-    for (size_t i = 0; i < s->best->len; i++)
-        if (!s->removed[i])
-            candidate.actions[candidate.len++] = s->best->actions[i];
-    memset(s->removed, 0, sizeof s->removed);
-    if (candidate.len == s->best->len)
-        return false;
-    const struct result *r = run_plan(&candidate, SILENT);
+    struct shrinker *s = context;
+    *at = 0;
+    *same = false;
+    if (entries->head.seed != s->original.seed) /* Trying other seeds would take too long. */
+        return GN_OK;
+    s->candidate.len = entries->len;
+    for (size_t i = 0; i < entries->len; i++)
+        s->candidate.actions[i] = s->original.actions[entries->entries[i].args[0]];
+    const struct result *r = run_plan(&s->candidate, SILENT);
     s->cpu_s += r->cpu_s;
-    if (strcmp(r->outcome.invariant, s->invariant) != 0)
-        return false;
-    *s->best = candidate;
-    return true;
-}
-
-/* Omits every action that has this value for the parameter, or that has the parameter at all if `value` is negative. */
-static void attempt_without(struct shrinker *s, const char *parameter, int value)
-{
-    for (size_t i = 0; i < s->best->len; i++) {
-        const struct action *a = &s->best->actions[i];
-        for (size_t k = 0; k < PARAMETERS_MAX && a->verb->parameters[k].name; k++)
-            if (strcmp(a->verb->parameters[k].name, parameter) == 0 && (value < 0 || a->args[k] == (unsigned)value))
-                s->removed[i] = true;
-    }
-    attempt(s);
-}
-
-static bool attempt_ranges(struct shrinker *s, size_t size)
-{
-    bool shrunk = false;
-    for (size_t end = s->best->len; end > 0; end = end > size ? end - size : 0) {
-        for (size_t i = end > size ? end - size : 0; i < end; i++)
-            s->removed[i] = true;
-        shrunk = attempt(s) || shrunk;
-    }
-    return shrunk;
+    *same = strcmp(r->outcome.invariant, s->invariant) == 0;
+    if (*same)
+        *s->best = s->candidate;
+    return GN_OK;
 }
 
 double shrink_plan(struct plan *plan, const char *invariant)
 {
-    struct shrinker s = {.best = plan, .invariant = invariant};
-    attempt_without(&s, "file", -1);
-    attempt_without(&s, "path", -1);
-    attempt_without(&s, "topic", -1);
-    attempt_without(&s, "space", -1);
-    for (int node = MACHINES_MAX - 1; node > 0; node--)
-        attempt_without(&s, "node", node);
-    for (size_t size = plan->len / 4; size > 1; size /= 2)
-        attempt_ranges(&s, size);
-    while (attempt_ranges(&s, 1)) {
+    struct shrinker s = {.original = *plan, .candidate.seed = plan->seed, .best = plan, .invariant = invariant};
+    struct gn_plan entries = {.head = {.seed = plan->seed, .nodes = MACHINES_MAX}};
+    for (size_t i = 0; i < plan->len; i++) {
+        /* The shrinker never changes the target of a lookup, which can therefore hold the action's index. */
+        const char *first = plan->actions[i].verb->parameters[0].name;
+        const unsigned node = first && strcmp(first, "node") == 0 ? plan->actions[i].args[0] : SEED_NODE;
+        GN_CHECK(gn_plan_add(&entries, &(struct gn_plan_entry){.place = node, .act = GN_ACTION_LOOKUP, .args = {i}}) ==
+                 GN_OK);
     }
+    GN_CHECK(gn_shrink(&entries, &(struct gn_shrink_oracle){.ctx = &s, .fails = try_candidate}) == GN_OK);
+    gn_plan_fini(&entries);
     return s.cpu_s;
 }

@@ -4,7 +4,7 @@
 usage: real.py [--nodes N] [--delay MS] [--loss PERCENT] [--seconds S] [--seeds N]
 
 Real nodes run in network namespaces; what leaves one is late by the delay, and some of it is lost (netem, or the same from user
-space). Every node looks up a random id every ten seconds. The simulator does the same with real datagrams, with N seeds: the
+space). Every node looks up a random id every ten seconds. The simulator does the same with the DHT alone and with whole nodes, with N seeds: the
 table has its least, median and most. The exit code is 1 when a figure of the real nodes is far from all of these.
 """
 import argparse
@@ -26,8 +26,8 @@ from libnat import Lab, NatSwarm, enter  # noqa: E402 - the path comes first
 from libswarm import PROGRAM  # noqa: E402
 
 EVERY_S = 10.0  # between two lookups of a node
-SETTLE_S = 60
-ACCESS_MS = 22  # round trip that the simulator adds to a matrix, on average: sim/testbed/world.c
+SETTLE_S = 120  # as in the simulator
+ACCESS_MS = 22  # round trip that the simulator adds to a matrix, on average: sim/testbed/testbed.c
 HEADERS = 28  # of IPv4 and UDP
 SCENARIO = """[scenario]
 name = real
@@ -39,7 +39,6 @@ lookup_every = {every:.0f}s
 latency = real.csv
 jitter = 0%
 loss = {loss}%
-fidelity = sealed
 """
 
 
@@ -90,7 +89,7 @@ def in_reality(options):
             "p95": times[int(0.95 * len(times))], "traffic": traffic}
 
 
-def simulated(options):
+def simulated(options, fidelity):
     """The same figures of each seed."""
     with tempfile.TemporaryDirectory() as folder:
         rtt = max(2 * options.delay - ACCESS_MS, 0)
@@ -99,7 +98,7 @@ def simulated(options):
         path = pathlib.Path(folder, "real.ini")
         path.write_text(text, encoding="utf-8")
         run = subprocess.run([os.path.abspath(PROGRAM), "sim", "sweep", str(path), "--seeds", f"1..{options.seeds}", "--json", "-q",
-                              "--plans", folder], capture_output=True, text=True, check=True)
+                              "--plans", folder, "--fidelity", fidelity], capture_output=True, text=True, check=True)
     docs = [json.loads(line) for line in run.stdout.splitlines()]
     return [{"lookups": doc["lookups"]["judged"], "right": 100 * doc["lookups"]["succeeded"] / doc["lookups"]["judged"],
              "p50": doc["lookups"]["p50_ms"], "p95": doc["lookups"]["p95_ms"], "traffic": doc["traffic_bytes_per_node_s"]} for doc in docs]
@@ -119,15 +118,18 @@ def main():
     parser.add_argument("--seeds", type=int, default=10, help="of the simulator (10)")
     options = parser.parse_args()
     enter()
-    real, runs = in_reality(options), simulated(options)
-    print(f"{'':36} {'real':>8}   {'simulated: least, median, most':>32}")
-    far = 0
-    for key, (name, unit, share, more) in ROWS.items():
-        values = sorted(run[key] for run in runs)
-        near = values[0] * (1 - share) - more <= real[key] <= values[-1] * (1 + share) + more
-        far += not near
-        print(f"{name:36} {real[key]:8.1f}   {values[0]:10.1f} {statistics.median(values):10.1f} {values[-1]:10.1f} {unit:4}"
-              f"{'' if near else ' far apart'}", flush=True)
+    real, far = in_reality(options), 0
+    for fidelity in ("sealed", "whole"):
+        runs = simulated(options, fidelity)
+        print(f"{'':36} {'real':>8}   {fidelity + ': least, median, most':>32}")
+        for key, (name, unit, share, more) in ROWS.items():
+            values = sorted(run[key] for run in runs)
+            near = values[0] * (1 - share) - more <= real[key] <= values[-1] * (1 + share) + more
+            if (fidelity, key) == ("whole", "traffic"):
+                near = abs(statistics.median(values) / real[key] - 1) <= 0.25
+            far += not near
+            print(f"{name:36} {real[key]:8.1f}   {values[0]:10.1f} {statistics.median(values):10.1f} {values[-1]:10.1f} {unit:4}"
+                  f"{'' if near else ' far apart'}", flush=True)
     sys.exit(1 if far else 0)
 
 

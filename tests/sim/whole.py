@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""whole.py - tests `ghostnet sim --fidelity whole` with the guide's examples, the built-in workloads and faulty programs."""
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import textwrap
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "tests/e2e"))
+from libswarm import check, main  # noqa: E402 - The import needs the path above.
+
+PROGRAM = os.path.abspath(os.environ["GN_PROGRAM"])
+RESTART = "[churn]\nrestart_within = 10s\nrestart_down = 5s\n"
+
+
+def sim(*arguments: str, code: int = 0) -> subprocess.CompletedProcess[str]:
+    done = subprocess.run([PROGRAM, "sim", *arguments], capture_output=True, text=True, timeout=800)
+    check(done.returncode == code, f"sim {arguments} exited with {done.returncode}: {done.stderr[-1500:]}")
+    return done
+
+
+def result(*arguments: str, code: int = 0) -> dict:
+    return json.loads(sim(*arguments, "--json", code=code).stdout)
+
+
+def scenario(program: str, more: str = "", nodes: int = 2) -> str:
+    """Writes a scenario. `program` is a built-in workload, or the body of main."""
+    if not program.isalpha():
+        body = textwrap.indent(textwrap.dedent(program), "    ")
+        pathlib.Path("p.py").write_text(f"import asyncio, ghostnet, os, sys, time\nasync def main(node, machine):\n{body}\n")
+    pathlib.Path("s.ini").write_text(f"[scenario]\nnodes = {nodes}\nduration = 1m\n[network]\nfidelity = whole\n"
+                                     f"[workload]\nprogram = {program if program.isalpha() else 'p.py'}\n{more}")
+    return "s.ini"
+
+
+def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
+    folder = pathlib.Path(shutil.copytree(ROOT / "examples/sim/whole", "caf\u00e9 #1"))
+    first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--record", "a.plan", code=1)
+    check(first["invariants"]["failures"][0]["invariant"] == "no-dead-service", first["invariants"])
+    check(result("replay", "a.plan", code=1)["trace_hash"] == first["trace_hash"], "the replay differs")
+    check(result("shrink", "a.plan", "--runs", "12")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())
+    check("differs" not in sim("replay", "a.small.plan", code=1).stderr, "the reduced plan has another hash")
+    program = folder / "registry.py"
+    program.write_text(program.read_text().replace('registry.put(name, "up")', 'registry.hold(name, "up", ttl=30)'))
+    check(result("replay", "a.plan")["workload"]["checks"]["all-listed"] == {"count": 3, "ok": 3}, "finish did not run")
+
+
+def the_workload_of_the_guide_runs_in_a_sweep() -> None:
+    guide = (ROOT / "docs/guides/whole-nodes.md").read_text()
+    for language, name in (("python", "chat.py"), ("ini", "chat.ini")):
+        pathlib.Path(name).write_text(re.findall(rf"```{language}\n(.*?)```", guide, re.S)[0])
+    run = result("run", "chat.ini", "--operations", "o.csv", "--report", "r.json")
+    check(run["workload"]["count"] == pathlib.Path("o.csv").read_text().count(",delivery,") > 40, run["workload"])
+    check(json.loads(pathlib.Path("r.json").read_text())["report"]["invariants"][0]["checked"] == 4, "the report lacks the check")
+    check(result("sweep", "chat.ini", "--seeds", "1", "--out", "study")["trace_hash"] == run["trace_hash"], "the sweep differs")
+    pathlib.Path("chat.py").write_text("# Another program.")
+    check("differs" in sim("sweep", "chat.ini", "--seeds", "1", "--out", "study", code=2).stderr, "a sweep mixes two programs")
+
+
+def the_built_in_workloads_are_repeatable() -> None:
+    for name in ("space", "folder", "files"):
+        a, b = (result("run", scenario(name, "arguments = 5 20000\nsettle = 30s\n" + RESTART, 3)) for _ in range(2))
+        check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
+
+
+def only_files_survive_a_restart_and_only_a_shutdown_cleans_up() -> None:
+    program = """
+        machine.check("variables", not hasattr(sys, "seen"))
+        machine.check("files", os.path.exists("seen") == (machine.starts == 2))
+        sys.seen = open("seen", "w")
+        try:
+            await asyncio.Event().wait()
+        finally:
+            with machine.measure("cleanup"):
+                await node.status()"""
+    for graceful, cleanups in ((0, 0), (100, 2)):
+        run = result("run", scenario(program, f"{RESTART}graceful = {graceful}%"))
+        check((run["invariants"]["checked"], run["workload"]["ok"]) == (8, cleanups), run["workload"])
+
+
+def clocks_and_random_numbers_follow_the_seed() -> None:
+    scenario("""
+        import datetime, random, uuid
+        before = time.time()
+        done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(100, i)) for i in range(20)])
+        machine.check("slept", abs(time.time() - before - 100) < 0.001)
+        print(datetime.datetime.now(), uuid.uuid4(), random.random(), random.Random().random(), set("abcdef"), [t.result() for t in done])""")
+    a, b, other = (sim("run", "s.ini", "--seed", seed).stderr for seed in "112")
+    check(a == b != other and "100.000 machine 0: 2096-" in a, f"{a}{b}{other}")
+
+
+def a_stream_has_the_bandwidth_of_the_scenario() -> None:
+    run = result("run", scenario("""
+        async def count(reader, writer):
+            writer.write(b"%d" % len(await reader.read()))
+        if machine.number == 0:
+            server = await node.start_server(count, "count", anyone=True)
+            machine.shared["id"] = (await node.status()).id
+            await asyncio.Event().wait()
+        with machine.measure("send"):
+            reader, writer = await node.open_stream(machine.shared["id"], "count")
+            writer.write(bytes(2000000))
+            writer.write_eof()
+            machine.check("complete", await reader.read() == b"2000000")""", "[network]\nup = 1Mbit"))
+    check(16000 < run["workload"]["p50_ms"] < 24000, run["workload"])
+
+
+def a_partition_fails_the_pass_criteria() -> None:
+    more = "[users]\nlookup_every = 2s\nput_every = 20s\nget_every = 10s\n[pass]\noperations_ok = 100%\nvalues_kept = 100%\n"
+    check(result("run", scenario("pass\n", more, 6))["lookups"]["succeeded"] > 100, "too few lookups")
+    run = result("run", "s.ini", "--set", "partition.for=15s", code=1)
+    check(run["packets"]["cut"] > 0 and run["lookups"]["wrong"] > 0, run)
+
+
+def crashes_do_not_accumulate_memory() -> None:
+    scenario("space", "[churn]\nsession = fixed 4s\noffline = fixed 1s\nwarm_up = 0s\n", 3)
+    few, many = (result("run", "s.ini", "--duration", duration) for duration in ("1m", "4m"))
+    growth = 3 * (many["bytes_per_node"] - few["bytes_per_node"]) / (many["churn"]["crashes"] - few["churn"]["crashes"])
+    check(growth < 400000, f"each crash costs {growth:.0f} bytes")
+
+
+def faulty_programs_are_reported() -> None:
+    for body, *expected in (("await asyncio.sleep(7); {}[1]", "machine 0 failed at 7.000 s", 'p.py", line 3', "exception.KeyError"),
+                            ("task = asyncio.create_task(node.join_space('x')); await asyncio.sleep(999)", "exception.Invalid"),
+                            ("time.sleep(1)", "p.py:3: time.sleep blocks"),
+                            ("ghostnet.Client().status()", "ghostnet.Client blocks"),
+                            ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
+                            ("while True: await asyncio.sleep(0)", "CPU seconds without waiting"),
+                            ("machine.check('x', node.status())", "always true"),
+                            ("os._exit(0)", "program.died"),
+                            ("1 +", "SyntaxError")):
+        errors = sim("run", scenario(body), code=1).stderr
+        check(all(text in errors for text in expected), f"{body}: {errors}")
+
+
+def settings_that_have_no_effect_are_reported() -> None:
+    scenario("space")
+    for option, code, text in (("--set=disk.error=1%", 2, "[disk] error"), ("--warm", 2, "--warm"), ("--nodes=1001", 2, "at most 1000"),
+                               ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory")):
+        check(text in sim("run", "s.ini", option, code=code).stderr, option)
+    check("program has no effect" in sim("run", scenario("space", nodes=20), "--fidelity", "model").stderr, "no warning")
+
+
+with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
+    os.chdir(temporary)
+    main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
+         only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
+         a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
+         faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
