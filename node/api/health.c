@@ -95,8 +95,8 @@ static bool could_serve(const struct gn_node *n)
 /* The size estimate lags behind a network that was scaled down, so it cannot prove a failure. */
 static void report_missing_peers(const struct gn_node *n, struct gn_machine_report *r, const struct gn_api_health *h)
 {
-    const bool is_named =
-        n->bootstrap && gn_health_missing_peers(h->peers_responding, gn_bootstrap_named_nodes(n->bootstrap)) > 0;
+    const uint64_t named = n->bootstrap ? gn_bootstrap_named_nodes(n->bootstrap) : 0;
+    const bool is_named = gn_health_missing_peers(h->peers_responding, named) > 0;
     const uint64_t expected = h->peers_responding + h->peers_missing;
     if (!is_named && gn_health_is_cut_off(gn_host_overlay(n->host))) {
         const bool is_grave = h->shrunk_percent == 0 && gn_health_missing_peers(h->peers_responding, expected) > 0;
@@ -111,13 +111,14 @@ static void report_missing_peers(const struct gn_node *n, struct gn_machine_repo
         report_few_servers(n, r);
         return;
     }
-    gn_machine_say(r, "peers", is_named ? "fail" : "warn",
-                   "check that the other nodes are running, that they use the same network key, and that UDP is not "
-                   "blocked between the machines",
-                   "too few peers respond, so values get too few copies: expected %llu from %s, got %llu",
-                   (unsigned long long)expected,
-                   is_named ? "the addresses of the bootstrap name" : "the network's estimated size",
-                   (unsigned long long)h->peers_responding);
+    gn_machine_say(
+        r, "peers", is_named ? "fail" : "warn",
+        "check that the other nodes are running, that they use the same network key, and that UDP is not "
+        "blocked between the machines",
+        "too few peers respond, so values may be missing or get too few copies: expected %llu from %s, got %llu",
+        (unsigned long long)expected,
+        is_named || named == expected ? "the addresses of the bootstrap name" : "the network's estimated size",
+        (unsigned long long)h->peers_responding);
 }
 
 static void check_announced(const struct gn_node *n, struct gn_machine_report *r)

@@ -695,6 +695,14 @@ size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)
     return most;
 }
 
+size_t gn_bootstrap_silent_addrs(const struct gn_bootstrap *b)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < b->peers_len; i++)
+        count += gn_seeds_count_silent(&b->peers[i].seeds);
+    return count;
+}
+
 bool gn_bootstrap_done(const struct gn_bootstrap *b)
 {
     return b->joined || (b->first_round_done && gn_bootstrap_others(b) == 0);

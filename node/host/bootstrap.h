@@ -47,6 +47,8 @@ size_t gn_bootstrap_others(const struct gn_bootstrap *b);
 /* Estimates the number of other servers behind the bootstrap name that has the most addresses. Returns 0 if the names
  * may also list clients. */
 size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b);
+/* Returns the number of bootstrap addresses that have been tried and have never responded. */
+size_t gn_bootstrap_silent_addrs(const struct gn_bootstrap *b);
 /* Returns true if another node has responded at least once, or if no bootstrap setting leads to another node. */
 bool gn_bootstrap_done(const struct gn_bootstrap *b);
 /* Works like gn_bootstrap_done. A DHT server must also know half of the nodes of each bootstrap name and have fetched

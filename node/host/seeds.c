@@ -199,3 +199,11 @@ size_t gn_seeds_count_nodes(const struct gn_seeds *s)
     }
     return counts[0] > counts[1] ? counts[0] : counts[1];
 }
+
+size_t gn_seeds_count_silent(const struct gn_seeds *s)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < s->len; i++)
+        count += s->items[i].paused_until != 0 && gn_id_is_zero(&s->items[i].id);
+    return count;
+}

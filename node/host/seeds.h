@@ -60,5 +60,7 @@ bool gn_seeds_are_self(const struct gn_seeds *s);
 bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr);
 /* Estimates the number of other nodes behind the name. A node may have an address in each family. */
 size_t gn_seeds_count_nodes(const struct gn_seeds *s);
+/* Returns the number of addresses that have been tried and have never responded. */
+size_t gn_seeds_count_silent(const struct gn_seeds *s);
 
 #endif

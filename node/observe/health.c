@@ -56,10 +56,15 @@ uint64_t gn_health_missing_peers(uint64_t responding, uint64_t others)
     return expected >= PEAK_MIN && responding > 0 && 2U * responding < expected ? expected - responding : 0;
 }
 
-uint64_t gn_health_missing_servers(struct gn_host *host)
+static size_t count_connected(struct gn_host *host)
 {
     const struct gn_links *links = gn_host_links(host);
-    const size_t connected = links ? gn_link_info_count(links, false) + gn_link_info_count(links, true) : 0;
+    return links ? gn_link_info_count(links, false) + gn_link_info_count(links, true) : 0;
+}
+
+uint64_t gn_health_missing_servers(struct gn_host *host)
+{
+    const size_t connected = count_connected(host);
     const size_t known = gn_overlay_peers_len(gn_host_overlay(host));
     return connected >= GN_KAD_K / 2U ? gn_health_missing_peers(known + 1U, connected + 1U) : 0;
 }
@@ -71,11 +76,19 @@ bool gn_health_is_cut_off(const struct gn_overlay *overlay)
     return dht.unreached > PEAK_MIN && 2U * dht.unreached >= dht.responding;
 }
 
-static uint64_t estimate_other_nodes(const struct gn_overlay *overlay, const struct gn_bootstrap *bootstrap)
+static uint64_t count_missing(const struct gn_overlay *overlay, const struct gn_overlay_health *dht,
+                              const struct gn_bootstrap *bootstrap)
 {
-    const uint64_t size = gn_overlay_network_size(overlay, NULL);
+    const uint64_t found = gn_time_max(gn_time_sub(gn_overlay_network_size(overlay, NULL), 1), dht->responding);
     const uint64_t named = bootstrap ? gn_bootstrap_named_nodes(bootstrap) : 0;
-    return size > named ? size - 1U : named;
+    const uint64_t missing = gn_health_missing_peers(dht->responding, gn_time_max(found, named));
+    if (gn_health_is_cut_off(overlay))
+        return dht->unreached;
+    /* A part of a fleet that has never reached the rest can still have enough peers for all copies. */
+    if (missing == 0 && dht->responding > 0 && 2U * named > 3U * found &&
+        gn_bootstrap_silent_addrs(bootstrap) > PEAK_MIN)
+        return named - dht->responding;
+    return missing;
 }
 
 void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_host *host,
@@ -90,6 +103,8 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     enum gn_err err = GN_OK;
     if (bootstrap && gn_overlay_peers_len(overlay) == 0 && gn_bootstrap_failure(bootstrap, &err))
         dht.isolated = true;
+    else if (dht.isolated && bootstrap && gn_bootstrap_others(bootstrap) == 0)
+        dht.isolated = count_connected(host) <= gn_overlay_peers_len(overlay); /* The last server still has clients. */
     gn_overlay_publish_stats(overlay, &records);
     /* The network has not shrunk if the table has removed clients, or its surplus nodes. */
     if (h->declined != dht.declined || (!h->was_wide && !dht.is_narrow)) {
@@ -99,9 +114,7 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     h->declined = dht.declined;
     h->was_wide = !dht.is_narrow;
     const uint64_t shrunk = sample_shrinkage(h, overlay, dht.responding, now);
-    const uint64_t missing = gn_health_is_cut_off(overlay)
-                                 ? dht.unreached
-                                 : gn_health_missing_peers(dht.responding, estimate_other_nodes(overlay, bootstrap));
+    const uint64_t missing = count_missing(overlay, &dht, bootstrap);
     const uint64_t lost = gn_time_sub(messages.missed, messages.late) + messages.dropped;
     h->lost_at = lost > h->lost ? now : h->lost_at;
     h->lost = lost;

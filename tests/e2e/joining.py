@@ -57,6 +57,17 @@ def a_node_joins_through_the_17th_address_and_reports_the_silent_ones():
         check(hub.json("GET", "/v1/node")["health"]["peers_missing"] == 0, "a network of two nodes lacks peers")
 
 
+def a_node_with_enough_peers_reports_that_many_addresses_are_silent():
+    with Swarm() as swarm:
+        env, why = preloaded(swarm.dir, MANY_ADDRESSES)
+        if not env:
+            return f"SKIPPED: {why}"
+        hub = swarm.start(9)[0]
+        node = Node(swarm, 9, ["--bootstrap", pool_of(hub, 16)], env).start().wait_ready()
+        wait_for("the peers", lambda: node.json("GET", "/v1/node")["health"]["peers_responding"] >= 8, 120)
+        check(b"expected 16 from the addresses" in node.cli("doctor").stdout, "the doctor does not report the silent addresses")
+
+
 def a_server_reports_that_its_many_peers_are_clients():
     with Swarm() as swarm:
         hub = swarm.start(1)[0]
@@ -89,4 +100,4 @@ def a_token_keeps_its_permissions_behind_a_service_name():
 if __name__ == "__main__":
     main(a_node_whose_only_bootstrap_peer_is_itself_is_ready, a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds,
          a_node_joins_through_the_17th_address_and_reports_the_silent_ones, a_server_reports_that_its_many_peers_are_clients,
-         a_token_keeps_its_permissions_behind_a_service_name)
+         a_node_with_enough_peers_reports_that_many_addresses_are_silent, a_token_keeps_its_permissions_behind_a_service_name)
