@@ -15,7 +15,7 @@ static struct {
     bool is_allowed[MACHINES_MAX];
     uint8_t secrets[SECRETS_MAX][SECRET_BYTES];
     size_t secrets_len;
-    uint64_t server_bytes[MACHINES_MAX];
+    uint64_t peer_bytes[MACHINES_MAX];
 } mainline;
 
 void mainline_allow(const struct machine *m)
@@ -48,10 +48,10 @@ void mainline_add_secret_id(const char *text)
     mainline_add_secret(gn_slice_of(&id, sizeof id));
 }
 
-uint64_t mainline_take_server_bytes(unsigned node)
+uint64_t mainline_take_peer_bytes(unsigned node)
 {
-    const uint64_t bytes = mainline.server_bytes[node];
-    mainline.server_bytes[node] = 0;
+    const uint64_t bytes = mainline.peer_bytes[node];
+    mainline.peer_bytes[node] = 0;
     return bytes;
 }
 
@@ -59,8 +59,8 @@ static void inspect(const struct machine *m, const struct packet *p)
 {
     const struct gn_slice data = gn_slice_of(p->data, p->len);
     const bool is_query = gn_slice_eq(gn_bencode_find(data, "y"), gn_slice_str("1:q"));
-    if (gn_addr_same_ip(&p->to, &machine_at(0)->addrs[p->to.family == GN_ADDR_V6]))
-        mainline.server_bytes[m->index] += p->len;
+    if (!is_query && gn_addr_is_usable(&p->to) && !machine_is_on_link(m, &p->to))
+        mainline.peer_bytes[m->index] += p->len;
     if (!is_query && !(mainline.exists && mainline.dht->has_node(&p->to)))
         return;
     if (!mainline.is_allowed[m->index])

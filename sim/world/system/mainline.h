@@ -25,7 +25,7 @@ void mainline_inspect_name(const struct machine *m, const char *name);
 void mainline_add_secret(struct gn_slice secret);
 /* Adds the text and the binary form of an id as secrets. Does nothing if `text` is not an id. */
 void mainline_add_secret_id(const char *text);
-/* Returns the bytes of UDP payload that the node has sent to machine 0 since the previous call. */
-uint64_t mainline_take_server_bytes(unsigned node);
+/* Returns the bytes of UDP payload that the node has sent to peers outside its LAN since the previous call. */
+uint64_t mainline_take_peer_bytes(unsigned node);
 
 #endif

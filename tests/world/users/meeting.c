@@ -73,12 +73,12 @@ static void run_mainline_traffic(struct action *a)
 }
 
 /* Checks the traffic since the previous action of this kind. */
-static void run_volunteer_traffic(struct action *a)
+static void run_peer_traffic(struct action *a)
 {
-    const unsigned kb = (unsigned)(mainline_take_server_bytes(a->args[0]) / 1000);
-    world_trace("node %u has sent %u kB to the volunteer", a->args[0], kb);
+    const unsigned kb = (unsigned)(mainline_take_peer_bytes(a->args[0]) / 1000);
+    world_trace("node %u has sent %u kB to its peers", a->args[0], kb);
     if (kb > a->args[1])
-        world_fail("mainline-traffic", "node %u has sent %u kB to the volunteer, expected at most %u", a->args[0], kb,
+        world_fail("mainline-traffic", "node %u has sent %u kB to its peers, expected at most %u", a->args[0], kb,
                    a->args[1]);
 }
 
@@ -95,7 +95,7 @@ static const struct verb verbs[] = {
       {"churn", 20, NULL},
       {"busy", 10, NULL}}},
     {"mainline-traffic", run_mainline_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
-    {"volunteer-traffic", run_volunteer_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
+    {"peer-traffic", run_peer_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
     {.name = NULL},
 };
 
