@@ -220,26 +220,25 @@ static enum gn_err write_new_secret(uint8_t out[32], const char *path)
 }
 
 /* Loads the secret in the folder's file `name`. A missing file gets the secret in the file `source`, or a random secret
- * if `source` is empty. `source` also replaces a different token, but never an identity. */
+ * if `source` is empty. Only an identity has a source. */
 static enum gn_err load_or_make_secret(const struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], uint8_t out[32],
                                        const char *name, const char *source)
 {
     char path[PATH_MAX];
     uint8_t stored[32];
-    const bool is_identity = strcmp(name, "identity.key") == 0;
     enum gn_err err = gn_datadir_join(path, d->path, name);
     if (err)
         return fail_datadir(why, err, "cannot use the data folder", d->path, "use a shorter path");
-    err = *source ? gn_secret_file_read_key(out, why, source, is_identity) : GN_OK;
+    err = *source ? gn_secret_file_read_key(out, why, source, true) : GN_OK;
     if (err)
         return err;
     err = gn_secret_file_read_key(*source ? stored : out, why, path, true);
     const bool differs = !err && *source && sodium_memcmp(stored, out, sizeof stored) != 0;
     sodium_memzero(stored, sizeof stored);
-    if (differs && is_identity)
+    if (differs)
         return gn_why_fail(why, GN_E_REFUSED, "cannot use --identity", source,
                            "the data folder belongs to a node with a different identity");
-    if (!differs && err != GN_E_NOT_FOUND)
+    if (err != GN_E_NOT_FOUND)
         return err;
     why[0] = '\0';
     err = *source ? write_secret(out, path) : write_new_secret(out, path);
@@ -295,7 +294,9 @@ enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_M
     if (!err)
         err = load_or_make_secret(d, why, d->seed, "identity.key", identity_file);
     if (!err)
-        err = load_or_make_secret(d, why, token, "api.token", token_file);
+        err = load_or_make_secret(d, why, token, "api.token", "");
+    if (!err && *token_file) /* This token is never stored, so that it ends with its setting. */
+        err = gn_secret_file_read_key(token, why, token_file, false);
     if (!err)
         gn_hex_encode(d->token, sizeof d->token, token, sizeof token);
     sodium_memzero(token, sizeof token);

@@ -48,7 +48,7 @@ GN_MUST_CHECK enum gn_err gn_datadir_replace_identity(const char *path);
  *   GN_E_PERMISSION   The folder is inaccessible, or other users can read a secret.
  */
 GN_MUST_CHECK enum gn_err gn_datadir_open(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path);
-/* Works like gn_datadir_open, but copies the identity and the API token from the files whose paths are not empty.
+/* Works like gn_datadir_open, but copies the identity and reads the API token from the files that are not "".
  * Returns GN_E_REFUSED if the folder already has a different identity. */
 GN_MUST_CHECK enum gn_err gn_datadir_open_with(struct gn_datadir *d, char why[GN_DATADIR_WHY_MAX], const char *path,
                                                const char *identity_file, const char *token_file);

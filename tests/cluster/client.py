@@ -34,8 +34,10 @@ def use_random_node(key: str) -> bool:
     if request(node, "GET", "/readyz") != 200:
         return False
     status = request(node, "GET", "/v1/kv/fleet/colour")
-    if status == 401 and is_owner(node):
-        return False  # The owner does not accept the clients' token.
+    if is_owner(node):
+        if status != 401:
+            sys.exit(f"the owner responds to the clients' token with {status}, expected 401")
+        return False
     if status != 200 and request(node, "GET", "/readyz") == 200:
         sys.exit(f"the ready node {node.host} responds to a read with {status}")
     return request(node, "PUT", f"/v1/kv/fleet/{key}?wait=2", key) < 300

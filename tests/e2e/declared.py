@@ -48,12 +48,13 @@ def secrets_from_files_are_used_and_checked() -> None:
         check("(environment)" in output(node, "config", "show", "identity"), "the source is named")
         node.stop()
         node = start(swarm, 0)
-        check(status_with(node, keys / "read.token", "/metrics") == 401, "the token ends with its setting")
+        for token in ("api.token", "read.token"):
+            check(status_with(node, keys / token, "/metrics") == 401, f"{token} ends with its setting")
         node.stop()
         (keys / "identity.key").chmod(0o444)
         for option, file, code, text in (("--identity", "identity.key", 6, b"other users can read"),
                                          ("--identity", "read.token", 6, b"a different identity"),
-                                         ("--api-read-token", "api.token", 2, b"full access"),
+                                         ("--api-read-token", f"{node.dir}/api.token", 2, b"full access"),
                                          ("--join-space", "api.token", 2, b"invalid ticket"),
                                          ("--join-folder", "read.ticket", 2, b"invalid ticket")):
             result = node.cli("run", "--listen", "127.0.0.1:0", option, str(keys / file))
