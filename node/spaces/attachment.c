@@ -310,10 +310,13 @@ struct gn_members *gn_attachment_members(const struct gn_attachment *a)
 enum gn_err gn_attachment_find_writer(const struct gn_attachment *a, struct gn_id *out, struct gn_slice text)
 {
     const struct gn_rekeying *rekeying = gn_spaces_rekeying(a->spaces, &a->space);
-    if (gn_id_parse(out, (const char *)text.data, text.len) != GN_OK)
-        return gn_tickets_find_writer(out, a->parts.replica, rekeying, text);
+    const bool is_id = gn_id_parse(out, (const char *)text.data, text.len) == GN_OK;
+    const enum gn_err err = is_id ? GN_OK : gn_tickets_find_writer(out, a->parts.replica, rekeying, text);
+    if (err)
+        return err;
     *out = gn_rekeying_current_writer(rekeying, out);
-    return gn_kv_writers_find(gn_replica_writers(a->parts.replica), out) ? GN_OK : GN_E_NOT_FOUND;
+    const bool is_known = gn_kv_writers_find(gn_replica_writers(a->parts.replica), out) != NULL;
+    return is_known && (is_id || !gn_attachment_is_revoked(a, out)) ? GN_OK : GN_E_NOT_FOUND;
 }
 
 struct gn_slice gn_attachment_writer_name(const struct gn_attachment *a, const struct gn_id *writer)
