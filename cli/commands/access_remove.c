@@ -188,7 +188,7 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                         "run 'rekey --with'",
                         json_string_value(json_array_get(keep, i)));
     warn_about_pending_members(steps);
-    gn_cli_say(cli, "A folder or space is rekeyed only if a reachable member knows the device. To rekey another one, "
+    gn_cli_say(cli, "A folder or space is rekeyed only if a reachable member knows the device. To rekey it anyway, "
                     "run 'rekey' with --without ID --force.");
     gn_cli_say(cli,
                "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "
