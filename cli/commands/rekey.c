@@ -15,7 +15,7 @@
 #define JOIN_TIMEOUT_MS 2000U
 #define JOIN_POLL_US 20000U
 #define REQUEST_TIMEOUT GN_SECONDS(120)
-#define FUTURE_MAX_S 60U
+#define FUTURE_MAX_S 60
 #define NAME_MAX_SHOWN 160U
 
 struct rekey {
@@ -285,7 +285,7 @@ int gn_cli_rekey_add_options(const struct gn_cli *cli, json_t *body)
             GN_EXIT_USAGE,
             "invalid --joined-before '%.60s': expected a time such as '2026-03-01 14:30', an age such as 2h, or 'now'",
             when);
-    if (when && at > (json_int_t)(gn_os_clock_wall() + FUTURE_MAX_S)) /* A mistyped date would give a thief the key. */
+    if (when && at > (json_int_t)gn_os_clock_wall() + FUTURE_MAX_S) /* A mistyped date would give a thief the key. */
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --joined-before '%.60s': expected a time in the past, or 'now'",
                            when);
     if ((when && json_object_set_new(body, "joined_before", json_integer(at)) != 0) ||
