@@ -4,8 +4,8 @@
 set(folder ${PROJECT_BINARY_DIR}/fingerprint)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/ghostnet/errors.h
     ${PROJECT_SOURCE_DIR}/base/*.[ch] ${PROJECT_SOURCE_DIR}/overlay/*.[ch] ${PROJECT_SOURCE_DIR}/storage/*.[ch]
-    ${PROJECT_SOURCE_DIR}/sim/*.[ch] ${PROJECT_SOURCE_DIR}/transport/seal/*.[ch] ${PROJECT_SOURCE_DIR}/transport/quic/*.[ch]
-    ${PROJECT_SOURCE_DIR}/transport/link/*.[ch])
+    ${PROJECT_SOURCE_DIR}/sim/*.[ch] ${PROJECT_SOURCE_DIR}/transport/*.[ch] ${PROJECT_SOURCE_DIR}/rpc/*.[ch]
+    ${PROJECT_SOURCE_DIR}/node/*.[ch] ${PROJECT_SOURCE_DIR}/sim/world/*.py ${PROJECT_SOURCE_DIR}/bindings/python/ghostnet/*.py)
 add_custom_command(OUTPUT ${folder}/fingerprint.h
     COMMAND ${CMAKE_COMMAND} -DROOT=${PROJECT_SOURCE_DIR} -DOUT=${folder}/fingerprint.h
         -P ${PROJECT_SOURCE_DIR}/cmake/write_fingerprint.cmake

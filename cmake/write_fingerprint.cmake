@@ -1,6 +1,7 @@
 # write_fingerprint.cmake - writes the hash of the simulated sources in ROOT to OUT. OUT is not touched if it is up to date.
 file(GLOB_RECURSE sources ${ROOT}/include/ghostnet/errors.h ${ROOT}/base/*.[ch] ${ROOT}/overlay/*.[ch]
-    ${ROOT}/storage/*.[ch] ${ROOT}/sim/*.[ch] ${ROOT}/transport/seal/*.[ch] ${ROOT}/transport/quic/*.[ch] ${ROOT}/transport/link/*.[ch])
+    ${ROOT}/storage/*.[ch] ${ROOT}/sim/*.[ch] ${ROOT}/transport/*.[ch] ${ROOT}/rpc/*.[ch] ${ROOT}/node/*.[ch]
+    ${ROOT}/sim/world/*.py ${ROOT}/bindings/python/ghostnet/*.py)
 list(SORT sources)
 set(all "")
 foreach(source IN LISTS sources)

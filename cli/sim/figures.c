@@ -154,6 +154,12 @@ static void print_workload(const struct gn_sim_report *r)
     for (const struct gn_sim_metric *t = r->checks; t < r->checks + GN_SIM_NAMES_MAX && t->name[0]; t++) {
         (void)printf("  check       %s: %" PRIu64 " of %" PRIu64 " passed\n", t->name, t->ok, t->count);
     }
+    if (r->operations[0].name[0] && r->measured.count == 0) {
+        (void)puts("  untested    no operation has the name that [workload] measure selects");
+    }
+    if (r->fidelity == GN_TESTBED_WHOLE && r->claims.checked == 0) {
+        (void)puts("  untested    the run made no check");
+    }
 }
 
 static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)

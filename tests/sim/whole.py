@@ -72,13 +72,16 @@ def only_files_survive_a_restart_and_only_a_shutdown_cleans_up() -> None:
     program = """
         machine.check("variables", not hasattr(sys, "seen"))
         machine.check("files", os.path.exists("seen") == (machine.starts == 2))
+        if machine.starts == 2 and open("seen").read():
+            machine.record("flushed", 0)
         sys.seen = open("seen", "w")
+        sys.seen.write("buffered")
         try:
             await asyncio.Event().wait()
         finally:
             with machine.measure("cleanup"):
                 await node.status()"""
-    for graceful, cleanups in ((0, 0), (100, 2)):
+    for graceful, cleanups in ((0, 0), (100, 4)):
         run = result("run", scenario(program, f"{RESTART}graceful = {graceful}%"))
         check((run["invariants"]["checked"], run["workload"]["ok"]) == (8, cleanups), run["workload"])
 
@@ -89,9 +92,13 @@ def clocks_and_random_numbers_follow_the_seed() -> None:
         before = time.time()
         done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(100, i)) for i in range(20)])
         machine.check("slept", abs(time.time() - before - 100) < 0.001)
+        for _ in range(20):
+            deadline = time.monotonic() + 0.1
+            while time.monotonic() < deadline:
+                await asyncio.sleep(deadline - time.monotonic())
         print(datetime.datetime.now(), uuid.uuid4(), random.random(), random.Random().random(), set("abcdef"), [t.result() for t in done])""")
     a, b, other = (sim("run", "s.ini", "--seed", seed).stderr for seed in "112")
-    check(a == b != other and "100.000 machine 0: 2096-" in a, f"{a}{b}{other}")
+    check(a == b != other and "102.000 machine 0: 2096-" in a, f"{a}{b}{other}")
 
 
 def a_stream_has_the_bandwidth_of_the_scenario() -> None:
@@ -115,6 +122,22 @@ def a_partition_fails_the_pass_criteria() -> None:
     check(result("run", scenario("pass\n", more, 6))["lookups"]["succeeded"] > 100, "too few lookups")
     run = result("run", "s.ini", "--set", "partition.for=15s", code=1)
     check(run["packets"]["cut"] > 0 and run["lookups"]["wrong"] > 0, run)
+    for seed in "1234":
+        check(result("run", "lookup", "--fidelity=whole", "--nodes=2", "--duration=20m", "--set=scenario.calm=no", "--set=partition.for=5m",
+                     "--seed", seed)["packets"]["cut"] > 0, "both machines are in the same group")
+
+
+def operations_that_hang_or_are_cancelled_are_counted() -> None:
+    run = result("run", scenario("""
+        async def hang():
+            with machine.measure("hang"):
+                await asyncio.Event().wait()
+        machine.record("quick", 0)
+        try:
+            await asyncio.wait_for(hang(), 1)
+        except asyncio.TimeoutError:
+            await hang()""", "[churn]\ncrash = 50%\n[pass]\noperations_ok = 100%"), code=1)
+    check(run["workload"]["operations"]["hang"] == {"count": 6, "ok": 0}, run["workload"])
 
 
 def crashes_do_not_accumulate_memory() -> None:
@@ -126,7 +149,7 @@ def crashes_do_not_accumulate_memory() -> None:
 
 def faulty_programs_are_reported() -> None:
     for body, *expected in (("await asyncio.sleep(7); {}[1]", "machine 0 failed at 7.000 s", 'p.py", line 3', "exception.KeyError"),
-                            ("task = asyncio.create_task(node.join_space('x')); await asyncio.sleep(999)", "exception.Invalid"),
+                            ("await asyncio.sleep(325); t = asyncio.create_task(asyncio.sleep('')); await asyncio.sleep(99)", "at 325.000 s", "TypeError"),
                             ("time.sleep(1)", "p.py:3: time.sleep blocks"),
                             ("ghostnet.Client().status()", "ghostnet.Client blocks"),
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
@@ -151,4 +174,4 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
-         faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

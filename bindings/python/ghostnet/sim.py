@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import os
 import pathlib
 import pickle
@@ -16,9 +17,12 @@ from . import aio, errors
 
 __all__ = ["Machine", "Shared"]
 
+_operation_ids = itertools.count()
+
 
 class _Simulator(Protocol):
     now: float
+    is_stopping: bool
 
     def send(self, verb: str, name: str, number: int, text: str) -> None: ...
 
@@ -104,9 +108,15 @@ class Machine:
     @contextlib.contextmanager
     def measure(self, name: str) -> Iterator[None]:
         """Records the block as an operation. A ghostnet.Error or a timeout ends the block, and becomes the result."""
-        began, result = self.now, "ok"
+        operation, result = next(_operation_ids), "ok"
+        self._simulator.send("begin", _checked(name), operation, "")
         try:
             yield
-        except (errors.Error, asyncio.TimeoutError) as error:
+        except (errors.Error, asyncio.TimeoutError, TimeoutError) as error:
             result = getattr(error, "code", "TIMEOUT")
-        self.record(name, self.now - began, result)
+        except BaseException as error:
+            result = type(error).__name__
+            raise
+        finally:
+            if result != "CancelledError" or not self._simulator.is_stopping:  # The simulator treats a shutdown like a crash.
+                self._simulator.send("end", name, operation, result)

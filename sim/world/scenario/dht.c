@@ -64,13 +64,13 @@ static bool is_closer(const struct gn_id *target, const char *a, const char *b)
            (gn_id_parse(&y, b, strlen(b)) != GN_OK || gn_id_closer(target, &x, &y) < 0);
 }
 
-/* Returns the closest ready node without a NAT other than `asker`, or `asker` if there is none. */
-static unsigned find_closest(const struct gn_id *target, unsigned asker)
+/* Returns the closest ready node without a NAT other than `origin`, or `origin` if there is none. */
+static unsigned find_closest(const struct gn_id *target, unsigned origin)
 {
-    unsigned best = asker;
+    unsigned best = origin;
     for (unsigned i = 0; i < dht.head->nodes; i++)
-        if (i != asker && nodes_is_ready(i) && network_uplink(i)->nat == GN_NAT_NONE &&
-            (best == asker || is_closer(target, nodes_id(i), nodes_id(best))))
+        if (i != origin && nodes_is_ready(i) && network_uplink(i)->nat == GN_NAT_NONE &&
+            (best == origin || is_closer(target, nodes_id(i), nodes_id(best))))
             best = i;
     return best;
 }

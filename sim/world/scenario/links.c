@@ -140,7 +140,7 @@ void links_partition(const struct gn_plan_entry *e)
     for (unsigned i = 0; i < c->places; i++)
         links.sites[i].group = links.groups.regions
                                    ? gn_regions_of(c->net.regions, c->seed, i, c->places)
-                                   : gn_groups_of(&links.groups, gn_draw(c->seed, i, GN_DRAW_FAULT, 0));
+                                   : gn_groups_of(&links.groups, gn_draw_rank(gn_draw_mix(c->seed), i, c->places));
 }
 
 bool links_are_partitioned(void)

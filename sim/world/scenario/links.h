@@ -1,7 +1,8 @@
 /* sim/world/scenario/links.h - carries packets between sites as a scenario's [network], [regions] and [partition]
  * describe.
  *
- * Machine N is alone at site N. It has the same location and partition group as node N of the DHT simulator.
+ * Machine N is alone at site N. It has the same location as node N of the DHT simulator. The groups of a partition have
+ * equal sizes, so that none is empty in a small network.
  */
 #ifndef GN_SIM_WORLD_SCENARIO_LINKS_H
 #define GN_SIM_WORLD_SCENARIO_LINKS_H

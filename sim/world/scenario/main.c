@@ -162,7 +162,7 @@ static void send_tick(bool is_last)
         r->traffic_bytes_per_node_s = run.measured_bytes / gn_time_max(run.node_seconds, 1);
     }
     if (is_last || scheduler_now() % MEMORY_EVERY == 0)
-        r->bytes_per_node = gn_time_max(r->bytes_per_node, programs_memory() / r->nodes);
+        r->bytes_per_node = gn_time_max(r->bytes_per_node, programs_memory() / run.job.head.nodes);
     run.bytes = links_bytes();
     r->events = run.outcome->events;
     r->trace_hash = run.outcome->hash;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/map.h"
 #include "sim/world/nodes.h"
 #include "sim/world/scenario/bridges.h"
 #include "sim/world/scenario/results.h"
@@ -20,9 +21,16 @@
 #define READY_POLL GN_MS(100)
 #define STOP_TIMEOUT GN_SECONDS(5)
 #define SILENCE_MAX_S 90 /* In real time. A program's own watchdog normally reports first, with a traceback. */
+#define UNFINISHED_MIN GN_SECONDS(10) /* A younger operation is not counted if its program or the run ends. */
 #define MESSAGE_MAX 16384U
 
+struct operation {
+    char name[GN_PLAN_NAME_MAX];
+    gn_time_us began;
+};
+
 struct program {
+    struct gn_map operations; /* The operations in progress, by their ids. */
     struct bridges bridges;
     int fd; /* The socket for the turns, or 0 while there is no process. */
     pid_t pid;
@@ -35,6 +43,39 @@ static struct {
     int launcher; /* The socket of the process that forks the programs, or 0 if the plan has no program. */
     struct program list[MACHINES_MAX + 1];
 } programs;
+
+/* ---- Operations ---- */
+
+static unsigned node_of(const struct program *p)
+{
+    return p == &programs.list[FINISHER] ? SEED_NODE : (unsigned)(p - programs.list);
+}
+
+static void begin_operation(struct program *p, json_int_t id, const char *name)
+{
+    struct operation o = {.began = scheduler_now()};
+    snprintf(o.name, sizeof o.name, "%s", name);
+    GN_CHECK(gn_map_set(&p->operations, &id, &o) == GN_OK);
+}
+
+static void end_operation(struct program *p, json_int_t id, const char *result)
+{
+    const struct operation *o = gn_map_get(&p->operations, &id);
+    if (o)
+        results_add_operation(node_of(p), o->name, scheduler_now() - o->began, result);
+    gn_map_remove(&p->operations, &id);
+}
+
+static void abandon_operations(struct program *p)
+{
+    void *value = NULL;
+    for (uint32_t cursor = 0; gn_map_next(&p->operations, &cursor, NULL, &value);) {
+        const struct operation *o = value;
+        if (scheduler_now() - o->began >= UNFINISHED_MIN)
+            results_add_operation(node_of(p), o->name, scheduler_now() - o->began, "unfinished");
+    }
+    gn_map_fini(&p->operations);
+}
 
 /* ---- Messages ---- */
 
@@ -83,6 +124,10 @@ static int64_t serve_turn(struct program *p, unsigned node)
             world_hash(&number, sizeof number);
         if (strcmp(verb, "record") == 0)
             results_add_operation(node, name, (gn_time_us)number, text);
+        else if (strcmp(verb, "begin") == 0)
+            begin_operation(p, number, name);
+        else if (strcmp(verb, "end") == 0)
+            end_operation(p, number, text);
         else if (strcmp(verb, "check") == 0)
             results_add_check(name, number != 0, text);
         json_decref(message);
@@ -117,40 +162,49 @@ static void launch(struct program *p, unsigned number)
     p->fd = ends[0];
 }
 
-/* The process is waiting for its turn, and exits immediately when it reads the end of file. */
+static int64_t give_turn(struct program *p, const char *order)
+{
+    const struct machine *m = machine_at(node_of(p));
+    const struct timespec wall = machine_wall_clock(m);
+    volume_catch_up(false);
+    send_message(p->fd,
+                 json_pack("[IIIs]", (json_int_t)scheduler_now(), (json_int_t)machine_monotonic(m),
+                           (json_int_t)wall.tv_sec * 1000000 + wall.tv_nsec / 1000, order),
+                 -1);
+    const int64_t wait = serve_turn(p, m->index);
+    volume_catch_up(true);
+    if (wait < 0) {
+        close(p->fd);
+        p->fd = p->pid = 0;
+    }
+    return wait;
+}
+
 void programs_kill(unsigned node)
 {
     struct program *p = &programs.list[node];
+    abandon_operations(p);
     bridges_close(&p->bridges);
     if (p->fd > 0)
-        close(p->fd);
-    p->fd = p->pid = 0;
+        give_turn(p, "crash");
     p->kill_at = 0;
 }
 
 static void on_turn(struct event *e)
 {
     struct program *p = GN_CONTAINER_OF(e, struct program, bridges.turn);
-    const unsigned number = (unsigned)(p - programs.list), node = number == FINISHER ? SEED_NODE : number;
-    const struct machine *m = machine_at(node);
-    const struct timespec wall = machine_wall_clock(m);
+    const unsigned number = (unsigned)(p - programs.list), node = node_of(p);
     const bool is_stopping = p->kill_at > 0;
     if (p->fd == 0 && !nodes_is_ready(node)) {
         scheduler_add(e, scheduler_now() + READY_POLL);
         return;
     }
-    if (m->suspended)
+    if (machine_at(node)->suspended)
         return;
     if (p->fd == 0)
         launch(p, number);
     bridges_deliver(&p->bridges);
-    volume_catch_up(false);
-    send_message(p->fd,
-                 json_pack("[IIIb]", (json_int_t)scheduler_now(), (json_int_t)machine_monotonic(m),
-                           (json_int_t)wall.tv_sec * 1000000 + wall.tv_nsec / 1000, is_stopping),
-                 -1);
-    const int64_t wait = serve_turn(p, node);
-    volume_catch_up(true);
+    const int64_t wait = give_turn(p, is_stopping ? "stop" : "run");
     for (unsigned i = node; i < (number == FINISHER ? programs.head->nodes : node + 1); i++)
         bridges_accept(&p->bridges, i);
     bridges_collect(&p->bridges);
@@ -159,8 +213,11 @@ static void on_turn(struct event *e)
         return;
     }
     programs_kill(number);
-    if (number == FINISHER)
+    if (number == FINISHER) {
+        for (unsigned i = 0; i < programs.head->nodes; i++)
+            programs_kill(i);
         world_pass();
+    }
     if (is_stopping)
         nodes_stop(node);
 }
@@ -186,6 +243,7 @@ void programs_init(const struct gn_plan_head *head, char **environment)
     int ends[2];
     programs.head = head;
     for (struct program *p = programs.list; p <= programs.list + FINISHER; p++) {
+        gn_map_init(&p->operations, gn_alloc_default(), sizeof(json_int_t), sizeof(struct operation), 0);
         gn_list_init(&p->bridges.list);
         p->bridges.turn.run = on_turn;
     }

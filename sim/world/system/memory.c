@@ -6,6 +6,7 @@
 #include <gnutls/gnutls.h>
 #include <jansson.h>
 #include <lmdb.h>
+#include <malloc.h>
 #include <ngtcp2/ngtcp2.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,8 @@
 
 #include "base/check.h"
 #include "base/map.h"
+
+#define LARGE_BLOCK 131072
 
 REAL(void *, calloc, (size_t count, size_t size));
 REAL(void *, realloc, (void *p, size_t size));
@@ -193,6 +196,7 @@ void memory_start_tracking(void)
     for (enum kind kind = 0; kind < KINDS; kind++)
         gn_map_init(&resources[kind], &lasting_alloc, sizeof(void *), sizeof(struct resource), 0);
     json_set_alloc_funcs(wrap_malloc, wrap_free);
+    mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK); /* The unused pages of a restarted node's buffers then stay unallocated. */
     is_tracking = true;
 }
 

@@ -3,9 +3,12 @@
 The standard input is a socket to ghostnet-world. docs/design/whole-node-simulator.md describes the messages.
 """
 import asyncio
+import atexit
+import contextlib
 import gc
 import importlib.util
 import inspect
+import io
 import json
 import os
 import pathlib
@@ -74,6 +77,12 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
         is_stop = isinstance(error, asyncio.CancelledError) and simulator.is_stopping
         if not is_stop and not (isinstance(error, SystemExit) and not error.code):
             simulator.fail_with(error)
+    simulator.on_crash()
+    atexit._run_exitfuncs()
+    for item in gc.get_objects():
+        if isinstance(item, (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):
+            with contextlib.suppress(ValueError):  # The file is closed.
+                item.flush()
     simulator.wait(-1)
 
 

@@ -17,13 +17,13 @@ import traceback
 import weakref
 from typing import Any, Callable, Coroutine, NoReturn
 
-from ghostnet import _http, aio
+from ghostnet import _http, aio, errors
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
-UNAWAITED_SECONDS = 10  # The exception of a task fails the run unless the program retrieves it within this time.
+AWAIT_SECONDS = 10  # A crash excuses a task's ghostnet.Error or timeout that is younger, because the program might have handled it.
 HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 
 
@@ -35,6 +35,7 @@ class Simulator:
         self.now = 0.0
         self._socket = socket.socket(fileno=fd)
         self._busy_turns = 0
+        self.on_crash: Callable[[], None] = lambda: None
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
 
@@ -47,20 +48,25 @@ class Simulator:
 
     def _begin_turn(self) -> None:
         try:
-            now_us, self.monotonic_us, self.wall_us, self.is_stopping = json.loads(self._socket.recv(256))
+            now_us, self.monotonic_us, self.wall_us, order = json.loads(self._socket.recv(256))
         except (OSError, ValueError):
-            os._exit(0)  # The machine has crashed, so no cleanup code may run.
+            os._exit(0)
         self._busy_turns = self._busy_turns + 1 if now_us / 1e6 - self.now < 0.0009 else 0
-        self.now = now_us / 1e6
+        self.now, self.is_stopping = now_us / 1e6, order == "stop"
+        if order == "crash":  # None of the program's own code may run.
+            self.on_crash()
+            self.wait(-1)
         signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
         signal.alarm(TURN_REAL_SECONDS)
         if self._busy_turns > BUSY_TURNS_MAX:
-            self.fail("program.blocked", f"{self.label}: the program has made {BUSY_TURNS_MAX} requests without a pause. Add asyncio.sleep to its loop")
+            self.fail("program.blocked", f"{self.label}: the program has woken {BUSY_TURNS_MAX} times without sleeping for 1 ms")
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
         signal.alarm(0)
         self.send("wait", "", microseconds, "")
+        if microseconds < 0:
+            os._exit(0)
         self._begin_turn()
 
     def fail(self, name: str, text: str) -> NoReturn:
@@ -129,9 +135,14 @@ class Loop(asyncio.SelectorEventLoop):
         self._simulator, self._turns = simulator, Selector(simulator)
         super().__init__(self._turns)
         self._clock_resolution = 1e-7
-        self._failed: weakref.WeakSet[asyncio.Task[Any]] = weakref.WeakSet()
+        self._failed: weakref.WeakKeyDictionary[asyncio.Task[Any], float] = weakref.WeakKeyDictionary()
+        simulator.on_crash = lambda: self._check_failed_tasks(AWAIT_SECONDS)
         self.set_exception_handler(lambda _, context: simulator.fail_with(context.get("exception") or RuntimeError(context["message"])))
         asyncio.set_event_loop(self)
+
+    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
+        """Lets any positive delay advance the clock, so that a loop that sleeps until a deadline ends."""
+        return super().call_later(max(delay, 1e-6) if delay > 0 else delay, callback, *args, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:
         return Future(loop=self)
@@ -143,13 +154,16 @@ class Loop(asyncio.SelectorEventLoop):
 
     def _on_task_done(self, task: asyncio.Task[Any]) -> None:
         if task._log_traceback:
-            self._failed.add(task)
-            reference = weakref.ref(task)
-            self.call_later(UNAWAITED_SECONDS, lambda: self._check_retrieved(reference()))
+            self._failed[task] = self._simulator.now
 
-    def _check_retrieved(self, task: asyncio.Task[Any] | None) -> None:
-        if task and task._log_traceback and (error := task.exception()):
-            self._simulator.fail_with(error)
+    def _check_failed_tasks(self, patience: float) -> None:
+        """Ends the run if the program has never retrieved the exception of a task."""
+        for task, failed_at in self._failed.items():
+            if task._log_traceback and (error := task.exception()):
+                if not isinstance(error, (errors.Error, asyncio.TimeoutError)) or self._simulator.now >= failed_at + patience:
+                    self._simulator.now = failed_at
+                    self._simulator.fail_with(error)
+                print(f"warning: the program has stopped before it awaited a task that raised {error!r}")
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
         """Runs the function without a thread, and in no virtual time."""
@@ -165,8 +179,7 @@ class Loop(asyncio.SelectorEventLoop):
             main.result()
         if others := [task for task in asyncio.all_tasks(self) if task.cancel()]:
             self.run_until_complete(asyncio.wait(others))
-        for task in self._failed:
-            self._check_retrieved(task)
+        self._check_failed_tasks(0)
         main.result()
 
 
