@@ -320,7 +320,7 @@ static bool copy_target(void *out, const struct gn_store_record *record)
     return true;
 }
 
-/* Reports a lookup that finds no provider. An alias stands for the topic that a host of release 0.2.0 has stored here,
+/* Reports a lookup that finds no provider. An alias represents the topic that a host of release 0.2.0 has stored here,
  * which is the next key in the store. */
 static void on_providers_read(void *owner, const struct gn_id *key)
 {

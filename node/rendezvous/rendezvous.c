@@ -200,7 +200,7 @@ static void dial_host(struct attempt *a)
 }
 
 /* Remembers a node that may be the host, and dials it if it is new. Nodes beyond ATTEMPTS_MAX are ignored, and
- * strangers can fill only half of the table. */
+ * guarded attempts can fill only half of the table. */
 static void add_candidate(struct gn_rendezvous *r, const struct gn_contact *peer, bool is_announced, bool is_guarded)
 {
     for (size_t i = 0; i < (is_guarded ? ATTEMPTS_MAX / 2U : ATTEMPTS_MAX); i++) {
