@@ -149,7 +149,8 @@ struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct
     const size_t oldest = scan.has_magic || first.number > 0 ? find_oldest_record(file, first) : 0;
     collect_records(&scan, out, &first, file, oldest);
     collect_records(&scan, out, &first, gn_slice_of(file.data, oldest), 0);
-    if (intact_record_len(receipt, 0, first.epoch) > 0 && gn_load_u32(receipt.data + NUMBER_AT) >= first.number) {
+    if (scan.has_magic && intact_record_len(receipt, 0, first.epoch) > 0 &&
+        gn_load_u32(receipt.data + NUMBER_AT) >= first.number) {
         scan.has_gap |= gn_load_u32(receipt.data + NUMBER_AT) > first.number;
         scan.last_at = 0;
     }

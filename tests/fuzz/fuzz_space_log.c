@@ -64,7 +64,7 @@ static void check_damage(const uint8_t *data, size_t size, bool has_blocks)
     GN_CHECK(scan.has_gap == (at / record == wraps) && scan.len == record);
     uint8_t receipt[GN_WAL_RECEIPT];
     gn_wal_record_finish(receipt, sizeof receipt, epoch, base + 2U);
-    GN_CHECK(check_file(whole, gn_slice_of(receipt, sizeof receipt), epoch, base).has_gap);
+    GN_CHECK(!has_blocks || check_file(whole, gn_slice_of(receipt, sizeof receipt), epoch, base).has_gap);
     free(file);
 }
 
