@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "rpc/json/json.h"
+#include "rpc/json/load.h"
 #include "rpc/server/state.h"
 
 /* Maximum number of progress reports that one response collects. A lookup produces a few dozen. */
@@ -171,7 +172,7 @@ static enum gn_err parse_json(struct parser *p, gn_json_table_fn table)
     json_error_t error;
     if (check_value_count(p, table()))
         return GN_E_INVALID;
-    p->doc = json_loadb(p->body.len ? (const char *)p->body.data : "", p->body.len, JSON_REJECT_DUPLICATES, &error);
+    p->doc = gn_json_load(&error, p->body);
     if (json_is_object(p->doc))
         return gn_json_read(table, p->request, p->detail, p->doc);
     if (p->doc)
