@@ -175,7 +175,7 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
         m->last_ms = gn_os_clock_wall_ms();
         r->unsaved = true;
     }
-    /* A contact is dated only once, because the monotonic clock stands still while the machine is suspended. */
+    /* A contact is dated only once, because the monotonic clock stops while the machine is suspended. */
     const uint64_t now_ms = gn_os_clock_wall_ms();
     if (m->first_ms > 0 && contact_at && (contact_at != m->dated_at || m->last_ms > now_ms)) {
         m->dated_at = contact_at;

@@ -83,7 +83,8 @@ static void note_absent_key(const struct update *reader)
         last = is_rival(reader, u) ? u : last;
         count += is_rival(reader, u);
     }
-    if (count == 2 && last->task == DELETE && is_held(last->parent, reader->node) && !may_be_dropped(last->parent))
+    if (last && count == 2 && last->task == DELETE && is_held(last->parent, reader->node) &&
+        !may_be_dropped(last->parent))
         last->held_at[reader->node] = scheduler_now();
 }
 
