@@ -231,6 +231,9 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_sealing(r);
     print_streams(r);
     print_workload(r);
+    if (gn_cli_sim_ended_early(o)) {
+        (void)printf("  incomplete  the run has ended early: %s\n", gn_cli_sim_ended_early(o));
+    }
     (void)printf("  invariants  %" PRIu64 " checks, %" PRIu64 " violated\n", r->claims.checked, r->claims.violated);
     struct gn_cli_sim_demands demands;
     gn_cli_sim_demands(&demands, o);

@@ -96,6 +96,7 @@ size_t gn_plan_places(const struct gn_plan *p)
     if (!seen) {
         return SIZE_MAX;
     }
+    seen[0] = places = p->head.net.fidelity == GN_TESTBED_WHOLE; /* The bootstrap node needs no entry. */
     for (size_t i = 0; i < p->len; i++) {
         const struct gn_plan_entry *e = &p->entries[i];
         uint64_t bit = UINT64_C(1) << (e->place % 64U);

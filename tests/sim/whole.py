@@ -140,6 +140,11 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
     check(run["workload"]["operations"]["hang"] == {"count": 6, "ok": 0}, run["workload"])
 
 
+def a_gathered_task_may_fail() -> None:
+    for call in ("gather(*tasks, return_exceptions=True)", "wait(tasks)"):
+        sim("run", scenario(f"tasks = [asyncio.create_task(asyncio.sleep(t)) for t in ('', 999)]; await asyncio.{call}", RESTART + "graceful = 100%"))
+
+
 def crashes_do_not_accumulate_memory() -> None:
     scenario("space", "[churn]\nsession = fixed 4s\noffline = fixed 1s\nwarm_up = 0s\n", 3)
     few, many = (result("run", "s.ini", "--duration", duration) for duration in ("1m", "4m"))
@@ -166,6 +171,8 @@ def settings_that_have_no_effect_are_reported() -> None:
     for option, code, text in (("--set=disk.error=1%", 2, "[disk] error"), ("--warm", 2, "--warm"), ("--nodes=1001", 2, "at most 1000"),
                                ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory")):
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
+    few_files = subprocess.run(["sh", "-c", 'ulimit -n 40; exec "$0" sim run s.ini', PROGRAM], capture_output=True, text=True)
+    check("ulimit -n" in few_files.stderr, few_files.stderr)
     check("program has no effect" in sim("run", scenario("space", nodes=20), "--fidelity", "model").stderr, "no warning")
 
 
@@ -174,4 +181,4 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
-         operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         a_gathered_task_may_fail, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

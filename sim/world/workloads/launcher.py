@@ -77,7 +77,7 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
         is_stop = isinstance(error, asyncio.CancelledError) and simulator.is_stopping
         if not is_stop and not (isinstance(error, SystemExit) and not error.code):
             simulator.fail_with(error)
-    simulator.on_crash()
+    simulator.on_exit()
     atexit._run_exitfuncs()
     for item in gc.get_objects():
         if isinstance(item, (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):

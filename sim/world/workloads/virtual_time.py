@@ -23,7 +23,7 @@ SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
-AWAIT_SECONDS = 10  # A crash excuses a task's ghostnet.Error or timeout that is younger, because the program might have handled it.
+AWAIT_SECONDS = 10  # A stop excuses a task's ghostnet.Error or timeout that is younger, because the program might have handled it.
 HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 
 
@@ -35,7 +35,7 @@ class Simulator:
         self.now = 0.0
         self._socket = socket.socket(fileno=fd)
         self._busy_turns = 0
-        self.on_crash: Callable[[], None] = lambda: None
+        self.on_exit: Callable[[], None] = lambda: None
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
 
@@ -52,9 +52,9 @@ class Simulator:
         except (OSError, ValueError):
             os._exit(0)
         self._busy_turns = self._busy_turns + 1 if now_us / 1e6 - self.now < 0.0009 else 0
-        self.now, self.is_stopping = now_us / 1e6, order == "stop"
+        self.now, self.is_stopping = now_us / 1e6, order != "run"
         if order == "crash":  # None of the program's own code may run.
-            self.on_crash()
+            self.on_exit()
             self.wait(-1)
         signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
         signal.alarm(TURN_REAL_SECONDS)
@@ -107,6 +107,12 @@ def _serial_hash(self: Any) -> int:
 
 class Task(asyncio.Task[Any]):
     __hash__ = _serial_hash
+    is_gathered = False  # asyncio.gather or asyncio.wait has waited for the task.
+    failed_at = 0.0
+
+    def add_done_callback(self, fn: Any, **options: Any) -> None:
+        self.is_gathered |= getattr(fn, "__module__", "") == "asyncio.tasks"
+        super().add_done_callback(fn, **options)
 
 
 class Future(asyncio.Future[Any]):
@@ -135,9 +141,8 @@ class Loop(asyncio.SelectorEventLoop):
         self._simulator, self._turns = simulator, Selector(simulator)
         super().__init__(self._turns)
         self._clock_resolution = 1e-7
-        self._failed: weakref.WeakKeyDictionary[asyncio.Task[Any], float] = weakref.WeakKeyDictionary()
-        simulator.on_crash = lambda: self._check_failed_tasks(AWAIT_SECONDS)
-        self.set_exception_handler(lambda _, context: simulator.fail_with(context.get("exception") or RuntimeError(context["message"])))
+        self._failed: weakref.WeakSet[Task] = weakref.WeakSet()
+        simulator.on_exit = self._check_failed_tasks
         asyncio.set_event_loop(self)
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
@@ -152,18 +157,26 @@ class Loop(asyncio.SelectorEventLoop):
         task.add_done_callback(self._on_task_done)
         return task
 
-    def _on_task_done(self, task: asyncio.Task[Any]) -> None:
+    def _on_task_done(self, task: Task) -> None:
         if task._log_traceback:
-            self._failed[task] = self._simulator.now
+            task.failed_at = self._simulator.now
+            self._failed.add(task)
 
-    def _check_failed_tasks(self, patience: float) -> None:
-        """Ends the run if the program has never retrieved the exception of a task."""
-        for task, failed_at in self._failed.items():
-            if task._log_traceback and (error := task.exception()):
-                if not isinstance(error, (errors.Error, asyncio.TimeoutError)) or self._simulator.now >= failed_at + patience:
-                    self._simulator.now = failed_at
-                    self._simulator.fail_with(error)
-                print(f"warning: the program has stopped before it awaited a task that raised {error!r}")
+    def _check_failed_tasks(self) -> None:
+        for task in self._failed:
+            if task._log_traceback:
+                self.default_exception_handler({"future": task, "exception": task.exception()})
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        """Ends the run, unless the machine has stopped while the program could still have handled the exception."""
+        simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
+        if isinstance(task, Task):
+            is_recent = isinstance(error, (errors.Error, asyncio.TimeoutError)) and simulator.now < task.failed_at + AWAIT_SECONDS
+            print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
+            if simulator.is_stopping and (task.is_gathered or is_recent):
+                return
+            simulator.now = task.failed_at
+        simulator.fail_with(error)
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
         """Runs the function without a thread, and in no virtual time."""
@@ -179,7 +192,9 @@ class Loop(asyncio.SelectorEventLoop):
             main.result()
         if others := [task for task in asyncio.all_tasks(self) if task.cancel()]:
             self.run_until_complete(asyncio.wait(others))
-        self._check_failed_tasks(0)
+        for task in others:
+            if not task.cancelled():
+                task.result()
         main.result()
 
 

@@ -26,7 +26,7 @@ from libnat import Lab, NatSwarm, enter  # noqa: E402 - the path comes first
 from libswarm import PROGRAM  # noqa: E402
 
 EVERY_S = 10.0  # between two lookups of a node
-SETTLE_S = 120  # as in the simulator
+JOIN_S, SETTLE_S = 30, 120  # as in the simulator
 ACCESS_MS = 22  # round trip that the simulator adds to a matrix, on average: sim/testbed/testbed.c
 HEADERS = 28  # of IPv4 and UDP
 SCENARIO = """[scenario]
@@ -71,11 +71,13 @@ def use(node, others, until, seed):
 def in_reality(options):
     """Figures of real nodes."""
     with Lab("none", pubs=options.nodes) as lab, NatSwarm(lab) as swarm:
-        first = swarm.start_in("pub1", options=["--mode", "server"])[0]
-        swarm.bootstrap.append(first.address)
-        swarm.start_in(*[f"pub{n}" for n in range(2, options.nodes + 1)], options=["--mode", "server"])
         for n in range(1, options.nodes + 1):
             lab.run("impair", f"pub{n}", f"delay={options.delay}", f"loss={options.loss}")
+        began = time.monotonic()
+        for n in range(1, options.nodes + 1):
+            swarm.start_in(f"pub{n}", options=["--mode", "server"])
+            swarm.bootstrap = [swarm.nodes[0].address]
+            time.sleep(max(began + JOIN_S * n / options.nodes - time.monotonic(), 0))
         time.sleep(SETTLE_S)
         ids = [node.id for node in swarm.nodes]
         began, before = time.monotonic(), sum(map(sent, swarm.nodes))
