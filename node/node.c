@@ -853,13 +853,24 @@ static void on_files_closed(void *data)
     gn_host_close(n->host, on_host_closed, n);
 }
 
+static void close_files(void *data)
+{
+    struct gn_node *n = data;
+    gn_files_close(n->files, on_files_closed, n);
+}
+
 static void on_spaces_closed(void *data)
 {
     struct gn_node *n = data;
     n->spaces = NULL;
     gn_topics_close(n->topics);
     n->topics = NULL;
-    gn_files_close(n->files, on_files_closed, n);
+    n->last_holder = (struct gn_last_holder){.host = n->host,
+                                             .log = &n->log,
+                                             .until = n->closing_since + GN_LAST_HOLDER_TIME_MAX,
+                                             .done = close_files,
+                                             .data = n};
+    gn_last_holder_run(&n->last_holder, &n->group);
 }
 
 static void on_spaces_flushed(void *data)
@@ -947,7 +958,7 @@ void gn_node_close(struct gn_node *n)
     n->events = NULL;
     /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
     if (n->files) {
-        gn_handover_run(n->host, &n->loop, &n->log, on_handed_over, n);
+        gn_handover_run(n->host, &n->log, on_handed_over, n);
     } else if (n->host) {
         on_files_closed(n);
     } else {

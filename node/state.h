@@ -16,6 +16,7 @@
 #include "node/files/files.h"
 #include "node/host/bootstrap.h"
 #include "node/host/host.h"
+#include "node/host/last_holder.h"
 #include "node/loop/loop.h"
 #include "node/names/names.h"
 #include "node/node.h"
@@ -90,6 +91,7 @@ struct gn_node {
     char api_url[GN_ADDR_TEXT_MAX + 8]; /* The URL of the front end's TCP listener, or an empty string. */
     bool is_temporary, ready_reported, draining, closing;
     gn_time_us draining_since, closing_since;
+    struct gn_last_holder last_holder;
 };
 
 #endif

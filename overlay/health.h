@@ -5,8 +5,9 @@
 #include "overlay/overlay.h"
 
 struct gn_overlay_health {
-    size_t responding; /* Number of peers in the routing table whose latest query did not time out. */
-    size_t unreached;  /* Number of silent nodes that peers named in the latest complete lookup. */
+    size_t responding;      /* Number of peers in the routing table whose latest query did not time out. */
+    size_t notices_pending; /* Number of LEAVING notices that await a reply. */
+    size_t unreached;       /* Number of silent nodes that peers named in the latest complete lookup. */
     /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
      * failed. */
     bool isolated;

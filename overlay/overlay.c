@@ -97,6 +97,9 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
             out->responding += gn_bucket_misses(&t->buckets[i], at) == 0;
         }
     }
+    for (uint32_t cursor = 0, call; o->kad.has_left && (call = gn_slab_next(&o->kad.rpc.calls, &cursor)) != 0;) {
+        out->notices_pending += gn_rpc_get(&o->kad, call)->why == GN_WHY_LEAVE;
+    }
     const bool may_serve = o->kad.server ? !gn_addr_is_loopback(&o->kad.addr) : gn_probe_may_succeed(&o->kad);
     out->may_serve = may_serve && o->kad.mode != GN_MODE_CLIENT;
     out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
@@ -554,8 +557,11 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
             gn_candidates_silent(k, &copy);
         }
     }
-    if (copy.why == GN_WHY_LEAVE && copy.stage == GN_CALL_LATE) {
-        note_departure(k, *gn_book_get(k->book, to)); /* A node that stops has no time to wait for the timeout. */
+    if (copy.why == GN_WHY_LEAVE && copy.stage == GN_CALL_DEAD) {
+        note_departure(k, *gn_book_get(k->book, to)); /* A node that stops has no time for a second timeout. */
+    } else if (copy.why == GN_WHY_LEAVE && copy.stage == GN_CALL_LATE) {
+        (void)gn_rpc_resend(k, gn_slab_handle(call),
+                            &(struct gn_msg_query){.method = GN_MSG_PING, .flags = GN_MSG_LEAVING});
     }
     if (copy.purpose.op != 0) {
         gn_op_stalled(k, &copy);

@@ -26,7 +26,8 @@ enum gn_overlay_without {
     GN_WITHOUT_OPTIMISM = 1U << 2,      /* Write only after the lookup has finished, and wait for all replies. */
     GN_WITHOUT_SWEEP = 1U << 3,         /* Run a separate lookup for every republished key. */
     GN_WITHOUT_KEY_TRANSFER = 1U << 4,  /* Do not fetch missing records from neighbours. */
-    GN_WITHOUT_SUBNET_LIMITS = 1U << 5, /* Apply no limits per subnet. A node sets this if its network has a key. */
+    GN_WITHOUT_HANDOFF = 1U << 5,       /* Do not republish the records of other nodes. */
+    GN_WITHOUT_SUBNET_LIMITS = 1U << 6, /* Apply no limits per subnet. A node sets this if its network has a key. */
 };
 
 /* Overrides for the Kademlia parameters. A zero field selects the default of docs/reference/protocol.md, which

@@ -207,6 +207,10 @@ static void on_upkeep(void *data)
 static void on_deadline(uv_timer_t *timer)
 {
     struct gn_daemon *d = timer->data;
+    if (gn_last_holder_is_running(&d->node->last_holder)) { /* That step has its own time limit. */
+        (void)uv_timer_start(timer, on_deadline, SHUTDOWN_TIMEOUT_MS, 0);
+        return;
+    }
     /* It is safe to exit now, because acknowledged writes are already on disk. Peers are merely not notified of the
      * shutdown. */
     GN_LOG_PLAIN(&d->node->log, GN_LOG_WARN, "node.drain.late");

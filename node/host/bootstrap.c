@@ -421,7 +421,7 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
         note_success(c, peer, rtt);
     else if (gn_seeds_are_self(&c->seeds))
         c->err = GN_OK;
-    else if (!c->is_connected)
+    else if (!c->is_connected && !b->stopped)
         note_failure(c, err);
     if (gn_alarm_is_set(&b->timer) && !is_any_joining(b))
         end_first_wait(b);

@@ -380,6 +380,8 @@ static enum gn_err on_stream_query(void *owner, struct gn_link_query *q, const s
                                    struct gn_slice body)
 {
     struct gn_host *h = owner;
+    if (h->has_left)
+        return GN_E_CLOSED;
     uint64_t token = gn_replies_add(&h->replies, NULL, q);
     if (token == 0)
         return GN_E_NO_MEMORY;

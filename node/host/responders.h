@@ -26,8 +26,7 @@ void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders
 void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
 /* Records that a bootstrap name has an address of this host. */
 void gn_host_note_listed(struct gn_host *h);
-/* Notifies the neighbours that this host is stopping, and answers no further DHT datagram. A neighbour whose reply is
- * late no longer counts as responding. Commands still work. */
+/* Notifies the neighbours that this host is stopping, and answers no further DHT query. Commands still work. */
 void gn_host_leave(struct gn_host *h);
 
 #endif

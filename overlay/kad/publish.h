@@ -48,9 +48,6 @@
 /* A flag of GN_CMD_REPUBLISH that selects gn_publish_hand_over. It extends enum gn_command_flags, which is frozen. */
 #define GN_CMDF_HAND_OVER (1U << 7)
 
-/* A flag that stops the replication of held records. It extends enum gn_overlay_without, which is frozen. */
-#define GN_WITHOUT_HANDOFF (1U << 5)
-
 /* A request to store one record on the nodes closest to `target`. The record is valid only during the callback. */
 struct gn_publish_put {
     uint32_t ticket; /* A nonzero number that must be passed to gn_publish_finished. */
