@@ -794,8 +794,15 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_network_monitor_config monitor = {
         .loop = &n->loop, .host = n->host, .log = &n->log, .on_change = on_network_change, .owner = n};
-    const struct gn_bootstrap_config bootstrap = {
-        .loop = &n->loop, .host = n->host, .log = &n->log, .settings = n->config, .on_ready = report_ready, .owner = n};
+    struct gn_store_stats stored;
+    const struct gn_bootstrap_config bootstrap = {.loop = &n->loop,
+                                                  .host = n->host,
+                                                  .log = &n->log,
+                                                  .settings = n->config,
+                                                  .is_empty = gn_store_stats(n->store, &stored) == GN_OK &&
+                                                              stored.all.count == 0,
+                                                  .on_ready = report_ready,
+                                                  .owner = n};
     gn_alarm_repeat(&n->upkeep, GN_MS(UPKEEP_MS), GN_MS(UPKEEP_MS));
     enum gn_err err = gn_network_monitor_new(&n->monitor, &monitor);
     if (err)

@@ -762,6 +762,9 @@ static void on_leaving(struct gn_overlay *o, const struct gn_contact *from, bool
         o->departures++;
         gn_key_transfer_note_peer(k, &o->key_transfer, from, true);
         note_departure(k, *from);
+        if (gn_table_relies_on(&k->table, &from->addr)) {
+            gn_growth_note_departure(k);
+        }
     } else {
         gn_candidates_ping_now(k, from);
     }

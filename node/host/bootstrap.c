@@ -36,6 +36,7 @@
 #define RECORDS_WAIT GN_SECONDS(15)
 #define DEPARTURE_DELAY GN_MS(100) /* The departures within this time cause one round. */
 #define ROUNDS_MAX 4U              /* A departure starts no round while this many rounds of the name are in progress. */
+#define SILENT_MIN 6U              /* A few outdated addresses do not keep a node from becoming ready. */
 #define TEXT_MAX 384U
 
 struct configured {
@@ -579,6 +580,14 @@ static void offer_listed_addr(struct gn_bootstrap *b)
         b->offered = b->observed;
 }
 
+bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
+{
+    const struct gn_overlay *overlay = gn_host_overlay(b->config.host);
+    const size_t silent = gn_bootstrap_silent_addrs(b);
+    return b->config.is_empty && b->records_fetched == 0 && gn_overlay_is_server(overlay) && is_minority(b) &&
+           silent >= SILENT_MIN && silent > 2U * gn_overlay_peers_len(overlay);
+}
+
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
 {
     const gn_time_us now = gn_os_clock_now();
@@ -590,7 +599,8 @@ bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
     if (gn_bootstrap_done(b) &&
         (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !is_minority(b))))
         b->records_until = 0;
-    else if (!gn_bootstrap_done(b) || (!health.has_fetched && health.records_fetched != b->records_fetched))
+    else if (!gn_bootstrap_done(b) || gn_bootstrap_is_separate(b) ||
+             (!health.has_fetched && health.records_fetched != b->records_fetched))
         b->records_until = gn_time_add(now, RECORDS_WAIT);
     b->records_fetched = health.records_fetched;
     return b->records_until == 0;

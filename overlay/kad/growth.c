@@ -60,6 +60,15 @@ void gn_growth_outgrow_size(struct gn_kad *k)
     }
 }
 
+void gn_growth_note_departure(struct gn_kad *k)
+{
+    const uint32_t nodes = count_nodes(k), estimate = gn_netsize_estimate(&k->size);
+
+    if (nodes < estimate / 2U || (nodes <= GN_KAD_K && estimate > GN_KAD_K)) {
+        k->size = (struct gn_netsize){0};
+    }
+}
+
 bool gn_growth_is_recent(const struct gn_kad *k)
 {
     return gn_time_seconds(k->now) < k->growth.until_s;

@@ -349,7 +349,7 @@ static const struct verb verbs[] = {
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
-    {"redeploy", run_redeploy, {{"isolated-s", 10, NULL}}},
+    {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}}},
     {"depart", run_depart, {{"pods", MACHINES_MAX, NULL}, {"isolated-s", 30, NULL}}},
     {"reinstall", run_reinstall, {{"group", 12, NULL}}},
     {"fill", run_fill, {{"values", VALUES_MAX, NULL}}},
