@@ -145,6 +145,11 @@ def a_gathered_task_may_fail() -> None:
         sim("run", scenario(f"tasks = [asyncio.create_task(asyncio.sleep(t)) for t in ('', 999)]; await asyncio.{call}", RESTART + "graceful = 100%"))
 
 
+def public_nodes_need_no_relay() -> None:
+    log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
+    check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
+
+
 def crashes_do_not_accumulate_memory() -> None:
     scenario("space", "[churn]\nsession = fixed 4s\noffline = fixed 1s\nwarm_up = 0s\n", 3)
     few, many = (result("run", "s.ini", "--duration", duration) for duration in ("1m", "4m"))
@@ -181,4 +186,4 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
-         a_gathered_task_may_fail, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         public_nodes_need_no_relay, a_gathered_task_may_fail, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -459,7 +459,7 @@ function happened() {
   const single = total(report.series.faults) > 0 ? [["other node faults", "s4", perMinute("faults")]] : [];
   return section("time", "What happened", !doc.workload && doc.lookups.judged + doc.values.reads > 0 && availability(),
     overTime({ id: "c-nodes", title: "Nodes that are up and have joined", shape: "filled", say: count, named: true,
-      note: "Shaded bands mark faults. In the grey band, nodes are joining and nothing is measured.",
+      note: `Shaded bands mark faults. In the grey band, nodes are joining${doc.workload ? "" : " and nothing is measured"}.`,
       traces: [["nodes up", "s1", share(sums("node_seconds"), sums("seconds"))]] }),
     overTime({ id: "c-churn", title: "Starts and crashes per minute", measured: true, say: three,
       note: "A crashed node saves nothing and does not notify its peers. Clean shutdowns are counted as crashes here.",

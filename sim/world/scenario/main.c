@@ -231,6 +231,9 @@ static void run_plan(void *environment)
     links_init(head, &run.matrix);
     dht_init(head);
     faults_init(no_users);
+    network_attach(machine_at(SEED_NODE), 0, FAMILY_V4,
+                   NULL); /* With IPv6 there, every other node would need a relay. */
+    network_publish_name(machine_at(SEED_NODE));
     nodes_set_network(strstr(head->workload.options, KEY_OPTION) ? NETWORK_KEY : NETWORK_OPEN, false);
     nodes_set_configurator(configure);
     memory_start_tracking();

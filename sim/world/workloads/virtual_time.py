@@ -231,6 +231,8 @@ def _replace_clocks(simulator: Simulator) -> None:
     for name in ("gmtime", "localtime", "ctime"):
         setattr(time, name, staticmethod(lambda at=None, real=getattr(time, name): real(time.time() if at is None else at)))
     setattr(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
+    setattr(time, "clock_gettime_ns", lambda clock: time.time_ns() if clock == time.CLOCK_REALTIME else time.monotonic_ns())
+    setattr(time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9)
     setattr(datetime, "datetime", DateTime)
 
 
@@ -262,5 +264,5 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     setattr(_http.BlockingWaiter, "wait", simulator.refusal("ghostnet.Client blocks the simulation. Use ghostnet.aio.Client"))
     setattr(aio.Peer, "_start", simulator.refusal("a Peer would use the real network. Use the node that main receives"))
     setattr(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
-    signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting"))
+    signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting. asyncio.sleep(0) does not wait"))
     signal.signal(signal.SIGALRM, simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds"))
