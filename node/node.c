@@ -852,6 +852,7 @@ static void on_files_closed(void *data)
 {
     struct gn_node *n = data;
     n->files = NULL;
+    gn_bootstrap_stop(n->bootstrap);
     gn_bootstrap_close(n->bootstrap);
     n->bootstrap = NULL;
     gn_traversal_close(n->reach);
@@ -926,7 +927,8 @@ static void stop_joining(struct gn_node *n)
     gn_rotation_sender_stop(n->rotation_sender);
     gn_rotation_member_close(n->rotation);
     n->rotation = NULL;
-    gn_bootstrap_stop(n->bootstrap);
+    if (!gn_config_bool(n->config, GN_CONF_EPHEMERAL)) /* A departing node may still have to find a member. */
+        gn_bootstrap_stop(n->bootstrap);
     gn_node_mainline_close(n->mainline);
     n->mainline = NULL;
     gn_traversal_nat_close(n->nat);

@@ -202,7 +202,7 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
         (void)snprintf(
             out, GN_API_DETAIL_MAX,
             "the node has no complete copy of %.8s yet, which the setting join-space or join-folder requires%s", text,
-            has_synced_folder(n, id) ? ". See 'ghostnet folder status'" : "");
+            has_synced_folder(n, id) ? ". See 'ghostnet folder status DIR'" : "");
 }
 
 const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MAX])
@@ -220,6 +220,14 @@ const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_
     return why;
 }
 
+static bool replaces_revoked(const struct gn_replica *replica, const struct gn_kv_ticket *ticket)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(replica);
+    return ticket->can_write &&
+           gn_kv_writers_check(writers, gn_replica_writer(replica), GN_KV_VERSION_MAX) == GN_E_PERMISSION &&
+           gn_kv_writers_check(writers, &ticket->grant.writer, GN_KV_VERSION_MAX) != GN_E_PERMISSION;
+}
+
 /* A node that has met only removed members learns of their rekey from the ticket alone. */
 static bool has_newer_ticket(struct gn_node *n, enum gn_config_key key)
 {
@@ -231,7 +239,7 @@ static bool has_newer_ticket(struct gn_node *n, enum gn_config_key key)
         is_newer = !gn_secret_file_read_ticket(&ticket, why, gn_config_text_at(n->config, key, i),
                                                key == GN_CONF_JOIN_FOLDER) &&
                    gn_spaces_parts(n->spaces, &ticket.space, &parts) &&
-                   ticket.epoch > gn_replica_ticket(parts.replica)->epoch;
+                   (ticket.epoch > gn_replica_ticket(parts.replica)->epoch || replaces_revoked(parts.replica, &ticket));
     gn_kv_ticket_wipe(&ticket);
     return is_newer;
 }

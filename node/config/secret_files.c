@@ -73,9 +73,9 @@ enum gn_err gn_secret_file_read_ticket(struct gn_kv_ticket *out, char why[GN_WHY
         (void)snprintf(of_space, sizeof of_space, SPACE_PREFIX "%s", text + strlen(prefix));
     if (!err && gn_kv_ticket_parse(out, of_space, strlen(of_space))) {
         (void)snprintf(why, GN_WHY_MAX,
-                       "invalid ticket in %.300s: expected one line from 'ghostnet secrets', or from 'ghostnet %s "
+                       "invalid ticket in %.300s: expected a %s's ticket from 'ghostnet secrets', or from 'ghostnet %s "
                        "invite' without --once and --expires",
-                       path, is_folder ? "folder" : "kv space");
+                       path, is_folder ? "folder" : "space", is_folder ? "folder" : "kv space");
         err = GN_E_INVALID;
     }
     sodium_memzero(text, sizeof text);

@@ -901,8 +901,8 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
             members.waiting || (members.reached > 0 &&
                                 (l->is_settling || l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING));
         /* A departing node that may have the last copies also waits for an absent member. */
-        d->was_sending |=
-            f->is_departing && members.known > 0 && (members.were_complete == 0 || l->state == GN_FOLDERS_SCANNING);
+        d->was_sending |= f->is_departing && (members.known > 0 || !l->space.is_owner) &&
+                          (members.were_complete == 0 || l->state == GN_FOLDERS_SCANNING);
         /* Without a complete member, this node may have the last copy of any file. An absent member probably has
          * the received files, so its absence causes a warning instead of a refusal. */
         const bool all =

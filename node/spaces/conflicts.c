@@ -125,6 +125,8 @@ enum gn_err gn_conflicts_keep(struct gn_replica *replica, const struct gn_kv_ent
     gn_kv_entry_place(place, &losers->ticket->space, loser->key, gn_replica_crypto(replica));
     if (!err)
         err = gn_lmdb_space_get(losers->db, &winner, losers->number, place);
+    if (err == GN_E_NOT_FOUND) /* The conflict of a departing member may have no winner here. */
+        return GN_OK;
     if (!err)
         err = gn_spaces_store_renumber(store, &winner, losers->number);
     return gn_spaces_store_fail_on(store, err);

@@ -26,8 +26,10 @@ struct gn_pushes {
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_list list;
-    bool is_departing; /* True if all pushes announce the departure. */
-    bool ready;        /* True if the next tick should try to push the waiting writes. */
+    bool is_departing;                    /* True if all pushes announce the departure. */
+    struct gn_writer handover;            /* The notice that also has the conflicts. */
+    uint64_t conflicts_len, handover_len; /* The number of undelivered conflicts, and of those in that notice. */
+    bool ready;                           /* True if the next tick should try to push the waiting writes. */
 };
 
 struct push {
@@ -90,6 +92,10 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
     struct gn_member *m = p->all->is_departing ? gn_members_record(p->all->members, &p->member) : NULL;
     if (m)
         m->knows_departure = true;
+    if (m && p->len == p->all->handover.len && gn_kv_push_succeeded(p->reply)) {
+        p->all->conflicts_len -= p->all->handover_len;
+        p->all->handover_len = 0;
+    }
     report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
 }
 
@@ -308,27 +314,83 @@ void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
     gn_alloc_free(all->env->alloc, d.large.out.data);
 }
 
+/* ---- The departure ---- */
+
+#define NOTICE_BYTES (GN_KV_HELLO + GN_KV_PUSH_OVERHEAD + sizeof GN_PUSHES_DEPARTURE + END_BYTES)
+
+static bool add_conflict(void *data, const struct gn_losers_item *item)
+{
+    struct gn_pushes *all = data;
+    const struct gn_slice entry = item->loser.entry.bytes;
+    const bool fits = all->handover.len + GN_KV_PUSH_OVERHEAD + 1U + entry.len + NOTICE_BYTES <= all->handover.cap;
+    const bool is_own = gn_id_eq(&item->loser.entry.writer, gn_replica_writer(all->replica));
+    uint8_t *bytes = fits && is_own ? gn_alloc_resize(all->env->alloc, NULL, 1U + entry.len) : NULL;
+    all->conflicts_len++;
+    if (!bytes)
+        return true;
+    bytes[0] = GN_PUSHES_CONFLICT;
+    memcpy(bytes + 1, entry.data, entry.len);
+    gn_kv_push_entry(&all->handover, gn_slice_of(bytes, 1U + entry.len));
+    gn_alloc_free(all->env->alloc, bytes);
+    all->handover_len++;
+    return true;
+}
+
+static void end_notice(struct gn_writer *out)
+{
+    gn_kv_push_entry(out, gn_slice_str(GN_PUSHES_DEPARTURE));
+    gn_kv_push_end(out);
+}
+
+static void encode_handover(struct gn_pushes *all)
+{
+    struct gn_losers *losers = gn_replica_losers(all->replica);
+    uint8_t *bytes = gn_losers_count(losers) > 0 ? gn_alloc_resize(all->env->alloc, NULL, LARGE_BYTES) : NULL;
+    if (bytes) {
+        gn_writer_init(&all->handover, bytes, LARGE_BYTES);
+        gn_writer_zeros(&all->handover, GN_KV_HELLO);
+    }
+    if (gn_losers_list(losers, gn_slice_str(""), false, gn_slice_str(""), add_conflict, all))
+        all->conflicts_len++;
+    if (bytes)
+        end_notice(&all->handover);
+}
+
+uint64_t gn_pushes_unsent_conflicts(const struct gn_pushes *all)
+{
+    return all->conflicts_len;
+}
+
+bool gn_pushes_are_handing_over(const struct gn_pushes *all)
+{
+    return all->handover_len > 0;
+}
+
 bool gn_pushes_announce_departure(struct gn_pushes *all)
 {
-    uint8_t bytes[GN_KV_HELLO + GN_KV_PUSH_OVERHEAD + sizeof GN_PUSHES_DEPARTURE + END_BYTES];
+    uint8_t bytes[NOTICE_BYTES];
     struct collection c = {0};
     size_t pending = 0;
     const bool is_retry = all->is_departing;
     all->is_departing = true;
     gn_writer_init(&c.out, bytes, sizeof bytes);
     gn_writer_zeros(&c.out, GN_KV_HELLO);
-    gn_kv_push_entry(&c.out, gn_slice_str(GN_PUSHES_DEPARTURE));
-    gn_kv_push_end(&c.out);
+    end_notice(&c.out);
+    if (!is_retry)
+        encode_handover(all);
+    const struct collection handover = {.out = all->handover};
     for (size_t i = 0; i < gn_members_known_len(all->members) && pending < NOTICES_MAX; i++) {
         const struct gn_member *m = gn_members_record_at(all->members, i);
         if (m->knows_departure || m->reach == GN_MEMBER_DORMANT || m->silent)
             continue;
         pending++;
         if (m->pushes == 0 && (!is_retry || gn_os_clock_now() >= m->push_after))
-            (void)send_push(all, m, &c, 0);
+            (void)send_push(all, m, all->handover_len > 0 && m->is_active ? &handover : &c, 0);
     }
     return pending == 0;
 }
+
+/* ---- Progress and life cycle ---- */
 
 bool gn_pushes_are_sending(const struct gn_pushes *all)
 {
@@ -379,5 +441,6 @@ void gn_pushes_free(struct gn_pushes *all)
     if (!all)
         return;
     gn_pushes_close(all);
+    gn_alloc_free(all->env->alloc, all->handover.data);
     gn_alloc_free(all->env->alloc, all);
 }

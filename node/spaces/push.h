@@ -16,6 +16,8 @@
 /* As an item of a push or as a gossip message, this says that the sender will not return. It is too short for an entry,
  * so earlier releases ignore it. */
 #define GN_PUSHES_DEPARTURE "\x01"
+/* An item of such a push that starts with this byte has a losing entry. Earlier releases refuse the item. */
+#define GN_PUSHES_CONFLICT 0xffU
 
 /* The pushes of one space that are in flight. */
 struct gn_pushes;
@@ -35,6 +37,10 @@ void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last);
 /* Pushes GN_PUSHES_DEPARTURE to the members that seem to be running, 128 at a time. Returns true if all of
  * them have replied. Call it repeatedly, after the last sync has ended. */
 bool gn_pushes_announce_departure(struct gn_pushes *all);
+/* The notices also carry up to 1 MB of the conflicts that have this node's writer key. Returns the number of conflicts
+ * that no member has accepted. */
+uint64_t gn_pushes_unsent_conflicts(const struct gn_pushes *all);
+bool gn_pushes_are_handing_over(const struct gn_pushes *all); /* True if the notices have such conflicts. */
 /* Returns true if a push has unsent bytes, or if further writes wait for their push. */
 bool gn_pushes_are_sending(const struct gn_pushes *all);
 /* Aborts pushes that have timed out. Returns true if a member is ready for writes that had to wait for an earlier push.

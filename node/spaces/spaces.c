@@ -88,7 +88,7 @@ struct gn_spaces {
         void (*done)(void *data); /* NULL unless gn_spaces_depart is waiting. */
         void *data;
         gn_time_us until;
-        bool is_announcing; /* True after the last syncs. The spaces then do no other work. */
+        gn_time_us announced_at; /* When the last syncs ended, or 0. The spaces then do no other work. */
     } departure;
     struct gn_epoch_server *epoch_server;
     struct gn_list spaces;
@@ -980,10 +980,12 @@ static void remove_space(struct space *sp)
 /* Returns true if the current stage of the departure has ended for this space. */
 static bool advance_departure(struct space *sp)
 {
+    const gn_time_us announced_at = sp->spaces->departure.announced_at;
     if (sp->leave_call)
         return true;
-    if (sp->spaces->departure.is_announcing)
-        return gn_pushes_announce_departure(sp->pushes);
+    if (announced_at)
+        return gn_pushes_announce_departure(sp->pushes) ||
+               (gn_os_clock_now() - announced_at >= NOTICE_TIME && !gn_pushes_are_handing_over(sp->pushes));
     gn_members_widen(sp->members); /* The few active members of a large space may all be leaving. */
     return !gn_unsent_delays_departure(sp->replica, sp->members, sp->last_sync.since);
 }
@@ -991,8 +993,8 @@ static bool advance_departure(struct space *sp)
 /* Gossip reaches the members that this node does not know, but fails if the node's neighbours stop too. */
 static void start_announcing(struct gn_spaces *s)
 {
-    s->departure.is_announcing = true;
-    s->departure.until = gn_os_clock_now() + NOTICE_TIME;
+    s->departure.announced_at = gn_os_clock_now();
+    s->departure.until += NOTICE_TIME;
     GN_LIST_FOR (n, &s->spaces) {
         struct space *sp = GN_CONTAINER_OF(n, struct space, node);
         if (sp->leave_call)
@@ -1013,9 +1015,16 @@ static void continue_departure(struct gn_spaces *s)
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
     if (!has_ended && gn_os_clock_now() < s->departure.until)
         return;
-    if (!s->departure.is_announcing) {
+    if (!s->departure.announced_at) {
         start_announcing(s);
         return;
+    }
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct space *sp = GN_CONTAINER_OF(n, struct space, node);
+        const uint64_t conflicts = gn_pushes_unsent_conflicts(sp->pushes);
+        if (conflicts > 0)
+            GN_LOG(s->env.log, GN_LOG_WARN, "spaces.unsent", GN_F_ID("space", &gn_replica_ticket(sp->replica)->space),
+                   GN_F_U64("conflicts", conflicts));
     }
     s->departure.done = NULL;
     done(s->departure.data);
@@ -1122,7 +1131,7 @@ static void on_tick_alarm(void *owner)
     gn_writes_check_flush(s->writes);
     if (s->departure.done)
         continue_departure(s);
-    if (gn_list_is_empty(&s->spaces) || s->departure.is_announcing || gn_group_is_closing(s->env.group))
+    if (gn_list_is_empty(&s->spaces) || s->departure.announced_at || gn_group_is_closing(s->env.group))
         return;
     const bool clock_was_set = was_clock_set(s);
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/spaces/absence.h"
+#include "node/spaces/conflicts.h"
 #include "node/spaces/dates.h"
 #include "node/spaces/first_sync.h"
 #include "node/spaces/intake.h"
@@ -641,6 +642,20 @@ static void note_departure(struct exchange *m)
     record_entry_result(m, GN_E_STALE);
 }
 
+/* A losing entry is stored without its signature, so the sender must have proved that it can still write with the
+ * entry's key. */
+static enum gn_err adopt_conflict(const struct exchange *m, struct gn_slice bytes)
+{
+    const struct gn_member *sender = gn_members_record(m->space->members, &m->peer.id);
+    const struct gn_kv_writers *writers = gn_replica_writers(m->space->replica);
+    struct gn_kv_entry e;
+    if (gn_kv_entry_decode(&e, bytes) || !sender || !gn_id_eq(&e.writer, &sender->writer) ||
+        gn_kv_writers_is_frozen(writers, &e.writer) || gn_kv_writers_is_retired(writers, &e.writer))
+        return GN_E_AUTH;
+    const enum gn_err err = gn_kv_writers_check(writers, &e.writer, gn_kv_version_at(gn_os_clock_wall_ms()));
+    return err ? err : gn_conflicts_keep(m->space->replica, &e);
+}
+
 static void on_session_event(struct exchange *m, const struct gn_kv_event *event)
 {
     enum gn_err err;
@@ -671,6 +686,8 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
         if (m->is_push && gn_slice_eq(event->entry, gn_slice_str(GN_PUSHES_DEPARTURE)))
             note_departure(m);
+        else if (m->is_push && event->entry.data[0] == GN_PUSHES_CONFLICT)
+            record_entry_result(m, adopt_conflict(m, gn_slice_of(event->entry.data + 1, event->entry.len - 1U)));
         else
             receive_entry(m, event->entry);
         return;

@@ -136,7 +136,9 @@ bool gn_unsent_delays_departure(struct gn_replica *replica, const struct gn_memb
         if (!m->candidate && (m->last.began_at < since || m->last.cut))
             heard_at = gn_time_max(heard_at, gn_time_max(since, m->heard_at));
     }
-    return heard_at && (!is_safe || gn_os_clock_now() - heard_at < GN_UNSENT_WAIT) &&
+    is_safe &= gn_losers_count(gn_replica_losers(replica)) == 0; /* A sync does not deliver conflicts. */
+    const bool is_sole_member = gn_replica_ticket(replica)->is_owner && gn_members_known_len(members) == 0;
+    return !is_sole_member && (!is_safe || (heard_at && gn_os_clock_now() - heard_at < GN_UNSENT_WAIT)) &&
            !gn_unsent_is_confirmed(replica, members, since);
 }
 

@@ -20,8 +20,8 @@ GN_MUST_CHECK enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct g
 bool gn_unsent_is_confirmed(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since);
 /* Returns true while such a sync is worth waiting for. An unreachable member gets GN_UNSENT_WAIT to return. */
 bool gn_unsent_awaits_sync(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since);
-/* The same for a node that cannot save its entries. A silent or busy member is awaited without a limit, unless a member
- * that is not leaving had the same entries at its last sync. */
+/* The same for a node that cannot save its entries. A silent, busy or unknown member is awaited without a limit, unless
+ * a member that is not leaving had the same entries at its last sync. */
 bool gn_unsent_delays_departure(struct gn_replica *replica, const struct gn_members *members, gn_time_us since);
 
 #endif

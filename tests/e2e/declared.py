@@ -212,6 +212,54 @@ def members_forget_an_ephemeral_node_when_it_stops() -> None:
         check(output(owner, "kv", "get", "fleet/last") == "words", "the last write has arrived")
 
 
+@extended
+def an_ephemeral_node_hands_over_its_conflicts() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm, "space")
+        owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
+        guest = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address)
+        wait_for("the new fleet", lambda: is_ready(guest), 100)
+        owner.stop()
+        output(guest, "kv", "put", "fleet/key", "loser" * 5000)
+        guest.stop()
+        owner = start(swarm, 0)
+        output(owner, "kv", "put", "fleet/key", "winner")
+        guest = start(swarm, 1, bootstrap=owner.address, ephemeral="yes")
+        wait_for("the conflict", lambda: guest.json("GET", "/v1/replicas")["replicas"][0]["conflicts"], 60)
+        guest.stop(56)
+        check(owner.json("GET", "/v1/replicas")["replicas"][0]["conflicts"] == 1, "the owner lists the conflict")
+
+
+@extended
+def a_new_ticket_replaces_a_revoked_one_without_a_restart() -> None:
+    with Swarm() as swarm:
+        owner, ticket = start(swarm, 0), Path(swarm.dir, "ticket")
+        output(owner, "kv", "space", "new", "--name", "fleet")
+        ticket.write_text(output(owner, "kv", "space", "invite", "fleet", "--write", "--name", "old"))
+        guest = start(swarm, 1, join_space=ticket, bootstrap=owner.address)
+        wait_for("the first sync", lambda: is_ready(guest), 60)
+        output(owner, "kv", "space", "revoke", "fleet", "old")
+        wait_for("the revocation", lambda: guest.cli("kv", "put", "fleet/key", "old").returncode != 0, 60)
+        ticket.write_text(output(owner, "kv", "space", "invite", "fleet", "--write"))
+        wait_for("the new ticket", lambda: time.sleep(1) or guest.cli("kv", "put", "fleet/key", "new").returncode == 0, 100)
+
+
+@extended
+def an_ephemeral_node_waits_for_a_member_that_it_has_never_met() -> None:
+    with Swarm() as swarm:
+        keys, seed = create_secrets(swarm, "space"), start(swarm, 0)
+        guest = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=seed.address, ephemeral="yes")
+        owner = start(swarm, 2, join_space=keys / "owner.ticket", founders=1)
+        output(owner, "kv", "space", "wait", "fleet")
+        owner.stop()
+        output(guest, "kv", "put", "fleet/early", "words")
+        guest.process.terminate()
+        time.sleep(4)  # A node without unsent writes would have stopped by now.
+        owner = start(swarm, 2, bootstrap=seed.address)
+        guest.wait_end(56)
+        check(output(owner, "kv", "get", "fleet/early") == "words", "the write has arrived")
+
+
 def import_keys(node: Node, count: int, *options: str) -> None:
     lines = "".join(f"key{i}={os.urandom(500).hex()}\n" for i in range(count))
     result = node.cli("kv", "put", "--from", "-", "--space", "fleet", *options, stdin=lines.encode())
@@ -357,4 +405,6 @@ if __name__ == "__main__":
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
-         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_is_not_ready, every_founder_of_a_large_fleet_counts)
+         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_is_not_ready,
+         an_ephemeral_node_hands_over_its_conflicts, a_new_ticket_replaces_a_revoked_one_without_a_restart,
+         an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts)

@@ -19,7 +19,9 @@ TEXT
     helm template ghostnet $chart --set space=false,tokens=false | grep -v '^\(# Source: .*\)\?$'
 }
 
-! helm template $chart --set kind=Job >/dev/null 2>&1 || { echo "self-check failed: the chart accepts an invalid kind"; exit 1; }
+for values in kind=Job ticket=owner.ticket settings.listen=:5000 folder=/data/ghostnet/x; do
+    ! helm template $chart --set $values >/dev/null 2>&1 || { echo "the chart accepts $values"; exit 1; }
+done
 for values in replicas=30 kind=DaemonSet,podMonitor=true 'storage=,storageClass=fast,settings.stun={a:1,b:1}'; do
     helm lint --strict --quiet $chart --set "$values"
 done

@@ -1,6 +1,8 @@
 {{- $v := .Values }}
 {{- if not (has $v.kind (list "StatefulSet" "DaemonSet")) }}{{ fail "kind: expected StatefulSet or DaemonSet" }}{{ end }}
 {{- if lt (int $v.replicas) 1 }}{{ fail "replicas: expected at least 1" }}{{ end }}
+{{- if eq $v.ticket "owner.ticket" }}{{ fail "ticket: expected a write or read ticket, because only one pod may own the space" }}{{ end }}
+{{- with $v.settings.listen }}{{ if not (contains "4747" (toJson .)) }}{{ fail "settings.listen: expected port 4747" }}{{ end }}{{ end }}
 {{- /* The owner has its own StatefulSet, because all pods of one workload mount the same files. */}}
 {{- range $isOwner := ternary (list false true) (list false) $v.space }}
 {{- $kind := ternary "StatefulSet" $v.kind $isOwner }}
@@ -17,6 +19,7 @@
 {{- else if $v.space }}{{ $files = set $files "join-space" $v.ticket }}{{ end }}
 {{- with $v.folder }}
 {{- if not (hasPrefix "/data/" (clean .)) }}{{ fail "folder: expected a directory below /data" }}{{ end }}
+{{- if hasPrefix "/data/ghostnet/" (print (clean .) "/") }}{{ fail "folder: expected a directory outside of /data/ghostnet" }}{{ end }}
 {{- if not $v.space }}{{ fail "folder requires space" }}{{ end }}
 {{- $files = set $files "join-folder" (print "folder-" (ternary "owner.ticket" $v.ticket $isOwner)) }}
 {{- $settings = set $settings "folder-path" . }}
