@@ -389,7 +389,8 @@ static void remove_members_without_box(struct gn_roster *r, const struct gn_kv_e
             change_flags(r, m, has_box ? 0 : GN_ROSTER_REMOVED, GN_ROSTER_INFORMED | GN_ROSTER_CONFIRMED);
         if (has_box)
             continue;
-        (void)gn_members_remove(r->members, &m->id);
+        /* The query makes the node fetch the notice. The owner of a large space may not know the node's address. */
+        m->wants_query |= gn_members_remove(r->members, &m->id);
         gn_older_observe(r->replica, r->members, &m->id, false);
     }
 }

@@ -614,6 +614,21 @@ static void the_owner_asks_the_members_for_a_device_that_it_does_not_know(void *
     assert_true(gn_replica_refuses(parts(0).replica, &lost));
 }
 
+static bool was_queried(void *member)
+{
+    return ((const struct gn_member *)member)->asked_at != 0;
+}
+
+static void a_member_notifies_its_active_members_of_their_removal(void **state)
+{
+    const struct gn_id lost = {{1}}, *kept = gn_host_id(sw.w.nodes[1].host);
+    (void)state;
+    join_and_sync(GN_API_SPACE_WRITE);
+    gn_members_add(parts(1).members, &(struct gn_contact){.id = lost, .addr.family = GN_ADDR_NONE});
+    assert_int_equal(rekey((struct gn_api_rekey){.keep = kept, .keep_len = 1}), GN_OK);
+    assert_true(world_run_until(&sw.w, was_queried, gn_members_record(parts(1).members, &lost)));
+}
+
 static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
     (void)call;
@@ -836,6 +851,7 @@ int main(void)
         TEST(only_the_owner_of_a_large_space_checks_the_inactive_members),
         TEST(a_folder_trusts_no_retired_key_whose_user_is_unknown),
         TEST(the_owner_asks_the_members_for_a_device_that_it_does_not_know),
+        TEST(a_member_notifies_its_active_members_of_their_removal),
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
         TEST(a_member_that_has_left_and_was_forgotten_needs_no_consent),
