@@ -47,7 +47,9 @@ services:
 
   node:
     <<: *service
-    depends_on: [owner, keeper] # The nodes with named volumes stop last.
+    depends_on: # These nodes stop first, also in an upgrade, because they deliver their data to a running node.
+      owner: {condition: service_started}
+      keeper: {condition: service_started, restart: true}
     environment:
       <<: *settings
       GHOSTNET_SET_JOIN_SPACE: /run/secrets/write.ticket
