@@ -132,6 +132,11 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
         gn_rpc_task_fail(t, GN_E_NOT_FOUND, "no token has this name. See 'ghostnet token list'");
         return;
     }
+    if (gn_slice_eq(gn_slice_str(token->name), gn_slice_str(GN_TOKENS_CONFIGURED))) {
+        gn_rpc_task_fail(t, GN_E_REFUSED,
+                         "cannot revoke the token of the setting read-token. Replace its file, and restart the node");
+        return;
+    }
     const struct gn_id hash = token->hash;
     const enum gn_err err = gn_tokens_remove(&s->tokens, token, s->tokens_path);
     if (err) {

@@ -122,8 +122,7 @@ enum gn_err gn_tokens_add(struct gn_tokens *tokens, char text[GN_TOKEN_TEXT_MAX]
 enum gn_err gn_tokens_configure(const char *path, const char *text, gn_wall_s now)
 {
     struct gn_tokens tokens;
-    struct gn_token token = {
-        .name = "(read-token)", .created = now, .read_only = true}; /* Users cannot choose this name. */
+    struct gn_token token = {.name = GN_TOKENS_CONFIGURED, .created = now, .read_only = true};
     enum gn_err err = gn_tokens_load(&tokens, path);
     if (err)
         return err;

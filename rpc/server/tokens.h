@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "rpc/server/auth.h"
 
+#define GN_TOKENS_CONFIGURED "(read-token)" /* Users cannot choose this name. */
 #define GN_TOKENS_MAX 256U
 #define GN_TOKEN_TTL_MAX_S (UINT64_C(3650) * 86400U)
 #define GN_TOKEN_NAME_MAX 64U

@@ -44,6 +44,7 @@ def secrets_from_files_are_used_and_checked() -> None:
         node = start(swarm, 0, identity=keys / "identity.key", api_token=keys / "api.token", api_read_token=keys / "read.token")
         statuses = [status_with(node, keys / token, target) for token in ("api.token", "read.token") for target in ("/metrics", "/v1/tokens")]
         check(statuses == [200, 200, 200, 403], f"the tokens have their permissions: {statuses}")
+        check(node.cli("token", "revoke", "(read-token)").returncode == 6, "a revocation that a restart would undo is refused")
         check(output(node, "config", "reload") == "", "a reload keeps the environment")
         check("(environment)" in output(node, "config", "show", "identity"), "the source is named")
         node.stop()
