@@ -36,7 +36,7 @@
 #define RECORDS_WAIT GN_SECONDS(15)
 #define DEPARTURE_DELAY GN_MS(100) /* The departures within this time cause one round. */
 #define ROUNDS_MAX 4U              /* A departure starts no round while this many rounds of the name are in progress. */
-#define SILENT_MIN 6U              /* A few outdated addresses do not keep a node from becoming ready. */
+#define SILENT_MIN 3U              /* A few outdated addresses do not keep a node from becoming ready. */
 #define TEXT_MAX 384U
 
 struct configured {
@@ -582,10 +582,12 @@ static void offer_listed_addr(struct gn_bootstrap *b)
 
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
 {
-    const struct gn_overlay *overlay = gn_host_overlay(b->config.host);
-    const size_t silent = gn_bootstrap_silent_addrs(b);
-    return b->config.is_empty && b->records_fetched == 0 && gn_overlay_is_server(overlay) && is_minority(b) &&
-           silent >= SILENT_MIN && silent > 2U * gn_overlay_peers_len(overlay);
+    if (!b->config.is_empty || b->records_fetched > 0 || !gn_overlay_is_server(gn_host_overlay(b->config.host)))
+        return false;
+    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
+        if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds))
+            return is_minority(b);
+    return false;
 }
 
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b)

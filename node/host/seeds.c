@@ -207,3 +207,13 @@ size_t gn_seeds_count_silent(const struct gn_seeds *s)
         count += s->items[i].paused_until != 0 && gn_id_is_zero(&s->items[i].id);
     return count;
 }
+
+bool gn_seeds_has_majority(const struct gn_seeds *s)
+{
+    int lead[2] = {0};
+    for (size_t i = 0; i < s->len; i++) {
+        const struct gn_seed *seed = &s->items[i];
+        lead[seed->addr.family == GN_ADDR_V6] += seed->is_own || !gn_id_is_zero(&seed->id) ? 1 : -1;
+    }
+    return lead[0] > 0 || lead[1] > 0;
+}

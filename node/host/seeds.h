@@ -62,5 +62,7 @@ bool gn_seeds_has_peer(const struct gn_seeds *s, const struct gn_addr *addr);
 size_t gn_seeds_count_nodes(const struct gn_seeds *s);
 /* Returns the number of addresses that have been tried and have never responded. */
 size_t gn_seeds_count_silent(const struct gn_seeds *s);
+/* Returns true if more than half of the addresses of one family have responded or belong to this node. */
+bool gn_seeds_has_majority(const struct gn_seeds *s);
 
 #endif

@@ -134,20 +134,21 @@ static void run_rollout(struct action *a)
     }
 }
 
-/* As in a Deployment without volumes, a quarter of the pods is replaced by empty ones as soon as the previous quarter
+/* As in a Deployment without volumes, a part of the pods is replaced by empty ones as soon as the previous part
  * is ready. A late network policy lets the new pods reach only each other at first. */
 static void run_redeploy(struct action *a)
 {
-    for (unsigned quarter = 4; quarter-- > 0;) {
-        for (unsigned node = quarter; node < fleet.pods; node += 4)
+    const unsigned parts = a->args[1] > 0 ? a->args[1] : 4;
+    for (unsigned part = parts; part-- > 0;) {
+        for (unsigned node = part; node < fleet.pods; node += parts)
             faults_stop(node);
-        for (unsigned node = quarter; node < fleet.pods; node += 4)
+        for (unsigned node = part; node < fleet.pods; node += parts)
             await_stop(node);
-        for (unsigned node = quarter; node < fleet.pods; node += 4) {
+        for (unsigned node = part; node < fleet.pods; node += parts) {
             recreate_pod(node, true, false);
             network_isolate_pod(machine_at(node), scheduler_now() + GN_SECONDS(a->args[0]));
         }
-        for (unsigned node = quarter; node < fleet.pods; node += 4)
+        for (unsigned node = part; node < fleet.pods; node += parts)
             await_ready(node);
     }
 }
@@ -349,7 +350,7 @@ static const struct verb verbs[] = {
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
-    {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}}},
+    {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}, {"parts", 4, NULL}}},
     {"depart", run_depart, {{"pods", MACHINES_MAX, NULL}, {"isolated-s", 30, NULL}}},
     {"reinstall", run_reinstall, {{"group", 12, NULL}}},
     {"fill", run_fill, {{"values", VALUES_MAX, NULL}}},
