@@ -582,7 +582,9 @@ static void offer_listed_addr(struct gn_bootstrap *b)
 
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
 {
-    if (!b->config.is_empty || b->records_fetched > 0 || !gn_overlay_is_server(gn_host_overlay(b->config.host)))
+    struct gn_overlay_health health;
+    gn_overlay_health(gn_host_overlay(b->config.host), &health);
+    if (!b->config.is_empty || health.has_fetched_value || !gn_overlay_is_server(gn_host_overlay(b->config.host)))
         return false;
     for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
         if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds))
