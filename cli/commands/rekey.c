@@ -133,7 +133,7 @@ void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *i
     json_t *response = NULL;
     bool is_sealed = false;
     if (cli->json || json_array_size(members) == 0 ||
-        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, GN_SECONDS(15), NULL,
+        gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT, NULL,
                        &response))
         return;
     const json_t *spaces = json_object_get(response, "spaces");

@@ -56,7 +56,7 @@ struct gn_members {
     gn_time_us turn_at;    /* When the last of the dials that take turns began, or 0. */
     gn_time_us owner_sync_at;
     size_t scan_left; /* Number of records that the current pass of the ticks has not visited yet. */
-    bool is_large;
+    bool is_large, is_left_out;
     void (*probe_free)(struct gn_probe *probe);
     bool unsaved, writers_unsaved;
     bool is_incomplete, has_completed;
@@ -720,9 +720,14 @@ bool gn_members_were_offline(const struct gn_members *ms)
     return true;
 }
 
+void gn_members_set_left_out(struct gn_members *ms, bool is_left_out)
+{
+    ms->is_left_out = is_left_out;
+}
+
 static bool is_isolated(const struct gn_members *ms)
 {
-    return count_active(ms, GN_MEMBER_REACHED) < GN_MEMBERS_MIN;
+    return !ms->is_left_out && count_active(ms, GN_MEMBER_REACHED) < GN_MEMBERS_MIN;
 }
 
 static bool is_sync_wanted(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)

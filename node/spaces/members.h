@@ -274,6 +274,8 @@ bool gn_members_have_completed(const struct gn_members *ms);
 
 /* ---- Unreachable members ---- */
 
+/* Sets whether a rekey has left this node out. Such a node cannot sync, so it rarely dials unreachable members. */
+void gn_members_set_left_out(struct gn_members *ms, bool is_left_out);
 /* Returns true if the member is unreachable and a ping is due. `silent` says that a running session with the member
  * has stalled. */
 bool gn_members_is_lost(const struct gn_member *m, bool silent);

@@ -533,6 +533,7 @@ static void expel_removed_device(struct gn_rekeying *r, bool is_public)
 void gn_rekeying_tick(struct gn_rekeying *r, bool is_public)
 {
     gn_roster_update(r->roster);
+    gn_members_set_left_out(r->members, gn_epochs_is_removed(r->epochs));
     expel_removed_device(r, is_public);
     if (r->request && !r->request->began_at)
         survey_members(r);

@@ -337,10 +337,10 @@ static enum gn_err check_consent(struct gn_rekey_plan *p)
     if (running == 0 || p->req->dry_run || p->req->exact || p->req->force)
         return GN_OK;
     (void)snprintf(p->why, sizeof p->why,
-                   "not rekeyed, because %zu member%s that may be running, such as %.8s, would get no key. Keep "
-                   "members with --with "
-                   "PEER%s, or leave them out with --force",
-                   running, running == 1 ? "" : "s", id, p->req->joined_before ? "" : " or --joined-before TIME");
+                   "not rekeyed, because %zu member%s that may be running, such as %.8s, would get no key (see "
+                   "--dry-run). Keep members with --with PEER%s, or leave them out with --force",
+                   running, running == 1 ? "" : "s", id,
+                   p->req->joined_before ? " or a later time" : " or --joined-before TIME");
     return GN_E_REFUSED;
 }
 
