@@ -118,6 +118,8 @@ bool gn_internet_poll(struct gn_internet_search *s, const struct gn_node *node, 
     struct gn_node_mainline_status status;
     const struct gn_meeting_call_status *call = &status.meeting.code;
     gn_node_mainline_status(node->mainline, &status);
+    if (status.meeting.needs_dht || status.meeting.listener.needs_relay)
+        gn_host_mute_overlay(node->host, false);
     choose_dht_keys(rendezvous, &status.meeting, cli);
     if (!call->is_code) {
         warn_host(s, &status, cli, bar);

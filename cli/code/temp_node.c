@@ -148,6 +148,10 @@ static int start_node(struct gn_temp_node *t, const struct gn_code *code)
         return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
     if (t->has_no_code)
         return GN_EXIT_DONE;
+    /* A LAN neighbour or the user's running node could introduce a waiting sender to the volunteers. */
+    const bool has_server = gn_cli_value(t->cli, "via") ||
+                            (gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) > 0 && !t->user.is_own_bootstrap);
+    gn_host_mute_overlay(n->host, t->uses_mainline && t->is_host && !has_server);
     struct gn_rendezvous_config config = {.loop = &n->loop,
                                           .host = n->host,
                                           .nat = n->nat,
@@ -264,11 +268,8 @@ int gn_temp_node_open(struct gn_temp_node *t, const struct gn_code *code, const 
     int exit_code = gn_user_settings_load(&t->user, t->cli);
     /* A machine that is being paired does not have the key of the user's network yet, and a long code needs no option.
      */
-    bool use_network = !exit_code && ((t->purpose == GN_CODE_SEND && !t->uses_mainline) ||
-                                      !gn_user_settings_has_network(&t->user.config));
-    /* A running node of the public network would introduce a waiting sender to the volunteers. */
-    if (use_network && t->uses_mainline && t->user.is_own_bootstrap)
-        use_network = strcmp(gn_config_text(&t->user.config, GN_CONF_PUBLIC), "off") == 0;
+    const bool use_network = !exit_code && ((t->purpose == GN_CODE_SEND && !t->uses_mainline) ||
+                                            !gn_user_settings_has_network(&t->user.config));
     if (!exit_code)
         exit_code = gn_user_settings_derive(&t->settings, t->cli, &t->user.config, use_network);
     if (!exit_code && t->uses_mainline)

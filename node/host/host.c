@@ -73,6 +73,7 @@ struct gn_host {
     void *mainline_owner;
     void (*on_providers_read)(void *owner, const struct gn_id *key);
     void *providers_owner;
+    bool is_overlay_muted;
     struct gn_lobbies *lobbies; /* NULL unless the host serves lobbies. */
     struct gn_nat_type nat_type;
     struct gn_uv_links *uv_links;
@@ -707,6 +708,11 @@ void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner,
     h->mainline_owner = owner;
 }
 
+void gn_host_mute_overlay(struct gn_host *h, bool is_muted)
+{
+    h->is_overlay_muted = is_muted;
+}
+
 void gn_host_watch_providers(struct gn_host *h, void (*on_read)(void *owner, const struct gn_id *key), void *owner)
 {
     h->on_providers_read = on_read;
@@ -955,6 +961,8 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
     uint8_t packet[GN_SEAL_DATAGRAM_MAX];
     size_t len = 0;
     uint64_t txid = fx->u.query.txid;
+    if (h->is_overlay_muted)
+        return;
     if (fx->u.query.via == GN_VIA_STREAM) {
         host_query_send(h, txid, &fx->u.query.to, fx->u.query.body);
         return;

@@ -145,6 +145,8 @@ void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, con
 void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner, const struct gn_udp_packet *packet),
                                  void *owner);
 bool gn_host_has_mainline_client(const struct gn_host *h);
+/* While `is_muted` is true, the overlay's queries are dropped, so the node joins no DHT. It still responds. */
+void gn_host_mute_overlay(struct gn_host *h, bool is_muted);
 /* Sets or removes a callback that receives each key whose provider records are read. It must not call the host. */
 void gn_host_watch_providers(struct gn_host *h, void (*on_read)(void *owner, const struct gn_id *key), void *owner);
 /* Makes the host forward the datagrams of `ghostnet pair` for the members of its network (transport/pake/lobby.h).

@@ -84,7 +84,8 @@ const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
         return "the peer is offline, or a relay is needed, because both routers have an uplink that uses a different "
                "port for each destination";
     if (!needs_search(a))
-        return "the peer has not responded to a request through Mainline. It is probably offline, but the clocks may "
+        return "the peer has not responded to a request through Mainline. It is probably offline or busy, but the "
+               "clocks may "
                "differ by more than 15 minutes";
     if (!is_search_enabled(a))
         return "one router uses a different port for each destination, and a node runs with --no-search";

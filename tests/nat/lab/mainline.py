@@ -197,6 +197,24 @@ def a_volunteer_never_sees_a_sender_that_was_offline() -> None:
         check(homes.lab.address("b") in seen and homes.lab.address("a") not in seen, f"expected only the receiver, got {seen}")
 
 
+def a_neighbour_does_not_introduce_a_sender_to_volunteers() -> None:
+    with Homes("portres/portres", pubs=1, nodes=16) as homes:
+        volunteer = homes.node("pub1", "--public", "volunteer")
+        wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
+        neighbour = homes.machine("a", "public = join\n")
+        start_node(neighbour)
+        wait_for("the neighbour's relay", lambda: volunteer.json("GET", "/v1/node")["connections"], 60)
+        senders = [(machine, *machine.host("send", "--internet", "--text", "hello")) for machine in (neighbour, homes.machine("a"))]
+        time.sleep(20)
+        check(volunteer.json("GET", "/v1/node")["connections"] == 1, "the volunteer sees a waiting sender")
+        far, near = homes.machine("b"), homes.machine("a")
+        near.program = os.environ.get("GN_OLD_PROGRAM", near.program)
+        for receiver, (machine, sender, code) in zip((far, near), senders):
+            check(receiver.run("receive", code, "--yes").strip() == "hello", "the text differs")
+            machine.ends(sender)
+            homes.lab.popen("ra", "ip", "link", "set", "wan", "down").wait()  # The second code must work through mDNS.
+
+
 def an_unpublished_code_expires_with_exit_code_5() -> None:
     with Homes("portres", nodes=16) as homes:
         homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
@@ -546,6 +564,7 @@ if __name__ == "__main__":
          a_volunteer_connects_homes_without_a_common_ip_version, doctor_names_the_step_that_has_just_been_blocked,
          a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
          a_volunteer_never_sees_a_sender_that_was_offline, a_home_with_two_uplinks_connects_through_either_of_them,
+         a_neighbour_does_not_introduce_a_sender_to_volunteers,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
