@@ -8,6 +8,7 @@
 #include "node/api/api.h"
 #include "node/host/advice.h"
 #include "node/loop/loop.h"
+#include "node/mainline/mainline.h"
 #include "node/traversal/traversal.h"
 #include "overlay/files/link.h"
 #include "transport/link/link_info.h"
@@ -184,6 +185,7 @@ static const struct gn_link_stream_ops ops = {.closed = on_closed};
 static enum gn_err open_stream(struct attempt *c, const struct gn_addr *addr)
 {
     const struct gn_contact peer = {.id = c->peer, .addr = *addr};
+    gn_node_mainline_renew(c->node->mainline, &peer.id);
     return gn_links_open(gn_host_links(c->node->host), &c->stream, &peer, GN_LINK_FILE, &ops, c);
 }
 

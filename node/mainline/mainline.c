@@ -418,6 +418,12 @@ static void on_mainline_tick(void *data)
     gn_alarm_at(&m->tick, gn_time_max(gn_time_min(next, test_at), gn_time_add(now, GN_MS(1))));
 }
 
+void gn_node_mainline_renew(struct gn_node_mainline *m, const struct gn_id *peer)
+{
+    if (m)
+        gn_meeting_renew(m->meeting, peer);
+}
+
 enum gn_err gn_node_mainline_test(struct gn_node_mainline *m)
 {
     if (m->test.client)

@@ -219,6 +219,13 @@ static void restart_rounds(struct gn_meeting_call *c)
     }
 }
 
+void gn_meeting_call_renew(struct gn_meeting_call *c)
+{
+    c->new_user_at = 0;
+    if (c->state == PAUSED && c->failures > 0)
+        c->next_at = gn_time_min(c->next_at, c->env->now);
+}
+
 void gn_meeting_call_restart(struct gn_meeting_call *c)
 {
     c->env->budget_full_at =

@@ -308,6 +308,14 @@ enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_
     return gn_meeting_call_status(c).state;
 }
 
+void gn_meeting_renew(struct gn_meeting *m, const struct gn_id *peer)
+{
+    struct gn_meeting_call *c = find_call(m, peer);
+
+    if (c)
+        gn_meeting_call_renew(c);
+}
+
 void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key)
 {
     if (m->env.node.may_volunteer && gn_meeting_allowance(&m->env) == GN_MEETING_AMPLE)

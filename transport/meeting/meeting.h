@@ -72,6 +72,8 @@ bool gn_meeting_receive_probe(struct gn_meeting *m, const uint8_t probe[GN_PUNCH
  * `demand` runs. */
 enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_id *peer, gn_time_us search,
                                           gn_time_us now);
+/* Lifts the limits that failed calls to `peer` have caused, because the user has explicitly asked for a connection. */
+void gn_meeting_renew(struct gn_meeting *m, const struct gn_id *peer);
 /* Reports a lookup of the providers of `key` at this node. A volunteer may then wake the host of a code (wakeup.h). */
 void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key);
 /* Checks the public address and publishes the record again, because the machine's network has changed. */

@@ -241,6 +241,19 @@ static bool request_arrives(const struct home *from, const struct home *to)
     return status_of(to).listener.requests > requests;
 }
 
+static void an_explicit_retry_calls_a_peer_after_many_failures(void **state)
+{
+    (void)state;
+    open_net(1);
+    start(host, GN_MEETING_NODE, GN_MEETING_IPV4);
+    start(caller, GN_MEETING_NODE, GN_MEETING_IPV4);
+    while (net.now < START + GN_MINUTES(30))
+        (void)request_arrives(caller, host);
+    assert_false(request_arrives(caller, host));
+    gn_meeting_renew(caller->meeting, &host->id);
+    assert_true(request_arrives(caller, host));
+}
+
 static void a_node_that_loses_packets_stays_under_ten_megabytes_a_day(void **state)
 {
     (void)state;
@@ -264,6 +277,7 @@ int main(void)
         cmocka_unit_test(both_sides_notice_that_a_volunteer_knows_the_topic),
         cmocka_unit_test(wakeups_stay_within_the_allowance_of_a_volunteer),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
+        cmocka_unit_test(an_explicit_retry_calls_a_peer_after_many_failures),
         cmocka_unit_test(a_node_that_loses_packets_stays_under_ten_megabytes_a_day),
     };
     return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, close_net);
