@@ -213,9 +213,12 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     }
     if (r->puts_started > 0) {
         (void)printf("  values      %" PRIu64 " of %" PRIu64 " puts acknowledged, %" PRIu64 " of %" PRIu64
-                     " reads succeeded, %" PRIu64 " values lost (%" PRIu64 " because all their holders crashed)\n",
+                     " reads succeeded, %" PRIu64 " values lost",
                      r->values_acknowledged, r->puts_started, r->gets_succeeded, r->gets_started,
-                     r->values_lost + r->values_orphaned, r->values_orphaned);
+                     r->values_lost + r->values_orphaned);
+        (void)(r->fidelity == GN_TESTBED_WHOLE
+                   ? puts("")
+                   : printf(" (%" PRIu64 " because all their holders crashed)\n", r->values_orphaned));
         print_value_groups(r);
     }
     if (r->replicas_wanted > 0) {
@@ -331,6 +334,7 @@ static bool add_workload(json_t *doc, const struct gn_sim_report *r)
     json_t *workload = metric_json(&r->measured, true);
 
     (void)json_object_del(doc, "streams");
+    (void)json_object_del(json_object_get(doc, "values"), "orphaned");
     (void)json_object_del(doc, "traffic_for");
     (void)json_object_del(json_object_get(doc, "lookups"), "exact");
     (void)json_object_del(json_object_get(doc, "values"), "overlap_percent");

@@ -95,7 +95,8 @@ enum gn_err gn_cli_sim_write_plan(FILE *file, const struct gn_sim_options *optio
         return err;
     }
     if (outcome) {
-        p.head.end = gn_time_min(p.head.end, outcome->report.virtual_us); /* The run may have stopped early. */
+        /* The run may have stopped early. After an exception, a corrected program must face the rest of the plan. */
+        p.head.end = outcome->aborted ? p.head.end : gn_time_min(p.head.end, outcome->report.virtual_us);
         fill_result(&p.result, outcome);
     }
     err = put_plan_line(file, text, gn_plan_text_head(text, &p));

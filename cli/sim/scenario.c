@@ -235,6 +235,7 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
     if (!gn_cli_sim_parse_fidelity(cli, &fidelity)) {
         return GN_EXIT_USAGE;
     }
+    changes.overrides_nodes = gn_cli_value(cli, "nodes") != NULL;
     changes.fidelity = gn_cli_value(cli, "fidelity") ? &fidelity : NULL;
     if (gn_scenario_parse_changed(&in->scenario, &e, text, &changes) != GN_OK) {
         return changes.failed ? gn_cli_fail(GN_EXIT_USAGE, "%s with --set: %s", path, e.why)

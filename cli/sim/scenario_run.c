@@ -98,6 +98,14 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
         gn_cli_sim_add_warning(in, "%s: [partition] for is shortened to %g s, so that the run includes the recovery",
                                name, (double)cut / 1e6);
     }
+    if (s->net.fidelity == GN_TESTBED_WHOLE && s->suspend_for >= s->duration) {
+        gn_cli_sim_add_warning(in, "%s: no machine is suspended, because [clock] suspend_for exceeds the duration",
+                               name);
+    }
+    if (s->net.fidelity == GN_TESTBED_WHOLE &&
+        s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration)) {
+        gn_cli_sim_add_warning(in, "%s: the measurement ends before the rolling restart does", name);
+    }
     if (!gn_scenario_find_late(s, &late)) {
         return -1;
     }

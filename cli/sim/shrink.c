@@ -15,6 +15,7 @@
 
 #define BUDGET GN_MINUTES(10)
 #define SHOW_EVERY GN_MS(200) /* Real time between two updates of the progress line. */
+#define MARGIN GN_MINUTES(5)  /* A reduced plan outlasts its failure, which an edit of the program can delay. */
 #define ENDING ".plan"
 
 struct task {
@@ -201,6 +202,9 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
     err = gn_shrink(p, p->head.net.fidelity == GN_TESTBED_WHOLE
                            ? &(struct gn_shrink_oracle){.ctx = t, .fails = try_whole_nodes}
                            : &(struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails});
+    if (p->head.workload.program[0]) {
+        p->head.end = gn_time_min(p->head.end + MARGIN, p->head.work_end + p->head.workload.settle);
+    }
     if (t->show) {
         (void)fputs("\r\033[K", stderr);
     }

@@ -815,7 +815,7 @@ static enum gn_err check_topic(const struct reader *r)
 static enum gn_err finish_scenario(struct reader *r, const struct gn_scenario_changes *changes)
 {
     r->s->net.fidelity = changes->fidelity ? *changes->fidelity : r->s->net.fidelity;
-    if (r->s->nodes < gn_sim_nodes_min(r->s)) {
+    if (!changes->overrides_nodes && r->s->nodes < gn_sim_nodes_min(r->s)) {
         return gn_text_fail(r->e, GN_E_INVALID, line_of(r, "scenario", "nodes"),
                             "invalid nodes '%" PRIu32 "': expected a number from %u to %" PRIu32
                             ", or --fidelity whole",

@@ -31,6 +31,7 @@ struct gn_scenario_changes {
     const char *const *list; /* Each change has the form "section.name=value", and replaces the file's setting. */
     size_t len;
     const uint32_t *fidelity; /* Replaces the scenario's fidelity. May be NULL. */
+    bool overrides_nodes;     /* The caller replaces the number of nodes, and checks the new number. */
     bool has_nodes;           /* Receives true if the file or a change sets the number of nodes. */
     bool failed;              /* Receives true if there are changes, and the error is not on a line of the file. */
     /* Is called for each setting that is ignored because it has no effect. May be NULL. */

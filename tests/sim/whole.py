@@ -46,6 +46,8 @@ def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
     check(result("shrink", "a.plan", "--runs", "12")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())
     check("differs" not in sim("replay", "a.small.plan", code=1).stderr, "the reduced plan has another hash")
     program = folder / "registry.py"
+    program.write_text(program.read_text().replace("silence < 90", "silence < 100"))
+    sim("replay", "a.small.plan", code=1)  # The same bug now shows later.
     program.write_text(program.read_text().replace('registry.put(name, "up")', 'registry.hold(name, "up", ttl=30)'))
     check(result("replay", "a.plan")["workload"]["checks"]["all-listed"] == {"count": 3, "ok": 3}, "finish did not run")
 
@@ -150,6 +152,12 @@ def public_nodes_need_no_relay() -> None:
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
 
 
+def deliveries_that_never_happen_are_counted() -> None:
+    for name in ("space", "folder"):
+        run = result("run", scenario(name, "arguments = 5\nsettle = 20s\n[network]\nloss = 100%"), code=1)
+        check(run["workload"]["operations"]["delivery"]["ok"] == 0, run["workload"])
+
+
 def crashes_do_not_accumulate_memory() -> None:
     scenario("space", "[churn]\nsession = fixed 4s\noffline = fixed 1s\nwarm_up = 0s\n", 3)
     few, many = (result("run", "s.ini", "--duration", duration) for duration in ("1m", "4m"))
@@ -163,22 +171,29 @@ def faulty_programs_are_reported() -> None:
                             ("time.sleep(1)", "p.py:3: time.sleep blocks"),
                             ("ghostnet.Client().status()", "ghostnet.Client blocks"),
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
-                            ("while True: await asyncio.sleep(0)", "CPU seconds without waiting"),
+                            ("while True: await asyncio.sleep(0)", "p.py:3: the program has "),
                             ("machine.check('x', node.status())", "always true"),
                             ("os._exit(0)", "program.died"),
                             ("1 +", "SyntaxError")):
         errors = sim("run", scenario(body), code=1).stderr
         check(all(text in errors for text in expected), f"{body}: {errors}")
+    sim("run", scenario("{}[1]"), "--record", "early.plan", code=1)
+    scenario("await asyncio.sleep(9); {}[1]")
+    check("[pass]" in sim("replay", "early.plan", code=1).stderr, "the replay does not mention the criteria")
 
 
 def settings_that_have_no_effect_are_reported() -> None:
     scenario("space")
     for option, code, text in (("--set=disk.error=1%", 2, "[disk] error"), ("--warm", 2, "--warm"), ("--nodes=1001", 2, "at most 1000"),
-                               ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory")):
+                               ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory"),
+                               ("--set=workload.arguments=10s", 1, "positive numbers"), ("--set=network.loss=100%", 1, "never synced"),
+                               ("--set=churn.restart_within=1h", 0, "rolling restart")):
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
+    check("no check" in sim("sweep", "lookup", "--fidelity=whole", "--nodes=2", "--duration=1m", "--seeds=1",
+                            "--set=users.lookup_every=30d").stderr, "a sweep hides that nothing was checked")
     few_files = subprocess.run(["sh", "-c", 'ulimit -n 40; exec "$0" sim run s.ini', PROGRAM], capture_output=True, text=True)
     check("ulimit -n" in few_files.stderr, few_files.stderr)
-    check("program has no effect" in sim("run", scenario("space", nodes=20), "--fidelity", "model").stderr, "no warning")
+    check("program has no effect" in sim("run", "s.ini", "--nodes=20", "--fidelity", "model").stderr, "no warning")
 
 
 with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
@@ -186,4 +201,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
+         deliveries_that_never_happen_are_counted,
          public_nodes_need_no_relay, a_gathered_task_may_fail, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

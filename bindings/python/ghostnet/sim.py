@@ -67,7 +67,11 @@ class Shared(MutableMapping[str, Any]):
 
     async def wait(self, key: str) -> Any:
         """Returns the value within a second after any machine has set the key."""
-        while key not in self:
+        for seconds in itertools.count():
+            if key in self:
+                break
+            if seconds == 240:
+                print(f"still waiting for machine.shared[{key!r}] after four minutes")
             await asyncio.sleep(1)
         return self[key]
 

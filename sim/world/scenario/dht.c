@@ -91,7 +91,7 @@ static void on_found(void *context, const struct response *r)
         report->lookups_failed += !*found;
         snprintf(detail, sizeof detail, "node %u did not find node %u", r->node, o->closest);
         if (dht.head->calm || (!links_are_partitioned() && o->began >= gn_time_add(dht.fault_at, dht.head->recover)))
-            results_add_check("lookup.closest", is_ok, detail);
+            results_add_check("lookup.right", is_ok, detail);
     }
     report->lookups_died += o->began >= dht.head->begin && r->status == 0;
     end_operation(o, r, "dht.lookup", is_ok);

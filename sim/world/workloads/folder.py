@@ -45,3 +45,5 @@ async def finish(machines: list[sim.Machine]) -> None:
     for machine in machines:
         intact = {file.name for file in files_of(machine) if file.read_bytes() == content_of(file.name)}
         machine.check("converged", intact == everything, f"the folder has {len(intact)} of {len(everything)} files")
+        for _ in everything - intact:
+            machine.record("delivery", 0, "missing")

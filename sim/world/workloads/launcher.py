@@ -13,6 +13,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shlex
 import signal
 import socket
@@ -47,6 +48,8 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     root, name = pathlib.Path(os.path.normpath(sys.argv[1])), sys.argv[2]
     path = pathlib.Path(name).absolute() if name.endswith(".py") else HERE / f"{name}.py"
     sys.argv = [str(path), *shlex.split(sys.argv[3])]
+    if path.parent == HERE and not all(re.fullmatch(r"\d+(\.\d+)?", word) and float(word) > 0 for word in sys.argv[1:]):
+        simulator.fail(SETUP, f"invalid arguments '{shlex.join(sys.argv[1:])}' of the workload {name}: expected positive numbers without a unit")
     seed = f"{order['seed']} {order['finish']} {order['machines']}"
     (root / "shared").mkdir(exist_ok=True)
     machines = [sim.Machine(number, order["count"], starts, aio.Client(root / f"{number:02}/ghostnet"), root / f"{number:02}/home",
@@ -63,7 +66,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     if not order["finish"]:
         loop.run_program(program.main(machines[0].node, machines[0]))
     elif hasattr(program, "finish"):
-        loop.call_later(FINISH_SECONDS, simulator.fail, "program.unfinished", f"finish has not returned within {FINISH_SECONDS} virtual seconds")
+        loop.call_later(FINISH_SECONDS, simulator.refusal(f"finish has not returned within {FINISH_SECONDS} virtual seconds", "program.unfinished"))
         loop.run_program(program.finish(machines))
 
 

@@ -2,7 +2,7 @@
 import asyncio
 import sys
 
-from ghostnet import aio, sim
+from ghostnet import Incomplete, aio, sim
 
 INTERVAL = float(sys.argv[1]) if sys.argv[1:] else 10
 
@@ -31,10 +31,20 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
     await deliveries
 
 
+async def keys_of(machine: sim.Machine) -> set[str]:
+    try:
+        return {entry.key for entry in await machine.node.space("load").keys()}
+    except Incomplete:
+        machine.check("converged", False, "the replica has never synced")
+        return set()
+
+
 async def finish(machines: list[sim.Machine]) -> None:
     acknowledged = {f"{machine.number}/{path.name}" for machine in machines for path in machine.folder.iterdir()}
-    replicas = [{entry.key for entry in await machine.node.space("load").keys()} for machine in machines]
+    replicas = [await keys_of(machine) for machine in machines]
     everything = set().union(*replicas)
     machines[0].check("durable", acknowledged <= everything, f"no replica has {sorted(acknowledged - everything)}")
     for machine, keys in zip(machines, replicas):
         machine.check("converged", keys == everything, f"the replica has {len(keys)} of {len(everything)} keys")
+        for _ in everything - keys:
+            machine.record("delivery", 0, "missing")

@@ -35,6 +35,7 @@ class Simulator:
         self.now = 0.0
         self._socket = socket.socket(fileno=fd)
         self._busy_turns = 0
+        self.loop: asyncio.AbstractEventLoop | None = None
         self.on_exit: Callable[[], None] = lambda: None
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
@@ -59,7 +60,7 @@ class Simulator:
         signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
         signal.alarm(TURN_REAL_SECONDS)
         if self._busy_turns > BUSY_TURNS_MAX:
-            self.fail("program.blocked", f"{self.label}: the program has woken {BUSY_TURNS_MAX} times without sleeping for 1 ms")
+            self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without sleeping for 1 ms")()
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
@@ -84,12 +85,15 @@ class Simulator:
         name = SETUP if isinstance(error, (SyntaxError, ImportError)) else f"exception.{kind}".encode("ascii", "replace").decode()
         self._report(name, traceback.TracebackException.from_exception(error), f"{kind}: {error}")
 
-    def refusal(self, text: str) -> Callable[..., NoReturn]:
+    def refusal(self, text: str, name: str = "program.blocked") -> Callable[..., NoReturn]:
         """Returns a function that ends the run. It raises no exception, because the program could ignore that."""
         def refuse(*arguments: object, **keywords: object) -> NoReturn:
             report = traceback.TracebackException.from_exception(RuntimeError(text))
             report.stack = traceback.extract_stack()
-            self._report("program.blocked", report, text)
+            if self.loop and self.loop.is_running() and not asyncio.current_task(self.loop):  # Show where each task is waiting instead.
+                frames = [frame for task in asyncio.all_tasks(self.loop) for frame in task.get_stack()]
+                report.stack = traceback.StackSummary.extract((frame, frame.f_lineno) for frame in frames)
+            self._report(name, report, text)
         return refuse
 
 
@@ -142,7 +146,7 @@ class Loop(asyncio.SelectorEventLoop):
         super().__init__(self._turns)
         self._clock_resolution = 1e-7
         self._failed: weakref.WeakSet[Task] = weakref.WeakSet()
-        simulator.on_exit = self._check_failed_tasks
+        simulator.loop, simulator.on_exit = self, self._check_failed_tasks
         asyncio.set_event_loop(self)
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
