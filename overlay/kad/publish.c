@@ -86,6 +86,7 @@ struct gn_publish_scan {
     struct gn_store_entry cursor;
     /* Number of provider records that this scan has replicated for the key that it is currently at. */
     unsigned siblings;
+    unsigned pass; /* The number of completed passes of a hand-over. */
 };
 
 /* The index of the keys that this node publishes. It is allocated with the first key. */
@@ -987,6 +988,9 @@ void gn_publish_set_addrs(struct gn_publish *p, const struct gn_addr *addrs, siz
 #define RETRY_US GN_SECONDS(10)
 /* A record that is stored for another node is replicated if no node has written it here for this many seconds. */
 #define HELD_S 3600U
+/* A hand-over divides the values among this many passes. The order of the passes depends on the node's id, so that
+ * holders that run out of time have sent different values. */
+#define HAND_OVER_PASSES 8U
 #define LIFE_LEFT_S 60U /* A record that expires within this many seconds is not replicated to other nodes. */
 
 static bool can_continue_scan(const struct gn_publish *p)
@@ -1116,7 +1120,10 @@ static bool is_due(const struct gn_publish *p, const struct gn_store_entry *e)
         return false;
     }
     if (p->includes_held) {
-        return e->kind != GN_RECORD_PROVIDER; /* A provider that is still running renews its own record. */
+        const unsigned pass = (unsigned)(e->target.b[GN_ID_BYTES - 1U] ^ p->config.self->b[GN_ID_BYTES - 1U]);
+
+        /* A provider that is still running renews its own record. */
+        return e->kind != GN_RECORD_PROVIDER && pass % HAND_OVER_PASSES == p->scan->pass;
     }
     if (e->stored_at > p->wall) {
         /* The clock was set back. After a large jump the record's age is unknown, so treat it as due. */
@@ -1201,6 +1208,10 @@ static enum gn_err publish_sweep_answer(struct gn_publish *p, struct gn_outbox *
         advance_scan(p, &answer->entries[i]);
     }
     if (answer->entries_len < (scan->owned ? GN_PUBLISH_BATCH : GN_PUBLISH_SWEEP_BATCH)) {
+        if (p->includes_held && ++scan->pass < HAND_OVER_PASSES) {
+            scan->cursor = (struct gn_store_entry){0};
+            return GN_OK;
+        }
         p->scanned = true;
         gn_alloc_free(p->env->alloc, scan);
         p->scan = NULL;
