@@ -7,10 +7,10 @@ import itertools
 import os
 import pathlib
 import pickle
-import random
 import re
 import urllib.parse
 from dataclasses import dataclass
+from random import Random
 from typing import Any, Iterator, MutableMapping, Protocol
 
 from . import aio, errors
@@ -85,7 +85,7 @@ class Machine:
     node: aio.Client
     folder: pathlib.Path  # The files survive a restart, unless the machine returns with a new identity.
     shared: Shared
-    random: random.Random
+    random: Random
     begin: float  # The start of the measurement.
     end: float  # The end of the measurement and of the faults.
     _simulator: _Simulator
