@@ -274,7 +274,15 @@ def a_member_with_a_slow_clock_refuses_reads() -> str:
         b.env = {**os.environ, "LD_PRELOAD": str(library), "FAKETIME": "-360", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
         b.start().wait_ready()
         reader = Client(b.redis, space, token_of(b))
-        wait_for("the refusal", lambda: "clock" in str(reader.call("GET new")), 60)
+        wait_for("a write from before the shared date", lambda: reader.call("GET new") == b"1", 60)
+        b.stop()
+        a.stop()
+        a.env = {**b.env, "FAKETIME": "+600"}
+        a.start().wait_ready()
+        Client(a.redis, space, token_of(a)).expect("SET later 1", OK)
+        b.start().wait_ready()
+        reader = Client(b.redis, space, token_of(b))
+        wait_for("the refusal", lambda: "clock" in str(reader.call("GET later")), 60)
     return ""
 
 
