@@ -46,7 +46,7 @@ static void check_neighbours(void *data)
     const struct gn_overlay *overlay = gn_host_overlay(h->host);
     struct gn_overlay_health health;
     gn_overlay_health(overlay, &health);
-    const size_t stopped = gn_time_sub(h->peers + health.notices_pending, health.responding);
+    const uint64_t stopped = gn_time_sub(h->peers + health.notices_pending, health.responding);
     if (h->op != 0) {
         if (health.responding == 0)
             gn_host_cancel(h->host, h->op);
