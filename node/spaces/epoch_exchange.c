@@ -391,6 +391,12 @@ void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x)
     gn_alarm_soon(x->env->tick);
 }
 
+bool gn_epoch_exchange_is_seeking(struct gn_epoch_exchange *x, const struct gn_id *member)
+{
+    const struct gn_member *m = gn_id_is_zero(&x->sought) ? NULL : gn_members_record(x->members, member);
+    return m && (m->wants_query || has_query(x, member, false));
+}
+
 void gn_epoch_exchange_seek(struct gn_epoch_exchange *x, const struct gn_id *device)
 {
     x->sought = device ? *device : (struct gn_id){{0}};

@@ -30,6 +30,9 @@ void gn_epoch_exchange_tick(struct gn_epoch_exchange *x);
 void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x);
 /* Makes each later query ask whether the member knows `device`, which then enters the roster. NULL ends the search. */
 void gn_epoch_exchange_seek(struct gn_epoch_exchange *x, const struct gn_id *device);
+/* Returns true during a search if a query to `member` is due or pending. Its other messages do not answer the search.
+ */
+bool gn_epoch_exchange_is_seeking(struct gn_epoch_exchange *x, const struct gn_id *member);
 /* Resets the responses that refer to records. Call this when the records have changed. */
 void gn_epoch_exchange_reset(struct gn_epoch_exchange *x);
 

@@ -336,7 +336,8 @@ static bool waits_for_members(const struct gn_rekeying *r)
             continue;
         if (q->done
                 ? m->answered_at >= q->began_at && !(m->flags & GN_ROSTER_INFORMED) && m->release != GN_KV_RELEASE_OLDER
-                : m->answered_at < q->step_at || (m->is_active && m->last.began_at < q->step_at && m->failures == 0))
+                : m->answered_at < q->step_at || gn_epoch_exchange_is_seeking(r->exchange, &m->id) ||
+                      (m->is_active && m->last.began_at < q->step_at && m->failures == 0))
             return true;
     }
     return false;
