@@ -27,6 +27,10 @@ AWAIT_SECONDS = 10  # A stop excuses a task's ghostnet.Error or timeout that is 
 HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 
 
+def _program_frames(report: traceback.TracebackException) -> list[traceback.FrameSummary]:
+    return [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0] and not frame.filename.startswith(HIDDEN)]
+
+
 class Simulator:
     """The connection to ghostnet-world, and the clocks of the current turn."""
 
@@ -77,7 +81,7 @@ class Simulator:
     def _report(self, name: str, report: traceback.TracebackException, text: str) -> NoReturn:
         report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(HIDDEN)]
         os.write(2, f"{self.label} failed at {self.now:.3f} s of virtual time\n{''.join(report.format())}".encode(errors="replace"))
-        own = [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0]]
+        own = _program_frames(report)
         self.fail(name, f"{self.label}: " + (f"{os.path.basename(own[-1].filename)}:{own[-1].lineno}: " if own else "") + text)
 
     def fail_with(self, error: BaseException) -> NoReturn:
@@ -90,7 +94,7 @@ class Simulator:
         def refuse(*arguments: object, **keywords: object) -> NoReturn:
             report = traceback.TracebackException.from_exception(RuntimeError(text))
             report.stack = traceback.extract_stack()
-            if self.loop and self.loop.is_running() and not asyncio.current_task(self.loop):  # Show where each task is waiting instead.
+            if self.loop and not _program_frames(report):  # A signal has interrupted asyncio, so show where each task is waiting.
                 frames = [frame for task in asyncio.all_tasks(self.loop) for frame in task.get_stack()]
                 report.stack = traceback.StackSummary.extract((frame, frame.f_lineno) for frame in frames)
             self._report(name, report, text)
