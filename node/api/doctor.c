@@ -72,12 +72,15 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
             "no peers are known, and %s",
             gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "the bootstrap setting leads only to this node"
                                                             : "no bootstrap peer is configured");
+    else if (failed && err == GN_E_NOT_FOUND && wanted == 1)
+        gn_machine_say(r, "peers", "fail", "check the spelling of the name, and this machine's DNS resolver",
+                       "no peers are known, because the bootstrap name has no address");
     else
         gn_machine_say(
             r, "peers", "fail",
             "check that the bootstrap peers are running, that UDP is not blocked, and that their ids, the network name "
             "and the key match. If a bootstrap address leads to this node, pass it to --announce",
-            "no peers are known, because none of the %zu bootstrap peers responds", wanted);
+            "no peers are known, because no bootstrap peer responds");
 }
 
 static void check_packets(struct gn_node *n, struct gn_machine_report *r)

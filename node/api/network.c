@@ -246,7 +246,7 @@ static const char *describe_silence(struct gn_node *n)
 {
     struct gn_api_name entry;
     const struct gn_seal_counters *seal = gn_host_seal_counters(n->host);
-    bool knows_members = seal->queries_sent > 0 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0;
+    bool knows_members = seal->queries_sent > 0;
     for (struct gn_slice rest = gn_names_entries(n->names); !knows_members && gn_names_next(&entry, &rest);)
         knows_members = entry.kind == GN_API_NAME_PEER;
     size_t len = 0, responding = 0;

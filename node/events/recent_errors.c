@@ -44,8 +44,7 @@ static const struct {
     {"service.admits_nobody", "add allow=PEER, ticket or anyone to the service in config.ini, or remove its line"},
     {"identity.twice", "another node is running from a copy of this data folder. Give that node an empty data folder "
                        "and join its spaces again"},
-    {"bootstrap.", "check that the bootstrap nodes are running and use the same network name and key. If the key "
-                   "was rotated without this node, run 'ghostnet pair' again"},
+    {"bootstrap.", "the node retries automatically. If the error repeats, see the 'peers' line of 'ghostnet doctor'"},
     {"clock.", "set this machine's clock (timedatectl set-ntp true)"},
     {"seal.clock.jump", "set this machine's clock (timedatectl set-ntp true)"},
     {"seal.load.high", "the UDP port is receiving a flood of packets. No action is needed unless this continues"},

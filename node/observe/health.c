@@ -35,8 +35,9 @@ static uint64_t sample_shrinkage(struct gn_health *h, const struct gn_overlay *o
     unsigned samples = 0;
     const uint64_t estimate = gn_overlay_network_size(overlay, &samples);
     const uint64_t size = samples >= SIZE_SAMPLES_MIN ? estimate : 0;
-    if (h->peak_began == 0) { /* The first sample also accounts for the peers that have already been lost. */
-        peak->responding = gn_overlay_peers_len(overlay) + gn_overlay_counters(overlay)->contacts_dropped;
+    if (h->peak_began == 0) { /* The first sample also accounts for the peers that have vanished without a notice. */
+        peak->responding = gn_time_sub(gn_overlay_peers_len(overlay) + gn_overlay_counters(overlay)->contacts_dropped,
+                                       gn_overlay_departures(overlay));
         h->peak_began = now;
     } else if (gn_time_sub(now, h->peak_began) >= PEAK_PERIOD) {
         h->peaks[1] = *peak;
