@@ -104,6 +104,12 @@ static bool is_minority(const struct gn_bootstrap *b)
     return gn_bootstrap_named_nodes(b) > 2U * gn_overlay_peers_len(gn_host_overlay(b->config.host));
 }
 
+/* Returns true if readiness waits for more nodes of a bootstrap name. */
+static bool awaits_nodes(const struct gn_bootstrap *b)
+{
+    return gn_os_clock_now() < b->records_until && (is_minority(b) || gn_bootstrap_is_separate(b));
+}
+
 /* ---- Joining through one name ---- */
 
 struct joining;
@@ -261,8 +267,7 @@ static void match_configured(struct configured *c, const struct gn_id *id)
     view.peers = peers;
     if (gn_id_is_zero(id) || is_own_id(b, id))
         view.own_len = gn_host_addrs(b->config.host, own);
-    c->is_connected =
-        gn_seeds_match(&c->seeds, &view) && c->has_joined && (gn_os_clock_now() >= b->records_until || !is_minority(b));
+    c->is_connected = gn_seeds_match(&c->seeds, &view) && c->has_joined && !awaits_nodes(b);
     free(peers);
     if (gn_seeds_has_own(&c->seeds))
         gn_host_note_listed(b->config.host);
@@ -334,6 +339,8 @@ static enum gn_err begin_joining(struct gn_bootstrap *b, struct configured *conf
         err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
     if (err)
         free_joining(j);
+    else if (configured && gn_os_clock_now() < b->records_until)
+        gn_resolve_repeat(resolve); /* Readiness depends on all addresses of the name. */
     return err;
 }
 
@@ -392,8 +399,7 @@ static void note_failure(struct configured *c, enum gn_err err)
 
 static gn_time_us next_check(const struct gn_bootstrap *b, gn_time_us now)
 {
-    return gn_time_add(now, now < b->unsettled_until || (now < b->records_until && is_minority(b)) ? CHECK_UNSETTLED
-                                                                                                   : CHECK_EVERY);
+    return gn_time_add(now, now < b->unsettled_until || awaits_nodes(b) ? CHECK_UNSETTLED : CHECK_EVERY);
 }
 
 static void note_success(struct configured *c, const struct gn_contact *peer, gn_time_us rtt)
@@ -584,11 +590,13 @@ bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
 {
     struct gn_overlay_health health;
     gn_overlay_health(gn_host_overlay(b->config.host), &health);
-    if (!b->config.is_empty || health.has_fetched_value || !gn_overlay_is_server(gn_host_overlay(b->config.host)))
+    if (!b->config.is_empty || health.has_fetched_value || gn_os_clock_now() >= b->records_until ||
+        !gn_overlay_is_server(gn_host_overlay(b->config.host)))
         return false;
     for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
         if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds))
-            return is_minority(b);
+            /* A sole name is a sample of the fleet. One of several names may simply be obsolete. */
+            return b->peers_len == 1 ? gn_bootstrap_named_nodes(b) >= SILENT_MIN : is_minority(b);
     return false;
 }
 
@@ -599,9 +607,11 @@ bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
     offer_listed_addr(b);
     if (now >= b->records_until)
         return gn_bootstrap_done(b);
+    if (b->peers_len == 1 && gn_bootstrap_is_separate(b)) /* The silent nodes may have started since the last round. */
+        match_configured(b->peers, gn_host_id(b->config.host));
     gn_overlay_health(gn_host_overlay(b->config.host), &health);
     if (gn_bootstrap_done(b) &&
-        (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !is_minority(b))))
+        (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !awaits_nodes(b))))
         b->records_until = 0;
     else if (!gn_bootstrap_done(b) || gn_bootstrap_is_separate(b) ||
              (!health.has_fetched && health.records_fetched != b->records_fetched))

@@ -56,7 +56,7 @@ bool gn_bootstrap_done(const struct gn_bootstrap *b);
  * its share of the records, because a rollout stops the previous holders as soon as this node is ready. That wait ends
  * after 15 s without a record, unless gn_bootstrap_is_separate holds, and never starts again. */
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
-/* Returns true if this server has obtained no value, and half of a name's addresses are silent. Its peers are then
+/* Returns true if this server is not ready, has no value, and half of a name's addresses are silent. Its peers are then
  * probably new nodes with the same wrong key, or behind the same firewall. */
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */

@@ -5,12 +5,27 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os_clock.h"
 #include "transport/udp/os_sockaddr.h"
+
+#define QUERIES_MAX 32U
+#define REPEAT_FOR GN_SECONDS(1)
+#define REPEAT_ADDRS_MAX 1024U /* A lookup that has this many addresses sends no further query. */
+
+struct addr_list {
+    struct gn_addr *addrs; /* The array has a slot for every result. */
+    size_t len;
+};
 
 struct gn_resolve {
     uv_getaddrinfo_t request;
     const struct gn_alloc *alloc;
+    uv_loop_t *loop;
+    char host[GN_RESOLVE_TEXT_MAX];
     uint16_t port;
+    struct addr_list found;
+    unsigned queries;
+    gn_time_us repeat_until;
     gn_resolve_fn fn; /* The callback that receives the result, or NULL if the lookup was cancelled. */
     void *owner;
 };
@@ -32,11 +47,6 @@ bool gn_resolve_is_host_port(const char *text)
 
     return strlen(text) < GN_RESOLVE_TEXT_MAX && !strchr(text, '@') && port_of(text, &colon) > 0;
 }
-
-struct addr_list {
-    struct gn_addr *addrs; /* The array has a slot for every result. */
-    size_t len;
-};
 
 /* Returns false if the address is unusable or already listed. */
 static bool append_addr(struct addr_list *list, const struct addrinfo *result, uint16_t port)
@@ -65,9 +75,11 @@ static enum gn_err collect_addrs(const struct gn_resolve *r, struct addr_list *o
 
     for (const struct addrinfo *a = results; a; a = a->ai_next)
         count++;
-    out->addrs = gn_alloc_zeroed(r->alloc, count, sizeof *out->addrs);
-    if (!out->addrs)
+    struct gn_addr *grown = gn_alloc_resize(r->alloc, out->addrs, (out->len + count) * sizeof *grown);
+
+    if (!grown)
         return GN_E_NO_MEMORY;
+    out->addrs = grown;
     for (unsigned turn = 0; next[0] || next[1]; turn ^= 1U)
         for (bool added = false; next[turn] && !added; next[turn] = next[turn]->ai_next)
             added =
@@ -75,25 +87,42 @@ static enum gn_err collect_addrs(const struct gn_resolve *r, struct addr_list *o
     return out->len > 0 ? GN_OK : GN_E_NOT_FOUND;
 }
 
+static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results);
+
+static bool start_query(struct gn_resolve *r)
+{
+    static const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
+
+    r->queries++;
+    r->request.data = r;
+    return uv_getaddrinfo(r->loop, &r->request, on_resolved, r->host, NULL, &hints) == 0;
+}
+
+static bool should_repeat(const struct gn_resolve *r, bool has_grown)
+{
+    return r->fn && (has_grown || r->queries > 2U) && r->queries < QUERIES_MAX && r->found.len < REPEAT_ADDRS_MAX &&
+           gn_os_clock_now() < r->repeat_until;
+}
+
 static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results)
 {
     struct gn_resolve *r = request->data;
-    struct addr_list list = {.len = 0};
-    const enum gn_err err = status || !results ? GN_E_NOT_FOUND : collect_addrs(r, &list, results);
+    const size_t known = r->found.len;
+    const enum gn_err err = status || !results ? GN_E_NOT_FOUND : collect_addrs(r, &r->found, results);
 
     uv_freeaddrinfo(results);
+    if (!err && should_repeat(r, r->found.len > known) && start_query(r))
+        return;
     if (r->fn)
-        r->fn(r->owner, err, list.addrs, list.len);
-    gn_alloc_free(r->alloc, list.addrs);
+        r->fn(r->owner, known > 0 ? GN_OK : err, r->found.addrs, r->found.len);
+    gn_alloc_free(r->alloc, r->found.addrs);
     gn_alloc_free(r->alloc, r);
 }
 
 enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc, const char *text,
                              gn_resolve_fn fn, void *owner)
 {
-    static const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
     const char *colon = NULL;
-    char host[GN_RESOLVE_TEXT_MAX];
 
     *out = NULL;
     if (!gn_resolve_is_host_port(text))
@@ -102,19 +131,22 @@ enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const str
 
     if (!r)
         return GN_E_NO_MEMORY;
-    *r = (struct gn_resolve){.alloc = alloc, .port = port_of(text, &colon), .fn = fn, .owner = owner};
+    *r = (struct gn_resolve){.alloc = alloc, .loop = loop, .port = port_of(text, &colon), .fn = fn, .owner = owner};
     const size_t brackets = text[0] == '[' && colon[-1] == ']' ? 1 : 0;
     const size_t len = (size_t)(colon - text) - 2 * brackets;
 
-    memcpy(host, text + brackets, len);
-    host[len] = '\0';
-    r->request.data = r;
-    if (uv_getaddrinfo(loop, &r->request, on_resolved, host, NULL, &hints)) {
+    memcpy(r->host, text + brackets, len);
+    if (!start_query(r)) {
         gn_alloc_free(alloc, r);
         return GN_E_INVALID;
     }
     *out = r;
     return GN_OK;
+}
+
+void gn_resolve_repeat(struct gn_resolve *r)
+{
+    r->repeat_until = gn_time_add(gn_os_clock_now(), REPEAT_FOR);
 }
 
 void gn_resolve_cancel(struct gn_resolve *r)

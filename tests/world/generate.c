@@ -985,7 +985,8 @@ void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes)
     const char *prefix = PICK_WORD(g, "private", "private", "public", "v6");
     const unsigned subnets = PICK(g, 1, 1, 2, 2, 3);
     add(g, 0, "network kind=%s", PICK_WORD(g, "key", "key", "open"));
-    add(g, 0, "datacentre prefix=%s subnets=%u name=%s", prefix, subnets, PICK_WORD(g, "first", "all", "balancer"));
+    add(g, 0, "datacentre prefix=%s subnets=%u name=%s", prefix, subnets,
+        PICK_WORD(g, "first", "all", "balancer", "partial"));
     add(g, 1, "scale pods=%u", g->nodes);
     add(g, 1, "audit");
     for (unsigned count = 1 + below(g, 3), at_ms = 0; count > 0; count--) {

@@ -57,7 +57,7 @@ static struct {
     } retired[RETIRED_MAX];
     size_t retired_len;
     struct gn_addr named[2], mainline[2];
-    unsigned named_pods;
+    unsigned named_pods, response_max, response_start;
     struct gn_addr balancer; /* The family is GN_ADDR_NONE unless the name of the pods leads to a load balancer. */
     struct gn_addr balanced[MACHINES_MAX][2]; /* Its clients: each pod's main port, and one other port. */
     void (*inspect)(const struct machine *m, const struct packet *p);
@@ -504,6 +504,11 @@ void network_publish_pods(unsigned count)
     network.named_pods = count;
 }
 
+void network_limit_responses(unsigned addrs)
+{
+    network.response_max = addrs;
+}
+
 void network_balance_pods(const struct gn_addr *addr)
 {
     network.balancer = *addr;
@@ -517,8 +522,11 @@ static int resolve_pods(const struct machine *m, struct gn_addr out[MACHINES_MAX
         out[0] = network.balancer;
         return 1;
     }
+    network.response_start++;
     for (unsigned pass = 0; pass < 2; pass++) {
         for (unsigned i = 0; i < network.named_pods; i++) {
+            if (network.response_max > 0 && (i + network.response_start) % network.named_pods >= network.response_max)
+                continue;
             const struct gn_addr *addr = &machine_at(i)->addrs[network.attachments[i].families == FAMILY_V6];
             if (machine_is_on_link(m, addr) == (pass == 0))
                 out[len++] = *addr;

@@ -86,6 +86,8 @@ void network_publish_mainline(const struct gn_addr addrs[2]);
 void network_publish_name(const struct machine *m);
 /* Makes NETWORK_PODS_NAME follow the addresses of the first `count` machines. */
 void network_publish_pods(unsigned count);
+/* Makes each response for that name list only this many of the addresses, in rotation. */
+void network_limit_responses(unsigned addrs);
 /* Gives that name the one address of a load balancer in front of those pods. */
 void network_balance_pods(const struct gn_addr *addr);
 /* Fills `out` with the addresses of `name` that `m` can use. Returns their number, or -1 if the uplink is down. */

@@ -42,6 +42,8 @@ static void run_datacentre(struct action *a)
         balancer.ip[2] = balancer.ip[3] = 99;
         network_balance_pods(&balancer);
     }
+    if (a->args[2] == 3)
+        network_limit_responses(4);
     nodes_use_pod_settings();
 }
 
@@ -346,7 +348,7 @@ static void run_audit(struct action *a)
 static const struct verb verbs[] = {
     {"datacentre",
      run_datacentre,
-     {{"prefix", 0, "private|public|v6"}, {"subnets", SUBNETS_MAX, NULL}, {"name", 0, "first|all|balancer"}}},
+     {{"prefix", 0, "private|public|v6"}, {"subnets", SUBNETS_MAX, NULL}, {"name", 0, "first|all|balancer|partial"}}},
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
