@@ -97,7 +97,7 @@ void gn_seal_clock_hear_epoch(struct gn_seal_clock *c, const struct gn_addr *fro
 
 bool gn_seal_clock_wants(const struct gn_seal_clock *c, gn_time_us now)
 {
-    return c->on && (c->verdict.state == GN_SEAL_TIME_UNKNOWN || c->len < GN_SEAL_CLOCK_QUORUM ||
+    return c->on && (c->verdict.state == GN_SEAL_TIME_UNKNOWN || c->is_outdated || c->len < GN_SEAL_CLOCK_QUORUM ||
                      gn_time_sub(now, c->heard_at) > GN_SEAL_CLOCK_ASK_US);
 }
 
@@ -205,6 +205,11 @@ static void judge_clock(struct gn_seal_clock *c, bool own_is_possible)
     c->verdict.state = !most || peers < clock_quorum(c, own_is_possible) ? GN_SEAL_TIME_UNKNOWN
                        : own_agrees                                      ? GN_SEAL_TIME_RIGHT
                                                                          : GN_SEAL_TIME_WRONG;
+    uint32_t recent = 0;
+    for (uint32_t i = 0; i < c->len; i++) {
+        recent += c->voices[i].heard_at >= c->jumped_at && interval_has(&c->voices[i], at) ? 1U : 0U;
+    }
+    c->is_outdated = c->verdict.state == GN_SEAL_TIME_WRONG && recent < clock_quorum(c, own_is_possible);
 }
 
 static bool is_new_verdict(const struct gn_seal_time *verdict, const struct gn_seal_time *told)
@@ -223,6 +228,9 @@ const struct gn_seal_time *gn_seal_clock_judge(struct gn_seal_clock *c, gn_time_
 
     if (!c->judged || !same || gn_time_sub(now, c->judged_at) > JUDGE_AGAIN) {
         forget_old_voices(c, now);
+        if (c->own != 0 && (own - c->own > GN_SEAL_CLOCK_AGREE_S || c->own - own > GN_SEAL_CLOCK_AGREE_S)) {
+            c->jumped_at = now;
+        }
         c->own = own;
         c->judged = true;
         c->judged_at = now;
@@ -243,7 +251,8 @@ gn_wall_s gn_seal_clock_wall(struct gn_seal_clock *c, gn_time_us now, gn_wall_s 
 bool gn_seal_clock_accepts(struct gn_seal_clock *c, uint64_t number, gn_time_us now, gn_wall_s wall)
 {
     return gn_seal_epoch_is_fresh(number, gn_seal_clock_wall(c, now, wall)) ||
-           (c->on && c->verdict.state == GN_SEAL_TIME_UNKNOWN);
+           (c->on && c->verdict.state == GN_SEAL_TIME_UNKNOWN) ||
+           (c->is_outdated && gn_seal_epoch_is_fresh(number, wall));
 }
 
 bool gn_seal_clock_is_older(struct gn_seal_clock *c, uint64_t number, uint64_t known, gn_time_us now, gn_wall_s wall)

@@ -57,6 +57,9 @@ struct gn_seal_clock {
     bool judged;
     int64_t own; /* The local wall clock minus the monotonic clock (including time spent suspended), in seconds. */
     gn_time_us judged_at;
+    gn_time_us jumped_at; /* When the local clock was last set by more than GN_SEAL_CLOCK_AGREE_S. */
+    bool
+        is_outdated; /* The local clock is wrong only by reports from before that jump. All clocks may have been set. */
     struct gn_seal_time verdict;
     /* The time on which the peers agree minus the monotonic clock (including time spent suspended), in seconds. It
      * is used if the local clock is wrong. */
@@ -76,7 +79,7 @@ const struct gn_seal_time *gn_seal_clock_judge(struct gn_seal_clock *c, gn_time_
 /* Returns the time on which the peers agree if the local clock is known to be wrong. Otherwise returns `wall`. */
 gn_wall_s gn_seal_clock_wall(struct gn_seal_clock *c, gn_time_us now, gn_wall_s wall);
 /* Returns true if a short-lived key with the creation time `number` could be in use now. If too few peers agree on
- * the time, every value is accepted. */
+ * the time, every value is accepted. While their reports are outdated, the local clock counts too. */
 bool gn_seal_clock_accepts(struct gn_seal_clock *c, uint64_t number, gn_time_us now, gn_wall_s wall);
 /* Returns true if a key with the creation time `number` is too old to replace a key with the creation time `known`.
  * A `known` time far in the future is disregarded, because it came from a wrong clock. */

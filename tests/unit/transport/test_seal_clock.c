@@ -50,6 +50,24 @@ static void most_clocks_are_believed(void **state)
     }
 }
 
+static void a_clock_that_was_set_counts_until_the_peers_have_voted_again(void **state)
+{
+    struct gn_seal_clock c = clock_new();
+    const gn_wall_s set = wall + 1000U * HOUR;
+
+    (void)state;
+    for (unsigned i = 0; i < 3; i++) {
+        say(&c, i, 0);
+    }
+    assert_false(gn_seal_clock_accepts(&c, set, now, wall));
+    for (unsigned i = 0; i < 3; i++) {
+        const struct gn_addr from = seal_addr(80, i, 1, 1, 4747);
+        assert_true(gn_seal_clock_accepts(&c, set, now + 1U, set) && gn_seal_clock_wants(&c, now + 1U));
+        gn_seal_clock_hear(&c, &from, wall, now + 1U);
+    }
+    assert_false(gn_seal_clock_accepts(&c, set, now + 1U, set));
+}
+
 static void fewer_than_most_move_nothing(void **state)
 {
     struct gn_seal_clock c = clock_new();
@@ -260,6 +278,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(old_epochs_are_refused_by_a_node_that_knows_the_time, seal_trio_setup,
                                         seal_trio_teardown),
         cmocka_unit_test_setup_teardown(epochs_follow_the_network, seal_trio_setup, seal_trio_teardown),
+        cmocka_unit_test(a_clock_that_was_set_counts_until_the_peers_have_voted_again),
         cmocka_unit_test(with_a_network_key_one_subnet_corrects_a_clock),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
