@@ -450,6 +450,7 @@ void gn_folder_engine_step(struct gn_folder_engine *e, gn_time_us now)
         gn_folder_store_fail(&e->store, GN_E_NO_MEMORY);
     e->lost_input = false;
     deliver_inbox(e);
+    gn_folder_tree_read_clock(&e->tree);
     gn_folder_groups_merge(&e->groups);
     if (count_of(e, GN_FOLDER_T_READY) == 0) {
         maintain_groups(e);

@@ -305,10 +305,11 @@ static void merge_record(struct gn_folder_index *x, const struct gn_folder_batch
     /* A path that format 2 has left out of the tree has no time. */
     const bool has_no_time =
         row.pending_since == 0 && row.base.content.kind == GN_FOLDER_ABSENT && gn_folder_plan_find(&row, NULL);
-    gn_folder_history_expect(&row, has_no_time ? GN_FOLDER_LONG_AGO : published_at);
+    const bool is_misdated = gn_folder_history_is_misdated(x->store, published_at);
+    gn_folder_history_expect(&row, has_no_time || is_misdated ? GN_FOLDER_LONG_AGO : published_at);
     if (b->record.content.kind == GN_FOLDER_ABSENT && row.base.content.kind == GN_FOLDER_ABSENT &&
         row.base.vector.len == 0 && !gn_folder_index_find(x, &row, &b->record))
-        gn_folder_history_miss(&row, published_at);
+        gn_folder_history_miss(&row, is_misdated ? x->store->wall_s : published_at);
     const struct gn_folder_row_record *before = row.records;
     const size_t before_len = row.records_len;
     gn_folder_index_add(x, &row, &b->record);

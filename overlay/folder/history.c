@@ -5,6 +5,8 @@
 
 #include "base/check.h"
 
+#define AHEAD_MAX_S UINT64_C(86400)
+
 static uint32_t earlier(uint32_t a, uint64_t b)
 {
     return b < a ? (uint32_t)b : a;
@@ -18,6 +20,11 @@ static uint32_t later(uint32_t a, uint32_t b)
 static bool has_bytes(const struct gn_folder_content *content)
 {
     return content->kind == GN_FOLDER_FILE || content->kind == GN_FOLDER_SYMLINK;
+}
+
+bool gn_folder_history_is_misdated(const struct gn_folder_store *s, uint64_t made_at)
+{
+    return made_at > s->wall_s + AHEAD_MAX_S && s->setback_s == 0 && s->wall_s >= s->meta.watched_until;
 }
 
 void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at)
@@ -67,11 +74,12 @@ static void record_change(struct gn_folder_store *s, struct gn_folder_row *row)
     const uint32_t dated = row->pending_since              ? row->pending_since
                            : old->kind == GN_FOLDER_ABSENT ? GN_FOLDER_LONG_AGO
                                                            : s->wall_s;
-    const uint32_t earliest = earlier(steady_s, dated),
-                   latest = later(row->is_own_change ? steady_s : s->wall_s, dated);
+    const uint32_t earliest = earlier(steady_s, dated);
+    /* The periods of a path must not overlap, even if a faster clock has dated the previous change. */
+    const uint32_t latest = later(later(row->is_own_change ? steady_s : s->wall_s, dated), row->changed_at);
     if (row->is_own_change && s->setback_s > 0) {
-        s->first_guess_s = s->first_guess_s ? s->first_guess_s : latest;
-        s->last_guess_s = latest;
+        s->first_guess_s = s->first_guess_s ? s->first_guess_s : steady_s;
+        s->last_guess_s = later(s->last_guess_s, latest);
     }
     if (old->kind == GN_FOLDER_DIR)
         store_period(s, &(struct gn_folder_period){.path = row->path,

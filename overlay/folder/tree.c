@@ -58,12 +58,17 @@ static bool report_missing(struct gn_folder_tree *t, const char *reason, enum gn
     return false;
 }
 
+void gn_folder_tree_read_clock(struct gn_folder_tree *t)
+{
+    const int64_t wall_s = t->disk.clock_ns(t->disk.ctx) / 1000000000;
+    t->store->wall_s = wall_s < 1 ? 1U : wall_s > UINT32_MAX ? UINT32_MAX : (uint32_t)wall_s;
+}
+
 static bool attach(struct gn_folder_tree *t)
 {
     const enum gn_err err = t->disk.attach(t->disk.ctx, &t->granularity_ns);
     t->granularity_ns = t->granularity_ns > 0 ? t->granularity_ns : 1;
-    const int64_t wall_s = t->disk.clock_ns(t->disk.ctx) / 1000000000;
-    t->store->wall_s = wall_s < 1 ? 1U : wall_s > UINT32_MAX ? UINT32_MAX : (uint32_t)wall_s;
+    gn_folder_tree_read_clock(t);
     t->missing = NULL;
     return err == GN_OK || report_missing(t, "the folder's directory cannot be opened", err);
 }
@@ -130,9 +135,11 @@ static void detect_setback(struct gn_folder_tree *t)
     struct gn_folder_store *s = t->store;
     const int64_t now_s = (int64_t)(t->now / GN_SECONDS(1)), offset_s = s->wall_s - now_s;
     const int64_t checked_s = (int64_t)(gn_time_sub(t->setback_until, SETBACK_LASTS) / GN_SECONDS(1));
-    if (t->setback_until == 0) /* The previous run has stored a reading of the clock. */
+    /* The previous run has stored a reading of the clock. Many machines start with a slow clock, so a setback since
+     * that reading enters the history only when it has lasted. */
+    if (t->setback_until == 0)
         t->clock_offset_s = (int64_t)gn_time_max(s->meta.trash_wall, s->meta.watched_until) - now_s;
-    else if (s->setback_s == 0 && t->clock_offset_s - offset_s >= SETBACK_MIN_S)
+    else if ((s->setback_s == 0 || t->now >= t->setback_until) && t->clock_offset_s - offset_s >= SETBACK_MIN_S)
         gn_folder_history_start_setback(s, (uint64_t)(checked_s + t->clock_offset_s),
                                         checked_s + offset_s > 0 ? (uint64_t)(checked_s + offset_s) : 0);
     if (s->setback_s == 0)

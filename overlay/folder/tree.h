@@ -45,6 +45,8 @@ void gn_folder_tree_init(struct gn_folder_tree *t, struct gn_folder_store *store
                          const struct gn_id *folder);
 void gn_folder_tree_fini(struct gn_folder_tree *t);
 
+/* Updates `wall_s` of the store. gn_folder_tree_open does so too. */
+void gn_folder_tree_read_clock(struct gn_folder_tree *t);
 /* Checks the marker, and creates the engine's directories. Returns false and sets `missing` if the disk is unusable. */
 bool gn_folder_tree_open(struct gn_folder_tree *t);
 /* Makes the existing root the folder's directory, by writing a marker with a new non-zero `epoch`. */

@@ -2121,6 +2121,52 @@ TEST(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change)
     assert_int_equal(rewind_to(b, "", before).skipped, 1);
 }
 
+/* Member a edits a file with a fast clock, and member c edits it again. Returns a time after both edits. */
+static gn_wall_s edit_with_fast_clock(int64_t ahead_ns)
+{
+    put(c, "x", "1");
+    settle();
+    a->disk.clock_offset_ns += ahead_ns;
+    put(a, "x", "2");
+    settle();
+    put(c, "x", "3");
+    settle();
+    return wall_time(b);
+}
+
+TEST(a_rewind_does_not_return_a_version_that_a_fast_clock_has_replaced)
+{
+    assert_int_equal(rewind_to(b, "", edit_with_fast_clock(200 * SECOND_NS)).skipped, 1);
+    EXPECT_EVERYWHERE("x=3");
+}
+
+TEST(a_date_in_the_far_future_does_not_prevent_later_rewinds)
+{
+    const gn_wall_s after = edit_with_fast_clock(365 * DAY_NS);
+    put(c, "x", "4");
+    put(c, "y", "5");
+    settle();
+    assert_int_equal(rewind_to(b, "", after).skipped, 0);
+    assert_int_equal(rewind_to(b, "", wall_time(b)).restored, 0);
+    EXPECT_EVERYWHERE("x=3");
+}
+
+TEST(a_rewind_remembers_a_fast_clock_that_a_restart_has_corrected)
+{
+    settle();
+    b->disk.clock_offset_ns += 200 * SECOND_NS;
+    put(b, "own", "1");
+    settle();
+    gn_folder_engine_stop(b->engine);
+    b->disk.clock_offset_ns -= 200 * SECOND_NS;
+    restart(b);
+    settle();
+    const gn_wall_s after = wall_time(b);
+    run(GN_MINUTES(130));
+    assert_int_equal(rewind_to(b, "", after).skipped, 1);
+    EXPECT_EVERYWHERE("own=1");
+}
+
 TEST(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated)
 {
     settle();
@@ -2527,6 +2573,9 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
     CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
+    CASE(a_rewind_does_not_return_a_version_that_a_fast_clock_has_replaced),
+    CASE(a_date_in_the_far_future_does_not_prevent_later_rewinds),
+    CASE(a_rewind_remembers_a_fast_clock_that_a_restart_has_corrected),
     CASE(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated),
     CASE(a_rewind_names_a_later_change_that_has_not_arrived),
     CASE(a_small_folder_that_rotates_its_files_holds_no_deletion),
