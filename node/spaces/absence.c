@@ -6,7 +6,9 @@
 
 /* The note is: format u8 | synced_at u64 | away_since u64 | back_at u64 | forgotten u64. */
 #define NOTE_ABSENCE "absence"
-#define NOTE_GRACE "grace" /* The note is: grace_ends u64 | doubt_ends u64. */
+#define NOTE_GRACE "grace" /* The note is: format u8 | grace_ends u64 | doubt_ends u64. */
+#define GRACE_FORMAT 1U
+#define GRACE_BYTES 17U
 #define GRACE_S (UINT64_C(7) * 86400U)
 #define ABSENCE_FORMAT 1U
 #define ABSENCE_BYTES 33U
@@ -48,9 +50,9 @@ void gn_absence_load(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     struct gn_slice note;
-    if (gn_replica_note(r, &note, NOTE_GRACE) == GN_OK && note.len == 16U) {
-        a->grace_ends = gn_load_u64(note.data);
-        a->doubt_ends = gn_load_u64(note.data + 8);
+    if (gn_replica_note(r, &note, NOTE_GRACE) == GN_OK && note.len == GRACE_BYTES && note.data[0] == GRACE_FORMAT) {
+        a->grace_ends = gn_load_u64(note.data + 1);
+        a->doubt_ends = gn_load_u64(note.data + 9);
     }
     if (gn_replica_note(r, &note, NOTE_ABSENCE) || note.len != ABSENCE_BYTES || note.data[0] != ABSENCE_FORMAT) {
         estimate_last_sync(r, members);
@@ -152,10 +154,10 @@ static bool is_running(gn_wall_s ends)
 
 static void save_grace(struct gn_replica *r, gn_wall_s ends)
 {
-    uint8_t note[16];
+    uint8_t note[GRACE_BYTES] = {GRACE_FORMAT};
     gn_replica_absence(r)->grace_ends = ends;
-    gn_store_u64(note, ends);
-    gn_store_u64(note + 8, gn_replica_absence(r)->doubt_ends);
+    gn_store_u64(note + 1, ends);
+    gn_store_u64(note + 9, gn_replica_absence(r)->doubt_ends);
     (void)!gn_replica_set_urgent_note(r, NOTE_GRACE, gn_slice_of(note, sizeof note)); /* An error loses no write. */
 }
 

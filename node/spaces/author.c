@@ -31,8 +31,9 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
     gn_kv_write_stamp(e, &author->seen, change, stored, gn_os_clock_wall_ms());
     /* With the date of a very slow clock, the members would discard the tombstone immediately. */
-    if (change->del && gn_kv_version_is_ahead(gn_kv_version_at(author->shared_date * 1000U), e->expires * 1000U))
-        e->expires = author->shared_date;
+    const gn_wall_s latest = gn_time_max(author->agreed_date, gn_kv_version_ms(e->version) / 1000U);
+    if (change->del && latest > e->expires + GN_KV_DRIFT_MS / 1000U)
+        e->expires = latest;
     gn_losers_resolve(gn_replica_losers(r), e);
 }
 

@@ -46,7 +46,8 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
         return GN_E_EXPIRED;
     err = gn_kv_judge_unsigned(&rank, &c->entry, stored, gn_replica_writers(r),
                                gn_dates_latest_ms(r, wall_ms, in->shared_date));
-    const bool adopts = in->adopts && !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
+    const bool adopts = in->adopts_until && gn_kv_version_ms(c->entry.version) / 1000U <= in->adopts_until &&
+                        !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
                         !gn_replica_is_after_revocation(r, &c->entry);
     return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;
 }
@@ -89,7 +90,7 @@ static bool frees_space(const struct gn_intake *in, const struct candidate *firs
 static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, const struct gn_intake *in,
                                    unsigned index, const struct gn_id *leaves)
 {
-    if (in->adopts) {
+    if (in->adopts_until) {
         enum gn_err err = gn_replica_reserve(r, 1, false);
         err = err ? err : gn_replica_lookup(r, &c->slot, c->entry.key);
         err = err ? err : gn_displaced_keep(r, &c->slot, &c->entry);
@@ -151,7 +152,7 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
         result = more_serious(result, err);
     }
     (void)gn_dates_share(r, gn_kv_version_ms(latest) / 1000U);
-    if (in->stored > 0 && in->item.is_group && !in->adopts)
+    if (in->stored > 0 && in->item.is_group && !in->adopts_until)
         gn_older_received_group(r, &in->item.writer);
     const enum gn_err err = gn_kv_refusal_of(result) == GN_KV_REFUSED_SPACE ? GN_OK : keep_late_losers(r, in, losers);
     return err ? err : result;

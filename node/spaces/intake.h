@@ -13,9 +13,9 @@
 struct gn_intake {
     struct gn_kv_item item;
     bool is_verified; /* True if the caller has already verified the signature. */
-    /* True if this node is an owner that collects the entries of the item's writer, whose revocation is in progress.
-     * The entries are then signed again with the writer's heir key. */
-    bool adopts;
+    /* 0 unless this node is an owner that collects the entries of the item's writer, whose revocation is in progress.
+     * The entries up to this date are then signed again with the writer's heir key. */
+    gn_wall_s adopts_until;
     gn_wall_s shared_date; /* The sender's shared date (dates.h), or 0. */
     size_t stored;         /* Set by gn_intake_store to the number of entries that it has stored. */
 };

@@ -390,7 +390,9 @@ enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLA
     err = gn_lmdb_space_get(l->db, &row, l->number, place);
     if (!err && gn_kv_entry_decode(&loser, row.bytes))
         err = GN_E_CORRUPT;
-    if (!err && have_different_effects(l, &loser, e))
+    /* A revoked entry is always listed, because the older entry that replaces it may be outdated. */
+    if (!err && (have_different_effects(l, &loser, e) ||
+                 (e->version < loser.version && !gn_kv_writers_may_keep(l->writers, &loser.writer, loser.version))))
         err = gn_losers_add(l, &loser);
     return err == GN_E_STALE ? GN_OK : err;
 }

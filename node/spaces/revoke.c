@@ -426,11 +426,13 @@ static void handle_refusal(struct gn_revocations *all, const struct gn_member_sy
 
 /* ---- Steps 3 and 4: collect the writer's entries, then end the grant ---- */
 
-bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_id *writer, const struct gn_id *member)
+gn_wall_s gn_revocations_collects_until(const struct gn_revocations *all, const struct gn_id *writer,
+                                        const struct gn_id *member)
 {
     const struct revocation *r = find_revocation(all, writer);
-    return r && is_pending(r, member) && gn_kv_grant_is_frozen(grant_of(r)) &&
-           (r->step == COLLECTING || !is_writers_node(r, member));
+    const bool collects = r && is_pending(r, member) && gn_kv_grant_is_frozen(grant_of(r)) &&
+                          (r->step == COLLECTING || !is_writers_node(r, member));
+    return collects ? gn_time_sub(r->deadline, PENDING_S) : 0;
 }
 
 /* A revocation stops waiting for a member after a sync that meets three conditions. The member knew of the

@@ -42,8 +42,10 @@ void gn_revocations_free(struct gn_revocations *all); /* `all` may be NULL. */
 void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, const struct gn_id *writer, bool force);
 void gn_revocations_tick(struct gn_revocations *all);
 
-/* Returns true if this node still accepts entries of `writer`, whose revocation is in progress, from `member`. */
-bool gn_revocations_collects(const struct gn_revocations *all, const struct gn_id *writer, const struct gn_id *member);
+/* Returns the time of the revocation if this node still accepts entries of `writer` from `member`, and otherwise 0.
+ * The frozen grant can end later, because it covers the writer's stored entries, whose dates the writer has chosen. */
+gn_wall_s gn_revocations_collects_until(const struct gn_revocations *all, const struct gn_id *writer,
+                                        const struct gn_id *member);
 /* Returns true if this node has entries of a revoked writer that a reachable member lacks. */
 bool gn_revocations_has_uncollected(const struct gn_revocations *all);
 /* Reports that a session with `member` was completed and that the entries received in it are on disk. */

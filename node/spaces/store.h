@@ -259,10 +259,10 @@ bool gn_replica_take_news(struct gn_replica *r);
 /* The state of author.c for one replica. */
 struct gn_replica_author {
     const struct gn_spaces_env *env;
-    uint8_t *buffer;       /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
-    uint64_t seen;         /* The highest entry version seen so far. */
-    uint64_t id;           /* The author of this node's entries (entry.h). */
-    gn_wall_s shared_date; /* See dates.h. */
+    uint8_t *buffer;                    /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
+    uint64_t seen;                      /* The highest entry version seen so far. */
+    uint64_t id;                        /* The author of this node's entries (entry.h). */
+    gn_wall_s shared_date, agreed_date; /* See dates.h. */
 };
 /* The state of heirs.c for one replica. */
 struct gn_replica_heirs {

@@ -519,7 +519,7 @@ static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in
 {
     const enum gn_err err = gn_kv_item_decode(&in->item, item);
     in->shared_date = gn_kv_session_peer_history(m->session).shared;
-    in->adopts = !err && gn_revocations_collects(m->space->revocations, &in->item.writer, &m->peer.id);
+    in->adopts_until = err ? 0 : gn_revocations_collects_until(m->space->revocations, &in->item.writer, &m->peer.id);
     return err;
 }
 
@@ -532,7 +532,7 @@ static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
         gn_members_changed_in_bulk(m->space->members, &m->peer.id);
     m->taken += in->stored;
     m->space->taken += m->is_push ? 0 : in->stored;
-    m->adopted += in->adopts ? in->stored : 0;
+    m->adopted += in->adopts_until ? in->stored : 0;
     return err;
 }
 
@@ -621,7 +621,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
     note_clock(m, event);
     if (gn_kv_session_clocks_agree(m->session))
-        (void)gn_dates_share(m->space->replica, gn_os_clock_wall());
+        gn_dates_agree(m->space->replica, gn_os_clock_wall());
     gn_losers_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
     gn_older_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);

@@ -20,6 +20,7 @@ struct unsent {
     const struct gn_members *members;
     gn_time_us since;
     uint64_t confirmed; /* Another member has all changes up to this number. */
+    gn_wall_s past;     /* This time has passed even if the local clock is fast. */
     enum gn_err err;
     FILE *file; /* NULL until the first line. */
     char folder[PATH_MAX - 64], path[PATH_MAX];
@@ -166,7 +167,7 @@ static bool save_write(void *data, const struct gn_space_entry *row)
     if (gn_kv_entry_decode(&e, row->bytes) || is_held_elsewhere(u, &e, row->change) ||
         gn_replica_read(u->replica, &e, row))
         return true;
-    const bool has_expired = !(e.flags & GN_KV_TOMBSTONE) && !gn_kv_entry_is_live(&e, gn_os_clock_wall());
+    const bool has_expired = !(e.flags & GN_KV_TOMBSTONE) && !gn_kv_entry_is_live(&e, u->past);
     return has_expired || save_entry(u, row->key, &e, false);
 }
 
@@ -189,6 +190,7 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
         return GN_E_NO_MEMORY;
     u->out = out;
     u->since = since;
+    u->past = gn_host_wall_past(gn_replica_author(replica)->env->host);
     u->replica = replica;
     u->members = members;
     (void)snprintf(u->folder, sizeof u->folder, "%.*s", slash ? (int)(slash - store_folder) : 1,

@@ -189,8 +189,22 @@ def entries_of_two_fast_clocks_reach_all_members_after_the_correction() -> str |
     return None
 
 
+def leaving_with_a_fast_clock_saves_a_value_that_seems_expired() -> str | None:
+    with Swarm() as swarm:
+        env, move = movable_clock(swarm.dir)
+        if not env:
+            return f"SKIPPED: {move}"
+        node, = swarm.start(1, env=env)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        check(node.cli("kv", "put", "k", "v", "--space", space, "--ttl", "1h").returncode == 0, "the write failed")
+        move(DAY)
+        check(node.cli("kv", "space", "leave", space).returncode == 0, "the node has not left")
+        check(any(name.startswith("unsent-") for name in os.listdir(node.dir)), "the value was not saved")
+    return None
+
+
 if __name__ == "__main__":
     main(a_wrong_clock_is_told_and_leaves_nobody_alone, a_clock_that_is_set_wrong_while_running_is_told,
          two_nodes_that_disagree_talk_and_say_so, a_clock_that_was_years_ahead_has_lost_nothing,
          what_a_member_refused_for_its_date_comes_when_the_clock_is_right,
-         entries_of_two_fast_clocks_reach_all_members_after_the_correction)
+         entries_of_two_fast_clocks_reach_all_members_after_the_correction, leaving_with_a_fast_clock_saves_a_value_that_seems_expired)

@@ -74,8 +74,8 @@ static bool is_inherited(void *data)
     return both_have_all(NULL);
 }
 
-/* The writer, which keeps its key, signs an entry as if it had written it long ago; what does member i say to it? */
-static enum gn_err date_back(unsigned i, const char *key)
+/* Gives member i an entry of the writer, which claims to have shared the entry's date. */
+static enum gn_err send_dated(unsigned i, const char *key, uint64_t version)
 {
     static uint8_t bytes[GN_KV_ENTRY_MAX];
     struct gn_sodium_identity identity;
@@ -83,9 +83,16 @@ static enum gn_err date_back(unsigned i, const char *key)
     gn_sodium_crypto_identity(&identity, ticket.writer_seed);
     gn_sodium_crypto_init(&crypto, &identity);
     struct gn_kv_entry e = {
-        .writer = identity.id, .version = between, .key = gn_slice_str(key), .value = gn_slice_str("forged")};
+        .writer = identity.id, .version = version, .key = gn_slice_str(key), .value = gn_slice_str("forged")};
     assert_int_equal(gn_kv_entry_sign(&e, bytes, sizeof bytes, &space, &crypto), GN_OK);
-    return gn_replica_take(replica(i), e.bytes, false);
+    struct gn_intake in = {.shared_date = gn_kv_version_ms(version) / 1000U};
+    assert_int_equal(gn_kv_item_decode(&in.item, e.bytes), GN_OK);
+    return gn_intake_store(replica(i), &in);
+}
+
+static enum gn_err date_back(unsigned i, const char *key)
+{
+    return send_dated(i, key, between);
 }
 
 static void check_refused(void)
@@ -206,14 +213,19 @@ static bool third_awaits_owner(void *data)
     return strstr(a.trouble, "revoked writer") && a.space.equal_ago_us == GN_TIME_NEVER;
 }
 
-/* Only member 2 has an entry of the frozen writer. The owner is offline, and will not collect from that member. */
-static void strand_entry(void)
+static void join_third(void)
 {
     assert_int_equal(world_node_start(&sw.w, 2, false), GN_OK);
     spaces_member_start(&sw, 2);
     assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
     assert_int_equal(spaces_join(&sw, 2, &a, a.ticket), GN_OK);
     assert_true(world_run_until(&sw.w, third_has_synced, NULL));
+}
+
+/* Only member 2 has an entry of the frozen writer. The owner is offline, and will not collect from that member. */
+static void strand_entry(void)
+{
+    join_third();
     assert_int_equal(date_back(2, "stranded"), GN_OK);
     assert_int_equal(gn_replica_freeze(replica(0), &writer), GN_OK);
     for (unsigned i = 1; i <= 2; i++)
@@ -327,6 +339,56 @@ static void a_sync_does_not_confirm_the_write_of_a_revoked_writer(void **state)
     assert_int_equal(put.err, GN_E_TIMEOUT);
 }
 
+static uint64_t days_ahead(uint64_t days)
+{
+    return gn_kv_version_at(gn_os_clock_wall_ms() + days * 86400000U);
+}
+
+static bool third_has_decided(void *data)
+{
+    (void)data;
+    return has(0, "of the owner", "forged") ||
+           (has(2, "of the owner", "3") && has(2, "future", "forged") && count_third_losers() > 0);
+}
+
+static void a_future_date_does_not_postpone_a_revocation(void **state)
+{
+    (void)state;
+    join_third();
+    spaces_member_stop(&sw, 2);
+    assert_int_equal(send_dated(0, "future", days_ahead(1000)), GN_OK);
+    assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, false), GN_OK);
+    assert_int_equal(spaces_put(&sw, 0, &a, &space, "of the owner", "3"), GN_OK);
+    spaces_member_start(&sw, 2);
+    assert_int_equal(send_dated(2, "of the owner", days_ahead(7)), GN_OK);
+    assert_true(world_run_until(&sw.w, third_has_decided, NULL));
+    assert_true(has(0, "of the owner", "3"));
+    spaces_member_stop(&sw, 2);
+}
+
+static void a_future_date_does_not_prolong_the_tombstones_of_other_keys(void **state)
+{
+    struct gn_kv_entry e = {.key = gn_slice_str("of the owner")};
+    (void)state;
+    assert_int_equal(send_dated(0, "future", days_ahead(1000)), GN_OK);
+    assert_int_equal(gn_replica_write(replica(0), &e, &(struct gn_kv_change){.del = true}), GN_OK);
+    assert_true(e.expires <= gn_os_clock_wall());
+}
+
+static void the_highest_accepted_version_can_be_overwritten(void **state)
+{
+    char key[] = "future";
+    uint64_t version = 0;
+    (void)state;
+    for (uint64_t bit = (GN_KV_VERSION_MAX + 1U) / 2U; bit > 0; bit /= 2U)
+        version |= send_dated(1, key, version | bit) == GN_OK ? bit : 0;
+    assert_in_range(version, days_ahead(1000), GN_KV_VERSION_MAX - UINT32_MAX);
+    world_run_for(&sw.w, 20); /* The limit advances every 16 ms. */
+    assert_int_equal(spaces_put(&sw, 1, &a, &space, key, "3"), GN_OK);
+    gn_replica_request_sync(replica(1));
+    assert_true(world_run_until(&sw.w, is_overwritten, key));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -340,6 +402,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_replaced_write_survives_a_revocation_without_its_author, start, end),
         cmocka_unit_test_setup_teardown(leaving_saves_an_uncollected_entry, start, end),
         cmocka_unit_test_setup_teardown(a_sync_does_not_confirm_the_write_of_a_revoked_writer, start, end),
+        cmocka_unit_test_setup_teardown(a_future_date_does_not_postpone_a_revocation, start, end),
+        cmocka_unit_test_setup_teardown(a_future_date_does_not_prolong_the_tombstones_of_other_keys, start, end),
+        cmocka_unit_test_setup_teardown(the_highest_accepted_version_can_be_overwritten, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
