@@ -133,7 +133,9 @@ static gn_time_us bootstrap(const struct step *step, size_t f)
             addrs[len++] = &step->rpc->bootstrap[i];
     if (step->now < side->bootstrap_at)
         return side->bootstrap_at;
-    if (len == 0 || side->bootstrap_queries == BOOTSTRAP_QUERIES_MAX)
+    /* The first pass through a long list is faster, so that a single lookup tries every address. */
+    const size_t queries_max = side->bootstrap_next < len && len > BOOTSTRAP_QUERIES_MAX ? len : BOOTSTRAP_QUERIES_MAX;
+    if (len == 0 || side->bootstrap_queries >= queries_max)
         return GN_TIME_NEVER;
     const struct gn_addr *to = addrs[side->bootstrap_next % len];
     const gn_time_us ready_at = gn_mainline_pace_ready(&step->rpc->pace, to);
@@ -141,7 +143,7 @@ static gn_time_us bootstrap(const struct step *step, size_t f)
         return ready_at;
     side->bootstrap_next++;
     if (++side->bootstrap_queries % (len < BOOTSTRAP_ROUND ? len : BOOTSTRAP_ROUND) == 0)
-        side->bootstrap_at = step->now + BOOTSTRAP_PAUSE;
+        side->bootstrap_at = step->now + BOOTSTRAP_PAUSE * BOOTSTRAP_QUERIES_MAX / queries_max;
     send_query(step, f, to, NULL);
     return step->now;
 }

@@ -276,6 +276,19 @@ static void a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes
     }
 }
 
+static void one_lookup_tries_every_bootstrap_address(void **state)
+{
+    struct gn_addr hosts[GN_MAINLINE_BOOTSTRAP_MAX];
+    (void)state;
+    open_net(1, 1000, (struct mainline_mix){0});
+    for (unsigned i = 0; i < GN_MAINLINE_BOOTSTRAP_MAX; i++) {
+        hosts[i] = mainline_model_addr(i, GN_ADDR_V4);
+        mainline_model_set(net.model, i, i + 1U < GN_MAINLINE_BOOTSTRAP_MAX ? MAINLINE_DEAD : MAINLINE_HONEST);
+    }
+    gn_mainline_set_bootstrap(a->m, hosts, GN_MAINLINE_BOOTSTRAP_MAX);
+    assert_int_equal(put(a, "one", false), GN_OK);
+}
+
 static void nodes_without_bep_44_still_route_a_lookup(void **state)
 {
     (void)state;
@@ -664,6 +677,7 @@ int main(void)
         cmocka_unit_test(an_item_is_stored_at_the_eight_nearest_suitable_nodes),
         cmocka_unit_test(items_are_found_among_dead_old_and_lying_nodes),
         cmocka_unit_test(a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes),
+        cmocka_unit_test(one_lookup_tries_every_bootstrap_address),
         cmocka_unit_test(nodes_without_bep_44_still_route_a_lookup),
         cmocka_unit_test(of_two_concurrent_writers_one_gets_a_conflict),
         cmocka_unit_test(a_get_prefers_the_winner_to_a_put_that_ended_with_a_conflict),
