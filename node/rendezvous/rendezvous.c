@@ -54,6 +54,9 @@ struct gn_rendezvous {
     struct gn_messages inbox;
     struct gn_group group;
     struct gn_alarm timer;
+    /* A guest derives party.guest_key while its lookups run, and dials no node until this job has ended. */
+    struct gn_job key_job;
+    bool awaits_key, has_key;
     struct dht_key keys[GN_RENDEZVOUS_KEYS];
     gn_time_us rejected_at; /* The time of the first failed handshake. */
 };
@@ -187,9 +190,25 @@ static void *accept_guest(void *owner, struct gn_link_stream *stream, const stru
 
 /* ---- the guest ---- */
 
+static void derive_guest_key(struct gn_job *job)
+{
+    struct gn_rendezvous *r = GN_CONTAINER_OF(job, struct gn_rendezvous, key_job);
+    r->has_key = gn_handshake_derive_guest_key(&r->party);
+}
+
+static void on_guest_key(struct gn_job *job)
+{
+    struct gn_rendezvous *r = GN_CONTAINER_OF(job, struct gn_rendezvous, key_job);
+    r->awaits_key = false;
+    if (!r->has_key) /* Memory ran out. A random key proves nothing, and no volunteer can guess it. */
+        gn_rng_bytes(&r->party.rng, r->party.guest_key.b, sizeof r->party.guest_key.b);
+}
+
 static void dial_host(struct attempt *a)
 {
     struct gn_rendezvous *r = a->rendezvous;
+    if (r->awaits_key)
+        return; /* The attempt stays due. */
     const struct gn_slice hello = a->is_guarded ? gn_handshake_start_guarded(&a->handshake, &r->party, &a->peer.id)
                                                 : gn_handshake_start(&a->handshake, &r->party, &a->peer.id);
     a->due_at = gn_os_clock_now() + HANDSHAKE_TIMEOUT;
@@ -334,7 +353,9 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
         gn_code_generate(&r->party.code, &r->party.rng);
     if (!config->code && config->is_long)
         gn_code_lengthen(&r->party.code, &r->party.rng);
-    if (!gn_handshake_channel_key(&r->status.topic, &r->party) || !gn_handshake_derive_guest_key(&r->party)) {
+    r->awaits_key = config->code && config->code->is_long;
+    if (!gn_handshake_channel_key(&r->status.topic, &r->party) ||
+        (!r->awaits_key && !gn_handshake_derive_guest_key(&r->party))) {
         free_rendezvous(r);
         return GN_E_NO_MEMORY;
     }
@@ -344,6 +365,8 @@ enum gn_err gn_rendezvous_new(struct gn_rendezvous **out, const struct gn_rendez
     if (!r->party.code.is_long)
         gn_rendezvous_set_key(r, GN_RENDEZVOUS_TOPIC, &r->status.topic);
     gn_group_init(&r->group, config->loop, NULL, free_rendezvous, r);
+    if (r->awaits_key)
+        gn_job_start(&r->key_job, &r->group, GN_JOB_NORMAL, derive_guest_key, on_guest_key);
     gn_alarm_init(&r->timer, &r->group, on_rendezvous_tick, r);
     gn_alarm_repeat(&r->timer, 0, GN_MS(TICK_MS));
     *out = r;
