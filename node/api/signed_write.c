@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "node/backup/settle.h"
+#include "node/observe/health.h"
+#include "overlay/health.h"
 #include "overlay/kad/table.h"
 
 struct gn_mutable_writing {
@@ -135,9 +137,26 @@ bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint
     return true;
 }
 
+/* A home becomes the DHT server of its LAN as soon as a neighbour appears, even for one `send`. The peers that it meets
+ * through Mainline cannot read from that server. */
+static bool is_isolated_home(struct gn_node *n)
+{
+    struct gn_overlay_health dht;
+    struct gn_api_health health;
+    if (!n->mainline || strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") != 0)
+        return false;
+    gn_overlay_health(gn_host_overlay(n->host), &dht);
+    gn_health_sample(n->health, &health, n->host, n->bootstrap, n->topics);
+    return dht.is_private && health.isolated;
+}
+
 bool gn_signed_write_waited(struct gn_api_op *op, uint64_t wait, uint64_t replicas)
 {
     char why[GN_API_DETAIL_MAX];
+    if (replicas == 1 && wait <= 1 && is_isolated_home(op->node)) {
+        gn_signed_write_fail(op, GN_E_UNREACHABLE, true);
+        return false;
+    }
     if (replicas >= wait)
         return true;
     (void)snprintf(why, sizeof why,

@@ -33,7 +33,8 @@ struct gn_signed_write_write {
 
 /* Makes `command` wait for `wait` acknowledgements. Fails the op and returns false if that is more than GN_KAD_K. */
 bool gn_signed_write_wait(struct gn_api_op *op, struct gn_command *command, uint64_t wait);
-/* Returns true if `replicas` is at least `wait`. Otherwise fails the op with GN_E_TIMEOUT. */
+/* Returns true if `replicas` is at least `wait`. Otherwise fails the op with GN_E_TIMEOUT. Also fails the op if the
+ * only replica is an isolated node that depends on Mainline. */
 bool gn_signed_write_waited(struct gn_api_op *op, uint64_t wait, uint64_t replicas);
 
 /* Fails the op with a message that explains a failed put. `is_kept` is true if the put stores the record locally even

@@ -5,6 +5,7 @@ Without a NAME, all checks run, which takes about 20 minutes."""
 import argparse
 import base64
 import concurrent.futures
+import json
 import os
 import pathlib
 import shutil
@@ -127,6 +128,21 @@ def codes_and_nodes_of_release_0_2_0_meet_in_both_directions() -> str:
     return for_all([f"{pair}, old {host}" for pair in ("portres/clash", "portres/symmetric", "symmetric/symmetric") for host in "ab"], run)
 
 
+def meet_at_old_volunteer(homes: Homes, ipv6_host: str, old_host: str) -> str:
+    """Only the upgraded side passes --via."""
+    volunteer, machines = homes.machine("pub1", "public = volunteer\n"), {host: homes.machine(host) for host in "ab"}
+    volunteer.program = machines[old_host].program = os.environ["GN_OLD_PROGRAM"]
+    start_node(volunteer)
+    time.sleep(20)  # The volunteer announces itself.
+    addresses = json.loads(volunteer.run("status", "--json"))["external"]
+    via = {host: ("--via", next(a for a in addresses if a.startswith("[") == (host == ipv6_host))) for host in "ab" if host != old_host}
+    sender, code = machines["a"].host("send", "--internet", "--text", "hello", *via.get("a", ()))
+    time.sleep(10)  # The user passes the code on.
+    check(machines["b"].run("receive", code, "--yes", *via.get("b", ())).strip() == "hello", "the text differs")
+    machines["a"].ends(sender)
+    return "with --via"
+
+
 def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
     old = os.environ.get("GN_OLD_PROGRAM")
 
@@ -138,6 +154,8 @@ def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
             for host in ipv6_host, "pub1":
                 add_ipv6(homes.lab, host)
             ip(homes.lab, ipv6_host, "addr flush dev eth0 to 0.0.0.0/0")
+            if "old volunteer" in case:
+                return meet_at_old_volunteer(homes, ipv6_host, "a" if "old sender" in case else "b")
             volunteer = homes.node("pub1", "--public", "volunteer", kind=DefaultNode)
             wait_for("the announcement", lambda: mainline_of(volunteer)["announced"], 40)
             alice, bob = homes.machine("a"), homes.machine("b")
@@ -150,7 +168,7 @@ def a_volunteer_connects_homes_without_a_common_ip_version() -> str:
             check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
             alice.ends(sender)
             return f"{time.monotonic() - began:.1f} s"
-    releases = ("new", "old sender", "old receiver") if old else ("new",)
+    releases = ("new", "old sender", "old receiver", "old sender, old volunteer", "old receiver, old volunteer") if old else ("new",)
     return for_all([f"IPv6 {side}, {release}" for side in ("receiver", "sender") for release in releases], run)
 
 
@@ -213,6 +231,15 @@ def a_neighbour_does_not_introduce_a_sender_to_volunteers() -> None:
             check(receiver.run("receive", code, "--yes").strip() == "hello", "the text differs")
             machine.ends(sender)
             homes.lab.popen("ra", "ip", "link", "set", "wan", "down").wait()  # The second code must work through mDNS.
+
+
+def a_finished_send_does_not_make_a_put_succeed() -> None:
+    with Homes("portres/portres", nodes=16) as homes:
+        alice = homes.machine("a", "mainline = on\n")
+        start_node(alice)
+        homes.send(pause=5)
+        alice.run("put", "hello", code=1, text="only on this node")
+        alice.run("kv", "put", "x", "1", code=1, text="only on this node")
 
 
 def an_unpublished_code_expires_with_exit_code_5() -> None:
@@ -564,7 +591,7 @@ if __name__ == "__main__":
          a_volunteer_connects_homes_without_a_common_ip_version, doctor_names_the_step_that_has_just_been_blocked,
          a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
          a_volunteer_never_sees_a_sender_that_was_offline, a_home_with_two_uplinks_connects_through_either_of_them,
-         a_neighbour_does_not_introduce_a_sender_to_volunteers,
+         a_neighbour_does_not_introduce_a_sender_to_volunteers, a_finished_send_does_not_make_a_put_succeed,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
