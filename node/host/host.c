@@ -69,7 +69,7 @@ struct gn_host {
     void (*stun_answered)(void *owner, const struct gn_udp_packet *packet);
     void *stun_owner;
     /* Receives Mainline responses. NULL unless the node uses Mainline. */
-    bool (*mainline_answered)(void *owner, const struct gn_udp_packet *packet);
+    const struct gn_host_mainline *mainline;
     void *mainline_owner;
     void (*on_providers_read)(void *owner, const struct gn_id *key);
     void *providers_owner;
@@ -655,6 +655,11 @@ void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
     h->paths = paths;
 }
 
+static bool is_query_admitted(const struct gn_host *h, const struct gn_contact *to, size_t len)
+{
+    return !h->mainline || h->mainline->admit_query(h->mainline_owner, to, len);
+}
+
 /* Sends a query of which the overlay knows nothing. */
 static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, const struct gn_msg_query *query,
                        const struct gn_contact *to)
@@ -670,7 +675,7 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, const struct gn
                                             .body = gn_slice_of(body, body_len),
                                             .brief = query->method == GN_MSG_PING,
                                             .expires_at = gn_time_add(now, PROBE_TIMEOUT)};
-    if (gn_seal_query(h->seal, packet, &len, &request, now))
+    if (gn_seal_query(h->seal, packet, &len, &request, now) || !is_query_admitted(h, to, len))
         return;
     gn_host_note_sent(h, &to->addr);
     (void)gn_uv_udp_send_one(udp, &to->addr, NULL, packet, len);
@@ -701,10 +706,9 @@ void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, con
     h->stun_owner = owner;
 }
 
-void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner, const struct gn_udp_packet *packet),
-                                 void *owner)
+void gn_host_set_mainline_client(struct gn_host *h, const struct gn_host_mainline *calls, void *owner)
 {
-    h->mainline_answered = receive;
+    h->mainline = calls;
     h->mainline_owner = owner;
 }
 
@@ -721,7 +725,7 @@ void gn_host_watch_providers(struct gn_host *h, void (*on_read)(void *owner, con
 
 bool gn_host_has_mainline_client(const struct gn_host *h)
 {
-    return h->mainline_answered != NULL;
+    return h->mainline != NULL;
 }
 
 void gn_host_set_nat_mapping(struct gn_host *h, enum gn_nat_mapping mapping, const struct gn_addr *seen)
@@ -863,12 +867,14 @@ static void host_receive(struct gn_host *h, struct gn_uv_udp *by, const struct g
 {
     if (gn_group_is_closing(&h->group))
         return;
-    if (h->mainline_answered && by == h->udp && h->mainline_answered(h->mainline_owner, packet))
+    if (h->mainline && by == h->udp && h->mainline->receive(h->mainline_owner, packet))
         return;
     if (h->lobbies && by == h->udp && serve_lobby(h, packet))
         return;
     enum gn_demux_kind kind = gn_demux_count(&h->demux, packet->data, packet->len);
     if (kind == GN_DEMUX_SEALED) {
+        if (h->mainline)
+            h->mainline->on_sealed(h->mainline_owner, &packet->remote);
         receive_sealed(h, by, packet);
     } else if (kind == GN_DEMUX_QUIC && h->links && by == h->udp) {
         gn_host_note_sent(h, &packet->remote);
@@ -978,7 +984,7 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
                                       .expires_at = gn_time_add(now, reply_wait)};
     enum gn_err err = gn_seal_query(h->seal, packet, &len, &request, now);
     const struct gn_addr *to = &fx->u.query.to.addr;
-    if (!err)
+    if (!err && is_query_admitted(h, &fx->u.query.to, len))
         err = gn_uv_udp_send_one(fx->u.query.is_dial_back ? dial_back_socket(h, to->family) : h->udp, to, NULL, packet,
                                  len);
     if (err) {

@@ -140,10 +140,18 @@ void gn_host_deliver(struct gn_host *h, const struct gn_udp_packet *packet);
  * dropped. */
 void gn_host_set_stun_client(struct gn_host *h, void (*receive)(void *owner, const struct gn_udp_packet *packet),
                              void *owner);
-/* Sets the callback for datagrams that may be responses of the Mainline DHT, or removes it if `receive` is NULL. Their
- * first byte is also valid in QUIC, so the callback returns false to pass a datagram on. */
-void gn_host_set_mainline_client(struct gn_host *h, bool (*receive)(void *owner, const struct gn_udp_packet *packet),
-                                 void *owner);
+/* The callbacks of the Mainline client. */
+struct gn_host_mainline {
+    /* Receives a datagram that may be a response of the Mainline DHT. Its first byte is also valid in QUIC, so the
+     * callback returns false to pass the datagram on. */
+    bool (*receive)(void *owner, const struct gn_udp_packet *packet);
+    /* Returns false to drop a sealed query of `len` bytes. */
+    bool (*admit_query)(void *owner, const struct gn_contact *to, size_t len);
+    void (*on_sealed)(void *owner, const struct gn_addr *from); /* A sealed datagram has arrived. */
+};
+
+/* Borrows `calls`, or removes the callbacks if `calls` is NULL. */
+void gn_host_set_mainline_client(struct gn_host *h, const struct gn_host_mainline *calls, void *owner);
 bool gn_host_has_mainline_client(const struct gn_host *h);
 /* While `is_muted` is true, the overlay's queries are dropped, so the node joins no DHT. It still responds. */
 void gn_host_mute_overlay(struct gn_host *h, bool is_muted);

@@ -13,6 +13,7 @@
 #include "node/loop/loop.h"
 #include "node/mainline/holes.h"
 #include "node/mainline/presence.h"
+#include "node/mainline/silent.h"
 #include "node/system/os_datadir.h"
 #include "transport/link/link_paths.h"
 
@@ -36,6 +37,7 @@ struct gn_node_mainline {
     struct gn_selftest test;
     struct gn_presence presence;
     struct gn_holes holes;
+    struct gn_silent silent;
     bool is_public, is_volunteer, has_punched;
     bool is_declared; /* The settings state that the node is reachable. */
     /* The latest description of the node, which is too slow to compute for every packet. */
@@ -181,6 +183,7 @@ static void use_path(void *ctx, const struct gn_contact *peer, bool is_caller)
     GN_LOG(m->config.log, GN_LOG_DEBUG, "mainline.path", GN_F_ID("peer", &peer->id), GN_F_ADDR("addr", &peer->addr),
            GN_F_BOOL("caller", is_caller));
     m->has_punched = true;
+    gn_silent_remove(&m->silent, &peer->addr);
     gn_holes_add(&m->holes, peer, gn_os_clock_now());
     gn_links_way(links_of(m), &peer->id, &peer->addr);
 }
@@ -251,6 +254,7 @@ static void join_volunteer(void *ctx, const struct gn_addr *addr)
     const struct gn_command command = {.type = GN_CMD_BOOTSTRAP, .contact.addr = *addr, .timeout_us = JOIN_TIMEOUT};
     gn_op_id op = 0;
 
+    gn_silent_renew(&m->silent, addr);
     if (gn_host_command(m->config.host, &op, &command, on_volunteer_joined, m))
         return;
     m->joins++;
@@ -295,6 +299,42 @@ static bool on_mainline_datagram(void *owner, const struct gn_udp_packet *packet
     gn_alarm_soon(&m->tick);
     return true;
 }
+
+static bool is_in_own_subnet(const struct gn_node_mainline *m, const struct gn_addr *addr)
+{
+    struct gn_addr own[GN_HOST_ADDRS_MAX];
+
+    for (size_t i = gn_host_addrs(m->config.host, own); i-- > 0;)
+        if (gn_addr_group(&own[i]) == gn_addr_group(addr) && gn_host_is_own_ip(m->config.host, &own[i]))
+            return true;
+    return gn_addr_is_loopback(addr);
+}
+
+/* A node without a reachable peer pays for its retries from the daily allowance. */
+static bool admit_peer_query(void *owner, const struct gn_contact *to, size_t len)
+{
+    struct gn_node_mainline *m = owner;
+
+    if (m->config.role != GN_MEETING_NODE || m->node.has_network || is_in_own_subnet(m, &to->addr) ||
+        gn_meeting_needs_probes(m->meeting, &to->id))
+        return true;
+    const enum gn_silent_result result =
+        gn_silent_admit(&m->silent, &to->addr, gn_bootstrap_is_peer(m->config.bootstrap, &to->addr), gn_os_clock_now());
+
+    if (result == GN_SILENT_RETRY)
+        gn_meeting_count_retry(m->meeting, len + (to->addr.family == GN_ADDR_V6 ? 48U : 28U));
+    return result != GN_SILENT_DROP;
+}
+
+static void on_sealed_datagram(void *owner, const struct gn_addr *from)
+{
+    struct gn_node_mainline *m = owner;
+
+    gn_silent_remove(&m->silent, from);
+}
+
+static const struct gn_host_mainline host_calls = {
+    .receive = on_mainline_datagram, .admit_query = admit_peer_query, .on_sealed = on_sealed_datagram};
 
 static bool on_meeting_probe(void *owner, const struct gn_udp_packet *packet)
 {
@@ -406,6 +446,7 @@ static void on_mainline_tick(void *data)
         select_families(m);
         if (gn_mainline_stats(gn_meeting_client(m->meeting)).responses == 0)
             resolve_hosts(m); /* The node has started before the network was up. */
+        gn_silent_renew(&m->silent, NULL);
         gn_meeting_network_changed(m->meeting, now);
     }
     const gn_time_us next = gn_meeting_tick(m->meeting, now, gn_host_wall(m->config.host));
@@ -414,6 +455,8 @@ static void on_mainline_tick(void *data)
 
     if (problem && problem != m->problem)
         GN_LOG(m->config.log, GN_LOG_WARN, "mainline.unreachable", GN_F_STR("why", problem));
+    if (m->problem && !problem)
+        gn_silent_renew(&m->silent, NULL);
     m->problem = problem;
     gn_alarm_at(&m->tick, gn_time_max(gn_time_min(next, test_at), gn_time_add(now, GN_MS(1))));
 }
@@ -525,7 +568,7 @@ static void start_mainline(struct gn_node_mainline *m)
     m->traversal_calls = (struct gn_traversal_meeting_calls){
         .meet = meet_peer, .probe = on_meeting_probe, .find_hole = find_open_hole, .owner = m};
     gn_traversal_set_meeting(c->traversal, &m->traversal_calls);
-    gn_host_set_mainline_client(c->host, on_mainline_datagram, m);
+    gn_host_set_mainline_client(c->host, &host_calls, m);
     gn_host_watch_providers(c->host, on_providers_read, m);
     GN_LOG(c->log, GN_LOG_INFO, "mainline.started", GN_F_STR("public", gn_config_text(c->settings, GN_CONF_PUBLIC)));
 }

@@ -5,7 +5,6 @@
 
 #define PINGS_MAX 8U            /* Maximum number of pings in flight. */
 #define PING_TIMEOUT GN_MS(900) /* Base timeout of a ping, to which two round trips are added. */
-#define OTHER_LAN_PINGS_LAST GN_MINUTES(10)
 
 struct ping {
     struct gn_list_node node;
@@ -57,24 +56,12 @@ void gn_pings_send(struct gn_pings *s, const struct gn_member *m)
     s->len++;
 }
 
-/* A ticket from another home names a private address that never responds, and pings to it would cost 5 MB a day. */
-static bool may_be_nearby(const struct gn_pings *s, const struct gn_member *m)
-{
-    struct gn_addr own[GN_HOST_ADDRS_MAX];
-    if (!gn_addr_is_private(&m->addr))
-        return false;
-    for (size_t i = gn_host_addrs(s->env->host, own); i-- > 0;)
-        if (gn_addr_group(&own[i]) == gn_addr_group(&m->addr))
-            return true;
-    return m->failures == 0 || gn_os_clock_now() - m->lost_at < OTHER_LAN_PINGS_LAST;
-}
-
 /* Some routers give a member another port for as long as unsolicited packets arrive. With Mainline, there may be no
  * relay, so the pings would prevent the hole punching that is the only path to the member. */
 bool gn_pings_may_send(const struct gn_pings *s, const struct gn_member *m)
 {
     struct gn_addr addr;
-    return s->len < PINGS_MAX && (!gn_host_has_mainline_client(s->env->host) || may_be_nearby(s, m) ||
+    return s->len < PINGS_MAX && (!gn_host_has_mainline_client(s->env->host) || gn_addr_is_private(&m->addr) ||
                                   gn_host_table_addr(s->env->host, &addr, &m->id));
 }
 

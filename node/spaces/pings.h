@@ -24,7 +24,7 @@ struct gn_pings {
 void gn_pings_init(struct gn_pings *s, const struct gn_spaces_env *env, gn_pings_result_fn on_result, void *owner);
 /* Detaches the pings in flight, so that their results are ignored and `s` may be freed. */
 void gn_pings_close(struct gn_pings *s);
-/* Returns false if too many pings are in flight, or if a ping is futile or could prevent a connection. */
+/* Returns false if too many pings are in flight, or if a ping could prevent a connection to the member. */
 bool gn_pings_may_send(const struct gn_pings *s, const struct gn_member *m);
 /* Pings the member. No result is reported if the ping cannot be sent. */
 void gn_pings_send(struct gn_pings *s, const struct gn_member *m);

@@ -49,8 +49,9 @@ struct gn_meeting_call {
     unsigned failures, writes;
     unsigned tries;  /* Number of rounds that have not reached the peer since either node has moved or restarted. */
     unsigned rounds; /* Number of rounds since the peer was connected, or since either node has moved. */
-    unsigned free_rounds;   /* Number of rounds that a waiting user still gets outside the budget. */
-    bool is_free;           /* The call is outside the budget. */
+    unsigned free_rounds;   /* Number of rounds that a waiting user still gets outside the allowance. */
+    bool has_user;          /* The call is outside the budget. */
+    bool is_free;           /* The call is outside the allowance too. */
     gn_time_us new_user_at; /* Time from which a waiting user counts as a new user. */
     uint64_t charged;       /* The bytes that the call has taken from the budget and from the allowance. */
     struct gn_meeting_slot record_slot, mailbox_slot;
@@ -101,7 +102,7 @@ static bool is_within_budget(const struct gn_meeting_call *c)
 {
     const gn_time_us limit = refill_time(c->env, BUDGET_BURST + (c->rounds < RESERVE_ROUNDS ? BUDGET_RESERVE : 0));
 
-    return c->is_free || (gn_time_sub(c->env->budget_full_at, c->env->now) <= limit &&
+    return c->is_free || ((c->has_user || gn_time_sub(c->env->budget_full_at, c->env->now) <= limit) &&
                           gn_meeting_allowance(c->env) != GN_MEETING_SPENT);
 }
 
@@ -115,7 +116,7 @@ static void charge_call(struct gn_meeting_call *c)
     c->attempt.probes = 0;
     if (c->is_free) {
         gn_meeting_refund(env, bytes);
-    } else {
+    } else if (!c->has_user) {
         env->budget_full_at = gn_time_add(gn_time_max(env->budget_full_at, env->now), refill_time(env, bytes));
         c->charged += bytes;
     }
@@ -138,7 +139,8 @@ static void follow_demand(struct gn_meeting_call *c)
             c->free_rounds = TRIES_MAX;
         c->new_user_at = gn_time_add(env->now, NEW_USER_AFTER);
     }
-    c->is_free = c->status.is_code || (demand == GN_MEETING_FOR_USER && c->free_rounds > 0);
+    c->has_user = demand == GN_MEETING_FOR_USER;
+    c->is_free = c->status.is_code || (c->has_user && c->free_rounds > 0);
 }
 
 /* ---- Rounds ---- */
@@ -553,6 +555,7 @@ struct gn_meeting_call_status gn_meeting_call_status(const struct gn_meeting_cal
         c->state != PAUSED || (is_within_budget(c) && (c->env->now >= c->next_at || !status.failure));
 
     status.is_searching = c->attempt.schedule.is_searching;
+    status.needs_probes = c->is_free || (c->state == WAITING && c->record.poll_s == 0 && c->env->now < c->next_at);
     status.state = is_running && !status.is_blocked ? GN_TRAVERSAL_MEETING_RUNNING
                    : c->has_record                  ? GN_TRAVERSAL_MEETING_PAUSED
                                                     : GN_TRAVERSAL_MEETING_NONE;

@@ -4,9 +4,9 @@
  * pauses for up to two hours and only polls the record. A new record ends the pause, unless it is the hourly renewal. A
  * call sends no packet once the node has stopped searching for the peer.
  *
- * Except for the first rounds for a waiting user, all calls share one budget of bytes, and pause while it is empty.
- * That budget is the calls' share of the node's allowance (env.h). A call that reaches its peer returns its bytes to
- * both.
+ * The calls for which no user is waiting share one budget of bytes, and pause while it is empty. That budget is their
+ * share of the node's allowance (env.h). A call that reaches its peer returns its bytes to both. The first rounds for a
+ * waiting user are free, and only the allowance limits the later rounds.
  */
 #ifndef GN_TRANSPORT_MEETING_CALL_H
 #define GN_TRANSPORT_MEETING_CALL_H
@@ -24,6 +24,7 @@ struct gn_meeting_call_status {
     unsigned families;    /* The IP versions of the peer's record, as bits of enum gn_meeting_family. */
     gn_time_us found_at;  /* When the record of a code was first found. */
     bool is_searching;    /* The call is running a port search. */
+    bool needs_probes;    /* See gn_meeting_needs_probes. */
     gn_time_us wanted_at; /* When a search last asked for the peer. */
     enum gn_traversal_meeting state;
     const char *failure; /* A string literal that explains why the peer has not been reached, or NULL. */
@@ -35,7 +36,7 @@ struct gn_meeting_call *gn_meeting_call_new(struct gn_meeting_env *env, const st
 void gn_meeting_call_free(struct gn_meeting_call *c); /* `c` may be NULL. */
 /* Records that the search that began at `search` still needs a path. Only the callback `demand` runs. */
 void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search);
-/* Gives the next waiting user new rounds outside the budget, and ends a pause after a failure. */
+/* Gives the next waiting user new free rounds, and ends a pause after a failure. */
 void gn_meeting_call_renew(struct gn_meeting_call *c);
 /* Starts a new round and refills the budget's reserve, because this node has a new address or is online again. */
 void gn_meeting_call_restart(struct gn_meeting_call *c);

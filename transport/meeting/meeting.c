@@ -316,6 +316,18 @@ void gn_meeting_renew(struct gn_meeting *m, const struct gn_id *peer)
         gn_meeting_call_renew(c);
 }
 
+bool gn_meeting_needs_probes(const struct gn_meeting *m, const struct gn_id *peer)
+{
+    const struct gn_meeting_call *c = find_call(m, peer);
+
+    return c && gn_meeting_call_status(c).needs_probes;
+}
+
+void gn_meeting_count_retry(struct gn_meeting *m, size_t bytes)
+{
+    gn_meeting_charge(&m->env, bytes);
+}
+
 void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key)
 {
     if (m->env.node.may_volunteer && gn_meeting_allowance(&m->env) == GN_MEETING_AMPLE)

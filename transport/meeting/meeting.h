@@ -74,6 +74,10 @@ enum gn_traversal_meeting gn_meeting_want(struct gn_meeting *m, const struct gn_
                                           gn_time_us now);
 /* Lifts the limits that failed calls to `peer` have caused, because the user has explicitly asked for a connection. */
 void gn_meeting_renew(struct gn_meeting *m, const struct gn_id *peer);
+/* Returns true if the call to `peer` serves a waiting user, or is waiting for a peer that has no mailbox. */
+bool gn_meeting_needs_probes(const struct gn_meeting *m, const struct gn_id *peer);
+/* Charges the allowance for a packet that the node has sent to a silent peer. */
+void gn_meeting_count_retry(struct gn_meeting *m, size_t bytes);
 /* Reports a lookup of the providers of `key` at this node. A volunteer may then wake the host of a code (wakeup.h). */
 void gn_meeting_count_lookup(struct gn_meeting *m, const struct gn_id *key);
 /* Checks the public address and publishes the record again, because the machine's network has changed. */

@@ -81,8 +81,8 @@ static bool is_named(void *ctx, const struct gn_id *peer)
 
 static enum gn_meeting_demand demand(void *ctx, const struct gn_id *peer)
 {
-    (void)ctx, (void)peer;
-    return GN_MEETING_FOR_USER;
+    (void)ctx;
+    return gn_id_eq(peer, &host->id) || gn_id_eq(peer, &caller->id) ? GN_MEETING_FOR_USER : GN_MEETING_FOR_UPKEEP;
 }
 
 static bool admit_ports(void *ctx, const struct gn_punch_request *request)
@@ -254,6 +254,22 @@ static void an_explicit_retry_calls_a_peer_after_many_failures(void **state)
     assert_true(request_arrives(caller, host));
 }
 
+static void absent_members_do_not_hide_a_returning_peer_from_a_user(void **state)
+{
+    (void)state;
+    open_net(1);
+    start(host, GN_MEETING_NODE, GN_MEETING_IPV4);
+    start(caller, GN_MEETING_NODE, GN_MEETING_IPV4);
+    for (host->is_offline = true; net.now < START + GN_MINUTES(180); pass(GN_MS(500))) {
+        for (uint8_t i = 1; i <= 5; i++)
+            (void)gn_meeting_want(caller->meeting, &(struct gn_id){{i}}, START, net.now);
+        (void)gn_meeting_want(caller->meeting, &host->id, START, net.now);
+    }
+    host->is_offline = false;
+    gn_meeting_network_changed(host->meeting, net.now);
+    assert_true(request_arrives(caller, host));
+}
+
 static void a_node_that_loses_packets_stays_under_ten_megabytes_a_day(void **state)
 {
     (void)state;
@@ -278,6 +294,7 @@ int main(void)
         cmocka_unit_test(wakeups_stay_within_the_allowance_of_a_volunteer),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
         cmocka_unit_test(an_explicit_retry_calls_a_peer_after_many_failures),
+        cmocka_unit_test(absent_members_do_not_hide_a_returning_peer_from_a_user),
         cmocka_unit_test(a_node_that_loses_packets_stays_under_ten_megabytes_a_day),
     };
     return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, close_net);
