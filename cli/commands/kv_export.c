@@ -94,7 +94,7 @@ static int report_export(const struct export *ex)
     if (ex->is_damaged && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because it was damaged. The output has only %zu "
-                           "key%s. Start another member, or accept the loss with 'ghostnet kv space offline'",
+                           "key%s. Start an undamaged member, or accept the loss with 'ghostnet kv space offline'",
                            ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_full)
         return gn_cli_fail(GN_EXIT_FAILED,

@@ -83,7 +83,8 @@ static bool is_discarded(const struct gn_losers *l, const struct gn_losers_item 
 
 static bool is_visible(const struct gn_losers *l, const struct gn_losers_item *item)
 {
-    return item->ends > gn_os_clock_wall() && !is_discarded(l, item);
+    const bool is_extended = l->doubts_clock && item->ends != item->loser.entry.expires;
+    return (is_extended || item->ends > gn_os_clock_wall()) && !is_discarded(l, item);
 }
 
 static bool visit_record(void *data, const struct gn_space_aux *record)

@@ -34,7 +34,8 @@ struct gn_losers {
     bool is_reserved;
 
     enum { GN_LOSERS_UNKNOWN, GN_LOSERS_NONE, GN_LOSERS_SOME } presence; /* Spares most spaces all lookups. */
-    gn_wall_s member_time; /* The latest time that a member has reported. */
+    gn_wall_s member_time; /* The latest time that a member has reported or confirmed. */
+    bool doubts_clock;     /* See gn_absence_doubts_clock. The losers then outlast their 30 days. */
     gn_time_us warn_after; /* Limits the rate of the warnings about GN_LOSERS_PER_KEY. */
     uint64_t total;        /* Number of losers that were added since the node started. */
     /* The result of gn_losers_count, which is valid until this time, and while the writers have this fingerprint. */

@@ -197,7 +197,9 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
                    slash ? store_folder : ".");
     for (size_t i = 0; i < gn_members_records_len(members); i++) {
         const struct gn_member *m = gn_members_record_at(members, i);
-        u->confirmed = holds_replica(replica, m, since) && m->has > u->confirmed ? m->has : u->confirmed;
+        /* A sync does not send a losing write, which becomes a conflict only when this node stores the winner. */
+        if (holds_replica(replica, m, since) && !m->last.cut && m->last.refused_here == GN_KV_REFUSALS)
+            u->confirmed = m->has > u->confirmed ? m->has : u->confirmed;
     }
     (void)gn_spaces_store_commit(gn_replica_store(replica));
     enum gn_err err = gn_replica_changes(replica, 0, save_write, u);

@@ -138,6 +138,27 @@ static void leaving_saves_a_conflict_that_only_the_local_clock_hides(void **stat
     assert_int_equal(left.conflicts, 1);
 }
 
+static void a_sync_in_which_this_node_refused_entries_confirms_no_write(void **state)
+{
+    struct gn_members *members = spaces_parts(&sw, 0, &space).members;
+    const struct gn_contact peer = {.id = {{1}}, .addr.family = GN_ADDR_NONE};
+    struct gn_api_space_left left;
+    struct temp_dir dir;
+    char path[512];
+    (void)state;
+    gn_members_add(members, &peer);
+    gn_members_heard(members, &peer.id, 0);
+    gn_members_note_has(members, &peer.id, UINT64_MAX);
+    for (unsigned is_full = 0; is_full <= 1U; is_full++) {
+        gn_members_synced(members, &peer.id,
+                          &(struct gn_member_sync){.refused_here = is_full ? GN_KV_REFUSED_SPACE : GN_KV_REFUSALS});
+        temp_dir_make(&dir);
+        assert_int_equal(gn_unsent_save(&left, replica(), members, 0, temp_dir_join(&dir, path, "spaces")), GN_OK);
+        temp_dir_remove(&dir);
+        assert_int_equal(left.writes, is_full);
+    }
+}
+
 static void a_record_of_release_0_2_0_is_listed_and_resolved(void **state)
 {
     struct gn_kv_entry e;
@@ -261,6 +282,7 @@ static void a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt(voi
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_sync_in_which_this_node_refused_entries_confirms_no_write, start, end),
         cmocka_unit_test_setup_teardown(a_late_loser_needs_a_valid_signature_and_is_kept_once, start, end),
         cmocka_unit_test_setup_teardown(a_key_keeps_a_limited_number_of_losers_and_always_the_local_one, start, end),
         cmocka_unit_test_setup_teardown(conflicts_can_be_listed_on_a_full_disk, start, end),
