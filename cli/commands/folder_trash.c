@@ -194,8 +194,9 @@ static int restore_state(struct gn_cli *cli, const char *when)
     else if (!code && gn_cli_value(cli, "dry-run"))
         print_plan(cli, answer);
     else if (!code)
-        gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer ones to the trash%s", files, gn_cli_plural(files),
-                   gn_cli_number(answer, "removed"), mention_dirs(answer));
+        gn_cli_say(cli, "restored %.0f file%s, and moved %.0f newer file%s to the trash%s", files, gn_cli_plural(files),
+                   gn_cli_number(answer, "removed"), gn_cli_plural(gn_cli_number(answer, "removed")),
+                   mention_dirs(answer));
     if (!code && !cli->json)
         gn_cli_folder_print_problems(stderr, json_object_get(answer, "problems"), skipped);
     if (!code && skipped > 0)

@@ -45,7 +45,7 @@ struct gn_folder_copies {
     /* Writes the path of the local file number `nth` (counted from 0) that is believed to have this content. Returns
      * false if there are no more such files. */
     bool (*locate)(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
-                   uint64_t length, unsigned nth);
+                   bool skips_trash, unsigned nth);
     /* Reports that a file from `locate` is missing, unreadable or has other content. The owner should hash the file
      * again, whatever its fingerprint is. */
     void (*changed)(void *data, const char *path);

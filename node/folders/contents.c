@@ -15,10 +15,9 @@ struct gn_folders_contents {
 };
 
 static bool locate_copy(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
-                        uint64_t length, unsigned nth)
+                        bool skips_trash, unsigned nth)
 {
-    (void)length;
-    return gn_folders_worker_locate(((struct gn_folders_contents *)data)->config.worker, path, root, nth);
+    return gn_folders_worker_locate(((struct gn_folders_contents *)data)->config.worker, path, root, skips_trash, nth);
 }
 
 static void on_copy_changed(void *data, const char *path)

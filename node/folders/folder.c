@@ -571,6 +571,8 @@ static const char *why_command_failed(const struct gn_folders_message *m)
         return why_resolving_failed(m->err);
     if (m->type == GN_FOLDERS_REWIND || m->type == GN_FOLDERS_REVERT)
         return why_undoing_failed(m->err);
+    if (m->type == GN_FOLDERS_RESTORE && m->err == GN_E_CORRUPT)
+        return "a file was not restored, because its copy in .ghostnet/trash is damaged. Restore it on another member";
     if (m->err != GN_E_NOT_FOUND)
         return NULL;
     return m->type == GN_FOLDERS_CONFIRM    ? "the folder has nothing that waits for confirmation"

@@ -107,7 +107,9 @@ static bool locate_copy(const struct stream *s, char *path, const struct gn_fold
 {
     const struct gn_folder_copies *copies = &s->folder->copies;
     const struct gn_merkle_hash root = root_of(r);
-    return nth < GN_FOLDER_COPIES_MAX && copies->locate(copies->data, path, &root, r->length, nth);
+    /* This request asks whether the member keeps the content, so the trash does not count. */
+    const bool is_sample = r->op == GN_FOLDER_WIRE_LEAVES && r->first == 0 && r->count == 1;
+    return nth < GN_FOLDER_COPIES_MAX && copies->locate(copies->data, path, &root, is_sample, nth);
 }
 
 /* ---- the cache of group hashes ---- */

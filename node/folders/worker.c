@@ -11,6 +11,7 @@
 #include "base/os_clock.h"
 #include "base/os_compat.h"
 #include "node/folders/db.h"
+#include "overlay/folder/path.h"
 
 #define BATCHES_MAX 128U /* Maximum number of batches that wait for the engine. The space holds the other batches. */
 #define PROBLEMS_INTERVAL GN_SECONDS(1) /* While the engine is busy, its problems are listed this often. */
@@ -278,13 +279,13 @@ void gn_folders_worker_view(struct gn_folders_worker *w, struct gn_folders_worke
 struct search {
     char *path;
     unsigned skip;
-    bool found;
+    bool skips_trash, found;
 };
 
 static bool pick_copy(void *data, const char *path)
 {
     struct search *s = data;
-    if (s->skip-- > 0)
+    if ((s->skips_trash && gn_folder_path_within(path, GN_FOLDER_TRASH_DIR)) || s->skip-- > 0)
         return true;
     s->found = (size_t)snprintf(s->path, GN_FOLDER_COPY_PATH_MAX + 1U, "%s", path) <= GN_FOLDER_COPY_PATH_MAX;
     return false;
@@ -301,9 +302,9 @@ void gn_folders_worker_freeze(struct gn_folders_worker *w, bool freeze)
 }
 
 bool gn_folders_worker_locate(struct gn_folders_worker *w, char path[GN_FOLDER_COPY_PATH_MAX + 1U],
-                              const struct gn_merkle_hash *root, unsigned nth)
+                              const struct gn_merkle_hash *root, bool skips_trash, unsigned nth)
 {
-    struct search search = {.path = path, .skip = nth};
+    struct search search = {.path = path, .skip = nth, .skips_trash = skips_trash};
     struct gn_folder_root wanted;
     memcpy(wanted.b, root->b, sizeof wanted.b);
     lock_worker(w);

@@ -51,6 +51,6 @@ void gn_folders_worker_freeze(struct gn_folders_worker *w, bool freeze);
 
 /* Implements the `locate` callback of struct gn_folder_copies. */
 bool gn_folders_worker_locate(struct gn_folders_worker *w, char path[GN_FOLDER_COPY_PATH_MAX + 1U],
-                              const struct gn_merkle_hash *root, unsigned nth);
+                              const struct gn_merkle_hash *root, bool skips_trash, unsigned nth);
 
 #endif

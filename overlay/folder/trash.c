@@ -132,6 +132,20 @@ static void disown(struct gn_folder_trash *t, struct gn_folder_trash_entry *e, c
     gn_folder_trashed_save(tree->store, e);
 }
 
+/* Other bytes with the same size and modification time may be damage, so they must not take the file's own name. */
+static bool looks_unedited(const struct gn_folder_trash_entry *e, const struct gn_folder_stat *st)
+{
+    return st->kind == e->stat.kind && st->size == e->stat.size && st->mtime_ns == e->stat.mtime_ns;
+}
+
+static bool has_unnoticed_damage(struct gn_folder_trash *t, const struct gn_folder_trash_entry *e)
+{
+    struct gn_folder_root root;
+    struct gn_folder_stat st;
+    return e->content.kind == GN_FOLDER_FILE && gn_folder_tree_hash(t->local.tree, e->slot, &root, &st) == GN_OK &&
+           looks_unedited(e, &st) && memcmp(&root, &e->content.root, sizeof root) != 0;
+}
+
 bool gn_folder_trash_verify(struct gn_folder_trash *t, struct gn_folder_trash_entry *e, bool thorough)
 {
     struct gn_folder_stat st;
@@ -163,8 +177,7 @@ bool gn_folder_trash_verify(struct gn_folder_trash *t, struct gn_folder_trash_en
         disown(t, e, &st);
         return false;
     }
-    /* Other bytes under the same fingerprint may be damage, so they must not take the file's own name. */
-    const bool is_edit = !gn_folder_stat_eq(&st, &e->stat);
+    const bool is_edit = !looks_unedited(e, &st);
     e->stat.mtime_ns = st.mtime_ns;
     give_back(t, e, is_edit);
     return false;
@@ -360,11 +373,13 @@ enum gn_err gn_folder_trash_restore(struct gn_folder_trash *t, const char *path,
         if (e.linked && !gn_folder_trash_verify(t, &e, false))
             continue;
         const bool named = strcmp(e.path, path) == 0;
-        enum gn_err err = move_to(t, &e, e.path);
+        if (!named && gn_folder_tree_stat(t->local.tree, e.path, &st) == GN_OK && st.kind != GN_FOLDER_ABSENT)
+            continue;
+        enum gn_err err = has_unnoticed_damage(t, &e) ? GN_E_CORRUPT : move_to(t, &e, e.path);
         if (err == GN_E_EXISTS && named && gn_folder_tree_stat(t->local.tree, path, &st) == GN_OK &&
             st.kind != GN_FOLDER_DIR)
             err = move_beside(t, &e, path, true);
-        done = named && err == GN_OK;
+        done = named && (err == GN_OK || err == GN_E_CORRUPT);
         *count += err == GN_OK ? 1U : 0U;
         if (err != GN_OK && err != GN_E_EXISTS && err != GN_E_NOT_FOUND)
             failure = err;

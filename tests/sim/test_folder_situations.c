@@ -2121,6 +2121,20 @@ TEST(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change)
     assert_int_equal(rewind_to(b, "", before).skipped, 1);
 }
 
+TEST(a_file_that_was_damaged_in_the_trash_is_not_restored)
+{
+    uint64_t count = 0;
+    put(a, "x", "good");
+    settle();
+    rm(a, "x");
+    settle();
+    gn_fdisk_damage(&b->disk, GN_FOLDER_TRASH_DIR "/0000000000000001-x");
+    assert_int_equal(gn_folder_engine_restore(b->engine, swarm.now, "x", 0, &count), GN_E_CORRUPT);
+    assert_int_equal(gn_folder_engine_restore(c->engine, swarm.now, "x", 0, &count), GN_OK);
+    settle();
+    EXPECT_EVERYWHERE("x=good");
+}
+
 /* Member a edits a file with a fast clock, and member c edits it again. Returns a time after both edits. */
 static gn_wall_s edit_with_fast_clock(int64_t ahead_ns)
 {
@@ -2574,6 +2588,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
     CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
     CASE(a_rewind_does_not_return_a_version_that_a_fast_clock_has_replaced),
+    CASE(a_file_that_was_damaged_in_the_trash_is_not_restored),
     CASE(a_date_in_the_far_future_does_not_prevent_later_rewinds),
     CASE(a_rewind_remembers_a_fast_clock_that_a_restart_has_corrected),
     CASE(a_rewind_keeps_an_earlier_file_that_a_fast_clock_has_dated),

@@ -57,11 +57,12 @@ static const char *path_of(unsigned node, const char *prefix, unsigned file)
 }
 
 static bool locate(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
-                   uint64_t length, unsigned nth)
+                   bool skips_trash, unsigned nth)
 {
     const struct member *m = data;
+    (void)skips_trash;
     for (unsigned i = 0; i < t.files_len; i++)
-        if (m->has[i] && t.files[i].length == length && gn_merkle_hash_eq(&t.files[i].root, root) && nth-- == 0)
+        if (m->has[i] && gn_merkle_hash_eq(&t.files[i].root, root) && nth-- == 0)
             return snprintf(path, GN_FOLDER_COPY_PATH_MAX, "file%u", i) > 0;
     return false;
 }
