@@ -115,11 +115,34 @@ static json_t *confirm_recipients(const json_t *plan)
 
 /* ---- The dialogue ---- */
 
+/* Counts the members in `state`, except the forgotten ones. A member of several spaces counts once. */
+static size_t count_devices(const json_t *steps, const char *state)
+{
+    json_t *ids = json_object();
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *members = json_object_get(json_array_get(steps, i), "members");
+        for (size_t k = 0; k < json_array_size(members); k++) {
+            const json_t *m = json_array_get(members, k);
+            if (has_state(m, state) && !json_is_true(json_object_get(m, "forgotten")))
+                (void)json_object_set_new(ids, gn_cli_text(m, "id"), json_true());
+        }
+    }
+    const size_t count = json_object_size(ids);
+    json_decref(ids);
+    return count;
+}
+
 static int ask_to_remove(const struct gn_cli *cli, const json_t *plan)
 {
+    const size_t left_out = count_devices(json_object_get(plan, "steps"), "unconfirmed");
     if (!gn_prompt_is_skipped(cli, GN_PROMPT_USAGE_ERROR))
         print_report(cli->json || !isatty(STDOUT_FILENO) ? stderr : stdout, plan, "Plan for");
-    return gn_prompt_confirm(cli, GN_PROMPT_USAGE_ERROR, "nothing was changed", "Remove the device?");
+    if (left_out == 0)
+        return gn_prompt_confirm(cli, GN_PROMPT_USAGE_ERROR, "nothing was changed", "Remove the device?");
+    return gn_prompt_confirm(cli, GN_PROMPT_USAGE_ERROR,
+                             "nothing was changed. To keep members, pass --with PEER or --joined-before TIME",
+                             "Remove the device, and also lock out the %zu member%s marked 'gets no key'?", left_out,
+                             gn_cli_plural((double)left_out));
 }
 
 /* Puts the question about the network key. Sets `*rotates` if the key has changed, or would change after a dry run. */
@@ -141,17 +164,12 @@ static int offer_rotation(struct gn_cli *cli, bool *rotates, const char *id, jso
 
 static void warn_about_pending_members(const json_t *steps)
 {
-    json_t *pending = json_object(); /* The keys are ids, so that a member of several spaces counts once. */
     bool has_folder = false;
     for (size_t i = 0; i < json_array_size(steps); i++) {
         const json_t *step = json_array_get(steps, i), *members = json_object_get(step, "members");
-        for (size_t k = 0; k < json_array_size(members); k++)
-            if (has_state(json_array_get(members, k), "pending"))
-                (void)json_object_set_new(pending, gn_cli_text(json_array_get(members, k), "id"), json_true());
         has_folder |= count_in_state(members, "pending") > 0 && strcmp(gn_cli_text(step, "kind"), "folder") == 0;
     }
-    gn_cli_rekey_warn_pending(json_object_size(pending), has_folder);
-    json_decref(pending);
+    gn_cli_rekey_warn_pending(count_devices(steps, "pending"), has_folder);
 }
 
 static bool is_recipient(const json_t *steps, const json_t *id)
@@ -188,8 +206,9 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                         "run 'rekey --with'",
                         json_string_value(json_array_get(keep, i)));
     warn_about_pending_members(steps);
-    gn_cli_say(cli, "A folder or space is rekeyed only if a reachable member knows the device. To rekey it anyway, "
-                    "run 'rekey' with --without ID --force.");
+    if (json_array_size(steps) == 0)
+        gn_cli_say(cli, "A folder or space is rekeyed only if a reachable member knows the device. To rekey it anyway, "
+                        "run 'rekey' with --without ID --force.");
     gn_cli_say(cli,
                "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "
                "use stay valid: see 'ghostnet access'.\nRepeat the command on each of your other nodes, with the id %s",
@@ -245,7 +264,7 @@ static const struct gn_cli_option remove_options[] = {
     {"dry-run", 0, NULL, "show the plan, and change nothing"},
     {"with", 0, "PEER", "give the new keys to this member although the plan leaves it out; can be repeated"},
     GN_CLI_JOINED_BEFORE_OPTION(""),
-    {"force", 0, NULL, "proceed although the rekeys or the rotation leave members behind"},
+    {"force", 0, NULL, "proceed although the rekeys or the rotation leave members behind, or reach none"},
     {"rotate-key", 0, NULL, "also replace the network key, as 'ghostnet network rotate-key' does"},
     {0},
 };

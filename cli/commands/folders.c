@@ -180,9 +180,7 @@ static int cmd_folder_invite(struct gn_cli *cli)
     const bool owns = gn_cli_value(cli, "owner") != NULL;
     if (owns && (writes || name || gn_cli_wants_invitation(cli)))
         return gn_cli_fail(GN_EXIT_USAGE, "--owner cannot be combined with --write, --name, --expires or --once");
-    if (name && !writes && gn_cli_wants_invitation(cli))
-        return gn_cli_fail(GN_EXIT_USAGE, "--name has no effect without --write, so nothing was done");
-    if (name && !writes) /* Version 0.1.0 accepts this. */
+    if (name && !writes && !gn_cli_wants_invitation(cli)) /* Version 0.1.0 accepts this. */
         gn_cli_say(cli, "warning: --name has no effect without --write");
     int code = gn_cli_folder_target(cli, &target, &folder, "/tickets");
     if (!code && gn_cli_wants_invitation(cli))
@@ -212,7 +210,7 @@ static int cmd_folder_invite(struct gn_cli *cli)
 static const struct gn_cli_option folder_invite_options[] = {
     {"write", 0, NULL, "let the new member change the folder (only the owner can do this)"},
     {"owner", 0, NULL, "print the owner's ticket, for --join-folder on this node or its replacement"},
-    {"name", 0, "NAME", "with --write: a name by which the writer can be revoked"},
+    {"name", 0, "NAME", "with --write, --once or --expires: a label for the device"},
     GN_CLI_INVITATION_OPTIONS,
     {0},
 };

@@ -331,6 +331,8 @@ static int get_value(struct gn_cli *cli)
         .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
     if (!code)
         code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    if (!code && gn_http_headers_one(&(struct gn_slice){0}, response.headers, "x-ghost-removed") == GN_OK)
+        gn_cli_warn(GN_CLI_REKEY_REMOVED);
     if (!code && cli->json && !gn_cli_value(cli, "output"))
         return print_value_as_json(cli->args[0], &response);
     return code ? code : gn_cli_write_value(cli, response.body);

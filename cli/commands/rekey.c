@@ -117,6 +117,8 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
                 "that member's own changes, and can write to that member. Upgrade each such member that runs an "
                 "earlier release, or stop it until then, and let the others reach a member that has the new key",
                 count, count == 1 ? " has" : "s have");
+    gn_cli_warn("writes that only such members have, and that were made with an ended ticket, become conflicts there "
+                "until their author gets the new key");
     if (has_folder)
         gn_cli_warn("files that the removed device changes on such a member later become conflict copies. If files are "
                     "then missing, run 'ghostnet folder restore FOLDER --at TIME' on that member");
@@ -125,7 +127,7 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
 void gn_cli_rekey_warn_removed(const json_t *response)
 {
     if (has_flag(response, "removed"))
-        gn_cli_warn("this replica receives no changes, because the space was rekeyed without this node");
+        gn_cli_warn(GN_CLI_REKEY_REMOVED);
 }
 
 void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *id)
@@ -149,8 +151,8 @@ void gn_cli_rekey_label_roles(struct gn_cli *cli, json_t *members, const char *i
 static void explain_state(const struct gn_cli *cli, const json_t *report, bool is_folder)
 {
     if (has_flag(report, "removed"))
-        gn_cli_say(cli, "a rekey has left this node out, or its ticket was issued before a rekey. Join again with a "
-                        "new ticket, or ask the owner for 'rekey --with'");
+        gn_cli_say(cli, "a rekey has left this node out, or its ticket was issued before a rekey. "
+                        "Ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too");
     else
         gn_cli_rekey_warn_pending(count_members(report, "pending"), is_folder);
     if (has_flag(report, "merged"))
@@ -213,7 +215,7 @@ int gn_cli_rekey_check_join(struct gn_cli *cli, const char *id)
         return gn_cli_fail(
             GN_EXIT_REFUSED,
             "the members refuse this node, because the folder was rekeyed without this device, or after the ticket "
-            "was issued. Join with a new ticket, or ask the owner for 'rekey --with'");
+            "was issued. Ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too");
     gn_cli_say(cli, "no member has accepted the ticket yet. The node keeps trying");
     return GN_EXIT_DONE;
 }
@@ -279,13 +281,14 @@ static void explain_outcome(const struct rekey *r, const json_t *report)
 int gn_cli_rekey_add_options(const struct gn_cli *cli, json_t *body)
 {
     const char *when = gn_cli_value(cli, "joined-before");
-    json_int_t at = (json_int_t)gn_os_clock_wall();
-    if (when && strcmp(when, "now") != 0 && !gn_cli_parse_time(&at, when))
+    const bool is_time = when && strcmp(when, "now") != 0;
+    json_int_t at = UINT32_MAX; /* 'now' includes the members that the node discovers during the request. */
+    if (is_time && !gn_cli_parse_time(&at, when))
         return gn_cli_fail(
             GN_EXIT_USAGE,
             "invalid --joined-before '%.60s': expected a time such as '2026-03-01 14:30', an age such as 2h, or 'now'",
             when);
-    if (when && at > (json_int_t)gn_os_clock_wall() + FUTURE_MAX_S) /* A mistyped date would give a thief the key. */
+    if (is_time && at > (json_int_t)gn_os_clock_wall() + FUTURE_MAX_S) /* A mistyped date would give a thief the key. */
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --joined-before '%.60s': expected a time in the past, or 'now'",
                            when);
     if ((when && json_object_set_new(body, "joined_before", json_integer(at)) != 0) ||
@@ -412,7 +415,7 @@ static int cmd_folder_rekey(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_rekey_options[] = {
     GN_CLI_REKEY_OPTIONS(""),
-    {"force", 0, NULL, "proceed although a running member gets no key, or a --without id is unknown"},
+    {"force", 0, NULL, "proceed although a running member gets no key, none is online, or PEER is unknown"},
     {0},
 };
 

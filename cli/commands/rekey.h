@@ -4,6 +4,8 @@
 
 #include "cli/commands/cmd.h"
 
+#define GN_CLI_REKEY_REMOVED "this replica receives no changes, because the space was rekeyed without this node"
+
 /* clang-format off */
 #define GN_CLI_JOINED_BEFORE_OPTION(prefix) \
     {"joined-before", 0, "TIME", prefix "keep the members first seen by '2026-03-01 14:30', '2h' ago or 'now'"}

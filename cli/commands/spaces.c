@@ -528,7 +528,8 @@ static int check_options(const struct gn_cli *cli, const struct action *action)
             (void)snprintf(why, sizeof why, "--%s has no effect on 'kv space %s'", option, action->name);
         else if (other)
             (void)snprintf(why, sizeof why, "--%s has no effect together with --%s", option, other);
-        else if (action->run == space_invite && strcmp(option, "name") == 0 && !gn_cli_value(cli, "write"))
+        else if (action->run == space_invite && strcmp(option, "name") == 0 && !gn_cli_value(cli, "write") &&
+                 !gn_cli_wants_invitation(cli))
             (void)snprintf(why, sizeof why, "--name has no effect without --write");
         else
             continue;
@@ -577,14 +578,15 @@ static const struct gn_cli_option kv_space_options[] = {
     {"owner", 0, NULL, "with invite: create a ticket with full ownership, to move or back up the space"},
     {"storage-only", 0, NULL,
      "with invite: create a storage-only ticket, which lets an untrusted node store a sealed space but not read it"},
-    {"name", 0, "NAME", "with new or join: a local name for the space; with invite --write: the writer's name"},
+    {"name", 0, "NAME",
+     "with new or join: a local name for the space; with invite --write, --once or --expires: a label"},
     {"if-missing", 0, NULL,
      "with new or invite: create nothing if a space or a writer has this --name; save a ticket with >>, not >"},
     GN_CLI_INVITATION_OPTIONS,
     {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
     {"force", 0, NULL,
      "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost. With "
-     "rekey: proceed although a running member gets no key. With leave: save nothing"},
+     "rekey: proceed although a running member gets no key, or none is online. With leave: save nothing"},
     GN_CLI_REKEY_OPTIONS("with rekey: "),
     {0},
 };

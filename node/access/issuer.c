@@ -195,12 +195,14 @@ static enum gn_err readmit_device(const struct gn_issuer *issuer, struct gn_kv_t
 
 /* The device has the keys from now on, even if it never syncs. It must therefore be listed as a member. */
 static void list_as_member(const struct gn_issuer *issuer, const struct gn_kv_ticket *ticket,
-                           const struct gn_contact *device, const struct gn_api_admission *admission)
+                           const struct gn_contact *device, const struct gn_api_admission *admission,
+                           bool is_single_use)
 {
     struct gn_spaces_parts parts;
     if (!gn_spaces_parts(issuer->config.spaces, &ticket->space, &parts))
         return;
-    gn_rekeying_note_invited(gn_spaces_rekeying(issuer->config.spaces, &ticket->space), &device->id, admission);
+    gn_rekeying_note_invited(gn_spaces_rekeying(issuer->config.spaces, &ticket->space), &device->id, admission,
+                             is_single_use);
     gn_members_add(parts.members, device);
     if (ticket->can_write)
         gn_members_set_writer(parts.members, &device->id, &ticket->grant.writer);
@@ -222,6 +224,7 @@ static enum gn_invitation_status redeem_for(struct gn_issuer *issuer, struct gn_
         return GN_INVITATION_UNKNOWN;
     if (gn_rekeying_refuses(gn_spaces_rekeying(issuer->config.spaces, &invitation->space), &device->id))
         return GN_INVITATION_REMOVED;
+    const bool is_single_use = invitation->ticket.once;
     const bool is_listed = gn_service_ticket_has_device(&invitation->ticket, &device->id);
     const bool is_known = is_listed && !gn_invitation_is_reserved(invitation);
     if (!is_listed && gn_service_ticket_is_full(&invitation->ticket))
@@ -240,7 +243,7 @@ static enum gn_invitation_status redeem_for(struct gn_issuer *issuer, struct gn_
     if (!is_known)
         GN_LOG(issuer->config.log, GN_LOG_INFO, "invitation.used", GN_F_STR("invitation", admission.id),
                GN_F_ID("peer", &device->id));
-    list_as_member(issuer, out, device, &admission);
+    list_as_member(issuer, out, device, &admission, is_single_use);
     return GN_INVITATION_ACCEPTED;
 }
 

@@ -108,14 +108,22 @@ static void add_exposed_members(void *roster, const char *kind, const struct gn_
 {
     struct roster *r = roster;
     const struct gn_api_rekey_member *end = report->members + report->members_len;
-    bool needs_rekey = false;
+    struct gn_spaces_parts parts;
+    bool has_lost = false, needs_rekey = false;
     (void)kind;
-    for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
-        needs_rekey |= m->state != GN_API_REKEY_REMOVED && is_locked_out(r, &m->id);
+    if (!gn_spaces_parts(r->node->spaces, &report->space, &parts))
+        return;
     for (const struct gn_api_rekey_member *m = report->members; m < end; m++) {
-        const bool is_exposed = m->state == GN_API_REKEY_PENDING || (needs_rekey && m->state == GN_API_REKEY_MEMBER);
-        struct gn_api_rotation_member *peer =
-            is_exposed && !m->is_forgotten ? add_to_roster(r, &m->id, GN_API_ROTATION_UNKNOWN) : NULL;
+        const bool is_lost = is_locked_out(r, &m->id);
+        has_lost |= is_lost;
+        needs_rekey |= is_lost && m->state != GN_API_REKEY_REMOVED;
+    }
+    for (const struct gn_api_rekey_member *m = report->members; m < end; m++) {
+        /* A member that a rekey has left out uses the old key until its next contact. */
+        const bool is_exposed = m->state == GN_API_REKEY_REMOVED ? has_lost && m->last_seen <= report->rekeyed_at &&
+                                                                       !gn_replica_refuses(parts.replica, &m->id)
+                                                                 : m->state == GN_API_REKEY_PENDING || needs_rekey;
+        struct gn_api_rotation_member *peer = is_exposed ? add_to_roster(r, &m->id, GN_API_ROTATION_UNKNOWN) : NULL;
         if (peer)
             peer->is_exposed = peer->state != GN_API_ROTATION_REMOVED;
     }

@@ -108,13 +108,16 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
     char id[GN_ID_TEXT_LEN + 1U], device[GN_ID_TEXT_LEN + 1U] = "", members[LIST_MAX + 32U];
     const size_t pending = list_pending(members, c->node, r);
     for (const struct gn_api_rekey_member *m = r->members; m < r->members + r->members_len; m++)
-        if (gn_api_rekey_has_access(c->node, &r->space, m) && gn_names_is_removed(c->node->names, &m->id))
+        if (gn_api_rekey_has_access(c->node, &r->space, m) &&
+            (gn_names_is_removed(c->node->names, &m->id) ||
+             (m->state == GN_API_REKEY_REMOVED && m->role != GN_API_REKEY_OWNER)))
             gn_id_print(device, &m->id);
     if (!(r->is_removed || r->is_merged || pending > 0 || *device) || c->warnings++ >= WARNINGS_MAX)
         return;
     gn_id_print(id, &r->space);
     if (r->is_removed)
-        gn_machine_say(c->report, "rekey", "warn", "join again with a new ticket, or ask the owner for 'rekey --with'",
+        gn_machine_say(c->report, "rekey", "warn",
+                       "ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too",
                        "the %s %.8s was rekeyed without this node", kind, id);
     else if (*device)
         gn_machine_say(c->report, "rekey", "warn",

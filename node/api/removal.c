@@ -12,6 +12,7 @@
 #include "node/gateway/gateway.h"
 #include "node/rotation/member.h"
 #include "node/spaces/members.h"
+#include "node/spaces/rekey_plan.h"
 #include "node/spaces/store.h"
 #include "node/streams/streams.h"
 #include "overlay/spaces/epoch.h"
@@ -36,6 +37,7 @@ struct removal {
     gn_time_us began_at;
     gn_wall_s joined_before;
     bool dry_run;
+    bool is_known;                     /* True if the device has a permission here, or a record in a folder or space. */
     bool is_locked_out;                /* True if a rotation of the network key has left the device out. */
     struct gn_permissions permissions; /* Also owns the strings and arrays of the steps. */
     struct gn_api_removal_step *steps;
@@ -198,7 +200,9 @@ static void keep_members(struct removal *r, struct gn_api_removal_step *step, co
     step->members_len = step->members ? report->members_len : 0;
 }
 
-/* Keeps a tentative step if some members have not responded, because the device may have joined through them. */
+/* Keeps a tentative step if some members have not responded, because the device may have joined through them.
+ * The step fails only for a device that is unknown everywhere, because an offline member of an unrelated space must not
+ * change the exit code of scripts for 0.2.0. */
 static void report_silent_members(struct rekeying *k)
 {
     struct removal *r = k->removal;
@@ -215,10 +219,14 @@ static void report_silent_members(struct rekeying *k)
     if (silent == 0)
         return;
     (void)snprintf(detail, sizeof detail,
-                   "keep the key, because no reachable member knows the device. %zu member%s, such as %.8s, did not "
-                   "respond, and may still accept the device",
+                   "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, did not "
+                   "respond, and may have admitted it. Repeat the command later, or run 'rekey --without ID --force'",
                    silent, silent == 1 ? "" : "s", id);
-    set_outcome(r, k->step, r->dry_run ? GN_API_STEP_PLANNED : GN_API_STEP_DONE, detail);
+    set_outcome(r, k->step,
+                !r->is_known ? GN_API_STEP_IMPOSSIBLE
+                : r->dry_run ? GN_API_STEP_PLANNED
+                             : GN_API_STEP_DONE,
+                detail);
     k->is_tentative = false;
 }
 
@@ -310,13 +318,19 @@ static void add_unlisted_space(void *removal, const char *kind, const struct gn_
     struct gn_spaces_parts parts;
     bool is_known = false, was_member = false, has_pending = false, has_later = false;
     (void)kind;
+    if (!gn_spaces_parts(r->node->spaces, &report->space, &parts))
+        return;
     for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++) {
         is_known |= gn_id_eq(&m->id, &r->peer);
         was_member |= gn_id_eq(&m->id, &r->peer) && !gn_api_rekey_has_access(r->node, &report->space, m);
         has_pending |= m->state == GN_API_REKEY_PENDING && !m->is_forgotten;
-        has_later |= m->state != GN_API_REKEY_REMOVED && r->joined_before && m->first_seen > r->joined_before;
+        has_later |= m->state != GN_API_REKEY_REMOVED && r->joined_before &&
+                     gn_rekey_plan_joined_ms(gn_members_record(parts.members, &m->id)) / 1000U > r->joined_before;
     }
-    if ((is_known && !was_member) || report->refusal || !gn_spaces_parts(r->node->spaces, &report->space, &parts))
+    r->is_known |= is_known;
+    /* Before its first sync, an owner knows no members, so the step must report that the rekey is refused. */
+    const bool is_new_owner = gn_replica_ticket(parts.replica)->is_owner && gn_members_is_incomplete(parts.members);
+    if ((is_known && !was_member) || (report->refusal && !is_new_owner))
         return;
     const bool is_done = !has_later && gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->peer);
     for (size_t i = 0; i < r->permissions.open_len && (has_pending || !is_done); i++) {
@@ -369,6 +383,8 @@ static void record_removal(struct removal *r)
 static void run_steps(struct removal *r, const struct gn_api_access_remove *req)
 {
     list_steps(r);
+    for (size_t i = 0; i < r->len; i++)
+        r->is_known |= r->steps[i].permission.resource.kind != GN_API_ACCESS_NETWORK;
     (void)gn_api_rekey_visit(r->node, add_unlisted_space, r);
     for (size_t i = 0; i < r->len; i++)
         run_local_step(r, &r->steps[i]);

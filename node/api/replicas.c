@@ -130,11 +130,11 @@ static void report_member(struct gn_machine_report *report, const char *space, c
                    is_down(m)
                        ? "check that member's node. If it was shut down permanently, run 'ghostnet kv space forget'"
                        : "run 'ghostnet doctor' on that member",
-                   "member %s of the space %s %s (%s, lag %s)%s", label_of(id, m->name, &m->id), space,
+                   "member %s of the space %s %s (id %.8s, %s, lag %s)%s", label_of(id, m->name, &m->id), space,
                    m->state == GN_API_MEMBER_UNREACHABLE ? "is unreachable"
                    : m->state == GN_API_MEMBER_REFUSING  ? "refuses to sync"
                                                          : "is behind",
-                   contact, lag, more);
+                   id, contact, lag, more);
 }
 
 /* Reports the worst problem of a replica, and returns false if it has none. */

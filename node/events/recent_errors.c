@@ -17,7 +17,7 @@ static const struct {
     {"spaces.locked", "join the missing space or folder with a new ticket, or restore a backup"},
     {"spaces.log.truncated", "no action needed after a crash or a power cut. Otherwise, check the disk"},
     {"spaces.refused", "see 'ghostnet kv space list'"},
-    {"spaces.removed", "join again with a new ticket, or ask the owner for 'rekey --with'"},
+    {"spaces.removed", "ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too"},
     {"spaces.intruded", "issue new tickets, or repeat 'ghostnet access remove' if the space was not rekeyed"},
     {"spaces.dropped", "see 'ghostnet kv conflicts', which lists the dropped writes"},
     {"spaces.clock", "set this machine's clock"},

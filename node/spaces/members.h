@@ -71,9 +71,11 @@ enum gn_roster_flag {
     GN_ROSTER_FORGOTTEN = 512U, /* The user has forgotten the member, and it has not proved the current key since. */
     GN_ROSTER_SMALL_REKEYS = 1024U, /* The member's release cannot read format 2 of a rekey's record. */
     /* The remaining flags are never cleared, because a device can keep a key that it no longer uses. */
-    GN_ROSTER_OWNER = 32U,      /* The member has proved the owner's key. */
-    GN_ROSTER_SWITCHED = 64U,   /* The member has proved two writer keys, and neither is the successor of the other. */
-    GN_ROSTER_ORIGINAL = 2048U, /* This node was restored from that owner's backup under a new identity. */
+    GN_ROSTER_OWNER = 32U,    /* The member has proved the owner's key. */
+    GN_ROSTER_SWITCHED = 64U, /* The member has proved two writer keys, and neither is the successor of the other. */
+    GN_ROSTER_INVITED_GROUP = 256U, /* The member has redeemed an invitation for several devices. */
+    GN_ROSTER_REINVITED = 4096U,    /* The id of such an invitation is not recorded. */
+    GN_ROSTER_ORIGINAL = 2048U,     /* This node was restored from that owner's backup under a new identity. */
 };
 
 /* The record of one member. Each group of fields names the module that modifies the group. */

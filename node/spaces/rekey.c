@@ -9,9 +9,8 @@
 #include "node/names/names.h"
 #include "node/spaces/heirs.h"
 
-#define STEP_MAX \
-    GN_SECONDS(4) /* Maximum time for which a request waits for the members, before and after the rekey. \
-                   */
+#define STEP_MAX GN_SECONDS(4)    /* A request waits this long for the members, before and after the rekey. */
+#define SURVEY_MAX GN_SECONDS(20) /* Before the rekey, it waits this long for a member that keeps responding. */
 #define CHECK_DELAY_MAX GN_SECONDS(3)
 
 #define EXPEL_PAUSE GN_MINUTES(10) /* The pause after a rekey that this node has requested itself has failed. */
@@ -156,9 +155,9 @@ bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member)
 }
 
 void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
-                              const struct gn_api_admission *invitation)
+                              const struct gn_api_admission *invitation, bool is_single_use)
 {
-    gn_roster_note_invited(r->roster, member, invitation);
+    gn_roster_note_invited(r->roster, member, invitation, is_single_use);
 }
 
 enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket)
@@ -325,19 +324,38 @@ static bool is_named_lost(const struct request *q, const struct gn_id *id)
     return false;
 }
 
-/* Returns true if a reachable member has not yet synced and revealed its release, or has not followed the rekey. */
+/* Returns the time until which the current step waits for the member. An unreachable or forgotten member may
+ * be running again. */
+static gn_time_us member_deadline(const struct request *q, const struct gn_member *m)
+{
+    const gn_time_us contact_at = gn_time_max(m->heard_at, m->answered_at);
+    if (contact_at >= q->began_at)
+        return q->done ? q->step_at + STEP_MAX : gn_time_min(contact_at + STEP_MAX, q->step_at + SURVEY_MAX);
+    if (m->reach == GN_MEMBER_UNREACHABLE || (m->flags & GN_ROSTER_FORGOTTEN))
+        return gn_addr_is_usable(&m->addr) ? q->step_at + GN_MEMBERS_OVERDUE : 0;
+    return q->step_at + STEP_MAX;
+}
+
+/* Returns true if the member has responded to the request's query, and has synced if it is active. */
+static bool is_surveyed(const struct gn_rekeying *r, const struct gn_member *m)
+{
+    const gn_time_us began_at = r->request->began_at;
+    return m->answered_at >= began_at && !gn_epoch_exchange_is_seeking(r->exchange, &m->id) &&
+           (!m->is_active || m->reach == GN_MEMBER_REFUSING || (m->last.began_at >= began_at && !m->last.cut));
+}
+
+/* Returns true if a reachable member has not been surveyed yet, or has not followed the rekey. */
 static bool waits_for_members(const struct gn_rekeying *r)
 {
     const struct request *q = r->request;
-    for (size_t i = 0; i < gn_roster_len(r->roster) && gn_os_clock_now() - q->step_at < STEP_MAX; i++) {
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
         const struct gn_member *m = gn_roster_at(r->roster, i);
-        if ((m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) || is_named_lost(q, &m->id) ||
-            m->reach == GN_MEMBER_UNREACHABLE)
+        if ((m->flags & GN_ROSTER_REMOVED) || is_named_lost(q, &m->id) || now >= member_deadline(q, m))
             continue;
         if (q->done
                 ? m->answered_at >= q->began_at && !(m->flags & GN_ROSTER_INFORMED) && m->release != GN_KV_RELEASE_OLDER
-                : m->answered_at < q->step_at || gn_epoch_exchange_is_seeking(r->exchange, &m->id) ||
-                      (m->is_active && m->last.began_at < q->step_at && m->failures == 0))
+                : !is_surveyed(r, m))
             return true;
     }
     return false;
@@ -492,6 +510,15 @@ static void survey_members(struct gn_rekeying *r)
             gn_members_want(r->members, &gn_members_at(r->members, i)->id, true);
 }
 
+/* The syncs of a survey can report further members, which must not be mistaken for offline members. */
+static void query_new_members(const struct gn_rekeying *r)
+{
+    for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
+        struct gn_member *m = gn_roster_at(r->roster, i);
+        m->wants_query |= !(m->flags & GN_ROSTER_REMOVED) && m->asked_at == 0;
+    }
+}
+
 /* A device can have joined through another member, which reports only the members that it has reached recently. */
 static const struct gn_id *find_unknown_device(const struct gn_rekeying *r)
 {
@@ -538,11 +565,14 @@ void gn_rekeying_tick(struct gn_rekeying *r, bool is_public)
     expel_removed_device(r, is_public);
     if (r->request && !r->request->began_at)
         survey_members(r);
-    if (r->request && !r->request->done && !waits_for_members(r))
-        run_plan(r);
+    gn_epoch_exchange_seek(r->exchange, find_unknown_device(r));
+    if (r->request && !r->request->done) {
+        query_new_members(r);
+        if (!waits_for_members(r))
+            run_plan(r);
+    }
     if (r->request && r->request->done && !waits_for_members(r))
         report_outcome(r);
-    gn_epoch_exchange_seek(r->exchange, find_unknown_device(r));
     gn_epoch_exchange_tick(r->exchange);
     if (r->request || gn_rekeying_delays_check(r))
         gn_alarm_within(r->env->tick, GN_SPACES_SOON);

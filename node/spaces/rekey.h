@@ -12,8 +12,8 @@
 #include "rpc/api/rekey.h"
 
 #define GN_REKEYING_REMOVED \
-    "the space was rekeyed without this node. Join with a new ticket. A removed id needs the owner's 'rekey --with', " \
-    "or 'restore --new-identity'"
+    "the space was rekeyed without this node. Ask the owner for 'rekey --with', or join with a new ticket. " \
+    "A removed device can use a new ticket only after 'restore --new-identity'"
 
 struct gn_rekeying;
 
@@ -47,7 +47,7 @@ bool gn_rekeying_delays_check(const struct gn_rekeying *r);
 bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member);
 /* Works like gn_roster_note_invited. */
 void gn_rekeying_note_invited(struct gn_rekeying *r, const struct gn_id *member,
-                              const struct gn_api_admission *invitation);
+                              const struct gn_api_admission *invitation, bool is_single_use);
 /* These two functions work like those of epochs.h. */
 GN_MUST_CHECK enum gn_err gn_rekeying_save_replaced_keys(struct gn_rekeying *r);
 GN_MUST_CHECK enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket);

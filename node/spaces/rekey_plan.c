@@ -107,6 +107,11 @@ bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn
     return m->release == GN_KV_RELEASE_OLDER;
 }
 
+uint64_t gn_rekey_plan_joined_ms(const struct gn_member *m)
+{
+    return m->first_ms ? m->first_ms : m->listed_ms;
+}
+
 struct gn_api_admission gn_rekey_plan_admission(const struct gn_member *m, const struct gn_kv_grant *grant)
 {
     struct gn_api_admission out = m->invitation;
@@ -218,15 +223,18 @@ static bool may_hold_any_key(const struct gn_rekey_plan *p, size_t member)
     return !m || p->members[member].role == GN_API_REKEY_UNKNOWN || (m->flags & GN_ROSTER_SWITCHED);
 }
 
-static bool share_admission(const struct gn_api_rekey_member *a, const struct gn_api_rekey_member *b)
+static bool share_admission(const struct gn_rekey_plan *p, size_t i, size_t k)
 {
-    return (*a->admission.id && strcmp(a->admission.id, b->admission.id) == 0) ||
+    const struct gn_api_rekey_member *a = &p->members[i], *b = &p->members[k];
+    const unsigned a_flags = gn_roster_at(p->roster, i)->flags, b_flags = gn_roster_at(p->roster, k)->flags;
+    return ((a_flags & b_flags & GN_ROSTER_INVITED_GROUP) && ((a_flags | b_flags) & GN_ROSTER_REINVITED)) ||
+           (*a->admission.id && strcmp(a->admission.id, b->admission.id) == 0) ||
            (!gn_id_is_zero(&a->writer) && gn_id_eq(&a->writer, &b->writer));
 }
 
 /* The facts about the devices that a request removes. */
 struct lost_devices {
-    uint64_t first_ms; /* The earliest first contact with one of them, or report of one that was never met. */
+    uint64_t first_ms; /* A member that was first seen before this time has joined before all of them. */
     size_t first_row;  /* The lowest of their roster indexes. The order of the roster does not depend on a clock. */
     bool may_hold_any_key;
 };
@@ -237,14 +245,14 @@ static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p)
     struct lost_devices lost = {.first_ms = UINT64_MAX, .first_row = SIZE_MAX};
     for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
         const struct gn_member *m = gn_roster_at(p->roster, i);
-        const uint64_t first_ms = m->first_ms ? m->first_ms : m->listed_ms;
+        const uint64_t first_ms = gn_roster_earlier_until(p->roster, m);
         if (!had_key(p, i) || !is_lost(p, &m->id) || (m->flags & GN_ROSTER_OWNER))
             continue;
         lost.first_ms = first_ms < lost.first_ms ? first_ms : lost.first_ms;
         lost.first_row = i < lost.first_row ? i : lost.first_row;
         lost.may_hold_any_key |= may_hold_any_key(p, i);
-        for (size_t k = 0; k < p->len; k++)
-            p->members[k].shares_ticket |= k != i && share_admission(&p->members[k], &p->members[i]);
+        for (size_t k = 0; k < gn_roster_len(p->roster); k++)
+            p->members[k].shares_ticket |= k != i && share_admission(p, i, k);
     }
     return lost;
 }
@@ -259,13 +267,14 @@ static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const str
     if (local_name(p, &m->id).len > 0)
         return true;
     /* A time replaces all other rules, because the last rekey may have preceded the discovery of a theft. */
-    if (p->req->joined_before)
-        return m->first_seen > 0 && m->first_seen <= p->req->joined_before;
+    if (p->req->joined_before) /* A thief can report an id for which no box can be sealed. */
+        return gn_rekey_plan_joined_ms(row) / 1000U <= p->req->joined_before &&
+               (row->first_ms > 0 || crypto_core_ed25519_is_valid_point(m->id.b));
     const bool is_verified =
         m->admission.kind == GN_API_ADMISSION_INVITATION ||
         (m->admission.kind == GN_API_ADMISSION_TICKET && !lost->may_hold_any_key && !may_hold_any_key(p, member));
     const bool is_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms && member < lost->first_row;
-    return (row->flags & GN_ROSTER_CONFIRMED) || (!m->shares_ticket && (is_verified || is_earlier));
+    return !m->shares_ticket && ((row->flags & GN_ROSTER_CONFIRMED) || is_verified || is_earlier);
 }
 
 static enum gn_err choose_recipients(struct gn_rekey_plan *p)
@@ -318,7 +327,8 @@ static bool may_be_running(const struct gn_rekey_plan *p, const struct gn_member
 {
     const bool had_no_time =
         m->reach != GN_MEMBER_UNREACHABLE && (m->wants_query || gn_os_clock_now() - m->asked_at < GN_MEMBERS_OVERDUE);
-    return !(m->flags & GN_ROSTER_FORGOTTEN) && (m->answered_at >= p->began_at || had_no_time);
+    return !(m->flags & GN_ROSTER_FORGOTTEN) &&
+           (gn_time_max(m->heard_at, m->answered_at) >= p->began_at || had_no_time);
 }
 
 /* Scripts for 0.2.0 remove a writer although a later reader is left out, so such a reader causes only a warning. */
@@ -339,8 +349,7 @@ static enum gn_err check_consent(struct gn_rekey_plan *p)
     (void)snprintf(p->why, sizeof p->why,
                    "not rekeyed, because %zu member%s that may be running, such as %.8s, would get no key (see "
                    "--dry-run). Keep members with --with PEER%s, or leave them out with --force",
-                   running, running == 1 ? "" : "s", id,
-                   p->req->joined_before ? " or a later time" : " or --joined-before TIME");
+                   running, running == 1 ? "" : "s", id, p->req->joined_before ? "" : " or --joined-before TIME");
     return GN_E_REFUSED;
 }
 
@@ -410,6 +419,46 @@ static bool decide_fates(struct gn_rekey_plan *p, bool suspects_all, bool replac
     return grants <= GN_KV_WRITERS_MAX;
 }
 
+/* Returns true if the plan retires a key that several members use, unless all of them are lost. */
+static bool retires_shared_key(const struct gn_rekey_plan *p)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
+    for (size_t k = 0; k < writers->len; k++) {
+        size_t users = 0, lost = 0;
+        for (size_t i = 0; i < p->len && p->fates[k] != GN_REKEY_KEPT; i++) {
+            const bool uses = had_key(p, i) && gn_id_eq(&p->members[i].writer, &writers->items[k].writer);
+            users += uses;
+            lost += uses && is_lost(p, &p->members[i].id);
+        }
+        if (users > 1 && users > lost)
+            return true;
+    }
+    return false;
+}
+
+/* The record lists only this node's entries. Any other entry of a retired key is undone until its author signs it
+ * again, and the nodes of a fleet often never return. That risk needs two other members, an author and a holder. */
+static enum gn_err check_isolation(struct gn_rekey_plan *p)
+{
+    bool has_recipient = false;
+    size_t others = 0;
+    for (size_t i = 0; i < gn_roster_len(p->roster); i++) {
+        const struct gn_member_sync *last = &gn_roster_at(p->roster, i)->last;
+        others += p->members[i].state != GN_API_REKEY_REMOVED;
+        if (p->members[i].state != GN_API_REKEY_MEMBER)
+            continue;
+        if (last->began_at >= p->began_at && !last->cut && !last->is_incomplete)
+            return GN_OK;
+        has_recipient = true;
+    }
+    if (!has_recipient || others < 2 || p->req->dry_run || p->req->force || !retires_shared_key(p))
+        return GN_OK;
+    return fail_plan(p, GN_E_REFUSED,
+                     "not rekeyed, because this node could not sync with any remaining member. Members share a "
+                     "ticket, so their writes that this node lacks would become conflicts. Try again when a member "
+                     "is online, or pass --force");
+}
+
 enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p)
 {
     gn_rekey_plan_describe(p);
@@ -423,7 +472,7 @@ enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p)
         return fail_plan(p, GN_E_LIMIT,
                          "the new writer keys would exceed the limit of 256 writers, which includes retired keys. Copy "
                          "the data to a new space");
-    return err;
+    return err ? err : check_isolation(p);
 }
 
 /* ---- The record ---- */

@@ -39,13 +39,15 @@ struct gn_rekey_plan {
 struct gn_id gn_rekey_plan_last_key(const struct gn_replica *replica, const struct gn_id *writer);
 /* Returns true if the member's release cannot read the records in `set`. */
 bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn_member *m);
+/* Returns the wall-clock time of the first contact with the member, or of its first report if there was no contact. */
+uint64_t gn_rekey_plan_joined_ms(const struct gn_member *m);
 /* Returns how the member has joined. `grant` is the grant of its writer key, or NULL. */
 struct gn_api_admission gn_rekey_plan_admission(const struct gn_member *m, const struct gn_kv_grant *grant);
 /* Fills `members` with the current state of the roster. */
 void gn_rekey_plan_describe(struct gn_rekey_plan *p);
 /* Makes the plan for p->req. Returns GN_E_NOT_FOUND if req->without names no member, GN_E_INVALID or GN_E_LIMIT.
- * Returns GN_E_REFUSED if a lost device has the owner's key, or if a running member would be left out without consent.
- */
+ * Returns GN_E_REFUSED if a lost device has the owner's key, or if the user has not agreed to leave out a running
+ * member or to retire a shared key without a sync. */
 GN_MUST_CHECK enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p);
 /* Creates the signed record of a plan, and stores it in `out`, which the caller passes to gn_epochs_commit. */
 GN_MUST_CHECK enum gn_err gn_rekey_plan_sign(struct gn_rekey_plan *p, struct gn_kv_epochs *out);

@@ -34,10 +34,11 @@
 #define STORED_OLDER 2U /* The stored flag for GN_KV_RELEASE_OLDER. */
 /* Release 0.2.0 recorded only whether an invitation was for one device or for several. */
 #define STORED_INVITED_ALONE 128U
-#define STORED_INVITED_GROUP 256U
+#define UNKNOWN_GROUP "0.2.0-group"
 #define NOTE_BYTES (HEADER + NOTE_ROWS * GN_ADMISSION_BYTES)
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
+#define REPORT_DELAY_MS 3600000U      /* A running node hears of a new member within this time. */
 #define SAVE_AFTER_MS 60000U          /* The last contact with a lost member is saved if it is newer by this much. */
 #define SAVE_ANY_AFTER_MS 86400000U   /* The same threshold for a reachable member. */
 #define SAVE_PAUSE_PER_ROW GN_MS(100) /* This pause limits the rate of writes to about 2 kB/s. */
@@ -51,6 +52,7 @@ struct gn_roster {
     const struct gn_epochs *epochs;
     struct gn_id key_hash;  /* The hash of the read key to which the flags refer. */
     size_t saved_len;       /* Number of stored members. */
+    uint64_t loaded_ms;     /* The wall-clock time at which this run has loaded the roster. */
     gn_time_us rekeyed_at;  /* When the read key last changed, or 0 if it has not changed since the node started. */
     gn_time_us pause_until; /* See gn_roster_update. */
     bool unsaved;
@@ -72,6 +74,13 @@ struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *
 {
     struct gn_member *m = gn_members_record(r->members, id);
     return m && !m->candidate ? m : NULL;
+}
+
+uint64_t gn_roster_earlier_until(const struct gn_roster *r, const struct gn_member *m)
+{
+    if (m->first_ms > 0 || m->listed_at == 0) /* A device that only a lookup has found can have joined at any time. */
+        return m->first_ms;
+    return gn_time_max(gn_time_sub(m->listed_ms, REPORT_DELAY_MS), r->loaded_ms <= m->listed_ms ? r->loaded_ms : 0);
 }
 
 static void change_flags(struct gn_roster *r, struct gn_member *m, unsigned set, unsigned cleared)
@@ -107,12 +116,17 @@ void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_ros
         change_flags(r, m, is_set ? flag : 0, flag);
 }
 
-void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation)
+void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation,
+                            bool is_single_use)
 {
     struct gn_member *m = gn_members_enrol(r->members, id, true);
     GN_CHECK(invitation->kind == GN_API_ADMISSION_INVITATION && !gn_replica_refuses(r->replica, id));
     if (!m)
         return;
+    if ((m->flags & GN_ROSTER_INVITED_GROUP) && strcmp(m->invitation.id, invitation->id) != 0)
+        m->flags |= GN_ROSTER_REINVITED;
+    if (!is_single_use)
+        m->flags |= GN_ROSTER_INVITED_GROUP;
     m->invitation = *invitation;
     r->pause_until = 0;
     r->unsaved = true;
@@ -164,7 +178,7 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
     struct gn_roster *r = data;
     const gn_time_us contact_at = gn_time_max(m->heard_at, m->answered_at);
     if (m->listed_ms == 0) {
-        m->listed_ms = gn_os_clock_wall_ms();
+        m->listed_ms = latest_time_ms(r);
         change_flags(r, m, gn_kv_epochs_remove(gn_epochs_records(r->epochs), &m->id) ? GN_ROSTER_REMOVED : 0, 0);
     }
     if (!gn_id_eq(old_writer, &m->writer))
@@ -280,15 +294,15 @@ static bool load_row(struct gn_roster *r, struct gn_slice row)
     m->first_ms = gn_reader_u64(&in);
     m->saved_ms = m->last_ms = gn_reader_u64(&in);
     const unsigned flags = gn_reader_u16(&in);
-    m->flags = flags & ~(STORED_OLDER | STORED_INVITED_ALONE | STORED_INVITED_GROUP);
+    m->flags = flags & ~(STORED_OLDER | STORED_INVITED_ALONE);
     m->release = flags & STORED_OLDER ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT;
     m->listed_ms = gn_os_clock_wall_ms();
-    if (flags & (STORED_INVITED_ALONE | STORED_INVITED_GROUP)) {
+    if (flags & (STORED_INVITED_ALONE | GN_ROSTER_INVITED_GROUP)) {
         char text[GN_ID_TEXT_LEN + 1U];
         gn_id_print(text, &id);
         m->invitation.kind = GN_API_ADMISSION_INVITATION;
         (void)snprintf(m->invitation.id, sizeof m->invitation.id, "0.2.0-%.8s",
-                       flags & STORED_INVITED_GROUP ? "group" : text);
+                       flags & GN_ROSTER_INVITED_GROUP ? "group" : text);
     }
     return true;
 }
@@ -357,6 +371,9 @@ static bool load_roster(struct gn_roster *r)
                 return false;
         load_admissions(r, first);
     }
+    for (size_t i = 0; i < gn_roster_len(r); i++)
+        if (strcmp(gn_roster_at(r, i)->invitation.id, UNKNOWN_GROUP) == 0)
+            gn_roster_at(r, i)->flags |= GN_ROSTER_INVITED_GROUP | GN_ROSTER_REINVITED;
     load_owner_note(r);
     return true;
 }
@@ -435,7 +452,8 @@ struct gn_roster *gn_roster_new(const struct gn_spaces_env *env, struct gn_repli
     struct gn_roster *r = gn_alloc_zeroed(env->alloc, 1, sizeof *r);
     if (!r)
         return NULL;
-    *r = (struct gn_roster){.env = env, .replica = replica, .members = members, .epochs = epochs};
+    *r = (struct gn_roster){
+        .env = env, .replica = replica, .members = members, .epochs = epochs, .loaded_ms = gn_os_clock_wall_ms()};
     if (!load_roster(r)) {
         gn_roster_free(r);
         return NULL;

@@ -33,8 +33,12 @@ bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id);
 void gn_roster_note_answered(struct gn_roster *r, struct gn_member *m);
 /* Sets or clears a flag, if the member is known. */
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set);
+/* Returns the wall-clock time before which a first contact shows that another member has joined before `m`. A report of
+ * a device can arrive late, so that time is an hour before the report, or this node's start if that is in between. */
+uint64_t gn_roster_earlier_until(const struct gn_roster *r, const struct gn_member *m);
 /* Records that a device has received the current keys through an invitation. */
-void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation);
+void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation,
+                            bool is_single_use);
 /* Records that a peer has just proved the current read key, and activates the member. */
 void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer);
 /* Applies the `fresh` records, which are a part of `all`. With `is_new_key`, members without a box are marked as

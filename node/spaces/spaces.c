@@ -241,8 +241,10 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
         return;
     gn_replica_commit_key(sp->replica, req->key);
     enum gn_err err = gn_replica_get(sp->replica, &e, req->key);
+    const bool is_removed = gn_rekeying_is_removed(sp->rekeying);
     if (err == GN_E_NOT_FOUND)
-        gn_api_fail(call, err, "no such key");
+        gn_api_fail(call, err,
+                    is_removed ? "no such key here, but the space was rekeyed without this node" : "no such key");
     else if (err && err != GN_E_AUTH)
         fail_call(s, call, err);
     else if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
@@ -250,7 +252,8 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
     else if (err)
         gn_api_fail(call, GN_E_CORRUPT, "cannot decrypt the value: its writer did not use this space's encryption key");
     else
-        gn_api_done(call, &(struct gn_api_kv_value){.value = e.value, .version = e.version, .expires = e.expires});
+        gn_api_done(call, &(struct gn_api_kv_value){
+                              .value = e.value, .version = e.version, .expires = e.expires, .is_removed = is_removed});
 }
 
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)

@@ -943,7 +943,11 @@ static void ping_lost(struct gn_sync_space *sp)
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (!gn_members_is_lost(m, is_silent_with(sp, &m->id)) || !gn_pings_may_send(&sp->sync->pings, m))
             continue;
-        gn_members_pinged(sp->members, &m->id);
+        GN_LIST_FOR (n, &sp->sync->spaces) { /* Every space receives the result, so one ping serves all of them. */
+            const struct gn_sync_space *other = GN_CONTAINER_OF(n, struct gn_sync_space, node);
+            if (gn_members_find(other->members, &m->id))
+                gn_members_pinged(other->members, &m->id);
+        }
         gn_pings_send(&sp->sync->pings, m);
     }
 }

@@ -44,6 +44,7 @@ struct gn_api_kv_value {
     uint64_t version;
     gn_wall_s expires;
     uint32_t replicas;       /* Number of nodes that stored a put or delete. */
+    bool is_removed;         /* True if the value was read from a replica that a rekey has left out. */
     const char *readable_by; /* "network" after a write to the node's own keys, and NULL otherwise. */
 };
 struct gn_api_kv_list {

@@ -82,11 +82,11 @@ static void on_listed(struct gn_rpc_task *t, const void *result)
         t, &(struct listing){.space = t->match.params[0], .entries = *entries, .state = gn_rpc_replica_state(t)});
 }
 
-/* The ETag and X-Ghost-Expires response headers of a value, with storage for their text. */
+/* The response headers of a value, with storage for their text. */
 struct value_headers {
     char etag[24];
     char expires[24];
-    struct gn_http_header items[2];
+    struct gn_http_header items[3];
 };
 
 static void format_headers(struct value_headers *h, const struct gn_api_kv_value *v)
@@ -95,6 +95,7 @@ static void format_headers(struct value_headers *h, const struct gn_api_kv_value
     (void)snprintf(h->expires, sizeof h->expires, "%" PRIu64, v->expires);
     h->items[0] = gn_http_header_of("ETag", h->etag);
     h->items[1] = gn_http_header_of("X-Ghost-Expires", h->expires);
+    h->items[2] = gn_http_header_of("X-Ghost-Removed", "1");
 }
 
 static void on_value(struct gn_rpc_task *t, const void *result)
@@ -106,7 +107,8 @@ static void on_value(struct gn_rpc_task *t, const void *result)
     format_headers(&h, v);
     struct gn_slice tag = gn_slice_of(h.etag + 1, strlen(h.etag) - 2);
     bool unchanged = gn_conditional_names_tag(t->x->request.headers, "if-none-match", tag, true);
-    gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items, 2);
+    gn_rpc_task_bytes(t, unchanged ? 304 : 200, unchanged ? gn_slice_of(NULL, 0) : v->value, h.items,
+                      v->is_removed ? 3 : 2);
 }
 
 /* Users often expect a key without a space to be shared between nodes, so the error explains that it is not. */

@@ -105,6 +105,7 @@ def named_and_invited_members_get_the_key_and_a_copied_ticket_does_not():
             output(node.cli("kv", "space", "join", ticket))
             wait_for("the member", lambda: permissions(owner, node) in ([("space", "read")], [("space", "write")]))
         check("--joined-before" in output(owner.cli("access", "remove", lost.id, "--yes"), 6), "a member was left out silently")
+        check(b"also lock out the 1 member" in on_terminal(owner, b"n\n", "access", "remove", lost.id).stderr, "the question")
         done = owner.cli("access", "remove", lost.id, "--yes", "--force")
         advice = f"write ticket of a removed device. If the device is yours, run 'ghostnet kv space rekey {space} --with {thief.id}'"
         check(done.returncode == 0 and advice in done.stderr.decode(), done)
@@ -131,7 +132,8 @@ def a_removal_finds_a_device_that_got_the_key_from_another_member():
     with Swarm() as swarm:
         owner, friend, lost = swarm.start(3)
         space = output(owner.cli("kv", "space", "new"))
-        output(friend.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space))))
+        output(friend.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space, "--once", "--name", "desk"))))
+        check("(desk)" in output(owner.cli("access")), "the reader has no label")
         check("no permission" in output(owner.cli("access", "remove", lost.id, "--yes", "--force")), "a needless rekey")
         owner.process.send_signal(signal.SIGSTOP)  # The owner rekeys by itself when it learns of the join.
         output(lost.cli("kv", "space", "join", output(friend.cli("kv", "space", "invite", space))))
@@ -318,7 +320,24 @@ def a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal():
         check(owner.cli("access", "readmit", lost.id).returncode == 0, "the repeated removal has ended")
 
 
-main(a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
+def a_rotation_does_not_strand_a_forgotten_member():
+    with Swarm() as swarm:
+        key = os.path.join(swarm.dir, "key")
+        output(run("network", "new-key", key))
+        swarm.options += ["--network", "home", "--network-key", key]
+        owner, lost, away = swarm.start(3)
+        space = output(owner.cli("kv", "space", "new"))
+        for node in lost, away:
+            output(node.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space, "--once"))))
+            node.stop()
+        output(owner.cli("kv", "space", "forget", space, away.id))
+        for _ in "before the rekey", "after the rekey":
+            plan = owner.json("POST", "/v1/network/rotate-key", {"without": [lost.id], "recipients": [], "dry_run": True})
+            check(plan["needs_force"], plan)
+            output(owner.cli("access", "remove", lost.id, "--yes"))
+
+
+main(a_rotation_does_not_strand_a_forgotten_member, a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
      a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
      one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,

@@ -233,6 +233,9 @@ def a_repeated_removal_applies_a_corrected_time():
         check(state(owner, space)["epoch"] == 1, "the same request has caused another rekey")
         say(owner, *command, "1h", "--force")
         check(states(state(owner, space))[thief.id] == "removed", "the later member has the key")
+        wait_for("the notice", lambda: state(thief, space)["removed"], 20)
+        for key in "k", "later":
+            check(b"rekeyed without" in thief.cli("kv", "get", key, "--space", space).stderr, "a stale read has no warning")
         check(b"has no effect" in owner.cli(*command, "now", "--with", thief.id).stderr, "--with is ignored silently")
 
 
@@ -240,7 +243,8 @@ def a_removal_names_a_member_that_may_know_an_unknown_device():
     with Swarm() as swarm:
         _, owner, away = team(swarm, 2)
         away.stop()
-        check(away.id[:8] in say(owner, "access", "remove", "b" + "a" * 51, "--dry-run"), "the offline member is not named")
+        done = owner.cli("access", "remove", "b" + "a" * 51, "--dry-run")
+        check(done.returncode == 6 and away.id[:8] in done.stdout.decode(), done)
 
 
 def a_member_that_was_left_out_returns_with_its_writes():

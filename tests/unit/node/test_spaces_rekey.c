@@ -95,13 +95,28 @@ static void on_report(struct gn_api_call *call, enum gn_err err, const char *det
         reported[i] = report->members[i];
 }
 
-static enum gn_err rekey(struct gn_api_rekey request)
+static void begin_rekey(struct gn_api_rekey request)
 {
     request.space = space;
     a = (struct spaces_answer){.call = {.finish = on_report}};
     gn_spaces_rekey(sw.members[0].spaces, &a.call, &request);
+}
+
+static void tick_owner(void)
+{
+    gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
+}
+
+static enum gn_err finish_rekey(void)
+{
     assert_true(a.over || world_run(&sw.w, &a.over));
     return a.err;
+}
+
+static enum gn_err rekey(struct gn_api_rekey request)
+{
+    begin_rekey(request);
+    return finish_rekey();
 }
 
 /* Without `lost`, the rekey retires all keys. */
@@ -150,8 +165,10 @@ static void a_new_writer_is_unconfirmed_if_the_lost_key_is_unknown(void **state)
 {
     const struct gn_id own = invite_writer(), stolen = invite_writer(), earlier = add_synced(3, &own);
     (void)add_synced(4, NULL);
-    const struct gn_id lost = add_reported(1), thief = add_synced(2, &stolen);
     save_and_restart_owner();
+    const struct gn_id thief = add_synced(2, &stolen);
+    (void)add_synced(5, NULL);
+    const struct gn_id lost = add_reported(1); /* The report arrives after the first contact with the thief. */
     (void)state;
     assert_int_equal(rekey_without(&lost), GN_OK);
     assert_int_equal(reported_member(&earlier).state, GN_API_REKEY_PENDING);
@@ -169,10 +186,10 @@ static void a_later_member_needs_a_name_or_its_own_ticket_or_invitation(void **s
     const struct gn_id trusted[] = {earlier, add_synced(6, &own), add_synced(7, NULL), add_synced(8, &stolen)};
     (void)state;
     const struct gn_api_admission group = {GN_API_ADMISSION_INVITATION, "group", ""};
-    gn_rekeying_note_invited(rekeying, &lost, &group);
-    gn_rekeying_note_invited(rekeying, &suspects[2], &group);
+    gn_rekeying_note_invited(rekeying, &lost, &group, false);
+    gn_rekeying_note_invited(rekeying, &suspects[2], &group, false);
     gn_rekeying_note_invited(rekeying, &trusted[2],
-                             &(struct gn_api_admission){GN_API_ADMISSION_INVITATION, "single", "phone"});
+                             &(struct gn_api_admission){GN_API_ADMISSION_INVITATION, "single", "phone"}, true);
     assert_int_equal(gn_names_set(names, &(struct gn_api_name){.name = gn_slice_str("desk"), .id = trusted[3]}), GN_OK);
     save_and_restart_owner();
     (void)add_synced(2, &stolen); /* The thief keeps the lost device online. */
@@ -182,6 +199,23 @@ static void a_later_member_needs_a_name_or_its_own_ticket_or_invitation(void **s
         assert_int_equal(reported_member(&suspects[i]).state, GN_API_REKEY_UNCONFIRMED);
     for (size_t i = 0; i < GN_ARRAY_LEN(trusted); i++)
         assert_int_equal(reported_member(&trusted[i]).state, GN_API_REKEY_PENDING);
+}
+
+static void a_shared_admission_outlasts_another_invitation_and_another_removal(void **state)
+{
+    struct gn_rekeying *rekeying = gn_spaces_rekeying(sw.members[0].spaces, &space);
+    const struct gn_api_admission group = {GN_API_ADMISSION_INVITATION, "group", ""};
+    const struct gn_id laptop = add_synced(1, NULL), thief = add_synced(2, NULL), phone = add_synced(3, NULL);
+    (void)state;
+    gn_rekeying_note_invited(rekeying, &laptop, &group, false);
+    gn_rekeying_note_invited(rekeying, &laptop, &(struct gn_api_admission){GN_API_ADMISSION_INVITATION, "b", ""}, true);
+    gn_rekeying_note_invited(rekeying, &thief, &group, false);
+    assert_int_equal(rekey_without(&phone), GN_OK);
+    assert_int_equal(reported_member(&thief).state, GN_API_REKEY_PENDING);
+    save_and_restart_owner();
+    gn_members_failed(parts(0).members, &thief, GN_E_TIMEOUT);
+    assert_int_equal(rekey_without(&laptop), GN_OK);
+    assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
 static void an_owner_stays_an_owner_after_it_has_proved_another_key(void **state)
@@ -441,7 +475,7 @@ static void a_time_replaces_the_choice_of_the_last_rekey(void **state)
     const struct gn_id fleet = invite_writer(), lost = add_synced(1, &fleet), thief = add_synced(2, &fleet);
     const gn_wall_s loss = gn_os_clock_wall() - 60U;
     (void)state;
-    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
+    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX, .force = true}), GN_OK);
     assert_int_equal(
         rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
@@ -621,8 +655,56 @@ static void the_owner_asks_the_members_for_a_device_that_it_does_not_know(void *
     join_and_sync(GN_API_SPACE_WRITE);
     assert_int_equal(rekey(request), GN_E_NOT_FOUND);
     assert_non_null(gn_members_enrol(parts(1).members, &lost, true));
-    assert_int_equal(rekey(request), GN_OK);
+    begin_rekey(request);
+    /* A status and a sync that the member has started itself arrive before the reply to the lookup. */
+    tick_owner();
+    struct gn_member *m = gn_members_record(parts(0).members, gn_host_id(sw.w.nodes[1].host));
+    m->answered_at = m->last.began_at = gn_os_clock_now();
+    tick_owner();
+    assert_int_equal(finish_rekey(), GN_OK);
     assert_true(gn_replica_refuses(parts(0).replica, &lost));
+}
+
+static void an_isolated_owner_needs_consent_to_retire_a_shared_key(void **state)
+{
+    const struct gn_id shared = invite_writer(), single = invite_writer();
+    const struct gn_id pod = add_synced(1, &shared), laptop = add_synced(2, &single);
+    struct gn_api_rekey request = {.without = &laptop, .without_len = 1, .joined_before = UINT32_MAX};
+    (void)state;
+    (void)add_synced(3, &shared);
+    (void)add_synced(4, &shared);
+    assert_int_equal(rekey(request), GN_OK);
+    request.without = &pod;
+    assert_int_equal(rekey(request), GN_E_REFUSED);
+    request.force = true;
+    assert_int_equal(rekey(request), GN_OK);
+}
+
+static void a_time_keeps_a_member_that_was_only_reported(void **state)
+{
+    const struct gn_id reported_id = add_reported(1), invalid = {{1}};
+    (void)state;
+    gn_members_failed(parts(0).members, &reported_id, GN_E_TIMEOUT);
+    gn_members_enrol(parts(0).members, &invalid, true)->reach = GN_MEMBER_UNREACHABLE;
+    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = 1, .dry_run = true}), GN_OK);
+    assert_int_equal(reported_member(&reported_id).state, GN_API_REKEY_UNCONFIRMED);
+    assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT32_MAX}), GN_OK);
+    assert_int_equal(reported_member(&reported_id).state, GN_API_REKEY_PENDING);
+    assert_int_equal(reported_member(&invalid).state, GN_API_REKEY_UNCONFIRMED);
+}
+
+static void a_survey_includes_forgotten_and_newly_reported_members(void **state)
+{
+    (void)state;
+    join_and_sync(GN_API_SPACE_WRITE);
+    assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[0].spaces, &space), gn_host_id(sw.w.nodes[1].host)));
+    begin_rekey((struct gn_api_rekey){.dry_run = true});
+    tick_owner();
+    assert_false(a.over);
+    struct gn_member *late = gn_members_enrol(parts(0).members, &(struct gn_id){{1}}, true);
+    late->reach = GN_MEMBER_UNREACHABLE;
+    assert_int_equal(finish_rekey(), GN_OK);
+    assert_true(late->asked_at != 0);
 }
 
 static bool was_queried(void *member)
@@ -836,6 +918,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_new_writer_is_unconfirmed_if_the_lost_key_is_unknown),
         TEST(a_later_member_needs_a_name_or_its_own_ticket_or_invitation),
+        TEST(a_shared_admission_outlasts_another_invitation_and_another_removal),
         TEST(an_owner_stays_an_owner_after_it_has_proved_another_key),
         TEST(a_removed_owner_does_not_prevent_another_removal),
         TEST(all_keys_are_retired_if_the_lost_device_has_switched_keys),
@@ -862,6 +945,9 @@ int main(void)
         TEST(only_the_owner_of_a_large_space_checks_the_inactive_members),
         TEST(a_folder_trusts_no_retired_key_whose_user_is_unknown),
         TEST(the_owner_asks_the_members_for_a_device_that_it_does_not_know),
+        TEST(an_isolated_owner_needs_consent_to_retire_a_shared_key),
+        TEST(a_time_keeps_a_member_that_was_only_reported),
+        TEST(a_survey_includes_forgotten_and_newly_reported_members),
         TEST(a_member_notifies_its_active_members_of_their_removal),
         TEST(a_removed_node_is_notified_although_it_never_syncs),
         TEST(a_replaced_key_stays_unused_after_leaving_and_joining_again),
