@@ -190,7 +190,7 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
     if (err == GN_E_NOT_FOUND && strcmp(request->method, "GET") == 0 && wait_for_first_join(cli))
         err = call_node(cli, request, response);
     if (err && cli->is_optional)
-        return GN_EXIT_FAILED;
+        return gn_cli_exit_of(err);
     if (err == GN_E_NOT_FOUND && cli->allow_not_found)
         return GN_EXIT_NOT_FOUND;
     if (err == GN_E_NO_SPACE && cli->allow_no_space)

@@ -530,7 +530,7 @@ def doctor_names_the_step_that_has_just_been_blocked() -> str:
             wait_until_published(node)
             homes.lab.popen("ra", "nft", "add table ip block; add chain ip block f { type filter hook forward priority -10; }; "
                             f"add rule ip block f {rules[step]} drop").wait()
-            check(b"was not tested" in node.cli("doctor", "--timeout", "500ms").stderr, "`doctor` does not report its timeout")
+            check(b"needs a longer --timeout" in node.cli("doctor", "--timeout", "500ms").stderr, "`doctor` does not report its timeout")
             done = node.cli("doctor", timeout=120)
             *passed, last = [line for line in done.stdout.decode().splitlines() if line[6:].startswith("mainline-")]
             check(done.returncode == 1 and last.startswith(f"fail  mainline-{step}") and all(line[:2] == "ok" for line in passed),
