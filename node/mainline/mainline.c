@@ -473,6 +473,8 @@ enum gn_err gn_node_mainline_test(struct gn_node_mainline *m)
         return GN_OK;
     const enum gn_err err = gn_selftest_start(&m->test, &m->hosts, gn_meeting_client(m->meeting), gn_os_clock_now());
 
+    if (m->test.client)
+        gn_mainline_set_port(m->test.client, m->node.port);
     select_families(m);
     gn_alarm_soon(&m->tick);
     return err;

@@ -81,6 +81,11 @@ void gn_mainline_set_families(struct gn_mainline *m, bool ipv4, bool ipv6)
     }
 }
 
+void gn_mainline_set_port(struct gn_mainline *m, uint16_t port)
+{
+    m->rpc.port = port;
+}
+
 void gn_mainline_set_bootstrap(struct gn_mainline *m, const struct gn_addr *addrs, size_t len)
 {
     m->rpc.bootstrap_len = 0;

@@ -106,6 +106,8 @@ struct gn_mainline *gn_mainline_new(const struct gn_alloc *alloc, struct gn_rng 
 void gn_mainline_free(struct gn_mainline *m);
 /* Selects the address families in which the owner can send. */
 void gn_mainline_set_families(struct gn_mainline *m, bool ipv4, bool ipv6);
+/* Sets the local UDP port, which lets the client correct the nodes that report it in the wrong byte order. */
+void gn_mainline_set_port(struct gn_mainline *m, uint16_t port);
 /* Replaces the bootstrap addresses with a copy of the first GN_MAINLINE_BOOTSTRAP_MAX of `addrs`. They are queried only
  * if no known node responds. Unlike the addresses in responses, they may be private. */
 void gn_mainline_set_bootstrap(struct gn_mainline *m, const struct gn_addr *addrs, size_t len);

@@ -30,15 +30,27 @@ void gn_mainline_rpc_send(struct gn_mainline_rpc *rpc, struct gn_mainline_event 
     rpc->stats.bytes_sent += bytes_on_wire(&pending.to, ev->packet.len);
 }
 
+/* While no lookup may start, these queries must notice the end of an outage even if no voter responds. */
+static const struct gn_addr *choose_voter(struct gn_mainline_rpc *rpc, const struct gn_mainline_votes *votes)
+{
+    const size_t voters = gn_mainline_votes_recent(votes);
+    const bool is_starving = rpc->are_refreshes_paused && (voters == 0 || gn_rng_below(rpc->rng, 4) == 0);
+    if (is_starving && rpc->bootstrap_len > 0 && (rpc->nodes.len == 0 || gn_rng_below(rpc->rng, 2) == 0))
+        return &rpc->bootstrap[gn_rng_below(rpc->rng, rpc->bootstrap_len)];
+    if (is_starving && rpc->nodes.len > 0)
+        return &rpc->nodes.nodes[gn_rng_below(rpc->rng, rpc->nodes.len)].contact.addr;
+    return voters > 0 ? &votes->votes[gn_rng_below(rpc->rng, voters)].by : NULL;
+}
+
 void gn_mainline_rpc_request_vote(struct gn_mainline_rpc *rpc, struct gn_mainline_event *ev, gn_time_us now)
 {
     for (struct gn_mainline_family *f = rpc->families; f < rpc->families + GN_MAINLINE_FAMILIES; f++) {
         uint8_t ids[2][GN_MAINLINE_ID];
-        const bool is_due = f->needs_vote && f->vote_at <= now && f->votes.len > 0;
+        const bool is_due = f->needs_vote && f->vote_at <= now;
         f->needs_vote = false;
-        const struct gn_addr *voter =
-            is_due ? &f->votes.votes[gn_rng_below(rpc->rng, gn_mainline_votes_recent(&f->votes))].by : NULL;
-        if (!voter || now < gn_mainline_pace_ready(&rpc->pace, voter))
+        const struct gn_addr *voter = is_due ? choose_voter(rpc, &f->votes) : NULL;
+        if (!voter || !rpc->families[gn_mainline_rpc_index(voter->family)].enabled ||
+            now < gn_mainline_pace_ready(&rpc->pace, voter))
             continue;
         gn_rng_bytes(rpc->rng, ids, sizeof ids);
         struct gn_krpc_query q = {
@@ -97,6 +109,8 @@ bool gn_mainline_rpc_receive(struct gn_mainline_rpc *rpc, struct gn_krpc_respons
     rpc->stats.errors += r->is_error;
     rpc->stats.bytes_received += bytes_on_wire(from, datagram.len);
     gn_mainline_pace_measure(&rpc->pace, gn_time_min(gn_time_sub(now, query->sent_at), TIMEOUT));
+    if (gn_mainline_votes_swap(r->seen_as.port) == rpc->port)
+        r->seen_as.port = rpc->port; /* Most routers preserve the port, and hardly any chooses the swapped number. */
     learn(rpc, r, query, now);
     return true;
 }

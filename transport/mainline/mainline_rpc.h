@@ -43,6 +43,7 @@ struct gn_mainline_rpc {
     gn_time_us responded_at;   /* Time of the latest response. */
     gn_time_us moved_at;       /* Time at which a known public address last changed, which voids all write tokens. */
     bool are_refreshes_paused; /* Polls start no lookup. */
+    uint16_t port;             /* The local UDP port, or 0. */
     struct gn_mainline_stats stats;
     uint8_t packet[GN_KRPC_QUERY_MAX];
 };

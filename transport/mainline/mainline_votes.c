@@ -59,6 +59,18 @@ static void record(struct gn_mainline_votes *v, const struct gn_addr *by, const 
     v->votes[0] = (struct gn_mainline_vote){.by = *by, .addr = *addr};
 }
 
+/* The few nodes near a key can all swap the port's bytes, so all votes decide on the byte order. */
+static void elect_byte_order(const struct gn_mainline_votes *v, struct gn_addr *addr)
+{
+    struct gn_addr swapped = *addr;
+    int lead = 0;
+    swapped.port = gn_mainline_votes_swap(addr->port);
+    for (size_t i = 0; i < v->len; i++)
+        lead += gn_addr_eq(&v->votes[i].addr, &swapped) - gn_addr_eq(&v->votes[i].addr, addr);
+    if (lead > 0)
+        *addr = swapped;
+}
+
 /* A quorum for another IP address shows a move if the agreed addresses got no vote meanwhile. If they got several
  * votes, the router uses two uplinks at the same time. */
 static void elect(struct gn_mainline_votes *v, const struct gn_addr *ip)
@@ -67,6 +79,7 @@ static void elect(struct gn_mainline_votes *v, const struct gn_addr *ip)
     const size_t len = find_quorum(v, &elected, ip);
     if (len == 0)
         return;
+    elect_byte_order(v, &elected.addr);
     const unsigned rivals = count_votes(v, &agreed->addr, len) + count_votes(v, &agreed->second, len);
     if (gn_addr_same_ip(ip, &agreed->addr)) {
         elected.second = agreed->second;

@@ -27,6 +27,12 @@ static inline size_t gn_mainline_votes_recent(const struct gn_mainline_votes *v)
     return v->len < GN_MAINLINE_VOTES_RECENT ? v->len : GN_MAINLINE_VOTES_RECENT;
 }
 
+/* Some programs swap the two bytes of the port in the `ip` field. */
+static inline uint16_t gn_mainline_votes_swap(uint16_t port)
+{
+    return (uint16_t)((unsigned)port << 8U | (unsigned)port >> 8U);
+}
+
 /* Returns true if `addr` matches one of the agreed addresses. */
 bool gn_mainline_votes_confirm(const struct gn_mainline_address *agreed, const struct gn_addr *addr);
 /* Records that the node at `by` sees this node at `addr`. Returns true if `agreed` has changed. */

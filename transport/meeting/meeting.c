@@ -18,6 +18,8 @@
 #define RECORD_MISSING_AFTER GN_SECONDS(6) /* A guest then assumes that its host has the other IP version. */
 /* A node that does not poll has no other way to notice that its public address has changed. */
 #define CHECK_ADDRESS_EVERY GN_MINUTES(5)
+#define BLOCKED_AFTER GN_SECONDS(30)
+#define UNSEEN_RESPONSE_BYTES 1200U /* A bootstrap host can list 16 nodes of each IP version. */
 
 struct gn_meeting {
     struct gn_meeting_env env;
@@ -34,6 +36,8 @@ struct gn_meeting {
     gn_time_us online_at; /* The start, or the end of the latest outage. */
     gn_time_us check_address_at;
     uint64_t charged; /* The client's traffic that has been charged to the allowance. */
+    uint64_t queries; /* Number of queries in that traffic. */
+    uint64_t unseen;  /* The bytes that have been charged for missing responses in the current outage. */
 };
 
 /* ---- This node's addresses ---- */
@@ -72,6 +76,7 @@ static void describe_node(struct gn_meeting *m)
 
     memset(&env->node, 0, sizeof env->node);
     env->calls->describe(env->ctx, &env->node, &env->endpoint);
+    gn_mainline_set_port(env->mainline, env->node.port);
     if (m->volunteers.env && !m->volunteers.has_searched && own->relays_len == 0)
         env->node.seeks_relay = true;
     env->endpoint.lan = (struct gn_addr){.family = GN_ADDR_NONE};
@@ -81,10 +86,17 @@ static void describe_node(struct gn_meeting *m)
             env->endpoint.lan = own->addrs[i];
 }
 
+static void refund_unseen(struct gn_meeting *m)
+{
+    gn_meeting_refund(&m->env, m->unseen);
+    m->unseen = 0;
+}
+
 void gn_meeting_network_changed(struct gn_meeting *m, gn_time_us now)
 {
     m->env.now = now;
     m->check_address_at = now;
+    refund_unseen(m);
     gn_mainline_forget_failures(m->env.mainline);
     if (m->listener)
         gn_meeting_listener_republish(m->listener);
@@ -180,14 +192,19 @@ static bool needs_volunteers(const struct gn_meeting *m)
     return guest.failure && guest.has_requested;
 }
 
-/* A user is waiting for all traffic of a code, so only a node is charged. */
+/* A user is waiting for all traffic of a code, so only a node is charged. If a router drops all responses, they still
+ * cross the uplink. A node therefore pays for them until a response shows that there was only an outage. */
 static void charge_traffic(struct gn_meeting *m)
 {
     const struct gn_mainline_stats stats = gn_mainline_stats(m->env.mainline);
     const uint64_t total = stats.bytes_sent + stats.bytes_received;
+    const bool is_blocked = gn_time_sub(m->env.now, gn_mainline_responded_at(m->env.mainline)) >= BLOCKED_AFTER;
+    const uint64_t unseen = is_blocked ? (stats.queries - m->queries) * UNSEEN_RESPONSE_BYTES : 0;
 
     if (m->role == GN_MEETING_NODE)
-        gn_meeting_charge(&m->env, total - m->charged);
+        gn_meeting_charge(&m->env, total - m->charged + unseen);
+    m->unseen += unseen;
+    m->queries = stats.queries;
     m->charged = total;
     gn_mainline_pause_refreshes(m->env.mainline, gn_meeting_allowance(&m->env) == GN_MEETING_SPENT);
 }
@@ -244,6 +261,7 @@ bool gn_meeting_receive(struct gn_meeting *m, struct gn_slice datagram, const st
     if (!gn_mainline_receive(m->env.mainline, &ev, datagram, from, now))
         return false;
     m->env.now = now;
+    refund_unseen(m);
     dispatch_event(m, &ev);
     return true;
 }

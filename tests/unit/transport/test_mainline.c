@@ -22,7 +22,8 @@ struct client {
     struct gn_addr addrs[2]; /* The public addresses. Packets are lost in a family whose address is zero. */
     bool ports_vary;
     bool has_two_uplinks;
-    size_t query_max; /* Larger queries are lost, unless this is 0. */
+    unsigned swap_percent; /* The share of the nodes that report the port in the wrong byte order. */
+    size_t query_max;      /* Larger queries are lost, unless this is 0. */
     struct {
         struct gn_addr to;
         gn_time_us at;
@@ -114,6 +115,8 @@ static void send_query(struct client *cl, const struct gn_mainline_event *ev)
         return;
     if (cl->has_two_uplinks && ev->to.ip[3] % 2)
         from.ip[2]++;
+    if ((unsigned)mainline_model_node_at(net.model, &ev->to) % 100U >= 100U - cl->swap_percent)
+        from.port = (uint16_t)(from.port % 256U * 256U + from.port / 256U);
     if (cl->ports_vary)
         from.port = (uint16_t)(10000 + mainline_model_node_at(net.model, &ev->to));
     *f = (struct flight){.client = cl, .from = ev->to, .at = net.now + gn_rng_jitter(&net.rng, net.rtt, 30)};
@@ -287,6 +290,22 @@ static void one_lookup_tries_every_bootstrap_address(void **state)
     }
     gn_mainline_set_bootstrap(a->m, hosts, GN_MAINLINE_BOOTSTRAP_MAX);
     assert_int_equal(put(a, "one", false), GN_OK);
+}
+
+static void nodes_that_swap_the_bytes_of_the_port_do_not_change_the_address(void **state)
+{
+    (void)state;
+    open_net(1, 1000, (struct mainline_mix){0});
+    gn_mainline_set_port(a->m, a->addrs[0].port); /* The router of `b` translates the port. */
+    a->swap_percent = 80;
+    b->swap_percent = 25;
+    for (unsigned i = 0; i < 40; i++, pass(GN_SECONDS(5)))
+        for (struct client *cl = a; cl <= b; cl++)
+            gn_mainline_check_address(cl->m, net.now);
+    for (const struct client *cl = a; cl <= b; cl++) {
+        assert_int_equal(cl->addresses, 1);
+        assert_int_equal(gn_mainline_address(cl->m, GN_ADDR_V4).addr.port, 4747);
+    }
 }
 
 static void nodes_without_bep_44_still_route_a_lookup(void **state)
@@ -678,6 +697,7 @@ int main(void)
         cmocka_unit_test(items_are_found_among_dead_old_and_lying_nodes),
         cmocka_unit_test(a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes),
         cmocka_unit_test(one_lookup_tries_every_bootstrap_address),
+        cmocka_unit_test(nodes_that_swap_the_bytes_of_the_port_do_not_change_the_address),
         cmocka_unit_test(nodes_without_bep_44_still_route_a_lookup),
         cmocka_unit_test(of_two_concurrent_writers_one_gets_a_conflict),
         cmocka_unit_test(a_get_prefers_the_winner_to_a_put_that_ended_with_a_conflict),

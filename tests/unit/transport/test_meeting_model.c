@@ -25,6 +25,7 @@ struct home {
     struct gn_addr v4, v6;
     unsigned loss_percent; /* The share of the incoming packets that is dropped. */
     bool is_offline, has_sought_volunteers;
+    uint64_t uplink_bytes; /* This includes the dropped responses. */
     gn_time_us tick_at;
     struct flight flights[FLIGHTS_MAX];
     size_t flights_len;
@@ -51,6 +52,7 @@ static void send_query(void *ctx, const struct gn_addr *to, uint8_t ttl, struct 
     f->from = *to;
     f->len =
         mainline_model_respond(net.model, f->data, datagram, to->family == GN_ADDR_V4 ? &h->v4 : &h->v6, to, net.now);
+    h->uplink_bytes += datagram.len + 28U + (f->len > 0 ? f->len + 28U : 0);
     h->flights_len += f->len > 0 && gn_rng_below(&net.rng, 100) >= h->loss_percent;
     assert_true(h->flights_len < FLIGHTS_MAX);
 }
@@ -286,6 +288,22 @@ static void a_node_that_loses_packets_stays_under_ten_megabytes_a_day(void **sta
     }
 }
 
+static void responses_that_the_router_drops_count_towards_the_allowance(void **state)
+{
+    (void)state;
+    for (unsigned minutes_online = 0; minutes_online <= 1; minutes_online++) {
+        open_net(1);
+        start(host, GN_MEETING_NODE, BOTH_FAMILIES);
+        pass(GN_MINUTES(minutes_online));
+        host->loss_percent = 100;
+        pass(GN_SECONDS(GN_MEETING_DAY_S));
+        assert_in_range(host->uplink_bytes, 1, 7000000); /* A real bootstrap host lists twice as many nodes. */
+        host->loss_percent = 0;
+        pass(GN_MINUTES(2));
+        assert_true(status_of(host).listener.is_published);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +313,7 @@ int main(void)
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
         cmocka_unit_test(an_explicit_retry_calls_a_peer_after_many_failures),
         cmocka_unit_test(absent_members_do_not_hide_a_returning_peer_from_a_user),
+        cmocka_unit_test(responses_that_the_router_drops_count_towards_the_allowance),
         cmocka_unit_test(a_node_that_loses_packets_stays_under_ten_megabytes_a_day),
     };
     return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, close_net);
