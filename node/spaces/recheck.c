@@ -44,16 +44,22 @@ static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
     return gn_replica_sign(r, e, gn_replica_identity(r));
 }
 
+/* An entry that names all entries that it has replaced gets the date of the last sync, and a derived author. A restored
+ * backup then repeats that write, instead of making a newer write that would undo later ones. */
 static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
     const uint64_t wall_ms = gn_os_clock_wall_ms();
     const uint64_t shared = gn_kv_version_at(gn_dates_latest_ms(r, wall_ms, 0) + GN_DATES_LAG_S * UINT64_C(1000));
+    const uint64_t synced = gn_kv_version_at(gn_replica_absence(r)->synced_at * 1000U);
+    const bool is_slow = gn_kv_version_is_ahead(shared, wall_ms);
+    const bool repeats = !is_slow && synced > 0 && synced < shared && e->is_grouped && e->seen_len < GN_KV_SEEN_MAX;
     /* If the clocks are slow, the write must still win against the entries that it has replaced. */
-    e->version = gn_kv_version_is_ahead(shared, wall_ms) ? shared : gn_replica_next_version(r);
+    e->version = is_slow ? shared : repeats ? synced : gn_replica_next_version(r);
     for (size_t i = 0; i < e->seen_len; i++)
         if (e->seen[i].version >= e->version && !is_in_future(r, e->seen[i].version))
-            e->version = e->seen[i].version + 1U;
-    return sign_backdated(r, e);
+            e->version = e->seen[i].version + 2U; /* A difference of 1 would look like a renewal. */
+    e->author ^= GN_KV_RUN_BITS;
+    return repeats ? gn_replica_sign(r, e, gn_replica_identity(r)) : sign_backdated(r, e);
 }
 
 enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, SHARED, GROUPED, UNSENT };

@@ -262,6 +262,7 @@ struct gn_replica_author {
     uint8_t *buffer;                    /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
     uint64_t seen;                      /* The highest entry version seen so far. */
     uint64_t id;                        /* The author of this node's entries (entry.h). */
+    int64_t booted_ms;                  /* The wall clock minus the time since the boot, at the last write. */
     gn_wall_s shared_date, agreed_date; /* See dates.h. */
 };
 /* The state of heirs.c for one replica. */
