@@ -10,7 +10,7 @@
 #define RETRY_LOOKUP_AFTER GN_SECONDS(15) /* Polls start no lookup for this long after a lookup has failed. */
 #define POLLED_NODES 4U
 #define SPARE_POLLS 2U
-#define IPV6_POLL_PERIOD 8U    /* With both families, one poll query in this many is for writers that lack IPv4. */
+#define IPV6_POLL_PERIOD 4U    /* With both families, one poll query in this many is for writers that lack IPv4. */
 #define PEERS_PER_RESPONSE 16U /* One lying node cannot fill the result. */
 #define FAILURE_BYTES_PER_S 16U
 #define FAILURE_BURST GN_SECONDS(200000U / FAILURE_BYTES_PER_S)

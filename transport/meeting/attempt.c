@@ -146,6 +146,10 @@ void gn_meeting_attempt_begin(struct gn_meeting_attempt *a, const uint8_t secret
 
 void gn_meeting_attempt_probe_after(struct gn_meeting_attempt *a, gn_time_us delay)
 {
-    gn_punch_attempt_probe(&a->schedule, gn_time_add(a->env->now, delay),
-                           gn_punch_attempt_searches(&a->schedule.plan) ? LASTS_WITH_SEARCH : LASTS);
+    gn_time_us lasts = gn_punch_attempt_searches(&a->schedule.plan) ? LASTS_WITH_SEARCH : LASTS;
+
+    /* A peer with both IP versions reads the IPv6 copy of its mailbox only in every fourth poll. */
+    if (a->env->endpoint.v4.family == GN_ADDR_NONE && a->endpoint.v4.family != GN_ADDR_NONE)
+        lasts += 4U * delay;
+    gn_punch_attempt_probe(&a->schedule, gn_time_add(a->env->now, delay), lasts);
 }

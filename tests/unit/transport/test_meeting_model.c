@@ -243,6 +243,20 @@ static bool request_arrives(const struct home *from, const struct home *to)
     return status_of(to).listener.requests > requests;
 }
 
+static void a_node_with_both_ip_versions_reads_an_ipv6_request_while_its_caller_waits(void **state)
+{
+    (void)state;
+    for (unsigned second = 30; second < 70; second += 5) {
+        open_net(1);
+        start(host, GN_MEETING_NODE, BOTH_FAMILIES);
+        start(caller, GN_MEETING_NODE, GN_MEETING_IPV6);
+        pass(GN_SECONDS(second));
+        assert_true(request_arrives(caller, host));
+        assert_in_range(net.now - START, 0, GN_SECONDS(second + 30U));
+        assert_int_equal(gn_meeting_want(caller->meeting, &host->id, START, net.now), GN_TRAVERSAL_MEETING_RUNNING);
+    }
+}
+
 static void an_explicit_retry_calls_a_peer_after_many_failures(void **state)
 {
     (void)state;
@@ -311,6 +325,7 @@ int main(void)
         cmocka_unit_test(both_sides_notice_that_a_volunteer_knows_the_topic),
         cmocka_unit_test(wakeups_stay_within_the_allowance_of_a_volunteer),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
+        cmocka_unit_test(a_node_with_both_ip_versions_reads_an_ipv6_request_while_its_caller_waits),
         cmocka_unit_test(an_explicit_retry_calls_a_peer_after_many_failures),
         cmocka_unit_test(absent_members_do_not_hide_a_returning_peer_from_a_user),
         cmocka_unit_test(responses_that_the_router_drops_count_towards_the_allowance),

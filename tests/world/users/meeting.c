@@ -61,11 +61,13 @@ static void run_programs(struct action *a)
                                                 .busy = a->args[4]});
 }
 
+/* With `peers=yes`, the limit includes the traffic that `peer-traffic` checks. */
 static void run_mainline_traffic(struct action *a)
 {
     const struct response *r = client_wait(&(struct call){.node = a->args[0]}, "GET /v1/nat");
     const json_t *mainline = json_object_get(r->json, "mainline");
-    const unsigned kb = (unsigned)((number_field(mainline, "bytes_in") + number_field(mainline, "bytes_out")) / 1000);
+    const unsigned kb = (unsigned)((number_field(mainline, "bytes_in") + number_field(mainline, "bytes_out")) / 1000) +
+                        (a->args[2] ? (unsigned)(mainline_take_peer_bytes(a->args[0]) / 1000) : 0);
     world_trace("node %u has exchanged %u kB with Mainline", a->args[0], kb);
     if (kb > a->args[1])
         world_fail("mainline-traffic", "node %u has exchanged %u kB with Mainline, expected at most %u", a->args[0], kb,
@@ -94,7 +96,7 @@ static const struct verb verbs[] = {
       {"crawlers", 10, NULL},
       {"churn", 20, NULL},
       {"busy", 10, NULL}}},
-    {"mainline-traffic", run_mainline_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
+    {"mainline-traffic", run_mainline_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}, {"peers", 0, "no|yes"}}},
     {"peer-traffic", run_peer_traffic, {NODE_PARAMETER, {"max-kb", 1000000, NULL}}},
     {.name = NULL},
 };
