@@ -38,7 +38,7 @@
 #define NOTE_BYTES (HEADER + NOTE_ROWS * GN_ADMISSION_BYTES)
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
-#define REPORT_DELAY_MS 3600000U      /* A running node hears of a new member within this time. */
+#define REPORT_DELAY_MS 3600000U      /* A running node learns of a new member within this time. */
 #define SAVE_AFTER_MS 60000U          /* The last contact with a lost member is saved if it is newer by this much. */
 #define SAVE_ANY_AFTER_MS 86400000U   /* The same threshold for a reachable member. */
 #define SAVE_PAUSE_PER_ROW GN_MS(100) /* This pause limits the rate of writes to about 2 kB/s. */
