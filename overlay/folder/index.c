@@ -197,11 +197,26 @@ static void encode_removed(struct gn_writer *w, const struct gn_folder_row *row)
     gn_folder_vector_write(w, row->records[0].record.replaces);
 }
 
+static struct gn_folder_path_id parent_id(struct gn_folder_index *x, const char *path)
+{
+    const struct gn_slice dir = gn_folder_path_parent(path);
+    struct gn_folder_cached_dir *cached = &x->dirs[dir.len % GN_ARRAY_LEN(x->dirs)];
+    if (dir.len == 0 || dir.len > sizeof cached->path)
+        return gn_folder_path_id(dir);
+    if (!gn_slice_eq(dir, gn_slice_of(cached->path, cached->len))) {
+        cached->id = gn_folder_path_id(dir);
+        cached->len = dir.len;
+        memcpy(cached->path, dir.data, dir.len);
+    }
+    return cached->id;
+}
+
 static void load_row_from(struct gn_folder_index *x, struct gn_folder_row *row, const char *path,
                           enum gn_folder_table rows, enum gn_folder_table removed)
 {
-    struct gn_folder_key key = gn_folder_key_entry(rows, path);
+    struct gn_folder_key key = gn_folder_key_table(rows);
     struct gn_slice value;
+    gn_folder_key_add_entry(&key, parent_id(x, path), path);
     *row = (struct gn_folder_row){.path = path};
     if (gn_folder_store_get(x->store, &key, &value)) {
         decode_row(x, row, value);
@@ -248,8 +263,8 @@ static void store_row(struct gn_folder_index *x, struct gn_folder_row *row)
     const bool is_empty =
         row->base.content.kind == GN_FOLDER_ABSENT && row->records_len == 0 && row->live_children == 0;
     const bool is_short = is_only_removed(row), is_full = !is_empty && !is_short;
-    struct gn_folder_key key =
-        gn_folder_key_entry(row->stored_short ? GN_FOLDER_T_REMOVED : GN_FOLDER_T_ROWS, row->path);
+    struct gn_folder_key key = gn_folder_key_table(row->stored_short ? GN_FOLDER_T_REMOVED : GN_FOLDER_T_ROWS);
+    gn_folder_key_add_entry(&key, parent_id(x, row->path), row->path);
     if ((row->stored_short && !is_short) || (row->stored_full && !is_full))
         (void)gn_folder_store_del(x->store, &key);
     row->stored_short = is_short;
@@ -281,7 +296,7 @@ void gn_folder_index_enqueue(struct gn_folder_index *x, const char *path, enum g
     gn_store_u16(order + 1,
                  priority == GN_FOLDER_PRIORITY_REMOVAL && order[0] == priority ? UINT16_MAX - depth : depth);
     gn_folder_key_add(&key, order, sizeof order);
-    gn_folder_key_add_entry(&key, path);
+    gn_folder_key_add_entry(&key, parent_id(x, path), path);
     gn_folder_store_put(x->store, &key, gn_slice_str(path));
 }
 

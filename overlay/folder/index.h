@@ -31,6 +31,12 @@ enum gn_folder_place { GN_FOLDER_IN_TRASH, GN_FOLDER_IN_TREE };
 struct gn_folder_index {
     struct gn_folder_store *store;
     struct gn_folder_actors actors;
+    /* The ids of recently used directories. The length of a path selects its slot, and longer paths are not cached. */
+    struct gn_folder_cached_dir {
+        struct gn_folder_path_id id;
+        size_t len;
+        char path[256];
+    } dirs[16];
 };
 
 /* Loads the row of `path`, which the row borrows. An unknown path has an empty row. */

@@ -34,9 +34,8 @@ void gn_folder_key_add_number(struct gn_folder_key *key, uint64_t number)
     gn_folder_key_add(key, bytes, sizeof bytes);
 }
 
-void gn_folder_key_add_entry(struct gn_folder_key *key, const char *path)
+void gn_folder_key_add_entry(struct gn_folder_key *key, struct gn_folder_path_id parent, const char *path)
 {
-    const struct gn_folder_path_id parent = gn_folder_path_id(gn_folder_path_parent(path));
     const char *name = gn_folder_path_name(path);
     const size_t len = strlen(name);
     gn_folder_key_add(key, &parent, sizeof parent);
@@ -59,7 +58,7 @@ struct gn_folder_key gn_folder_key_number(enum gn_folder_table table, uint64_t n
 struct gn_folder_key gn_folder_key_entry(enum gn_folder_table table, const char *path)
 {
     struct gn_folder_key key = gn_folder_key_table(table);
-    gn_folder_key_add_entry(&key, path);
+    gn_folder_key_add_entry(&key, gn_folder_path_id(gn_folder_path_parent(path)), path);
     return key;
 }
 

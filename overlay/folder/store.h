@@ -12,6 +12,7 @@
 #include "base/alloc.h"
 #include "base/buffer.h"
 #include "overlay/folder/db.h"
+#include "overlay/folder/path.h"
 #include "overlay/folder/record.h"
 
 /* The first byte of every key. These numbers are part of the stored format. An entry key consists of the id of the
@@ -130,7 +131,7 @@ struct gn_folder_key gn_folder_key_children(enum gn_folder_table table, const ch
 struct gn_folder_key gn_folder_key_root(enum gn_folder_table table, const struct gn_folder_root *root);
 void gn_folder_key_add(struct gn_folder_key *key, const void *data, size_t len);
 void gn_folder_key_add_number(struct gn_folder_key *key, uint64_t number);
-void gn_folder_key_add_entry(struct gn_folder_key *key, const char *path);
+void gn_folder_key_add_entry(struct gn_folder_key *key, struct gn_folder_path_id parent, const char *path);
 
 /* Starts a transaction, clears `error`, and loads `meta`. An unknown stored format sets GN_E_VERSION. */
 void gn_folder_store_begin(struct gn_folder_store *s);
