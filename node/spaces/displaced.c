@@ -134,6 +134,10 @@ enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN
     if (!find_kept(r, &old, GN_SPACE_AUX_REPLACED, place) ||
         !gn_kv_conflict_is_resolved(removed, (struct gn_kv_seen){old.author, old.version}))
         return GN_OK;
+    for (size_t i = 0; i < removed->seen_len; i++)
+        if (removed->seen[i].version > old.version && removed->seen[i].version < removed->version &&
+            !gn_kv_conflict_is_same_node(removed->seen[i].author, removed->author))
+            return GN_OK; /* Another node's write had replaced the kept entry. */
     const enum gn_err err = gn_losers_add(gn_replica_losers(r), &old);
     return err == GN_E_STALE ? GN_OK : err;
 }

@@ -175,14 +175,16 @@ static bool is_concurrent(const struct update *u, const struct update *other)
 }
 
 /* An update is resolved if the current value is based on it, unless its node has written on top of it, because a
- * version vector has only the last version of an author. */
+ * version vector has only the last version of an author. A revocation also lists the update that a dropped one
+ * replaced. */
 static bool may_be_listed(const struct update *u, const struct update *current)
 {
     for (const struct update *at = current; at && (at == u || at->node != u->node); at = at->parent)
         if (at == u)
             return false;
     for (const struct update *other = updates; other < updates + updates_len; other++)
-        if (is_concurrent(u, other))
+        if (is_concurrent(u, other) ||
+            (other->parent == u && spaces_revocation(u->space, other->node)->state != NOT_REVOKED))
             return true;
     return may_be_dropped(u);
 }
