@@ -11,12 +11,14 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_compat.h"
 #include "base/os_file.h"
 #include "storage/folder/lmdb_salvage.h"
 #include "storage/store/lmdb_env.h"
 
 #define LIMIT_BYTES (UINT64_C(64) << 30U)
-#define COPY_BYTES ((size_t)16 << 20U) /* A repair commits after this many bytes, so that the map can grow. */
+#define COPY_BYTES ((size_t)16 << 20U)   /* A repair commits after this many bytes, so that the map can grow. */
+#define LARGE_BYTES ((size_t)128 << 10U) /* The memory of a transaction that stores this much is released. */
 #define FILE_NAME_SIZE (PATH_MAX + 32)
 
 enum { TABLE_META, TABLE_ROWS };
@@ -33,6 +35,7 @@ struct gn_lmdb_folder {
     size_t written;        /* Bytes that the write transaction has stored. */
     atomic_bool is_damaged;
     bool was_repaired;
+    bool has_spare_pages; /* A large transaction has ended since the last trim. */
 };
 
 static void drop_snapshot(struct gn_lmdb_folder *db)
@@ -341,6 +344,7 @@ enum gn_err gn_lmdb_folder_commit(struct gn_lmdb_folder *db)
     const enum gn_err err = gn_lmdb_env_commit(&db->env);
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
+    db->has_spare_pages |= !err && db->written >= LARGE_BYTES;
     take_snapshot(db);
     gn_lmdb_folder_unlock(db);
     return err;
@@ -374,9 +378,14 @@ void gn_lmdb_folder_trim(struct gn_lmdb_folder *db)
 {
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
+    if (db->has_spare_pages)
+        gn_lmdb_env_free_pages(&db->env);
     gn_lmdb_env_trim(&db->env);
     take_snapshot(db);
     gn_lmdb_folder_unlock(db);
+    if (db->has_spare_pages)
+        (void)malloc_trim(0);
+    db->has_spare_pages = false;
 }
 
 void gn_lmdb_folder_lock(struct gn_lmdb_folder *db)

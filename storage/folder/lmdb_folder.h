@@ -43,7 +43,7 @@ void gn_lmdb_folder_verify(struct gn_lmdb_folder *db);
 /* Returns true if any thread has found damage. The owner must then reopen the database. */
 bool gn_lmdb_folder_is_damaged(const struct gn_lmdb_folder *db);
 bool gn_lmdb_folder_was_repaired(const struct gn_lmdb_folder *db);
-/* Unmaps the resident pages, which stay in the kernel's cache. */
+/* Unmaps the resident pages, which stay in the kernel's cache, and frees the buffers of large transactions. */
 void gn_lmdb_folder_trim(struct gn_lmdb_folder *db);
 
 /* ---- Another thread ---- */

@@ -660,6 +660,15 @@ static void *map_address(struct gn_lmdb_env *env)
     return number <= page / st.ms_psize ? at - number * st.ms_psize : NULL;
 }
 
+void gn_lmdb_env_free_pages(struct gn_lmdb_env *env)
+{
+    struct gn_lmdb_env twin;
+    if (env->write || !env->env || env->needs_recovery || env->is_damaged || gn_lmdb_env_open_twin(&twin, env))
+        return;
+    close_env(env);
+    *env = twin;
+}
+
 void gn_lmdb_env_trim(struct gn_lmdb_env *env)
 {
     if (env->write)

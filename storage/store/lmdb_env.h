@@ -102,6 +102,9 @@ void gn_lmdb_env_abort(struct gn_lmdb_env *env);
 /* Releases the read snapshot and unmaps the file's resident pages from the process. The pages stay in the kernel's
  * page cache. */
 void gn_lmdb_env_trim(struct gn_lmdb_env *env);
+/* Reopens the environment, because LMDB keeps the page buffers of its largest transaction until it is closed. The
+ * caller must have no transaction of its own. A failure changes nothing. */
+void gn_lmdb_env_free_pages(struct gn_lmdb_env *env);
 uint64_t gn_lmdb_env_used(const struct gn_lmdb_env *env);
 /* Returns an MDB_val that points to `data`, without copying it. */
 MDB_val gn_lmdb_env_val(const void *data, size_t len);

@@ -176,11 +176,32 @@ static void a_database_of_format_1_keeps_its_rows(void **state)
     temp_dir_remove(&dir);
 }
 
+static void rows_survive_the_trim_after_a_large_commit(void **state)
+{
+    static const uint8_t large[256U << 10U];
+    struct gn_lmdb_folder *db = NULL;
+    struct temp_dir dir;
+    char path[512], why[GN_LMDB_STORE_WHY_MAX];
+    (void)state;
+    temp_dir_make(&dir);
+    assert_int_equal(gn_lmdb_folder_open(&db, why, gn_alloc_default(), temp_dir_join(&dir, path, "db")), GN_OK);
+    for (const char *text = "abc"; *text; text++) {
+        assert_int_equal(gn_lmdb_folder_put(db, gn_slice_str("key"), gn_slice_str(text)), GN_OK);
+        assert_int_equal(gn_lmdb_folder_put(db, gn_slice_str("large"), gn_slice_of(large, sizeof large)), GN_OK);
+        assert_int_equal(gn_lmdb_folder_commit(db), GN_OK);
+        gn_lmdb_folder_trim(db);
+        assert_committed(db, text);
+    }
+    gn_lmdb_folder_close(db);
+    temp_dir_remove(&dir);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_path_leads_through_a_symbolic_link),
         cmocka_unit_test(the_reader_sees_only_the_last_commit),
+        cmocka_unit_test(rows_survive_the_trim_after_a_large_commit),
         cmocka_unit_test(a_database_of_a_newer_format_is_refused),
         cmocka_unit_test(a_damaged_row_is_never_read_and_is_corrected_or_dropped),
         cmocka_unit_test(a_database_of_format_1_keeps_its_rows),
