@@ -99,6 +99,8 @@ def back_after_a_crash(crashed, same_port):
         def heard(text):
             publish(nodes["publisher"], "news", text)
             return text in listener.texts()
+        # After the first message, the publisher's only record could be its own announcement.
+        wait_for("the subscriber's announcement", lambda: nodes["publisher"].json("GET", "/v1/node")["records"] > 0, 15)
         wait_for("the first message", lambda: heard("before"), 15)
         # A node that returns at a new port finds the other one only through that node's announcement.
         wait_for("both announcements", lambda: all(node.json("GET", "/v1/node")["records"] > 0 for node in nodes.values()))
