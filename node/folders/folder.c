@@ -39,7 +39,7 @@
 /* A call that is finished with the folder's description. */
 struct waiter {
     struct gn_api_call *call;
-    gn_time_us since;    /* When the members were asked, or 0 if the call waits for the old worker to end. */
+    gn_time_us since;    /* When the members were asked, or 0 if the call waits for the next worker to start. */
     const char *warning; /* A static sentence, the folder's `warning`, or NULL. */
 };
 
@@ -80,6 +80,7 @@ struct gn_synced_folder {
     struct gn_folders_settings worker_settings; /* The worker borrows these. */
     bool worker_writes;
     uint64_t worker_removed_ms;
+    gn_time_us worker_started_at;
 
     bool is_new;     /* True from adding or joining until the first worker starts. */
     bool was_joined; /* True if the folder was added or joined since the node started. */
@@ -478,8 +479,9 @@ static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_
 
 static bool must_wait(const struct gn_synced_folder *f, const struct local *l, const struct waiter *w)
 {
-    if (w->since == 0)
-        return f->worker && !f->index;
+    if (w->since == 0) /* Later commands recognize a synced folder by its marker, but a disk may hang. */
+        return (f->worker && !f->index) ||
+               (l->worker.is_starting && gn_os_clock_now() - f->worker_started_at < STATUS_WAIT);
     const bool is_busy = l->state == GN_FOLDERS_SCANNING || l->state == GN_FOLDERS_SYNCING;
     return gn_os_clock_now() - w->since < STATUS_WAIT &&
            (l->is_settling || f->survey || (l->state == GN_FOLDERS_SCANNING && f->last.polling) ||
@@ -1031,6 +1033,7 @@ static void start_worker(struct gn_synced_folder *f)
     GN_CHECK(!f->worker && !f->index && !f->contents);
     f->worker_writes = view.can_write;
     f->worker_removed_ms = view.removed_ms;
+    f->worker_started_at = gn_os_clock_now();
     enum gn_err err = gn_folders_place_check(why, f->worker_settings.root, env->data_dir);
     if (!err && f->forget)
         err = gn_lmdb_folder_remove(f->db_path);

@@ -33,6 +33,7 @@ struct gn_folders_worker {
     struct gn_list inbox, outbox;
     size_t inbox_batches, backlog;
     bool has_input; /* True while the thread handles messages or events that it has taken. */
+    bool has_reported;
     struct gn_folder_status status;
     struct gn_folders_problem_list *problems; /* A list that is newer than `shown`, or NULL. */
     struct gn_lmdb_folder *db;                /* The open database, or NULL. */
@@ -95,6 +96,7 @@ static void report_progress(struct gn_folders_worker *w, struct gn_folders_drive
     w->backlog = gn_folders_driver_backlog(d);
     w->status = status;
     w->has_input = false;
+    w->has_reported = true;
     if (problems) {
         gn_alloc_free(w->config.alloc, w->problems);
         w->problems = problems;
@@ -272,6 +274,7 @@ void gn_folders_worker_view(struct gn_folders_worker *w, struct gn_folders_worke
                                            .is_stale = w->has_input || !gn_list_is_empty(&w->inbox) ||
                                                        !gn_list_is_empty(&w->outbox) ||
                                                        gn_folders_watch_has_events(w->watch),
+                                           .is_starting = !w->has_reported,
                                            .problems = w->status.problems > 0 ? w->shown : NULL};
     unlock_worker(w);
 }

@@ -41,6 +41,7 @@ struct gn_folders_worker_view {
     struct gn_folder_status status;
     /* True if `status` does not reflect all messages and file system events yet. */
     bool is_stale;
+    bool is_starting; /* True until the thread's first step, which creates the marker of a new folder, has ended. */
     /* The paths that have problems, or NULL. The list is valid until the next call of gn_folders_worker_view. */
     const struct gn_folders_problem_list *problems;
 };
