@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 
 import dashboard
 from libdays import movable_clock
@@ -56,6 +57,16 @@ def restart(nodes, space):
     wait_same(nodes, space)
 
 
+def wait_for_new_sync(node, stopped_member, space):
+    def has_synced():
+        elapsed_ms = (time.monotonic() - began) * 1000
+        ago_ms = next(s["equal_ago_ms"] for s in node.json("GET", "/v1/spaces")["spaces"] if s["id"] == space)
+        return ago_ms is not None and ago_ms < elapsed_ms
+    began = time.monotonic()
+    stopped_member.start().wait_ready()
+    wait_for("a new sync", has_synced, 60)
+
+
 def batch(node, space, values, wait=1):
     operations = [{"key": key, **({"delete": True} if value is None else value if isinstance(value, dict) else {"value": value})}
                   for key, value in values.items()]
@@ -100,7 +111,10 @@ def only_writes_with_a_lost_effect_are_conflicts():
         a.start().wait_ready()
         check(metric(a, "ghostnet_space_conflicts") == 5, "a restart has lost conflicts")
         if env:
-            move(29 * 86400)
+            for day in 10, 20, 29:  # A node that has not synced for 15 days would keep its conflicts for another week.
+                keeper.kill()
+                move(day * 86400)
+                wait_for_new_sync(a, keeper, space)
             check(losers(a, space) == lasting, "a conflict has outlived its value, or has ended early")
             move(31 * 86400)
             check(losers(a, space) == [] and metric(a, "ghostnet_space_conflicts") == 0, "a conflict is kept for too long")
