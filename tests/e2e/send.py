@@ -5,6 +5,7 @@ import pty
 import shutil
 import signal
 import subprocess
+import time
 
 from libsend import WAIT, Machine, wrong
 from libswarm import Node, Swarm, check, main, wait_for
@@ -120,12 +121,22 @@ def a_resume_follows_the_senders_changes_and_keeps_the_receivers():
         for name in small:
             (source / name).write_text(f"first {name}")
         (source / "zlarge").write_bytes(os.urandom(20 << 20))
-        sender, code = alice.host("send", "work", *via)
-        receiver = bob.start("receive", code, "--yes", *via)
-        wait_for("the small files", lambda: all((copy / name).exists() for name in small) and list(copy.glob(".zlarge*")), 30)
-        receiver.send_signal(signal.SIGINT)
-        bob.ends(receiver, 130)
-        alice.ends(sender, 1)
+
+        def has_small_files():
+            return all((copy / name).exists() for name in small)
+
+        for _ in range(5):  # Files are opened concurrently, so a small file is sometimes queued after the large one.
+            sender, code = alice.host("send", "work", *via)
+            receiver = bob.start("receive", code, "--yes", *via)
+            check("20 MiB" in receiver.stderr.readline(), "the folder was not offered")
+            deadline = time.monotonic() + 4
+            wait_for("a part file", lambda: list(copy.glob(".zlarge*")) and (has_small_files() or time.monotonic() > deadline), 30)
+            receiver.send_signal(signal.SIGINT)
+            bob.ends(receiver, 130)
+            alice.ends(sender, 1)
+            if has_small_files():
+                break
+        check(has_small_files(), "the small files did not arrive")
         (alice.data / "config.ini").write_text("[node]\nlisten = 127.0.0.1:0\n")
 
         (alice.home / "other/work").mkdir(parents=True)
