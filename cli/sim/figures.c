@@ -189,9 +189,12 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_pace(&o->measured, r->shards);
     (void)printf("  memory      %" PRIu64 " bytes per node at peak\n", r->bytes_per_node);
     (void)printf("  nodes       %u up, %" PRIu64 " starts, %" PRIu64 " crashes\n", r->nodes_up, r->starts, r->stops);
-    (void)printf("  packets     %" PRIu64 " sent, %" PRIu64 " lost, %" PRIu64 " duplicated, %" PRIu64
-                 " corrupted, %" PRIu64 " rejected as corrupt, %" PRIu64 " blocked by partitions\n",
-                 r->sent, r->lost, r->duplicated, r->corrupted, r->refused, r->cut);
+    (void)printf("  packets     %" PRIu64 " sent, %" PRIu64 " lost, %" PRIu64 " duplicated, %" PRIu64 " corrupted, ",
+                 r->sent, r->lost, r->duplicated, r->corrupted);
+    if (r->fidelity != GN_TESTBED_WHOLE) { /* Whole nodes do not report this count. */
+        (void)printf("%" PRIu64 " rejected as corrupt, ", r->refused);
+    }
+    (void)printf("%" PRIu64 " blocked by partitions\n", r->cut);
     print_traffic(r);
     if (r->warm_up_us > 0) {
         (void)printf("  warm-up     %.1f min of churn with %" PRIu64

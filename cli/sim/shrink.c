@@ -49,13 +49,23 @@ static enum gn_err check_shrink_budget(void *ctx, const struct gn_plan *candidat
 
 /* ---- Whole nodes ---- */
 
-/* Only the names of the violations are compared, because a workload's messages can contain ids. */
+/* Returns the "FILE:LINE" in the text "machine N: FILE:LINE: ..." of an exception, or an empty slice. */
+static struct gn_slice exception_line(const struct gn_sim_failure *f)
+{
+    const char *start = strncmp(f->invariant, "exception.", 10) == 0 ? strstr(f->text, ": ") : NULL;
+    const char *end = start ? strstr(start + 2, ": ") : NULL;
+
+    return end ? gn_slice_of(start, (size_t)(end - start)) : gn_slice_str("");
+}
+
+/* The messages of the violations are not compared, because they can contain ids. */
 static bool find_violation(struct task *t, const struct gn_sim_claims *c)
 {
     struct gn_sim_failure *wanted = &t->trial.wanted;
 
     for (size_t i = 0; i < c->failures_len; i++) {
-        if (!wanted->invariant[0] || strcmp(wanted->invariant, c->failures[i].invariant) == 0) {
+        if (!wanted->invariant[0] || (strcmp(wanted->invariant, c->failures[i].invariant) == 0 &&
+                                      gn_slice_eq(exception_line(wanted), exception_line(&c->failures[i])))) {
             *wanted = c->failures[i];
             return true;
         }

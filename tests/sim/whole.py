@@ -65,8 +65,8 @@ def the_workload_of_the_guide_runs_in_a_sweep() -> None:
 
 
 def the_built_in_workloads_are_repeatable() -> None:
-    for name in ("space", "folder", "files"):
-        a, b = (result("run", scenario(name, "arguments = 5 20000\nsettle = 30s\n" + RESTART, 3)) for _ in range(2))
+    for name, size in ("space", ""), ("folder", "20000"), ("files", "20000"):
+        a, b = (result("run", scenario(name, f"arguments = 5 {size}\nsettle = 30s\n" + RESTART, 3)) for _ in range(2))
         check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
 
 
@@ -142,9 +142,33 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
     check(run["workload"]["operations"]["hang"] == {"count": 6, "ok": 0}, run["workload"])
 
 
-def a_gathered_task_may_fail() -> None:
-    for call in ("gather(*tasks, return_exceptions=True)", "wait(tasks)"):
-        sim("run", scenario(f"tasks = [asyncio.create_task(asyncio.sleep(t)) for t in ('', 999)]; await asyncio.{call}", RESTART + "graceful = 100%"))
+def a_stop_excuses_only_a_recent_io_error() -> None:
+    for call, error, age, code in (("gather(*tasks, return_exceptions=True)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
+                                   ("wait(tasks)", "AssertionError", 1, 1)):
+        errors = sim("run", scenario(f"""
+            async def fail():
+                await asyncio.sleep(machine.end + 10 - {age} - machine.now)
+                raise {error}()
+            tasks = [asyncio.create_task(fail()), asyncio.create_task(asyncio.sleep(999))]
+            await asyncio.{call}""", "settle = 10s"), code=code).stderr
+        check(f"has not retrieved {error}" in errors, errors)
+
+
+def the_shrinker_keeps_the_line_of_an_exception() -> None:
+    sim("run", scenario("""
+        machine.shared[str(machine.number)] = True
+        await asyncio.sleep(40)
+        machine.shared["1"]
+        {}[machine.starts] if machine.starts == 2 else None""", RESTART), "--record", "b.plan", code=1)
+    check("p.py:7:" in result("shrink", "b.plan", "--runs", "8")["text"], pathlib.Path("b.small.plan").read_text())
+
+
+def an_incomplete_cleanup_or_finish_is_reported() -> None:
+    program = "try: await asyncio.Event().wait()\nfinally: await asyncio.sleep(6)"
+    check("cleanup has exceeded" in sim("run", scenario(program, RESTART + "graceful = 100%")).stderr, "the kill is silent")
+    with open("p.py", "a") as file:
+        file.write("async def finish(machines): sys.exit()\n")
+    check("SystemExit" in sim("run", "s.ini", code=1).stderr, "finish has skipped its checks silently")
 
 
 def public_nodes_need_no_relay() -> None:
@@ -186,7 +210,8 @@ def settings_that_have_no_effect_are_reported() -> None:
     scenario("space")
     for option, code, text in (("--set=disk.error=1%", 2, "[disk] error"), ("--warm", 2, "--warm"), ("--nodes=1001", 2, "at most 1000"),
                                ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory"),
-                               ("--set=workload.arguments=10s", 1, "positive numbers"), ("--set=network.loss=100%", 1, "never synced"),
+                               ("--set=workload.arguments=10s", 1, "without a unit"), ("--set=workload.arguments=5 1000", 1, "at most a number"),
+                               ("--set=network.loss=100%", 1, "never synced"),
                                ("--set=churn.restart_within=1h", 0, "rolling restart")):
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
     check("no check" in sim("sweep", "lookup", "--fidelity=whole", "--nodes=2", "--duration=1m", "--seeds=1",
@@ -201,5 +226,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
-         deliveries_that_never_happen_are_counted,
-         public_nodes_need_no_relay, a_gathered_task_may_fail, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
+         public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

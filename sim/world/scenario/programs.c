@@ -212,6 +212,9 @@ static void on_turn(struct event *e)
         scheduler_add(e, gn_time_min(scheduler_now() + (gn_time_us)wait, is_stopping ? p->kill_at : GN_TIME_NEVER));
         return;
     }
+    if (wait >= 0)
+        fprintf(stderr, "%9.3f machine %u: the program was killed, because its cleanup has exceeded five seconds\n",
+                (double)scheduler_now() / 1e6, node);
     programs_kill(number);
     if (number == FINISHER) {
         for (unsigned i = 0; i < programs.head->nodes; i++)

@@ -43,13 +43,20 @@ def load(simulator: Simulator, path: pathlib.Path) -> Any:
     return module
 
 
+def check_built_in_arguments(simulator: Simulator, name: str, words: list[str]) -> None:
+    patterns = [r"\d+(\.\d+)?"] if name == "space" else [r"\d+(\.\d+)?", r"\d+"]
+    if len(words) > len(patterns) or not all(re.fullmatch(pattern, word) and float(word) > 0 for pattern, word in zip(patterns, words)):
+        expected = "a number of seconds" if name == "space" else "a number of seconds and a number of bytes"
+        simulator.fail(SETUP, f"invalid arguments '{shlex.join(words)}' of the workload {name}: expected at most {expected}, positive and without a unit")
+
+
 def run(simulator: Simulator, order: dict[str, Any]) -> None:
     """Runs `main` for one machine, or `finish` for all machines."""
     root, name = pathlib.Path(os.path.normpath(sys.argv[1])), sys.argv[2]
     path = pathlib.Path(name).absolute() if name.endswith(".py") else HERE / f"{name}.py"
     sys.argv = [str(path), *shlex.split(sys.argv[3])]
-    if path.parent == HERE and not all(re.fullmatch(r"\d+(\.\d+)?", word) and float(word) > 0 for word in sys.argv[1:]):
-        simulator.fail(SETUP, f"invalid arguments '{shlex.join(sys.argv[1:])}' of the workload {name}: expected positive numbers without a unit")
+    if path.parent == HERE:
+        check_built_in_arguments(simulator, name, sys.argv[1:])
     seed = f"{order['seed']} {order['finish']} {order['machines']}"
     (root / "shared").mkdir(exist_ok=True)
     machines = [sim.Machine(number, order["count"], starts, aio.Client(root / f"{number:02}/ghostnet"), root / f"{number:02}/home",
@@ -78,7 +85,8 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
         run(simulator, order)
     except BaseException as error:
         is_stop = isinstance(error, asyncio.CancelledError) and simulator.is_stopping
-        if not is_stop and not (isinstance(error, SystemExit) and not error.code):
+        is_exit = isinstance(error, SystemExit) and not error.code and not order["finish"]  # finish must reach all of its checks.
+        if not is_stop and not is_exit:
             simulator.fail_with(error)
     simulator.on_exit()
     atexit._run_exitfuncs()

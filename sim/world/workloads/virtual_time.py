@@ -23,7 +23,8 @@ SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
-AWAIT_SECONDS = 10  # A stop excuses a task's ghostnet.Error or timeout that is younger, because the program might have handled it.
+IO_ERRORS = (errors.Error, asyncio.TimeoutError, ConnectionError, asyncio.IncompleteReadError)
+AWAIT_SECONDS = 60  # A stop excuses a task's I/O error that is younger, because the program might have handled it.
 HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 
 
@@ -64,7 +65,7 @@ class Simulator:
         signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
         signal.alarm(TURN_REAL_SECONDS)
         if self._busy_turns > BUSY_TURNS_MAX:
-            self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without sleeping for 1 ms")()
+            self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without a pause. Add `await asyncio.sleep(0.001)` to its loop")()
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
@@ -115,12 +116,7 @@ def _serial_hash(self: Any) -> int:
 
 class Task(asyncio.Task[Any]):
     __hash__ = _serial_hash
-    is_gathered = False  # asyncio.gather or asyncio.wait has waited for the task.
     failed_at = 0.0
-
-    def add_done_callback(self, fn: Any, **options: Any) -> None:
-        self.is_gathered |= getattr(fn, "__module__", "") == "asyncio.tasks"
-        super().add_done_callback(fn, **options)
 
 
 class Future(asyncio.Future[Any]):
@@ -179,10 +175,10 @@ class Loop(asyncio.SelectorEventLoop):
         """Ends the run, unless the machine has stopped while the program could still have handled the exception."""
         simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
         if isinstance(task, Task):
-            is_recent = isinstance(error, (errors.Error, asyncio.TimeoutError)) and simulator.now < task.failed_at + AWAIT_SECONDS
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            if simulator.is_stopping and (task.is_gathered or is_recent):
+            if simulator.is_stopping and isinstance(error, IO_ERRORS) and simulator.now < task.failed_at + AWAIT_SECONDS:
                 return
+            print("if the exception is expected, catch it inside that task")
             simulator.now = task.failed_at
         simulator.fail_with(error)
 
