@@ -178,11 +178,12 @@ void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "mainline", "warn", "if this lasts for a minute, try other hosts with --mainline-bootstrap",
                        "Mainline nodes have not stored this node's record yet");
     else if (m.ports_vary && is_alone)
-        gn_machine_say(r, "mainline", "warn",
-                       *gn_config_text(n->config, GN_CONF_NETWORK_KEY) || is_public
-                           ? "peers behind a similar router need a relay on a reachable machine"
-                           : "name your peers with 'ghostnet name', and pass --public join to use volunteers' relays",
-                       "the record is stored, but the router uses a different port for each destination");
+        gn_machine_say(
+            r, "mainline", "warn",
+            *gn_config_text(n->config, GN_CONF_NETWORK_KEY) || is_public
+                ? "peers behind a similar router need a relay on a reachable machine"
+                : "name your peers with 'ghostnet peers name', and pass --public join to use volunteers' relays",
+            "the record is stored, but the router uses a different port for each destination");
     else
         gn_machine_say(r, "mainline", "ok", NULL, "peers can find this node's record. %llu Mainline nodes are known",
                        (unsigned long long)m.nodes);

@@ -410,10 +410,8 @@ static void request_probes(struct gn_meeting_call *c)
 
     GN_CHECK(c->state == READING && c->has_mailbox);
     /* A host of release 0.2.0 uses only the first address, so the uplinks alternate. */
-    if (c->tries % 2U == 1U && env->endpoint.second.family != GN_ADDR_NONE && !env->endpoint.is_mixed) {
-        request.endpoint.v4 = env->endpoint.second;
-        request.endpoint.second = env->endpoint.v4;
-    }
+    if (c->tries % 2U == 1U)
+        request.endpoint = gn_meeting_endpoint_swapped(&env->endpoint);
     gn_rng_bytes(env->rng, request.secret, sizeof request.secret);
     c->request.time = env->wall;
     if (gn_meeting_request_seal(&c->request, &request, &c->record.id, &env->self, env->rng)) {

@@ -98,6 +98,8 @@ struct gn_id gn_meeting_alias(const struct gn_id *topic);
 struct gn_id gn_meeting_wakeup_topic(const struct gn_id *topic, unsigned families);
 /* Returns the bits of enum gn_meeting_family in which the endpoint has a public address. */
 unsigned gn_meeting_endpoint_families(const struct gn_meeting_endpoint *e);
+/* Returns the endpoint with its second uplink first, or unchanged unless it has two uplinks of the same kind. */
+struct gn_meeting_endpoint gn_meeting_endpoint_swapped(const struct gn_meeting_endpoint *e);
 bool gn_meeting_endpoint_eq(const struct gn_meeting_endpoint *a, const struct gn_meeting_endpoint *b);
 bool gn_meeting_endpoint_is_public(const struct gn_meeting_endpoint *e);
 /* Returns true if the records differ at most in their expiry. */

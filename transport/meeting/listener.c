@@ -22,6 +22,7 @@
 #define RETRY_MIN GN_SECONDS(2)
 #define RETRY_FAILED_MAX GN_MINUTES(2) /* The Mainline client limits the traffic of failed puts. */
 #define RELAY_AFTER GN_SECONDS(8)      /* Most port searches have succeeded this long after the request was read. */
+#define SWAP_AFTER GN_SECONDS(4)       /* Without a port search, probes have succeeded by then. */
 #define OUTAGE_POLLS 3U                /* This many failed polls in a row count as an outage. */
 /* After a start, older requests are ignored. They were meant for the previous run, and their callers have given up. */
 #define FIRST_READ_AGE_S 20U
@@ -56,6 +57,8 @@ struct gn_meeting_listener {
     gn_time_us requested_at;
     int64_t requested_seq; /* The version of the mailbox in which that request was found. */
     bool may_have_quit;    /* The caller has promised to write again, and has not done so yet. */
+    bool may_swap;         /* The request is the first one from a guest of release 0.2.0. */
+    bool is_swapped;       /* The record lists the second uplink first. */
     unsigned failed_polls; /* Number of consecutive polls without a response. */
     gn_wall_s twin_until;  /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
@@ -78,6 +81,7 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     struct gn_meeting_env *env = l->env;
     const size_t at = (size_t)(l->status.requests % REQUESTS_PER_MINUTE);
     struct gn_meeting_attempt *a = &l->attempts[at];
+    const bool is_first = !l->latest || !gn_id_eq(&l->latest->peer, &request->caller);
 
     if (env->now < l->reusable_at[at]) {
         l->status.ignored++;
@@ -85,7 +89,8 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     }
     l->status.requests++;
     l->status.obstacle = NULL;
-    l->may_have_quit = request->will_repeat && !(l->latest && gn_id_eq(&l->latest->peer, &request->caller));
+    l->may_have_quit = is_first && request->will_repeat;
+    l->may_swap = is_first && l->is_code && !request->will_repeat;
     l->latest = a;
     l->requested_seq = seq;
     l->requested_at = env->now;
@@ -180,6 +185,21 @@ static void poll_wakeup(struct day *d)
 
 /* ---- The record ---- */
 
+static struct gn_meeting_endpoint listed_endpoint(const struct gn_meeting_listener *l)
+{
+    return l->is_swapped ? gn_meeting_endpoint_swapped(&l->env->endpoint) : l->env->endpoint;
+}
+
+/* A guest of release 0.2.0 opens its router only for the first address, and calls again if that address changes. */
+static void swap_uplinks_if_due(struct gn_meeting_listener *l)
+{
+    if (!l->may_swap || gn_time_sub(l->env->now, l->requested_at) < SWAP_AFTER)
+        return;
+    l->may_swap = false;
+    if (!l->latest->is_open && !gn_punch_attempt_searches(&l->latest->schedule.plan))
+        l->is_swapped = !l->is_swapped;
+}
+
 /* The lookup before a put returns the stored record. If that record is newer than this node's previous one, a copy of
  * this node has signed it. */
 static void detect_twin(struct day *d, struct gn_slice item)
@@ -258,11 +278,11 @@ static void build_record(struct gn_meeting_record *out, const struct gn_meeting_
                                                           : is_polling(l) ? POLL_S
                                                                           : 0U),
                                       .seeks_relay = env->node.seeks_relay && env->endpoint.ports_vary,
-                                      .endpoint = env->endpoint,
+                                      .endpoint = listed_endpoint(l),
                                       .candidates = *own};
     out->candidates.addrs_len = 0;
     if (!env->endpoint.ports_vary)
-        add_candidate_addr(&out->candidates, &env->endpoint.v4);
+        add_candidate_addr(&out->candidates, &out->endpoint.v4);
     add_candidate_addr(&out->candidates, &env->endpoint.v6);
     for (size_t i = 0; i < own->addrs_len; i++)
         add_candidate_addr(&out->candidates, &own->addrs[i]);
@@ -363,6 +383,7 @@ static gn_time_us tick_day(struct gn_meeting_listener *l, unsigned parity)
 
 gn_time_us gn_meeting_listener_tick(struct gn_meeting_listener *l)
 {
+    swap_uplinks_if_due(l);
     gn_time_us next = tick_day(l, 0);
 
     next = gn_time_min(next, tick_day(l, 1));
@@ -389,10 +410,11 @@ struct gn_meeting_listener_status gn_meeting_listener_status(const struct gn_mee
 {
     struct gn_meeting_listener_status status = l->status;
     const struct day *d = &l->days[l->env->wall / GN_MEETING_DAY_S % 2U];
+    const struct gn_meeting_endpoint listed = listed_endpoint(l);
 
     status.is_published =
-        d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(&l->env->endpoint) &&
-        gn_meeting_endpoint_eq(&d->published.endpoint, &l->env->endpoint) && (l->failed_polls == 0 || !is_polling(l));
+        d->is_stored && d->published.expires > l->env->wall && gn_meeting_endpoint_is_public(&listed) &&
+        gn_meeting_endpoint_eq(&d->published.endpoint, &listed) && (l->failed_polls == 0 || !is_polling(l));
     status.is_polling = is_polling(l);
     if (l->latest && !l->latest->is_open) {
         const char *obstacle = gn_meeting_attempt_obstacle(&l->env->endpoint, &l->latest->endpoint);

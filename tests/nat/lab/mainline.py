@@ -71,20 +71,39 @@ def every_pair_that_can_be_punched_transfers_a_file():
     return for_all(list(pairs), run)
 
 
+def add_second_uplink(homes: Homes, used: str = "", other: str = "") -> None:
+    """Home a reaches home b and a third of the DHT through a new uplink. The arguments are the NAT flags of both uplinks."""
+    first, second = homes.lab.address("a"), "62.3.45.77"
+    ip(homes.lab, "ra", f"addr add {second}/32 dev wan")
+    ip(homes.lab, "inet", f"route add {second} via {first}")
+    destinations = ", ".join([homes.lab.address("b"), *(both[0] for both in homes.dht.addresses[::3])])
+    rules = ("add table ip two; add chain ip two post { type nat hook postrouting priority 50; }; "
+             f"add rule ip two post oifname wan ip daddr {{ {destinations} }} snat to {second} {used}; "
+             f"add rule ip two post oifname wan snat to {first} {other}")
+    check(homes.lab.popen("ra", "nft", rules).wait() == 0, "nft has rejected the rules")
+
+
+def a_receiver_of_release_0_2_0_reaches_the_second_uplink_of_a_sender() -> str | None:
+    if not os.environ.get("GN_OLD_PROGRAM"):
+        return "SKIPPED: GN_OLD_PROGRAM is not set"
+    with Homes("portres/portres", nodes=32) as homes:
+        add_second_uplink(homes)
+        for _ in range(4):  # The sender can elect either uplink as its first one.
+            alice, bob = homes.machine("a"), homes.machine("b")
+            bob.program = os.environ["GN_OLD_PROGRAM"]
+            sender, code = alice.host("send", "--internet", "--text", "hello")
+            time.sleep(5)  # The user passes the code on.
+            check(bob.run("receive", code, "--yes").strip() == "hello", "the text differs")
+            alice.ends(sender)
+    return None
+
+
 def a_home_with_two_uplinks_connects_through_either_of_them() -> str:
     """Each case names the kind of the uplink that leads to the peer, the kind of the other uplink, and the peer's router."""
     def run(case: str) -> str:
         *kinds, peer = case.split()
-        used, other = ("fully-random" if kind == "varying" else "" for kind in kinds)
         with Homes(f"portres/{peer}", nodes=32) as homes:
-            first, second = homes.lab.address("a"), "62.3.45.77"
-            ip(homes.lab, "ra", f"addr add {second}/32 dev wan")
-            ip(homes.lab, "inet", f"route add {second} via {first}")
-            destinations = ", ".join([homes.lab.address("b"), *(both[0] for both in homes.dht.addresses[::3])])
-            rules = ("add table ip two; add chain ip two post { type nat hook postrouting priority 50; }; "
-                     f"add rule ip two post oifname wan ip daddr {{ {destinations} }} snat to {second} {used}; "
-                     f"add rule ip two post oifname wan snat to {first} {other}")
-            check(homes.lab.popen("ra", "nft", rules).wait() == 0, "nft has rejected the rules")
+            add_second_uplink(homes, *("fully-random" if kind == "varying" else "" for kind in kinds))
             return " and ".join(f"{homes.send(source, target, pause=5)[1]:.1f} s" for source, target in ("ab", "ba"))
     return for_all(["varying stable portres", "stable varying portres", "varying varying portres", "stable varying symmetric"], run)
 
@@ -592,6 +611,7 @@ if __name__ == "__main__":
          a_sender_seeks_a_relay_only_while_its_receiver_waits, an_unpublished_code_expires_with_exit_code_5,
          a_volunteer_never_sees_a_sender_that_was_offline, a_home_with_two_uplinks_connects_through_either_of_them,
          a_neighbour_does_not_introduce_a_sender_to_volunteers, a_finished_send_does_not_make_a_put_succeed,
+         a_receiver_of_release_0_2_0_reaches_the_second_uplink_of_a_sender,
          lookups_pass_through_aria2_nodes, codes_and_nodes_of_release_0_2_0_meet_in_both_directions,
          the_first_byte_arrives_within_6_s_on_a_bad_line, a_synced_folder_continues_after_new_addresses_midnight_and_restarts,
          clocks_on_different_days_still_meet, an_idle_node_uses_under_10_mb_a_day, members_find_each_other_from_the_key_alone,
