@@ -515,14 +515,28 @@ static bool is_sent_to_server(struct gn_kad *k, const struct gn_call *call, cons
            gn_table_find(&k->table, to).contact != 0;
 }
 
+/* Fetches the values whose holders have changed, after a peer has stopped with or without a notice. */
+static void replace_holder(struct gn_overlay *o, const struct gn_contact *peer)
+{
+    gn_key_transfer_note_peer(&o->kad, &o->key_transfer, peer, true);
+    if (gn_table_relies_on(&o->kad.table, &peer->addr)) {
+        gn_growth_note_departure(&o->kad);
+    }
+}
+
 /* A timeout counts against a table entry only if the query was sent to the entry's address. The peer may have moved
  * while the query was pending, or another node may have supplied an outdated address. */
-static void note_timeout(struct gn_kad *k, const struct gn_contact *to)
+static void note_timeout(struct gn_overlay *o, const struct gn_contact *to)
 {
+    struct gn_kad *k = &o->kad;
+    const bool is_holder = gn_table_find(&k->table, &to->id).contact != 0 && gn_table_relies_on(&k->table, &to->addr);
     const gn_book_handle known = gn_table_find_any(&k->table, &to->id).contact;
 
     if (known != 0 && gn_addr_eq(&gn_book_get(k->book, known)->addr, &to->addr)) {
         gn_table_missed(&k->table, &to->id, k->now);
+    }
+    if (is_holder && gn_table_find(&k->table, &to->id).contact == 0) {
+        replace_holder(o, to);
     }
     gn_failed_peers_note(k, to, false);
     gn_merge_note_timeout(k, to);
@@ -552,7 +566,7 @@ static void report_call_stage(struct gn_overlay *o, struct gn_call *call)
     if (call->stage == GN_CALL_DEAD) {
         gn_rpc_end(k, call);
         if (is_silence(copy.err) && is_sent_to_server(k, &copy, &gn_book_get(k->book, to)->id)) {
-            note_timeout(k, gn_book_get(k->book, to));
+            note_timeout(o, gn_book_get(k->book, to));
         }
         if (is_silence(copy.err) && instead != 0) {
             gn_candidates_silent(k, &copy);
@@ -761,11 +775,8 @@ static void on_leaving(struct gn_overlay *o, const struct gn_contact *from, bool
     }
     if (addr_proved) {
         o->departures++;
-        gn_key_transfer_note_peer(k, &o->key_transfer, from, true);
         note_departure(k, *from);
-        if (gn_table_relies_on(&k->table, &from->addr)) {
-            gn_growth_note_departure(k);
-        }
+        replace_holder(o, from);
     } else {
         gn_candidates_ping_now(k, from);
     }

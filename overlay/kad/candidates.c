@@ -48,6 +48,23 @@ bool gn_candidates_ping(struct gn_kad *k, gn_book_handle to, enum gn_query_why w
     return gn_rpc_send(k, &call, to, GN_VIA_DATAGRAM, &q, purpose) == GN_OK;
 }
 
+void gn_candidates_ping_neighbours(struct gn_kad *k, unsigned count, uint32_t idle_s)
+{
+    const struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
+    gn_book_handle near[GN_KAD_K];
+    const size_t len = gn_table_closest(&k->table, near, GN_KAD_K, &filter);
+    const size_t first = len > 0 ? (size_t)gn_rng_below(k->env->rng, len) : 0;
+
+    for (size_t i = 0; i < len && count > 0; i++) {
+        const gn_book_handle h = near[(first + i) % len];
+
+        if (gn_table_find(&k->table, &gn_book_get(k->book, h)->id).answered_s + idle_s < gn_time_seconds(k->now)) {
+            (void)gn_candidates_ping(k, h, GN_WHY_LIVENESS);
+            count--;
+        }
+    }
+}
+
 /* ---- Nodes that appear at a new address ---- */
 
 /* Returns the node's contact in the routing table if it has a different address that may still be valid. Otherwise

@@ -71,5 +71,7 @@ bool gn_candidates_address_is_plausible(const struct gn_kad *k, const struct gn_
 void gn_candidates_silent(struct gn_kad *k, const struct gn_call *call);
 /* Sends a PING to maintain the routing table. Returns false if it cannot be sent now. */
 bool gn_candidates_ping(struct gn_kad *k, gn_book_handle to, enum gn_query_why why);
+/* Pings up to `count` of the k closest nodes that have not replied for `idle_s` seconds, starting at a random one. */
+void gn_candidates_ping_neighbours(struct gn_kad *k, unsigned count, uint32_t idle_s);
 
 #endif

@@ -14,6 +14,8 @@
 #define SUSPECTED_PINGS 8U
 /* Shorter interval of the liveness check while contacts that timed out are being retried. */
 #define SUSPECTED_US GN_SECONDS(5)
+#define WATCH_PINGS 2U /* A fleet's server pings this many neighbours at each liveness check. */
+#define WATCH_IDLE_S 10U
 /* Delay of the first check for a bucket that needs a refresh, and the interval of the later checks. */
 #define REFRESH_FIRST_US GN_MINUTES(2)
 #define REFRESH_CHECK_US GN_MINUTES(5)
@@ -92,6 +94,17 @@ void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m)
 
 /* ---- Liveness ---- */
 
+/* The servers of a fleet often fail together, long before their idle entries are due for a ping. With k peers or fewer,
+ * every server already holds every value. */
+static void watch_neighbours(struct gn_kad *k, bool has_suspects)
+{
+    const bool is_fleet = k->table.has_network_key || gn_table_is_narrow(&k->table);
+
+    if (is_fleet && k->server && k->table.len > GN_KAD_K && !gn_addr_is_loopback(&k->addr)) {
+        gn_candidates_ping_neighbours(k, has_suspects ? GN_KAD_K : WATCH_PINGS, WATCH_IDLE_S);
+    }
+}
+
 static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
 {
     uint32_t ping_interval_s = gn_table_ping_interval_s(&k->table);
@@ -104,6 +117,7 @@ static void ping_silent_contacts(struct gn_kad *k, struct gn_maintain *m)
     for (size_t i = 0; i < n; i++) {
         (void)gn_candidates_ping(k, ask[i], GN_WHY_SUSPECT);
     }
+    watch_neighbours(k, n > 0);
     if (++m->liveness_ticks >= ping_interval_s / k->tuning.refresh_s) {
         /* The scan reads every entry, so it runs less often when the ping interval is long. */
         const bool is_warm_start = m->liveness_ticks == UINT8_MAX;

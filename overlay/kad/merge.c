@@ -115,24 +115,6 @@ static bool add_silent(struct gn_kad *k, const struct gn_contact *c)
     return true;
 }
 
-/* Pings up to `count` of the closest nodes that have not just replied, starting at a random one. */
-static void ping_idle_neighbours(struct gn_kad *k, unsigned count)
-{
-    const struct gn_table_filter filter = {.target = &k->table.self, .which = GN_TABLE_LIVE, .now = k->now};
-    gn_book_handle near[GN_KAD_K];
-    const size_t len = gn_table_closest(&k->table, near, GN_KAD_K, &filter);
-    const size_t first = len > 0 ? (size_t)gn_rng_below(k->env->rng, len) : 0;
-
-    for (size_t i = 0; i < len && count > 0; i++) {
-        const gn_book_handle h = near[(first + i) % len];
-
-        if (gn_table_find(&k->table, &gn_book_get(k->book, h)->id).answered_s + IDLE_S < gn_time_seconds(k->now)) {
-            (void)gn_candidates_ping(k, h, GN_WHY_LIVENESS);
-            count--;
-        }
-    }
-}
-
 /* Allocates the state. The peers that were lost earlier count as silent, because lookups no longer query them. */
 static bool begin_tracking(struct gn_kad *k)
 {
@@ -176,7 +158,7 @@ void gn_merge_note_update(struct gn_kad *k, bool held)
     k->merge->updated_at = k->now;
     if (held && k->now >= k->merge->sample_at) {
         k->merge->sample_at = gn_time_add(k->now, SAMPLE_EVERY_US);
-        ping_idle_neighbours(k, SAMPLE_PINGS);
+        gn_candidates_ping_neighbours(k, SAMPLE_PINGS, IDLE_S);
     }
     arm_merge_timer(k);
 }
@@ -191,7 +173,7 @@ void gn_merge_note_timeout(struct gn_kad *k, const struct gn_contact *c)
     /* One silent peer may be the first sign of a partition, so the other neighbours are checked as well. */
     if (gn_time_sub(k->now, m->updated_at) < UNNOTICED_US && k->now >= m->survey_at) {
         m->survey_at = gn_time_add(k->now, SURVEY_EVERY_US);
-        ping_idle_neighbours(k, GN_KAD_K);
+        gn_candidates_ping_neighbours(k, GN_KAD_K, IDLE_S);
     }
     arm_merge_timer(k);
 }

@@ -91,6 +91,14 @@ static void run_scale(struct action *a)
     }
 }
 
+/* The surplus pods stop without a notice, as they do after a forced deletion. */
+static void run_kill(struct action *a)
+{
+    for (unsigned node = a->args[0]; node > 0 && node < fleet.pods; node++)
+        faults_crash(node);
+    run_scale(a);
+}
+
 static void recreate_pod(unsigned node, bool loses_volume, bool keeps_addr)
 {
     await_stop(node);
@@ -350,6 +358,7 @@ static const struct verb verbs[] = {
      run_datacentre,
      {{"prefix", 0, "private|public|v6"}, {"subnets", SUBNETS_MAX, NULL}, {"name", 0, "first|all|balancer|partial"}}},
     {"scale", run_scale, {{"pods", MACHINES_MAX, NULL}}},
+    {"kill", run_kill, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
     {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}, {"parts", 4, NULL}}},
