@@ -55,7 +55,9 @@ static void print_faults(const struct gn_sim_report *r)
                      " larger than the MTU\n",
                      r->burst_lost, r->overflowed, r->narrowed);
     }
-    if (r->nat_refused + r->slept > 0) {
+    if (r->fidelity == GN_TESTBED_WHOLE && r->nat_refused > 0) {
+        (void)printf("  NATs        %" PRIu64 " packets blocked\n", r->nat_refused);
+    } else if (r->nat_refused + r->slept > 0) {
         (void)printf("  NATs        %" PRIu64 " packets blocked; %" PRIu64 " sent to suspended machines\n",
                      r->nat_refused, r->slept);
     }

@@ -98,9 +98,13 @@ def clocks_and_random_numbers_follow_the_seed() -> None:
             deadline = time.monotonic() + 0.1
             while time.monotonic() < deadline:
                 await asyncio.sleep(deadline - time.monotonic())
+        async def start(i):
+            print(i, end=" ")
+        for task in asyncio.as_completed([start(i) for i in range(50)]):
+            await task
         print(datetime.datetime.now(), uuid.uuid4(), random.random(), random.Random().random(), set("abcdef"), [t.result() for t in done])""")
     a, b, other = (sim("run", "s.ini", "--seed", seed).stderr for seed in "112")
-    check(a == b != other and "102.000 machine 0: 2096-" in a, f"{a}{b}{other}")
+    check(a == b != other and f"102.000 machine 0: {' '.join(map(str, range(50)))} 2096-" in a, f"{a}{b}{other}")
 
 
 def a_stream_has_the_bandwidth_of_the_scenario() -> None:
@@ -144,7 +148,7 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
 
 def a_stop_excuses_only_a_recent_io_error() -> None:
     for call, error, age, code in (("gather(*tasks, return_exceptions=True)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
-                                   ("wait(tasks)", "AssertionError", 1, 1)):
+                                   ("wait(tasks)", "KeyError", 1, 1)):
         errors = sim("run", scenario(f"""
             async def fail():
                 await asyncio.sleep(machine.end + 10 - {age} - machine.now)
@@ -197,6 +201,10 @@ def faulty_programs_are_reported() -> None:
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
                             ("while True: await asyncio.sleep(0)", "p.py:3: the program has "),
                             ("machine.check('x', node.status())", "always true"),
+                            ("machine.check('x', (False for _ in 'a'))", "always true"),
+                            ("async def fail(t, e): await asyncio.sleep(t); raise e\n"
+                             "with machine.measure('m'): await asyncio.gather(fail(1, asyncio.TimeoutError), fail(2, AssertionError))\n"
+                             "await asyncio.sleep(9)", "exception.AssertionError"),
                             ("os._exit(0)", "program.died"),
                             ("1 +", "SyntaxError")):
         errors = sim("run", scenario(body), code=1).stderr
@@ -204,6 +212,15 @@ def faulty_programs_are_reported() -> None:
     sim("run", scenario("{}[1]"), "--record", "early.plan", code=1)
     scenario("await asyncio.sleep(9); {}[1]")
     check("[pass]" in sim("replay", "early.plan", code=1).stderr, "the replay does not mention the criteria")
+
+
+def every_option_of_the_guide_runs() -> None:
+    options = ("node.network-key=yes dht.ttl=1h dht.store-max=64MiB storage.spaces-max=64MiB transport.congestion=cubic transport.connections-max=50",
+               "nat.search=no nat.relay=on nat.relay-rate=1MB nat.relay-month=1GB limits.up=1MB limits.down=1MB limits.peer-up=1MB "
+               "limits.peer-down=1MB limits.month=1GB limits.fetched=1GB")
+    for line in options:
+        sim("run", scenario("space", f"settle = 20s\n[nodes]\noptions = {line}"))
+    check("cannot use the option" in sim("run", "s.ini", "--set=nodes.options=node.network-hidden=yes", code=1).stderr, "no refusal")
 
 
 def settings_that_have_no_effect_are_reported() -> None:
@@ -227,4 +244,4 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
-         public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -97,7 +97,7 @@ class Machine:
 
     def check(self, name: str, condition: object, detail: object = "the condition is false") -> bool:
         """Counts one check of an invariant. If `condition` is false, the run continues, but fails."""
-        if hasattr(condition, "__await__") or callable(condition):
+        if hasattr(condition, "__await__") or hasattr(condition, "__next__") or callable(condition):
             raise TypeError(f"invalid condition {condition!r}: expected its result, because the object itself is always true")
         holds = bool(condition)
         self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")

@@ -43,11 +43,11 @@ static struct {
 /* The other settings name real files or hosts, or need a part of the system that is not simulated. */
 static void set_option(struct gn_config *settings, const char *option)
 {
-    static const enum gn_config_key keys[] = {
-        GN_CONF_NETWORK_HIDDEN, GN_CONF_RECORD_TTL,      GN_CONF_STORE_MAX,   GN_CONF_SPACES_MAX,
-        GN_CONF_CONGESTION,     GN_CONF_CONNECTIONS_MAX, GN_CONF_SEARCH,      GN_CONF_RELAY,
-        GN_CONF_RELAY_RATE,     GN_CONF_RELAY_MONTH,     GN_CONF_LIMIT_UP,    GN_CONF_LIMIT_DOWN,
-        GN_CONF_LIMIT_PEER_UP,  GN_CONF_LIMIT_PEER_DOWN, GN_CONF_LIMIT_MONTH, GN_CONF_LIMIT_FETCHED};
+    static const enum gn_config_key keys[] = {GN_CONF_RECORD_TTL,      GN_CONF_STORE_MAX,       GN_CONF_SPACES_MAX,
+                                              GN_CONF_CONGESTION,      GN_CONF_CONNECTIONS_MAX, GN_CONF_SEARCH,
+                                              GN_CONF_RELAY,           GN_CONF_RELAY_RATE,      GN_CONF_RELAY_MONTH,
+                                              GN_CONF_LIMIT_UP,        GN_CONF_LIMIT_DOWN,      GN_CONF_LIMIT_PEER_UP,
+                                              GN_CONF_LIMIT_PEER_DOWN, GN_CONF_LIMIT_MONTH,     GN_CONF_LIMIT_FETCHED};
     char why[GN_CONF_WHY_MAX] = "expected NAME=VALUE with a setting that the guide to whole nodes lists", name[64];
     for (size_t i = 0; i < GN_ARRAY_LEN(keys); i++) {
         const size_t len = (size_t)snprintf(name, sizeof name, "%s.%s=", gn_config_row(keys[i])->section,

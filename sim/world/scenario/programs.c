@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/personality.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -236,6 +237,7 @@ static _Noreturn void become_launcher(int fd, char **environment)
     environ = environment;
     setenv("PYTHONHASHSEED", "0", 1);
     setenv("TZ", "UTC0", 1);
+    personality(ADDR_NO_RANDOMIZE); /* Python hashes None and many objects by address. A container may refuse this. */
     if (setpgid(0, 0) == 0 && dup2(fd, STDIN_FILENO) == STDIN_FILENO)
         execlp("python3", "python3", "-B", script, folder, w->program, w->arguments, (char *)NULL);
     _exit(EXIT_FAILURE);

@@ -86,6 +86,8 @@ class Simulator:
         self.fail(name, f"{self.label}: " + (f"{os.path.basename(own[-1].filename)}:{own[-1].lineno}: " if own else "") + text)
 
     def fail_with(self, error: BaseException) -> NoReturn:
+        while type(error).__name__.endswith("ExceptionGroup"):  # The first member of a TaskGroup's error is its cause.
+            error = getattr(error, "exceptions")[0]
         kind = type(error).__name__
         name = SETUP if isinstance(error, (SyntaxError, ImportError)) else f"exception.{kind}".encode("ascii", "replace").decode()
         self._report(name, traceback.TracebackException.from_exception(error), f"{kind}: {error}")
@@ -162,6 +164,8 @@ class Loop(asyncio.SelectorEventLoop):
         return task
 
     def _on_task_done(self, task: Task) -> None:
+        if isinstance(task._exception, AssertionError):  # asyncio.gather and asyncio.shield can discard an exception.
+            self._simulator.fail_with(task._exception)
         if task._log_traceback:
             task.failed_at = self._simulator.now
             self._failed.add(task)
@@ -200,6 +204,8 @@ class Loop(asyncio.SelectorEventLoop):
             if not task.cancelled():
                 task.result()
         main.result()
+        if others and self._simulator.label == "finish":
+            print(f"finish has returned without awaiting {len(others)} of its tasks, so their remaining checks did not run")
 
 
 # ---- The rest of the standard library ----
@@ -248,6 +254,9 @@ def _replace_randomness(seed: str) -> None:
     setattr(random, "seed", getattr(random, "_inst").seed)
     random.seed()
     setattr(asyncio.Event, "__hash__", _serial_hash)
+    setattr(os, "getrandom", lambda size, flags=0: entropy(size))
+    # The original starts the coroutines in the order of their addresses.
+    setattr(asyncio, "as_completed", lambda fs, real=asyncio.as_completed, **options: real([*map(asyncio.ensure_future, dict.fromkeys(fs))], **options))
 
 
 def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
