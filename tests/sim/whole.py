@@ -229,7 +229,7 @@ def settings_that_have_no_effect_are_reported() -> None:
                                ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory"),
                                ("--set=workload.arguments=10s", 1, "without a unit"), ("--set=workload.arguments=5 1000", 1, "at most a number"),
                                ("--set=network.loss=100%", 1, "never synced"),
-                               ("--set=churn.restart_within=1h", 0, "rolling restart")):
+                               ("--set=churn.restart_within=1h", 0, "rolling restart"), ("--set=workload.measure=wrote", 0, "named 'wrote'")):
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
     check("no check" in sim("sweep", "lookup", "--fidelity=whole", "--nodes=2", "--duration=1m", "--seeds=1",
                             "--set=users.lookup_every=30d").stderr, "a sweep hides that nothing was checked")

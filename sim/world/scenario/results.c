@@ -116,6 +116,10 @@ static void update_percentiles(struct gn_sim_metric *t, struct durations *d, boo
 void results_send_tick(struct gn_whole_event tick, bool is_last)
 {
     struct gn_sim_report *r = &results.report;
+    if (is_last && results.head->workload.measure[0] && r->measured.count == 0 &&
+        scheduler_now() >= results.head->work_end)
+        fprintf(stderr, "ghostnet: warning: [workload] measure has no effect, because no operation is named '%s'\n",
+                results.head->workload.measure);
     update_percentiles(&r->measured, &results.measured, is_last);
     for (struct gn_sim_metric *t = r->operations; t < r->operations + GN_SIM_NAMES_MAX; t++) {
         update_percentiles(t, &results.operations[t - r->operations], is_last);
