@@ -130,9 +130,7 @@ void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which)
            GN_F_U64("value", l->config.values[which]));
 }
 
-/* Returns true if the records of other nodes leave no space for a record of the largest size. A further record is then
- * refused, or evicts others. */
-static bool is_store_full(const struct gn_limits *l)
+bool gn_limits_is_store_full(const struct gn_limits *l)
 {
     struct gn_store_stats stats;
     return gn_store_stats(l->config.store, &stats) == GN_OK &&
@@ -165,7 +163,7 @@ static void detect_binding_limits(struct gn_limits *l)
         gn_limits_bind(l, GN_LIMIT_MEMORY);
     l->memory_refused = refused;
     const struct gn_overlay_counters *dht = gn_overlay_counters(gn_host_overlay(l->config.host));
-    if (dht->stores_accepted + dht->stores_quota != l->stores && is_store_full(l))
+    if (dht->stores_accepted + dht->stores_quota != l->stores && gn_limits_is_store_full(l))
         gn_limits_bind(l, GN_LIMIT_STORE);
     l->stores = dht->stores_accepted + dht->stores_quota;
 }

@@ -91,6 +91,9 @@ struct gn_limit_state {
     bool binds; /* True if the limit was reached in the last minute. */
 };
 void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KINDS]);
+/* Returns true if the records of other nodes leave no space for a record of the largest size. A further record is then
+ * refused, or evicts others. */
+bool gn_limits_is_store_full(const struct gn_limits *l);
 const char *gn_limits_name(enum gn_query_limit which);
 /* Returns the estimated number of bytes that the node would transfer in 30 days while idle, or 0 if that is not
  * known yet. */

@@ -188,6 +188,8 @@ def values_of_others_keep_to_their_limit():
         wait_for("values", lambda: node.json("GET", "/v1/node")["records"] > 3, 10)
         held = node.json("GET", "/v1/node")["record_bytes"]
         check(200000 < held <= 1 << 20, f"{held} bytes are held")
+        wait_for("the warning", lambda: b"store for other nodes is full" in node.cli("doctor").stdout, 10)
+        check(b"store for other nodes is full" not in other.cli("doctor").stdout, "a node's own values count as a full store")
         node.stop()
         return f"asked 1 MiB, measured {held / 2**20:.2f}"
 
