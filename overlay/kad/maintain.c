@@ -98,9 +98,8 @@ void gn_maintain_fini(struct gn_kad *k, struct gn_maintain *m)
  * every server already holds every value. */
 static void watch_neighbours(struct gn_kad *k, bool has_suspects)
 {
-    const bool is_fleet = k->table.has_network_key || gn_table_is_narrow(&k->table);
-
-    if (is_fleet && k->server && k->table.len > GN_KAD_K && !gn_addr_is_loopback(&k->addr)) {
+    if (k->server && k->table.len > GN_KAD_K && !gn_addr_is_loopback(&k->addr) &&
+        gn_table_relies_on(&k->table, &k->addr)) {
         gn_candidates_ping_neighbours(k, has_suspects ? GN_KAD_K : WATCH_PINGS, WATCH_IDLE_S);
     }
 }

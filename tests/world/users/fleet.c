@@ -8,7 +8,7 @@
 #include "sim/world/faults.h"
 #include "tests/world/users/users.h"
 
-#define SUBNETS_MAX 3U
+#define SUBNETS_MAX 25U
 #define WRITERS 4U
 #define VALUES_MAX 256U /* The values of further audits are checked only once. */
 #define SETTLE_TIME GN_MINUTES(2)
