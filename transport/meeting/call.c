@@ -31,8 +31,10 @@
 #define NEW_USER_AFTER GN_MINUTES(10)
 #define PROBE_BYTES (GN_PUNCH_BYTES + 28U) /* This includes the IPv4 and UDP headers. */
 
-/* The third pause is longer than the 30 s for which a router remembers an unsolicited packet. */
-static const gn_time_us round_pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), GN_SECONDS(35),
+/* This pause is longer than the 30 s for which a router remembers an unsolicited packet. */
+#define QUIET_PAUSE GN_SECONDS(35)
+
+static const gn_time_us round_pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), QUIET_PAUSE,
                                           GN_SECONDS(60), GN_MINUTES(2),  GN_MINUTES(5)};
 
 enum round_state { PAUSED, READING, WRITING, WAITING };
@@ -44,7 +46,8 @@ struct gn_meeting_call {
     gn_time_us search;       /* The start of the search that last asked for the peer. */
     gn_time_us wanted_since; /* The start of the current series of failures. */
     enum round_state state;
-    gn_time_us next_at; /* The end of the pause, or of a round without a request. */
+    gn_time_us next_at;     /* The end of the pause, or of a round without a request. */
+    gn_time_us quiet_until; /* Even a user who keeps retrying waits until this time after every third failure. */
     gn_time_us poll_at, check_at, repeat_at;
     unsigned failures, writes;
     unsigned tries;  /* Number of rounds that have not reached the peer since either node has moved or restarted. */
@@ -164,6 +167,7 @@ static void fail_round(struct gn_meeting_call *c, const char *why, bool is_block
     gn_punch_attempt_end(&c->attempt.schedule);
     set_failure(c, why, is_blocked);
     pause_call(c, awaits_code ? CODE_LOOKUP_EVERY : round_pauses[c->failures < last ? c->failures : last]);
+    c->quiet_until = c->has_record && c->failures % 3U == 2U ? gn_time_add(c->env->now, QUIET_PAUSE) : 0;
     c->failures++;
 }
 
@@ -225,7 +229,7 @@ void gn_meeting_call_renew(struct gn_meeting_call *c)
 {
     c->new_user_at = 0;
     if (c->state == PAUSED && c->failures > 0)
-        c->next_at = gn_time_min(c->next_at, c->env->now);
+        c->next_at = gn_time_min(c->next_at, gn_time_max(c->env->now, c->quiet_until));
 }
 
 void gn_meeting_call_restart(struct gn_meeting_call *c)

@@ -36,7 +36,7 @@ struct gn_meeting_call *gn_meeting_call_new(struct gn_meeting_env *env, const st
 void gn_meeting_call_free(struct gn_meeting_call *c); /* `c` may be NULL. */
 /* Records that the search that began at `search` still needs a path. Only the callback `demand` runs. */
 void gn_meeting_call_want(struct gn_meeting_call *c, gn_time_us search);
-/* Gives the next waiting user new free rounds, and ends a pause after a failure. */
+/* Gives the next waiting user new free rounds, and ends or shortens a pause after a failure. */
 void gn_meeting_call_renew(struct gn_meeting_call *c);
 /* Starts a new round and refills the budget's reserve, because this node has a new address or is online again. */
 void gn_meeting_call_restart(struct gn_meeting_call *c);
