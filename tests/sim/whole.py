@@ -92,6 +92,7 @@ def clocks_and_random_numbers_follow_the_seed() -> None:
     scenario("""
         import datetime, random, uuid
         before = time.time()
+        machine.check("asctime", time.asctime() == time.ctime())
         done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(100, i)) for i in range(20)])
         machine.check("slept", abs(time.time() - before - 100) < 0.001)
         for _ in range(20):
@@ -170,9 +171,12 @@ def the_shrinker_keeps_the_line_of_an_exception() -> None:
 def an_incomplete_cleanup_or_finish_is_reported() -> None:
     program = "try: await asyncio.Event().wait()\nfinally: await asyncio.sleep(6)"
     check("cleanup has exceeded" in sim("run", scenario(program, RESTART + "graceful = 100%")).stderr, "the kill is silent")
-    with open("p.py", "a") as file:
-        file.write("async def finish(machines): sys.exit()\n")
-    check("SystemExit" in sim("run", "s.ini", code=1).stderr, "finish has skipped its checks silently")
+    for body, code, text in (("sys.exit()", 1, "SystemExit"), ("asyncio.create_task(main(0, 0))", 1, "program.unfinished"),
+                             ("asyncio.create_task(main(0, 0)).cancel()", 0, "")):
+        scenario("while True: await asyncio.wait_for(asyncio.gather(asyncio.sleep(9)), 30)", RESTART + "graceful = 100%")
+        with open("p.py", "a") as file:
+            file.write(f"async def finish(machines): {body}\n")
+        check(text in sim("run", "s.ini", code=code).stderr, f"expected {text} after {body}")
 
 
 def public_nodes_need_no_relay() -> None:

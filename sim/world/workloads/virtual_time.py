@@ -32,6 +32,10 @@ def _program_frames(report: traceback.TracebackException) -> list[traceback.Fram
     return [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0] and not frame.filename.startswith(HIDDEN)]
 
 
+def _is_program_task(task: asyncio.Task[Any]) -> bool:
+    return any(os.path.dirname(frame.f_code.co_filename) == sys.path[0] for frame in task.get_stack())
+
+
 class Simulator:
     """The connection to ghostnet-world, and the clocks of the current turn."""
 
@@ -178,6 +182,8 @@ class Loop(asyncio.SelectorEventLoop):
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         """Ends the run, unless the machine has stopped while the program could still have handled the exception."""
         simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
+        if isinstance(error, asyncio.CancelledError):  # A cancelled asyncio.gather stores the cancellation as its exception.
+            return
         if isinstance(task, Task):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
             if simulator.is_stopping and isinstance(error, IO_ERRORS) and simulator.now < task.failed_at + AWAIT_SECONDS:
@@ -198,14 +204,14 @@ class Loop(asyncio.SelectorEventLoop):
         self.run_until_complete(asyncio.wait([main]))
         if not main.cancelled():
             main.result()
+        if self._simulator.label == "finish" and any(map(_is_program_task, asyncio.all_tasks(self))):
+            self._simulator.refusal("finish has returned before one of its tasks. Await or cancel each task", "program.unfinished")()
         if others := [task for task in asyncio.all_tasks(self) if task.cancel()]:
             self.run_until_complete(asyncio.wait(others))
         for task in others:
             if not task.cancelled():
                 task.result()
         main.result()
-        if others and self._simulator.label == "finish":
-            print(f"finish has returned without awaiting {len(others)} of its tasks, so their remaining checks did not run")
 
 
 # ---- The rest of the standard library ----
@@ -240,6 +246,7 @@ def _replace_clocks(simulator: Simulator) -> None:
         setattr(time, f"{name}_ns", staticmethod(lambda field=field: getattr(simulator, field) * 1000))
     for name in ("gmtime", "localtime", "ctime"):
         setattr(time, name, staticmethod(lambda at=None, real=getattr(time, name): real(time.time() if at is None else at)))
+    setattr(time, "asctime", staticmethod(lambda at=None, real=time.asctime: real(at or time.localtime())))
     setattr(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
     setattr(time, "clock_gettime_ns", lambda clock: time.time_ns() if clock == time.CLOCK_REALTIME else time.monotonic_ns())
     setattr(time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9)
