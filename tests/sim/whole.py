@@ -149,11 +149,11 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
 
 def a_stop_excuses_only_a_recent_io_error() -> None:
     for call, error, age, code in (("gather(*tasks, return_exceptions=True)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
-                                   ("wait(tasks)", "KeyError", 1, 1)):
+                                   ("wait(tasks)", "KeyError", 1, 1), ("wait(tasks)", "Invalid", 1, 1)):
         errors = sim("run", scenario(f"""
             async def fail():
                 await asyncio.sleep(machine.end + 10 - {age} - machine.now)
-                raise {error}()
+                raise {"ghostnet.Invalid('invalid name')" if error == "Invalid" else error}
             tasks = [asyncio.create_task(fail()), asyncio.create_task(asyncio.sleep(999))]
             await asyncio.{call}""", "settle = 10s"), code=code).stderr
         check(f"has not retrieved {error}" in errors, errors)

@@ -186,7 +186,8 @@ class Loop(asyncio.SelectorEventLoop):
             return
         if isinstance(task, Task):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            if simulator.is_stopping and isinstance(error, IO_ERRORS) and simulator.now < task.failed_at + AWAIT_SECONDS:
+            is_io_error = isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
+            if simulator.is_stopping and is_io_error and simulator.now < task.failed_at + AWAIT_SECONDS:
                 return
             print("if the exception is expected, catch it inside that task")
             simulator.now = task.failed_at
