@@ -2,6 +2,7 @@
 #include "overlay/kad/key_transfer.h"
 
 #include "overlay/kad/kad.h"
+#include "overlay/kad/op.h"
 #include "overlay/kad/range.h"
 #include "overlay/kad/server.h"
 #include "overlay/msg/record.h"
@@ -265,6 +266,10 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
 {
     bool again = h->again != 0;
 
+    if (h->early > 0 && !h->run && gn_op_bootstraps(k)) { /* The bootstrap lookup is still finding the neighbours. */
+        arm_key_transfer(k, EARLY_US);
+        return;
+    }
     (void)gn_growth_check(k);
     gn_book_handle peer = again ? h->again : gn_book_hold(k->book, pick_key_source(k, h));
 
