@@ -64,7 +64,7 @@ void gn_growth_note_departure(struct gn_kad *k)
 {
     const uint32_t nodes = count_nodes(k), estimate = gn_netsize_estimate(&k->size);
 
-    if (nodes < estimate / 2U || (nodes <= GN_KAD_K && estimate > GN_KAD_K)) {
+    if (nodes < estimate / 2U || (nodes <= GN_KAD_K && estimate > nodes)) {
         k->size = (struct gn_netsize){0};
     }
 }

@@ -39,8 +39,8 @@ bool gn_growth_is_recent(const struct gn_kad *k);
  * Nodes that start together see a small network at first. Later samples are kept, so that a Sybil cluster around
  * this node cannot erase them. */
 void gn_growth_outgrow_size(struct gn_kad *k);
-/* Discards the size estimate if departures have left fewer than half as many nodes, or at most k. With the old
- * estimate, key transfers would cover too few keys. */
+/* Discards the size estimate if departures have left fewer than half as many nodes, or so few that the table
+ * counts them exactly. With the old estimate, key transfers would cover too few keys, and peers would seem missing. */
 void gn_growth_note_departure(struct gn_kad *k);
 
 /* Returns the distance (first 32 bits) within which `tenths` / 10 nodes are expected, or 0 if the network has at

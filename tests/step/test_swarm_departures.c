@@ -58,6 +58,22 @@ static void who_was_silent_twice_is_not_asked_again_when_others_name_it(void **s
     step_net_free(n);
 }
 
+static void the_size_estimate_does_not_outlast_the_halving_of_a_small_fleet(void **state)
+{
+    struct step_net *n = step_net_new(&(struct step_net_config){.seed = 43, .nodes = NODES, .has_network_key = true});
+
+    (void)state;
+    step_net_join_all(n, GN_MS(20));
+    step_net_run(n, GN_MINUTES(10));
+    assert_int_equal(gn_overlay_network_size(step_net_overlay(n, 0), NULL), NODES);
+    for (unsigned i = NODES / 2U; i < NODES; i++) {
+        step_net_leave(n, i);
+    }
+    step_net_run(n, GN_SECONDS(1));
+    assert_in_range(gn_overlay_network_size(step_net_overlay(n, 0), NULL), 0, NODES / 2U);
+    step_net_free(n);
+}
+
 /* Anybody can get a node's record, and send it with a goodbye: from an address of his own, or with that of the node. */
 static void nobody_says_goodbye_for_another(void **state)
 {
@@ -109,6 +125,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_says_goodbye_is_never_asked_again),
         cmocka_unit_test(who_was_silent_twice_is_not_asked_again_when_others_name_it),
+        cmocka_unit_test(the_size_estimate_does_not_outlast_the_halving_of_a_small_fleet),
         cmocka_unit_test(nobody_says_goodbye_for_another),
         cmocka_unit_test(who_comes_back_is_found_again),
     };
