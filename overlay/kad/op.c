@@ -972,7 +972,7 @@ static bool accept_if_better(struct gn_kad *k, struct gn_op *op, const struct gn
     return true;
 }
 
-/* Validates and counts a copy of the record, and sets `holds` for the node that returned it. The errors are those of
+/* Validates a copy of the record, and sets `holds` for the node that returned it. The errors are those of
  * gn_record_open. */
 static enum gn_err accept_found_record(struct gn_kad *k, struct gn_op *op, struct gn_slice bytes, uint8_t *holds)
 {
@@ -990,25 +990,29 @@ static enum gn_err accept_found_record(struct gn_kad *k, struct gn_op *op, struc
             *holds = GN_LOOKUP_HOLDS_OLDER;
         }
     }
-    op->read.replies++;
     return GN_OK;
 }
 
-/* The copies of surplus nodes do not count for a mutable record, so one subnet cannot end a read with an old version.
- */
+/* A read of a mutable record counts only the copies on the k closest nodes, because updates no longer reach a former
+ * holder. Surplus nodes do not count either, so that one subnet cannot end the read with an old version. */
 static bool get_is_enough(const struct gn_op *op)
 {
-    unsigned surplus = 0;
+    const struct gn_lookup *l = &op->lookup;
+    unsigned copies = 0, rank = 0, i = 0;
 
     if (op->kind == GN_RECORD_IMMUTABLE) {
-        return op->read.replies > 0;
+        return op->record != NULL;
     }
-    for (unsigned i = 0; i < op->lookup.len; i++) {
-        const struct gn_lookup_node *n = &op->lookup.nodes[op->lookup.order[i]];
+    for (; i < l->len && rank < GN_KAD_K; i++) {
+        const struct gn_lookup_node *n = &l->nodes[l->order[i]];
 
-        surplus += n->is_surplus && (n->holds == GN_LOOKUP_HOLDS_BEST || n->holds == GN_LOOKUP_HOLDS_OLDER);
+        if (!n->is_surplus && n->state != GN_LOOKUP_DEAD) {
+            rank++;
+            copies += n->holds == GN_LOOKUP_HOLDS_BEST || n->holds == GN_LOOKUP_HOLDS_OLDER;
+        }
     }
-    return op->read.replies >= op->replies_min + surplus;
+    copies += op->read.has_local && (rank < GN_KAD_K || op->read.local_distance < l->nodes[l->order[i - 1U]].distance);
+    return copies >= op->replies_min;
 }
 
 static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_answer *answer)
@@ -1016,8 +1020,9 @@ static void get_local(struct gn_kad *k, struct gn_op *op, const struct gn_store_
     uint8_t holds;
 
     if (answer && answer->err == GN_OK && answer->entries_len > 0) {
-        (void)accept_found_record(k, op, answer->entries[0].record,
-                                  &holds); /* An expired or corrupt local copy is ignored. */
+        /* An expired or corrupt local copy is ignored. */
+        op->read.has_local = accept_found_record(k, op, answer->entries[0].record, &holds) == GN_OK;
+        op->read.local_distance = gn_load_u32(k->table.self.b) ^ gn_load_u32(op->target.b);
     }
     op_note_local(op, answer);
     op_begin_lookup(k, op, GN_MSG_GET, op->kind == GN_RECORD_MUTABLE);

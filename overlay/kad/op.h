@@ -66,7 +66,8 @@ struct gn_op_single {
 struct gn_op_read {
     struct gn_op_provider *providers; /* Providers reported so far. Allocated for the first provider. */
     uint8_t providers_len;
-    uint8_t replies; /* Number of distinct nodes that returned a valid record. */
+    bool has_local;          /* The local store has a valid copy. */
+    uint32_t local_distance; /* The first 32 bits of the distance from this node to the key. */
 };
 
 /* State of the writes to other nodes: PUT, PROVIDE, and the read repair after a GET. */

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "overlay/kad/scan.h"
+#include "overlay/msg/record.h"
 
 #define GN_SERVER_CONTACTS_RESERVED 6U /* A reply with provider records reserves space for this many contacts. */
 
@@ -12,7 +13,7 @@
 #define REPLY_DATAGRAM 1280U
 
 /* Maximum number of contacts in a reply under high churn. Lookups then query more nodes, so each reply can be
- * shorter. */
+ * shorter. The limit does not apply beside a mutable record, whose reader must learn if k nodes are closer. */
 #define CONTACTS_HIGH_CHURN 8U
 
 static void begin_dht_reply(struct gn_msg_reply *r, const struct gn_server_request *query, enum gn_msg_status status)
@@ -120,7 +121,8 @@ static void add_contacts(const struct gn_server_context *s, const struct gn_serv
                                                    &query->q.target, query->has_self ? &query->self : NULL);
     GN_CHECK(r->contacts_len <= GN_MSG_CONTACTS_MAX);
     drop_useless(s, query, r);
-    if (r->contacts_len > CONTACTS_HIGH_CHURN && s->view.calls->is_high_churn &&
+    const bool has_mutable = r->values_len > 0 && query->q.kind == GN_RECORD_MUTABLE;
+    if (r->contacts_len > CONTACTS_HIGH_CHURN && !has_mutable && s->view.calls->is_high_churn &&
         s->view.calls->is_high_churn(s->view.ctx)) {
         r->contacts_len = CONTACTS_HIGH_CHURN;
     }
