@@ -876,6 +876,7 @@ static void on_spaces_closed(void *data)
     n->last_holder = (struct gn_last_holder){.host = n->host,
                                              .log = &n->log,
                                              .until = n->closing_since + GN_LAST_HOLDER_TIME_MAX,
+                                             .is_store_full = n->limits && gn_limits_is_store_full(n->limits),
                                              .done = close_files,
                                              .data = n};
     gn_last_holder_run(&n->last_holder, &n->group);

@@ -4,6 +4,7 @@
 #include "base/os_clock.h"
 #include "node/host/responders.h"
 #include "overlay/health.h"
+#include "overlay/kad/holders.h"
 #include "overlay/kad/publish.h"
 #include "overlay/kad/table.h"
 
@@ -40,6 +41,13 @@ static enum gn_err republish_held(struct gn_last_holder *h)
     return command.timeout_us > 0 ? gn_host_command(h->host, &h->op, &command, on_held_event, h) : GN_E_TIMEOUT;
 }
 
+/* The full servers of a small network refuse each other's values, so each of them may have the only copy. */
+static bool may_be_last_holder(const struct gn_last_holder *h, uint64_t stopped)
+{
+    return (stopped >= STOPPED_MIN && 2U * stopped >= h->peers) ||
+           (h->is_store_full && h->peers > 0 && h->peers <= GN_HOLDERS_MAX);
+}
+
 static void check_neighbours(void *data)
 {
     struct gn_last_holder *h = data;
@@ -50,7 +58,7 @@ static void check_neighbours(void *data)
     if (h->op != 0) {
         if (health.responding == 0)
             gn_host_cancel(h->host, h->op);
-    } else if (stopped < STOPPED_MIN || 2U * stopped < h->peers) {
+    } else if (!may_be_last_holder(h, stopped)) {
         finish_held(h, GN_OK);
     } else if (health.notices_pending == 0) {
         const enum gn_err err = health.responding > 0 ? republish_held(h) : GN_E_UNREACHABLE;
@@ -65,7 +73,7 @@ void gn_last_holder_run(struct gn_last_holder *h, struct gn_group *group)
     struct gn_overlay_health health;
     gn_overlay_health(overlay, &health);
     h->peers = gn_overlay_peers_len(overlay);
-    if (!health.may_serve || !gn_overlay_is_server(overlay) || h->peers <= STOPPED_MIN) {
+    if (!health.may_serve || !gn_overlay_is_server(overlay) || !may_be_last_holder(h, gn_time_sub(h->peers, 1))) {
         h->done(h->data);
         return;
     }

@@ -1,7 +1,7 @@
 /* node/host/last_holder.h - passes on the values of other nodes when many servers stop together.
  *
  * A stopping server announces its departure, and counts the neighbours that reply. If half of them have stopped too,
- * the server may be the last holder of a value, so it republishes all values that it holds.
+ * or if its store is full, the server may be the last holder of a value, so it republishes all values that it holds.
  */
 #ifndef GN_NODE_HOST_LAST_HOLDER_H
 #define GN_NODE_HOST_LAST_HOLDER_H
@@ -16,6 +16,7 @@ struct gn_last_holder {
     struct gn_host *host;
     const struct gn_log *log;
     gn_time_us until;
+    bool is_store_full;
     void (*done)(void *data);
     void *data;
 
