@@ -124,6 +124,8 @@ struct gn_cli_sim_pace {
     uint64_t events;
 };
 
+#define GN_CLI_SIM_WARNINGS 32U
+
 /* The result of a run. */
 struct gn_cli_sim_outcome {
     struct gn_sim_report report;
@@ -134,6 +136,9 @@ struct gn_cli_sim_outcome {
     bool interrupted;
     bool aborted;                 /* An exception or a crash has ended a run of whole nodes. */
     struct gn_scenario_pass pass; /* The scenario's pass criteria, or all zero if it has none. */
+    /* The distinct warnings of a run of whole nodes. gn_cli_sim_figures_json adds those that follow from `report`. */
+    char warnings[GN_CLI_SIM_WARNINGS][GN_SIM_FAILURE_TEXT];
+    size_t warnings_len;
 };
 
 /* Runs a simulation until it ends, fails or is interrupted, and prints its metrics and violations. Shows progress on

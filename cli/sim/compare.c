@@ -151,9 +151,10 @@ static int compare_points(const struct gn_cli *cli, const struct gn_study_point 
             print_comparison(&c, f);
         }
     }
-    json_t *doc = json_pack("{s:s,s:s,s:f,s:o,s:O,s:O,s:I,s:I}", "a", cli->args[0], "b", cli->args[1], "confidence",
-                            0.99, "figures", list, "set_a", a->set, "set_b", b->set, "failed_a",
-                            (json_int_t)pairs.failed_a, "failed_b", (json_int_t)pairs.failed_b);
+    json_t *doc =
+        json_pack("{s:s,s:s,s:f,s:o,s:O,s:O,s:I,s:I,s:o,s:o}", "a", cli->args[0], "b", cli->args[1], "confidence", 0.99,
+                  "figures", list, "set_a", a->set, "set_b", b->set, "failed_a", (json_int_t)pairs.failed_a, "failed_b",
+                  (json_int_t)pairs.failed_b, "warnings_a", gn_study_warnings(a), "warnings_b", gn_study_warnings(b));
     int code = known == 0  ? report_no_comparison(cli, a->len, b->len, pairs.len)
                : cli->json ? gn_cli_sim_put_json(doc)
                            : GN_EXIT_DONE;
@@ -244,6 +245,7 @@ static int load_side(const struct gn_cli *cli, struct gn_study *study, const cha
     if (option && (is_folder || !is_scenario)) {
         gn_cli_say(cli, "warning: --%s has no effect on the stored results in %s", option, name);
     }
+    gn_study_print_warnings(study, cli, name);
     gn_study_warn_of_gaps(study, cli, name);
     struct gn_study_counts counts = gn_study_count(study->points, study->len);
     uint64_t planned = counts.runs;

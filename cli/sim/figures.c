@@ -4,6 +4,40 @@
 #include <stdio.h>
 
 #include "cli/sim/cli_sim.h"
+#include "rpc/json/json.h"
+
+/* Returns a new array of the run's warnings. They include each configured packet fault that never affected a packet,
+ * because the run shows nothing about such a fault. */
+static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_sim_report *r = &o->report;
+    const struct {
+        bool configured;
+        uint64_t packets;
+        const char *name;
+    } faults[] = {{r->net.loss_ppm > 0, r->lost, "packet loss"},
+                  {r->net.duplicate_ppm > 0, r->duplicated, "duplication"},
+                  {r->net.corrupt_ppm > 0, r->corrupted, "corruption"},
+                  {r->net.burst_gap_us > 0, r->burst_lost, "loss bursts"},
+                  {r->net.narrow_ppm > 0, r->narrowed, "the MTU"}};
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+        if (faults[i].configured && faults[i].packets == 0) {
+            (void)json_array_append_new(list, json_sprintf("%s never affected a packet", faults[i].name));
+        }
+    }
+    if (r->not_started > 0) {
+        (void)json_array_append_new(
+            list, json_sprintf("%" PRIu64 " operations of a burst or on keys never started: their node had stopped, "
+                               "the time ran out, or the value to read was not available",
+                               r->not_started));
+    }
+    for (size_t i = 0; i < o->warnings_len; i++) {
+        (void)json_array_append_new(list, gn_json_text(o->warnings[i]));
+    }
+    return list;
+}
 
 /* ---- Text ---- */
 
@@ -69,26 +103,6 @@ static void print_faults(const struct gn_sim_report *r)
     }
 }
 
-/* Lists the configured packet faults that never affected a packet, because the run shows nothing about them. */
-static void print_untested_faults(const struct gn_sim_report *r)
-{
-    const struct {
-        bool configured;
-        uint64_t packets;
-        const char *name;
-    } faults[] = {{r->net.loss_ppm > 0, r->lost, "packet loss"},
-                  {r->net.duplicate_ppm > 0, r->duplicated, "duplication"},
-                  {r->net.corrupt_ppm > 0, r->corrupted, "corruption"},
-                  {r->net.burst_gap_us > 0, r->burst_lost, "loss bursts"},
-                  {r->net.narrow_ppm > 0, r->narrowed, "the MTU"}};
-
-    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
-        if (faults[i].configured && faults[i].packets == 0) {
-            (void)printf("  untested    %s never affected a packet\n", faults[i].name);
-        }
-    }
-}
-
 /* Prints the number of lookups for each outcome other than success. */
 static void print_other_lookups(const struct gn_sim_report *r)
 {
@@ -126,7 +140,7 @@ static void print_value_groups(const struct gn_sim_report *r)
     }
 }
 
-static void print_keys_and_queues(const struct gn_sim_report *r)
+static void print_keys(const struct gn_sim_report *r)
 {
     const struct gn_sim_key_counts *k = &r->keys;
 
@@ -134,12 +148,6 @@ static void print_keys_and_queues(const struct gn_sim_report *r)
         (void)printf("  keys        %" PRIu64 " of %" PRIu64 " writes acknowledged; of %" PRIu64 " reads, %" PRIu64
                      " were stale and %" PRIu64 " found nothing\n",
                      k->acknowledged, k->writes, k->reads, k->stale, k->reads - k->fresh - k->stale);
-    }
-    if (r->not_started > 0) {
-        (void)printf("  untested    %" PRIu64
-                     " operations of a burst or on keys never started: their node had stopped, the time "
-                     "ran out, or the value to read was not available\n",
-                     r->not_started);
     }
 }
 
@@ -156,12 +164,17 @@ static void print_workload(const struct gn_sim_report *r)
     for (const struct gn_sim_metric *t = r->checks; t < r->checks + GN_SIM_NAMES_MAX && t->name[0]; t++) {
         (void)printf("  check       %s: %" PRIu64 " of %" PRIu64 " passed\n", t->name, t->ok, t->count);
     }
-    if (r->operations[0].name[0] && r->measured.count == 0) {
-        (void)puts("  untested    no operation has the name that [workload] measure selects");
+}
+
+static void print_warnings(const struct gn_cli_sim_outcome *o)
+{
+    json_t *list = list_warnings(o);
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        (void)printf("  %-11s %s\n", o->report.fidelity == GN_TESTBED_WHOLE ? "warning" : "untested",
+                     json_string_value(json_array_get(list, i)));
     }
-    if (r->fidelity == GN_TESTBED_WHOLE && r->claims.checked == 0) {
-        (void)puts("  untested    the run made no check");
-    }
+    json_decref(list);
 }
 
 static void print_pace(const struct gn_cli_sim_pace *p, unsigned shards)
@@ -210,7 +223,6 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     }
     print_other_lookups(r);
     print_faults(r);
-    print_untested_faults(r);
     if (r->heals.ended > 0) {
         (void)printf(
             "  partitions  %u ended, and %u of them healed; healing took at most %.0f s and %.1f kB per node\n",
@@ -230,7 +242,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
         (void)printf("  replicas    %.1f%% of the 16 nodes closest to a value store it at the end\n",
                      percent_of(r->replicas_there, r->replicas_wanted));
     }
-    print_keys_and_queues(r);
+    print_keys(r);
     if (r->hostile > 0) {
         (void)printf("  hostile     %u nodes received %" PRIu64 " queries, discarded %" PRIu64
                      " writes and denied %" PRIu64 " reads; %" PRIu64 " Sybil alarms\n",
@@ -239,6 +251,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_sealing(r);
     print_streams(r);
     print_workload(r);
+    print_warnings(o);
     if (gn_cli_sim_ended_early(o)) {
         (void)printf("  incomplete  the run has ended early: %s\n", gn_cli_sim_ended_early(o));
     }
@@ -405,6 +418,7 @@ json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o)
         (double)o->measured.took_us / 1e6, "cpu_s", (double)o->measured.cpu_us / 1e6, "events",
         (json_int_t)o->measured.events, "threads", (int)r->shards);
     bool whole = doc && more && json_object_update(doc, more) == 0 && add_named_losses(doc, o) &&
+                 json_object_set_new(doc, "warnings", list_warnings(o)) == 0 &&
                  (r->fidelity != GN_TESTBED_WHOLE || add_workload(doc, r));
     json_decref(more);
     if (!whole) {

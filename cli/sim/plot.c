@@ -541,6 +541,24 @@ static void put_points(FILE *file, const struct gn_study *s)
     (void)fputs("</table></details>\n", file);
 }
 
+static void put_warnings(FILE *file, const struct gn_study *s)
+{
+    char label[GN_STUDY_LABEL_MAX];
+
+    for (size_t i = 0; i < s->len; i++) {
+        json_t *list = gn_study_warnings(&s->points[i]);
+        gn_study_label(s, label, &s->points[i], 0);
+        for (size_t j = 0; j < json_array_size(list); j++) {
+            (void)fputs(label[0] ? "<p><b>Warning</b> for " : "<p><b>Warning</b>", file);
+            put_escaped(file, label);
+            (void)fputs(": ", file);
+            put_escaped(file, json_string_value(json_array_get(list, j)));
+            (void)fputs("</p>\n", file);
+        }
+        json_decref(list);
+    }
+}
+
 void gn_plot_write_page(FILE *file, const struct gn_study *s, const struct gn_plot *plots, size_t len)
 {
     char title[GN_PLOT_NAME_MAX];
@@ -551,6 +569,7 @@ void gn_plot_write_page(FILE *file, const struct gn_study *s, const struct gn_pl
     put_escaped(file, gn_cli_sim_text_at(s->points[0].settings, "build"));
     (void)fputs(".</p>\n", file);
     put_points(file, s);
+    put_warnings(file, s);
     (void)fputs("<main>\n", file);
     for (size_t i = 0; i < len; i++) {
         (void)fprintf(file, "<section><h2>%s", gn_plot_title(title, plots[i].y));

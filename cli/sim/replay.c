@@ -162,9 +162,6 @@ int gn_cli_sim_replay(struct gn_cli *cli)
     if (plan.head.net.fidelity == GN_TESTBED_WHOLE) {
         gn_cli_say(cli, "a replay repeats the checks, but does not apply the scenario's [pass] criteria");
     }
-    if (plan.head.workload.program[0] && plan.head.end < plan.head.work_end + plan.head.workload.settle) {
-        gn_cli_say(cli, "warning: the plan ends before the program's function `finish` would run");
-    }
     code = gn_cli_sim_execute(cli, &options, NULL, &outcome);
     gn_latency_matrix_free(&matrix);
     if (code < 0) {

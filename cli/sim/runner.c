@@ -222,9 +222,6 @@ static int finish_run(struct runner *r, const struct gn_child_end *end)
     if (gn_cli_sim_has_failed(&result)) {
         print_child_error(&result, end->err);
         code = g->has_plans ? keep_plan(r, run, doc) : -1;
-    } else if (json_object_get(doc, "workload") &&
-               json_object_size(json_object_get(json_object_get(doc, "workload"), "checks")) == 0) {
-        print_child_error(&result, "warning: the run made no check");
     }
     return code < 0 && r->o->folder ? gn_study_folder_write(r->o->folder, g, run, doc) : code;
 }

@@ -41,8 +41,9 @@ struct gn_cli_sim_result {
     bool has[GN_CLI_SIM_FIGURES]; /* True for each metric that the run measured. */
     double values[GN_CLI_SIM_FIGURES];
     double events, wall_s, up;
-    double lost; /* The number of lost values, including those whose holders all crashed. */
-    char *json;  /* The complete result, if the study that owns this struct keeps it. */
+    double lost;      /* The number of lost values, including those whose holders all crashed. */
+    char *json;       /* The complete result, if the study that owns this struct keeps it. */
+    json_t *warnings; /* The run's array of warnings, or NULL. Only a study sets this field, and owns it. */
 };
 
 static inline bool gn_cli_sim_is_complete(const struct gn_cli_sim_result *r)

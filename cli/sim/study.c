@@ -13,12 +13,18 @@
 #define RESULTS_MAX 16000000U               /* The limit applies to each point. */
 #define RESULT_LINE_MAX ((size_t)16 << 20U) /* A JSON report is also a result. */
 
+static void free_result(struct gn_cli_sim_result *r)
+{
+    free(r->json);
+    json_decref(r->warnings);
+}
+
 void gn_study_fini(struct gn_study *s)
 {
     for (size_t i = 0; i < s->len; i++) {
         struct gn_study_point *p = &s->points[i];
         for (size_t j = 0; j < p->len; j++) {
-            free(p->runs[j].json);
+            free_result(&p->runs[j]);
         }
         gn_alloc_free(gn_alloc_default(), p->runs);
         json_decref(p->set);
@@ -105,6 +111,8 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
     gn_cli_sim_read_result(r, doc);
     add_planned(s, p, json_object_get(doc, "sweep"), r->seed);
     p->is_sharded = p->is_sharded || json_is_true(json_object_get(doc, "sharded"));
+    json_t *warnings = json_object_get(doc, "warnings");
+    r->warnings = json_array_size(warnings) > 0 ? json_incref(warnings) : NULL;
     r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
     return s->keeps_json && !r->json ? gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len) : -1;
 }
@@ -208,7 +216,7 @@ int gn_study_sort(struct gn_study *s, const char *unique_in)
         for (size_t j = 0; j < p->len; j++) {
             if (kept > 0 && p->runs[kept - 1U].seed == p->runs[j].seed) {
                 code = code < 0 ? check_repeated(&p->runs[kept - 1U], &p->runs[j], unique_in) : code;
-                free(p->runs[j].json);
+                free_result(&p->runs[j]);
             } else {
                 p->runs[kept++] = p->runs[j];
             }
@@ -360,6 +368,46 @@ bool gn_study_name_failures(const struct gn_study *s, const char *source, const 
         }
     }
     return found;
+}
+
+json_t *gn_study_warnings(const struct gn_study_point *p)
+{
+    json_t *seeds_by_text = json_object(), *list = json_array();
+
+    for (size_t i = 0; i < p->len; i++) {
+        for (size_t j = 0; json_is_string(json_array_get(p->runs[i].warnings, j)); j++) {
+            const char *text = json_string_value(json_array_get(p->runs[i].warnings, j));
+            if (!json_object_get(seeds_by_text, text)) {
+                (void)json_object_set_new(seeds_by_text, text, json_array());
+            }
+            (void)json_array_append_new(json_object_get(seeds_by_text, text), gn_json_u64(p->runs[i].seed));
+        }
+    }
+    for (void *at = json_object_iter(seeds_by_text); at; at = json_object_iter_next(seeds_by_text, at)) {
+        const json_t *seeds = json_object_iter_value(at);
+        (void)json_array_append_new(list,
+                                    json_sprintf("%s (%zu of %zu seeds, first with seed %" JSON_INTEGER_FORMAT ")",
+                                                 json_object_iter_key(at), json_array_size(seeds), p->len,
+                                                 json_integer_value(json_array_get(seeds, 0))));
+    }
+    json_decref(seeds_by_text);
+    return list;
+}
+
+void gn_study_print_warnings(const struct gn_study *s, const struct gn_cli *cli, const char *source)
+{
+    char label[GN_STUDY_LABEL_MAX];
+
+    (void)fflush(stdout);
+    for (size_t i = 0; i < s->len; i++) {
+        json_t *list = gn_study_warnings(&s->points[i]);
+        gn_study_label(s, label, &s->points[i], 0);
+        for (size_t j = 0; j < json_array_size(list); j++) {
+            gn_cli_say(cli, "warning: %s%s%s%s%s", source, colon_after(source), label, colon_after(label),
+                       json_string_value(json_array_get(list, j)));
+        }
+        json_decref(list);
+    }
 }
 
 void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli, const char *source)

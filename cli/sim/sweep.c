@@ -102,6 +102,7 @@ static int run_and_report(struct sweep *w)
         gn_cli_say(w->cli, "warning: the output files cover only this shard. For all runs, use `sim %s`",
                    w->runner.folder ? "report" : "merge");
     }
+    gn_study_print_warnings(&w->study, w->cli, "");
     gn_study_warn_of_equal_points(&w->study, w->cli);
     if (w->grid.has_plans) {
         (void)snprintf(advice, sizeof advice, ": their plans are in %s", w->runner.plans);

@@ -14,6 +14,7 @@
 #include "cli/os_compat.h"
 #include "cli/sim/cli_sim.h"
 #include "sim/report/recorder.h"
+#include "sim/run/action.h"
 #include "sim/run/expand.h"
 
 #define PROGRAM "libexec/ghostnet/ghostnet-world"
@@ -24,6 +25,85 @@ struct run {
     struct gn_whole_job job;
     bool is_partitioned;
 };
+
+/* ---- Warnings ---- */
+
+static void add_warning(struct gn_cli_sim_outcome *out, const char *text)
+{
+    text = out->warnings_len + 1U < GN_CLI_SIM_WARNINGS ? text : "further warnings may have been omitted";
+    for (size_t i = 0; i < out->warnings_len; i++) {
+        if (strcmp(out->warnings[i], text) == 0) {
+            return;
+        }
+    }
+    (void)snprintf(out->warnings[out->warnings_len++], sizeof out->warnings[0], "%s", text);
+}
+
+/* Warns about the settings from which this seed has produced no action, as can happen in a small or short run. */
+static void warn_of_absent_actions(struct gn_cli_sim_outcome *out, const struct gn_scenario *s,
+                                   const struct gn_plan *plan)
+{
+    bool has[GN_ACTIONS] = {false};
+
+    for (size_t i = 0; i < plan->len; i++) {
+        const struct gn_plan_entry *e = &plan->entries[i];
+        has[e->act] |= e->act != GN_ACTION_JUMP || e->args[0] != 0;
+    }
+    const bool has_stop = has[GN_ACTION_CRASH] || has[GN_ACTION_LEAVE];
+    const struct {
+        bool is_set, has_effect;
+        const char *text;
+    } settings[] = {
+        {gn_scenario_has_nats(s), has[GN_ACTION_NAT], "[nat] has put no machine behind a NAT"},
+        {s->churn.session.kind != GN_DISTRIBUTION_NEVER || s->trace_file[0], has_stop,
+         "[churn] has stopped no machine"},
+        {s->crash_percent > 0, has[GN_ACTION_CRASH], "[churn] crash has stopped no machine"},
+        {s->churn.graceful_percent > 0 && has_stop, has[GN_ACTION_LEAVE], "[churn] graceful has shut down no machine"},
+        {s->gone_region > 0, has[GN_ACTION_CRASH], "[regions] gone has stopped no machine"},
+        {s->jump > 0, has[GN_ACTION_JUMP], "[clock] jump has changed no clock"},
+        {s->suspend_for > 0, has[GN_ACTION_SUSPEND], "[clock] suspend_every has suspended no machine"},
+        {s->lookup_every > 0, has[GN_ACTION_LOOKUP], "[users] lookup_every has started no lookup"},
+        {s->put_every > 0, has[GN_ACTION_PUT], "[users] put_every has started no put"},
+        {s->get_every > 0, has[GN_ACTION_GET], "[users] get_every has started no get"}};
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(settings); i++) {
+        if (settings[i].is_set && !settings[i].has_effect) {
+            add_warning(out, settings[i].text);
+        }
+    }
+}
+
+/* Warns about the parts of a finished run that have tested nothing. */
+static void warn_of_untested(const struct run *run)
+{
+    const struct gn_plan_head *head = &run->job.head;
+    const struct gn_scenario *s = run->options->plan ? NULL : run->options->scenario;
+    const struct gn_sim_report *r = &run->out->report;
+    char text[GN_SIM_FAILURE_TEXT];
+
+    if (head->workload.program[0] && head->end < head->work_end + head->workload.settle) {
+        add_warning(run->out, "the plan ends before the program's function `finish` would run");
+    }
+    if (head->workload.measure[0] && r->measured.count == 0) {
+        (void)snprintf(text, sizeof text, "[workload] measure has no effect, because no operation is named '%s'",
+                       head->workload.measure);
+        add_warning(run->out, text);
+    }
+    for (const struct gn_sim_metric *t = r->operations; t < r->operations + GN_SIM_NAMES_MAX; t++) {
+        if (t->count > 0 && t->ok == 0) {
+            (void)snprintf(text, sizeof text, "the operation '%.31s' never succeeded", t->name);
+            add_warning(run->out, text);
+        }
+    }
+    /* A clogged partition only delays packets, and a varied partition can be of that kind. */
+    if (s && r->cut == 0 &&
+        (s->severed_region > 0 || (s->cut_for > 0 && s->cut_kind != GN_GROUPS_CLOGGED && !s->cut_varies))) {
+        add_warning(run->out, "the partition never affected a packet");
+    }
+    if (r->claims.checked == 0) {
+        add_warning(run->out, "the run made no check");
+    }
+}
 
 /* ---- Starting ---- */
 
@@ -52,6 +132,9 @@ static bool write_job(struct run *r, FILE *file)
     gn_plan_init(&expanded, gn_alloc_default());
     bool ok = gn_sim_head(&r->job.head, o) == GN_OK &&
               (o->plan || gn_expand_all(&expanded, &r->job.head, o->scenario, o->trace) == GN_OK);
+    if (ok && !o->plan) {
+        warn_of_absent_actions(r->out, o->scenario, plan);
+    }
     (void)snprintf(r->job.build, sizeof r->job.build, "%s", gn_cli_sim_build());
     r->job.entries = plan->len;
     r->job.memory_max = o->memory_max;
@@ -138,8 +221,10 @@ static void record_operation(const struct run *r, const struct gn_whole_event *e
     }
 }
 
-static int record_end(struct gn_cli_sim_outcome *out, const struct gn_whole_event *e)
+static int record_end(const struct run *r, const struct gn_whole_event *e)
 {
+    struct gn_cli_sim_outcome *out = r->out;
+
     if (strcmp(e->name, GN_WHOLE_SETUP) == 0) {
         return gn_cli_fail(GN_EXIT_FAILED, "%s", e->text);
     }
@@ -151,6 +236,8 @@ static int record_end(struct gn_cli_sim_outcome *out, const struct gn_whole_even
         out->report.claims.failures_len -=
             out->report.claims.failures_len == GN_SIM_FAILURES; /* Always list this one. */
         gn_sim_claims_add(&out->report.claims, e->at, false, e->name, e->text);
+    } else {
+        warn_of_untested(r);
     }
     return -1;
 }
@@ -161,10 +248,12 @@ static int read_events(struct run *r, FILE *events, gn_cli_sim_tick_fn tick, voi
 
     while (fread(&e, sizeof e, 1, events) == 1) {
         if (e.kind == GN_WHOLE_END) {
-            return record_end(r->out, &e);
+            return record_end(r, &e);
         }
         if (e.kind == GN_WHOLE_OPERATION) {
             record_operation(r, &e);
+        } else if (e.kind == GN_WHOLE_WARNING) {
+            add_warning(r->out, e.text);
         } else if (fread(&r->out->report, sizeof r->out->report, 1, events) == 1) {
             if (r->options->recorder) {
                 record_tick(r, r->options->recorder, &e);

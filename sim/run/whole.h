@@ -25,6 +25,7 @@ struct gn_whole_job {
 enum gn_whole_kind {
     GN_WHOLE_TICK,      /* A virtual second or the run has ended. A struct gn_sim_report follows. */
     GN_WHOLE_OPERATION, /* An operation has ended, and `text` is its result. */
+    GN_WHOLE_WARNING,   /* `text` is a warning. It names no machine and no time, so that repetitions are equal. */
     GN_WHOLE_END,       /* The last event. Unless `name` is empty, that violation has ended the run early. */
 };
 

@@ -12,7 +12,7 @@ struct rule {
     const char *why;
 };
 
-static bool has_nats(const struct gn_scenario *s)
+bool gn_scenario_has_nats(const struct gn_scenario *s)
 {
     uint32_t percent = 0;
 
@@ -111,7 +111,7 @@ const char *gn_scenario_why_unused(const struct gn_scenario *s, const struct gn_
         {"partition", " kind groups time ", !s->cut_varies, "together with vary = yes"},
         {"partition", " time ", s->cut_kind == GN_GROUPS_FLAPPING || s->cut_kind == GN_GROUPS_CLOGGED,
          "unless kind is flapping or clogged"},
-        {"nat", " timeout rebind_every preserve_port hairpin ", has_nats(s), "without nodes behind a NAT"},
+        {"nat", " timeout rebind_every preserve_port hairpin ", gn_scenario_has_nats(s), "without nodes behind a NAT"},
         {"clock", " wrong ", s->drift_ppm > 0 || s->jump > 0, "without drift_ppm or jump"},
         {"clock", " drift_ppm jump jump_at ", s->clock_percent > 0, "without wrong"},
         {"clock", " jump_at ", s->jump > 0, "without jump"},

@@ -176,6 +176,7 @@ static inline uint32_t gn_scenario_drivers(const struct gn_scenario *s)
     return (s->burst.puts > 0 ? s->burst.writers : 0U) + (s->burst.gets > 0) + (s->keys.count > 0) +
            (s->net.fidelity == GN_TESTBED_WHOLE);
 }
+bool gn_scenario_has_nats(const struct gn_scenario *s);
 /* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */
 gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duration);
 /* Finds an event that the scenario schedules after its duration. Returns true and describes the event in `e` if there

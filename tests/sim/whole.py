@@ -170,13 +170,32 @@ def the_shrinker_keeps_the_line_of_an_exception() -> None:
 
 def an_incomplete_cleanup_or_finish_is_reported() -> None:
     program = "try: await asyncio.Event().wait()\nfinally: await asyncio.sleep(6)"
-    check("cleanup has exceeded" in sim("run", scenario(program, RESTART + "graceful = 100%")).stderr, "the kill is silent")
+    check("cleanup has exceeded" in result("run", scenario(program, RESTART + "graceful = 100%"))["warnings"][0], "the kill is silent")
     for body, code, text in (("sys.exit()", 1, "SystemExit"), ("asyncio.create_task(main(0, 0))", 1, "program.unfinished"),
                              ("asyncio.create_task(main(0, 0)).cancel()", 0, "")):
         scenario("while True: await asyncio.wait_for(asyncio.gather(asyncio.sleep(9)), 30)", RESTART + "graceful = 100%")
         with open("p.py", "a") as file:
             file.write(f"async def finish(machines): {body}\n")
         check(text in sim("run", "s.ini", code=code).stderr, f"expected {text} after {body}")
+
+
+def every_report_has_the_warnings_of_its_runs() -> None:
+    scenario("""
+        async def fail():
+            await asyncio.sleep(machine.end - machine.now)
+            raise ConnectionError
+        task = asyncio.create_task(fail())
+        machine.record("get", 0, "missing")
+        await machine.shared.wait("tikcet")""", "settle = 5s\nmeasure = gte\n[network]\nmtu = 9000\nmtu_share = 100%\n[churn]\ncrash = 10%")
+    warnings = result("run", "s.ini", "--report", "r.html")["warnings"]
+    expected = ("the MTU", "crash has stopped no", ".py:6", "tikcet", "gte", "never succeeded", "no check")
+    check(len(warnings) == len(expected) and all(text in warning for text, warning in zip(expected, warnings)), warnings)
+    outputs = [sim("run", "s.ini").stdout, sim("sweep", "s.ini", "--seeds=1..3", "--out=warned").stderr, sim("report", "warned").stderr]
+    comparison = subprocess.run([PROGRAM, "sim", "compare", "warned", "warned", "--json"], capture_output=True, text=True)
+    outputs += [comparison.stdout, comparison.stderr, *(pathlib.Path(name).read_text() for name in ("r.html", "warned/report.html"))]
+    for output in outputs:
+        check(all(text in output for text in expected), output[-1500:])
+    check("no check (3 of 3 seeds, first with seed 1)" in outputs[1], outputs[1])
 
 
 def public_nodes_need_no_relay() -> None:
@@ -233,10 +252,8 @@ def settings_that_have_no_effect_are_reported() -> None:
                                ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory"),
                                ("--set=workload.arguments=10s", 1, "without a unit"), ("--set=workload.arguments=5 1000", 1, "at most a number"),
                                ("--set=network.loss=100%", 1, "never synced"),
-                               ("--set=churn.restart_within=1h", 0, "rolling restart"), ("--set=workload.measure=wrote", 0, "named 'wrote'")):
+                               ("--set=churn.restart_within=1h", 0, "rolling restart")):
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
-    check("no check" in sim("sweep", "lookup", "--fidelity=whole", "--nodes=2", "--duration=1m", "--seeds=1",
-                            "--set=users.lookup_every=30d").stderr, "a sweep hides that nothing was checked")
     few_files = subprocess.run(["sh", "-c", 'ulimit -n 40; exec "$0" sim run s.ini', PROGRAM], capture_output=True, text=True)
     check("ulimit -n" in few_files.stderr, few_files.stderr)
     check("program has no effect" in sim("run", "s.ini", "--nodes=20", "--fidelity", "model").stderr, "no warning")
@@ -248,4 +265,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
+         every_report_has_the_warnings_of_its_runs,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -38,6 +38,7 @@ class Shared(MutableMapping[str, Any]):
 
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
+        self._awaited: list[str] = []  # The simulator warns about these keys at the end of the run.
 
     def _path(self, key: str) -> pathlib.Path:
         if not isinstance(key, str) or len(key.encode()) > 80:
@@ -67,12 +68,16 @@ class Shared(MutableMapping[str, Any]):
 
     async def wait(self, key: str) -> Any:
         """Returns the value within a second after any machine has set the key."""
-        for seconds in itertools.count():
-            if key in self:
-                break
-            if seconds == 240:
-                print(f"still waiting for machine.shared[{key!r}] after four minutes")
-            await asyncio.sleep(1)
+        self._awaited.append(key)
+        try:
+            for seconds in itertools.count():
+                if key in self:
+                    break
+                if seconds == 240:
+                    print(f"still waiting for machine.shared[{key!r}] after four minutes")
+                await asyncio.sleep(1)
+        finally:
+            self._awaited.remove(key)
         return self[key]
 
 

@@ -256,6 +256,7 @@ function head() {
       : h("p", { class: "verdict yes" }, `\u2713 all ${count(checked)} checks passed`),
     unmet > 0 && h("p", { class: "verdict no" }, `\u2717 ${unmet} of ${doc.pass.length} pass criteria not met`),
     report.ended_early && h("p", { class: "verdict early" }, `! ended early: ${report.ended_early}`),
+    (doc.warnings ?? []).map((warning) => h("p", { class: "warning" }, h("b", {}, "Warning: "), warning)),
     h("dl", { class: "facts" }, Object.entries(facts).map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)))),
     h("p", { class: "repeat" }, h("span", {}, "Repeat this run"), h("code", {}, report.command)));
 }

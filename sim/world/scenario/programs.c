@@ -131,6 +131,8 @@ static int64_t serve_turn(struct program *p, unsigned node)
             end_operation(p, number, text);
         else if (strcmp(verb, "check") == 0)
             results_add_check(name, number != 0, text);
+        else if (strcmp(verb, "warn") == 0)
+            results_add_warning(node, text);
         json_decref(message);
         if (has_ended)
             return number;
@@ -214,8 +216,7 @@ static void on_turn(struct event *e)
         return;
     }
     if (wait >= 0)
-        fprintf(stderr, "%9.3f machine %u: the program was killed, because its cleanup has exceeded five seconds\n",
-                (double)scheduler_now() / 1e6, node);
+        results_add_warning(node, "a program was killed, because its cleanup has exceeded five seconds");
     programs_kill(number);
     if (number == FINISHER) {
         for (unsigned i = 0; i < programs.head->nodes; i++)

@@ -96,6 +96,14 @@ void results_add_check(const char *name, bool holds, const char *detail)
     gn_sim_claims_add(&results.report.claims, scheduler_now(), holds, name, detail);
 }
 
+void results_add_warning(unsigned node, const char *text)
+{
+    struct gn_whole_event e = {.kind = GN_WHOLE_WARNING};
+    snprintf(e.text, sizeof e.text, "%s", text);
+    fprintf(stderr, "%9.3f machine %u: warning: %s\n", (double)scheduler_now() / 1e6, node, text);
+    send_bytes(&e, sizeof e);
+}
+
 static int by_duration(const void *a, const void *b)
 {
     const gn_time_us x = *(const gn_time_us *)a, y = *(const gn_time_us *)b;
@@ -116,10 +124,6 @@ static void update_percentiles(struct gn_sim_metric *t, struct durations *d, boo
 void results_send_tick(struct gn_whole_event tick, bool is_last)
 {
     struct gn_sim_report *r = &results.report;
-    if (is_last && results.head->workload.measure[0] && r->measured.count == 0 &&
-        scheduler_now() >= results.head->work_end)
-        fprintf(stderr, "ghostnet: warning: [workload] measure has no effect, because no operation is named '%s'\n",
-                results.head->workload.measure);
     update_percentiles(&r->measured, &results.measured, is_last);
     for (struct gn_sim_metric *t = r->operations; t < r->operations + GN_SIM_NAMES_MAX; t++) {
         update_percentiles(t, &results.operations[t - r->operations], is_last);

@@ -50,6 +50,12 @@ def check_built_in_arguments(simulator: Simulator, name: str, words: list[str]) 
         simulator.fail(SETUP, f"invalid arguments '{shlex.join(words)}' of the workload {name}: expected at most {expected}, positive and without a unit")
 
 
+def warn_of_awaited_keys(simulator: Simulator, machine: sim.Machine) -> None:
+    for key in machine.shared._awaited:
+        if machine.now > machine.end and key not in machine.shared:
+            simulator.warn(f"a program was still waiting for machine.shared[{key!r}] at the end of the run")
+
+
 def run(simulator: Simulator, order: dict[str, Any]) -> None:
     """Runs `main` for one machine, or `finish` for all machines."""
     root, name = pathlib.Path(os.path.normpath(sys.argv[1])), sys.argv[2]
@@ -67,6 +73,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     os.chdir(machines[0].folder)
     os.environ["XDG_DATA_HOME"] = str(machines[0].folder.parent)
     loop = Loop(simulator)
+    simulator.exit_checks.append(lambda: warn_of_awaited_keys(simulator, machines[0]))
     isolate(simulator, seed, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})
     program = load(simulator, path)
     gc.collect()  # The times of the later collections must not depend on which modules had been compiled before.

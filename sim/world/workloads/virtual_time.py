@@ -32,6 +32,11 @@ def _program_frames(report: traceback.TracebackException) -> list[traceback.Fram
     return [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0] and not frame.filename.startswith(HIDDEN)]
 
 
+def _describe(error: BaseException) -> str:
+    own = _program_frames(traceback.TracebackException.from_exception(error))
+    return type(error).__name__ + (f" from {os.path.basename(own[-1].filename)}:{own[-1].lineno}" if own else "")
+
+
 def _is_program_task(task: asyncio.Task[Any]) -> bool:
     return any(os.path.dirname(frame.f_code.co_filename) == sys.path[0] for frame in task.get_stack())
 
@@ -45,7 +50,7 @@ class Simulator:
         self._socket = socket.socket(fileno=fd)
         self._busy_turns = 0
         self.loop: asyncio.AbstractEventLoop | None = None
-        self.on_exit: Callable[[], None] = lambda: None
+        self.exit_checks: list[Callable[[], None]] = []
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
 
@@ -71,6 +76,10 @@ class Simulator:
         if self._busy_turns > BUSY_TURNS_MAX:
             self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without a pause. Add `await asyncio.sleep(0.001)` to its loop")()
 
+    def on_exit(self) -> None:
+        for check in self.exit_checks:
+            check()
+
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
         signal.alarm(0)
@@ -82,6 +91,10 @@ class Simulator:
     def fail(self, name: str, text: str) -> NoReturn:
         self.send("fail", name, 0, text)
         os._exit(1)
+
+    def warn(self, text: str) -> None:
+        """Adds a warning to the run's report. A sweep groups equal texts, so `text` names no machine and no time."""
+        self.send("warn", "", 0, text)
 
     def _report(self, name: str, report: traceback.TracebackException, text: str) -> NoReturn:
         report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(HIDDEN)]
@@ -152,7 +165,8 @@ class Loop(asyncio.SelectorEventLoop):
         super().__init__(self._turns)
         self._clock_resolution = 1e-7
         self._failed: weakref.WeakSet[Task] = weakref.WeakSet()
-        simulator.loop, simulator.on_exit = self, self._check_failed_tasks
+        simulator.loop = self
+        simulator.exit_checks.append(self._check_failed_tasks)
         asyncio.set_event_loop(self)
 
     def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
@@ -188,6 +202,7 @@ class Loop(asyncio.SelectorEventLoop):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
             is_io_error = isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
             if simulator.is_stopping and is_io_error and simulator.now < task.failed_at + AWAIT_SECONDS:
+                simulator.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
                 return
             print("if the exception is expected, catch it inside that task")
             simulator.now = task.failed_at
