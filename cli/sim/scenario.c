@@ -23,10 +23,10 @@ static int fail_unreadable(const char *path, enum gn_err err, const char *what)
                        gn_err_text(err), what);
 }
 
-static int fail_scenario_text(const char *path, const struct gn_text_error *e)
+static int fail_scenario_text(int code, const char *path, const struct gn_text_error *e)
 {
-    return e->line > 0 ? gn_cli_fail(GN_EXIT_FAILED, "%s:%u: %s", path, e->line, e->why)
-                       : gn_cli_fail(GN_EXIT_FAILED, "%s: %s", path, e->why);
+    return e->line > 0 ? gn_cli_fail(code, "%s:%u: %s", path, e->line, e->why)
+                       : gn_cli_fail(code, "%s: %s", path, e->why);
 }
 
 /* ---- Latency tables and churn traces ---- */
@@ -53,7 +53,7 @@ static int load_matrix(struct gn_latency_matrix *out, struct gn_cli_sim_source *
     describe_source(source, path, "csv", gn_slice_of(text, len));
     err = gn_latency_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
-    return err == GN_OK ? -1 : fail_scenario_text(path, &e);
+    return err == GN_OK ? -1 : fail_scenario_text(GN_EXIT_FAILED, path, &e);
 }
 
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path)
@@ -77,7 +77,7 @@ static int load_trace(struct gn_churn_trace *out, struct gn_cli_sim_source *sour
     describe_source(source, path, "csv", gn_slice_of(text, len));
     err = gn_churn_trace_parse(out, &e, gn_alloc_default(), gn_slice_of(text, len));
     gn_alloc_free(gn_alloc_default(), text);
-    return err == GN_OK ? -1 : fail_scenario_text(path, &e);
+    return err == GN_OK ? -1 : fail_scenario_text(GN_EXIT_FAILED, path, &e);
 }
 
 /* Resolves a relative path against the folder of the scenario file. Returns false if the result is too long. */
@@ -237,9 +237,10 @@ static int load_text(const struct gn_cli *cli, struct gn_cli_sim_input *in, cons
     }
     changes.overrides_nodes = gn_cli_value(cli, "nodes") != NULL;
     changes.fidelity = gn_cli_value(cli, "fidelity") ? &fidelity : NULL;
-    if (gn_scenario_parse_changed(&in->scenario, &e, text, &changes) != GN_OK) {
+    enum gn_err err = gn_scenario_parse_changed(&in->scenario, &e, text, &changes);
+    if (err != GN_OK) {
         return changes.failed ? gn_cli_fail(GN_EXIT_USAGE, "%s with --set: %s", path, e.why)
-                              : fail_scenario_text(path, &e);
+                              : fail_scenario_text(err == GN_E_UNSUPPORTED ? GN_EXIT_USAGE : GN_EXIT_FAILED, path, &e);
     }
     int code = load_named(cli, in, path);
     code = code < 0 ? check_sites(in) : code;

@@ -78,6 +78,27 @@ const char *gn_cli_sim_overriding_option(const struct gn_cli *cli, const char *c
     return NULL;
 }
 
+/* Refuses a fault that does not fit into a run of whole nodes, because the run would pass without testing it. */
+static int check_whole_faults(const struct gn_scenario *s, const char *name)
+{
+    struct gn_text_error late;
+    const char *why =
+        gn_scenario_find_late(s, &late) ? late.why
+        : gn_scenario_has_nats(s) && s->nodes <= GN_SIM_PUBLIC_NODES_MIN
+            ? "[nat] requires at least 5 nodes, because the first 4 are never behind a NAT"
+        : s->cluster_percent > 0 && s->nodes * s->cluster_percent < 100U ? "[churn] crowd is less than one node"
+        : s->cluster_over > s->duration - gn_scenario_when(&s->cluster_at, s->duration)
+            ? "the measurement ends before the crowd has joined"
+        : s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration)
+            ? "the measurement ends before the rolling restart does"
+        : s->suspend_for >= s->duration ? "[clock] suspend_for must be shorter than the duration"
+        : !s->cut_varies && gn_scenario_longest_cut(s, s->duration) < s->cut_for
+            ? "[partition] for must be at most a quarter of the duration, so that the run includes the recovery"
+            : NULL;
+
+    return why ? gn_cli_fail(GN_EXIT_USAGE, "%s: %s", name, why) : -1;
+}
+
 /* Warns about the settings that the options of this run override or shorten. */
 static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name)
 {
@@ -97,14 +118,6 @@ static int check_effects(const struct gn_cli *cli, struct gn_cli_sim_input *in, 
     if (cut < s->cut_for && (len > 0 || !gn_scenario_find(name))) {
         gn_cli_sim_add_warning(in, "%s: [partition] for is shortened to %g s, so that the run includes the recovery",
                                name, (double)cut / 1e6);
-    }
-    if (s->net.fidelity == GN_TESTBED_WHOLE && s->suspend_for >= s->duration) {
-        gn_cli_sim_add_warning(in, "%s: no machine is suspended, because [clock] suspend_for exceeds the duration",
-                               name);
-    }
-    if (s->net.fidelity == GN_TESTBED_WHOLE &&
-        s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration)) {
-        gn_cli_sim_add_warning(in, "%s: the measurement ends before the rolling restart does", name);
     }
     if (!gn_scenario_find_late(s, &late)) {
         return -1;
@@ -179,7 +192,8 @@ int gn_cli_sim_set_up(const struct gn_cli *cli, struct gn_cli_sim_setup *out, co
     s->nodes = nodes > 0 ? nodes : s->nodes;
     s->duration = duration > 0 ? duration : s->duration;
     resolve_settings(out);
-    return check_effects(cli, &out->input, name);
+    code = s->net.fidelity == GN_TESTBED_WHOLE ? check_whole_faults(s, name) : -1;
+    return code < 0 ? check_effects(cli, &out->input, name) : code;
 }
 
 /* ---- Notes before a run ---- */

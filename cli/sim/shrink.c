@@ -23,7 +23,7 @@ struct task {
     uint64_t runs_max;
     gn_time_us began, deadline, shown;
     bool show, interrupted;
-    bool is_broken;   /* Whole nodes could not run, and the error has been printed. */
+    int broken_code;  /* The exit code if whole nodes could not run and the error has been printed, and otherwise -1. */
     enum gn_err stop; /* The reason for stopping the latest run of whole nodes. */
 };
 
@@ -90,12 +90,12 @@ static enum gn_err try_whole_nodes(void *ctx, bool *same, gn_time_us *at, const 
     t->stop = check_shrink_budget(t, candidate, 0);
     if (t->stop == GN_OK) {
         t->trial.runs++;
-        t->is_broken = gn_cli_sim_run_whole(NULL, &outcome, &t->trial.options, on_candidate_tick, t) >= 0;
+        t->broken_code = gn_cli_sim_run_whole(NULL, &outcome, &t->trial.options, on_candidate_tick, t);
     }
     t->interrupted |= outcome.interrupted;
     *same = find_violation(t, &outcome.report.claims);
     *at = t->trial.wanted.at;
-    return t->is_broken ? GN_E_IO : t->interrupted ? GN_E_CANCELLED : t->stop;
+    return t->broken_code >= 0 ? GN_E_IO : t->interrupted ? GN_E_CANCELLED : t->stop;
 }
 
 /* ---- The result ---- */
@@ -223,8 +223,8 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
         code = gn_cli_fail(GN_EXIT_FAILED, "%s does not fail, so there is nothing to shrink", cli->args[0]);
     } else if (!t->trial.wanted.invariant[0]) {
         code = t->interrupted ? GN_EXIT_INTERRUPTED
-               : t->is_broken
-                   ? GN_EXIT_FAILED
+               : t->broken_code >= 0
+                   ? t->broken_code
                    : gn_cli_fail(GN_EXIT_FAILED, "%s did not fail before the time limit. Raise --budget", cli->args[0]);
     } else {
         enum gn_err written = gn_cli_sim_close_output(to, write_small(to->file, p, t));
@@ -257,7 +257,7 @@ static int shrink_into(const struct gn_cli *cli, struct gn_plan *p, struct task 
 int gn_cli_sim_shrink(struct gn_cli *cli)
 {
     const char *budget = gn_cli_value(cli, "budget");
-    struct task t = {.began = gn_os_clock_now(), .show = !cli->quiet && isatty(STDERR_FILENO)};
+    struct task t = {.broken_code = -1, .began = gn_os_clock_now(), .show = !cli->quiet && isatty(STDERR_FILENO)};
     gn_time_us within = BUDGET;
     struct gn_latency_matrix matrix = {0};
     struct gn_plan p;

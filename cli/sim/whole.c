@@ -226,7 +226,7 @@ static int record_end(const struct run *r, const struct gn_whole_event *e)
     struct gn_cli_sim_outcome *out = r->out;
 
     if (strcmp(e->name, GN_WHOLE_SETUP) == 0) {
-        return gn_cli_fail(GN_EXIT_FAILED, "%s", e->text);
+        return gn_cli_fail(GN_EXIT_USAGE, "%s", e->text);
     }
     if (strcmp(e->name, GN_WHOLE_MEMORY) == 0) {
         out->err = GN_E_NO_MEMORY;

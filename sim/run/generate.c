@@ -10,7 +10,6 @@
 #define JOIN_EACH GN_MS(3)
 #define VALUE_MIN 32U
 #define VALUE_SPAN 900U
-#define SEEDS_LEAST 4U /* At least this many nodes, and at least 1/16 of all nodes, are never behind a NAT. */
 
 /* Each kind of fault passes its own counter value to gn_draw, so that the random choices are independent. Counter 0
  * selects a node's partition group. */
@@ -280,7 +279,7 @@ static bool next_nat(const struct gn_generator_view *v, struct gn_plan_entry *e,
 
     e->at = 0;
     e->act = GN_ACTION_NAT;
-    if (number > 0 || e->place < (seeds > SEEDS_LEAST ? seeds : SEEDS_LEAST)) {
+    if (number > 0 || e->place < (seeds > GN_SIM_PUBLIC_NODES_MIN ? seeds : GN_SIM_PUBLIC_NODES_MIN)) {
         return false;
     }
     for (uint32_t kind = GN_NAT_NONE + 1U; kind < GN_NAT_KINDS; kind++) {

@@ -23,6 +23,7 @@
 struct gn_recorder;
 
 #define GN_SIM_NODES_MIN 20U
+#define GN_SIM_PUBLIC_NODES_MIN 4U /* This many nodes, and at least 1/16 of all nodes, are never behind a NAT. */
 #define GN_SIM_WHOLE_NODES_MIN 2U
 #define GN_SIM_WHOLE_NODES_MAX 1000U
 #define GN_SIM_NAMES_MAX \

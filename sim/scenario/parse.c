@@ -568,8 +568,8 @@ static bool has_switched_off(const struct reader *r, const char *section)
     return false;
 }
 
-/* Warns about each given setting that has no effect. A change without an effect is rejected instead, unless its fault
- * was switched off explicitly. Settings for topics and for the DHT cannot be mixed. */
+/* Warns about each given setting that has no effect. A change, or any setting of whole nodes, is rejected instead,
+ * unless its fault was switched off explicitly. Settings for topics and for the DHT cannot be mixed. */
 static enum gn_err check_effects(const struct reader *r, const struct gn_scenario_changes *changes)
 {
     for (size_t i = 0; i < gn_params_len; i++) {
@@ -586,6 +586,10 @@ static enum gn_err check_effects(const struct reader *r, const struct gn_scenari
         if (is_of_other_model || (is_change && !has_switched_off(r, k->section))) {
             *r->e = e;
             return err;
+        }
+        if (r->s->net.fidelity == GN_TESTBED_WHOLE && !has_switched_off(r, k->section)) {
+            *r->e = e;
+            return GN_E_UNSUPPORTED;
         }
         if (changes->warn) {
             changes->warn(changes->ctx, &e);
@@ -736,6 +740,20 @@ static enum gn_err check_demands(struct reader *r)
     return missing ? gn_text_fail(r->e, GN_E_INVALID, 0, "%s, which is not set", missing) : GN_OK;
 }
 
+/* Rejects a maximum of zero for whole nodes, because the value zero switches a criterion off. */
+static enum gn_err check_maximums(struct reader *r)
+{
+    for (size_t i = 0; r->s->net.fidelity == GN_TESTBED_WHOLE && i < gn_params_len; i++) {
+        const struct gn_param *k = &gn_params[i];
+        if (r->given[i] != 0 && strcmp(k->section, "pass") == 0 && k->shape != GN_PARAM_SHARE &&
+            is_switched_off(r->s, k)) {
+            return gn_text_fail(r->e, GN_E_UNSUPPORTED, r->given[i],
+                                "[pass] %s would not be checked: expected a limit above zero", k->name);
+        }
+    }
+    return GN_OK;
+}
+
 static enum gn_err check_workload(const struct reader *r)
 {
     const struct gn_scenario *s = r->s;
@@ -793,6 +811,7 @@ static enum gn_err check_consistency(struct reader *r)
     }
     enum gn_err err = check_workload(r);
     err = err == GN_OK ? check_demands(r) : err;
+    err = err == GN_OK ? check_maximums(r) : err;
     return err == GN_OK ? check_network(r) : err;
 }
 

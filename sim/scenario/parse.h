@@ -39,7 +39,7 @@ struct gn_scenario_changes {
     void *ctx;
 };
 /* Works like gn_scenario_parse, and then applies the changes. A change that has no effect is an error, unless its
- * section sets a fault to zero. */
+ * section sets a fault to zero. Returns GN_E_UNSUPPORTED for a setting that only whole nodes refuse. */
 GN_MUST_CHECK enum gn_err gn_scenario_parse_changed(struct gn_scenario *out, struct gn_text_error *e,
                                                     struct gn_slice text, struct gn_scenario_changes *changes);
 /* Formats a scenario so that gn_scenario_parse returns the same settings. Settings with default values are omitted.

@@ -228,13 +228,14 @@ def faulty_programs_are_reported() -> None:
                             ("async def fail(t, e): await asyncio.sleep(t); raise e\n"
                              "with machine.measure('m'): await asyncio.gather(fail(1, asyncio.TimeoutError), fail(2, AssertionError))\n"
                              "await asyncio.sleep(9)", "exception.AssertionError"),
-                            ("os._exit(0)", "program.died"),
-                            ("1 +", "SyntaxError")):
+                            ("os._exit(0)", "program.died")):
         errors = sim("run", scenario(body), code=1).stderr
         check(all(text in errors for text in expected), f"{body}: {errors}")
     sim("run", scenario("{}[1]"), "--record", "early.plan", code=1)
     scenario("await asyncio.sleep(9); {}[1]")
     check("[pass]" in sim("replay", "early.plan", code=1).stderr, "the replay does not mention the criteria")
+    check("SyntaxError" in sim("run", scenario("1 +"), code=2).stderr, "no setup error")
+    sim("shrink", "early.plan", code=2)
 
 
 def every_option_of_the_guide_runs() -> None:
@@ -243,20 +244,27 @@ def every_option_of_the_guide_runs() -> None:
                "limits.peer-down=1MB limits.month=1GB limits.fetched=1GB")
     for line in options:
         sim("run", scenario("space", f"settle = 20s\n[nodes]\noptions = {line}"))
-    check("cannot use the option" in sim("run", "s.ini", "--set=nodes.options=node.network-hidden=yes", code=1).stderr, "no refusal")
+    check("cannot use the option" in sim("run", "s.ini", "--set=nodes.options=node.network-hidden=yes", code=2).stderr, "no refusal")
 
 
 def settings_that_have_no_effect_are_reported() -> None:
     scenario("space")
     for option, code, text in (("--set=disk.error=1%", 2, "[disk] error"), ("--warm", 2, "--warm"), ("--nodes=1001", 2, "at most 1000"),
-                               ("--set=nodes.options=nat.portmap=yes", 1, "nat.portmap"), ("--memory=1MiB", 1, "out of memory"),
-                               ("--set=workload.arguments=10s", 1, "without a unit"), ("--set=workload.arguments=5 1000", 1, "at most a number"),
+                               ("--set=nodes.options=nat.portmap=yes", 2, "nat.portmap"), ("--memory=1MiB", 1, "out of memory"),
+                               ("--set=workload.arguments=10s", 2, "without a unit"), ("--set=workload.arguments=5 1000", 2, "at most a number"),
                                ("--set=network.loss=100%", 1, "never synced"),
-                               ("--set=churn.restart_within=1h", 0, "rolling restart")):
+                               ("--set=churn.restart_within=1h", 2, "rolling restart")):
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
     few_files = subprocess.run(["sh", "-c", 'ulimit -n 40; exec "$0" sim run s.ini', PROGRAM], capture_output=True, text=True)
     check("ulimit -n" in few_files.stderr, few_files.stderr)
     check("program has no effect" in sim("run", "s.ini", "--nodes=20", "--fidelity", "model").stderr, "no warning")
+    for more, text in (("[pass]\noperation_p95 = 0s", "above zero"), ("[pass]\ntraffic = 0", "above zero"), ("[nat]\nsymmetric = 100%", "at least 5 nodes"),
+                       ("[churn]\ncrowd = 50%\ncrowd_within = 1m", "crowd has joined"), ("[churn]\ncrowd = 10%", "less than one node"),
+                       ("[churn]\ncrash = 50%\ncrash_at = 2m", "after the end"), ("[partition]\nfor = 30s", "a quarter"),
+                       ("[clock]\nsuspend_every = 1s\nsuspend_for = 1m", "suspend_for"), ("[churn]\ngraceful = 50%", "graceful has no effect"),
+                       ("[burst]\nconcurrency = 4", "concurrency has no effect"), ("[disk]\nspare_last_copy = no", "spare_last_copy has no effect")):
+        check(text in sim("run", scenario("space", more), code=2).stderr, more)
+    sim("show", scenario("space", "[churn]\ncrash = 0%\ncrash_at = 10s"))  # This is the control run of an experiment.
 
 
 with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
