@@ -23,6 +23,7 @@ struct task {
     uint64_t runs_max;
     gn_time_us began, deadline, shown;
     bool show, interrupted;
+    bool is_unrepeatable; /* The reduced plan of whole nodes passed its final run. */
     int broken_code;  /* The exit code if whole nodes could not run and the error has been printed, and otherwise -1. */
     enum gn_err stop; /* The reason for stopping the latest run of whole nodes. */
 };
@@ -140,10 +141,7 @@ static enum gn_err write_small(FILE *file, const struct gn_plan *p, struct task 
     if (p->head.net.fidelity == GN_TESTBED_WHOLE) {
         bool has_run =
             !t->interrupted && gn_cli_sim_run_whole(NULL, &outcome, &options, NULL, NULL) < 0 && !outcome.interrupted;
-        if (has_run && !find_violation(t, &outcome.report.claims)) {
-            (void)gn_cli_fail(GN_EXIT_FAILED,
-                              "the reduced plan did not fail again, so the program is not deterministic");
-        }
+        t->is_unrepeatable = has_run && !find_violation(t, &outcome.report.claims);
         return gn_cli_sim_write_plan(file, &options, has_run ? &outcome : NULL);
     }
     enum gn_err err = gn_sim_new(&s, &options);
@@ -184,6 +182,9 @@ static int report_shrink_end(const struct task *t, enum gn_err err, const char *
 {
     if (t->interrupted) {
         return GN_EXIT_INTERRUPTED;
+    }
+    if (t->is_unrepeatable) {
+        return gn_cli_fail(GN_EXIT_FAILED, "the reduced plan did not fail again, so the program is not deterministic");
     }
     if (err == GN_E_CANCELLED) {
         (void)fprintf(

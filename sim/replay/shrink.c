@@ -343,6 +343,9 @@ static enum gn_err renumber_places(struct work *w)
     bool kept = false;
     enum gn_err err = place ? copy_best_plan(w) : GN_E_NO_MEMORY;
 
+    if (err == GN_OK && w->plan->head.net.fidelity == GN_TESTBED_WHOLE) {
+        place[0] = 1; /* Machine 0 runs even without entries, so no other machine may get its number. */
+    }
     for (size_t i = 0; err == GN_OK && i < w->candidate.len; i++) {
         place[w->candidate.entries[i].place] = 1;
     }

@@ -198,6 +198,13 @@ def every_report_has_the_warnings_of_its_runs() -> None:
     check("no check (3 of 3 seeds, first with seed 1)" in outputs[1], outputs[1])
 
 
+def a_reduced_plan_that_passes_is_an_error() -> None:
+    sim("run", scenario(f"os.rmdir({os.path.abspath('once')!r}) if os.path.isdir({os.path.abspath('once')!r}) else sys.exit()\nassert False",
+                        "settle = 1s"), "--only-plan", "--record", "c.plan")
+    os.mkdir("once")
+    check("not deterministic" in sim("shrink", "c.plan", "--runs", "1", code=1).stderr, "the shrinker reports success")
+
+
 def public_nodes_need_no_relay() -> None:
     log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
@@ -273,5 +280,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
-         every_report_has_the_warnings_of_its_runs,
+         every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

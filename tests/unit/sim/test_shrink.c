@@ -88,6 +88,21 @@ static void only_what_the_failure_needs_is_left(void **state)
     gn_plan_fini(&p);
 }
 
+static void no_fault_moves_to_the_bootstrap_node_of_whole_nodes(void **state)
+{
+    struct fake f = {.needs = &(struct need){GN_ACTION_CRASH, UINT32_MAX}, .needs_len = 1};
+    struct gn_plan p;
+
+    (void)state;
+    gn_plan_init(&p, gn_alloc_default());
+    p.head = (struct gn_plan_head){.nodes = 6, .net.fidelity = GN_TESTBED_WHOLE};
+    assert_int_equal(gn_plan_add(&p, &(struct gn_plan_entry){.place = 4, .act = GN_ACTION_CRASH}), GN_OK);
+    assert_int_equal(gn_shrink(&p, &(struct gn_shrink_oracle){.ctx = &f, .fails = fails}), GN_OK);
+    assert_int_equal(p.len, 1);
+    assert_int_equal(p.entries[0].place, 1);
+    gn_plan_fini(&p);
+}
+
 static void a_failure_of_nothing_needs_nothing(void **state)
 {
     struct fake f = {.needs = crash_and_get, .needs_len = 0};
@@ -189,6 +204,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_the_failure_needs_is_left),
+        cmocka_unit_test(no_fault_moves_to_the_bootstrap_node_of_whole_nodes),
         cmocka_unit_test(a_failure_of_nothing_needs_nothing),
         cmocka_unit_test(a_plan_that_does_not_fail_is_left_as_it_is),
         cmocka_unit_test(a_budget_that_is_used_up_leaves_the_smallest_so_far),
