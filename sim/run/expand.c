@@ -60,8 +60,11 @@ static uint32_t places_of(const struct gn_expand *x, size_t source)
 static void peek_entry(const struct gn_expand *x, struct cursor *c, struct gn_plan_entry *e, size_t source,
                        uint32_t place)
 {
+    /* A program of whole nodes settles without faults after the measurement. */
+    const gn_time_us last = x->view.head.workload.program[0] ? x->view.head.work_end : x->view.head.end;
+
     *e = (struct gn_plan_entry){.at = c->last, .place = place};
-    c->at = gn_generators[source].next(&x->view, e, c->number) && e->at <= x->view.head.end ? e->at : GN_TIME_NEVER;
+    c->at = gn_generators[source].next(&x->view, e, c->number) && e->at <= last ? e->at : GN_TIME_NEVER;
 }
 
 static enum gn_err add_due_entry(struct gn_expand *x, const struct gn_plan_entry *e, size_t source, uint32_t number)

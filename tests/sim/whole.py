@@ -205,6 +205,16 @@ def a_reduced_plan_that_passes_is_an_error() -> None:
     check("not deterministic" in sim("shrink", "c.plan", "--runs", "1", code=1).stderr, "the shrinker reports success")
 
 
+def a_plan_has_only_actions_that_run() -> None:
+    sim("run", scenario("space", "[churn]\nsession = fixed 9s\noffline = fixed 9s\nwarm_up = 0s"), "--only-plan", "--record", "d.plan")
+    plan = pathlib.Path("d.plan").read_text()
+    times = [float(time) for time in re.findall(r"^([\d.]+) 1 ", plan, re.M)]
+    check(200 < max(times) <= float(re.findall(r"^work-end (.*)", plan, re.M)[0]), plan)
+    for old, new, text in ((f"{max(times):.6f} 1 ", "300 1 ", "after work-end"), (" 1 crash", " 1 nat symmetric", "already started")):
+        pathlib.Path("d.plan").write_text(plan.replace(old, new))
+        check(text in sim("replay", "d.plan", code=2).stderr, new)
+
+
 def public_nodes_need_no_relay() -> None:
     log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
@@ -280,5 +290,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
-         every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error,
+         every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -108,7 +108,7 @@ static void run_nat(const struct gn_plan_entry *e)
     if (e->word == GN_NAT_CARRIER || e->word == GN_NAT_BLOCKED)
         world_fail(GN_WHOLE_SETUP, "whole nodes cannot simulate the NAT '%s'", gn_actions[e->act].words[e->word]);
     if (nodes_was_started(e->place))
-        return;
+        world_fail(GN_WHOLE_SETUP, "cannot set the NAT of machine %u, which has already started", e->place);
     run.nats[e->place] = e->word;
     network_uplink(e->place)->nat = e->word == GN_NAT_OPEN ? GN_NAT_NONE : e->word;
 }
@@ -227,6 +227,8 @@ static void run_plan(void *environment)
     const bool heals = head->workload.program[0] && head->end >= head->work_end;
     if (head->nodes > MACHINES_MAX)
         world_fail(GN_WHOLE_SETUP, "expected at most %u whole nodes, got %u", MACHINES_MAX, head->nodes);
+    if (heals && run.job.entries > 0 && run.entries[run.job.entries - 1].at > head->work_end)
+        world_fail(GN_WHOLE_SETUP, "a plan with a program cannot have an entry after work-end");
     programs_init(head, environment);
     links_init(head, &run.matrix);
     dht_init(head);
@@ -241,7 +243,7 @@ static void run_plan(void *environment)
     run.tick.run = on_tick;
     on_tick(&run.tick);
     run_start(&(struct gn_plan_entry){.place = SEED_NODE}); /* Even a reduced plan needs the bootstrap node. */
-    for (size_t i = 0; i < run.job.entries && run.entries[i].at <= (heals ? head->work_end : head->end); i++) {
+    for (size_t i = 0; i < run.job.entries && run.entries[i].at <= head->end; i++) {
         scheduler_run_until(run.entries[i].at);
         execute(&run.entries[i]);
     }
