@@ -89,9 +89,9 @@ int gn_cli_sim_report_study(struct gn_cli *cli)
     if (code < 0) {
         struct gn_study_counts counts = gn_study_count(study.points, study.len);
         code = summarize(cli, &study, folder);
-        if (counts.complete < counts.runs) {
+        if (counts.complete + counts.aborted < counts.runs) {
             gn_cli_say(cli, "%zu of %zu runs have finished. To do the other runs, use `ghostnet sim sweep --out %s`",
-                       counts.complete, counts.runs, folder);
+                       counts.complete + counts.aborted, counts.runs, folder);
         }
     }
     gn_study_fini(&study);

@@ -114,12 +114,14 @@ static const char *find_unmet_demand(const json_t *doc)
 }
 
 /* Returns the reason why the run stopped before its end, or NULL. Version 0.2.0 gave that reason only in "outcome". */
-static const char *find_early_end(const json_t *doc)
+static const char *find_early_end(const json_t *doc, const char *violation)
 {
     const char *outcome = gn_cli_sim_text_at(doc, "outcome");
 
-    if (strcmp(outcome, "interrupted") == 0 || strncmp(outcome, "crashed", 7) == 0 ||
-        strncmp(outcome, "exit code", 9) == 0) {
+    /* The outcome can also be the name of a workload's check, such as "crashed-services". */
+    if (!(violation && strcmp(outcome, violation) == 0) &&
+        (strcmp(outcome, "interrupted") == 0 || strncmp(outcome, "crashed", 7) == 0 ||
+         strncmp(outcome, "exit code", 9) == 0)) {
         return outcome;
     }
     return json_string_value(json_object_get(doc, "ended_early"));
@@ -127,17 +129,18 @@ static const char *find_early_end(const json_t *doc)
 
 static void read_outcome(struct gn_cli_sim_result *r, const json_t *doc)
 {
-    const char *violation = find_violation(doc), *early = find_early_end(doc);
+    const char *violation = find_violation(doc), *early = find_early_end(doc, violation);
     const char *outcome = violation ? violation : early ? early : find_unmet_demand(doc);
 
     outcome = outcome ? outcome : json_string_value(json_object_get(doc, "outcome"));
     (void)snprintf(r->outcome, sizeof r->outcome, "%s", outcome ? outcome : "ok");
     if (!early) {
-        r->state = strcmp(r->outcome, "ok") == 0 ? GN_CLI_SIM_PASSED : GN_CLI_SIM_FAILED;
-    } else if (strcmp(r->outcome, "interrupted") == 0 || strcmp(r->outcome, "missing") == 0) {
+        r->state = !violation && strcmp(r->outcome, "ok") == 0 ? GN_CLI_SIM_PASSED : GN_CLI_SIM_FAILED;
+    } else if (!violation && (strcmp(r->outcome, "interrupted") == 0 || strcmp(r->outcome, "missing") == 0)) {
         r->state = GN_CLI_SIM_MISSING;
     } else {
         r->state = GN_CLI_SIM_DIED;
+        r->is_aborted = strcmp(gn_cli_sim_text_at(doc, "ended_early"), "aborted") == 0;
     }
 }
 

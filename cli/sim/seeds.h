@@ -36,6 +36,7 @@ enum gn_cli_sim_state {
 struct gn_cli_sim_result {
     uint64_t seed;
     enum gn_cli_sim_state state;
+    bool is_aborted; /* A violation, such as an exception, has ended a run of whole nodes early. */
     char outcome[48];
     char trace_hash[GN_CLI_SIM_HASH_MAX];
     bool has[GN_CLI_SIM_FIGURES]; /* True for each metric that the run measured. */

@@ -275,6 +275,7 @@ struct gn_study_counts gn_study_count(const struct gn_study_point *points, size_
             const struct gn_cli_sim_result *r = &points[i].runs[j];
             c.runs++;
             c.complete += gn_cli_sim_is_complete(r);
+            c.aborted += r->is_aborted;
             c.failed += gn_cli_sim_has_failed(r);
             c.missing += r->state == GN_CLI_SIM_MISSING;
         }

@@ -53,7 +53,7 @@ void gn_study_label(const struct gn_study *s, char out[GN_STUDY_LABEL_MAX], cons
                     size_t first);
 
 struct gn_study_counts {
-    size_t runs, complete, failed, missing;
+    size_t runs, complete, aborted, failed, missing;
 };
 struct gn_study_counts gn_study_count(const struct gn_study_point *points, size_t len);
 /* Collects one metric from the complete runs of a point, including the runs that failed. */

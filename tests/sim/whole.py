@@ -215,6 +215,16 @@ def a_plan_has_only_actions_that_run() -> None:
         check(text in sim("replay", "d.plan", code=2).stderr, new)
 
 
+def a_stored_failure_is_a_failure_whatever_its_name() -> None:
+    for name, more in ("ok", ""), ("interrupted", ""), ("missing", "{}[1]"):
+        scenario(f"machine.check({name!r}, False)\n{more}", "settle = 1s")
+        pathlib.Path("run.jsonl").write_text(sim("run", "s.ini", "--json", code=1).stdout)
+        sim("merge", "run.jsonl", code=1)
+        sim("sweep", "s.ini", "--seeds=1", "--out", name, code=1)
+        errors = sim("report", name, code=1).stderr
+        check("1 of 1 seeds failed" in errors and "have finished" not in errors, errors)
+
+
 def public_nodes_need_no_relay() -> None:
     log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
@@ -291,4 +301,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
+         a_stored_failure_is_a_failure_whatever_its_name,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
