@@ -225,6 +225,27 @@ def a_stored_failure_is_a_failure_whatever_its_name() -> None:
         check("1 of 1 seeds failed" in errors and "have finished" not in errors, errors)
 
 
+def python_discards_no_check_or_exception() -> None:
+    helpers = "async def fail(t, e): await asyncio.sleep(t); raise e\n"
+    os.environ.update(PYTHONOPTIMIZE="1", PYTHONWARNINGS="ignore")
+    try:
+        for body, code, text in (("assert False", 1, "exception.AssertionError"),
+                                 ("asyncio.create_task(fail(9, KeyError))", 1, "main has returned before"),
+                                 ("g = asyncio.gather(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
+                                 ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
+                                 ("import atexit; atexit.register(exec, 'assert False')", 1, "exception.AssertionError"),
+                                 ("eval('1 +')", 1, "exception.SyntaxError"),
+                                 ("fail(1, KeyError)", 0, "'main.<locals>.fail' was never awaited"),
+                                 ("with machine.measure('m'): await asyncio.gather(fail(1, TimeoutError), fail(2, KeyError))\n"
+                                  "await asyncio.sleep(9)", 0, "gather has discarded a task's KeyError"),
+                                 ("async def clean():\n  try: await asyncio.sleep(9)\n  finally: await asyncio.sleep(1)\n"
+                                  "t = asyncio.create_task(clean()); await asyncio.sleep(1); t.cancel()", 0, "no check")):
+            output = sim("run", scenario(helpers + body, "settle = 1s"), "--json", code=code).stdout
+            check(text in output, f"{body}: {output}")
+    finally:
+        del os.environ["PYTHONOPTIMIZE"], os.environ["PYTHONWARNINGS"]
+
+
 def public_nodes_need_no_relay() -> None:
     log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
@@ -301,5 +322,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
-         a_stored_failure_is_a_failure_whatever_its_name,
+         a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

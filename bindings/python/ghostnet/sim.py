@@ -116,13 +116,15 @@ class Machine:
 
     @contextlib.contextmanager
     def measure(self, name: str) -> Iterator[None]:
-        """Records the block as an operation. A ghostnet.Error or a timeout ends the block, and becomes the result."""
+        """Records the block as an operation. A timeout, or a ghostnet.Error other than Invalid, is caught and becomes the result."""
         operation, result = next(_operation_ids), "ok"
         self._simulator.send("begin", _checked(name), operation, "")
         try:
             yield
         except (errors.Error, asyncio.TimeoutError, TimeoutError) as error:
             result = getattr(error, "code", "TIMEOUT")
+            if isinstance(error, errors.Invalid):  # No fault causes Invalid, so the program has a bug.
+                raise
         except BaseException as error:
             result = type(error).__name__
             raise

@@ -238,6 +238,8 @@ static _Noreturn void become_launcher(int fd, char **environment)
     environ = environment;
     setenv("PYTHONHASHSEED", "0", 1);
     setenv("TZ", "UTC0", 1);
+    unsetenv("PYTHONOPTIMIZE"); /* This variable would remove the program's assert statements. */
+    unsetenv("PYTHONWARNINGS");
     personality(ADDR_NO_RANDOMIZE); /* Python hashes None and many objects by address. A container may refuse this. */
     if (setpgid(0, 0) == 0 && dup2(fd, STDIN_FILENO) == STDIN_FILENO)
         execlp("python3", "python3", "-B", script, folder, w->program, w->arguments, (char *)NULL);

@@ -76,6 +76,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     simulator.exit_checks.append(lambda: warn_of_awaited_keys(simulator, machines[0]))
     isolate(simulator, seed, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})
     program = load(simulator, path)
+    simulator.is_loaded = True
     gc.collect()  # The times of the later collections must not depend on which modules had been compiled before.
     if not order["finish"]:
         loop.run_program(program.main(machines[0].node, machines[0]))

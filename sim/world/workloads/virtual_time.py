@@ -14,6 +14,7 @@ import sys
 import threading
 import time
 import traceback
+import warnings
 import weakref
 from typing import Any, Callable, Coroutine, NoReturn
 
@@ -26,10 +27,15 @@ WRITE_RETRY_SECONDS = 0.002
 IO_ERRORS = (errors.Error, asyncio.TimeoutError, ConnectionError, asyncio.IncompleteReadError)
 AWAIT_SECONDS = 60  # A stop excuses a task's I/O error that is younger, because the program might have handled it.
 HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
+LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
 
 
 def _program_frames(report: traceback.TracebackException) -> list[traceback.FrameSummary]:
     return [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0] and not frame.filename.startswith(HIDDEN)]
+
+
+def _is_io_error(error: BaseException) -> bool:
+    return isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
 
 
 def _describe(error: BaseException) -> str:
@@ -37,8 +43,9 @@ def _describe(error: BaseException) -> str:
     return type(error).__name__ + (f" from {os.path.basename(own[-1].filename)}:{own[-1].lineno}" if own else "")
 
 
-def _is_program_task(task: asyncio.Task[Any]) -> bool:
-    return any(os.path.dirname(frame.f_code.co_filename) == sys.path[0] for frame in task.get_stack())
+def _is_abandoned(task: asyncio.Task[Any]) -> bool:
+    """Returns true if a pending task runs the program's own code, and has not been cancelled."""
+    return not getattr(task, "was_cancelled", False) and not any(frame.f_code.co_filename.startswith(LIBRARIES) for frame in task.get_stack())
 
 
 class Simulator:
@@ -47,6 +54,7 @@ class Simulator:
     def __init__(self, fd: int, label: str) -> None:
         self.label = label
         self.now = 0.0
+        self.is_loaded = False  # True after the program's file has been imported.
         self._socket = socket.socket(fileno=fd)
         self._busy_turns = 0
         self.loop: asyncio.AbstractEventLoop | None = None
@@ -106,7 +114,7 @@ class Simulator:
         while type(error).__name__.endswith("ExceptionGroup"):  # The first member of a TaskGroup's error is its cause.
             error = getattr(error, "exceptions")[0]
         kind = type(error).__name__
-        name = SETUP if isinstance(error, (SyntaxError, ImportError)) else f"exception.{kind}".encode("ascii", "replace").decode()
+        name = SETUP if isinstance(error, (SyntaxError, ImportError)) and not self.is_loaded else f"exception.{kind}".encode("ascii", "replace").decode()
         self._report(name, traceback.TracebackException.from_exception(error), f"{kind}: {error}")
 
     def refusal(self, text: str, name: str = "program.blocked") -> Callable[..., NoReturn]:
@@ -135,7 +143,11 @@ def _serial_hash(self: Any) -> int:
 
 class Task(asyncio.Task[Any]):
     __hash__ = _serial_hash
-    failed_at = 0.0
+    was_cancelled = False
+
+    def cancel(self, msg: Any = None) -> bool:
+        self.was_cancelled = True
+        return super().cancel(msg)
 
 
 class Future(asyncio.Future[Any]):
@@ -164,7 +176,7 @@ class Loop(asyncio.SelectorEventLoop):
         self._simulator, self._turns = simulator, Selector(simulator)
         super().__init__(self._turns)
         self._clock_resolution = 1e-7
-        self._failed: weakref.WeakSet[Task] = weakref.WeakSet()
+        self._failed: weakref.WeakSet[Any] = weakref.WeakSet()
         simulator.loop = self
         simulator.exit_checks.append(self._check_failed_tasks)
         asyncio.set_event_loop(self)
@@ -181,7 +193,19 @@ class Loop(asyncio.SelectorEventLoop):
         task.add_done_callback(self._on_task_done)
         return task
 
-    def _on_task_done(self, task: Task) -> None:
+    def watch_gather(self, outer: Any) -> Any:
+        """Treats the future of asyncio.gather like a task, and warns about the bugs that it discards."""
+        def on_child_done(child: asyncio.Future[Any]) -> None:
+            error = child._exception
+            if error and outer._exception not in (None, error) and not _is_io_error(error):
+                self._simulator.warn(f"asyncio.gather has discarded a task's {_describe(error)}")
+
+        outer.add_done_callback(self._on_task_done)
+        for child in getattr(outer, "_children", ()):
+            child.add_done_callback(on_child_done)
+        return outer
+
+    def _on_task_done(self, task: Any) -> None:
         if isinstance(task._exception, AssertionError):  # asyncio.gather and asyncio.shield can discard an exception.
             self._simulator.fail_with(task._exception)
         if task._log_traceback:
@@ -198,10 +222,9 @@ class Loop(asyncio.SelectorEventLoop):
         simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
         if isinstance(error, asyncio.CancelledError):  # A cancelled asyncio.gather stores the cancellation as its exception.
             return
-        if isinstance(task, Task):
+        if task and hasattr(task, "failed_at"):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            is_io_error = isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
-            if simulator.is_stopping and is_io_error and simulator.now < task.failed_at + AWAIT_SECONDS:
+            if simulator.is_stopping and _is_io_error(error) and simulator.now < task.failed_at + AWAIT_SECONDS:
                 simulator.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
                 return
             print("if the exception is expected, catch it inside that task")
@@ -220,8 +243,9 @@ class Loop(asyncio.SelectorEventLoop):
         self.run_until_complete(asyncio.wait([main]))
         if not main.cancelled():
             main.result()
-        if self._simulator.label == "finish" and any(map(_is_program_task, asyncio.all_tasks(self))):
-            self._simulator.refusal("finish has returned before one of its tasks. Await or cancel each task", "program.unfinished")()
+        if not self._simulator.is_stopping and not main.cancelled() and any(map(_is_abandoned, asyncio.all_tasks(self))):
+            name = "finish" if self._simulator.label == "finish" else "main"
+            self._simulator.refusal(f"{name} has returned before one of its tasks. Await or cancel each task", "program.unfinished")()
         if others := [task for task in asyncio.all_tasks(self) if task.cancel()]:
             self.run_until_complete(asyncio.wait(others))
         for task in others:
@@ -282,6 +306,21 @@ def _replace_randomness(seed: str) -> None:
     setattr(asyncio, "as_completed", lambda fs, real=asyncio.as_completed, **options: real([*map(asyncio.ensure_future, dict.fromkeys(fs))], **options))
 
 
+def _report_discarded_errors(simulator: Simulator) -> None:
+    """Reports the problems that Python would only print or ignore, such as a coroutine that was never awaited."""
+    def on_warning(message: Warning | str, category: type[Warning], filename: str, lineno: int, *rest: object) -> None:
+        simulator.warn(f"{os.path.basename(filename)}:{lineno}: {category.__name__}: {message}")
+
+    def on_unraisable(event: Any) -> None:
+        if isinstance(event.exc_value, AssertionError):
+            simulator.fail_with(event.exc_value)
+        simulator.warn(f"Python has ignored a finalizer's {_describe(event.exc_value)}")
+
+    setattr(warnings, "showwarning", on_warning)
+    sys.unraisablehook = on_unraisable
+    setattr(asyncio, "gather", lambda *tasks, real=asyncio.gather, **options: getattr(simulator.loop, "watch_gather")(real(*tasks, **options)))
+
+
 def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     """Makes the process deterministic. It may connect only to `sockets`. This catches mistakes, and is not a sandbox."""
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
@@ -293,6 +332,7 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
 
     _replace_clocks(simulator)
     _replace_randomness(seed)
+    _report_discarded_errors(simulator)
     sys.stdout = sys.stderr = Output(simulator)
     sys.addaudithook(audit)
     setattr(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))
