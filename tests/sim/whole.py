@@ -246,6 +246,16 @@ def python_discards_no_check_or_exception() -> None:
         del os.environ["PYTHONOPTIMIZE"], os.environ["PYTHONWARNINGS"]
 
 
+def items_that_are_lost_everywhere_are_reported() -> None:
+    pathlib.Path("wipe.csv").write_text("40 a crash\n40 b crash\n59 a new\n59 b new\n")
+    for name in ("space", "folder"):
+        done = subprocess.run([PROGRAM, "sim", "run", scenario(name, "arguments = 5\nsettle = 5s\n[churn]\ntrace = wipe.csv"), "--json"],
+                              capture_output=True, text=True)
+        run = json.loads(done.stdout)
+        deliveries = run["workload"]["operations"]["delivery"]
+        check("lost everywhere" in str(run["warnings"]) and deliveries["count"] > deliveries["ok"] > 0, run)
+
+
 def public_nodes_need_no_relay() -> None:
     log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
@@ -322,5 +332,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
-         a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception,
+         a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -3,6 +3,7 @@ import asyncio
 import pathlib
 import random
 import sys
+import warnings
 
 from ghostnet import aio, sim
 
@@ -31,19 +32,24 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
         if machine.now < machine.end and machine.random.random() < 1 / INTERVAL / machine.count:
             new = path / f"{machine.now}-{machine.number}.data"
             new.write_bytes(content_of(new.name))
-            (machine.folder / new.name).touch()
-            seen.add(new)
+            machine.shared[new.name] = True
         for file in files_of(machine):
-            if file not in seen and (written := float(file.name.partition("-")[0])) >= started:
-                machine.record("delivery", machine.now - written)
+            if file not in seen:
+                (machine.folder / file.name).touch()  # From now on, the file must survive for as long as this disk does.
+                written, writer = file.stem.split("-")
+                if float(written) >= started and int(writer) != machine.number:
+                    machine.record("delivery", machine.now - float(written))
             seen.add(file)
         await asyncio.sleep(1)
 
 
 async def finish(machines: list[sim.Machine]) -> None:
     everything = {file.name for machine in machines for file in (*files_of(machine), *machine.folder.glob("*.data"))}
+    written = {name for name in machines[0].shared if name != "ticket"}
+    if written - everything:
+        warnings.warn("files were lost everywhere, because all machines that had them returned with a new identity")
     for machine in machines:
         intact = {file.name for file in files_of(machine) if file.read_bytes() == content_of(file.name)}
         machine.check("converged", intact == everything, f"the folder has {len(intact)} of {len(everything)} files")
-        for _ in everything - intact:
+        for _ in written - intact:
             machine.record("delivery", 0, "missing")

@@ -1,6 +1,7 @@
 """All machines write to one space. The argument is the mean number of seconds between two writes in the whole network."""
 import asyncio
 import sys
+import warnings
 
 from ghostnet import Incomplete, aio, sim
 
@@ -28,6 +29,7 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
             name = str(machine.now)
             await space.put(f"{machine.number}/{name}", name, wait=2, timeout=10)
             (machine.folder / name).touch()
+            machine.shared[f"{machine.number}/{name}"] = True
     await deliveries
 
 
@@ -44,7 +46,10 @@ async def finish(machines: list[sim.Machine]) -> None:
     replicas = [await keys_of(machine) for machine in machines]
     everything = set().union(*replicas)
     machines[0].check("durable", acknowledged <= everything, f"no replica has {sorted(acknowledged - everything)}")
+    written = everything | {key for key in machines[0].shared if key != "ticket"}
+    if written - everything - acknowledged:
+        warnings.warn("acknowledged writes were lost everywhere after their writers had returned with a new identity")
     for machine, keys in zip(machines, replicas):
         machine.check("converged", keys == everything, f"the replica has {len(keys)} of {len(everything)} keys")
-        for _ in everything - keys:
+        for _ in written - keys:
             machine.record("delivery", 0, "missing")
