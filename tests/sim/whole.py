@@ -40,7 +40,7 @@ def scenario(program: str, more: str = "", nodes: int = 2) -> str:
 
 def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
     folder = pathlib.Path(shutil.copytree(ROOT / "examples/sim/whole", "caf\u00e9 #1"))
-    first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--record", "a.plan", code=1)
+    first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--set=nat.port_restricted=0%", "--record", "a.plan", code=1)
     check(first["invariants"]["failures"][0]["invariant"] == "no-dead-service", first["invariants"])
     check(result("replay", "a.plan", code=1)["trace_hash"] == first["trace_hash"], "the replay differs")
     check(result("shrink", "a.plan", "--runs", "12")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())

@@ -45,7 +45,8 @@ def _describe(error: BaseException) -> str:
 
 def _is_abandoned(task: asyncio.Task[Any]) -> bool:
     """Returns true if a pending task runs the program's own code, and has not been cancelled."""
-    return not getattr(task, "was_cancelled", False) and not any(frame.f_code.co_filename.startswith(LIBRARIES) for frame in task.get_stack())
+    is_cancelled = getattr(task, "was_cancelled", False) and getattr(task, "cancelling", lambda: 1)()  # asyncio.timeout undoes its cancel.
+    return not is_cancelled and not any(frame.f_code.co_filename.startswith(LIBRARIES) for frame in task.get_stack())
 
 
 class Simulator:
