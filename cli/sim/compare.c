@@ -245,7 +245,6 @@ static int load_side(const struct gn_cli *cli, struct gn_study *study, const cha
     if (option && (is_folder || !is_scenario)) {
         gn_cli_say(cli, "warning: --%s has no effect on the stored results in %s", option, name);
     }
-    gn_study_print_warnings(study, cli, name);
     gn_study_warn_of_gaps(study, cli, name);
     struct gn_study_counts counts = gn_study_count(study->points, study->len);
     uint64_t planned = counts.runs;
@@ -268,6 +267,10 @@ int gn_cli_sim_compare(struct gn_cli *cli)
 
     code = code < 0 ? load_side(cli, &b, cli->args[1]) : code;
     code = code < 0 ? compare_studies(cli, &a, &b) : code;
+    if (code != GN_EXIT_USAGE) {
+        gn_study_print_warnings(&a, cli, cli->args[0]);
+        gn_study_print_warnings(&b, cli, cli->args[1]);
+    }
     gn_study_fini(&a);
     gn_study_fini(&b);
     return code;
