@@ -269,7 +269,8 @@ static bool report_address(struct gn_mainline *m, struct gn_mainline_event *ev)
         if (f->address_is_news) {
             f->address_is_news = false;
             m->check_pause = 0;
-            *ev = (struct gn_mainline_event){.type = GN_MAINLINE_ADDRESS, .address = f->votes.agreed};
+            *ev =
+                (struct gn_mainline_event){.type = GN_MAINLINE_ADDRESS, .address = gn_mainline_votes_result(&f->votes)};
             return true;
         }
     }
@@ -349,7 +350,7 @@ bool gn_mainline_receive(struct gn_mainline *m, struct gn_mainline_event *ev, st
 
 struct gn_mainline_address gn_mainline_address(const struct gn_mainline *m, enum gn_addr_family family)
 {
-    return m->rpc.families[gn_mainline_rpc_index(family)].votes.agreed;
+    return gn_mainline_votes_result(&m->rpc.families[gn_mainline_rpc_index(family)].votes);
 }
 
 gn_time_us gn_mainline_responded_at(const struct gn_mainline *m)

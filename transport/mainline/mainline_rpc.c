@@ -72,13 +72,18 @@ static void learn(struct gn_mainline_rpc *rpc, const struct gn_krpc_response *r,
     const struct gn_addr *from = &query->to;
     struct gn_mainline_family *family = &rpc->families[gn_mainline_rpc_index(from->family)];
     const bool was_known = family->votes.agreed.addr.family != GN_ADDR_NONE;
-    if (gn_mainline_votes_add(&family->votes, from, &r->seen_as)) {
+    struct gn_mainline_vote vote = {.by = *from, .addr = r->seen_as};
+    /* Most routers preserve the port, and hardly any chooses the swapped number. */
+    vote.is_corrected = gn_mainline_votes_swap(vote.addr.port) == rpc->port;
+    if (vote.is_corrected)
+        vote.addr.port = rpc->port;
+    if (gn_mainline_votes_add(&family->votes, &vote)) {
         family->address_is_news = true;
         if (was_known)
             rpc->moved_at = now;
     }
     /* uTorrent reports the address in its response to find_node, but not in its response to get. */
-    if (gn_mainline_votes_confirm(&family->votes.agreed, &r->seen_as))
+    if (gn_mainline_votes_confirm(&family->votes.agreed, &vote.addr))
         family->vote_at = now + VOTE_LASTS;
     else if (was_known)
         family->needs_vote = true;
@@ -109,8 +114,6 @@ bool gn_mainline_rpc_receive(struct gn_mainline_rpc *rpc, struct gn_krpc_respons
     rpc->stats.errors += r->is_error;
     rpc->stats.bytes_received += bytes_on_wire(from, datagram.len);
     gn_mainline_pace_measure(&rpc->pace, gn_time_min(gn_time_sub(now, query->sent_at), TIMEOUT));
-    if (gn_mainline_votes_swap(r->seen_as.port) == rpc->port)
-        r->seen_as.port = rpc->port; /* Most routers preserve the port, and hardly any chooses the swapped number. */
     learn(rpc, r, query, now);
     return true;
 }

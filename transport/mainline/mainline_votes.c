@@ -5,6 +5,9 @@
 
 #include "transport/mainline/mainline_id.h"
 
+/* A router rarely chooses the swapped local port, so that port needs this many votes for each vote against it. */
+#define SWAPPED_ODDS 8U
+
 bool gn_mainline_votes_confirm(const struct gn_mainline_address *agreed, const struct gn_addr *addr)
 {
     if (addr->family == GN_ADDR_NONE)
@@ -41,12 +44,12 @@ static size_t find_quorum(const struct gn_mainline_votes *v, struct gn_mainline_
     return 0;
 }
 
-static void record(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr)
+static void record(struct gn_mainline_votes *v, const struct gn_mainline_vote *vote)
 {
     size_t at = 0;
-    while (at < v->len && gn_addr_wide_group(&v->votes[at].by) != gn_addr_wide_group(by))
+    while (at < v->len && gn_addr_wide_group(&v->votes[at].by) != gn_addr_wide_group(&vote->by))
         at++;
-    if (gn_mainline_votes_confirm(&v->agreed, addr))
+    if (gn_mainline_votes_confirm(&v->agreed, &vote->addr))
         v->doubt -= v->doubt > 0;
     else if (v->agreed.addr.family != GN_ADDR_NONE &&
              (at == v->len || gn_mainline_votes_confirm(&v->agreed, &v->votes[at].addr)))
@@ -56,7 +59,7 @@ static void record(struct gn_mainline_votes *v, const struct gn_addr *by, const 
     else if (at == v->len)
         v->len++;
     memmove(&v->votes[1], &v->votes[0], at * sizeof v->votes[0]);
-    v->votes[0] = (struct gn_mainline_vote){.by = *by, .addr = *addr};
+    v->votes[0] = *vote;
 }
 
 /* The few nodes near a key can all swap the port's bytes, so all votes decide on the byte order. */
@@ -116,18 +119,32 @@ static void drop_unused_uplink(struct gn_mainline_votes *v)
         *agreed = (struct gn_mainline_address){.addr = agreed->second, .ports_vary = agreed->second_varies};
 }
 
-bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr)
+struct gn_mainline_address gn_mainline_votes_result(const struct gn_mainline_votes *v)
+{
+    struct gn_mainline_address result = v->agreed;
+    unsigned corrected = 0, against = 2; /* The first few voters can all swap the bytes. */
+    for (size_t i = 0; i < v->len; i++)
+        if (gn_addr_eq(&v->votes[i].addr, &result.addr))
+            ++*(v->votes[i].is_corrected ? &corrected : &against);
+    if (corrected > SWAPPED_ODDS * against)
+        result.addr.port = gn_mainline_votes_swap(result.addr.port);
+    return result;
+}
+
+bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_mainline_vote *vote)
 {
     const struct gn_mainline_address old = v->agreed;
-    if (addr->family != by->family || !gn_mainline_id_is_public(addr))
+    const uint16_t old_port = gn_mainline_votes_result(v).addr.port;
+    const struct gn_addr *addr = &vote->addr;
+    if (addr->family != vote->by.family || !gn_mainline_id_is_public(addr))
         return false;
-    record(v, by, addr);
+    record(v, vote);
     drop_unused_uplink(v);
     elect(v, addr);
     elect_rare_uplink(v, addr);
     if (old.ports_vary == v->agreed.ports_vary && gn_addr_eq(&old.addr, &v->agreed.addr) &&
         gn_addr_eq(&old.second, &v->agreed.second) && old.second_varies == v->agreed.second_varies)
-        return false;
+        return gn_mainline_votes_result(v).addr.port != old_port;
     v->doubt = 0;
     /* Votes for an earlier address are dropped, so that their networks can raise the next doubt. */
     const size_t len = v->len;

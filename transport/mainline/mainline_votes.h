@@ -11,6 +11,7 @@
 
 struct gn_mainline_vote {
     struct gn_addr by, addr;
+    bool is_corrected; /* The node has reported the local port with swapped bytes, and `addr` has the local port. */
 };
 
 struct gn_mainline_votes {
@@ -35,7 +36,9 @@ static inline uint16_t gn_mainline_votes_swap(uint16_t port)
 
 /* Returns true if `addr` matches one of the agreed addresses. */
 bool gn_mainline_votes_confirm(const struct gn_mainline_address *agreed, const struct gn_addr *addr);
-/* Records that the node at `by` sees this node at `addr`. Returns true if `agreed` has changed. */
-bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_addr *by, const struct gn_addr *addr);
+/* Returns `agreed`, but undoes the correction of the port if the router has really chosen the swapped number. */
+struct gn_mainline_address gn_mainline_votes_result(const struct gn_mainline_votes *v);
+/* Records that the node at vote->by sees this node at vote->addr. Returns true if the result has changed. */
+bool gn_mainline_votes_add(struct gn_mainline_votes *v, const struct gn_mainline_vote *vote);
 
 #endif

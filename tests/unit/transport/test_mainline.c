@@ -308,6 +308,18 @@ static void nodes_that_swap_the_bytes_of_the_port_do_not_change_the_address(void
     }
 }
 
+static void a_router_may_choose_the_local_port_with_swapped_bytes(void **state)
+{
+    (void)state;
+    open_net(1, 1000, (struct mainline_mix){0});
+    gn_mainline_set_port(a->m, gn_mainline_votes_swap(a->addrs[0].port));
+    a->swap_percent = 3;
+    for (unsigned i = 0; i < 10; i++, pass(GN_SECONDS(5)))
+        gn_mainline_check_address(a->m, net.now);
+    assert_int_equal(gn_mainline_address(a->m, GN_ADDR_V4).addr.port, a->addrs[0].port);
+    assert_int_equal(a->addresses, 2);
+}
+
 static void nodes_without_bep_44_still_route_a_lookup(void **state)
 {
     (void)state;
@@ -650,7 +662,8 @@ static void an_uplink_for_a_tenth_of_all_destinations_is_reported(void **state)
             const struct gn_addr by = {.family = GN_ADDR_V4, .ip = {130, i, 1, 1}, .port = 6881};
             const uint16_t port = (uint16_t)(varying & (i % 10 ? 1U : 2U) ? 5000 + i : 4747);
             const struct gn_addr seen = {.family = GN_ADDR_V4, .ip = {i % 10 ? 60 : 70, 1, 1, 1}, .port = port};
-            assert_int_equal(gn_mainline_votes_add(&votes, &by, &seen), i == 4 || i == 20);
+            assert_int_equal(gn_mainline_votes_add(&votes, &(struct gn_mainline_vote){.by = by, .addr = seen}),
+                             i == 4 || i == 20);
         }
         assert_int_equal(votes.agreed.second.ip[0], 70);
         assert_int_equal(votes.agreed.ports_vary + 2 * votes.agreed.second_varies, varying);
@@ -698,6 +711,7 @@ int main(void)
         cmocka_unit_test(a_lookup_continues_although_the_bootstrap_host_lists_only_dead_nodes),
         cmocka_unit_test(one_lookup_tries_every_bootstrap_address),
         cmocka_unit_test(nodes_that_swap_the_bytes_of_the_port_do_not_change_the_address),
+        cmocka_unit_test(a_router_may_choose_the_local_port_with_swapped_bytes),
         cmocka_unit_test(nodes_without_bep_44_still_route_a_lookup),
         cmocka_unit_test(of_two_concurrent_writers_one_gets_a_conflict),
         cmocka_unit_test(a_get_prefers_the_winner_to_a_put_that_ended_with_a_conflict),
