@@ -2,6 +2,7 @@
 #include "node/mainline/hosts.h"
 
 #include <stdio.h>
+#include <string.h>
 
 void gn_mainline_hosts_add(struct gn_mainline_hosts *h, const char *text)
 {
@@ -40,8 +41,12 @@ void gn_mainline_hosts_resolve(struct gn_mainline_hosts *h)
 {
     for (size_t i = 0; i < h->len; i++) {
         struct gn_mainline_host *host = &h->hosts[i];
-        if (!host->resolve &&
-            gn_resolve_begin(&host->resolve, h->loop, gn_alloc_default(), host->text, on_host_resolved, host))
+        struct gn_addr addr;
+        /* libuv runs only two lookups at a time, so a numeric address would wait behind names that get no response. */
+        if (gn_addr_parse(&addr, host->text, strlen(host->text)) == GN_OK && gn_addr_is_usable(&addr))
+            on_host_resolved(host, GN_OK, &addr, 1);
+        else if (!host->resolve &&
+                 gn_resolve_begin(&host->resolve, h->loop, gn_alloc_default(), host->text, on_host_resolved, host))
             host->has_failed = true;
     }
 }

@@ -30,7 +30,8 @@ struct gn_mainline_hosts {
 
 /* Adds a copy of HOST:PORT, unless the list is full. The caller has zeroed `h`, and has set its first three fields. */
 void gn_mainline_hosts_add(struct gn_mainline_hosts *h, const char *text);
-/* Resolves all hosts. The callback runs from the event loop, once for each host. */
+/* Resolves all hosts. The callback runs once for each host: immediately for a numeric address, and from the event loop
+ * for a name. */
 void gn_mainline_hosts_resolve(struct gn_mainline_hosts *h);
 /* Returns true if the latest lookup of every host has failed. */
 bool gn_mainline_hosts_have_failed(const struct gn_mainline_hosts *h);

@@ -4,12 +4,15 @@
 
 #define ADDRS 40U
 
+static bool is_resolver_silent;
+
 enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc, const char *text,
                              gn_resolve_fn fn, void *owner)
 {
     static const struct gn_addr addrs[ADDRS];
     (void)out, (void)loop, (void)alloc, (void)text;
-    fn(owner, GN_OK, addrs, ADDRS);
+    if (!is_resolver_silent)
+        fn(owner, GN_OK, addrs, ADDRS);
     return GN_OK;
 }
 
@@ -38,8 +41,23 @@ static void the_hosts_share_all_slots_for_bootstrap_addresses(void **state)
     }
 }
 
+static void numeric_addresses_do_not_wait_for_the_resolver(void **state)
+{
+    size_t count = 0;
+    struct gn_mainline_hosts hosts = {.resolved = count_addrs, .owner = &count};
+    (void)state;
+    gn_mainline_hosts_add(&hosts, "host.test:6881");
+    gn_mainline_hosts_add(&hosts, "192.0.2.1:6881");
+    gn_mainline_hosts_add(&hosts, "[2001:db8::1]:6881");
+    is_resolver_silent = true;
+    gn_mainline_hosts_resolve(&hosts);
+    is_resolver_silent = false;
+    assert_int_equal(count, 2);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_hosts_share_all_slots_for_bootstrap_addresses)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_hosts_share_all_slots_for_bootstrap_addresses),
+                                       cmocka_unit_test(numeric_addresses_do_not_wait_for_the_resolver)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
