@@ -117,17 +117,27 @@ static void report_wrong_clock(struct gn_meeting_listener *l, const struct gn_me
         l->status.obstacle = "the clocks of the two machines differ by more than 15 minutes";
 }
 
+static bool has_caller(const struct gn_meeting_request *requests, size_t len, const struct gn_id *caller)
+{
+    for (size_t i = 0; i < len; i++)
+        if (gn_id_eq(&requests[i].caller, caller))
+            return true;
+    return false;
+}
+
+/* A caller waits only for its newest request, so its older requests must not count towards the limit. */
 static void read_requests(struct day *d, const struct gn_mainline_item *item)
 {
     struct gn_meeting_listener *l = d->listener;
     struct gn_meeting_mailbox box;
-    struct gn_meeting_request request;
+    struct gn_meeting_request requests[GN_MEETING_MAILBOX_REQUESTS]; /* Newest first. */
+    size_t len = 0;
 
     if (gn_meeting_mailbox_decode(&box, item->value, &d->mailbox.keys))
         return;
     l->status.is_topic_public |= box.len == 0;
     l->may_have_quit &= item->seq <= l->requested_seq;
-    for (size_t i = box.len; i-- > 0;) {
+    for (size_t i = 0; i < box.len; i++) {
         const struct gn_meeting_sealed *sealed = &box.requests[i];
         const bool is_recent = gn_meeting_is_recent(sealed->time, l->env->wall);
         if (!is_recent && l->is_code)
@@ -135,9 +145,12 @@ static void read_requests(struct day *d, const struct gn_mainline_item *item)
         if (!is_recent || !is_new_request(l, sealed))
             continue;
         const bool is_stale = !d->has_read && !l->is_code && sealed->time + FIRST_READ_AGE_S < l->env->wall;
-        if (!is_stale && gn_meeting_request_open(&request, sealed, &l->env->self) == GN_OK)
-            answer_request(l, &request, item->seq);
+        if (!is_stale && gn_meeting_request_open(&requests[len], sealed, &l->env->self) == GN_OK &&
+            !has_caller(requests, len, &requests[len].caller))
+            len++;
     }
+    while (len-- > 0)
+        answer_request(l, &requests[len], item->seq);
 }
 
 static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)

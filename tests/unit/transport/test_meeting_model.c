@@ -24,6 +24,7 @@ struct home {
     struct gn_id id;
     struct gn_addr v4, v6;
     unsigned loss_percent; /* The share of the incoming packets that is dropped. */
+    unsigned clock_ahead_s;
     bool is_offline, has_sought_volunteers;
     uint64_t uplink_bytes; /* This includes the dropped responses. */
     gn_time_us tick_at;
@@ -150,7 +151,7 @@ static void pass(gn_time_us duration)
             for (const struct flight *f = h->flights; f < h->flights + h->flights_len; f++)
                 (void)gn_meeting_receive(h->meeting, gn_slice_of(f->data, f->len), &f->from, net.now);
             h->flights_len = 0;
-            h->tick_at = gn_meeting_tick(h->meeting, net.now, START_WALL + net.now / GN_SECONDS(1));
+            h->tick_at = gn_meeting_tick(h->meeting, net.now, START_WALL + h->clock_ahead_s + net.now / GN_SECONDS(1));
         }
     }
 }
@@ -270,6 +271,21 @@ static void an_explicit_retry_calls_a_peer_after_many_failures(void **state)
     assert_true(request_arrives(caller, host));
 }
 
+static void a_restarted_node_answers_only_the_newest_request_of_a_caller(void **state)
+{
+    (void)state;
+    open_net(1);
+    caller->clock_ahead_s = 600; /* The old requests look new to the host. */
+    start(host, GN_MEETING_NODE, GN_MEETING_IPV4);
+    start(caller, GN_MEETING_NODE, GN_MEETING_IPV4);
+    for (unsigned i = 0; i < GN_MEETING_MAILBOX_REQUESTS; i++)
+        assert_true(request_arrives(caller, host));
+    gn_meeting_free(host->meeting);
+    start(host, GN_MEETING_NODE, GN_MEETING_IPV4);
+    pass(GN_SECONDS(30));
+    assert_int_equal(status_of(host).listener.requests, 1);
+}
+
 static void absent_members_do_not_hide_a_returning_peer_from_a_user(void **state)
 {
     (void)state;
@@ -327,6 +343,7 @@ int main(void)
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
         cmocka_unit_test(a_node_with_both_ip_versions_reads_an_ipv6_request_while_its_caller_waits),
         cmocka_unit_test(an_explicit_retry_calls_a_peer_after_many_failures),
+        cmocka_unit_test(a_restarted_node_answers_only_the_newest_request_of_a_caller),
         cmocka_unit_test(absent_members_do_not_hide_a_returning_peer_from_a_user),
         cmocka_unit_test(responses_that_the_router_drops_count_towards_the_allowance),
         cmocka_unit_test(a_node_that_loses_packets_stays_under_ten_megabytes_a_day),
