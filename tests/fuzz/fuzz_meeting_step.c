@@ -118,7 +118,9 @@ static bool is_named(void *ctx, const struct gn_id *peer)
 static bool check_ports(void *ctx, const struct gn_punch_request *r)
 {
     struct side *s = ctx;
-    GN_CHECK(r->action != GN_PUNCH_SEND_FROM_SPARE || (r->spare >= 49152U && r->packet.ttl == GN_PUNCH_TTL));
+    const bool is_from_caller = (r->packet.bytes[1] & 2U) != 0;
+    GN_CHECK(r->action != GN_PUNCH_SEND_FROM_SPARE ||
+             (r->spare >= 49152U && r->packet.ttl == (is_from_caller ? GN_PUNCH_TTL : 0)));
     return gn_punch_attempt_admit(&s->limit, r);
 }
 

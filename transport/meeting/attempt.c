@@ -136,6 +136,8 @@ void gn_meeting_attempt_begin(struct gn_meeting_attempt *a, const uint8_t secret
     plan.targets_len = list_targets(plan.targets, a);
     plan.has_two_uplinks = share_family(&a->endpoint.v4, &a->endpoint.second);
     plan.guesses_only_second = a->endpoint.is_mixed;
+    /* A further flow would change the uplinks that a router with two of them chooses. */
+    plan.both_use_spare = !plan.has_two_uplinks && a->env->endpoint.second.family == GN_ADDR_NONE;
     if (a->is_trusted && needs_search(a) && is_search_enabled(a))
         plan.fallback = rank_of(&a->env->endpoint) + is_caller > rank_of(&a->endpoint) ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
     else if (uses_spare_port(a))

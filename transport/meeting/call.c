@@ -31,7 +31,8 @@
 #define NEW_USER_AFTER GN_MINUTES(10)
 #define PROBE_BYTES (GN_PUNCH_BYTES + 28U) /* This includes the IPv4 and UDP headers. */
 
-/* This pause is longer than the 30 s for which a router remembers an unsolicited packet. */
+/* This pause is longer than the 30 s for which a router remembers an unsolicited packet. It is needed if the host opens
+ * no spare port, because it runs release 0.2.0 or because a router has two uplinks. */
 #define QUIET_PAUSE GN_SECONDS(35)
 
 static const gn_time_us round_pauses[] = {GN_SECONDS(2),  GN_SECONDS(10), QUIET_PAUSE,

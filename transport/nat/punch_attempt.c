@@ -59,6 +59,14 @@ static uint16_t spare_port(const struct gn_punch_attempt *a)
     return (uint16_t)(SPARE_FIRST | gn_load_u16(a->punch.name));
 }
 
+static struct gn_addr spare_addr(const struct gn_punch_attempt *a, size_t uplink)
+{
+    struct gn_addr addr = a->plan.targets[uplink];
+
+    addr.port = spare_port(a); /* The address is right only if the peer's router preserves this number. */
+    return addr;
+}
+
 static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action action, gn_time_us now)
 {
     const struct gn_addr *last = &a->plan.targets[a->plan.has_two_uplinks];
@@ -69,7 +77,10 @@ static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action
                                                         gn_addr_same_ip(&a->punch.found, last)};
 
     gn_punch_probe(&a->punch, &request.packet, &a->plan.targets[0]);
-    request.packet.ttl = a->holds < LOW_TTL_HOLDS ? GN_PUNCH_TTL : 0;
+    /* The initiator's NAT is already open for the spare port of the other side. */
+    const bool is_open = action == GN_PUNCH_SEND_FROM_SPARE && !a->plan.is_initiator;
+
+    request.packet.ttl = a->holds < LOW_TTL_HOLDS && !is_open ? GN_PUNCH_TTL : 0;
     if ((action == GN_PUNCH_SEND_FROM_ALL || action == GN_PUNCH_SEND_FROM_SPARE) && a->plan.has_two_uplinks) {
         (void)a->plan.calls->ports(a->plan.owner, &request);
         if (action == GN_PUNCH_SEND_FROM_SPARE) {
@@ -83,17 +94,24 @@ static bool request_ports(const struct gn_punch_attempt *a, enum gn_punch_action
     return a->plan.calls->ports(a->plan.owner, &request);
 }
 
-static void send_openers(struct gn_punch_attempt *a, gn_time_us now)
+static void send_opener(const struct gn_punch_attempt *a, struct gn_addr to)
 {
     struct gn_punch_packet packet;
 
-    for (size_t i = 0; a->plan.opens_early && i < a->plan.targets_len; i++) {
-        gn_punch_probe(&a->punch, &packet, &a->plan.targets[i]);
-        packet.ttl = GN_PUNCH_TTL;
-        a->plan.calls->send(a->plan.owner, &packet);
-    }
-    if (a->plan.fallback == GN_PUNCH_SPARE)
+    gn_punch_probe(&a->punch, &packet, &to);
+    packet.ttl = GN_PUNCH_TTL;
+    a->plan.calls->send(a->plan.owner, &packet);
+}
+
+static void send_openers(struct gn_punch_attempt *a, gn_time_us now)
+{
+    for (size_t i = 0; a->plan.is_initiator && a->plan.opens_early && i < a->plan.targets_len; i++)
+        send_opener(a, a->plan.targets[i]);
+    if (a->plan.fallback == GN_PUNCH_SPARE) {
         a->has_spare = request_ports(a, GN_PUNCH_SEND_FROM_SPARE, now);
+        if (a->plan.is_initiator && a->plan.both_use_spare)
+            send_opener(a, spare_addr(a, 0));
+    }
     a->opener_at = gn_time_add(now, OPENER_EVERY);
 }
 
@@ -159,11 +177,13 @@ static void start_fallback(struct gn_punch_attempt *a, gn_time_us now)
     a->fallback_at = GN_TIME_NEVER;
     if (a->plan.fallback == GN_PUNCH_SPARE && !a->plan.is_initiator) {
         for (size_t i = 0; i < 1U + a->plan.has_two_uplinks; i++) {
-            struct gn_addr spare = a->plan.targets[i];
+            const struct gn_addr spare = spare_addr(a, i);
 
-            spare.port = spare_port(a); /* The probes arrive only if the initiator's router preserves this number. */
             probe_target(a, &spare, now);
         }
+        /* The two spare ports are tried in turn, so that only one path opens. */
+        if (a->plan.both_use_spare && !a->has_heard)
+            a->opener_at = gn_time_add(now, GN_PUNCH_FALLBACK_AFTER);
     } else if (gn_punch_attempt_searches(&a->plan) && !a->is_searching) {
         start_search(a, now);
     }

@@ -7,7 +7,8 @@
  *   probes random ports.
  * - Some routers change their port after an unsolicited packet, and each further probe between the same two ports
  *   prolongs that state. Between stable ports, the initiator therefore opens a spare port, whose number both sides
- *   derive from the secret. The other side probes the spare port.
+ *   derive from the secret. The other side probes the spare port. If the initiator's router has not preserved that
+ *   number, the other side may use a spare port of its own after a further 1.5 s.
  */
 #ifndef GN_TRANSPORT_NAT_PUNCH_ATTEMPT_H
 #define GN_TRANSPORT_NAT_PUNCH_ATTEMPT_H
@@ -67,6 +68,7 @@ struct gn_punch_plan {
     size_t targets_len;
     bool has_two_uplinks;     /* The peer may send from either of the first two targets. */
     bool guesses_only_second; /* The port of the first uplink is known. */
+    bool both_use_spare;      /* With GN_PUNCH_SPARE, the side that is not the initiator opens a spare port too. */
     enum gn_punch_fallback fallback;
 };
 

@@ -90,6 +90,7 @@ struct sent {
     unsigned openers, probes, guesses;
     uint16_t other_port; /* The last destination port that was not the peer's usual port. */
     uint16_t spare;      /* The spare port while it is open. */
+    uint8_t spare_ttl;   /* The TTL of the last probe from that port. */
     struct gn_punch_limit limit;
 };
 
@@ -111,7 +112,7 @@ static bool note_ports(void *ctx, const struct gn_punch_request *r)
 {
     struct sent *sent = ctx;
     if (r->action == GN_PUNCH_SEND_FROM_SPARE) {
-        assert_int_equal(r->packet.ttl, GN_PUNCH_TTL);
+        sent->spare_ttl = r->packet.ttl;
         sent->spare = r->spare;
     } else if (r->action == GN_PUNCH_CLOSE_SPARE) {
         assert_int_equal(r->spare, sent->spare);
@@ -209,6 +210,19 @@ static void the_host_falls_back_to_the_spare_port_of_the_caller(void **state)
     assert_int_equal(run_between_stable_ports(true, GN_TIME_NEVER).spare, 0);
 }
 
+static void the_host_tries_its_own_spare_port_last(void **state)
+{
+    const struct sent caller = run_between_stable_ports(true, GN_SECONDS(1));
+    const struct sent host = run_between_stable_ports(false, GN_SECONDS(4));
+    (void)state;
+    assert_int_equal(caller.spare_ttl, GN_PUNCH_TTL);
+    assert_int_equal(caller.other_port, caller.spare);
+    assert_int_equal(run_between_stable_ports(false, GN_SECONDS(3)).spare, 0);
+    assert_int_equal(host.spare, caller.spare);
+    assert_int_equal(host.spare_ttl, 0);
+    assert_int_equal(run_between_stable_ports(false, GN_TIME_NEVER).spare, 0);
+}
+
 static void the_key_of_a_long_code_depends_only_on_its_first_words(void **state)
 {
     static const char *const texts[] = {"4821-violin-maple-maple-otter-violin", "4821-violin-maple-otter-maple-otter",
@@ -289,6 +303,7 @@ int main(void)
         cmocka_unit_test(a_stranger_cannot_cause_a_port_search),
         cmocka_unit_test(an_attempt_cannot_end_the_port_search_of_another_attempt),
         cmocka_unit_test(the_host_falls_back_to_the_spare_port_of_the_caller),
+        cmocka_unit_test(the_host_tries_its_own_spare_port_last),
         cmocka_unit_test(the_key_of_a_long_code_depends_only_on_its_first_words),
         cmocka_unit_test(a_guest_without_the_key_cannot_void_a_long_code),
         cmocka_unit_test(a_lobby_responds_only_while_a_member_keeps_it_open),
