@@ -8,11 +8,9 @@
 #define READ_EVERY GN_SECONDS(2)
 
 /* The time is promised only if no port search or relay is needed, and if nothing obstructs any node. Two members
- * may know each other only through a third member. A caller behind a carrier's NAT cannot predict the number of its
- * spare port, and must wait until the peer's router has forgotten a clash. */
+ * may know each other only through a third member. */
 static bool is_promised(void)
 {
-    bool has_carrier = false, has_clash = false;
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         const struct machine *m = machine_at(node);
         const struct uplink *u = network_uplink(network_site_of(m));
@@ -20,10 +18,8 @@ static bool is_promised(void)
             continue;
         if (!faults_leave_alone(node) || m->wall_offset_s < 0 || u->nat == GN_NAT_SYMMETRIC)
             return false;
-        has_carrier = has_carrier || u->nat == GN_NAT_CARRIER;
-        has_clash = has_clash || u->nat_clashes;
     }
-    return nodes_server() != SERVER_BOOTSTRAP && !(has_carrier && has_clash);
+    return nodes_server() != SERVER_BOOTSTRAP;
 }
 
 /* Writes a new key on one member of a space, and runs the world until another member has it. */
