@@ -27,7 +27,7 @@ struct member {
     gn_time_us joined_at; /* When the node acknowledged the join. It is 0 if the node may not be a member. */
     /* The watcher's copy of the space. The version of an absent key is 0. */
     uint64_t view[KEYS_MAX], cursor;
-    bool watching, must_resync;
+    bool watching;
 };
 
 struct space {
@@ -92,13 +92,19 @@ static unsigned key_of(const json_t *object)
 
 /* ---- Watching ---- */
 
+static void discard_view(struct member *m)
+{
+    memset(m->view, 0, sizeof m->view);
+    m->cursor = 0;
+}
+
 static void on_change(void *context, json_t *line)
 {
     struct member *m = context;
     const json_t *change = json_object_get(line, "data");
     const unsigned key = key_of(change);
     if (strcmp(text_field(line, "type"), "error") == 0)
-        m->must_resync = true;
+        discard_view(m);
     if (strcmp(text_field(line, "type"), "kv.changed") != 0 || key == KEYS_MAX)
         return;
     if (number_field(change, "cursor") <= m->cursor)
@@ -113,7 +119,8 @@ static void on_watch_ended(void *context, const struct response *r)
 {
     struct member *m = context;
     m->watching = false;
-    m->must_resync = m->must_resync || r->status == 400; /* The cursor is STALE or EXPIRED. */
+    if (r->status == 400) /* The cursor is STALE or EXPIRED. */
+        discard_view(m);
 }
 
 /* As docs/reference/api.md describes, a watcher continues from its last cursor until the node rejects the cursor. */
@@ -121,11 +128,6 @@ static void watch(struct member *m)
 {
     if (m->watching || m->right == RIGHT_KEEP)
         return;
-    if (m->must_resync) {
-        memset(m->view, 0, sizeof m->view);
-        m->cursor = 0;
-    }
-    m->must_resync = false;
     m->watching = true;
     client_send(&(struct call){.node = m->node, .on_line = on_change, .on_done = on_watch_ended, .context = m},
                 "GET /v1/kv/%s/watch?after=%" PRIu64, m->space->id, m->cursor);
