@@ -123,7 +123,8 @@ struct gn_store_request {
     struct gn_store_entry entry; /* PUT uses the whole entry. GET, DELETE, LIST and SCAN use only its key. */
     struct gn_slice data;        /* The snapshot for GN_STORE_SAVE_TABLE. */
     /* For PUT, the number of bytes to free before writing. Records are evicted only from subnets that store more
-     * than the writer's subnet would. See gn_store_make_room. */
+     * than the writer's subnet would. See gn_store_make_room. If `limit` is not 0, records beyond that distance from
+     * this node's id (first 32 bits) may be evicted first. */
     uint64_t room;
 };
 

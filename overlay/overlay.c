@@ -323,6 +323,11 @@ static uint32_t view_reach(void *ctx)
     return gn_netsize_reach(&k->size, gn_key_transfer_tenths(k));
 }
 
+static uint32_t view_share(void *ctx)
+{
+    return gn_growth_reach(&((const struct gn_overlay *)ctx)->kad, 10U * GN_KAD_K);
+}
+
 static bool view_is_high_churn(void *ctx)
 {
     return gn_rpc_is_high_churn(&((const struct gn_overlay *)ctx)->kad.rpc);
@@ -382,6 +387,7 @@ static const struct gn_server_calls server_calls = {
     .declines = view_declines,
     .is_live = view_is_live,
     .reach = view_reach,
+    .share = view_share,
     .is_foreign = view_is_foreign,
     .is_high_churn = view_is_high_churn,
     .relies_on = view_relies_on,

@@ -1246,6 +1246,7 @@ static enum gn_err make_store(struct gn_host *h)
     const struct gn_host_store_config config = {.alloc = h->config.alloc,
                                                 .log = h->config.log,
                                                 .store = h->config.store,
+                                                .self = *gn_host_id(h),
                                                 .answer = on_store_answer,
                                                 .stored = on_stored,
                                                 .past = wall_past,

@@ -180,9 +180,12 @@ static enum gn_err write_request(struct gn_host_store *s, const struct gn_store_
         return gn_store_expire(store, &s->expire_removed, s->config.past(s->config.owner), r->limit ? r->limit : 256);
     }
     if (r->room > 0) {
-        uint64_t freed = 0;
-        enum gn_err err = gn_store_make_room(store, &freed, r->entry.group, r->room);
-        if (err || freed < r->room)
+        uint64_t distant = 0, freed = 0;
+        enum gn_err err =
+            r->limit ? gn_store_evict_distant(store, &distant, &s->config.self, r->limit, r->room) : GN_OK;
+        if (!err && distant < r->room)
+            err = gn_store_make_room(store, &freed, r->entry.group, r->room - distant);
+        if (err || distant + freed < r->room)
             return err ? err : GN_E_QUOTA;
     }
     struct gn_store_record record = {.key = key,

@@ -18,6 +18,7 @@ struct gn_host_store_config {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
     struct gn_store *store; /* The record store, which must stay open until gn_host_store_free. */
+    struct gn_id self;
     /* Receives the result of a request, possibly from inside gn_host_store_request. The records are valid only
      * during the call. */
     void (*answer)(void *owner, const struct gn_store_answer *answer);

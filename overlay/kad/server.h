@@ -72,6 +72,8 @@ struct gn_server_calls {
     /* Returns the distance (first 32 bits) from its id within which a node should store keys, or 0 for all keys. May
      * be NULL only if is_live is NULL. */
     uint32_t (*reach)(void *ctx);
+    /* Returns the distance (first 32 bits) of this node's k-th closest peer, or 0 if it has fewer. May be NULL. */
+    uint32_t (*share)(void *ctx);
     /* Returns true if `dialled` is certainly not a local address, which means that the query was forwarded. May be
      * NULL. */
     bool (*is_foreign)(void *ctx, const struct gn_addr *dialled);

@@ -310,11 +310,22 @@ static void displace_provider(struct gn_server_writes *s, struct gn_outbox *box,
     }
 }
 
+/* A full server of a fleet gives up its surplus copies for a record that belongs to its own share of the keys. Returns
+ * the distance beyond which copies are surplus, or 0 if the write may not evict them. */
+static uint32_t surplus_distance(const struct gn_server_writes *s, const struct gn_server_wait *w)
+{
+    const struct gn_server_view *view = &s->context->view;
+    const uint32_t share = w->exempt && view->calls->share ? view->calls->share(view->ctx) : 0;
+
+    return share > 0 && (gn_load_u32(view->self->b) ^ gn_load_u32(w->entry.target.b)) < share ? share : 0;
+}
+
 /* Writes the entry to the store. `room` is the number of bytes that the store must evict first. */
 static enum gn_err store_put_entry(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
                                    const struct gn_store_entry *entry, uint64_t room)
 {
-    struct gn_store_request request = {.op = GN_STORE_PUT, .entry = *entry, .room = room};
+    struct gn_store_request request = {
+        .op = GN_STORE_PUT, .entry = *entry, .room = room, .limit = room > 0 ? surplus_distance(s, w) : 0};
 
     if (w->displaces) {
         displace_provider(s, box, w);

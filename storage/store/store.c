@@ -368,6 +368,45 @@ enum gn_err gn_store_make_room(struct gn_store *s, uint64_t *freed, uint64_t gro
     return e;
 }
 
+/* A search for the first evictable record that has the same kind and first byte as `key`. */
+struct victim {
+    struct gn_store_key key;
+    bool is_found;
+};
+
+static bool victim_visit(void *data, const struct gn_store_record *r)
+{
+    struct victim *v = data;
+    if (r->key.kind != v->key.kind || r->key.target.b[0] != v->key.target.b[0])
+        return false;
+    v->key = r->key;
+    v->is_found = !(r->flags & GN_STORE_OWNED);
+    return !v->is_found;
+}
+
+enum gn_err gn_store_evict_distant(struct gn_store *s, uint64_t *freed, const struct gn_id *self, uint32_t distance,
+                                   uint64_t bytes)
+{
+    uint64_t before = 0, held = 0;
+    enum gn_err e = held_for_others(s, &before);
+    *freed = 0;
+    for (unsigned far = UINT8_MAX; e == GN_OK && *freed < bytes && far > distance >> 24U; far--) {
+        for (uint8_t kind = GN_STORE_IMMUTABLE; e == GN_OK && *freed < bytes && kind <= GN_STORE_PROVIDER;) {
+            const struct gn_store_key from = {.kind = kind, .target = {{(uint8_t)(self->b[0] ^ far)}}};
+            struct victim v = {.key = from};
+            e = s->ops->walk(s, &from, false, victim_visit, &v);
+            if (e != GN_OK || !v.is_found) {
+                kind++;
+                continue;
+            }
+            e = gn_store_del(s, &v.key);
+            e = e == GN_OK ? held_for_others(s, &held) : e;
+            *freed = e == GN_OK ? before - held : 0;
+        }
+    }
+    return e;
+}
+
 enum gn_err gn_store_expire(struct gn_store *s, size_t *removed, gn_wall_s now, size_t limit)
 {
     *removed = 0;

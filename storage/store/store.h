@@ -138,6 +138,10 @@ GN_MUST_CHECK enum gn_err gn_store_group_usage(struct gn_store *s, struct gn_sto
  * with the largest. This node's own records are never evicted. Each call samples a few hundred records, so it may
  * free less than `bytes`. The next call samples different records. */
 GN_MUST_CHECK enum gn_err gn_store_make_room(struct gn_store *s, uint64_t *freed, uint64_t group, uint64_t bytes);
+/* Evicts records whose targets are farther than `distance` (first 32 bits) from `self`, the farthest first, until
+ * `bytes` bytes are free. Sets `*freed` like gn_store_make_room, and never evicts this node's own records. */
+GN_MUST_CHECK enum gn_err gn_store_evict_distant(struct gn_store *s, uint64_t *freed, const struct gn_id *self,
+                                                 uint32_t distance, uint64_t bytes);
 /* Removes up to `limit` records whose `expires_at` is `now` or earlier, oldest first, and sets `*removed` to their
  * number. `limit` must not exceed GN_STORE_BATCH_OPS. */
 GN_MUST_CHECK enum gn_err gn_store_expire(struct gn_store *s, size_t *removed, gn_wall_s now, size_t limit);

@@ -20,6 +20,7 @@ struct fake_store {
     uint64_t bytes_extra, group_extra;         /* added to what USAGE says */
     unsigned asked[8];                         /* requests seen */
     uint64_t room, room_max;                   /* what the last PUT asked for, and what can be made */
+    uint32_t surplus_distance;                 /* The `limit` of the last PUT. */
 };
 
 static inline void fake_store_init(struct fake_store *s)
@@ -156,6 +157,7 @@ static inline struct gn_store_answer fake_store_answer(struct fake_store *s, con
         break;
     case GN_STORE_PUT:
         s->room = r->room;
+        s->surplus_distance = r->limit;
         if (r->room > s->room_max) {
             a.err = GN_E_QUOTA;
             break;

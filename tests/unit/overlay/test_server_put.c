@@ -384,6 +384,37 @@ static void a_full_store_takes_what_larger_groups_make_room_for(void **state)
     end(&w);
 }
 
+static uint32_t own_share;
+
+static uint32_t get_share(void *ctx)
+{
+    (void)ctx;
+    return own_share;
+}
+
+static void only_a_trusted_write_within_the_own_share_may_evict_surplus_copies(void **state)
+{
+    struct world w;
+    struct test_record a;
+
+    (void)state;
+    begin_with(&w, &(struct gn_overlay_config){.store_bytes_max = 10000, .allow_private = true});
+    test_mutable(&a, &w.peer, "a", 1, "value", TEST_WALL + 7200);
+    const uint32_t distance = gn_load_u32(w.config.self.b) ^ gn_load_u32(a.r.target.b);
+    w.calls.share = get_share;
+    w.store.bytes_extra = 10000;
+    own_share = distance + 1U;
+    assert_int_equal(put(&w, &a), GN_MSG_QUOTA);
+    assert_int_equal(w.store.surplus_distance, 0);
+    w.in.addr = test_addr("127.0.0.1:1");
+    assert_int_equal(put(&w, &a), GN_MSG_QUOTA);
+    assert_int_equal(w.store.surplus_distance, own_share);
+    own_share = distance;
+    assert_int_equal(put(&w, &a), GN_MSG_QUOTA);
+    assert_int_equal(w.store.surplus_distance, 0);
+    end(&w);
+}
+
 static void private_writers_have_no_quota_of_keys_when_the_network_is_private(void **state)
 {
     struct world w;
@@ -587,6 +618,7 @@ int main(void)
         cmocka_unit_test(an_unreadable_record_in_the_store_is_replaced),
         cmocka_unit_test(quotas_of_bytes_and_of_keys_per_group_hold),
         cmocka_unit_test(a_full_store_takes_what_larger_groups_make_room_for),
+        cmocka_unit_test(only_a_trusted_write_within_the_own_share_may_evict_surplus_copies),
         cmocka_unit_test(private_writers_have_no_quota_of_keys_when_the_network_is_private),
         cmocka_unit_test(one_network_does_not_fill_the_store),
         cmocka_unit_test(many_providers_are_kept_but_not_too_many),

@@ -66,6 +66,28 @@ static void the_largest_group_gives_way_to_a_smaller_one(void **state)
     assert_int_equal(make_room(s, large, BYTES), 0); /* the largest finds none that holds more */
 }
 
+static void distant_records_give_way_farthest_first(void **state)
+{
+    struct gn_store *s = ((struct world *)*state)->store;
+    const struct gn_id self = {{0x50}};
+    struct gn_store_record records[16], found;
+    uint64_t freed = 0;
+    for (unsigned i = 0; i < 16; i++) {
+        records[i] = written_by(1, i);
+        records[i].key.kind = (uint8_t)(GN_STORE_IMMUTABLE + i % 3U);
+        records[i].key.target.b[0] = (uint8_t)(self.b[0] ^ (i << 4U));
+        records[i].flags = i == 14 ? GN_STORE_OWNED : 0;
+        assert_int_equal(gn_store_put(s, &records[i]), GN_OK);
+    }
+    assert_int_equal(gn_store_evict_distant(s, &freed, &self, 0x80000000U, RECORD + 1U), GN_OK);
+    assert_int_equal(freed, 2U * RECORD);
+    for (unsigned i = 0; i < 16; i++)
+        assert_int_equal(gn_store_get(s, &found, &records[i].key), i == 13 || i == 15 ? GN_E_NOT_FOUND : GN_OK);
+    assert_int_equal(gn_store_evict_distant(s, &freed, &self, 0x80000000U, UINT64_MAX), GN_OK);
+    for (unsigned i = 0; i < 16; i++)
+        assert_int_equal(gn_store_get(s, &found, &records[i].key), i <= 8 || i == 14 ? GN_OK : GN_E_NOT_FOUND);
+}
+
 static void what_is_owned_never_gives_way(void **state)
 {
     struct gn_store *s = ((struct world *)*state)->store;
@@ -128,6 +150,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(the_largest_group_gives_way_to_a_smaller_one),
+        BOTH(distant_records_give_way_farthest_first),
         BOTH(what_is_owned_never_gives_way),
         BOTH(many_networks_of_one_ipv6_block_count_as_one),
         BOTH(records_that_were_not_counted_widely_leave_nothing_wrong_behind),
