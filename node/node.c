@@ -25,6 +25,7 @@
 #include "node/host/handover.h"
 #include "node/host/journal.h"
 #include "node/host/network_monitor.h"
+#include "node/last_network.h"
 #include "node/limits/limits.h"
 #include "node/limits/memory.h"
 #include "node/mainline/mainline.h"
@@ -646,6 +647,9 @@ static void on_upkeep(void *data)
     if (!n->draining && !n->closing) {
         gn_peer_history_observe(n->peer_history, n->host);
         gn_health_sample(n->health, &(struct gn_api_health){0}, n->host, n->bootstrap, n->topics);
+        if (n->bootstrap && gn_last_network_compare(n) == GN_LAST_NETWORK_OTHER &&
+            gn_bootstrap_check_ready(n->bootstrap))
+            gn_last_network_save(n);
     }
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
@@ -795,14 +799,18 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
     const struct gn_network_monitor_config monitor = {
         .loop = &n->loop, .host = n->host, .log = &n->log, .on_change = on_network_change, .owner = n};
     struct gn_store_stats stored;
+    const enum gn_last_network last = gn_last_network_compare(n);
     const struct gn_bootstrap_config bootstrap = {.loop = &n->loop,
                                                   .host = n->host,
                                                   .log = &n->log,
                                                   .settings = n->config,
                                                   .is_empty = gn_store_stats(n->store, &stored) == GN_OK &&
                                                               stored.all.count == 0,
+                                                  .has_changed_network = last == GN_LAST_NETWORK_OTHER,
                                                   .on_ready = report_ready,
                                                   .owner = n};
+    if (last == GN_LAST_NETWORK_UNKNOWN && gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0)
+        gn_last_network_save(n);
     gn_alarm_repeat(&n->upkeep, GN_MS(UPKEEP_MS), GN_MS(UPKEEP_MS));
     enum gn_err err = gn_network_monitor_new(&n->monitor, &monitor);
     if (err)

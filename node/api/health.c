@@ -145,11 +145,12 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
     check_announced(n, r);
     if (peers > 0 && n->bootstrap && gn_bootstrap_is_separate(n->bootstrap))
-        gn_machine_say(r, "ready", "fail",
-                       "compare this node's network key with that of the other nodes, check the firewall, or remove "
-                       "outdated addresses from the bootstrap name",
-                       "this server is not ready, because it has no values and %zu bootstrap addresses do not respond",
-                       gn_bootstrap_silent_addrs(n->bootstrap));
+        gn_machine_say(
+            r, "ready", "fail",
+            "compare this node's network key with that of the other nodes, check the firewall, or remove "
+            "outdated addresses from the bootstrap name",
+            "this server is not ready, because it is new to its network and %zu bootstrap addresses do not respond",
+            gn_bootstrap_silent_addrs(n->bootstrap));
     const bool is_needed = !health.isolated && could_serve(n);
     if (health.peers_missing > 0)
         report_missing_peers(n, r, &health);
@@ -167,7 +168,7 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        (unsigned long long)health.under_replicated, health.under_replicated == 1 ? "has" : "have");
     if (n->limits && gn_limits_is_store_full(n->limits))
         gn_machine_say(r, "copies", "warn",
-                       "raise store-max in [dht] or add servers. Do not scale down while stores are full",
+                       "raise store-max in [dht] or add servers. Do not remove servers while stores are full",
                        "this node's store for other nodes is full, so their values get fewer copies");
     if (health.lost_recently)
         gn_machine_say(r, "topics", "warn",

@@ -34,6 +34,8 @@
 #define SAMPLE_CONTACTS 3U    /* The node joins through this many contacts of an unknown responder. */
 /* Readiness waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
 #define RECORDS_WAIT GN_SECONDS(15)
+/* Readiness waits this long after a failed write, so that the next key transfer has fetched the record again. */
+#define FAILED_WRITE_WAIT GN_MINUTES(7)
 #define DEPARTURE_DELAY GN_MS(100) /* The departures within this time cause one round. */
 #define ROUNDS_MAX 4U              /* A departure starts no round while this many rounds of the name are in progress. */
 #define SILENT_MIN 3U              /* A few outdated addresses do not keep a node from becoming ready. */
@@ -66,6 +68,8 @@ struct gn_bootstrap {
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
     gn_time_us records_until;   /* The end of RECORDS_WAIT, or 0 if the node became ready earlier. */
     uint32_t records_fetched;   /* The overlay's counter at the last check. */
+    uint64_t store_errors;      /* The host's counter at the last check. */
+    gn_time_us failing_until;   /* The end of FAILED_WRITE_WAIT. */
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
@@ -590,14 +594,24 @@ bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
 {
     struct gn_overlay_health health;
     gn_overlay_health(gn_host_overlay(b->config.host), &health);
-    if (!b->config.is_empty || health.has_fetched_value || gn_os_clock_now() >= b->records_until ||
-        !gn_overlay_is_server(gn_host_overlay(b->config.host)))
+    const bool is_new = b->config.has_changed_network || (b->config.is_empty && !health.has_fetched_value);
+    if (!is_new || gn_os_clock_now() >= b->records_until || !gn_overlay_is_server(gn_host_overlay(b->config.host)))
         return false;
     for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
         if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds))
             /* A sole name is a sample of the fleet. One of several names may simply be obsolete. */
             return b->peers_len == 1 ? gn_bootstrap_named_nodes(b) >= SILENT_MIN : is_minority(b);
     return false;
+}
+
+static bool has_failing_store(struct gn_bootstrap *b, gn_time_us now)
+{
+    struct gn_host_counters counters;
+    gn_host_counters(b->config.host, &counters);
+    if (counters.store_errors != b->store_errors)
+        b->failing_until = gn_time_add(now, FAILED_WRITE_WAIT);
+    b->store_errors = counters.store_errors;
+    return now < b->failing_until;
 }
 
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
@@ -610,10 +624,11 @@ bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
     if (b->peers_len == 1 && gn_bootstrap_is_separate(b)) /* The silent nodes may have started since the last round. */
         match_configured(b->peers, gn_host_id(b->config.host));
     gn_overlay_health(gn_host_overlay(b->config.host), &health);
+    const bool is_failing = has_failing_store(b, now);
     if (gn_bootstrap_done(b) &&
-        (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !awaits_nodes(b))))
+        (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !is_failing && !awaits_nodes(b))))
         b->records_until = 0;
-    else if (!gn_bootstrap_done(b) || gn_bootstrap_is_separate(b) ||
+    else if (!gn_bootstrap_done(b) || is_failing || gn_bootstrap_is_separate(b) ||
              (!health.has_fetched && health.records_fetched != b->records_fetched))
         b->records_until = gn_time_add(now, RECORDS_WAIT);
     b->records_fetched = health.records_fetched;

@@ -26,7 +26,8 @@ struct gn_bootstrap_config {
     const struct gn_log *log;
     /* The node's settings, of which only `bootstrap` and `network-hidden` are read. */
     const struct gn_config *settings;
-    bool is_empty; /* The node has started without any DHT record. */
+    bool is_empty;            /* The node has started without any DHT record. */
+    bool has_changed_network; /* The stored records belong to a network with another name or key. */
     /* Called whenever a bootstrap node responds, and when the first round of attempts has ended. If there is no node
      * to contact, the first round ends inside gn_bootstrap_new. */
     void (*on_ready)(void *owner);
@@ -54,10 +55,11 @@ size_t gn_bootstrap_silent_addrs(const struct gn_bootstrap *b);
 bool gn_bootstrap_done(const struct gn_bootstrap *b);
 /* Works like gn_bootstrap_done. A DHT server must also know half of the nodes of each bootstrap name and have fetched
  * its share of the records, because a rollout stops the previous holders as soon as this node is ready. That wait ends
- * after 15 s without a record, unless gn_bootstrap_is_separate holds, and never starts again. */
+ * after 15 s without a record, unless gn_bootstrap_is_separate holds or the store has recently failed, and never starts
+ * again. */
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
-/* Returns true if this server is not ready, has no value, and half of a name's addresses are silent. Its peers are then
- * probably new nodes with the same wrong key, or behind the same firewall. */
+/* Returns true if this server is not ready, has no value or has changed its network, and half of a name's addresses are
+ * silent. Its peers are then probably new nodes with the same wrong key, or behind the same firewall. */
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);

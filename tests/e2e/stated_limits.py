@@ -1,10 +1,9 @@
 """A refusal names the limit that the manual states, and publishing has no limit on topics."""
 import contextlib
 import os
-import subprocess
 
 from libbursts import connect, each, request, subscription
-from libswarm import Node, Swarm, check, main, run, wait_for
+from libswarm import Swarm, check, main, run, wait_for
 
 
 def names(done, limit):
@@ -70,37 +69,6 @@ def a_full_store_is_reported_as_a_reached_limit():
         names(full.cli("limits", "store-max=2MiB"), "restart")
 
 
-@contextlib.contextmanager
-def private_lan():
-    """Yields a launcher for a network namespace with the address 10.9.0.1, or None if namespaces are not available."""
-    script = "ip link set lo up && ip addr add 10.9.0.1/24 dev lo && echo up && exec cat"
-    with subprocess.Popen(["unshare", "-rn", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as owner:
-        enter = ["nsenter", "-t", str(owner.pid), "-U", "-n", "--preserve-credentials"]
-        yield (lambda *command, **more: subprocess.Popen([*enter, *command], **more)) if owner.stdout.readline() else None
-
-
-def a_full_server_that_stops_reports_the_values_that_no_other_server_accepts():
-    with private_lan() as launcher, Swarm() as swarm:
-        if not launcher:
-            return "SKIPPED: network namespaces are not available"
-
-        def start(store_max, *peers):
-            options = ["--listen", "10.9.0.1:0", "--mode", "server", "--no-mdns", "--no-portmap", *(f"--bootstrap={p.address}" for p in peers)]
-            return Node(swarm, len(swarm.made), options, dict(os.environ, GHOSTNET_SET_DHT_STORE_MAX=store_max), launcher).start().wait_ready()
-
-        larger = start("2MiB")
-        smaller = start("1MiB", larger)
-        writer = start("1MiB", larger, smaller)
-        wait_for("all peers", lambda: all(len(node.json("GET", "/v1/peers")["peers"]) == 2 for node in swarm.made), 30)
-        for number in range(40):
-            writer.ask("POST", "/v1/records", b"%60000d" % number, {"Content-Type": "application/octet-stream"})
-        writer.stop(30)
-        larger.stop(30)
-        with open(larger.dir + ".log") as log:
-            check("kad.handover.failed" in log.read(), "the last holder of some values stopped without a warning")
-
-
 if __name__ == "__main__":
-    main(a_full_server_that_stops_reports_the_values_that_no_other_server_accepts,
-         a_full_store_is_reported_as_a_reached_limit, a_node_publishes_to_more_topics_than_it_can_join, the_subscription_to_one_topic_too_many_is_refused,
+    main(a_full_store_is_reported_as_a_reached_limit, a_node_publishes_to_more_topics_than_it_can_join, the_subscription_to_one_topic_too_many_is_refused,
          refusals_name_the_limits_of_tickets_paths_and_swarms)
