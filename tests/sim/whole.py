@@ -237,13 +237,46 @@ def python_discards_no_check_or_exception() -> None:
                                  ("eval('1 +')", 1, "exception.SyntaxError"),
                                  ("fail(1, KeyError)", 0, "'main.<locals>.fail' was never awaited"),
                                  ("with machine.measure('m'): await asyncio.gather(fail(1, TimeoutError), fail(2, KeyError))\n"
-                                  "await asyncio.sleep(9)", 0, "gather has discarded a task's KeyError"),
+                                  "await asyncio.sleep(9)", 1, "exception.KeyError"),
                                  ("async def clean():\n  try: await asyncio.sleep(9)\n  finally: await asyncio.sleep(1)\n"
                                   "t = asyncio.create_task(clean()); await asyncio.sleep(1); t.cancel()", 0, "no check")):
             output = sim("run", scenario(helpers + body, "settle = 1s"), "--json", code=code).stdout
             check(text in output, f"{body}: {output}")
     finally:
         del os.environ["PYTHONOPTIMIZE"], os.environ["PYTHONWARNINGS"]
+
+
+def cleanup_code_hides_no_exception() -> None:
+    helpers = ("async def fail(e): await asyncio.sleep(1); raise e\n"
+               "async def slow():\n  try: await asyncio.sleep(9)\n  finally: await asyncio.sleep(1e5)\n")
+    bodies = ["try: assert False\nexcept Exception: pass",
+              "with machine.measure('m'):\n  try: {}[1]\n  finally: await fail(ghostnet.Timeout('late', 'TIMEOUT'))",
+              "try:\n  try: {}[1]\n  except Exception: await fail(ConnectionError); raise\nexcept ConnectionError: pass",
+              "try: {}[1]\nfinally: await slow()",
+              "try: {}[1]\nfinally: return",
+              "asyncio.get_running_loop().set_exception_handler(lambda *_: None); asyncio.create_task(fail(ConnectionError)); await slow()"]
+    if sys.version_info >= (3, 11):
+        bodies.append("async with asyncio.TaskGroup() as group: group.create_task(fail(KeyError)); group.create_task(slow())")
+    for body in bodies:
+        expected = "AssertionError" if "assert" in body else "ConnectionError" if "handler" in body else "KeyError"
+        check(f"exception.{expected}" in sim("run", scenario(helpers + body, "settle = 1s"), code=1).stderr, body)
+    sim("run", scenario(helpers + textwrap.dedent("""
+        import collections.abc, contextlib
+        class Table:
+            def __getitem__(self, key):
+                with contextlib.nullcontext(): return {}[key]
+        collections.abc.Mapping.get(Table(), 1)
+        with contextlib.suppress(KeyError), contextlib.nullcontext():
+            await asyncio.gather(fail(KeyError))
+        await asyncio.wait([task := asyncio.create_task(fail(KeyError))])
+        task.exception()
+        with machine.measure("m"):
+            try: await asyncio.wait_for(fail(KeyError), 5)
+            except KeyError: await fail(asyncio.TimeoutError)
+        try:
+            try: {}[1]
+            finally: await asyncio.sleep(1e5)
+        except KeyError: pass"""), "settle = 1s"))
 
 
 def items_that_are_lost_everywhere_are_reported() -> None:
@@ -333,4 +366,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
+         cleanup_code_hides_no_exception,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

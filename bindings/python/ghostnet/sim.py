@@ -26,6 +26,8 @@ class _Simulator(Protocol):
 
     def send(self, verb: str, name: str, number: int, text: str) -> None: ...
 
+    def excuse(self, error: BaseException) -> None: ...
+
 
 def _checked(name: str) -> str:
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_-]{1,31}", name):
@@ -125,6 +127,7 @@ class Machine:
             result = getattr(error, "code", "TIMEOUT")
             if isinstance(error, errors.Invalid):  # No fault causes Invalid, so the program has a bug.
                 raise
+            self._simulator.excuse(error)
         except BaseException as error:
             result = type(error).__name__
             raise

@@ -96,6 +96,7 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
         is_exit = isinstance(error, SystemExit) and not error.code and not order["finish"]  # finish must reach all of its checks.
         if not is_stop and not is_exit:
             simulator.fail_with(error)
+        simulator.excuse(error)
     simulator.on_exit()
     atexit._run_exitfuncs()
     for item in gc.get_objects():

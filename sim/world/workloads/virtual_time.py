@@ -18,24 +18,20 @@ import warnings
 import weakref
 from typing import Any, Callable, Coroutine, NoReturn
 
-from ghostnet import _http, aio, errors
+from ghostnet import _http, aio
+from uncaught import Ledger, is_io_error
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
-IO_ERRORS = (errors.Error, asyncio.TimeoutError, ConnectionError, asyncio.IncompleteReadError)
 AWAIT_SECONDS = 60  # A stop excuses a task's I/O error that is younger, because the program might have handled it.
-HIDDEN = (__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
+HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
 
 
 def _program_frames(report: traceback.TracebackException) -> list[traceback.FrameSummary]:
     return [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0] and not frame.filename.startswith(HIDDEN)]
-
-
-def _is_io_error(error: BaseException) -> bool:
-    return isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
 
 
 def _describe(error: BaseException) -> str:
@@ -60,6 +56,7 @@ class Simulator:
         self._busy_turns = 0
         self.loop: asyncio.AbstractEventLoop | None = None
         self.exit_checks: list[Callable[[], None]] = []
+        self.uncaught = Ledger(lambda: self.now, self.fail_with)
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
 
@@ -88,6 +85,15 @@ class Simulator:
     def on_exit(self) -> None:
         for check in self.exit_checks:
             check()
+        for note in self.uncaught.notes.values():
+            print(f"no except clause of the program has caught {note.error!r}. If the exception is expected, catch it inside its task")
+            self.now = note.time
+            self.fail_with(note.error)
+
+    def excuse(self, error: BaseException) -> None:
+        """Ends the run if an error that is about to be ignored has replaced an uncaught exception."""
+        for replaced in self.uncaught.replaced_by(error):
+            self.fail_with(replaced)
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
@@ -150,6 +156,13 @@ class Task(asyncio.Task[Any]):
         self.was_cancelled = True
         return super().cancel(msg)
 
+    def exception(self) -> BaseException | None:
+        """Counts as an except clause if the program itself calls it."""
+        error, uncaught = super().exception(), getattr(self.get_loop(), "_simulator").uncaught
+        if uncaught.is_program(sys._getframe(1)):
+            uncaught.forget([error])
+        return error
+
 
 class Future(asyncio.Future[Any]):
     __hash__ = _serial_hash
@@ -195,20 +208,13 @@ class Loop(asyncio.SelectorEventLoop):
         return task
 
     def watch_gather(self, outer: Any) -> Any:
-        """Treats the future of asyncio.gather like a task, and warns about the bugs that it discards."""
-        def on_child_done(child: asyncio.Future[Any]) -> None:
-            error = child._exception
-            if error and outer._exception not in (None, error) and not _is_io_error(error):
-                self._simulator.warn(f"asyncio.gather has discarded a task's {_describe(error)}")
-
+        """Treats the future of asyncio.gather like a task."""
         outer.add_done_callback(self._on_task_done)
-        for child in getattr(outer, "_children", ()):
-            child.add_done_callback(on_child_done)
         return outer
 
     def _on_task_done(self, task: Any) -> None:
-        if isinstance(task._exception, AssertionError):  # asyncio.gather and asyncio.shield can discard an exception.
-            self._simulator.fail_with(task._exception)
+        if task._exception is not None:
+            self._simulator.uncaught.note_task(task._exception, not task._log_traceback)
         if task._log_traceback:
             task.failed_at = self._simulator.now
             self._failed.add(task)
@@ -218,14 +224,21 @@ class Loop(asyncio.SelectorEventLoop):
             if task._log_traceback:
                 self.default_exception_handler({"future": task, "exception": task.exception()})
 
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """Applies the simulator's rules first, so that a handler of the program cannot hide an exception."""
+        self.default_exception_handler(context)
+        if self.get_exception_handler():
+            super().call_exception_handler(context)
+
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         """Ends the run, unless the machine has stopped while the program could still have handled the exception."""
         simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
+        simulator.excuse(error)
         if isinstance(error, asyncio.CancelledError):  # A cancelled asyncio.gather stores the cancellation as its exception.
             return
         if task and hasattr(task, "failed_at"):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            if simulator.is_stopping and _is_io_error(error) and simulator.now < task.failed_at + AWAIT_SECONDS:
+            if simulator.is_stopping and is_io_error(error) and simulator.now < task.failed_at + AWAIT_SECONDS:
                 simulator.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
                 return
             print("if the exception is expected, catch it inside that task")
@@ -334,6 +347,7 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     _replace_clocks(simulator)
     _replace_randomness(seed)
     _report_discarded_errors(simulator)
+    simulator.uncaught.install()
     sys.stdout = sys.stderr = Output(simulator)
     sys.addaudithook(audit)
     setattr(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))

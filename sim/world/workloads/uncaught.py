@@ -1,0 +1,227 @@
+"""Finds the exceptions that the program never catches, even if Python discards them.
+
+An exception can be delayed or replaced only in cleanup code, or after it has ended a task. It is noted at those points, and
+the note is removed when the program catches it. The program's modules are rewritten at import to make the necessary calls.
+"""
+import ast
+import asyncio
+import builtins
+import contextlib
+import copy
+import importlib.machinery
+import os
+import sys
+import sysconfig
+import traceback
+import warnings
+from types import CodeType, FrameType, TracebackType
+from typing import Any, Callable, Iterator, NamedTuple, NoReturn
+
+from ghostnet import errors
+
+IO_ERRORS = (errors.Error, asyncio.TimeoutError, TimeoutError, ConnectionError, asyncio.IncompleteReadError)
+LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, os.path.dirname(errors.__file__) + os.sep)
+HOOKS = "__ghostnet_uncaught__"  # The rewritten code finds the Ledger under this built-in name.
+CAUGHT = "__ghostnet_caught__"  # This attribute marks an exception that the program has caught.
+
+
+def is_io_error(error: BaseException) -> bool:
+    return isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
+
+
+def _is_bug(error: BaseException) -> bool:
+    return isinstance(error, Exception) and not is_io_error(error) and not isinstance(error, (StopIteration, StopAsyncIteration))
+
+
+def _members(error: BaseException) -> list[BaseException]:
+    if isinstance(error, getattr(builtins, "BaseExceptionGroup", ())):
+        return [leaf for member in getattr(error, "exceptions") for leaf in _members(member)]
+    return [error]
+
+
+def _chain(error: BaseException | None, link: str) -> Iterator[BaseException]:
+    """Yields the error and the errors that `link` leads to, with each group replaced by its members."""
+    seen = set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        yield from _members(error)
+        error = getattr(error, link)
+
+
+def _parse(text: str, position: ast.AST) -> Any:
+    statement = ast.parse(text).body[0]
+    for node in ast.walk(statement):
+        ast.copy_location(node, position)
+    return statement
+
+
+def _guard(body: list[ast.stmt], call: str) -> list[ast.stmt]:
+    """Returns code that runs `call` when an exception leaves `body`."""
+    statement = _parse(f"try: pass\nexcept: {call}; raise", body[0])
+    statement.body = body
+    return [statement]
+
+
+def _is_cleanup(clause: ast.ExceptHandler) -> bool:
+    """Returns true if the clause always raises its exception again."""
+    last = clause.body[-1]
+    is_raised = isinstance(last, ast.Raise) and (not last.exc or isinstance(last.exc, ast.Name) and last.exc.id == clause.name)
+    return is_raised and not any(isinstance(node, (ast.Return, ast.Break, ast.Continue)) for node in ast.walk(clause))
+
+
+class Clause(NamedTuple):
+    lines: range  # The body of the try statement.
+    function: str
+    types: str
+
+
+class Rewriter(ast.NodeTransformer):
+    def __init__(self) -> None:
+        self.clauses: list[Clause] = []
+        self._function = "<module>"
+        self._variables = 0
+
+    def visit_Assert(self, node: ast.Assert) -> Any:
+        return _guard([node], f"{HOOKS}.note()")
+
+    def visit_Try(self, node: Any) -> Any:
+        lines = range(node.body[0].lineno, node.body[-1].end_lineno + 1)
+        cleanups = [_is_cleanup(clause) for clause in node.handlers]
+        self.generic_visit(node)
+        for clause, is_cleanup in zip(node.handlers, cleanups):
+            clause.body.insert(0, _parse(f"{HOOKS}.{'note' if is_cleanup else 'catch'}()", clause.body[0]))
+            if not is_cleanup and not any(isinstance(part, ast.Call) for part in ast.walk(clause.type or ast.Pass())):
+                self.clauses.append(Clause(lines, self._function, ast.unparse(clause.type) if clause.type else "BaseException"))
+        if not node.finalbody:
+            return node
+        outer = _parse("try: pass\nfinally: pass", node)
+        outer.finalbody, node.finalbody = node.finalbody, []
+        outer.body = _guard([node] if node.handlers else node.body, f"{HOOKS}.note()")
+        return outer
+
+    def visit_With(self, node: Any) -> Any:
+        if node.items[1:]:  # One context manager can replace the exception before the next one receives it.
+            inner = copy.copy(node)
+            node.items, inner.items, node.body = node.items[:1], node.items[1:], [inner]
+        self.generic_visit(node)
+        self._variables += 1
+        noted = f"__noted_{self._variables}__"
+        node.body = _guard(node.body, f"{noted} = {HOOKS}.note()")
+        # The last statement finds a noted exception only if the context manager has suppressed it.
+        return [_parse(f"{noted} = ()", node), node, _parse(f"{HOOKS}.forget({noted})", node)]
+
+    def visit_FunctionDef(self, node: Any) -> Any:
+        has_cleanup = any(isinstance(part, (ast.With, ast.AsyncWith, ast.ExceptHandler)) or getattr(part, "finalbody", None) for part in ast.walk(node))
+        outer, self._function = self._function, node.name
+        self.generic_visit(node)
+        self._function = outer
+        if has_cleanup and node.body[(start := int(ast.get_docstring(node) is not None)):]:
+            node.body[start:] = _guard(node.body[start:], f"{HOOKS}.leave()")
+        return node
+
+    visit_TryStar, visit_AsyncWith, visit_AsyncFunctionDef = visit_Try, visit_With, visit_FunctionDef
+
+
+class Note(NamedTuple):
+    error: BaseException
+    time: float
+    frame: int  # The id of the frame whose cleanup is running, or 0.
+
+
+class Ledger:
+    """The exceptions, other than I/O errors, that the program has raised and has not caught yet."""
+
+    def __init__(self, now: Callable[[], float], fail: Callable[[BaseException], NoReturn]) -> None:
+        self.notes: dict[int, Note] = {}
+        self._now, self._fail = now, fail
+        self._clauses: dict[str, list[Clause]] = {}  # The keys are the paths of the rewritten modules.
+
+    def install(self) -> None:
+        """Rewrites every module that is imported from now on, except for the standard library and installed packages."""
+        real = importlib.machinery.SourceFileLoader.get_code
+
+        def get_code(loader: Any, name: str) -> CodeType | None:
+            is_library = loader.path.startswith(LIBRARIES) or {"site-packages", "dist-packages"} & set(loader.path.split(os.sep))
+            return real(loader, name) if is_library else self._compile(loader.get_data(loader.path), loader.path)
+
+        setattr(builtins, HOOKS, self)
+        setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
+
+    def _compile(self, source: bytes, path: str) -> CodeType:
+        rewriter = Rewriter()
+        tree = rewriter.visit(compile(source, path, "exec", ast.PyCF_ONLY_AST, dont_inherit=True))
+        self._clauses[path] = rewriter.clauses
+        with contextlib.suppress(SyntaxError):  # The added blocks can exceed Python's limit of 20 nested blocks.
+            return compile(tree, path, "exec", dont_inherit=True)
+        code = compile(source, path, "exec", dont_inherit=True)
+        del self._clauses[path]
+        warnings.warn_explicit("the blocks are nested too deeply, so cleanup code can hide this module's exceptions", RuntimeWarning, path, 1)
+        return code
+
+    def is_program(self, frame: FrameType) -> bool:
+        return frame.f_code.co_filename in self._clauses
+
+    def _has_passed_program(self, error: BaseException) -> bool:
+        return any(self.is_program(frame) for frame, _ in traceback.walk_tb(error.__traceback__))
+
+    def _has_clause(self, error: BaseException, innermost: FrameType) -> bool:
+        """Returns true if an except clause on the stack will catch the error after the cleanup."""
+        for frame, line in traceback.walk_stack(innermost):
+            for clause in self._clauses.get(frame.f_code.co_filename, ()):
+                if line in clause.lines and clause.function == frame.f_code.co_name:
+                    with contextlib.suppress(Exception):  # The clause can name a type that is not defined yet.
+                        if isinstance(error, eval(clause.types, frame.f_globals, frame.f_locals)):
+                            return True
+        return False
+
+    def _add(self, error: BaseException, frame: int = 0) -> None:
+        if isinstance(error, AssertionError):
+            self._fail(error)
+        if _is_bug(error) and CAUGHT not in vars(error):
+            self.notes.setdefault(id(error), Note(error, self._now(), frame))
+
+    def replaced_by(self, error: BaseException) -> list[BaseException]:
+        """Returns the uncaught exceptions of the program that `error` has replaced."""
+        return [old for old in _chain(error.__context__, "__context__") if _is_bug(old) and CAUGHT not in vars(old) and self._has_passed_program(old)]
+
+    def note_task(self, error: BaseException, is_retrieved: bool) -> None:
+        for member in _members(error):
+            if not is_retrieved:
+                vars(member).pop(CAUGHT, None)
+            if self._has_passed_program(member) or not isinstance(member, OSError):  # The client catches the errors of its sockets.
+                self._add(member)
+        for old in self.replaced_by(error):
+            self._add(old)
+
+    def forget(self, caught: Any) -> None:
+        for error in caught:
+            for member in _chain(error, "__cause__"):  # `raise ... from` converts an exception on purpose.
+                vars(member)[CAUGHT] = True
+                self.notes.pop(id(member), None)
+
+    # Only the rewritten code calls the following methods, while it is handling an exception.
+
+    def note(self) -> list[BaseException]:
+        """Notes the exception before cleanup code runs, and returns its members that are not I/O errors."""
+        error, frame = sys.exc_info()[1], sys._getframe(1)
+        assert error is not None
+        if isinstance(error, AssertionError):
+            for caller, line in list(traceback.walk_stack(frame))[1:]:
+                error.__traceback__ = TracebackType(error.__traceback__, caller, caller.f_lasti, line)
+        bugs = list(filter(_is_bug, _members(error)))
+        for bug in bugs:
+            vars(bug).pop(CAUGHT, None)
+            if not isinstance(bug, AssertionError) and self._has_clause(bug, frame):
+                self.forget([bug])
+            else:
+                self._add(bug, id(frame))
+        return bugs
+
+    def catch(self) -> None:
+        self.forget([sys.exc_info()[1]])
+
+    def leave(self) -> None:
+        """Removes the note of an exception that has survived a function's cleanup, because the caller may be a library that catches it."""
+        for error in _chain(sys.exc_info()[1], "__cause__"):
+            if id(error) in self.notes and self.notes[id(error)].frame == id(sys._getframe(1)):
+                del self.notes[id(error)]
