@@ -279,6 +279,10 @@ def cleanup_code_hides_no_exception() -> None:
         except KeyError: pass"""), "settle = 1s"))
 
 
+def wrong_clocks_end_with_the_other_faults() -> None:
+    sim("run", scenario("folder", "[clock]\nwrong = 50%\njump = 1h", 4), "--duration=3m", "--seed=6")
+
+
 def items_that_are_lost_everywhere_are_reported() -> None:
     pathlib.Path("wipe.csv").write_text("40 a crash\n40 b crash\n59 a new\n59 b new\n")
     for name in ("space", "folder"):
@@ -367,4 +371,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
          cleanup_code_hides_no_exception,
+         wrong_clocks_end_with_the_other_faults,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

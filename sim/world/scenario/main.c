@@ -211,6 +211,8 @@ static void finish(const struct gn_plan_head *head)
     scheduler_run_until(head->work_end);
     execute(&(struct gn_plan_entry){.act = GN_ACTION_HEAL});
     for (unsigned i = 0; i < head->nodes; i++)
+        machine_at(i)->wall_offset_s = 0;
+    for (unsigned i = 0; i < head->nodes; i++)
         if (nodes_was_started(i) && !run.is_on[i])
             execute(&(struct gn_plan_entry){.act = GN_ACTION_START, .place = i, .word = GN_START_AGAIN});
     if (head->end >= head->work_end + head->workload.settle) {
