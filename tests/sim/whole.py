@@ -283,6 +283,16 @@ def wrong_clocks_end_with_the_other_faults() -> None:
     sim("run", scenario("folder", "[clock]\nwrong = 50%\njump = 1h", 4), "--duration=3m", "--seed=6")
 
 
+def datetime_is_the_real_class_with_a_virtual_clock() -> None:
+    sim("run", scenario("""
+        from datetime import datetime, timedelta
+        machine.shared["min"] = datetime.min
+        assert machine.shared["min"] == datetime.min and isinstance(datetime.max, datetime)
+        os.environ["TZ"] = "XXX-6"
+        time.tzset()
+        assert datetime.now() - datetime.utcnow() == timedelta(hours=6) and datetime.now().year == datetime.today().year == 2096""", "settle = 1s"))
+
+
 def items_that_are_lost_everywhere_are_reported() -> None:
     pathlib.Path("wipe.csv").write_text("40 a crash\n40 b crash\n59 a new\n59 b new\n")
     for name in ("space", "folder"):
@@ -372,4 +382,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
          cleanup_code_hides_no_exception,
          wrong_clocks_end_with_the_other_faults,
+         datetime_is_the_real_class_with_a_virtual_clock,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

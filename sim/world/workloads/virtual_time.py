@@ -1,6 +1,7 @@
 """Runs the asyncio code of one process in the simulator's time, and keeps the real clock and network away from it."""
 import asyncio
 import datetime
+import gc
 import io
 import itertools
 import json
@@ -284,14 +285,17 @@ class Output(io.TextIOWrapper):
         return len(text)
 
 
-class DateTime(datetime.datetime):
-    @classmethod
-    def now(cls, tz: datetime.tzinfo | None = None) -> "DateTime":
+def _replace_datetime_now() -> None:
+    """Changes the built-in class itself. Existing objects, such as datetime.min, would not be instances of a subclass."""
+    def now(cls: Any, tz: datetime.tzinfo | None = None) -> Any:
         return cls.fromtimestamp(time.time(), tz)
 
-    @classmethod
-    def utcnow(cls) -> "DateTime":
-        return cls.now()  # The time zone is UTC.
+    def utcnow(cls: Any) -> Any:
+        return now(cls, datetime.timezone.utc).replace(tzinfo=None)
+
+    members, = gc.get_referents(vars(datetime.datetime))  # setattr refuses a built-in class.
+    members.update(now=classmethod(now), utcnow=classmethod(utcnow))
+    (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()
 
 
 def _replace_clocks(simulator: Simulator) -> None:
@@ -304,7 +308,7 @@ def _replace_clocks(simulator: Simulator) -> None:
     setattr(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
     setattr(time, "clock_gettime_ns", lambda clock: time.time_ns() if clock == time.CLOCK_REALTIME else time.monotonic_ns())
     setattr(time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9)
-    setattr(datetime, "datetime", DateTime)
+    _replace_datetime_now()
 
 
 def _replace_randomness(seed: str) -> None:
