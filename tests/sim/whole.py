@@ -328,6 +328,7 @@ def faulty_programs_are_reported() -> None:
                             ("ghostnet.Client().status()", "ghostnet.Client blocks"),
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
                             ("while True: await asyncio.sleep(0)", "p.py:3: the program has "),
+                            ("machine.check('x', 'detail', False)", "not a str"),
                             ("machine.check('x', node.status())", "always true"),
                             ("machine.check('x', (False for _ in 'a'))", "always true"),
                             ("async def fail(t, e): await asyncio.sleep(t); raise e\n"
