@@ -293,6 +293,14 @@ def datetime_is_the_real_class_with_a_virtual_clock() -> None:
         assert datetime.now() - datetime.utcnow() == timedelta(hours=6) and datetime.now().year == datetime.today().year == 2096""", "settle = 1s"))
 
 
+def main_may_leave_an_asynchronous_generator() -> None:
+    sim("run", scenario("""
+        async def numbers():
+            try: yield 1
+            finally: await asyncio.sleep(0.1)
+        async for _ in numbers(): break""", "settle = 1s"))
+
+
 def items_that_are_lost_everywhere_are_reported() -> None:
     pathlib.Path("wipe.csv").write_text("40 a crash\n40 b crash\n59 a new\n59 b new\n")
     for name in ("space", "folder"):
@@ -384,4 +392,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          cleanup_code_hides_no_exception,
          wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
+         main_may_leave_an_asynchronous_generator,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -42,6 +42,8 @@ def _describe(error: BaseException) -> str:
 
 def _is_abandoned(task: asyncio.Task[Any]) -> bool:
     """Returns true if a pending task runs the program's own code, and has not been cancelled."""
+    if type(task.get_coro()).__name__ == "async_generator_athrow":  # asyncio is closing a generator that the program has left.
+        return False
     is_cancelled = getattr(task, "was_cancelled", False) and getattr(task, "cancelling", lambda: 1)()  # asyncio.timeout undoes its cancel.
     return not is_cancelled and not any(frame.f_code.co_filename.startswith(LIBRARIES) for frame in task.get_stack())
 
