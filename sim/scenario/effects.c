@@ -70,6 +70,8 @@ static const char *check_workload_effect(const struct gn_scenario *s, const stru
         {"burst", " concurrency ", s->burst.puts + s->burst.gets > 0 || keys, "without puts, gets or [keys] count"},
         {"burst", " gets_at ", s->burst.gets > 0, "without gets"},
         {"keys", " at update_at delete read_at ", keys, "without count"},
+        {"scenario", " recover ", s->net.fidelity != GN_TESTBED_WHOLE || s->lookup_every > 0,
+         "on whole nodes without [users] lookup_every"},
         {"nodes", " options ", s->net.fidelity == GN_TESTBED_WHOLE, "without --fidelity whole"},
         {"workload", " program arguments on settle measure ", s->net.fidelity == GN_TESTBED_WHOLE,
          "without --fidelity whole"},

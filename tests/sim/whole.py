@@ -376,6 +376,7 @@ def settings_that_have_no_effect_are_reported() -> None:
                        ("[churn]\ncrowd = 50%\ncrowd_within = 1m", "crowd has joined"), ("[churn]\ncrowd = 10%", "less than one node"),
                        ("[churn]\ncrash = 50%\ncrash_at = 2m", "after the end"), ("[partition]\nfor = 30s", "a quarter"),
                        ("[clock]\nsuspend_every = 1s\nsuspend_for = 1m", "suspend_for"), ("[churn]\ngraceful = 50%", "graceful has no effect"),
+                       ("[scenario]\nrecover = 10s", "recover has no effect"),
                        ("[burst]\nconcurrency = 4", "concurrency has no effect"), ("[disk]\nspare_last_copy = no", "spare_last_copy has no effect")):
         check(text in sim("run", scenario("space", more), code=2).stderr, more)
     sim("show", scenario("space", "[churn]\ncrash = 0%\ncrash_at = 10s"))  # This is the control run of an experiment.
