@@ -133,6 +133,9 @@ static int start_next(struct runner *r)
     gn_cli_sim_read_result(&result, stored);
     if (stored && gn_cli_sim_is_complete(&result)) {
         *waiting_result(r, run) = stored;
+        if (r->o->reused) {
+            ++*r->o->reused;
+        }
         return -1;
     }
     if (stored && result.state == GN_CLI_SIM_DIED) { /* The run writes its plan again if it fails again. */

@@ -12,6 +12,7 @@ struct sweep {
     struct gn_study study;
     struct gn_runner_options runner;
     struct gn_summary_files files;
+    size_t reused;
     bool stdout_closed; /* True if the sweep was stopped because its only output cannot be written. */
 };
 
@@ -90,6 +91,7 @@ static int load_grid(struct sweep *w)
 static int run_and_report(struct sweep *w)
 {
     char advice[PATH_MAX] = ": repeat them with `sim run --seed`";
+    w->runner.reused = &w->reused;
     int code = gn_runner_run(&w->runner);
     const bool interrupted = code == GN_EXIT_INTERRUPTED;
 
@@ -101,6 +103,11 @@ static int run_and_report(struct sweep *w)
     if (w->runner.shards > 1U && gn_summary_is_requested(w->cli)) {
         gn_cli_say(w->cli, "warning: the output files cover only this shard. For all runs, use `sim %s`",
                    w->runner.folder ? "report" : "merge");
+    }
+    if (w->reused > 0) {
+        gn_cli_say(w->cli, "reused %zu stored %s from %s%s. For new runs, use another folder",
+                   w->reused, w->reused == 1U ? "result" : "results", w->runner.folder,
+                   w->reused == counts.runs ? ", and ran nothing" : "");
     }
     gn_study_print_warnings(&w->study, w->cli, "");
     gn_study_warn_of_equal_points(&w->study, w->cli);

@@ -60,6 +60,7 @@ def the_workload_of_the_guide_runs_in_a_sweep() -> None:
     check(run["workload"]["count"] == pathlib.Path("o.csv").read_text().count(",delivery,") > 40, run["workload"])
     check(json.loads(pathlib.Path("r.json").read_text())["report"]["invariants"][0]["checked"] == 4, "the report lacks the check")
     check(result("sweep", "chat.ini", "--seeds", "1", "--out", "study")["trace_hash"] == run["trace_hash"], "the sweep differs")
+    check("ran nothing" in sim("sweep", "chat.ini", "--seeds", "1", "--out", "study").stderr, "a repeated sweep looks like a new one")
     pathlib.Path("chat.py").write_text("# Another program.")
     check("differs" in sim("sweep", "chat.ini", "--seeds", "1", "--out", "study", code=2).stderr, "a sweep mixes two programs")
 
