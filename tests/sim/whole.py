@@ -271,6 +271,7 @@ def cleanup_code_hides_no_exception() -> None:
             await asyncio.gather(fail(KeyError))
         await asyncio.wait([task := asyncio.create_task(fail(KeyError))])
         task.exception()
+        await asyncio.gather(fail(KeyError), return_exceptions=True)
         with machine.measure("m"):
             try: await asyncio.wait_for(fail(KeyError), 5)
             except KeyError: await fail(asyncio.TimeoutError)

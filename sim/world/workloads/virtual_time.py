@@ -211,7 +211,12 @@ class Loop(asyncio.SelectorEventLoop):
         return task
 
     def watch_gather(self, outer: Any) -> Any:
-        """Treats the future of asyncio.gather like a task."""
+        """Treats the future of asyncio.gather like a task. The exceptions that it returns as results count as caught."""
+        def on_done(outer: Any) -> None:
+            if not outer.cancelled() and outer._exception is None:
+                self._simulator.uncaught.forget([result for result in outer.result() if isinstance(result, BaseException)])
+
+        outer.add_done_callback(on_done)
         outer.add_done_callback(self._on_task_done)
         return outer
 
