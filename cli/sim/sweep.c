@@ -105,8 +105,8 @@ static int run_and_report(struct sweep *w)
                    w->runner.folder ? "report" : "merge");
     }
     if (w->reused > 0) {
-        gn_cli_say(w->cli, "reused %zu stored %s from %s%s. For new runs, use another folder",
-                   w->reused, w->reused == 1U ? "result" : "results", w->runner.folder,
+        gn_cli_say(w->cli, "reused %zu stored %s from %s%s. For new runs, use another folder", w->reused,
+                   w->reused == 1U ? "result" : "results", w->runner.folder,
                    w->reused == counts.runs ? ", and ran nothing" : "");
     }
     gn_study_print_warnings(&w->study, w->cli, "");
