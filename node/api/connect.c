@@ -46,6 +46,7 @@ struct attempt {
     enum { PORT_UNKNOWN, PORT_KEPT, PORT_CHANGES } port;
     bool record, relay; /* Whether the peer's address record was found, and whether a relay reaches the peer. */
     bool searches;      /* Hole punching is trying many ports. */
+    bool is_reusing;    /* `stream` was opened on an existing connection, whose peer may have stopped since. */
 };
 
 /* Stops all work of the attempt, and returns the call, which the caller must finish. */
@@ -181,7 +182,8 @@ static void on_closed(void *user, enum gn_err err)
 
 static const struct gn_link_stream_ops ops = {.closed = on_closed};
 
-/* Opens a stream that never sends a request. The stream exists only to establish the connection. */
+/* Opens a stream that never sends a request. The stream establishes a connection, or makes the peer acknowledge a
+ * packet on an existing connection. */
 static enum gn_err open_stream(struct attempt *c, const struct gn_addr *addr)
 {
     const struct gn_contact peer = {.id = c->peer, .addr = *addr};
@@ -209,17 +211,21 @@ static bool is_settled(const struct attempt *c, const struct gn_link_info *link,
            now >= c->deadline || now - c->started > wait;
 }
 
+static void start_attempt(struct attempt *c);
+
 static void on_timer(void *data)
 {
     struct attempt *c = data;
     const gn_time_us now = gn_os_clock_now();
     struct gn_link_info link;
-    const bool established = find_connection(c, &link);
+    const bool established = find_connection(c, &link) && link.heard_at >= c->started;
     read_trace(c);
     if (established && is_settled(c, &link, now))
         report_connected(c, &link);
     else if (!established && now >= c->deadline)
         report_unreachable(c, GN_E_TIMEOUT);
+    else if (!established && !c->stream && c->is_reusing)
+        start_attempt(c);
     else if (!established && !c->stream && !c->lookup)
         report_unreachable(c, GN_E_UNREACHABLE);
 }
@@ -264,7 +270,7 @@ static void start_attempt(struct attempt *c)
     }
     const bool established = find_connection(c, &link);
     c->from = established ? gn_time_sub(link.since, TRACE_LOOKBACK) : c->started;
-    c->next = 0;
+    c->is_reusing = established;
     if (c->addrs_len == 0 && gn_api_find_peer(c->node, &known, &c->peer))
         c->addrs[c->addrs_len++] = known.addr;
     enum gn_err err = open_stream(c, c->addrs_len > 0 ? &c->addrs[0] : &nowhere);

@@ -42,6 +42,19 @@ def a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds():
         check(node.cli("status", "--ready").returncode == 0, "the health check fails")
 
 
+def connect_tests_an_existing_connection():
+    with Swarm() as swarm:
+        node, peer = swarm.start(2)
+        for _ in range(2):
+            check(node.cli("connect", peer.address).returncode == 0, "a running peer was not reached")
+        peer.kill()
+        check(node.cli("connect", peer.address, "--timeout", "1s").returncode != 0, "a dead peer was reported as reached")
+        peer.options = ["--listen", peer.listen]
+        peer.start().wait_ready()
+        done = node.cli("connect", peer.address, "--timeout", "60s", timeout=90)
+        check(done.returncode == 0, f"the restarted peer was not reached: {done.stderr}")
+
+
 def a_node_joins_through_the_17th_address_and_reports_the_silent_ones():
     with Swarm() as swarm:
         env, why = preloaded(swarm.dir, MANY_ADDRESSES)
@@ -100,4 +113,5 @@ def a_token_keeps_its_permissions_behind_a_service_name():
 if __name__ == "__main__":
     main(a_node_whose_only_bootstrap_peer_is_itself_is_ready, a_node_with_another_bootstrap_peer_is_not_ready_until_that_peer_responds,
          a_node_joins_through_the_17th_address_and_reports_the_silent_ones, a_server_reports_that_its_many_peers_are_clients,
-         a_node_with_enough_peers_reports_that_many_addresses_are_silent, a_token_keeps_its_permissions_behind_a_service_name)
+         a_node_with_enough_peers_reports_that_many_addresses_are_silent, a_token_keeps_its_permissions_behind_a_service_name,
+         connect_tests_an_existing_connection)

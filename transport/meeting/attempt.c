@@ -89,7 +89,8 @@ const char *gn_meeting_attempt_failure(const struct gn_meeting_attempt *a)
                "differ by more than 15 minutes";
     if (!is_search_enabled(a))
         return "one router uses a different port for each destination, and a node runs with --no-search";
-    return "the peer is offline, or its port was not found. A port search needs 'ghostnet peers name' on both nodes";
+    return "the peer is offline, or its port was not found. Try again in a minute. Between two running nodes, a port "
+           "search needs 'ghostnet peers name' on both";
 }
 
 static void send_punch_packet(void *owner, const struct gn_punch_packet *p)
