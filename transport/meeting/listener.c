@@ -24,6 +24,10 @@
 #define RELAY_AFTER GN_SECONDS(8)      /* Most port searches have succeeded this long after the request was read. */
 #define SWAP_AFTER GN_SECONDS(4)       /* Without a port search, probes have succeeded by then. */
 #define OUTAGE_POLLS 3U                /* This many failed polls in a row count as an outage. */
+/* Storing nodes can have different versions of a mailbox. A version that appears this soon after a request, or after a
+ * pause of the polls, may be old, and does not show that the caller is still waiting. */
+#define CATCH_UP GN_SECONDS(3)
+#define PAUSE_MIN GN_SECONDS(10)
 /* After a start, older requests are ignored. They were meant for the previous run, and their callers have given up. */
 #define FIRST_READ_AGE_S 20U
 
@@ -35,6 +39,7 @@ struct day {
     unsigned wakeup_families;           /* The IP versions for which that mailbox was opened. */
     struct gn_meeting_record published; /* The record of the latest put. */
     bool is_stored, has_looked_up, has_read;
+    int64_t newest_seq;    /* The highest version of the mailbox that has been read. */
     gn_time_us publish_at; /* Time of the next put if the record does not change. */
     gn_time_us change_at;  /* Earliest time for the put of a changed record. */
     gn_time_us poll_at, verify_at, lookup_at, wakeup_at;
@@ -54,13 +59,13 @@ struct gn_meeting_listener {
     uint8_t seen[SEEN_MAX][SEEN_BYTES];
     size_t seen_next;
     const struct gn_meeting_attempt *latest; /* The attempt of the latest request, or NULL. */
-    gn_time_us requested_at;
-    int64_t requested_seq; /* The version of the mailbox in which that request was found. */
-    bool may_have_quit;    /* The caller has promised to write again, and has not done so yet. */
-    bool may_swap;         /* The request is the first one from a guest of release 0.2.0. */
-    bool is_swapped;       /* The record lists the second uplink first. */
-    unsigned failed_polls; /* Number of consecutive polls without a response. */
-    gn_wall_s twin_until;  /* The expiry of the record in which status.twin was found. */
+    gn_time_us requested_at; /* When that request was read, or when the polls resumed after a later pause. */
+    gn_time_us read_at;      /* The time of the latest response about a mailbox. */
+    bool may_have_quit;      /* The caller has promised to write again, and has not done so yet. */
+    bool may_swap;           /* The request is the first one from a guest of release 0.2.0. */
+    bool is_swapped;         /* The record lists the second uplink first. */
+    unsigned failed_polls;   /* Number of consecutive polls without a response. */
+    gn_wall_s twin_until;    /* The expiry of the record in which status.twin was found. */
     struct gn_meeting_listener_status status;
 };
 
@@ -76,7 +81,7 @@ static bool is_new_request(struct gn_meeting_listener *l, const struct gn_meetin
     return true;
 }
 
-static void answer_request(struct gn_meeting_listener *l, const struct gn_meeting_request *request, int64_t seq)
+static void answer_request(struct gn_meeting_listener *l, const struct gn_meeting_request *request)
 {
     struct gn_meeting_env *env = l->env;
     const size_t at = (size_t)(l->status.requests % REQUESTS_PER_MINUTE);
@@ -89,10 +94,9 @@ static void answer_request(struct gn_meeting_listener *l, const struct gn_meetin
     }
     l->status.requests++;
     l->status.obstacle = NULL;
-    l->may_have_quit = is_first && request->will_repeat;
+    l->may_have_quit = request->will_repeat && (is_first || l->may_have_quit);
     l->may_swap = is_first && l->is_code && !request->will_repeat;
     l->latest = a;
-    l->requested_seq = seq;
     l->requested_at = env->now;
     l->reusable_at[at] = gn_time_add(env->now, GN_MINUTES(1));
     /* A caller runs one attempt at a time, so its earlier attempt must not keep the port search occupied. */
@@ -136,7 +140,10 @@ static void read_requests(struct day *d, const struct gn_mainline_item *item)
     if (gn_meeting_mailbox_decode(&box, item->value, &d->mailbox.keys))
         return;
     l->status.is_topic_public |= box.len == 0;
-    l->may_have_quit &= item->seq <= l->requested_seq;
+    if (item->seq > d->newest_seq) {
+        d->newest_seq = item->seq;
+        l->may_have_quit &= gn_time_sub(l->env->now, l->requested_at) < CATCH_UP;
+    }
     for (size_t i = 0; i < box.len; i++) {
         const struct gn_meeting_sealed *sealed = &box.requests[i];
         const bool is_recent = gn_meeting_is_recent(sealed->time, l->env->wall);
@@ -150,7 +157,7 @@ static void read_requests(struct day *d, const struct gn_mainline_item *item)
             len++;
     }
     while (len-- > 0)
-        answer_request(l, &requests[len], item->seq);
+        answer_request(l, &requests[len]);
 }
 
 static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
@@ -158,6 +165,11 @@ static void on_own_mailbox(void *owner, const struct gn_mainline_event *ev)
     struct day *d = owner;
     struct gn_meeting_listener *l = d->listener;
 
+    if (ev->type == GN_MAINLINE_ITEM || !ev->err) {
+        if (gn_time_sub(l->env->now, l->read_at) > PAUSE_MIN)
+            l->requested_at = l->env->now;
+        l->read_at = l->env->now;
+    }
     if (ev->type == GN_MAINLINE_ITEM) {
         read_requests(d, &ev->item);
         return;

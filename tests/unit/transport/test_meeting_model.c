@@ -199,6 +199,30 @@ static void a_volunteer_can_wake_only_a_host_without_a_common_ip_version(void **
     }
 }
 
+static void a_host_seeks_no_relay_for_a_guest_that_has_left_during_its_absence(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < 12; seed++) {
+        open_net(seed);
+        start(host, GN_MEETING_HOST, GN_MEETING_IPV4);
+        pass(GN_SECONDS(20));
+        start(caller, GN_MEETING_GUEST, GN_MEETING_IPV4);
+        for (unsigned step = 0; step < 450; step++) {
+            /* With an odd seed, the host reads the first request before it goes offline. */
+            host->is_offline = seed % 2U == 0 || status_of(host).listener.requests > 0;
+            (void)gn_meeting_want(caller->meeting, &host->id, START, net.now);
+            pass(STEP);
+        }
+        caller->is_offline = true;
+        host->is_offline = false;
+        for (unsigned second = 0; second < 40; second++) {
+            pass(GN_SECONDS(1));
+            assert_false(status_of(host).listener.needs_relay);
+        }
+        assert_true(status_of(host).listener.requests > 0);
+    }
+}
+
 static void both_sides_notice_that_a_volunteer_knows_the_topic(void **state)
 {
     (void)state;
@@ -338,6 +362,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_volunteer_can_wake_only_a_host_without_a_common_ip_version),
+        cmocka_unit_test(a_host_seeks_no_relay_for_a_guest_that_has_left_during_its_absence),
         cmocka_unit_test(both_sides_notice_that_a_volunteer_knows_the_topic),
         cmocka_unit_test(wakeups_stay_within_the_allowance_of_a_volunteer),
         cmocka_unit_test(a_guest_without_a_record_turns_to_volunteers_before_it_gives_up),
