@@ -42,7 +42,7 @@ struct gn_traversal {
     uint64_t seq; /* The sequence number of the last published address record. */
     /* `copies` counts the copies of this node's address record that other nodes can reach (see count_copy).
      * `repeats` counts how often the record was published again because there were too few copies. */
-    unsigned copies, repeats;
+    unsigned copies, relay_copies, repeats;
 };
 
 /* ---- Timer ---- */
@@ -162,7 +162,7 @@ static void find_node(void *ctx, const struct gn_id *peer)
 }
 
 /* Counts a copy of the address record by its value to other nodes. They cannot query a neighbour on this node's LAN,
- * but they can query this node's relays. */
+ * but they can query one of this node's relays. Copies on all relays are therefore enough. */
 static void count_copy(struct gn_traversal *r, const struct gn_contact *holder)
 {
     struct gn_traversal_status status;
@@ -171,7 +171,7 @@ static void count_copy(struct gn_traversal *r, const struct gn_contact *holder)
     r->copies += gn_addr_is_usable(&holder->addr) && !gn_addr_is_private(&holder->addr);
     for (size_t i = 0; i < status.relays_len; i++)
         if (gn_id_eq(&status.relays[i].id, &holder->id))
-            r->copies += RECORD_COPIES_MIN;
+            r->copies += ++r->relay_copies == status.relays_len ? RECORD_COPIES_MIN : 0U;
 }
 
 /* Reports a publication with too few copies as a failure, so that the engine repeats it. */
@@ -223,7 +223,7 @@ static bool publish_candidates(void *ctx, struct gn_slice candidates)
     const struct gn_command command = {
         .type = GN_CMD_PUT, .target = record.target, .record = gn_slice_of(bytes, len), .replies_min = 1};
 
-    r->copies = 0;
+    r->copies = r->relay_copies = 0;
     if (gn_host_command(r->config.host, &op, &command, on_published, r))
         return false;
     gn_group_hold(&r->group);
