@@ -172,6 +172,14 @@ def the_shrinker_keeps_the_line_of_an_exception() -> None:
 def an_incomplete_cleanup_or_finish_is_reported() -> None:
     program = "try: await asyncio.Event().wait()\nfinally: await asyncio.sleep(6)"
     check("cleanup has exceeded" in result("run", scenario(program, RESTART + "graceful = 100%"))["warnings"][0], "the kill is silent")
+    check("during its cleanup" in result("run", "s.ini", "--set=churn.restart_down=1s")["warnings"][0], "the early restart is silent")
+    scenario("""
+        async def fail():
+            raise ConnectionError
+        task = asyncio.create_task(fail())
+        await asyncio.sleep(1)
+        task.cancel()""")
+    check("ConnectionError" in sim("run", "s.ini", code=1).stderr, "a late cancel has hidden the exception")
     for body, code, text in (("sys.exit()", 1, "SystemExit"), ("asyncio.create_task(main(0, 0))", 1, "program.unfinished"),
                              ("asyncio.create_task(main(0, 0)).cancel()", 0, "")):
         scenario("while True: await asyncio.wait_for(asyncio.gather(asyncio.sleep(9)), 30)", RESTART + "graceful = 100%")

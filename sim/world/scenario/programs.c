@@ -186,6 +186,9 @@ static int64_t give_turn(struct program *p, const char *order)
 void programs_kill(unsigned node)
 {
     struct program *p = &programs.list[node];
+    if (p->fd > 0 && p->kill_at > 0)
+        results_add_warning(node,
+                            "a program was killed during its cleanup, because its machine has restarted or crashed");
     abandon_operations(p);
     bridges_close(&p->bridges);
     if (p->fd > 0)
@@ -217,6 +220,7 @@ static void on_turn(struct event *e)
     }
     if (wait >= 0)
         results_add_warning(node, "a program was killed, because its cleanup has exceeded five seconds");
+    p->kill_at = 0;
     programs_kill(number);
     if (number == FINISHER) {
         for (unsigned i = 0; i < programs.head->nodes; i++)

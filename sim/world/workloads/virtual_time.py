@@ -156,6 +156,8 @@ class Task(asyncio.Task[Any]):
     was_cancelled = False
 
     def cancel(self, msg: Any = None) -> bool:
+        if self.done():  # asyncio would mark the task's exception as retrieved.
+            return False
         self.was_cancelled = True
         return super().cancel(msg)
 
