@@ -130,9 +130,15 @@ enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t pla
 enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
                                     const struct gn_kv_entry *removed)
 {
-    struct gn_kv_entry old;
-    if (!find_kept(r, &old, GN_SPACE_AUX_REPLACED, place) ||
-        !gn_kv_conflict_is_resolved(removed, (struct gn_kv_seen){old.author, old.version}))
+    struct gn_space_entry row;
+    struct gn_kv_entry old, restored;
+    const bool is_restored = gn_lmdb_space_get(gn_spaces_store_db(gn_replica_store(r)), &row,
+                                               gn_replica_groups(r)->number, place) == GN_OK &&
+                             gn_kv_entry_decode(&restored, row.bytes) == GN_OK;
+    if (!find_kept(r, &old, GN_SPACE_AUX_REPLACED, place))
+        return GN_OK;
+    const struct gn_kv_seen write = {old.author, old.version};
+    if (!gn_kv_conflict_is_resolved(removed, write) || (is_restored && gn_kv_conflict_is_resolved(&restored, write)))
         return GN_OK;
     for (size_t i = 0; i < removed->seen_len; i++)
         if (removed->seen[i].version > old.version && removed->seen[i].version < removed->version &&

@@ -26,7 +26,8 @@ bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint
 GN_MUST_CHECK enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
                                                        gn_wall_s wall);
 /* Call this after the entry `removed` has left `place`. If that entry had replaced a third node's entry, lists the
- * latter as a conflict, which ends when its author restores it. The slices of `removed` need not be valid. */
+ * latter as a conflict, which ends when its author restores it, unless the entry now at `place` has seen it. The slices
+ * of `removed` need not be valid. */
 GN_MUST_CHECK enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
                                                   const struct gn_kv_entry *removed);
 
