@@ -138,7 +138,8 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
                        "damage may have destroyed a whole space or synced folder");
     if (!gn_id_is_zero(&spaces.damaged))
         gn_machine_say(r, "store", "fail",
-                       "start another member, restore a backup, or accept the loss with 'ghostnet kv space offline ID'",
+                       "start another member, join again with a ticket, restore a backup, or accept the loss with "
+                       "'ghostnet kv space offline ID'",
                        "damage may have removed entries of %s", id);
     if (r->len == before)
         gn_machine_say(r, "store", "ok", NULL, "%llu commits, no error", (unsigned long long)c.store_commits);

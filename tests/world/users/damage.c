@@ -131,11 +131,13 @@ static void run_flip_index(struct action *a)
     faults_start(a->args[0]);
 }
 
-/* As the manual advises, a user accepts the loss if no complete replica is left. */
-static bool check_refill(struct problem *out, const char *space)
+/* As the manual advises, a user accepts the loss if no complete replica is left, and joins again if the replica knows
+ * no member and has no DHT. */
+static bool check_refill(struct problem *out, unsigned number)
 {
+    const char *space = spaces_id(number);
     unsigned damaged = MACHINES_MAX;
-    bool has_source = false;
+    bool has_source = false, is_alone = false;
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         if (!nodes_is_up(node))
             continue;
@@ -146,6 +148,7 @@ static bool check_refill(struct problem *out, const char *space)
             if (strcmp(text_field(replica, "id"), space) != 0)
                 continue;
             damaged = json_is_true(json_object_get(replica, "damaged")) ? node : damaged;
+            is_alone = damaged == node ? json_array_size(json_object_get(replica, "members")) == 0 : is_alone;
             has_source |= json_is_false(json_object_get(replica, "incomplete"));
         }
     }
@@ -153,13 +156,15 @@ static bool check_refill(struct problem *out, const char *space)
         return true;
     if (!has_source)
         client_wait(&(struct call){.node = damaged}, "POST /v1/spaces/%s/offline", space);
+    else if (is_alone && nodes_server() == SERVER_NONE)
+        spaces_join_again(number, damaged);
     return unfulfilled(out, "repair", "a damaged replica on node %u was not refilled", damaged);
 }
 
 static bool check_damage(struct problem *out)
 {
     for (unsigned space = 0; has_flipped && space < SPACES_MAX; space++)
-        if (!check_refill(out, spaces_id(space)))
+        if (!check_refill(out, space))
             return false;
     return true;
 }

@@ -164,6 +164,12 @@ static void join(struct member *m)
     client_send(&(struct call){.node = m->node, .json = body, .on_done = on_joined, .context = m}, "POST /v1/spaces");
 }
 
+void spaces_join_again(unsigned space, unsigned node)
+{
+    if (member_of(space, node)->ticket)
+        join(member_of(space, node));
+}
+
 static void on_ticket(void *context, const struct response *r)
 {
     struct member *m = context;

@@ -14,6 +14,8 @@ const char *spaces_id(unsigned space);
 unsigned spaces_count_invited(unsigned space);
 /* Returns the time at which the node last joined with a ticket that can read, or 0 if the node may not be a member. */
 gn_time_us spaces_joined_at(unsigned space, unsigned node);
+/* Joins again with the node's first ticket, if it has one. */
+void spaces_join_again(unsigned space, unsigned node);
 /* Returns true if the node has joined as a writer, and the owner has not tried to revoke it. */
 bool spaces_may_write(unsigned space, unsigned node);
 const struct revocation *spaces_revocation(unsigned space, unsigned node);
