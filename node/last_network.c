@@ -17,13 +17,11 @@ static struct gn_slice encode_network(uint8_t out[BYTES], const struct gn_node *
     return gn_slice_of(out, BYTES);
 }
 
-enum gn_last_network gn_last_network_compare(const struct gn_node *n)
+bool gn_last_network_is_same(const struct gn_node *n)
 {
     uint8_t bytes[BYTES];
     struct gn_slice saved;
-    if (gn_store_meta_get(n->store, &saved, NAME) != GN_OK || saved.len != BYTES || saved.data[0] != FORMAT)
-        return GN_LAST_NETWORK_UNKNOWN;
-    return gn_slice_eq(saved, encode_network(bytes, n)) ? GN_LAST_NETWORK_SAME : GN_LAST_NETWORK_OTHER;
+    return gn_store_meta_get(n->store, &saved, NAME) == GN_OK && gn_slice_eq(saved, encode_network(bytes, n));
 }
 
 void gn_last_network_save(const struct gn_node *n)

@@ -647,9 +647,6 @@ static void on_upkeep(void *data)
     if (!n->draining && !n->closing) {
         gn_peer_history_observe(n->peer_history, n->host);
         gn_health_sample(n->health, &(struct gn_api_health){0}, n->host, n->bootstrap, n->topics);
-        if (n->bootstrap && gn_last_network_compare(n) == GN_LAST_NETWORK_OTHER &&
-            gn_bootstrap_check_ready(n->bootstrap))
-            gn_last_network_save(n);
     }
     gn_store_trim(n->store);
     gn_spaces_trim(n->spaces);
@@ -794,23 +791,24 @@ static void report_ready(void *data)
     GN_LOG(&n->log, GN_LOG_INFO, "node.ready", GN_F_ID("id", gn_host_id(n->host)), GN_F_ADDR("listen", &listen[0]));
 }
 
+static void save_network(void *node)
+{
+    gn_last_network_save(node);
+}
+
 enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
 {
     const struct gn_network_monitor_config monitor = {
         .loop = &n->loop, .host = n->host, .log = &n->log, .on_change = on_network_change, .owner = n};
-    struct gn_store_stats stored;
-    const enum gn_last_network last = gn_last_network_compare(n);
     const struct gn_bootstrap_config bootstrap = {.loop = &n->loop,
                                                   .host = n->host,
                                                   .log = &n->log,
                                                   .settings = n->config,
-                                                  .is_empty = gn_store_stats(n->store, &stored) == GN_OK &&
-                                                              stored.all.count == 0,
-                                                  .has_changed_network = last == GN_LAST_NETWORK_OTHER,
+                                                  .is_new = gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 &&
+                                                            !gn_last_network_is_same(n),
+                                                  .on_member = save_network,
                                                   .on_ready = report_ready,
                                                   .owner = n};
-    if (last == GN_LAST_NETWORK_UNKNOWN && gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0)
-        gn_last_network_save(n);
     gn_alarm_repeat(&n->upkeep, GN_MS(UPKEEP_MS), GN_MS(UPKEEP_MS));
     enum gn_err err = gn_network_monitor_new(&n->monitor, &monitor);
     if (err)

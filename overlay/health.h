@@ -11,9 +11,8 @@ struct gn_overlay_health {
     /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
      * failed. */
     bool isolated;
-    bool may_serve;         /* The node stores records for other machines, or may start to do so. */
-    bool has_fetched;       /* The node has fetched its share of the records from the peers that it knows. */
-    bool has_fetched_value; /* Provider records do not count, because new nodes publish those by themselves. */
+    bool may_serve;   /* The node stores records for other machines, or may start to do so. */
+    bool has_fetched; /* The node has fetched its share of the records from the peers that it knows. */
     uint32_t records_fetched;
     uint32_t declined;    /* Number of times that a supposed server has turned out to be a client. */
     bool is_private;      /* Every peer is in this node's private network (overlay/kad/probe.h). */

@@ -103,7 +103,6 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     const bool may_serve = o->kad.server ? !gn_addr_is_loopback(&o->kad.addr) : gn_probe_may_succeed(&o->kad);
     out->may_serve = may_serve && o->kad.mode != GN_MODE_CLIENT;
     out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
-    out->has_fetched_value = o->key_transfer.has_value;
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
     const struct gn_probe *p = o->kad.probe;

@@ -145,12 +145,11 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
     check_announced(n, r);
     if (peers > 0 && n->bootstrap && gn_bootstrap_is_separate(n->bootstrap))
-        gn_machine_say(
-            r, "ready", "fail",
-            "compare this node's network key with that of the other nodes, check the firewall, or remove "
-            "outdated addresses from the bootstrap name",
-            "this server is not ready, because it is new to its network and %zu bootstrap addresses do not respond",
-            gn_bootstrap_silent_addrs(n->bootstrap));
+        gn_machine_say(r, "ready", "fail",
+                       "compare this node's network key with that of the other nodes, check the firewall, or remove "
+                       "outdated addresses from the bootstrap name",
+                       "this server is not ready, because it is new to its network, has met only other new nodes, and "
+                       "most bootstrap nodes do not respond");
     const bool is_needed = !health.isolated && could_serve(n);
     if (health.peers_missing > 0)
         report_missing_peers(n, r, &health);

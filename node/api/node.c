@@ -19,7 +19,7 @@ static const char *why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MA
         return "the node is stopping";
     if (!n->bootstrap || !gn_bootstrap_check_ready(n->bootstrap))
         return n->bootstrap && gn_bootstrap_is_separate(n->bootstrap)
-                   ? "too many bootstrap addresses do not respond. Check the network key, or remove outdated addresses"
+                   ? "most bootstrap nodes do not respond. Check the network key, or remove outdated addresses"
                    : "the node has not joined the network yet";
     return gn_api_declared_why_not_ready(n, buffer);
 }

@@ -30,8 +30,9 @@
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
 #define SAMPLE_PAUSE_MIN GN_SECONDS(4)
-#define ECHO_PAUSE GN_MS(150) /* The pause after a sample that has looped back. */
-#define SAMPLE_CONTACTS 3U    /* The node joins through this many contacts of an unknown responder. */
+#define ECHO_PAUSE GN_MS(150)     /* The pause after an answered sample, if the address needs further samples. */
+#define SAMPLE_WAIT GN_SECONDS(1) /* A separate node waits at least this long for the reply to a sample. */
+#define SAMPLE_CONTACTS 3U        /* The node joins through this many contacts of an unknown responder. */
 /* Readiness waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
 #define RECORDS_WAIT GN_SECONDS(15)
 /* Readiness waits this long after a failed write, so that the next key transfer has fetched the record again. */
@@ -53,7 +54,7 @@ struct configured {
     struct gn_backoff backoff;
     gn_time_us due_at; /* When the next round is due, or 0 before the first round. */
     struct gn_backoff sample_backoff;
-    gn_time_us sample_at;
+    gn_time_us sample_at, sampled_at; /* The times of the next and of the latest sample. */
 };
 
 struct gn_bootstrap {
@@ -398,6 +399,8 @@ static void note_failure(struct configured *c, enum gn_err err)
            GN_F_ERR("err", err));
     c->err = err;
     c->has_joined = false;
+    if (!b->joined) /* A load balancer may keep sending the main port's packets to a dead node, or to this one. */
+        c->sample_at = 0;
     c->due_at = gn_time_add(gn_os_clock_now(), gn_backoff_next(&c->backoff, &b->rng));
 }
 
@@ -525,6 +528,20 @@ static void join_through(struct gn_bootstrap *b, const struct gn_contact *contac
     (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later sample tries again. */
 }
 
+/* Returns true if the only bootstrap name may be a load balancer, behind which most nodes are silent. A name with this
+ * node's address, or with many addresses, is a list of nodes instead. */
+static bool may_hide_nodes(const struct gn_bootstrap *b)
+{
+    const struct gn_seeds *seeds = &b->peers[0].seeds;
+    return b->peers_len == 1 && !strchr(b->peers[0].text, '@') && !gn_seeds_has_own(seeds) &&
+           !gn_seeds_are_self(seeds) && gn_seeds_count_nodes(seeds) < SILENT_MIN && !gn_seeds_has_steady(seeds);
+}
+
+static bool needs_samples(const struct gn_bootstrap *b)
+{
+    return b->joined && may_hide_nodes(b) && gn_bootstrap_is_separate(b);
+}
+
 static void repeat_sample(struct configured *c)
 {
     c->sample_at = 0;
@@ -538,6 +555,9 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
     struct gn_bootstrap *b = owner;
     struct gn_addr known;
     for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        gn_seeds_note_sample(&c->seeds, &from->addr);
+        if (needs_samples(b))
+            repeat_sample(c);
         if (!is_own_id(b, &from->id))
             gn_seeds_note_stranger(&c->seeds, &from->addr);
         else if (gn_seeds_note_echoes(&c->seeds, &from->addr, 1))
@@ -558,9 +578,12 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 {
     struct gn_addr addr;
     for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
-        if (now < c->sample_at || strchr(c->text, '@') || !gn_seeds_choose_sample(&c->seeds, &addr, &b->rng))
+        const bool is_urgent = needs_samples(b) && now >= gn_time_add(c->sampled_at, SAMPLE_WAIT);
+        if ((now < c->sample_at && !is_urgent) || strchr(c->text, '@') ||
+            !gn_seeds_choose_sample(&c->seeds, &addr, &b->rng))
             continue;
-        const bool is_skipped = skips_round(b);
+        const bool is_skipped = !needs_samples(b) && skips_round(b);
+        c->sampled_at = now;
         c->sample_at = gn_time_add(now, is_skipped ? CHECK_EVERY : gn_backoff_next(&c->sample_backoff, &b->rng));
         if (!is_skipped)
             gn_host_sample(b->config.host, gn_rng_u64(&b->rng), &addr);
@@ -590,18 +613,36 @@ static void offer_listed_addr(struct gn_bootstrap *b)
         b->offered = b->observed;
 }
 
+static bool may_found_network(const struct gn_bootstrap *b)
+{
+    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
+        if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds) &&
+            /* A sole name is a sample of the fleet. One of several names may simply be obsolete. */
+            (b->peers_len == 1 ? gn_bootstrap_named_nodes(b) >= SILENT_MIN : is_minority(b)))
+            return false;
+    return !may_hide_nodes(b);
+}
+
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
 {
-    struct gn_overlay_health health;
-    gn_overlay_health(gn_host_overlay(b->config.host), &health);
-    const bool is_new = b->config.has_changed_network || (b->config.is_empty && !health.has_fetched_value);
-    if (!is_new || gn_os_clock_now() >= b->records_until || !gn_overlay_is_server(gn_host_overlay(b->config.host)))
-        return false;
-    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
-        if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds))
-            /* A sole name is a sample of the fleet. One of several names may simply be obsolete. */
-            return b->peers_len == 1 ? gn_bootstrap_named_nodes(b) >= SILENT_MIN : is_minority(b);
-    return false;
+    return gn_host_is_newcomer(b->config.host) && gn_os_clock_now() < b->records_until &&
+           gn_overlay_is_server(gn_host_overlay(b->config.host)) && !may_found_network(b);
+}
+
+/* A separate node keeps asking its peers, because one of them may have become a member. */
+static void check_membership(struct gn_bootstrap *b)
+{
+    size_t len = 0;
+    if (gn_bootstrap_is_separate(b)) {
+        struct gn_peer_info *peers = copy_table(b, &len);
+        if (len > 0)
+            join_through(b, &peers[gn_rng_below(&b->rng, len)].contact);
+        free(peers);
+    }
+    if (b->config.is_new && !gn_host_is_newcomer(b->config.host)) {
+        b->config.is_new = false;
+        b->config.on_member(b->config.owner);
+    }
 }
 
 static bool has_failing_store(struct gn_bootstrap *b, gn_time_us now)
@@ -614,7 +655,8 @@ static bool has_failing_store(struct gn_bootstrap *b, gn_time_us now)
     return now < b->failing_until;
 }
 
-bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
+/* Ends or extends RECORDS_WAIT. Returns true if the node is ready. */
+static bool update_wait(struct gn_bootstrap *b)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_overlay_health health;
@@ -635,6 +677,14 @@ bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
     return b->records_until == 0;
 }
 
+bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
+{
+    const bool is_ready = update_wait(b);
+    if (is_ready && gn_host_is_newcomer(b->config.host) && may_found_network(b))
+        gn_host_set_newcomer(b->config.host, false);
+    return is_ready;
+}
+
 static void on_timer(void *data)
 {
     struct gn_bootstrap *b = data;
@@ -643,6 +693,7 @@ static void on_timer(void *data)
     if (b->stopped)
         return;
     (void)gn_bootstrap_check_ready(b);
+    check_membership(b);
     if (now >= b->first_until)
         end_first_wait(b);
     if (!b->first_round_done)
@@ -675,6 +726,7 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     gn_alarm_init(&b->departure, &b->group, check_after_departure, b);
     gn_list_init(&b->joinings);
     gn_host_watch_responders(config->host, &responders, b);
+    gn_host_set_newcomer(config->host, config->is_new);
     *out = b;
     check_due_peers(b, gn_os_clock_now());
     gn_alarm_repeat(&b->timer, TICK, TICK);

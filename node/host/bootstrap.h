@@ -7,6 +7,10 @@
  * An address that has led to one node may now lead to another: the node was replaced, or the address belongs to a load
  * balancer. The addresses are therefore sampled, and the node joins through every responder that it does not know.
  *
+ * A node that is new to its network is a newcomer until a node responds that is not a newcomer. Newcomers that
+ * reach only each other found a network if most of their bootstrap name responds. They otherwise have a wrong key, or
+ * are behind a firewall.
+ *
  * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_HOST_BOOTSTRAP_H
@@ -26,8 +30,8 @@ struct gn_bootstrap_config {
     const struct gn_log *log;
     /* The node's settings, of which only `bootstrap` and `network-hidden` are read. */
     const struct gn_config *settings;
-    bool is_empty;            /* The node has started without any DHT record. */
-    bool has_changed_network; /* The stored records belong to a network with another name or key. */
+    bool is_new;                    /* The node has not been a member of this network before. */
+    void (*on_member)(void *owner); /* Called once when a new node has stopped being a newcomer. */
     /* Called whenever a bootstrap node responds, and when the first round of attempts has ended. If there is no node
      * to contact, the first round ends inside gn_bootstrap_new. */
     void (*on_ready)(void *owner);
@@ -58,8 +62,7 @@ bool gn_bootstrap_done(const struct gn_bootstrap *b);
  * after 15 s without a record, unless gn_bootstrap_is_separate holds or the store has recently failed, and never starts
  * again. */
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
-/* Returns true if this server is not ready, has no value or has changed its network, and half of a name's addresses are
- * silent. Its peers are then probably new nodes with the same wrong key, or behind the same firewall. */
+/* Returns true if this server is not ready, is a newcomer, and may not found a network. */
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);

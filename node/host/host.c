@@ -91,7 +91,8 @@ struct gn_host {
     /* Number of Diffie-Hellman computations that had been done when flush_after_agreement last ran. */
     uint64_t agreements;
     bool stepping;
-    bool has_left; /* gn_host_leave has been called. */
+    bool is_newcomer; /* See gn_host_set_newcomer. */
+    bool has_left;    /* gn_host_leave has been called. */
 
     struct gn_replies replies;
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
@@ -792,6 +793,8 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                 .self = ev->self,
                                 .reply_max = ev->reply_body_max,
                                 .body = ev->body};
+    if (h->is_newcomer && ev->reply_body_max >= GN_MSG_NEWCOMER_BYTES)
+        in.u.query.reply_max -= GN_MSG_NEWCOMER_BYTES;
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
     struct gn_reply_route none;
     const unsigned departures = gn_overlay_departures(h->overlay);
@@ -800,6 +803,13 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
         (void)gn_replies_take(&h->replies, &none, token);
     if (h->responders && departures != gn_overlay_departures(h->overlay))
         h->responders->on_departure(h->responder_owner);
+}
+
+static void note_membership(struct gn_host *h, struct gn_slice body)
+{
+    struct gn_msg_reply reply;
+    if (h->is_newcomer && gn_msg_reply_decode(&reply, body) == GN_OK)
+        h->is_newcomer = reply.from_newcomer;
 }
 
 static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
@@ -821,6 +831,7 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
             gn_nat_type_hear(&h->nat_type, &ev.from.addr, &ev.observed, now);
         if (h->paths && h->paths->answered(h->paths->data, ev.cookie, &ev.from))
             return;
+        note_membership(h, ev.body);
         if (h->responders)
             h->responders->on_reply(h->responder_owner, &ev.from, &ev.observed);
         struct gn_input in = {.type = GN_IN_REPLY};
@@ -948,6 +959,16 @@ void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr
         send_probe(h, h->sample_port, &query, &(struct gn_contact){.addr = *addr});
 }
 
+void gn_host_set_newcomer(struct gn_host *h, bool is_newcomer)
+{
+    h->is_newcomer = is_newcomer;
+}
+
+bool gn_host_is_newcomer(const struct gn_host *h)
+{
+    return h->is_newcomer;
+}
+
 void gn_host_note_listed(struct gn_host *h)
 {
     host_input(h, &(struct gn_input){.type = GN_IN_LISTED});
@@ -993,10 +1014,20 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
     }
 }
 
+/* Replaces `body` with a marked copy in `room`. input_query has reserved the additional bytes. */
+static enum gn_err mark_as_newcomer(struct gn_slice *body, uint8_t room[GN_SEAL_DATAGRAM_MAX])
+{
+    struct gn_msg_reply reply;
+    const enum gn_err err = gn_msg_reply_decode(&reply, *body);
+    reply.from_newcomer = true;
+    body->data = room;
+    return err ? err : gn_msg_reply_encode(room, &body->len, GN_SEAL_DATAGRAM_MAX, &reply);
+}
+
 static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
 {
     struct gn_reply_route reply;
-    uint8_t packet[GN_SEAL_DATAGRAM_MAX];
+    uint8_t packet[GN_SEAL_DATAGRAM_MAX], marked[GN_SEAL_DATAGRAM_MAX];
     size_t len = 0;
     if (!gn_replies_take(&h->replies, &reply, token))
         return; /* A newer query has overwritten the entry, or the query's stream was closed. */
@@ -1004,7 +1035,9 @@ static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
         gn_link_query_answer(reply.stream, body);
         return;
     }
-    if (!h->has_left && gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
+    if (h->has_left || (h->is_newcomer && mark_as_newcomer(&body, marked) != GN_OK))
+        return;
+    if (gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
         (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);
 }
 

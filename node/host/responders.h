@@ -24,6 +24,9 @@ void gn_host_watch_responders(struct gn_host *h, const struct gn_host_responders
  * query leaves from a new port, because a load balancer sends all packets of one port to the same node. `txid` must be
  * random. */
 void gn_host_sample(struct gn_host *h, uint64_t txid, const struct gn_addr *addr);
+/* A newcomer marks its replies as such. It stops being a newcomer at the first reply without that mark. */
+void gn_host_set_newcomer(struct gn_host *h, bool is_newcomer);
+bool gn_host_is_newcomer(const struct gn_host *h);
 /* Records that a bootstrap name has an address of this host. */
 void gn_host_note_listed(struct gn_host *h);
 /* Notifies the neighbours that this host is stopping, and answers no further DHT query. Commands still work. */

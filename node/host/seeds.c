@@ -5,6 +5,8 @@
 
 #include "base/delay.h"
 
+#define SILENCE_POINTS 2U
+
 struct gn_seed {
     struct gn_addr addr;
     struct gn_id id; /* The latest responder, or zero. */
@@ -15,6 +17,7 @@ struct gn_seed {
     bool is_shared; /* Another node has responded to a sample, and fewer than GN_SEEDS_ECHOES have looped back since. */
     bool is_sampled; /* The latest sample has not looped back. */
     unsigned echoes; /* The number of consecutive samples that have looped back. */
+    unsigned points; /* See GN_SEEDS_STEADY. The latest sample counts as silent until it is answered. */
     unsigned attempts;
     gn_time_us paused_until;
 };
@@ -60,7 +63,8 @@ static void match_seed(struct gn_seed *seed, const struct gn_seeds_view *view)
     for (size_t i = 0; i < view->peers_len && !seed->is_live && !(seed->is_own && seed->is_shared); i++) {
         const struct gn_peer_info *peer = &view->peers[i];
         if (peer->live && gn_addr_eq(&peer->contact.addr, &seed->addr))
-            *seed = (struct gn_seed){.addr = peer->contact.addr, .id = peer->contact.id, .is_live = true};
+            *seed = (struct gn_seed){
+                .addr = peer->contact.addr, .id = peer->contact.id, .is_live = true, .points = seed->points};
         else if (peer->live && gn_id_eq(&peer->contact.id, &seed->id))
             seed->is_alias = true;
     }
@@ -125,8 +129,17 @@ bool gn_seeds_choose_sample(struct gn_seeds *s, struct gn_addr *out, struct gn_r
     struct gn_seed *seed = &s->items[gn_rng_below(rng, s->len)];
     seed->echoes = seed->is_sampled ? 0 : seed->echoes;
     seed->is_sampled = true;
+    if (seed->points < GN_SEEDS_STEADY)
+        seed->points -= seed->points < SILENCE_POINTS ? seed->points : SILENCE_POINTS;
     *out = seed->addr;
     return true;
+}
+
+void gn_seeds_note_sample(struct gn_seeds *s, const struct gn_addr *addr)
+{
+    struct gn_seed *seed = find_seed(s, addr);
+    if (seed && seed->points < GN_SEEDS_STEADY)
+        seed->points += SILENCE_POINTS + 1U;
 }
 
 bool gn_seeds_note_echoes(struct gn_seeds *s, const struct gn_addr *addr, unsigned count)
@@ -216,4 +229,12 @@ bool gn_seeds_has_majority(const struct gn_seeds *s)
         lead[seed->addr.family == GN_ADDR_V6] += seed->is_own || !gn_id_is_zero(&seed->id) ? 1 : -1;
     }
     return lead[0] > 0 || lead[1] > 0;
+}
+
+bool gn_seeds_has_steady(const struct gn_seeds *s)
+{
+    for (size_t i = 0; i < s->len; i++)
+        if (s->items[i].points >= GN_SEEDS_STEADY)
+            return true;
+    return false;
 }

@@ -15,6 +15,9 @@
 /* An address leads only to this node after this many consecutive samples have looped back. One reply proves nothing,
  * because a load balancer also chooses this node at times. With one other node, a series has odds of 1 in 65,536. */
 #define GN_SEEDS_ECHOES 16U
+/* An answered sample adds one point to an address, and a silent sample takes two. An address is steady once it has this
+ * many points. A load balancer whose backends answer half of the samples needs about 240,000 samples for that. */
+#define GN_SEEDS_STEADY 24U
 
 struct gn_seed;
 
@@ -45,6 +48,7 @@ size_t gn_seeds_choose(struct gn_seeds *s, struct gn_addr out[GN_SEEDS_CHOSEN_MA
 /* Chooses a random address, even an advertised one, because other nodes may share it. Returns false if there is none.
  */
 bool gn_seeds_choose_sample(struct gn_seeds *s, struct gn_addr *out, struct gn_rng *rng);
+void gn_seeds_note_sample(struct gn_seeds *s, const struct gn_addr *addr); /* Counts an answered sample. */
 /* Counts samples that have looped back. Returns true if the address needs further samples. */
 bool gn_seeds_note_echoes(struct gn_seeds *s, const struct gn_addr *addr, unsigned count);
 /* Records that another node has responded to a sample. */
@@ -64,5 +68,6 @@ size_t gn_seeds_count_nodes(const struct gn_seeds *s);
 size_t gn_seeds_count_silent(const struct gn_seeds *s);
 /* Returns true if more than half of the addresses of one family have responded or belong to this node. */
 bool gn_seeds_has_majority(const struct gn_seeds *s);
+bool gn_seeds_has_steady(const struct gn_seeds *s); /* See GN_SEEDS_STEADY. */
 
 #endif

@@ -291,13 +291,6 @@ void gn_key_transfer_alarm(struct gn_kad *k, struct gn_key_transfer *h)
     query_next_range(k, h);
 }
 
-static bool is_value(const struct gn_kad *k, struct gn_slice bytes)
-{
-    struct gn_record record;
-
-    return gn_record_decode(&record, bytes, k->env->crypto) == GN_OK && record.kind != GN_RECORD_PROVIDER;
-}
-
 static void store_received_records(struct gn_kad *k, struct gn_key_transfer *h, const struct gn_msg_reply *reply)
 {
     const struct gn_addr *source = &gn_book_get(k->book, h->run->peer)->addr;
@@ -307,7 +300,6 @@ static void store_received_records(struct gn_kad *k, struct gn_key_transfer *h, 
         if (gn_server_take(h->server, k->out, reply->values[i], source, k->now, k->wall) == GN_OK) {
             h->run->taken++;
             h->received++;
-            h->has_value = h->has_value || is_value(k, reply->values[i]);
         }
     }
 }

@@ -40,7 +40,6 @@ struct gn_key_transfer {
     uint8_t finished;                          /* Number of completed transfers, up to the three that follow joining. */
     uint8_t until_restart;                     /* The early attempts start again after this many changes. */
     uint8_t early;                             /* Number of early attempts that have been scheduled. */
-    bool has_value;                            /* A transfer has received a record other than a provider record. */
     uint32_t received;                         /* Number of records that all transfers have received. */
 };
 

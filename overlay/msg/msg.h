@@ -14,7 +14,7 @@
  *          The arguments are padded to three with nil if these fields follow:
  *            [dialled address bin6 or bin18 | nil], [reached address bin6 or bin18 | nil], [marks of a write bin]
  *   reply  [txid bin8, status uint, write token bin16 | nil, contacts v4 bin | nil, [contacts v6 bin | nil,
- *           [value bin | array of bin | nil, [place bin33 or bin65]]]]
+ *           [value bin | array of bin | nil, [place bin33 or bin65 | nil, [flags uint]]]]]
  *
  * A contact is an id (32 bytes), an epoch key (32) and an address (6 for IPv4, 18 for IPv6). A reply with 16 IPv4
  * contacts and a token takes 1,120 + 33 bytes.
@@ -47,6 +47,7 @@
 #define GN_MSG_REPLY_MAX (GN_MSG_RECORD_MAX + 1536U)
 /* Bytes of a reply in addition to its IPv4 contacts: txid, status, token and length headers. */
 #define GN_MSG_REPLY_FRAME 33U
+#define GN_MSG_NEWCOMER_BYTES 4U /* Maximum number of bytes that `from_newcomer` adds to a reply. */
 #define GN_MSG_CONTACT_V4 70U
 #define GN_MSG_CONTACT_V6 82U
 
@@ -149,6 +150,7 @@ struct gn_msg_reply {
     size_t values_len;
     bool values_is_list; /* The values are encoded as an array. Otherwise `values_len` is 0 or 1. */
     bool has_next;       /* In a reply to RECORDS, more records may follow the position `next`. */
+    bool from_newcomer;  /* The responder is not sure yet that it has reached the network of its bootstrap names. */
     struct gn_msg_place next;
     size_t contacts_len;
     /* IPv4 contacts followed by IPv6 contacts, in the sender's order. The addresses are not validated. Elements

@@ -6,7 +6,9 @@
 #include "overlay/msg/pack.h"
 #include "overlay/msg/places.h"
 
-enum { AT_TXID, AT_STATUS, AT_TOKEN, AT_CONTACTS_V4, AT_CONTACTS_V6, AT_VALUE, AT_NEXT };
+enum { AT_TXID, AT_STATUS, AT_TOKEN, AT_CONTACTS_V4, AT_CONTACTS_V6, AT_VALUE, AT_NEXT, AT_FLAGS };
+
+#define FLAG_NEWCOMER 1U
 
 static size_t count_family(const struct gn_msg_reply *r, uint8_t family)
 {
@@ -24,6 +26,21 @@ static bool has_value(const struct gn_msg_reply *r)
 }
 
 /* ---- Encoding ---- */
+
+/* Trailing nil elements are omitted. */
+static size_t count_elements(const struct gn_msg_reply *r, size_t v6)
+{
+    if (r->from_newcomer) {
+        return AT_FLAGS + 1;
+    }
+    if (r->has_next) {
+        return AT_NEXT + 1;
+    }
+    if (has_value(r)) {
+        return AT_VALUE + 1;
+    }
+    return v6 > 0 ? AT_CONTACTS_V6 + 1 : AT_CONTACTS_V4 + 1;
+}
 
 static bool is_valid(const struct gn_msg_reply *r)
 {
@@ -69,19 +86,11 @@ enum gn_err gn_msg_reply_encode(uint8_t *out, size_t *out_len, size_t cap, const
 {
     struct gn_writer w;
     uint8_t txid[8];
-    size_t elements = AT_CONTACTS_V4 + 1;
 
     if (!is_valid(r)) {
         return GN_E_INVALID;
     }
-    /* Trailing nil elements are omitted. */
-    if (r->has_next) {
-        elements = AT_NEXT + 1;
-    } else if (has_value(r)) {
-        elements = AT_VALUE + 1;
-    } else if (count_family(r, GN_ADDR_V6) > 0) {
-        elements = AT_CONTACTS_V6 + 1;
-    }
+    const size_t elements = count_elements(r, count_family(r, GN_ADDR_V6));
     gn_store_u64(txid, r->txid);
     gn_writer_init(&w, out, cap);
     gn_pack_put_array(&w, elements);
@@ -96,12 +105,17 @@ enum gn_err gn_msg_reply_encode(uint8_t *out, size_t *out_len, size_t cap, const
     if (elements > AT_CONTACTS_V6) {
         put_contacts(&w, r, GN_ADDR_V6);
     }
-    if (r->has_next && !has_value(r)) {
+    if (elements > AT_VALUE && !has_value(r)) {
         gn_pack_put_nil(&w);
     }
     put_value(&w, r);
     if (r->has_next) {
         gn_places_put(&w, &r->next);
+    } else if (elements > AT_NEXT) {
+        gn_pack_put_nil(&w);
+    }
+    if (r->from_newcomer) {
+        gn_pack_put_uint(&w, FLAG_NEWCOMER);
     }
     if (w.overflow) {
         return GN_E_LIMIT;
@@ -118,14 +132,15 @@ static size_t contacts_size(size_t n, size_t each)
 size_t gn_msg_reply_size(const struct gn_msg_reply *r)
 {
     size_t v6 = count_family(r, GN_ADDR_V6);
+    const size_t elements = count_elements(r, v6);
     size_t size = 1U + 10U + (r->status < 128U ? 1U : 2U) + (r->has_token ? 2U + GN_MSG_TOKEN_BYTES : 1U);
 
     size += contacts_size(count_family(r, GN_ADDR_V4), GN_MSG_CONTACT_V4);
-    if (v6 > 0 || has_value(r) || r->has_next) {
+    if (elements > AT_CONTACTS_V6) {
         size += contacts_size(v6, GN_MSG_CONTACT_V6);
     }
-    if (r->has_next) {
-        size += gn_places_size(&r->next) + (has_value(r) ? 0U : 1U);
+    if (elements > AT_NEXT) {
+        size += (has_value(r) ? 0U : 1U) + (r->has_next ? gn_places_size(&r->next) : 1U) + (r->from_newcomer ? 1U : 0U);
     }
     if (r->values_is_list) {
         size += r->values_len < 16U ? 1U : 3U;
@@ -196,7 +211,7 @@ static bool parse_next(struct gn_msg_reply *r, const msgpack_object_array *a)
 static bool parse_reply_fields(struct gn_msg_reply *r, const msgpack_object_array *a)
 {
     uint8_t txid[8];
-    uint64_t status;
+    uint64_t status, flags;
 
     if (a->size <= AT_CONTACTS_V4 || !gn_pack_copy(txid, sizeof(txid), a, AT_TXID) ||
         !gn_pack_uint(&status, a, AT_STATUS, UINT8_MAX)) {
@@ -204,6 +219,7 @@ static bool parse_reply_fields(struct gn_msg_reply *r, const msgpack_object_arra
     }
     r->txid = gn_load_u64(txid);
     r->status = (uint8_t)status;
+    r->from_newcomer = gn_pack_uint(&flags, a, AT_FLAGS, UINT64_MAX) && (flags & FLAG_NEWCOMER) != 0;
     r->has_token = !gn_pack_is_nil(a, AT_TOKEN);
     if (r->has_token && !gn_pack_copy(r->token, sizeof(r->token), a, AT_TOKEN)) {
         return false;

@@ -44,25 +44,27 @@ def a_full_server_that_stops_reports_the_values_that_no_other_server_accepts():
             check("kad.handover.failed" in log.read(), "the last holder of some values stopped without a warning")
 
 
-def servers_with_volumes_and_a_wrong_key_are_not_ready():
+def servers_with_a_wrong_key_are_not_ready_although_they_have_values():
     with private_lan() as launcher, Swarm() as swarm:
         env, why = preloaded(swarm.dir, MANY_ADDRESSES.replace("127.0.0.", "10.9.0."))
         if not launcher or not env:
             return f"SKIPPED: {why}" if launcher else NO_NAMESPACES
 
-        def start_pair(key, addresses):
+        def start_pair(key, addresses, numbers):
             path = os.path.join(swarm.dir, key)
             check(run("network", "new-key", path).returncode == 0, "no key was created")
-            return [server(swarm, launcher, number, "--network-key", path, f"--bootstrap=pool{addresses}.example:4747", env=env) for number in (1, 2)]
+            return [server(swarm, launcher, number, "--network-key", path, f"--bootstrap=pool{addresses}.example:4747", env=env) for number in numbers]
 
-        pair = start_pair("right.key", 2)
+        pair = start_pair("right.key", 2, (1, 2))
         wait_for("the readiness", lambda: all(map(is_ready, pair)), 60)
         pair[0].put(b"a value on both volumes")
         for node in pair:
             node.stop(30)
-        first, _ = start_pair("wrong.key", 10)
-        wait_for("the diagnosis", lambda: b"it is new to its network" in first.cli("doctor").stdout, 60)
-        check(not is_ready(first), "two servers with a wrong key have made each other ready")
+        pair = start_pair("wrong.key", 10, (1, 3))
+        wait_for("the copy on the empty server", lambda: pair[1].json("GET", "/v1/node")["records"] > 0, 60)
+        for node in pair:
+            wait_for("the diagnosis", lambda: b"it is new to its network" in node.cli("doctor").stdout, 60)
+            check(not is_ready(node), "two servers with a wrong key have made each other ready")
 
 
 def a_new_server_that_cannot_store_its_values_is_not_ready():
@@ -82,5 +84,6 @@ def a_new_server_that_cannot_store_its_values_is_not_ready():
 
 
 if __name__ == "__main__":
-    main(a_full_server_that_stops_reports_the_values_that_no_other_server_accepts, servers_with_volumes_and_a_wrong_key_are_not_ready,
+    main(a_full_server_that_stops_reports_the_values_that_no_other_server_accepts,
+         servers_with_a_wrong_key_are_not_ready_although_they_have_values,
          a_new_server_that_cannot_store_its_values_is_not_ready)

@@ -355,7 +355,7 @@ static void on_lan(struct event *e)
             network.attachments[i].site == p->site ? machine_addr(machine_at(i), p->to.family) : NULL;
         if (own && is_multicast(&p->to)) {
             network.deliver(machine_at(i), new_packet(p->site, &p->from, &p->to, gn_slice_of(p->data, p->len)));
-        } else if (own && gn_addr_same_ip(own, &p->to) && isolation_of(own) == isolation_of(&p->from)) {
+        } else if (own && gn_addr_same_ip(own, &p->to) && isolation_of(own) == p->isolation) {
             network.deliver(machine_at(i), p);
             return;
         }
@@ -466,6 +466,7 @@ void network_send(struct machine *m, const struct gn_addr *from, const struct gn
     world_count_packet();
     world_hash(to->ip, sizeof to->ip);
     world_hash(data.data, data.len);
+    p->isolation = isolation_of(from);
     if (network.balancer.family == to->family)
         translate_balanced(m, p);
     if (is_multicast(to) || machine_is_on_link(m, to) || network.attachments[m->index].is_pod) {

@@ -23,7 +23,8 @@ struct packet {
     struct event arrival;
     struct gn_list_node node; /* For the receive queue of a socket. */
     struct gn_addr from, to;
-    unsigned site; /* The site at which the packet arrives next. */
+    unsigned site;        /* The site at which the packet arrives next. */
+    gn_time_us isolation; /* The end of the sender's isolation, or 0. */
     bool may_fragment;
     size_t len;
     uint8_t data[];

@@ -114,6 +114,27 @@ static void samples_cover_all_addresses_and_find_a_shared_one(void **state)
     assert_null(gn_seeds_shared_own(&seeds));
 }
 
+static unsigned count_samples_until_steady(unsigned answered_percent)
+{
+    unsigned samples = 0;
+    gn_seeds_fini(&seeds);
+    assert_int_equal(gn_seeds_replace(&seeds, addrs, 1), GN_OK);
+    for (; samples < 10000 && !gn_seeds_has_steady(&seeds); samples++) {
+        assert_true(gn_seeds_choose_sample(&seeds, chosen, &rng));
+        if (gn_rng_below(&rng, 100) < answered_percent)
+            gn_seeds_note_sample(&seeds, chosen);
+    }
+    return samples;
+}
+
+static void an_address_is_steady_only_if_most_samples_are_answered(void **state)
+{
+    (void)state;
+    assert_in_range(count_samples_until_steady(100), 20, GN_SEEDS_STEADY);
+    assert_in_range(count_samples_until_steady(85), 20, 200);
+    assert_int_equal(count_samples_until_steady(40), 10000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -122,6 +143,7 @@ int main(void)
         cmocka_unit_test_teardown(a_peer_with_several_addresses_counts_once, tear_down),
         cmocka_unit_test_teardown(a_name_leads_only_to_this_node_until_it_gets_another_address, tear_down),
         cmocka_unit_test_teardown(samples_cover_all_addresses_and_find_a_shared_one, tear_down),
+        cmocka_unit_test_teardown(an_address_is_steady_only_if_most_samples_are_answered, tear_down),
     };
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

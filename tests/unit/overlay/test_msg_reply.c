@@ -35,7 +35,7 @@ static void every_shape_of_reply_has_the_predicted_size_and_comes_back(void **st
     static const size_t value_lens[] = {1, 255, 256, 1000, 65535, 65536};
 
     (void)state;
-    for (unsigned shape = 0; shape < 4U * 4U * 2U * 8U * 3U; shape++) {
+    for (unsigned shape = 0; shape < 4U * 4U * 2U * 8U * 3U * 2U; shape++) {
         struct gn_msg_reply r = {.txid = shape, .status = (shape & 1U) != 0 ? 200 : 3}, out;
         size_t len, len_again, v4 = shape / 2U % 4U, v6 = shape / 8U % 4U, value = shape / 64U % 8U;
 
@@ -53,17 +53,20 @@ static void every_shape_of_reply_has_the_predicted_size_and_comes_back(void **st
                 r.values[r.values_len] = gn_slice_of(big, 17 * r.values_len + 1);
             }
         }
-        r.has_next = shape >= 512U; /* without and with a provider's id */
-        r.next = (struct gn_msg_place){.kind = 3, .target = test_id(1), .sub = test_id(shape >= 1024U)};
+        r.from_newcomer = shape >= 1536U;
+        r.has_next = shape % 1536U >= 512U; /* without and with a provider's id */
+        r.next = (struct gn_msg_place){.kind = 3, .target = test_id(1), .sub = test_id(shape % 1536U >= 1024U)};
         assert_int_equal(gn_msg_reply_encode(buf, &len, sizeof(buf), &r), GN_OK);
         assert_int_equal(gn_msg_reply_size(&r), len);
         assert_int_equal(gn_msg_reply_decode(&out, gn_slice_of(buf, len)), GN_OK);
         assert_int_equal(out.contacts_len, v4 + v6);
         assert_int_equal(out.values_len, r.values_len);
-        assert_true(out.has_next == r.has_next);
+        assert_true(out.has_next == r.has_next && out.from_newcomer == r.from_newcomer);
         assert_int_equal(gn_msg_reply_encode(again, &len_again, sizeof(again), &out), GN_OK);
         assert_int_equal(len, len_again);
         assert_memory_equal(buf, again, len);
+        r.from_newcomer = false;
+        assert_true(len <= gn_msg_reply_size(&r) + GN_MSG_NEWCOMER_BYTES);
     }
 }
 

@@ -144,6 +144,14 @@ static void run_rollout(struct action *a)
     }
 }
 
+static void check_unready(unsigned first, unsigned step, gn_time_us after)
+{
+    scheduler_run_until(scheduler_now() + after);
+    for (unsigned node = first; node < fleet.pods; node += step)
+        if (is_ready(node))
+            world_fail("ready", "node %u is ready, although it has reached only other new pods", node);
+}
+
 /* As in a Deployment without volumes, a part of the pods is replaced by empty ones as soon as the previous part
  * is ready. A late network policy lets the new pods reach only each other at first. */
 static void run_redeploy(struct action *a)
@@ -158,6 +166,8 @@ static void run_redeploy(struct action *a)
             recreate_pod(node, true, false);
             network_isolate_pod(machine_at(node), scheduler_now() + GN_SECONDS(a->args[0]));
         }
+        if (a->args[0] > 0 && fleet.names_all && parts > 1)
+            check_unready(part, parts, GN_SECONDS(a->args[0] - 1U));
         for (unsigned node = part; node < fleet.pods; node += parts)
             await_ready(node);
     }
