@@ -20,6 +20,7 @@
 #include "sim/world/system/memory.h"
 
 #define MEMORY_EVERY GN_SECONDS(60)
+#define RESTART_POLL GN_MS(100)
 #define FILES_PER_NODE 20U
 #define FREE_MIB_MIN 32U
 #define KEY_OPTION "node.network-key=yes"
@@ -36,6 +37,8 @@ static struct {
     bool is_on[MACHINES_MAX];                     /* False from the start of a machine's shutdown. */
     enum gn_nat_kind nats[MACHINES_MAX];
     struct event resumptions[MACHINES_MAX];
+    struct event restarts[MACHINES_MAX]; /* These starts wait for the end of a graceful shutdown. */
+    bool is_fresh[MACHINES_MAX];
 } run;
 
 /* ---- The nodes' settings ---- */
@@ -79,23 +82,41 @@ static void kill_machine(unsigned node)
     scheduler_cancel(&run.resumptions[node]);
 }
 
+static void start_machine(unsigned node)
+{
+    kill_machine(node);
+    scheduler_cancel(&run.restarts[node]);
+    if (run.is_fresh[node])
+        nodes_erase(node);
+    run.is_on[node] = true;
+    results_report()->starts++;
+    faults_start(node);
+    programs_start(node, run.is_fresh[node]);
+    run.is_fresh[node] = false;
+}
+
+static void on_restart(struct event *e)
+{
+    const unsigned node = (unsigned)(e - run.restarts);
+    if (nodes_is_running(node))
+        scheduler_add(e, scheduler_now() + RESTART_POLL);
+    else
+        start_machine(node);
+}
+
 static void run_start(const struct gn_plan_entry *e)
 {
-    const bool is_fresh = e->word == GN_START_FRESH || !nodes_was_started(e->place);
     if (run.is_on[e->place])
         return;
-    kill_machine(e->place);
-    if (is_fresh)
-        nodes_erase(e->place);
-    run.is_on[e->place] = true;
-    results_report()->starts++;
-    faults_start(e->place);
-    programs_start(e->place, is_fresh);
+    run.is_fresh[e->place] |= e->word == GN_START_FRESH || !nodes_was_started(e->place);
+    run.restarts[e->place].run = on_restart;
+    on_restart(&run.restarts[e->place]);
 }
 
 static void run_stop(const struct gn_plan_entry *e)
 {
     results_report()->stops += run.is_on[e->place];
+    scheduler_cancel(&run.restarts[e->place]);
     if (e->act == GN_ACTION_CRASH || machine_at(e->place)->suspended)
         kill_machine(e->place);
     else if (run.is_on[e->place])
@@ -217,6 +238,9 @@ static void finish(const struct gn_plan_head *head)
             execute(&(struct gn_plan_entry){.act = GN_ACTION_START, .place = i, .word = GN_START_AGAIN});
     if (head->end >= head->work_end + head->workload.settle) {
         scheduler_run_until(head->work_end + head->workload.settle);
+        for (unsigned i = 0; i < head->nodes; i++)
+            while (nodes_was_started(i) && !run.is_on[i])
+                scheduler_run_until(scheduler_now() + RESTART_POLL);
         programs_finish();
         scheduler_run_until(GN_TIME_NEVER);
     }

@@ -187,8 +187,7 @@ void programs_kill(unsigned node)
 {
     struct program *p = &programs.list[node];
     if (p->fd > 0 && p->kill_at > 0)
-        results_add_warning(node,
-                            "a program was killed during its cleanup, because its machine has restarted or crashed");
+        results_add_warning(node, "a program was killed during its cleanup, because its machine has crashed");
     abandon_operations(p);
     bridges_close(&p->bridges);
     if (p->fd > 0)
