@@ -148,10 +148,13 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
     check(run["workload"]["operations"]["hang"] == {"count": 6, "ok": 0}, run["workload"])
 
 
-def a_stop_excuses_only_a_recent_io_error() -> None:
-    for call, error, age, code in (("gather(*tasks, return_exceptions=True)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
+def a_stop_excuses_only_a_recent_and_expected_exception() -> None:
+    collect = "gather(*tasks, return_exceptions=True)"
+    for call, error, age, code in (("wait(tasks)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
+                                   (collect, "KeyError", 50, 0), (collect, "KeyError", 70, 1), ("wait(tasks)", "Refused", 50, 0),
                                    ("wait(tasks)", "KeyError", 1, 1), ("wait(tasks)", "Invalid", 1, 1)):
         errors = sim("run", scenario(f"""
+            class Refused(Exception): pass
             async def fail():
                 await asyncio.sleep(machine.end + 10 - {age} - machine.now)
                 raise {"ghostnet.Invalid('invalid name')" if error == "Invalid" else error}
@@ -172,7 +175,14 @@ def the_shrinker_keeps_the_line_of_an_exception() -> None:
 def an_incomplete_cleanup_or_finish_is_reported() -> None:
     program = "try: await asyncio.Event().wait()\nfinally: await asyncio.sleep(6)"
     check("cleanup has exceeded" in result("run", scenario(program, RESTART + "graceful = 100%"))["warnings"][0], "the kill is silent")
-    check("during its cleanup" in result("run", "s.ini", "--set=churn.restart_down=1s")["warnings"][0], "the early restart is silent")
+    scenario("""
+        machine.check("clean", not (machine.folder / "lock").exists())
+        (machine.folder / "lock").touch()
+        try: await asyncio.Event().wait()
+        finally:
+            await asyncio.sleep(3)
+            (machine.folder / "lock").unlink()""", RESTART + "graceful = 100%")
+    check(not result("run", "s.ini", "--set=churn.restart_down=0s")["warnings"], "an immediate restart has cut the cleanup short")
     scenario("""
         async def fail():
             raise ConnectionError
@@ -404,4 +414,4 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
          main_may_leave_an_asynchronous_generator,
-         every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_io_error, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

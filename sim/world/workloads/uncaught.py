@@ -23,6 +23,7 @@ IO_ERRORS = (errors.Error, asyncio.TimeoutError, TimeoutError, ConnectionError, 
 LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, os.path.dirname(errors.__file__) + os.sep)
 HOOKS = "__ghostnet_uncaught__"  # The rewritten code finds the Ledger under this built-in name.
 CAUGHT = "__ghostnet_caught__"  # This attribute marks an exception that the program has caught.
+EXPECTED = "__ghostnet_expected__"  # This attribute marks an exception that asyncio.gather will return as a result.
 
 
 def is_io_error(error: BaseException) -> bool:
@@ -183,6 +184,14 @@ class Ledger:
     def replaced_by(self, error: BaseException) -> list[BaseException]:
         """Returns the uncaught exceptions of the program that `error` has replaced."""
         return [old for old in _chain(error.__context__, "__context__") if _is_bug(old) and CAUGHT not in vars(old) and self._has_passed_program(old)]
+
+    def expect(self, error: BaseException) -> None:
+        vars(error)[EXPECTED] = True
+
+    def is_expected(self, error: BaseException) -> bool:
+        """Returns true for an I/O error, a future result of asyncio.gather, or an exception of a class that the program has defined."""
+        is_own = getattr(sys.modules.get(type(error).__module__), "__file__", None) in self._clauses
+        return not isinstance(error, AssertionError) and (is_io_error(error) or EXPECTED in vars(error) or is_own)
 
     def note_task(self, error: BaseException, is_retrieved: bool) -> None:
         for member in _members(error):

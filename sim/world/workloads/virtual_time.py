@@ -20,13 +20,13 @@ import weakref
 from typing import Any, Callable, Coroutine, NoReturn
 
 from ghostnet import _http, aio
-from uncaught import Ledger, is_io_error
+from uncaught import Ledger
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
-AWAIT_SECONDS = 60  # A stop excuses a task's I/O error that is younger, because the program might have handled it.
+AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
 HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
 
@@ -88,10 +88,20 @@ class Simulator:
     def on_exit(self) -> None:
         for check in self.exit_checks:
             check()
-        for note in self.uncaught.notes.values():
+        for note in list(self.uncaught.notes.values()):
+            if self.is_excused_by_stop(note.error, note.time):
+                continue
             print(f"no except clause of the program has caught {note.error!r}. If the exception is expected, catch it inside its task")
             self.now = note.time
             self.fail_with(note.error)
+
+    def is_excused_by_stop(self, error: BaseException, raised_at: float) -> bool:
+        """Returns true, and warns, if the machine has stopped while the program could still have handled the exception."""
+        is_excused = self.is_stopping and self.now < raised_at + AWAIT_SECONDS and self.uncaught.is_expected(error)
+        if is_excused:
+            self.uncaught.forget([error])
+            self.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
+        return is_excused
 
     def excuse(self, error: BaseException) -> None:
         """Ends the run if an error that is about to be ignored has replaced an uncaught exception."""
@@ -212,12 +222,18 @@ class Loop(asyncio.SelectorEventLoop):
         task.add_done_callback(self._on_task_done)
         return task
 
-    def watch_gather(self, outer: Any) -> Any:
+    def watch_gather(self, outer: Any, returns_exceptions: bool) -> Any:
         """Treats the future of asyncio.gather like a task. The exceptions that it returns as results count as caught."""
         def on_done(outer: Any) -> None:
             if not outer.cancelled() and outer._exception is None:
                 self._simulator.uncaught.forget([result for result in outer.result() if isinstance(result, BaseException)])
 
+        def on_child_done(child: Any) -> None:
+            if child._exception is not None:
+                self._simulator.uncaught.expect(child._exception)
+
+        for child in getattr(outer, "_children", ()) if returns_exceptions else ():
+            child.add_done_callback(on_child_done)
         outer.add_done_callback(on_done)
         outer.add_done_callback(self._on_task_done)
         return outer
@@ -248,8 +264,7 @@ class Loop(asyncio.SelectorEventLoop):
             return
         if task and hasattr(task, "failed_at"):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            if simulator.is_stopping and is_io_error(error) and simulator.now < task.failed_at + AWAIT_SECONDS:
-                simulator.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
+            if simulator.is_excused_by_stop(error, task.failed_at):
                 return
             print("if the exception is expected, catch it inside that task")
             simulator.now = task.failed_at
@@ -345,7 +360,8 @@ def _report_discarded_errors(simulator: Simulator) -> None:
 
     setattr(warnings, "showwarning", on_warning)
     sys.unraisablehook = on_unraisable
-    setattr(asyncio, "gather", lambda *tasks, real=asyncio.gather, **options: getattr(simulator.loop, "watch_gather")(real(*tasks, **options)))
+    setattr(asyncio, "gather", lambda *tasks, real=asyncio.gather, return_exceptions=False:
+            getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
 
 
 def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
