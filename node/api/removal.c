@@ -310,13 +310,13 @@ static void add_open_step(struct removal *r, const struct gn_api_permission *ope
 }
 
 /* A space whose key the device has already lost needs a step if the last rekey has not named the device, if members
- * have not learned of that rekey, or if a member has joined after the requested time. A space without a record of the
+ * have not learned of that rekey, or if its recipients differ from the requested time. A space without a record of the
  * device gets a tentative step, because the device may have joined through another member since the last sync. */
 static void add_unlisted_space(void *removal, const char *kind, const struct gn_api_rekey_report *report)
 {
     struct removal *r = removal;
     struct gn_spaces_parts parts;
-    bool is_known = false, was_member = false, has_pending = false, has_later = false;
+    bool is_known = false, was_member = false, has_pending = false, has_later = false, has_left_out = false;
     (void)kind;
     if (!gn_spaces_parts(r->node->spaces, &report->space, &parts))
         return;
@@ -324,8 +324,12 @@ static void add_unlisted_space(void *removal, const char *kind, const struct gn_
         is_known |= gn_id_eq(&m->id, &r->peer);
         was_member |= gn_id_eq(&m->id, &r->peer) && !gn_api_rekey_has_access(r->node, &report->space, m);
         has_pending |= m->state == GN_API_REKEY_PENDING && !m->is_forgotten;
-        has_later |= m->state != GN_API_REKEY_REMOVED && r->joined_before &&
-                     gn_rekey_plan_joined_ms(gn_members_record(parts.members, &m->id)) / 1000U > r->joined_before;
+        if (!r->joined_before || (m->is_forgotten && m->state == GN_API_REKEY_REMOVED))
+            continue;
+        const bool is_later =
+            gn_rekey_plan_joined_ms(gn_members_record(parts.members, &m->id)) / 1000U > r->joined_before;
+        has_later |= is_later && m->state != GN_API_REKEY_REMOVED;
+        has_left_out |= !is_later && m->state == GN_API_REKEY_REMOVED && !gn_replica_refuses(parts.replica, &m->id);
     }
     r->is_known |= is_known;
     /* Before its first sync, an owner knows no members, so the step must report that the rekey is refused. */
@@ -333,7 +337,7 @@ static void add_unlisted_space(void *removal, const char *kind, const struct gn_
     if ((is_known && !was_member) || (report->refusal && !is_new_owner))
         return;
     const bool is_done = !has_later && gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->peer);
-    for (size_t i = 0; i < r->permissions.open_len && (has_pending || !is_done); i++) {
+    for (size_t i = 0; i < r->permissions.open_len && (has_pending || has_left_out || !is_done); i++) {
         const struct gn_api_permission *open = &r->permissions.open[i];
         if (open->basis != GN_API_BY_TICKET || !gn_id_eq(&open->resource.id, &report->space))
             continue;
@@ -341,7 +345,10 @@ static void add_unlisted_space(void *removal, const char *kind, const struct gn_
         struct gn_api_removal_step *step = &r->steps[r->len++];
         step->permission = *open;
         if (is_done) {
-            set_outcome(r, step, GN_API_STEP_DONE, "already rekeyed without the device");
+            set_outcome(r, step, GN_API_STEP_DONE,
+                        has_left_out ? "already rekeyed without the device. Members that were left out remain so until "
+                                       "'rekey --with PEER'"
+                                     : "already rekeyed without the device");
             keep_members(r, step, report);
         }
     }

@@ -32,7 +32,7 @@
 #define LINGER GN_SECONDS(30)            /* A member stays active for this long after it was needed. */
 #define REPORT_AGE_MAX GN_HOURS(1)       /* A member is reported to other members for this long after a sync. */
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
-#define READER_REPORT_DELAY GN_SECONDS(2)
+#define JOIN_REPORT_DELAY GN_SECONDS(2)
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
@@ -810,9 +810,9 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     }
     if (!m)
         return;
-    /* Any member can invite a reader. Unless an owner learns of the reader, a rekey would lock it out silently. */
-    if (sync->is_incomplete && !sync->initiated && !m->synced_at && gn_id_is_zero(&m->writer))
-        ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + READER_REPORT_DELAY);
+    /* A ticket need not lead to an owner. Unless an owner learns of the new member, a rekey would lock it out. */
+    if (sync->is_incomplete && !sync->initiated && !m->synced_at)
+        ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + JOIN_REPORT_DELAY);
     const bool was_settled = m->reach == GN_MEMBER_REACHED;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
     m->behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);

@@ -84,10 +84,10 @@ struct gn_member {
 
     /* roster.c maintains and stores these fields. */
     unsigned flags;
-    uint64_t first_ms, last_ms; /* Wall-clock times of the first and the last contact with the member, or 0. */
-    uint64_t saved_ms;          /* The stored value of `last_ms`. */
-    gn_time_us dated_at;        /* The contact that `last_ms` describes, or 0 if it was in an earlier run. */
-    uint64_t listed_ms; /* When this node first learned of the member. It is stored only until the first contact. */
+    uint64_t first_ms, last_ms;         /* Wall-clock times of the first and the last contact with the member, or 0. */
+    uint64_t saved_ms;                  /* The stored value of `last_ms`. */
+    gn_time_us dated_at;                /* The contact that `last_ms` describes, or 0 if it was in an earlier run. */
+    uint64_t listed_ms;                 /* When this node first learned of the member. */
     struct gn_api_admission invitation; /* The invitation of this node that the member has redeemed, or zero. */
 
     /* older.c maintains and stores these fields. */

@@ -109,7 +109,7 @@ bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn
 
 uint64_t gn_rekey_plan_joined_ms(const struct gn_member *m)
 {
-    return m->first_ms ? m->first_ms : m->listed_ms;
+    return m->first_ms ? gn_time_min(m->first_ms, m->listed_ms) : m->listed_ms;
 }
 
 struct gn_api_admission gn_rekey_plan_admission(const struct gn_member *m, const struct gn_kv_grant *grant)

@@ -39,7 +39,7 @@ struct gn_rekey_plan {
 struct gn_id gn_rekey_plan_last_key(const struct gn_replica *replica, const struct gn_id *writer);
 /* Returns true if the member's release cannot read the records in `set`. */
 bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn_member *m);
-/* Returns the wall-clock time of the first contact with the member, or of its first report if there was no contact. */
+/* Returns the wall-clock time of the first contact with the member or of its first report, whichever is earlier. */
 uint64_t gn_rekey_plan_joined_ms(const struct gn_member *m);
 /* Returns how the member has joined. `grant` is the grant of its writer key, or NULL. */
 struct gn_api_admission gn_rekey_plan_admission(const struct gn_member *m, const struct gn_kv_grant *grant);

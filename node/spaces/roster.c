@@ -4,7 +4,8 @@
  *
  *   format 2 u8 | hash of the read key 32 | for each member: id 32 | writer 32 | first u64 | last u64 | flags u16
  *
- * The notes "admissions", "admissions.1" and so on add to those rows, for the members that were invited or never met:
+ * The notes "admissions", "admissions.1" and so on add to those rows, for the members that were invited, or were
+ * reported before the first contact:
  *
  *   format 1 u8 | for each such member: a record of admission.h
  *
@@ -227,7 +228,7 @@ static enum gn_err save_admissions(struct gn_roster *r, uint8_t *bytes, size_t f
     gn_writer_u8(&w, ADMISSIONS_FORMAT);
     for (size_t i = first; i < gn_roster_len(r) && i < first + NOTE_ROWS; i++) {
         const struct gn_member *m = gn_roster_at(r, i);
-        if (m->first_ms == 0 || *m->invitation.id)
+        if (m->first_ms == 0 || m->listed_ms / 1000U < m->first_ms / 1000U || *m->invitation.id)
             gn_admission_encode(&w, &(struct gn_admission){m->id, m->listed_ms, m->invitation});
     }
     GN_CHECK(!w.overflow && w.len % GN_ADMISSION_BYTES == 1U);
@@ -296,7 +297,7 @@ static bool load_row(struct gn_roster *r, struct gn_slice row)
     const unsigned flags = gn_reader_u16(&in);
     m->flags = flags & ~(STORED_OLDER | STORED_INVITED_ALONE);
     m->release = flags & STORED_OLDER ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT;
-    m->listed_ms = gn_os_clock_wall_ms();
+    m->listed_ms = m->first_ms ? m->first_ms : gn_os_clock_wall_ms();
     if (flags & (STORED_INVITED_ALONE | GN_ROSTER_INVITED_GROUP)) {
         char text[GN_ID_TEXT_LEN + 1U];
         gn_id_print(text, &id);

@@ -236,6 +236,7 @@ def a_repeated_removal_applies_a_corrected_time():
         wait_for("the notice", lambda: state(thief, space)["removed"], 20)
         for key in "k", "later":
             check(b"rekeyed without" in thief.cli("kv", "get", key, "--space", space).stderr, "a stale read has no warning")
+        check(b"remain so until" in owner.cli(*command, "now").stdout, "a later time seems to have readmitted the member")
         check(b"has no effect" in owner.cli(*command, "now", "--with", thief.id).stderr, "--with is ignored silently")
 
 

@@ -470,6 +470,18 @@ static void a_time_decides_which_users_of_one_ticket_stay(void **state)
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
+static void a_first_contact_does_not_replace_an_earlier_report(void **state)
+{
+    const struct gn_id fleet = invite_writer(), lost = add_synced(1, &fleet), pod = add_synced(2, &fleet);
+    const gn_wall_s loss = gn_os_clock_wall() - 60U;
+    (void)state;
+    gn_members_record(parts(0).members, &pod)->listed_ms = loss * 1000U;
+    save_and_restart_owner();
+    assert_int_equal(
+        rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
+    assert_int_equal(reported_member(&pod).state, GN_API_REKEY_PENDING);
+}
+
 static void a_time_replaces_the_choice_of_the_last_rekey(void **state)
 {
     const struct gn_id fleet = invite_writer(), lost = add_synced(1, &fleet), thief = add_synced(2, &fleet);
@@ -935,6 +947,7 @@ int main(void)
         TEST(a_member_with_unsendable_writes_is_not_equal),
         TEST(a_removed_id_stays_removed_until_a_rekey_lists_it),
         TEST(a_time_decides_which_users_of_one_ticket_stay),
+        TEST(a_first_contact_does_not_replace_an_earlier_report),
         TEST(a_time_replaces_the_choice_of_the_last_rekey),
         TEST(a_clock_change_does_not_reorder_the_members),
         TEST(a_slow_clock_does_not_backdate_a_new_member),
