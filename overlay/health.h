@@ -8,6 +8,7 @@ struct gn_overlay_health {
     size_t responding;      /* Number of peers in the routing table whose latest query did not time out. */
     size_t notices_pending; /* Number of LEAVING notices that await a reply. */
     size_t unreached;       /* Number of silent nodes that peers named in the latest complete lookup. */
+    bool is_cut_off; /* More than five nodes are unreached, and they are at least a third of the known servers. */
     /* The routing table is not empty, but every peer in it has timed out, or no peer has replied since a lookup
      * failed. */
     bool isolated;

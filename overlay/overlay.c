@@ -105,6 +105,7 @@ void gn_overlay_health(const struct gn_overlay *o, struct gn_overlay_health *out
     out->has_fetched = gn_key_transfer_has_fetched(&o->key_transfer);
     out->records_fetched = o->key_transfer.received;
     out->unreached = o->kad.rpc.unreached;
+    out->is_cut_off = out->unreached > 5U && 2U * out->unreached >= out->responding;
     const struct gn_probe *p = o->kad.probe;
     out->declined = p ? p->declined : 0;
     out->is_private = p && o->kad.all_private && !p->among_routed;

@@ -148,7 +148,7 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "ready", "fail",
                        "compare this node's network key with that of the other nodes, check the firewall, or remove "
                        "outdated addresses from the bootstrap name",
-                       "this server is not ready, because it is new to its network, has met only other new nodes, and "
+                       "this server is not ready, because it is new to its network, reaches too few members, and "
                        "most bootstrap nodes do not respond");
     const bool is_needed = !health.isolated && could_serve(n);
     if (health.peers_missing > 0)

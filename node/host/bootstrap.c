@@ -48,6 +48,7 @@ struct configured {
     struct gn_seeds seeds;
     struct gn_addr last_addr; /* The address that responded last. */
     enum gn_err err;          /* The result of the last attempt to join. */
+    bool is_absent;           /* The name has never had an address, and the resolver has confirmed that. */
     bool has_joined;          /* The last attempt to join has succeeded. */
     bool is_connected;        /* In addition, an address led to a live peer when the latest round began. */
     unsigned rounds;          /* The number of rounds in progress. */
@@ -66,6 +67,8 @@ struct gn_bootstrap {
     struct gn_alarm timer, resample, departure;
     struct gn_rng rng;
     bool first_round_done, joined, stopped;
+    bool is_member;             /* on_member has been called. */
+    gn_time_us lookup_at;       /* The time of the next lookup of check_membership. */
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
     gn_time_us records_until;   /* The end of RECORDS_WAIT, or 0 if the node became ready earlier. */
     uint32_t records_fetched;   /* The overlay's counter at the last check. */
@@ -295,6 +298,10 @@ static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr
     struct gn_seeds temporary = {0}, *seeds = j->configured ? &j->configured->seeds : &temporary;
     if (j->bootstrap->stopped) /* During a shutdown, the host may already be closed. */
         err = GN_E_CANCELLED;
+    if (j->configured)
+        j->configured->is_absent = err == GN_E_NOT_FOUND && seeds->len == 0;
+    if (err == GN_E_TIMEOUT)
+        err = GN_E_NOT_FOUND;
     if (!err)
         err = replace_seeds(j->bootstrap, seeds, addrs, len);
     if (j->configured && !j->bootstrap->stopped)
@@ -613,34 +620,43 @@ static void offer_listed_addr(struct gn_bootstrap *b)
         b->offered = b->observed;
 }
 
-static bool may_found_network(const struct gn_bootstrap *b)
+/* Each name has one vote, so that an obsolete name with many addresses cannot outweigh a current one. */
+static bool is_mostly_silent(const struct gn_bootstrap *b)
 {
-    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
-        if (gn_seeds_count_silent(&c->seeds) >= SILENT_MIN && !gn_seeds_has_majority(&c->seeds) &&
-            /* A sole name is a sample of the fleet. One of several names may simply be obsolete. */
-            (b->peers_len == 1 ? gn_bootstrap_named_nodes(b) >= SILENT_MIN : is_minority(b)))
-            return false;
-    return !may_hide_nodes(b);
+    size_t silent = 0;
+    int lead = 0;
+    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        if (c->is_absent)
+            continue;
+        silent += c->seeds.len > 0 ? gn_seeds_count_silent(&c->seeds) : 1U;
+        lead += gn_seeds_has_majority(&c->seeds) ? 1 : -1;
+    }
+    return may_hide_nodes(b) ||
+           (silent >= SILENT_MIN && lead < 0 && (b->peers_len > 1 || gn_bootstrap_named_nodes(b) >= SILENT_MIN));
 }
 
+/* The silent addresses may be outdated. They are current if the members name servers that this node cannot reach. */
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
 {
-    return gn_host_is_newcomer(b->config.host) && gn_os_clock_now() < b->records_until &&
-           gn_overlay_is_server(gn_host_overlay(b->config.host)) && !may_found_network(b);
+    struct gn_overlay_health health;
+    const struct gn_overlay *overlay = gn_host_overlay(b->config.host);
+    if (!b->config.is_new || gn_os_clock_now() >= b->records_until || !gn_overlay_is_server(overlay))
+        return false;
+    gn_overlay_health(overlay, &health);
+    return (gn_host_is_newcomer(b->config.host) || health.is_cut_off) && is_mostly_silent(b);
 }
 
-/* A separate node keeps asking its peers, because one of them may have become a member. */
-static void check_membership(struct gn_bootstrap *b)
+/* The lookups of a separate node show whether a peer has become a member, and which servers it can reach. */
+static void check_membership(struct gn_bootstrap *b, gn_time_us now)
 {
-    size_t len = 0;
-    if (gn_bootstrap_is_separate(b)) {
-        struct gn_peer_info *peers = copy_table(b, &len);
-        if (len > 0)
-            join_through(b, &peers[gn_rng_below(&b->rng, len)].contact);
-        free(peers);
+    if (b->joined && now >= b->lookup_at && now < b->records_until && b->config.is_new && is_mostly_silent(b)) {
+        gn_op_id op = 0;
+        const struct gn_command command = {.type = GN_CMD_FIND, .target = *gn_host_id(b->config.host)};
+        b->lookup_at = gn_time_add(now, CHECK_UNSETTLED);
+        (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later tick tries again. */
     }
-    if (b->config.is_new && !gn_host_is_newcomer(b->config.host)) {
-        b->config.is_new = false;
+    if (b->config.is_new && !b->is_member && !gn_host_is_newcomer(b->config.host) && now >= b->records_until) {
+        b->is_member = true;
         b->config.on_member(b->config.owner);
     }
 }
@@ -680,7 +696,7 @@ static bool update_wait(struct gn_bootstrap *b)
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
 {
     const bool is_ready = update_wait(b);
-    if (is_ready && gn_host_is_newcomer(b->config.host) && may_found_network(b))
+    if (is_ready && gn_host_is_newcomer(b->config.host) && !is_mostly_silent(b))
         gn_host_set_newcomer(b->config.host, false);
     return is_ready;
 }
@@ -693,7 +709,7 @@ static void on_timer(void *data)
     if (b->stopped)
         return;
     (void)gn_bootstrap_check_ready(b);
-    check_membership(b);
+    check_membership(b, now);
     if (now >= b->first_until)
         end_first_wait(b);
     if (!b->first_round_done)
@@ -768,10 +784,12 @@ void gn_bootstrap_stop(struct gn_bootstrap *b)
 
 size_t gn_bootstrap_others(const struct gn_bootstrap *b)
 {
-    size_t others = 0;
-    for (size_t i = 0; i < b->peers_len; i++)
-        others += !gn_seeds_are_self(&b->peers[i].seeds);
-    return others;
+    size_t own = 0, absent = 0;
+    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        own += gn_seeds_are_self(&c->seeds);
+        absent += c->is_absent;
+    }
+    return b->peers_len - (own > 0 ? own + absent : 0);
 }
 
 size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)

@@ -31,7 +31,7 @@ struct gn_bootstrap_config {
     /* The node's settings, of which only `bootstrap` and `network-hidden` are read. */
     const struct gn_config *settings;
     bool is_new;                    /* The node has not been a member of this network before. */
-    void (*on_member)(void *owner); /* Called once when a new node has stopped being a newcomer. */
+    void (*on_member)(void *owner); /* Called once when a new node is ready, and is no longer a newcomer. */
     /* Called whenever a bootstrap node responds, and when the first round of attempts has ended. If there is no node
      * to contact, the first round ends inside gn_bootstrap_new. */
     void (*on_ready)(void *owner);
@@ -48,7 +48,8 @@ void gn_bootstrap_stop(struct gn_bootstrap *b);
 /* Closes `b`, which must have been stopped. The memory is freed when the last attempt has ended. `b` may be NULL. */
 void gn_bootstrap_close(struct gn_bootstrap *b);
 
-/* Returns the number of bootstrap settings, without those that lead only to this node. */
+/* Returns the number of bootstrap settings, without those that lead only to this node. Beside such a setting, a name
+ * that does not exist is not counted either. */
 size_t gn_bootstrap_others(const struct gn_bootstrap *b);
 /* Estimates the number of other servers behind the bootstrap name that has the most addresses. Returns 0 if the names
  * may also list clients. */
@@ -62,7 +63,8 @@ bool gn_bootstrap_done(const struct gn_bootstrap *b);
  * after 15 s without a record, unless gn_bootstrap_is_separate holds or the store has recently failed, and never starts
  * again. */
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
-/* Returns true if this server is not ready, is a newcomer, and may not found a network. */
+/* Returns true if this new server is not ready, most of its bootstrap nodes are silent, and it either is a newcomer or
+ * cannot reach the servers that its peers name. */
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);

@@ -74,7 +74,7 @@ bool gn_health_is_cut_off(const struct gn_overlay *overlay)
 {
     struct gn_overlay_health dht;
     gn_overlay_health(overlay, &dht);
-    return dht.unreached > PEAK_MIN && 2U * dht.unreached >= dht.responding;
+    return dht.is_cut_off;
 }
 
 static uint64_t count_missing(const struct gn_overlay *overlay, const struct gn_overlay_health *dht,

@@ -108,7 +108,8 @@ static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *
 {
     struct gn_resolve *r = request->data;
     const size_t known = r->found.len;
-    const enum gn_err err = status || !results ? GN_E_NOT_FOUND : collect_addrs(r, &r->found, results);
+    const enum gn_err failure = r->repeat_until != 0 && status == UV_EAI_AGAIN ? GN_E_TIMEOUT : GN_E_NOT_FOUND;
+    const enum gn_err err = status || !results ? failure : collect_addrs(r, &r->found, results);
 
     uv_freeaddrinfo(results);
     if (!err && should_repeat(r, r->found.len > known) && start_query(r))

@@ -26,7 +26,8 @@ bool gn_resolve_is_host_port(const char *text);
 GN_MUST_CHECK enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc,
                                            const char *text, gn_resolve_fn fn, void *owner);
 /* Makes the lookup repeat its query, because some servers return only a few of the addresses in each response. The
- * lookup ends if the second response adds no address, and otherwise after 32 queries or one second. */
+ * lookup ends if the second response adds no address, and otherwise after 32 queries or one second. Such a lookup
+ * reports GN_E_TIMEOUT if the DNS server has failed, so that GN_E_NOT_FOUND means that the name has no address. */
 void gn_resolve_repeat(struct gn_resolve *r);
 /* Cancels the lookup, so that its callback is not called. `r` may be NULL. */
 void gn_resolve_cancel(struct gn_resolve *r);

@@ -67,6 +67,30 @@ def servers_with_a_wrong_key_are_not_ready_although_they_have_values():
             check(not is_ready(node), "two servers with a wrong key have made each other ready")
 
 
+def new_servers_with_a_mostly_silent_list_are_not_ready():
+    with private_lan() as launcher, Swarm() as swarm:
+        if not launcher:
+            return NO_NAMESPACES
+        pair = [server(swarm, launcher, number, *(f"--bootstrap=10.9.0.{host}:4747" for host in range(1, 7))) for number in (1, 2)]
+        for node in pair:
+            wait_for("the diagnosis", lambda: b"it is new to its network" in node.cli("doctor").stdout, 60)
+            check(not is_ready(node), "two of six servers have made each other ready")
+        for number in 3, 4:
+            server(swarm, launcher, number, "--bootstrap=10.9.0.1:4747")
+        wait_for("the readiness of a majority", lambda: all(map(is_ready, pair)), 60)
+
+
+def the_first_pod_is_ready_while_the_other_names_do_not_exist():
+    with private_lan() as launcher, Swarm() as swarm:
+        env, why = preloaded(swarm.dir, MANY_ADDRESSES.replace("127.0.0.", "10.9.0."))
+        if not launcher or not env:
+            return f"SKIPPED: {why}" if launcher else NO_NAMESPACES
+        first = server(swarm, launcher, 1, "--bootstrap=pool1.example:4747", "--bootstrap=second.example:4747", env=env)
+        stranger = server(swarm, launcher, 2, "--bootstrap=second.example:4747", env=env)
+        wait_for("the readiness", lambda: is_ready(first), 30)
+        check(not is_ready(stranger), "a server is ready although its only bootstrap name does not exist")
+
+
 def a_new_server_that_cannot_store_its_values_is_not_ready():
     with private_lan() as launcher, Swarm() as swarm:
         if not launcher:
@@ -85,5 +109,6 @@ def a_new_server_that_cannot_store_its_values_is_not_ready():
 
 if __name__ == "__main__":
     main(a_full_server_that_stops_reports_the_values_that_no_other_server_accepts,
-         servers_with_a_wrong_key_are_not_ready_although_they_have_values,
+         servers_with_a_wrong_key_are_not_ready_although_they_have_values, new_servers_with_a_mostly_silent_list_are_not_ready,
+         the_first_pod_is_ready_while_the_other_names_do_not_exist,
          a_new_server_that_cannot_store_its_values_is_not_ready)

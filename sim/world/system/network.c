@@ -334,7 +334,8 @@ static bool is_multicast(const struct gn_addr *addr)
 void network_isolate_pod(const struct machine *m, gn_time_us until)
 {
     network.attachments[m->index].isolated_until = until;
-    network.isolation_end = gn_time_max(network.isolation_end, until);
+    if (until != GN_TIME_NEVER)
+        network.isolation_end = gn_time_max(network.isolation_end, until);
 }
 
 /* Returns the end of the isolation of the pod that has this address, or 0 if no such pod is isolated. */
@@ -347,6 +348,11 @@ static gn_time_us isolation_of(const struct gn_addr *addr)
     return 0;
 }
 
+static bool may_cross(gn_time_us isolation, gn_time_us other)
+{
+    return isolation == other || isolation == GN_TIME_NEVER || other == GN_TIME_NEVER;
+}
+
 static void on_lan(struct event *e)
 {
     struct packet *p = GN_CONTAINER_OF(e, struct packet, arrival);
@@ -355,7 +361,7 @@ static void on_lan(struct event *e)
             network.attachments[i].site == p->site ? machine_addr(machine_at(i), p->to.family) : NULL;
         if (own && is_multicast(&p->to)) {
             network.deliver(machine_at(i), new_packet(p->site, &p->from, &p->to, gn_slice_of(p->data, p->len)));
-        } else if (own && gn_addr_same_ip(own, &p->to) && isolation_of(own) == p->isolation) {
+        } else if (own && gn_addr_same_ip(own, &p->to) && may_cross(isolation_of(own), p->isolation)) {
             network.deliver(machine_at(i), p);
             return;
         }

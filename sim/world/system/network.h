@@ -56,7 +56,8 @@ bool network_is_split(void);
 void network_attach(struct machine *m, unsigned site, enum families families, uint64_t *hits);
 /* Connects the machine to site 0 with this one address. Its packets reach every subnet of the site, and never leave. */
 void network_attach_pod(struct machine *m, const struct gn_addr *addr);
-/* Until the given time, the pod reaches only the pods whose isolation ends at the same time. */
+/* Until the given time, the pod reaches only the pods whose isolation ends at the same time. With
+ * GN_TIME_NEVER, the pod instead reaches all pods. */
 void network_isolate_pod(const struct machine *m, gn_time_us until);
 /* Gives the site a new public IPv4 address and IPv6 prefix, and clears its NAT. */
 void network_renumber(unsigned site, uint64_t *hits);

@@ -149,13 +149,15 @@ static void check_unready(unsigned first, unsigned step, gn_time_us after)
     scheduler_run_until(scheduler_now() + after);
     for (unsigned node = first; node < fleet.pods; node += step)
         if (is_ready(node))
-            world_fail("ready", "node %u is ready, although it has reached only other new pods", node);
+            world_fail("ready", "node %u is ready, although it cannot reach most pods", node);
 }
 
 /* As in a Deployment without volumes, a part of the pods is replaced by empty ones as soon as the previous part
- * is ready. A late network policy lets the new pods reach only each other at first. */
+ * is ready. A late network policy lets the new pods reach only each other at first, or also pod 0 as a bridge. */
 static void run_redeploy(struct action *a)
 {
+    if (a->args[2] != 0)
+        network_isolate_pod(machine_at(0), GN_TIME_NEVER);
     const unsigned parts = a->args[1] > 0 ? a->args[1] : 4;
     for (unsigned part = parts; part-- > 0;) {
         for (unsigned node = part; node < fleet.pods; node += parts)
@@ -371,7 +373,7 @@ static const struct verb verbs[] = {
     {"kill", run_kill, {{"pods", MACHINES_MAX, NULL}}},
     {"replace", run_replace, {NODE_PARAMETER, {"volume", 0, "kept|empty|reinstalled"}}},
     {"rollout", run_rollout, {{"pause-s", 60, NULL}}},
-    {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}, {"parts", 4, NULL}}},
+    {"redeploy", run_redeploy, {{"isolated-s", 90, NULL}, {"parts", 4, NULL}, {"bridge", 0, "no|yes"}}},
     {"depart", run_depart, {{"pods", MACHINES_MAX, NULL}, {"isolated-s", 30, NULL}}},
     {"reinstall", run_reinstall, {{"group", 12, NULL}}},
     {"fill", run_fill, {{"values", VALUES_MAX, NULL}}},
