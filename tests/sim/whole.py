@@ -273,6 +273,7 @@ def cleanup_code_hides_no_exception() -> None:
               "try:\n  try: {}[1]\n  except Exception: await fail(ConnectionError); raise\nexcept ConnectionError: pass",
               "try: {}[1]\nfinally: await slow()",
               "try: {}[1]\nfinally: return",
+              "try:\n  try: {}[1]\n  finally: await slow()\nexcept Exception: pass",
               "asyncio.get_running_loop().set_exception_handler(lambda *_: None); asyncio.create_task(fail(ConnectionError)); await slow()"]
     if sys.version_info >= (3, 11):
         bodies.append("async with asyncio.TaskGroup() as group: group.create_task(fail(KeyError)); group.create_task(slow())")
@@ -297,6 +298,22 @@ def cleanup_code_hides_no_exception() -> None:
             try: {}[1]
             finally: await asyncio.sleep(1e5)
         except KeyError: pass"""), "settle = 1s"))
+
+
+def an_exception_that_python_discards_in_a_correct_program_only_warns() -> None:
+    helpers = "async def fail(t, e): await asyncio.sleep(t); raise e\nmachine.check('x', True)\n"
+    bodies = ["try: await asyncio.gather(fail(1, ValueError), fail(2, ValueError))\nexcept ValueError: await asyncio.sleep(9)",
+              "async def call():\n  try: await fail(machine.end - machine.now, KeyError)\n  finally: await asyncio.sleep(9)\n"
+              "try: await asyncio.create_task(call())\nexcept KeyError: pass",
+              "async def handle(reader, writer): await fail(1, TimeoutError)\n"
+              "if machine.number == 0:\n  await node.start_server(handle, 's', anyone=True); machine.shared['id'] = (await node.status()).id\n"
+              "else: stream = await node.open_stream(await machine.shared.wait('id'), 's')\nawait asyncio.sleep(999)"]
+    for body, name in zip(bodies, ("ValueError", "KeyError", "TimeoutError")):
+        warnings = result("run", scenario(helpers + body, "settle = 1s"))["warnings"]
+        check(any(name in text for text in warnings), f"{body}: {warnings}")
+    if sys.version_info >= (3, 11):
+        body = "with machine.measure('m'):\n  async with asyncio.TaskGroup() as group: group.create_task(fail(1, TimeoutError))"
+        check(result("run", scenario(helpers + body, "settle = 1s"))["workload"]["operations"]["m"]["ok"] == 0, "a timeout has succeeded")
 
 
 def wrong_clocks_end_with_the_other_faults() -> None:
@@ -410,7 +427,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
-         cleanup_code_hides_no_exception,
+         cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
          main_may_leave_an_asynchronous_generator,

@@ -125,14 +125,13 @@ class Machine:
         self._simulator.send("begin", _checked(name), operation, "")
         try:
             yield
-        except (errors.Error, asyncio.TimeoutError, TimeoutError) as error:
-            result = getattr(error, "code", "TIMEOUT")
-            if isinstance(error, errors.Invalid):  # No fault causes Invalid, so the program has a bug.
+        except BaseException as error:
+            causes = getattr(error, "exceptions", (error,))  # A TaskGroup raises a group.
+            is_fault = all(isinstance(cause, (errors.Error, asyncio.TimeoutError, TimeoutError)) for cause in causes)
+            result = getattr(causes[0], "code", "TIMEOUT") if is_fault else type(error).__name__
+            if not is_fault or any(isinstance(cause, errors.Invalid) for cause in causes):  # No fault causes Invalid.
                 raise
             self._simulator.excuse(error)
-        except BaseException as error:
-            result = type(error).__name__
-            raise
         finally:
             if result != "CancelledError" or not self._simulator.is_stopping:  # The simulator treats a shutdown like a crash.
                 self._simulator.send("end", name, operation, result)

@@ -71,7 +71,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     if not machines:
         simulator.fail(SETUP, "no machine has run the program")
     os.chdir(machines[0].folder)
-    os.environ["XDG_DATA_HOME"] = str(machines[0].folder.parent)
+    os.environ["XDG_DATA_HOME"] = os.environ["TMPDIR"] = str(machines[0].folder.parent)
     loop = Loop(simulator)
     simulator.exit_checks.append(lambda: warn_of_awaited_keys(simulator, machines[0]))
     isolate(simulator, seed, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})

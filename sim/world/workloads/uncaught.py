@@ -30,13 +30,19 @@ def is_io_error(error: BaseException) -> bool:
     return isinstance(error, IO_ERRORS) and not isinstance(error, errors.Invalid)  # No fault causes Invalid.
 
 
-def _is_bug(error: BaseException) -> bool:
+def is_mistake(error: BaseException) -> bool:
+    """Returns true for the exceptions that usually result from a programming error, and not from a `raise` statement."""
+    is_built_in = type(error).__module__ == "builtins" and isinstance(error, (NameError, AttributeError, TypeError, LookupError, ArithmeticError))
+    return is_built_in or isinstance(error, (AssertionError, errors.Invalid))
+
+
+def _is_followed(error: BaseException) -> bool:
     return isinstance(error, Exception) and not is_io_error(error) and not isinstance(error, (StopIteration, StopAsyncIteration))
 
 
-def _members(error: BaseException) -> list[BaseException]:
+def members(error: BaseException) -> list[BaseException]:
     if isinstance(error, getattr(builtins, "BaseExceptionGroup", ())):
-        return [leaf for member in getattr(error, "exceptions") for leaf in _members(member)]
+        return [leaf for member in getattr(error, "exceptions") for leaf in members(member)]
     return [error]
 
 
@@ -45,7 +51,7 @@ def _chain(error: BaseException | None, link: str) -> Iterator[BaseException]:
     seen = set()
     while error is not None and id(error) not in seen:
         seen.add(id(error))
-        yield from _members(error)
+        yield from members(error)
         error = getattr(error, link)
 
 
@@ -166,35 +172,30 @@ class Ledger:
         return any(self.is_program(frame) for frame, _ in traceback.walk_tb(error.__traceback__))
 
     def _has_clause(self, error: BaseException, innermost: FrameType) -> bool:
-        """Returns true if an except clause on the stack will catch the error after the cleanup."""
+        """Returns true if an except clause on the stack names the error's class, and will catch the error after the cleanup."""
         for frame, line in traceback.walk_stack(innermost):
             for clause in self._clauses.get(frame.f_code.co_filename, ()):
                 if line in clause.lines and clause.function == frame.f_code.co_name:
                     with contextlib.suppress(Exception):  # The clause can name a type that is not defined yet.
-                        if isinstance(error, eval(clause.types, frame.f_globals, frame.f_locals)):
+                        if isinstance(error, types := eval(clause.types, frame.f_globals, frame.f_locals)) and not isinstance(Exception(), types):
                             return True
         return False
 
     def _add(self, error: BaseException, frame: int = 0) -> None:
         if isinstance(error, AssertionError):
             self._fail(error)
-        if _is_bug(error) and CAUGHT not in vars(error):
+        if _is_followed(error) and CAUGHT not in vars(error):
             self.notes.setdefault(id(error), Note(error, self._now(), frame))
 
     def replaced_by(self, error: BaseException) -> list[BaseException]:
         """Returns the uncaught exceptions of the program that `error` has replaced."""
-        return [old for old in _chain(error.__context__, "__context__") if _is_bug(old) and CAUGHT not in vars(old) and self._has_passed_program(old)]
+        return [old for old in _chain(error.__context__, "__context__") if _is_followed(old) and CAUGHT not in vars(old) and self._has_passed_program(old)]
 
     def expect(self, error: BaseException) -> None:
         vars(error)[EXPECTED] = True
 
-    def is_expected(self, error: BaseException) -> bool:
-        """Returns true for an I/O error, a future result of asyncio.gather, or an exception of a class that the program has defined."""
-        is_own = getattr(sys.modules.get(type(error).__module__), "__file__", None) in self._clauses
-        return not isinstance(error, AssertionError) and (is_io_error(error) or EXPECTED in vars(error) or is_own)
-
     def note_task(self, error: BaseException, is_retrieved: bool) -> None:
-        for member in _members(error):
+        for member in members(error):
             if not is_retrieved:
                 vars(member).pop(CAUGHT, None)
             if self._has_passed_program(member) or not isinstance(member, OSError):  # The client catches the errors of its sockets.
@@ -217,14 +218,14 @@ class Ledger:
         if isinstance(error, AssertionError):
             for caller, line in list(traceback.walk_stack(frame))[1:]:
                 error.__traceback__ = TracebackType(error.__traceback__, caller, caller.f_lasti, line)
-        bugs = list(filter(_is_bug, _members(error)))
-        for bug in bugs:
-            vars(bug).pop(CAUGHT, None)
-            if not isinstance(bug, AssertionError) and self._has_clause(bug, frame):
-                self.forget([bug])
+        followed = list(filter(_is_followed, members(error)))
+        for member in followed:
+            vars(member).pop(CAUGHT, None)
+            if not isinstance(member, AssertionError) and self._has_clause(member, frame):
+                self.forget([member])
             else:
-                self._add(bug, id(frame))
-        return bugs
+                self._add(member, id(frame))
+        return followed
 
     def catch(self) -> None:
         self.forget([sys.exc_info()[1]])

@@ -20,7 +20,7 @@ import weakref
 from typing import Any, Callable, Coroutine, NoReturn
 
 from ghostnet import _http, aio
-from uncaught import Ledger
+from uncaught import EXPECTED, Ledger, is_io_error, is_mistake, members
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
@@ -89,24 +89,31 @@ class Simulator:
         for check in self.exit_checks:
             check()
         for note in list(self.uncaught.notes.values()):
-            if self.is_excused_by_stop(note.error, note.time):
-                continue
-            print(f"no except clause of the program has caught {note.error!r}. If the exception is expected, catch it inside its task")
-            self.now = note.time
-            self.fail_with(note.error)
+            if not self.is_excused_by_stop(note.error, note.time, is_in_cleanup=note.frame != 0):
+                self._report_uncaught(note.error, note.time)
 
-    def is_excused_by_stop(self, error: BaseException, raised_at: float) -> bool:
+    def _report_uncaught(self, error: BaseException, raised_at: float) -> None:
+        """Ends the run for a programming error. Python also discards other exceptions of a correct program."""
+        if is_mistake(error):
+            print(f"no except clause of the program has caught {error!r}. If the exception is expected, catch it inside its task")
+            self.now = raised_at
+            self.fail_with(error)
+        self.uncaught.forget([error])
+        self.warn(f"no except clause of a program has caught {_describe(error)}")
+
+    def is_excused_by_stop(self, error: BaseException, raised_at: float, is_in_cleanup: bool = False) -> bool:
         """Returns true, and warns, if the machine has stopped while the program could still have handled the exception."""
-        is_excused = self.is_stopping and self.now < raised_at + AWAIT_SECONDS and self.uncaught.is_expected(error)
+        may_be_expected = is_in_cleanup or EXPECTED in vars(error) or not is_mistake(error)
+        is_excused = self.is_stopping and self.now < raised_at + AWAIT_SECONDS and may_be_expected
         if is_excused:
             self.uncaught.forget([error])
             self.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
         return is_excused
 
     def excuse(self, error: BaseException) -> None:
-        """Ends the run if an error that is about to be ignored has replaced an uncaught exception."""
+        """Reports the uncaught exceptions that an error has replaced, before that error is ignored."""
         for replaced in self.uncaught.replaced_by(error):
-            self.fail_with(replaced)
+            self._report_uncaught(replaced, self.now)
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
@@ -261,6 +268,9 @@ class Loop(asyncio.SelectorEventLoop):
         simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
         simulator.excuse(error)
         if isinstance(error, asyncio.CancelledError):  # A cancelled asyncio.gather stores the cancellation as its exception.
+            return
+        if context.get("message") == "a stream handler failed" and all(map(is_io_error, members(error))):
+            simulator.warn(f"a stream handler has ended with {_describe(members(error)[0])}")
             return
         if task and hasattr(task, "failed_at"):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
