@@ -805,7 +805,7 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
                                                   .log = &n->log,
                                                   .settings = n->config,
                                                   .is_new = gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 &&
-                                                            !gn_last_network_is_same(n),
+                                                            gn_last_network_is_new(n),
                                                   .on_member = save_network,
                                                   .on_ready = report_ready,
                                                   .owner = n};

@@ -7,7 +7,6 @@
 #include "base/os_clock.h"
 #include "storage/store/commit_pace.h"
 
-#define TABLE_NAME "kad.table"
 #define LIST_MAX 512U
 #define WRITES_MAX 256U
 
@@ -173,7 +172,7 @@ static enum gn_err write_request(struct gn_host_store *s, const struct gn_store_
         return err == GN_E_NOT_FOUND ? GN_OK : err;
     }
     if (r->op == GN_STORE_SAVE_TABLE)
-        return gn_store_meta_put(store, TABLE_NAME, r->data);
+        return gn_store_meta_put(store, GN_HOST_STORE_TABLE, r->data);
     if (r->op == GN_STORE_EXPIRE) {
         s->expire_req = r->req;
         s->expire_removed = 0;
@@ -281,7 +280,7 @@ gn_time_us gn_host_store_due(const struct gn_host_store *s)
 
 bool gn_host_store_table(const struct gn_host_store *s, struct gn_slice *out)
 {
-    return gn_store_meta_get(s->config.store, out, TABLE_NAME) == GN_OK;
+    return gn_store_meta_get(s->config.store, out, GN_HOST_STORE_TABLE) == GN_OK;
 }
 
 void gn_host_store_counters(const struct gn_host_store *s, struct gn_host_store_counters *out)

@@ -12,6 +12,8 @@
 #include "overlay/io.h"
 #include "storage/store/store.h"
 
+#define GN_HOST_STORE_TABLE "kad.table" /* The store's value that holds the saved routing table. */
+
 struct gn_host_store;
 
 struct gn_host_store_config {

@@ -80,6 +80,26 @@ def new_servers_with_a_mostly_silent_list_are_not_ready():
         wait_for("the readiness of a majority", lambda: all(map(is_ready, pair)), 60)
 
 
+def restarted_servers_are_ready_only_if_they_have_been_members():
+    with private_lan() as launcher, Swarm() as swarm:
+        if not launcher:
+            return NO_NAMESPACES
+        silent = [f"--bootstrap=10.9.0.{host}:4747" for host in (1, 3, 11, 12, 13, 14, 15)]
+        for numbers, first_options in ((3, 4), silent), ((1, 2), []):  # Like 0.2.0, a node without a bootstrap setting saves no network.
+            pair = [server(swarm, launcher, number, *first_options) for number in numbers]
+            check(pair[1].cli("connect", f"10.9.0.{numbers[0]}:4747").returncode == 0, "the servers have not met")
+            wait_for("the peers", lambda: all(node.json("GET", "/v1/peers")["peers"] for node in pair), 30)
+            for node in pair:
+                node.stop(30)
+            pair = [server(swarm, launcher, number, *silent) for number in numbers]
+            if first_options:
+                wait_for("the diagnosis", lambda: b"it is new to its network" in pair[1].cli("doctor").stdout, 60)
+            else:
+                wait_for("the readiness", lambda: all(map(is_ready, pair)), 60)
+            for node in pair:
+                node.stop(30)
+
+
 def the_first_pod_is_ready_while_the_other_names_do_not_exist():
     with private_lan() as launcher, Swarm() as swarm:
         env, why = preloaded(swarm.dir, MANY_ADDRESSES.replace("127.0.0.", "10.9.0."))
@@ -110,5 +130,5 @@ def a_new_server_that_cannot_store_its_values_is_not_ready():
 if __name__ == "__main__":
     main(a_full_server_that_stops_reports_the_values_that_no_other_server_accepts,
          servers_with_a_wrong_key_are_not_ready_although_they_have_values, new_servers_with_a_mostly_silent_list_are_not_ready,
-         the_first_pod_is_ready_while_the_other_names_do_not_exist,
+         the_first_pod_is_ready_while_the_other_names_do_not_exist, restarted_servers_are_ready_only_if_they_have_been_members,
          a_new_server_that_cannot_store_its_values_is_not_ready)
