@@ -312,8 +312,26 @@ def an_exception_that_python_discards_in_a_correct_program_only_warns() -> None:
         warnings = result("run", scenario(helpers + body, "settle = 1s"))["warnings"]
         check(any(name in text for text in warnings), f"{body}: {warnings}")
     if sys.version_info >= (3, 11):
+        body = ("async def slow():\n  try: await asyncio.sleep(999)\n  finally: await asyncio.sleep(9)\ntry:\n  async with asyncio.TaskGroup() as group:\n"
+                "    group.create_task(fail(machine.end - machine.now, KeyError)); group.create_task(slow())\nexcept Exception: pass")
+        check("KeyError" in result("run", scenario(helpers + body, "settle = 1s"))["warnings"][0], "the interrupted group is silent")
         body = "with machine.measure('m'):\n  async with asyncio.TaskGroup() as group: group.create_task(fail(1, TimeoutError))"
         check(result("run", scenario(helpers + body, "settle = 1s"))["workload"]["operations"]["m"]["ok"] == 0, "a timeout has succeeded")
+
+
+def a_caught_exception_keeps_no_variable_alive() -> None:
+    sim("run", scenario("""
+        import contextlib, gc, weakref
+        gc.disable()
+        alive = weakref.WeakSet()
+        def work():
+            alive.add(lease := asyncio.Lock())
+            with contextlib.nullcontext():
+                machine.check("variables", set(locals()) <= {"alive", "lease", "contextlib", "machine"})
+                raise ValueError
+        with contextlib.suppress(ValueError):
+            work()
+        machine.check("freed", not alive)""", "settle = 1s"))
 
 
 def wrong_clocks_end_with_the_other_faults() -> None:
@@ -428,7 +446,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
-         wrong_clocks_end_with_the_other_faults,
+         a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
          main_may_leave_an_asynchronous_generator,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

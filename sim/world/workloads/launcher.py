@@ -34,6 +34,7 @@ def load(simulator: Simulator, path: pathlib.Path) -> Any:
     if not spec or not spec.loader or not path.is_file():
         simulator.fail(SETUP, f"cannot read the program {path}")
     sys.path[0] = str(path.parent)
+    del sys.modules["uncaught"], sys.modules["virtual_time"]  # The program may have modules with these names.
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     if not inspect.iscoroutinefunction(getattr(module, "main", None)):

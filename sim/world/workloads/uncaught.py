@@ -86,7 +86,7 @@ class Rewriter(ast.NodeTransformer):
     def __init__(self) -> None:
         self.clauses: list[Clause] = []
         self._function = "<module>"
-        self._variables = 0
+        self._blocks = 0
 
     def visit_Assert(self, node: ast.Assert) -> Any:
         return _guard([node], f"{HOOKS}.note()")
@@ -111,11 +111,10 @@ class Rewriter(ast.NodeTransformer):
             inner = copy.copy(node)
             node.items, inner.items, node.body = node.items[:1], node.items[1:], [inner]
         self.generic_visit(node)
-        self._variables += 1
-        noted = f"__noted_{self._variables}__"
-        node.body = _guard(node.body, f"{noted} = {HOOKS}.note()")
+        self._blocks += 1
+        node.body = _guard(node.body, f"{HOOKS}.note({self._blocks})")
         # The last statement finds a noted exception only if the context manager has suppressed it.
-        return [_parse(f"{noted} = ()", node), node, _parse(f"{HOOKS}.forget({noted})", node)]
+        return [_parse(f"{HOOKS}.enter({self._blocks})", node), node, _parse(f"{HOOKS}.exit({self._blocks})", node)]
 
     def visit_FunctionDef(self, node: Any) -> Any:
         has_cleanup = any(isinstance(part, (ast.With, ast.AsyncWith, ast.ExceptHandler)) or getattr(part, "finalbody", None) for part in ast.walk(node))
@@ -133,6 +132,7 @@ class Note(NamedTuple):
     error: BaseException
     time: float
     frame: int  # The id of the frame whose cleanup is running, or 0.
+    block: tuple[int, int] | None = None  # The frame's id and the number of the `with` block that the error has left last.
 
 
 class Ledger:
@@ -177,7 +177,9 @@ class Ledger:
             for clause in self._clauses.get(frame.f_code.co_filename, ()):
                 if line in clause.lines and clause.function == frame.f_code.co_name:
                     with contextlib.suppress(Exception):  # The clause can name a type that is not defined yet.
-                        if isinstance(error, types := eval(clause.types, frame.f_globals, frame.f_locals)) and not isinstance(Exception(), types):
+                        code, names = compile(clause.types, "<clause>", "eval"), frame.f_code.co_varnames + frame.f_code.co_freevars + frame.f_code.co_cellvars
+                        types = eval(code, frame.f_globals, frame.f_locals if set(code.co_names) & set(names) else {})  # f_locals keeps a copy.
+                        if isinstance(error, types) and not isinstance(Exception(), types):
                             return True
         return False
 
@@ -209,23 +211,33 @@ class Ledger:
                 vars(member)[CAUGHT] = True
                 self.notes.pop(id(member), None)
 
-    # Only the rewritten code calls the following methods, while it is handling an exception.
+    # Only the rewritten code calls the following methods. It keeps no exception in a variable, which would keep the frame alive.
 
-    def note(self) -> list[BaseException]:
-        """Notes the exception before cleanup code runs, and returns its members that are not I/O errors."""
+    def note(self, block: int = 0) -> None:
+        """Notes the exception before cleanup code runs."""
         error, frame = sys.exc_info()[1], sys._getframe(1)
         assert error is not None
         if isinstance(error, AssertionError):
             for caller, line in list(traceback.walk_stack(frame))[1:]:
                 error.__traceback__ = TracebackType(error.__traceback__, caller, caller.f_lasti, line)
-        followed = list(filter(_is_followed, members(error)))
-        for member in followed:
+        for member in filter(_is_followed, members(error)):
             vars(member).pop(CAUGHT, None)
             if not isinstance(member, AssertionError) and self._has_clause(member, frame):
                 self.forget([member])
             else:
                 self._add(member, id(frame))
-        return followed
+                self.notes[id(member)] = self.notes[id(member)]._replace(block=(id(frame), block))
+
+    def _notes_of(self, block: int) -> list[Note]:
+        key = id(sys._getframe(2)), block
+        return [note for note in self.notes.values() if note.block == key]
+
+    def enter(self, block: int) -> None:
+        for note in self._notes_of(block):
+            self.notes[id(note.error)] = note._replace(block=None)
+
+    def exit(self, block: int) -> None:
+        self.forget([note.error for note in self._notes_of(block)])
 
     def catch(self) -> None:
         self.forget([sys.exc_info()[1]])

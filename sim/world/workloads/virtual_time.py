@@ -89,7 +89,7 @@ class Simulator:
         for check in self.exit_checks:
             check()
         for note in list(self.uncaught.notes.values()):
-            if not self.is_excused_by_stop(note.error, note.time, is_in_cleanup=note.frame != 0):
+            if not self.is_excused_by_stop(note.error, note.time, may_be_expected=True):
                 self._report_uncaught(note.error, note.time)
 
     def _report_uncaught(self, error: BaseException, raised_at: float) -> None:
@@ -101,9 +101,8 @@ class Simulator:
         self.uncaught.forget([error])
         self.warn(f"no except clause of a program has caught {_describe(error)}")
 
-    def is_excused_by_stop(self, error: BaseException, raised_at: float, is_in_cleanup: bool = False) -> bool:
+    def is_excused_by_stop(self, error: BaseException, raised_at: float, may_be_expected: bool) -> bool:
         """Returns true, and warns, if the machine has stopped while the program could still have handled the exception."""
-        may_be_expected = is_in_cleanup or EXPECTED in vars(error) or not is_mistake(error)
         is_excused = self.is_stopping and self.now < raised_at + AWAIT_SECONDS and may_be_expected
         if is_excused:
             self.uncaught.forget([error])
@@ -274,7 +273,7 @@ class Loop(asyncio.SelectorEventLoop):
             return
         if task and hasattr(task, "failed_at"):
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            if simulator.is_excused_by_stop(error, task.failed_at):
+            if simulator.is_excused_by_stop(error, task.failed_at, EXPECTED in vars(error) or not is_mistake(error)):
                 return
             print("if the exception is expected, catch it inside that task")
             simulator.now = task.failed_at
