@@ -150,6 +150,15 @@ static bool is_private_elsewhere(struct gn_folder_scan *s, const struct gn_folde
     return (twin.base.content.mode & GN_FOLDER_MODE_PRIVATE) != 0;
 }
 
+/* Returns true if the database lacks the file, as after a restore, but another member has a private version. */
+static bool is_private_on_member(const struct gn_folder_row *row)
+{
+    for (size_t i = 0; i < row->records_len && row->base.content.kind != GN_FOLDER_FILE; i++)
+        if (row->records[i].record.content.mode & GN_FOLDER_MODE_PRIVATE)
+            return true;
+    return false;
+}
+
 /* Decides whether a file with the hash `root` is the damaged file of `known`, which may be the row itself. */
 static void judge_bytes(struct gn_folder_scan *s, struct gn_folder_row *row, const struct gn_folder_row *known,
                         const struct gn_folder_stat *st, const struct gn_folder_root *root)
@@ -202,7 +211,7 @@ static enum gn_err read_file(struct gn_folder_scan *s, struct gn_folder_content 
     out->root = root;
     const bool is_new =
         row->base.content.kind != GN_FOLDER_FILE || memcmp(&row->base.content.root, &root, sizeof root) != 0;
-    if (!s->local.tree->stores_modes && is_new && is_private_elsewhere(s, &root))
+    if (!s->local.tree->stores_modes && is_new && (is_private_on_member(row) || is_private_elsewhere(s, &root)))
         out->mode |= GN_FOLDER_MODE_PRIVATE;
     return GN_OK;
 }
