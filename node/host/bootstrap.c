@@ -194,7 +194,7 @@ static void on_responder(void *owner, const struct gn_contact *from, const struc
 {
     struct gn_bootstrap *b = owner;
     for (size_t i = 0; i < b->peers_len && !gn_addr_is_private(observed); i++)
-        if (gn_seeds_has(&b->peers[i].seeds, observed) && !gn_host_is_own_ip(b->config.host, observed))
+        if (gn_seeds_has(&b->peers[i].seeds, observed) && !gn_host_has_public_ip(b->config.host, observed->family))
             b->observed = *observed;
     GN_LIST_FOR (n, &b->joinings)
         note_responder(GN_CONTAINER_OF(n, struct joining, node), from);
@@ -555,14 +555,19 @@ static void repeat_sample(struct configured *c)
     gn_alarm_within(&c->bootstrap->resample, ECHO_PAUSE);
 }
 
-/* Behind a load balancer, the main port reaches another node. The reply's contacts, of which the first is the
- * responder, have direct addresses. */
+/* Behind a load balancer, the main port reaches another node, which ignores forwarded queries if it has a public
+ * address. The reply's contacts, of which the first is the responder, have direct addresses. */
 static void on_sample(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply)
 {
     struct gn_bootstrap *b = owner;
     struct gn_addr known;
+    const bool is_peer = gn_host_table_addr(b->config.host, &known, &from->id);
     for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
         gn_seeds_note_sample(&c->seeds, &from->addr);
+        if (is_peer && c->err && !strchr(c->text, '@') && gn_seeds_has(&c->seeds, &from->addr)) {
+            gn_seeds_note_reply(&c->seeds, from, false, gn_os_clock_now());
+            note_success(c, from, 0);
+        }
         if (needs_samples(b))
             repeat_sample(c);
         if (!is_own_id(b, &from->id))
@@ -570,7 +575,7 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
         else if (gn_seeds_note_echoes(&c->seeds, &from->addr, 1))
             repeat_sample(c);
     }
-    if (is_own_id(b, &from->id) || gn_host_table_addr(b->config.host, &known, &from->id))
+    if (is_own_id(b, &from->id) || is_peer)
         return;
     join_through(b, &(struct gn_contact){.addr = from->addr});
     for (size_t i = 0; i < reply->contacts_len && i < SAMPLE_CONTACTS; i++) {

@@ -460,6 +460,14 @@ bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr)
     return false;
 }
 
+bool gn_host_has_public_ip(const struct gn_host *h, uint8_t family)
+{
+    for (size_t i = 0; i < h->addrs.own_len; i++)
+        if (h->addrs.own[i].family == family && !gn_addr_is_private(&h->addrs.own[i]))
+            return true;
+    return false;
+}
+
 /* Recomputes this host's addresses and passes them to the DHT, together with the host's current short-lived public
  * key. */
 static void update_self(struct gn_host *h)

@@ -181,6 +181,8 @@ size_t gn_host_addrs(const struct gn_host *h, struct gn_addr out[GN_HOST_ADDRS_M
 bool gn_host_table_addr(const struct gn_host *h, struct gn_addr *out, const struct gn_id *peer);
 /* Returns true if one of the interfaces that the host listens on has the IP address of `addr`. The port is ignored. */
 bool gn_host_is_own_ip(const struct gn_host *h, const struct gn_addr *addr);
+/* Returns true if one of those interfaces has a public address of the family. */
+bool gn_host_has_public_ip(const struct gn_host *h, uint8_t family);
 
 /* Offers an external address that leads to the host's port, such as a port mapping in a router.
  *

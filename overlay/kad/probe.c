@@ -327,8 +327,9 @@ static void forget_lost_addresses(struct gn_probe *p, const struct gn_addr *own,
 
 /* A dial-back from this node's own network is accepted only while no other network is known, because it has not passed
  * the firewall. Returns true if such a proof was withdrawn. */
-static bool withdraw_local_proofs(struct gn_probe *p, const struct gn_addr *from)
+static bool withdraw_local_proofs(struct gn_kad *k, const struct gn_addr *from)
 {
+    struct gn_probe *p = k->probe;
     bool withdrawn = false;
 
     for (unsigned i = 0; i < GN_PROBE_SEEN; i++) {
@@ -336,7 +337,7 @@ static bool withdraw_local_proofs(struct gn_probe *p, const struct gn_addr *from
         const struct gn_addr *own =
             a->proved && a->groups_len == 1 ? find_own(p->own, p->own_len, a->addr.family) : NULL;
 
-        if (own && a->groups[0] == gn_addr_wide_group(own) && !is_own_network(p, from)) {
+        if (own && a->groups[0] == gn_addr_wide_group(own) && !is_own_network(p, from) && knows_others(k, a)) {
             a->proved = false;
             withdrawn = true;
         }
@@ -424,13 +425,16 @@ void gn_probe_heard(struct gn_kad *k, const struct gn_addr *from, const struct g
         p->among_private = true;
     }
     if (observed->family != GN_ADDR_NONE && !gn_addr_is_private(observed)) {
-        p->is_direct[gn_probe_seen_at(observed->family)] = has_ip(p->own, p->own_len, observed);
+        bool *is_direct = &p->is_direct[gn_probe_seen_at(observed->family)];
+
+        /* A neighbour also sees another address after it has contacted this node through a load balancer. */
+        *is_direct = has_ip(p->own, p->own_len, observed) || (*is_direct && is_own_group(p, gn_addr_wide_group(from)));
     }
     const bool was_private = k->all_private, served = serves_private_network(k);
 
     p->is_open = p->is_open || is_untranslated(p, observed);
     classify_network(k);
-    if (withdraw_local_proofs(p, from) || p->alone[gn_probe_seen_at(from->family)] || was_private != k->all_private ||
+    if (withdraw_local_proofs(k, from) || p->alone[gn_probe_seen_at(from->family)] || was_private != k->all_private ||
         served != serves_private_network(k)) {
         memset(p->alone, 0, sizeof p->alone);
         for (unsigned i = 0; i < GN_PROBE_PROOFS; i++) {

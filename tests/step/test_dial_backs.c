@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "overlay/health.h"
 #include "overlay/reachable.h"
 #include "tests/support/step_script.h"
 
@@ -154,6 +155,16 @@ static void dial_back(struct script *s)
     }
 }
 
+static void serve_dial_backs(struct script *s)
+{
+    for (unsigned i = 0; i < 50; i++) {
+        s->sent_len = 0;
+        script_wait_us(s, GN_MS(200));
+        script_answer_all(s);
+        dial_back(s);
+    }
+}
+
 static void a_data_centre_with_two_address_families_proves_its_servers(void **state)
 {
     const struct gn_addr own[] = {{.family = GN_ADDR_V4, .ip = {81, 62, 45, 2}, .port = 4000},
@@ -172,14 +183,40 @@ static void a_data_centre_with_two_address_families_proves_its_servers(void **st
         hear_reply(&s, GN_CMD_BOOTSTRAP, &peer, &own[i]);
         script_answer_all(&s);
     }
-    for (unsigned i = 0; i < 50; i++) {
-        s.sent_len = 0;
-        script_wait_us(&s, GN_MS(200));
-        script_answer_all(&s);
-        dial_back(&s);
-    }
+    serve_dial_backs(&s);
     assert_true(gn_overlay_is_reachable_from(s.o, &own[0]));
     assert_true(gn_overlay_is_reachable_from(s.o, &own[1]));
+    script_end(&s);
+}
+
+static void a_load_balancer_is_neither_a_nat_nor_another_network(void **state)
+{
+    const struct gn_addr own = {.family = GN_ADDR_V4, .ip = {81, 62, 45, 2}, .port = 4000},
+                         balancer = {.family = GN_ADDR_V4, .ip = {82, 1, 1, 1}, .port = 4000};
+    struct gn_contact peer = {.id = script_peer(1).id, .addr = own};
+    struct gn_input in = {.type = GN_IN_SELF};
+    struct gn_overlay_health health;
+    struct script s;
+
+    (void)state;
+    peer.addr.ip[3]++;
+    script_begin_at(&s, GN_MODE_AUTO, &own);
+    in.u.self =
+        (struct gn_input_self){.contact.id = s.self, .addrs = &own, .addrs_len = 1, .known = &own, .own_len = 1};
+    assert_int_equal(script_step(&s, &in), GN_OK);
+    hear_reply(&s, GN_CMD_BOOTSTRAP, &peer, &own);
+    script_answer_all(&s);
+    serve_dial_backs(&s);
+    assert_true(gn_overlay_is_server(s.o));
+
+    hear_reply(&s, GN_CMD_PING, &peer, &balancer);
+    gn_overlay_health(s.o, &health);
+    assert_true(health.is_untranslated);
+    hear_reply(&s, GN_CMD_PING, &(struct gn_contact){.id = peer.id, .addr = balancer}, &own);
+    assert_true(gn_overlay_is_server(s.o));
+
+    hear_reply(&s, GN_CMD_BOOTSTRAP, &(struct gn_contact){.id = script_peer(2).id, .addr = balancer}, &own);
+    assert_false(gn_overlay_is_server(s.o)); /* A new contact at that address may be outside the firewall. */
     script_end(&s);
 }
 
@@ -191,6 +228,7 @@ int main(void)
         cmocka_unit_test(replies_in_one_family_do_not_restart_the_test_of_the_other),
         cmocka_unit_test(dual_stack_pods_are_servers_until_an_outside_peer_replies),
         cmocka_unit_test(a_data_centre_with_two_address_families_proves_its_servers),
+        cmocka_unit_test(a_load_balancer_is_neither_a_nat_nor_another_network),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
