@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import textwrap
+import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
@@ -69,6 +70,23 @@ def the_built_in_workloads_are_repeatable() -> None:
     for name, size in ("space", ""), ("folder", "20000"), ("files", "20000"):
         a, b = (result("run", scenario(name, f"arguments = 5 {size}\nsettle = 30s\n" + RESTART, 3)) for _ in range(2))
         check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
+
+
+def a_pager_may_pause_or_quit() -> None:
+    program = """
+        import signal
+        signal.alarm(1)  # This shortens the watchdog of the first turn.
+        print("x" * 200000)
+        machine.check("home", os.path.samefile(os.path.expanduser("~"), machine.folder), "")
+    """
+    command = [PROGRAM, "sim", "run", scenario(program), "--json"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
+        run.stderr.read(1)
+        time.sleep(2)
+        run.stderr.close()
+        output = run.stdout.read()
+    check(run.returncode == 0 and json.loads(output)["workload"]["checks"]["home"] == {"count": 2, "ok": 2}, output)
+    check("no closing quotation" in sim("run", scenario(program, "arguments = it's"), code=2).stderr, "an open quote is no setup error")
 
 
 def only_files_survive_a_restart_and_only_a_shutdown_cleans_up() -> None:
@@ -448,5 +466,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
-         main_may_leave_an_asynchronous_generator,
+         main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -100,6 +100,15 @@ static void send_message(int fd, json_t *message, int attached)
     json_decref(message);
 }
 
+/* A program's output blocks while a pager is not reading, so the time limit applies only if the output has room. */
+static void await_message(const struct program *p, unsigned node)
+{
+    while (poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, SILENCE_MAX_S * 1000) == 0)
+        if (poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, 0) != 0)
+            world_fail("program.blocked", "machine %u: the program has not yielded for %d real seconds", node,
+                       SILENCE_MAX_S);
+}
+
 /* Handles the messages of a process until it waits or exits. Returns the duration of its wait, or -1 after an exit. */
 static int64_t serve_turn(struct program *p, unsigned node)
 {
@@ -107,9 +116,7 @@ static int64_t serve_turn(struct program *p, unsigned node)
         char bytes[MESSAGE_MAX];
         const char *verb = "", *name = "", *text = "";
         json_int_t number = 0;
-        if (poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, SILENCE_MAX_S * 1000) == 0)
-            world_fail("program.blocked", "machine %u: the program has not yielded for %d real seconds", node,
-                       SILENCE_MAX_S);
+        await_message(p, node);
         const ssize_t len = recv(p->fd, bytes, sizeof bytes, 0);
         json_t *message = len > 0 ? json_loadb(bytes, (size_t)len, 0, NULL) : NULL;
         if (!message && p->pid == 0)

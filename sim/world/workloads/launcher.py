@@ -61,7 +61,10 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     """Runs `main` for one machine, or `finish` for all machines."""
     root, name = pathlib.Path(os.path.normpath(sys.argv[1])), sys.argv[2]
     path = pathlib.Path(name).absolute() if name.endswith(".py") else HERE / f"{name}.py"
-    sys.argv = [str(path), *shlex.split(sys.argv[3])]
+    try:
+        sys.argv = [str(path), *shlex.split(sys.argv[3])]
+    except ValueError as error:
+        simulator.fail(SETUP, f"invalid arguments of the workload: {str(error).lower()}")
     if path.parent == HERE:
         check_built_in_arguments(simulator, name, sys.argv[1:])
     seed = f"{order['seed']} {order['finish']} {order['machines']}"
@@ -72,6 +75,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     if not machines:
         simulator.fail(SETUP, "no machine has run the program")
     os.chdir(machines[0].folder)
+    os.environ["HOME"] = str(machines[0].folder)
     os.environ["XDG_DATA_HOME"] = os.environ["TMPDIR"] = str(machines[0].folder.parent)
     loop = Loop(simulator)
     simulator.exit_checks.append(lambda: warn_of_awaited_keys(simulator, machines[0]))

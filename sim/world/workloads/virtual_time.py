@@ -48,6 +48,19 @@ def _is_abandoned(task: asyncio.Task[Any]) -> bool:
     return not is_cancelled and not any(frame.f_code.co_filename.startswith(LIBRARIES) for frame in task.get_stack())
 
 
+def _write_output(text: str) -> None:
+    """Writes to the standard error. A reader that pauses or has left, as a pager does, is no fault of the program."""
+    time_left, _ = signal.setitimer(signal.ITIMER_REAL, 0)
+    data = text.encode(errors="backslashreplace")
+    try:
+        while data:
+            data = data[os.write(2, data):]
+    except BrokenPipeError:
+        pass
+    finally:
+        signal.setitimer(signal.ITIMER_REAL, time_left)
+
+
 class Simulator:
     """The connection to ghostnet-world, and the clocks of the current turn."""
 
@@ -132,7 +145,7 @@ class Simulator:
 
     def _report(self, name: str, report: traceback.TracebackException, text: str) -> NoReturn:
         report.stack[:] = [frame for frame in report.stack if not frame.filename.startswith(HIDDEN)]
-        os.write(2, f"{self.label} failed at {self.now:.3f} s of virtual time\n{''.join(report.format())}".encode(errors="replace"))
+        _write_output(f"{self.label} failed at {self.now:.3f} s of virtual time\n{''.join(report.format())}")
         own = _program_frames(report)
         self.fail(name, f"{self.label}: " + (f"{os.path.basename(own[-1].filename)}:{own[-1].lineno}: " if own else "") + text)
 
@@ -313,7 +326,7 @@ class Output(io.TextIOWrapper):
 
     def write(self, text: str) -> int:
         for line in text.splitlines(keepends=True):
-            super().write(line if self._is_in_line else f"{self._simulator.now:9.3f} {self._simulator.label}: {line}")
+            _write_output(line if self._is_in_line else f"{self._simulator.now:9.3f} {self._simulator.label}: {line}")
             self._is_in_line = not line.endswith("\n")
         return len(text)
 
