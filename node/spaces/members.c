@@ -56,7 +56,7 @@ struct gn_members {
     gn_time_us turn_at;    /* When the last of the dials that take turns began, or 0. */
     gn_time_us owner_sync_at;
     size_t scan_left; /* Number of records that the current pass of the ticks has not visited yet. */
-    bool is_large, is_left_out;
+    bool is_large, is_left_out, is_owner;
     void (*probe_free)(struct gn_probe *probe);
     bool unsaved, writers_unsaved;
     bool is_incomplete, has_completed;
@@ -302,10 +302,17 @@ static bool is_unresponsive(const struct gn_member *m)
            (m->meeting && m->heard_at < m->begun_at && gn_os_clock_now() - m->begun_at >= GN_MEMBERS_OVERDUE);
 }
 
-/* Returns true if the member may become inactive. */
-static bool is_spare(const struct gn_member *m)
+/* An owner syncs once with every reported member, which then reports its own new members to that owner. */
+static bool is_unmet(const struct gn_members *ms, const struct gn_member *m)
 {
-    if (m->is_neighbour || m->must_sync)
+    return ms->is_owner && ms->is_large && !m->candidate && m->reach == GN_MEMBER_REPORTED && !m->meeting &&
+           !(m->flags & GN_ROSTER_SYNCED);
+}
+
+/* Returns true if the member may become inactive. */
+static bool is_spare(const struct gn_members *ms, const struct gn_member *m)
+{
+    if (m->is_neighbour || m->must_sync || is_unmet(ms, m))
         return false;
     if (is_unresponsive(m))
         return !m->is_awaited; /* The probe of an awaited member must time out first. */
@@ -327,7 +334,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     if (m->reach == GN_MEMBER_DORMANT)
         m->reach = GN_MEMBER_REPORTED;
     for (size_t i = 0; ms->len == GN_MEMBERS_MAX && i < ms->len; i++)
-        if (is_spare(ms->active[i]) && (!worst || count_misses(ms->active[i]) > count_misses(worst)))
+        if (is_spare(ms, ms->active[i]) && (!worst || count_misses(ms->active[i]) > count_misses(worst)))
             worst = ms->active[i];
     if (worst)
         deactivate(ms, worst);
@@ -449,7 +456,7 @@ static bool recruit_member(struct gn_members *ms)
     struct gn_member *best = NULL;
     bool has_slot = ms->len < GN_MEMBERS_MAX;
     for (size_t i = 0; i < ms->len; i++)
-        has_slot |= is_unresponsive(ms->active[i]) && is_spare(ms->active[i]);
+        has_slot |= is_unresponsive(ms->active[i]) && is_spare(ms, ms->active[i]);
     for (size_t i = 0; has_slot && i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
         if (!m->is_active && is_available(ms, m) &&
@@ -473,7 +480,7 @@ static void balance_active(struct gn_members *ms, size_t target)
         live++;
     for (size_t i = ms->len; i-- > 0;) {
         struct gn_member *m = ms->active[i];
-        if ((m->candidate ? m->failures > 0 : is_available(ms, m) && live > target) && is_spare(m)) {
+        if ((m->candidate ? m->failures > 0 : is_available(ms, m) && live > target) && is_spare(ms, m)) {
             live -= is_available(ms, m);
             deactivate(ms, m);
         }
@@ -498,7 +505,7 @@ static void schedule_owner_syncs(struct gn_members *ms, gn_time_us now)
     }
 }
 
-void gn_members_tick(struct gn_members *ms)
+void gn_members_tick(struct gn_members *ms, bool is_owner)
 {
     const gn_time_us now = gn_os_clock_now();
     size_t live = 0;
@@ -507,12 +514,15 @@ void gn_members_tick(struct gn_members *ms)
     for (size_t i = 0; i < ms->known_len && live <= GN_MEMBERS_MAX; i++)
         live += seems_live(ms->records[i]);
     ms->is_large = live > GN_MEMBERS_MAX;
+    ms->is_owner = is_owner;
     if (ms->scan_left == 0 || ms->scan_left > ms->records_len)
         ms->scan_left = ms->records_len;
     for (unsigned i = 0; i < GN_MEMBERS_SCAN_MAX && ms->scan_left > 0; i++) {
         struct gn_member *m = ms->records[--ms->scan_left];
         if (m->is_neighbour || m->must_sync)
             activate(ms, m);
+        else if (is_unmet(ms, m))
+            (void)gn_members_activate_now(ms, m); /* Otherwise the next pass tries again. */
         else if (m->candidate && !m->is_active && !m->release_at)
             free_record(ms, m);
     }

@@ -203,7 +203,8 @@ void gn_members_clear_neighbours(struct gn_members *ms); /* Records that this no
 bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
 /* Keeps GN_MEMBERS_MAX members active for the next 30 seconds, even in a large space. */
 void gn_members_widen(struct gn_members *ms);
-void gn_members_tick(struct gn_members *ms); /* Activates and deactivates members. */
+/* Activates and deactivates members. `is_owner` is true if this node has the owner's key. */
+void gn_members_tick(struct gn_members *ms, bool is_owner);
 /* Returns true if more than GN_MEMBERS_MAX members seemed to be running at the last tick. */
 bool gn_members_is_large(const struct gn_members *ms);
 

@@ -965,7 +965,7 @@ static bool has_slot_for(const struct gn_sync *s, const struct gn_member *m)
 static void sync_due_members(struct gn_sync_space *sp)
 {
     const struct gn_sync *s = sp->sync;
-    gn_members_tick(sp->members);
+    gn_members_tick(sp->members, gn_replica_ticket(sp->replica)->is_owner);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(s, m) ||

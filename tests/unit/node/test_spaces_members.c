@@ -44,7 +44,7 @@ static void report(unsigned first, unsigned count)
 {
     for (unsigned i = first; i < first + count; i++)
         gn_members_add_reported(members, peer(i));
-    gn_members_tick(members);
+    gn_members_tick(members, false);
 }
 
 static void sync_with(unsigned number)
@@ -70,8 +70,34 @@ static void a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_
     assert_int_equal(gn_members_len(members), GN_MEMBERS_MIN);
     assert_true(is_active(20) && is_active(21));
     gn_members_widen(members);
-    gn_members_tick(members);
+    gn_members_tick(members, false);
     assert_int_equal(gn_members_len(members), GN_MEMBERS_MAX);
+}
+
+static void an_owner_syncs_once_with_every_reported_member(void **state)
+{
+    const unsigned count = 3U * GN_MEMBERS_MAX, dead = 5;
+    unsigned syncs = 0;
+    (void)state;
+    report(0, count);
+    for (unsigned tick = 0; tick < 20; tick++) {
+        gn_members_tick(members, true);
+        for (unsigned i = 0; i < count; i++) {
+            const struct gn_member *m = gn_members_find(members, &peer(i)->id);
+            if (!m || m->reach != GN_MEMBER_REPORTED)
+                continue;
+            syncs++;
+            gn_members_begin(members, &m->id);
+            gn_members_set_meeting(members, &m->id, false);
+            if (i < dead)
+                gn_members_failed(members, &m->id, GN_E_TIMEOUT);
+            else
+                sync_with(i);
+        }
+    }
+    assert_int_equal(syncs, count);
+    for (unsigned i = dead; i < count; i++)
+        assert_true(gn_members_record(members, &peer(i)->id)->flags & GN_ROSTER_SYNCED);
 }
 
 static void departed_members_give_way_and_a_stale_report_does_not_restore_them(void **state)
@@ -129,7 +155,7 @@ static void a_member_whose_response_is_overdue_gives_way(void **state)
     report(100, 1);
     assert_false(is_active(100));
     gn_members_record(members, &peer(5)->id)->begun_at -= GN_MEMBERS_OVERDUE;
-    gn_members_tick(members);
+    gn_members_tick(members, false);
     assert_true(is_active(100) && !is_active(5));
 }
 
@@ -162,7 +188,7 @@ static void successive_ticks_visit_every_record_of_a_large_table(void **state)
     struct gn_member *queried = gn_members_record(members, &peer(3U * GN_MEMBERS_SCAN_MAX)->id);
     queried->wants_query = gn_members_record(members, &peer(0)->id)->must_sync = true;
     for (unsigned i = 0; i < 4U; i++) {
-        gn_members_tick(members);
+        gn_members_tick(members, false);
         gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
     }
     assert_true(is_active(0) && queried->asked_at != 0);
@@ -261,6 +287,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_is_widened,
                                         start, end),
+        cmocka_unit_test_setup_teardown(an_owner_syncs_once_with_every_reported_member, start, end),
         cmocka_unit_test_setup_teardown(departed_members_give_way_and_a_stale_report_does_not_restore_them, start, end),
         cmocka_unit_test_setup_teardown(departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping, start, end),
         cmocka_unit_test_setup_teardown(departed_members_together_get_less_than_one_ping_a_second, start, end),
