@@ -821,7 +821,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     if (!m)
         return;
     /* A ticket need not lead to an owner. Unless an owner learns of the new member, a rekey would lock it out. */
-    if (sync->is_incomplete && !sync->initiated && !m->synced_at)
+    if (sync->is_incomplete && !m->synced_at)
         ms->owner_sync_at = gn_time_min(ms->owner_sync_at, now + JOIN_REPORT_DELAY);
     const bool was_settled = m->reach == GN_MEMBER_REACHED;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
