@@ -11,6 +11,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/config/addr_defaults.h"
+#include "node/host/readiness.h"
 #include "node/host/responders.h"
 #include "node/host/seeds.h"
 #include "node/loop/loop.h"
@@ -30,13 +31,9 @@
 /* Interval of the periodic timer. It is chosen so that the second tick comes just after FIRST_ROUND has expired. */
 #define TICK GN_MS(1800)
 #define SAMPLE_PAUSE_MIN GN_SECONDS(4)
-#define ECHO_PAUSE GN_MS(150)     /* The pause after an answered sample, if the address needs further samples. */
-#define SAMPLE_WAIT GN_SECONDS(1) /* A separate node waits at least this long for the reply to a sample. */
-#define SAMPLE_CONTACTS 3U        /* The node joins through this many contacts of an unknown responder. */
-/* Readiness waits this long for the next record. Behind a firewall, a node with a public address never gets one. */
-#define RECORDS_WAIT GN_SECONDS(15)
-/* Readiness waits this long after a failed write, so that the next key transfer has fetched the record again. */
-#define FAILED_WRITE_WAIT GN_MINUTES(7)
+#define ECHO_PAUSE GN_MS(150)      /* The pause after an answered sample, if the address needs further samples. */
+#define SAMPLE_WAIT GN_SECONDS(1)  /* A separate node waits at least this long for the reply to a sample. */
+#define SAMPLE_CONTACTS 3U         /* The node joins through this many contacts of an unknown responder. */
 #define DEPARTURE_DELAY GN_MS(100) /* The departures within this time cause one round. */
 #define ROUNDS_MAX 4U              /* A departure starts no round while this many rounds of the name are in progress. */
 #define SILENT_MIN 3U              /* A few outdated addresses do not keep a node from becoming ready. */
@@ -67,13 +64,8 @@ struct gn_bootstrap {
     struct gn_alarm timer, resample, departure;
     struct gn_rng rng;
     bool first_round_done, joined, stopped;
-    bool is_member;             /* on_member has been called. */
-    gn_time_us lookup_at;       /* The time of the next lookup of check_membership. */
+    struct gn_readiness readiness;
     gn_time_us first_until;     /* The deadline for reporting readiness, even if a name is still being resolved. */
-    gn_time_us records_until;   /* The end of RECORDS_WAIT, or 0 if the node became ready earlier. */
-    uint32_t records_fetched;   /* The overlay's counter at the last check. */
-    uint64_t store_errors;      /* The host's counter at the last check. */
-    gn_time_us failing_until;   /* The end of FAILED_WRITE_WAIT. */
     size_t saved;               /* The size of the routing table when it was last saved. */
     uint64_t network_changes;   /* The value of gn_host_network_changes at the last tick. */
     gn_time_us unsettled_until; /* The end of the frequent checks that follow a network change. */
@@ -106,16 +98,53 @@ static bool is_own_id(const struct gn_bootstrap *b, const struct gn_id *id)
     return gn_id_eq(id, gn_host_id(b->config.host));
 }
 
-/* Returns true if most nodes of a bootstrap name are unknown. Those nodes may hold all of the records. */
-static bool is_minority(const struct gn_bootstrap *b)
+/* ---- The state of the names ---- */
+
+/* Returns true if the only bootstrap name may be a load balancer, behind which most nodes are silent. A name with this
+ * node's address, or with many addresses, is a list of nodes instead. */
+static bool may_hide_nodes(const struct gn_bootstrap *b)
 {
-    return gn_bootstrap_named_nodes(b) > 2U * gn_overlay_peers_len(gn_host_overlay(b->config.host));
+    const struct gn_seeds *seeds = &b->peers[0].seeds;
+    return b->peers_len == 1 && !strchr(b->peers[0].text, '@') && !gn_seeds_has_own(seeds) &&
+           !gn_seeds_are_self(seeds) && gn_seeds_count_nodes(seeds) < SILENT_MIN && !gn_seeds_has_steady(seeds);
 }
 
-/* Returns true if readiness waits for more nodes of a bootstrap name. */
+/* Each name has one vote, so that an obsolete name with many addresses cannot outweigh a current one. */
+static bool is_mostly_silent(const struct gn_bootstrap *b)
+{
+    size_t silent = 0;
+    int lead = 0;
+    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
+        if (c->is_absent)
+            continue;
+        silent += c->seeds.len > 0 ? gn_seeds_count_silent(&c->seeds) : 1U;
+        lead += gn_seeds_has_majority(&c->seeds) ? 1 : -1;
+    }
+    return may_hide_nodes(b) ||
+           (silent >= SILENT_MIN && lead < 0 && (b->peers_len > 1 || gn_bootstrap_named_nodes(b) >= SILENT_MIN));
+}
+
+/* Counting the nodes of a long list is slow, so the counts are omitted once they no longer affect readiness. */
+static struct gn_readiness_names describe_names(const struct gn_bootstrap *b)
+{
+    const bool is_starting = gn_readiness_is_waiting(&b->readiness) || gn_host_is_newcomer(b->config.host);
+    return (struct gn_readiness_names){.has_joined = b->joined,
+                                       .is_done = gn_bootstrap_done(b),
+                                       .has_others = gn_bootstrap_others(b) > 0,
+                                       .is_mostly_silent = is_starting && is_mostly_silent(b),
+                                       .nodes = is_starting ? gn_bootstrap_named_nodes(b) : 0};
+}
+
 static bool awaits_nodes(const struct gn_bootstrap *b)
 {
-    return gn_os_clock_now() < b->records_until && (is_minority(b) || gn_bootstrap_is_separate(b));
+    const struct gn_readiness_names names = describe_names(b);
+    return gn_readiness_awaits_nodes(&b->readiness, &names);
+}
+
+bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
+{
+    const struct gn_readiness_names names = describe_names(b);
+    return gn_readiness_is_separate(&b->readiness, &names);
 }
 
 /* ---- Joining through one name ---- */
@@ -351,7 +380,7 @@ static enum gn_err begin_joining(struct gn_bootstrap *b, struct configured *conf
         err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
     if (err)
         free_joining(j);
-    else if (configured && gn_os_clock_now() < b->records_until)
+    else if (configured && gn_readiness_is_waiting(&b->readiness))
         gn_resolve_repeat(resolve); /* Readiness depends on all addresses of the name. */
     return err;
 }
@@ -504,7 +533,7 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
         if (c->rounds > 0 || now < c->due_at)
             continue;
         c->due_at = next_check(b, now);
-        if (is_first || now < b->records_until || !skips_round(b))
+        if (is_first || gn_readiness_is_waiting(&b->readiness) || !skips_round(b))
             join_configured(c);
     }
     b->network_changes = changes;
@@ -535,18 +564,9 @@ static void join_through(struct gn_bootstrap *b, const struct gn_contact *contac
     (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later sample tries again. */
 }
 
-/* Returns true if the only bootstrap name may be a load balancer, behind which most nodes are silent. A name with this
- * node's address, or with many addresses, is a list of nodes instead. */
-static bool may_hide_nodes(const struct gn_bootstrap *b)
-{
-    const struct gn_seeds *seeds = &b->peers[0].seeds;
-    return b->peers_len == 1 && !strchr(b->peers[0].text, '@') && !gn_seeds_has_own(seeds) &&
-           !gn_seeds_are_self(seeds) && gn_seeds_count_nodes(seeds) < SILENT_MIN && !gn_seeds_has_steady(seeds);
-}
-
 static bool needs_samples(const struct gn_bootstrap *b)
 {
-    return b->joined && may_hide_nodes(b) && gn_bootstrap_is_separate(b);
+    return b->joined && gn_bootstrap_is_separate(b) && may_hide_nodes(b);
 }
 
 static void repeat_sample(struct configured *c)
@@ -625,85 +645,13 @@ static void offer_listed_addr(struct gn_bootstrap *b)
         b->offered = b->observed;
 }
 
-/* Each name has one vote, so that an obsolete name with many addresses cannot outweigh a current one. */
-static bool is_mostly_silent(const struct gn_bootstrap *b)
-{
-    size_t silent = 0;
-    int lead = 0;
-    for (const struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
-        if (c->is_absent)
-            continue;
-        silent += c->seeds.len > 0 ? gn_seeds_count_silent(&c->seeds) : 1U;
-        lead += gn_seeds_has_majority(&c->seeds) ? 1 : -1;
-    }
-    return may_hide_nodes(b) ||
-           (silent >= SILENT_MIN && lead < 0 && (b->peers_len > 1 || gn_bootstrap_named_nodes(b) >= SILENT_MIN));
-}
-
-/* The silent addresses may be outdated. They are current if the members name servers that this node cannot reach. */
-bool gn_bootstrap_is_separate(const struct gn_bootstrap *b)
-{
-    struct gn_overlay_health health;
-    const struct gn_overlay *overlay = gn_host_overlay(b->config.host);
-    if (!b->config.is_new || gn_os_clock_now() >= b->records_until || !gn_overlay_is_server(overlay))
-        return false;
-    gn_overlay_health(overlay, &health);
-    return (gn_host_is_newcomer(b->config.host) || health.is_cut_off) && is_mostly_silent(b);
-}
-
-/* The lookups of a separate node show whether a peer has become a member, and which servers it can reach. */
-static void check_membership(struct gn_bootstrap *b, gn_time_us now)
-{
-    if (b->joined && now >= b->lookup_at && now < b->records_until && b->config.is_new && is_mostly_silent(b)) {
-        gn_op_id op = 0;
-        const struct gn_command command = {.type = GN_CMD_FIND, .target = *gn_host_id(b->config.host)};
-        b->lookup_at = gn_time_add(now, CHECK_UNSETTLED);
-        (void)!gn_host_command(b->config.host, &op, &command, NULL, NULL); /* A later tick tries again. */
-    }
-    if (b->config.is_new && !b->is_member && !gn_host_is_newcomer(b->config.host) && now >= b->records_until) {
-        b->is_member = true;
-        b->config.on_member(b->config.owner);
-    }
-}
-
-static bool has_failing_store(struct gn_bootstrap *b, gn_time_us now)
-{
-    struct gn_host_counters counters;
-    gn_host_counters(b->config.host, &counters);
-    if (counters.store_errors != b->store_errors)
-        b->failing_until = gn_time_add(now, FAILED_WRITE_WAIT);
-    b->store_errors = counters.store_errors;
-    return now < b->failing_until;
-}
-
-/* Ends or extends RECORDS_WAIT. Returns true if the node is ready. */
-static bool update_wait(struct gn_bootstrap *b)
-{
-    const gn_time_us now = gn_os_clock_now();
-    struct gn_overlay_health health;
-    offer_listed_addr(b);
-    if (now >= b->records_until)
-        return gn_bootstrap_done(b);
-    if (b->peers_len == 1 && gn_bootstrap_is_separate(b)) /* The silent nodes may have started since the last round. */
-        match_configured(b->peers, gn_host_id(b->config.host));
-    gn_overlay_health(gn_host_overlay(b->config.host), &health);
-    const bool is_failing = has_failing_store(b, now);
-    if (gn_bootstrap_done(b) &&
-        (!health.may_serve || gn_bootstrap_others(b) == 0 || (health.has_fetched && !is_failing && !awaits_nodes(b))))
-        b->records_until = 0;
-    else if (!gn_bootstrap_done(b) || is_failing || gn_bootstrap_is_separate(b) ||
-             (!health.has_fetched && health.records_fetched != b->records_fetched))
-        b->records_until = gn_time_add(now, RECORDS_WAIT);
-    b->records_fetched = health.records_fetched;
-    return b->records_until == 0;
-}
-
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b)
 {
-    const bool is_ready = update_wait(b);
-    if (is_ready && gn_host_is_newcomer(b->config.host) && !is_mostly_silent(b))
-        gn_host_set_newcomer(b->config.host, false);
-    return is_ready;
+    offer_listed_addr(b);
+    if (b->peers_len == 1 && gn_bootstrap_is_separate(b)) /* The silent nodes may have started since the last round. */
+        match_configured(b->peers, gn_host_id(b->config.host));
+    const struct gn_readiness_names names = describe_names(b);
+    return gn_readiness_update(&b->readiness, &names);
 }
 
 static void on_timer(void *data)
@@ -714,7 +662,9 @@ static void on_timer(void *data)
     if (b->stopped)
         return;
     (void)gn_bootstrap_check_ready(b);
-    check_membership(b, now);
+    const struct gn_readiness_names names = describe_names(b);
+    if (gn_readiness_tick(&b->readiness, &names))
+        b->config.on_member(b->config.owner);
     if (now >= b->first_until)
         end_first_wait(b);
     if (!b->first_round_done)
@@ -740,14 +690,13 @@ enum gn_err gn_bootstrap_new(struct gn_bootstrap **out, const struct gn_bootstra
     }
     b->config = *config;
     b->first_until = gn_time_add(gn_os_clock_now(), FIRST_ROUND + GN_MS(500));
-    b->records_until = gn_time_add(gn_os_clock_now(), RECORDS_WAIT);
+    gn_readiness_init(&b->readiness, config->host, config->is_new);
     gn_group_init(&b->group, config->loop, NULL, free_bootstrap, b);
     gn_alarm_init(&b->timer, &b->group, on_timer, b);
     gn_alarm_init(&b->resample, &b->group, on_resample, b);
     gn_alarm_init(&b->departure, &b->group, check_after_departure, b);
     gn_list_init(&b->joinings);
     gn_host_watch_responders(config->host, &responders, b);
-    gn_host_set_newcomer(config->host, config->is_new);
     *out = b;
     check_due_peers(b, gn_os_clock_now());
     gn_alarm_repeat(&b->timer, TICK, TICK);

@@ -7,10 +7,6 @@
  * An address that has led to one node may now lead to another: the node was replaced, or the address belongs to a load
  * balancer. The addresses are therefore sampled, and the node joins through every responder that it does not know.
  *
- * A node that is new to its network is a newcomer until a node responds that is not a newcomer. Newcomers that
- * reach only each other found a network if most of their bootstrap name responds. They otherwise have a wrong key, or
- * are behind a firewall.
- *
  * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_HOST_BOOTSTRAP_H
@@ -58,13 +54,8 @@ size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b);
 size_t gn_bootstrap_silent_addrs(const struct gn_bootstrap *b);
 /* Returns true if another node has responded at least once, or if no bootstrap setting leads to another node. */
 bool gn_bootstrap_done(const struct gn_bootstrap *b);
-/* Works like gn_bootstrap_done. A DHT server must also know half of the nodes of each bootstrap name and have fetched
- * its share of the records, because a rollout stops the previous holders as soon as this node is ready. That wait ends
- * after 15 s without a record, unless gn_bootstrap_is_separate holds or the store has recently failed, and never starts
- * again. */
+/* These two functions apply the rules of node/host/readiness.h. A ready node also satisfies gn_bootstrap_done. */
 bool gn_bootstrap_check_ready(struct gn_bootstrap *b);
-/* Returns true if this new server is not ready, most of its bootstrap nodes are silent, and it either is a newcomer or
- * cannot reach the servers that its peers name. */
 bool gn_bootstrap_is_separate(const struct gn_bootstrap *b);
 /* Returns true if `addr` belongs to a bootstrap name, and another node has responded there. */
 bool gn_bootstrap_is_peer(const struct gn_bootstrap *b, const struct gn_addr *addr);
