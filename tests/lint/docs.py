@@ -61,6 +61,8 @@ class Known:
         while words and words[0] == "--data-dir":
             words = words[2:]
         words = [w for i, w in enumerate(words) if w not in ("--json", "-q", "-v") or i > 3]
+        if words[:2] == ["swarm", "exec"] and len(words) > 3 and words[2].isdigit() and not words[3].startswith("-"):
+            return self.command_problem(words[3:])
         if not words or not re.match(r"^[a-z][a-z-]*$", words[0]):
             return "" if not words or not words[0].startswith("--") or words[0][2:] in GLOBAL else f"unknown option {words[0]}"
         found = next((" ".join(words[:n]) for n in (2, 1) if " ".join(words[:n]) in self.commands), None)
