@@ -165,7 +165,7 @@ async def use_two_nodes(folder, one, two):
     async with await two.subscribe("a/b") as messages:
         await one.publish("a/b", b"\0\1")
         message = await messages.next(WAIT)
-        check((message.data, message.publisher) == (b"\0\1", (await one.status()).id), message)
+        check((message.data, message.publisher, message.late) == (b"\0\1", (await one.status()).id, False), message)
     return file.link
 
 

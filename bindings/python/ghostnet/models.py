@@ -369,9 +369,10 @@ class TopicInfo:
 
 @dataclass(frozen=True)
 class Message:
-    """A message in a topic. `missed` counts the messages that were lost just before this one."""
+    """A message in a topic. `missed` counts the messages that were lost just before this one, and `late` is true if a later one arrived first."""
     data: bytes
     publisher: str
     number: int
     at: int
     missed: int
+    late: bool = False
