@@ -137,6 +137,11 @@ static enum gn_folders_state convert_state(enum gn_folder_state state)
     return states[state];
 }
 
+static bool awaits_sync(const struct gn_synced_folder *f)
+{
+    return gn_folders_index_awaits_sync(f->index) && gn_probes_may_reach_member(f->probes);
+}
+
 static void examine_running(struct gn_synced_folder *f, struct local *l)
 {
     gn_folders_worker_view(f->worker, &l->worker);
@@ -155,8 +160,8 @@ static void examine_running(struct gn_synced_folder *f, struct local *l)
         l->reason = "cannot receive all changes";
         l->cause = l->space.fault;
     } else if (l->state != GN_FOLDERS_SCANNING && l->state != GN_FOLDERS_SYNCING) {
-        l->is_settling = l->worker.is_stale || l->space.has_unread || gn_folders_index_is_busy(f->index) ||
-                         gn_folders_index_awaits_sync(f->index);
+        l->is_settling =
+            l->worker.is_stale || l->space.has_unread || gn_folders_index_is_busy(f->index) || awaits_sync(f);
         if ((l->is_settling || f->last.lacks_batches) && l->state == GN_FOLDERS_SYNCED)
             l->state = GN_FOLDERS_SYNCING;
     }
@@ -388,8 +393,8 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 static void note_catching_up(struct gn_synced_folder *f, const struct local *l)
 {
     if (!l->worker.status.has_applied_all || l->reason || l->worker.is_stale || l->space.has_unread ||
-        *l->space.fault || f->last.lacks_batches || gn_folders_index_is_busy(f->index) ||
-        gn_folders_index_awaits_sync(f->index) || lacks_source(f))
+        *l->space.fault || f->last.lacks_batches || gn_folders_index_is_busy(f->index) || awaits_sync(f) ||
+        lacks_source(f))
         return;
     f->last_caught_up_at = gn_os_clock_now();
     if (f->first_caught_up_at == 0)

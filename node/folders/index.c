@@ -140,18 +140,9 @@ static void report_sync(struct gn_folders_index *x)
     }
 }
 
-static bool is_reachable(const struct gn_member *m)
-{
-    return !m->candidate && m->failures == 0;
-}
-
 bool gn_folders_index_awaits_sync(const struct gn_folders_index *x)
 {
-    const struct gn_members *members = gn_attachment_members(x->space);
-    for (size_t i = 0; x->has_removal && i < gn_members_len(members); i++)
-        if (is_reachable(gn_members_at(members, i)))
-            return true;
-    return false;
+    return x->has_removal;
 }
 
 static void request_sync(struct gn_folders_index *x)
@@ -161,7 +152,7 @@ static void request_sync(struct gn_folders_index *x)
         return;
     x->wanted_at = gn_os_clock_now();
     for (size_t i = 0; i < gn_members_len(members); i++)
-        if (is_reachable(gn_members_at(members, i)))
+        if (!gn_members_at(members, i)->candidate && gn_members_at(members, i)->failures == 0)
             gn_members_want(members, &gn_members_at(members, i)->id, false);
 }
 

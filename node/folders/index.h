@@ -22,8 +22,8 @@ void gn_folders_index_queue(struct gn_folders_index *x, struct gn_folders_messag
 void gn_folders_index_pump(struct gn_folders_index *x, const struct gn_attachment_view *view, bool needs_sync);
 /* Returns true if requests have not been written yet. */
 bool gn_folders_index_is_busy(const struct gn_folders_index *x);
-/* Returns true if a batch has left the space, and a member is reachable. The engine publishes or drops the batch's
- * records only after the next sync, so equal replicas do not yet mean equal trees. */
+/* Returns true if a batch has left the space since the last sync. The engine publishes or drops the batch's records
+ * only after the next sync, so equal replicas do not yet mean equal trees. */
 bool gn_folders_index_awaits_sync(const struct gn_folders_index *x);
 /* Returns why the last write has failed, or "". A failed write is repeated. */
 const char *gn_folders_index_fault(const struct gn_folders_index *x);

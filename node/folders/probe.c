@@ -313,6 +313,16 @@ bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
     return false;
 }
 
+bool gn_probes_may_reach_member(const struct gn_probes *p)
+{
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        if (!entry->candidate && (entry->failures == 0 || is_fresh(entry->probe, 0)))
+            return true;
+    }
+    return false;
+}
+
 void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since)
 {
     *out = (struct gn_probe_summary){0};

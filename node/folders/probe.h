@@ -65,6 +65,8 @@ struct gn_probe_summary {
 };
 /* Compares the members' reports with this node's `mark`. Reports that were requested before `since` do not count. */
 void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out, uint64_t mark, gn_time_us since);
+/* Returns true if a member has responded to its last probe, or has not failed its last sync. */
+bool gn_probes_may_reach_member(const struct gn_probes *p);
 /* Lists the known members that have not left, without their names, and returns their number. */
 size_t gn_probes_list(const struct gn_probes *p, struct gn_api_folder_member out[GN_MEMBERS_MAX]);
 
