@@ -72,6 +72,22 @@ def the_built_in_workloads_are_repeatable() -> None:
         check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
 
 
+def no_timer_is_early() -> None:
+    program = """
+        loop = asyncio.get_running_loop()
+        for delay in [0.2, 0.1, 1, 1e-9] * 25:
+            began = time.time(), time.monotonic(), machine.now
+            await asyncio.sleep(delay)
+            machine.check("slept", all(now - then >= delay for now, then in zip((time.time(), time.monotonic(), machine.now), began)), "")
+        deadline, passed = loop.time() + 0.4, asyncio.Event()
+        def rearm():
+            loop.call_at(deadline, rearm) if loop.time() <= deadline else passed.set()
+        rearm()
+        await passed.wait()
+    """
+    check(result("run", scenario(program))["workload"]["checks"]["slept"] == {"count": 200, "ok": 200}, "a sleep was too short")
+
+
 def a_pager_may_pause_or_quit() -> None:
     program = """
         import signal
@@ -466,5 +482,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
-         main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit,
+         main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, no_timer_is_early,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

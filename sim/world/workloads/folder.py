@@ -46,6 +46,8 @@ async def main(node: aio.Client, machine: sim.Machine) -> None:
 async def finish(machines: list[sim.Machine]) -> None:
     everything = {file.name for machine in machines for file in (*files_of(machine), *machine.folder.glob("*.data"))}
     written = {name for name in machines[0].shared if name != "ticket"}
+    if not written:
+        warnings.warn("no file was written")
     if written - everything:
         warnings.warn("files were lost everywhere, because all machines that had them returned with a new identity")
     for machine in machines:

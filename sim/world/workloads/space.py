@@ -47,6 +47,8 @@ async def finish(machines: list[sim.Machine]) -> None:
     everything = set().union(*replicas)
     machines[0].check("durable", acknowledged <= everything, f"no replica has {sorted(acknowledged - everything)}")
     written = everything | {key for key in machines[0].shared if key != "ticket"}
+    if not written:
+        warnings.warn("no key was written")
     if written - everything - acknowledged:
         warnings.warn("acknowledged writes were lost everywhere after their writers had returned with a new identity")
     for machine, keys in zip(machines, replicas):

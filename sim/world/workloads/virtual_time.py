@@ -26,6 +26,7 @@ SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
+TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
 AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
 HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
@@ -229,9 +230,9 @@ class Loop(asyncio.SelectorEventLoop):
         simulator.exit_checks.append(self._check_failed_tasks)
         asyncio.set_event_loop(self)
 
-    def call_later(self, delay: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
-        """Lets any positive delay advance the clock, so that a loop that sleeps until a deadline ends."""
-        return super().call_later(max(delay, 1e-6) if delay > 0 else delay, callback, *args, context=context)
+    def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
+        """Fires just after the deadline, as a real timer does. Rounding could otherwise make the timer seem early."""
+        return super().call_at(when + TIMER_SLACK_SECONDS if when >= self.time() else when, callback, *args, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:
         return Future(loop=self)
