@@ -52,6 +52,7 @@ struct configured {
     struct gn_backoff backoff;
     gn_time_us due_at; /* When the next round is due, or 0 before the first round. */
     struct gn_backoff sample_backoff;
+    struct gn_contact sampled;        /* The responder of the latest sample since the last round ended, or zero. */
     gn_time_us sample_at, sampled_at; /* The times of the next and of the latest sample. */
 };
 
@@ -460,6 +461,17 @@ static void note_success(struct configured *c, const struct gn_contact *peer, gn
     b->config.on_ready(b->config.owner); /* One responding bootstrap node is enough to finish the startup. */
 }
 
+/* A public node behind a load balancer ignores the forwarded queries of a round, but responds to samples. */
+static bool has_joined_by_sample(struct configured *c)
+{
+    struct gn_addr known;
+    if (c->is_connected || c->bootstrap->stopped ||
+        !gn_host_table_addr(c->bootstrap->config.host, &known, &c->sampled.id))
+        return false;
+    gn_seeds_note_reply(&c->seeds, &c->sampled, false, gn_os_clock_now());
+    return true;
+}
+
 static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct configured *c = data;
@@ -469,10 +481,13 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
         return;
     if (!err)
         note_success(c, peer, rtt);
+    else if (err == GN_E_TIMEOUT && has_joined_by_sample(c))
+        note_success(c, &c->sampled, 0);
     else if (gn_seeds_are_self(&c->seeds))
         c->err = GN_OK;
     else if (!c->is_connected && !b->stopped)
         note_failure(c, err);
+    c->sampled = (struct gn_contact){0};
     if (gn_alarm_is_set(&b->timer) && !is_any_joining(b))
         end_first_wait(b);
 }
@@ -575,19 +590,16 @@ static void repeat_sample(struct configured *c)
     gn_alarm_within(&c->bootstrap->resample, ECHO_PAUSE);
 }
 
-/* Behind a load balancer, the main port reaches another node, which ignores forwarded queries if it has a public
- * address. The reply's contacts, of which the first is the responder, have direct addresses. */
+/* Behind a load balancer, the main port reaches another node. The reply's contacts, of which the first is the
+ * responder, have direct addresses. */
 static void on_sample(void *owner, const struct gn_contact *from, const struct gn_msg_reply *reply)
 {
     struct gn_bootstrap *b = owner;
     struct gn_addr known;
-    const bool is_peer = gn_host_table_addr(b->config.host, &known, &from->id);
     for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
         gn_seeds_note_sample(&c->seeds, &from->addr);
-        if (is_peer && c->err && !strchr(c->text, '@') && gn_seeds_has(&c->seeds, &from->addr)) {
-            gn_seeds_note_reply(&c->seeds, from, false, gn_os_clock_now());
-            note_success(c, from, 0);
-        }
+        if (gn_seeds_has(&c->seeds, &from->addr) && !strchr(c->text, '@'))
+            c->sampled = *from;
         if (needs_samples(b))
             repeat_sample(c);
         if (!is_own_id(b, &from->id))
@@ -595,7 +607,7 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
         else if (gn_seeds_note_echoes(&c->seeds, &from->addr, 1))
             repeat_sample(c);
     }
-    if (is_own_id(b, &from->id) || is_peer)
+    if (is_own_id(b, &from->id) || gn_host_table_addr(b->config.host, &known, &from->id))
         return;
     join_through(b, &(struct gn_contact){.addr = from->addr});
     for (size_t i = 0; i < reply->contacts_len && i < SAMPLE_CONTACTS; i++) {
@@ -667,11 +679,11 @@ static void on_timer(void *data)
         b->config.on_member(b->config.owner);
     if (now >= b->first_until)
         end_first_wait(b);
-    if (!b->first_round_done)
-        return;
-    b->joined = b->joined || peers > 0;
-    save_table(b, peers);
-    check_due_peers(b, now);
+    if (b->first_round_done) {
+        b->joined = b->joined || peers > 0;
+        save_table(b, peers);
+        check_due_peers(b, now);
+    }
     sample_due_name(b, now);
 }
 
