@@ -78,15 +78,26 @@ struct rekey_check {
     unsigned warnings;
 };
 
-/* Lists the members that have not learned of the rekey, and returns their number. A node that is not an owner may never
- * meet some members, so it lists only those that cannot follow. */
-static size_t list_pending(char out[LIST_MAX + 32U], const struct gn_node *n, const struct gn_api_rekey_report *r)
+/* A node that is not an owner may never meet some members, so it counts only those that cannot follow. */
+static bool lacks_rekey(const struct gn_api_rekey_report *r, const struct gn_api_rekey_member *m)
 {
-    size_t pending = 0, omitted = 0, len = 0;
+    return m->state == GN_API_REKEY_PENDING && !m->is_forgotten && (!r->refusal || m->needs_upgrade);
+}
+
+static bool is_overlooked(const struct gn_api_rekey_report *r, const struct gn_api_rekey_member *m)
+{
+    return m->is_overlooked && !r->refusal;
+}
+
+/* Lists the members for which `matches` is true, and returns their number. */
+static size_t list_members(char out[LIST_MAX + 32U], const struct gn_node *n, const struct gn_api_rekey_report *r,
+                           bool (*matches)(const struct gn_api_rekey_report *, const struct gn_api_rekey_member *))
+{
+    size_t count = 0, omitted = 0, len = 0;
     out[0] = '\0';
     for (const struct gn_api_rekey_member *m = r->members; m < r->members + r->members_len; m++) {
         char id[GN_ID_TEXT_LEN + 1U];
-        if (m->state != GN_API_REKEY_PENDING || m->is_forgotten || (r->refusal && !m->needs_upgrade))
+        if (!matches(r, m))
             continue;
         const struct gn_slice name = gn_names_of(n->names, &m->id);
         gn_id_print(id, &m->id);
@@ -95,18 +106,18 @@ static size_t list_pending(char out[LIST_MAX + 32U], const struct gn_node *n, co
         else
             len += (size_t)snprintf(out + len, LIST_MAX + 1U - len, "%s%.8s%s%.*s", len ? ", " : "", id,
                                     name.len ? " " : "", (int)name.len, name.len ? (const char *)name.data : "");
-        pending++;
+        count++;
     }
     if (omitted > 0)
         (void)snprintf(out + len, 32U, " and %zu more", omitted);
-    return pending;
+    return count;
 }
 
 static void warn_about_rekey(void *data, const char *kind, const struct gn_api_rekey_report *r)
 {
     struct rekey_check *c = data;
     char id[GN_ID_TEXT_LEN + 1U], device[GN_ID_TEXT_LEN + 1U] = "", members[LIST_MAX + 32U];
-    const size_t pending = list_pending(members, c->node, r);
+    const size_t pending = list_members(members, c->node, r, lacks_rekey);
     for (const struct gn_api_rekey_member *m = r->members; m < r->members + r->members_len; m++)
         if (gn_api_rekey_has_access(c->node, &r->space, m) &&
             (gn_names_is_removed(c->node->names, &m->id) ||
@@ -132,6 +143,10 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
                        "through them",
                        "%zu member%s of the %s %.8s %s not learned of the rekey: %s", pending, pending == 1 ? "" : "s",
                        kind, id, pending == 1 ? "has" : "have", members);
+    if (!r->is_removed && list_members(members, c->node, r, is_overlooked) > 0)
+        gn_machine_say(c->report, "rekey", "warn", "add --with PEER to that 'rekey' for each member that should stay",
+                       "the rekeys of the %s %.8s disagree about these members, so they have no key: %s", kind, id,
+                       members);
 }
 
 void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report)

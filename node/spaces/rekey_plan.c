@@ -144,6 +144,8 @@ static void describe_member(const struct gn_rekey_plan *p, struct gn_api_rekey_m
                                         .admission = gn_rekey_plan_admission(m, grant)};
     out->is_unchecked = out->state == GN_API_REKEY_PENDING && !out->needs_upgrade && !m->is_active &&
                         !gn_replica_ticket(p->replica)->is_owner && gn_roster_len(p->roster) > GN_MEMBERS_MAX;
+    out->is_overlooked = out->state == GN_API_REKEY_REMOVED && !gn_kv_epochs_remove(set, &m->id) &&
+                         gn_kv_epochs_find(set, GN_KV_EPOCH_BOXES, m->id.b) && set->len > 1;
     if (m->flags & GN_ROSTER_OWNER)
         out->role = GN_API_REKEY_OWNER;
     else if (grant)

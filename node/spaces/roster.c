@@ -413,10 +413,22 @@ static void remove_members_without_box(struct gn_roster *r, const struct gn_kv_e
     }
 }
 
+/* A recipient that a concurrent rekey did not know has no key. It is recorded, so that the owner can be told. */
+static void enrol_recipients(struct gn_roster *r, const struct gn_kv_epochs *all, struct gn_slice boxes)
+{
+    for (size_t at = 0; at < boxes.len; at += gn_kv_epoch_item_size(GN_KV_EPOCH_BOXES)) {
+        struct gn_id id;
+        memcpy(id.b, boxes.data + at, GN_ID_BYTES);
+        const bool has_key = is_in_every_record(all, &id);
+        struct gn_member *m = has_key || !gn_roster_find(r, &id) ? gn_members_enrol(r->members, &id, true) : NULL;
+        if (m)
+            change_flags(r, m, has_key ? GN_ROSTER_CONFIRMED : GN_ROSTER_REMOVED, GN_ROSTER_REMOVED);
+    }
+}
+
 void gn_roster_apply(struct gn_roster *r, const struct gn_kv_epochs *all, const struct gn_kv_epochs *fresh,
                      bool is_new_key)
 {
-    const struct gn_slice boxes = all->items[0].lists[GN_KV_EPOCH_BOXES];
     if (is_new_key)
         remove_members_without_box(r, fresh);
     for (size_t i = 0; i < gn_roster_len(r); i++) {
@@ -426,13 +438,8 @@ void gn_roster_apply(struct gn_roster *r, const struct gn_kv_epochs *all, const 
         change_flags(r, m, GN_ROSTER_REMOVED, GN_ROSTER_INFORMED);
         (void)gn_members_remove(r->members, &m->id);
     }
-    for (size_t at = 0; at < boxes.len; at += gn_kv_epoch_item_size(GN_KV_EPOCH_BOXES)) {
-        struct gn_id id;
-        memcpy(id.b, boxes.data + at, GN_ID_BYTES);
-        struct gn_member *m = is_in_every_record(all, &id) ? gn_members_enrol(r->members, &id, true) : NULL;
-        if (m)
-            change_flags(r, m, GN_ROSTER_CONFIRMED, GN_ROSTER_REMOVED);
-    }
+    for (size_t i = 0; i < all->len; i++)
+        enrol_recipients(r, all, all->items[i].lists[GN_KV_EPOCH_BOXES]);
     save_roster(r);
 }
 

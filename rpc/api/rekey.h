@@ -65,6 +65,7 @@ struct gn_api_rekey_member {
     bool is_forgotten;  /* The user has ended the warnings about the member, which may still have the key. */
     /* The member is pending, but may have the key. In a large space, only an owner queries all members. */
     bool is_unchecked;
+    bool is_overlooked;  /* One of several concurrent rekeys has left the member out, and none has removed it. */
     struct gn_id writer; /* The member's current writer key, or zero. */
     struct gn_api_admission admission;
 };

@@ -307,6 +307,29 @@ def concurrent_rekeys_and_a_restored_member_end_with_one_key():
 
 
 @extended
+def a_member_that_a_concurrent_rekey_did_not_know_is_named_and_returns():
+    with Swarm() as swarm:
+        space, owner, member, lost = team(swarm, 3)
+        other, late = swarm.start(2)
+        join(other, space, invite(owner, space, "--owner"))
+        put(other, space, "k", "before", wait=4)
+        other.stop()
+        join(late, space, invite(owner, space, "--write"))
+        rekey(owner, space, "--without", lost.id, "--with", late.id, "--with", other.id, "--with", member.id)
+        for node in (owner, member, lost, late):
+            node.stop()
+        restart(other)
+        other.json("POST", f"/v1/spaces/{space}/rekey", {"without": [lost.id], "with": [owner.id, member.id], "exact": True})
+        restart(owner, member, late)
+        wait_for("the merge", lambda: state(owner, space)["merged"] and state(other, space)["merged"], 20)
+        for node in (owner, other):
+            check(f"have no key: {late.id[:8]}\n" in say(node, "doctor") + "\n", f"node {node.index} does not name the member")
+        rekey(other, space, "--old-tickets", "--with", late.id)
+        put(other, space, "k", "after")
+        arrives(space, "k", "after", late)
+
+
+@extended
 def a_node_refuses_the_gossip_of_a_device_that_it_has_removed():
     with Swarm() as swarm:
         owner, lost = swarm.start(2)
@@ -399,5 +422,6 @@ if __name__ == "__main__":
          slips_change_nothing_and_a_suspicious_member_gets_no_key, an_offline_member_follows_through_another_member_and_keeps_its_writes,
          concurrent_rekeys_and_a_restored_member_end_with_one_key, a_node_refuses_the_gossip_of_a_device_that_it_has_removed,
          revoke_accepts_a_local_name_unless_another_writer_has_that_label, a_repeated_removal_applies_a_corrected_time,
+         a_member_that_a_concurrent_rekey_did_not_know_is_named_and_returns,
          a_removal_names_a_member_that_may_know_an_unknown_device,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)
