@@ -331,7 +331,7 @@ static void track_watching(struct gn_folder_engine *e)
 static void scan_tree(struct gn_folder_engine *e)
 {
     GN_CHECK(e->recovered);
-    if (e->store.meta.rebuild == GN_FOLDER_REBUILD_DOUBTS)
+    if (e->store.meta.rebuild >= GN_FOLDER_REBUILD_DOUBTS)
         gn_folder_rebuild_settle(&e->scan.local);
     const bool finished = gn_folder_scan_step(&e->scan);
     GN_CHECK_SLOW(!finished || e->scan.full_at != e->tree.now || gn_folder_audit(&e->index));
@@ -695,7 +695,7 @@ static enum gn_err accept_directory(struct gn_folder_engine *e)
                                                                                          : e->tree.missing_error;
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_INTENTS));
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_SHELVED));
-    gn_folder_rebuild_end(s);
+    gn_folder_rebuild_accept(s);
     gn_folder_index_forget(&e->index, "");
     gn_folder_author_reset(&e->author);
     s->meta.last_actor = s->meta.held = 0;

@@ -43,12 +43,19 @@ static void reindex_trash(struct gn_folder_store *s)
     }
 }
 
-void gn_folder_rebuild_end(struct gn_folder_store *s)
+static void end_rebuild(struct gn_folder_store *s)
 {
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_OLD_ROWS));
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_OLD_REMOVED));
     s->meta.rebuild = GN_FOLDER_REBUILD_NONE;
     s->meta.has_lost_paths = 0;
+}
+
+void gn_folder_rebuild_accept(struct gn_folder_store *s)
+{
+    end_rebuild(s);
+    s->meta.rebuild = GN_FOLDER_REBUILD_ACCEPTED;
+    s->meta.has_lost_paths = 1;
 }
 
 void gn_folder_rebuild_start(struct gn_folder_store *s)
@@ -64,7 +71,7 @@ void gn_folder_rebuild_start(struct gn_folder_store *s)
     }
     /* Without the epoch, the bases may describe another directory, and a scan would then delete files. */
     if (meta->epoch == 0)
-        gn_folder_rebuild_end(s);
+        end_rebuild(s);
     if (meta->epoch == 0 || meta->rebuild != GN_FOLDER_REBUILD_NONE) {
         meta->has_lost_paths = 1;
     } else {
@@ -169,21 +176,22 @@ static void settle_row(void *data, const struct gn_folder_row *row)
 {
     const struct gn_folder_local *local = data;
     struct gn_folder_stat st;
+    const bool is_accepted = local->store->meta.rebuild == GN_FOLDER_REBUILD_ACCEPTED;
     if (!is_in_doubt(local->index, row) || gn_folder_rules_ignore(local->rules, row->path, GN_FOLDER_FILE) ||
         gn_folder_tree_stat_exact(local->tree, row->path, &st) != GN_OK)
         return;
     const enum gn_folder_kind goal = gn_folder_plan_path(&local->index->actors, row).goal.kind;
     const bool is_only_here = goal == GN_FOLDER_ABSENT && (st.kind == GN_FOLDER_FILE || st.kind == GN_FOLDER_SYMLINK);
     const bool is_only_there = st.kind == GN_FOLDER_ABSENT && (goal == GN_FOLDER_FILE || goal == GN_FOLDER_SYMLINK);
-    if (is_only_there || (is_only_here && !keep_as_conflict(local, row->path, &st)))
+    if ((is_only_there && !is_accepted) || (is_only_here && !keep_as_conflict(local, row->path, &st)))
         gn_folder_problems_set(local->store, GN_FOLDER_T_RETURNED,
                                (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_MAYBE_DELETED});
 }
 
 void gn_folder_rebuild_settle(struct gn_folder_local *local)
 {
-    GN_CHECK(local->store->meta.rebuild == GN_FOLDER_REBUILD_DOUBTS);
+    GN_CHECK(local->store->meta.rebuild >= GN_FOLDER_REBUILD_DOUBTS);
     if (local->author->writable) /* A reader publishes nothing, and lists its differences as local changes. */
         gn_folder_index_walk_rows(local->index, "", settle_row, local);
-    gn_folder_rebuild_end(local->store);
+    end_rebuild(local->store);
 }

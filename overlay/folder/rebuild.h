@@ -10,7 +10,12 @@
 #include "overlay/folder/local.h"
 
 /* The values of meta.rebuild. They are part of the stored format. */
-enum gn_folder_rebuild { GN_FOLDER_REBUILD_NONE, GN_FOLDER_REBUILD_RECORDS, GN_FOLDER_REBUILD_DOUBTS };
+enum gn_folder_rebuild {
+    GN_FOLDER_REBUILD_NONE,
+    GN_FOLDER_REBUILD_RECORDS,
+    GN_FOLDER_REBUILD_DOUBTS,
+    GN_FOLDER_REBUILD_ACCEPTED, /* The user has accepted another directory, so all of its files are in doubt. */
+};
 
 /* Enters GN_FOLDER_REBUILD_RECORDS if the database has GN_FOLDER_DB_LOSS_KEY. Call this before loading any state. */
 void gn_folder_rebuild_start(struct gn_folder_store *s);
@@ -18,7 +23,7 @@ void gn_folder_rebuild_start(struct gn_folder_store *s);
 void gn_folder_rebuild_restore(struct gn_folder_local *local);
 /* Settles the paths that are in doubt, and ends the rebuild. Call this before the first scan, with the ignore rules. */
 void gn_folder_rebuild_settle(struct gn_folder_local *local);
-/* Discards the old rows, and enters GN_FOLDER_REBUILD_NONE. */
-void gn_folder_rebuild_end(struct gn_folder_store *s);
+/* Discards the old rows, and enters GN_FOLDER_REBUILD_ACCEPTED. */
+void gn_folder_rebuild_accept(struct gn_folder_store *s);
 
 #endif

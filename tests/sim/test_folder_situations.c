@@ -253,10 +253,12 @@ TEST(an_empty_or_older_disk_merges_as_a_join_after_confirmation)
     struct gn_fdb backup = {0};
     uint64_t count = 0;
     put(a, "x", "1");
+    put(a, "z", "0");
     settle();
     gn_fdb_copy(&backup, &a->disk.state);
     put(a, "x", "2");
     put(a, "y", "3");
+    rm(b, "z");
     settle();
     for (unsigned older = 0; older < 2U; older++) {
         gn_fdisk_restore(&a->disk, older ? &backup : NULL);
@@ -266,7 +268,8 @@ TEST(an_empty_or_older_disk_merges_as_a_join_after_confirmation)
         EXPECT_TREE(b, "x=2 y=3");
         assert_int_equal(gn_fmember_confirm(a, &count), GN_OK);
         settle();
-        EXPECT_EVERYWHERE(older ? "x=2 x~=1 y=3" : "x=2 y=3");
+        EXPECT_EVERYWHERE(older ? "x=2 x~=1 y=3 z~=0" : "x=2 y=3");
+        assert_string_equal(problems(a), older ? problems(b) : "");
     }
     gn_fdb_fini(&backup);
 }
