@@ -72,7 +72,7 @@ def the_built_in_workloads_are_repeatable() -> None:
         check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
 
 
-def no_timer_is_early() -> None:
+def timers_fire_in_order_and_never_early() -> None:
     program = """
         loop = asyncio.get_running_loop()
         for delay in [0.2, 0.1, 1, 1e-9] * 25:
@@ -84,8 +84,24 @@ def no_timer_is_early() -> None:
             loop.call_at(deadline, rearm) if loop.time() <= deadline else passed.set()
         rearm()
         await passed.wait()
+        fired = []
+        for number in range(20):
+            loop.call_later(5, fired.append, number)
+        await asyncio.sleep(5)
+        assert fired == list(range(20)), fired
     """
     check(result("run", scenario(program))["workload"]["checks"]["slept"] == {"count": 200, "ok": 200}, "a sleep was too short")
+
+
+def packages_may_catch_and_raise_exceptions() -> None:
+    for path, text in (("site-packages/retry.py", "async def attempt(work):\n    try:\n        await work\n    except KeyError:\n        pass\n"),
+                       ("app/core.py", "async def fail():\n    return {}['absent']\n")):
+        pathlib.Path(path).parent.mkdir()
+        pathlib.Path(path).write_text(text)
+    imports = "sys.path.append(sys.path[0] + '/site-packages')\nimport app.core, retry\n"
+    warnings = result("run", scenario(imports + "await retry.attempt(asyncio.create_task(app.core.fail()))"))["warnings"]
+    check(any("KeyError from core.py:2" in text for text in warnings), warnings)
+    check("core.py:2: KeyError" in sim("run", scenario(imports + "await app.core.fail()"), code=1).stderr, "the violation names the caller")
 
 
 def a_pager_may_pause_or_quit() -> None:
@@ -482,5 +498,6 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
-         main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, no_timer_is_early,
+         main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
+         packages_may_catch_and_raise_exceptions,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -106,8 +106,8 @@ class Machine:
         """Counts one check of an invariant. If `condition` is false, the run continues, but fails."""
         if hasattr(condition, "__await__") or hasattr(condition, "__next__") or callable(condition):
             raise TypeError(f"invalid condition {condition!r}: expected its result, because the object itself is always true")
-        if isinstance(condition, str):
-            raise TypeError(f"invalid condition {condition!r}: expected a truth value, not a str. The detail is the third argument")
+        if isinstance(condition, str) or (isinstance(condition, tuple) and [type(item) for item in condition] == [bool, str]):
+            raise TypeError(f"invalid condition {condition!r}: expected a truth value, not a {type(condition).__name__}. The detail is the third argument")
         holds = bool(condition)
         self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")
         return holds

@@ -36,6 +36,15 @@ def is_mistake(error: BaseException) -> bool:
     return is_built_in or isinstance(error, (AssertionError, errors.Invalid))
 
 
+def is_installed(path: str) -> bool:
+    return not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep)) and not path.startswith(LIBRARIES[1])
+
+
+def has_ended_in_package(error: BaseException) -> bool:
+    """Returns true if the error has last reached an installed package, whose except clauses are not followed."""
+    return error.__traceback__ is not None and is_installed(error.__traceback__.tb_frame.f_code.co_filename)
+
+
 def _is_followed(error: BaseException) -> bool:
     return isinstance(error, Exception) and not is_io_error(error) and not isinstance(error, (StopIteration, StopAsyncIteration))
 
@@ -148,7 +157,7 @@ class Ledger:
         real = importlib.machinery.SourceFileLoader.get_code
 
         def get_code(loader: Any, name: str) -> CodeType | None:
-            is_library = loader.path.startswith(LIBRARIES) or {"site-packages", "dist-packages"} & set(loader.path.split(os.sep))
+            is_library = loader.path.startswith(LIBRARIES) or is_installed(loader.path)
             return real(loader, name) if is_library else self._compile(loader.get_data(loader.path), loader.path)
 
         setattr(builtins, HOOKS, self)

@@ -20,7 +20,7 @@ import weakref
 from typing import Any, Callable, Coroutine, NoReturn
 
 from ghostnet import _http, aio
-from uncaught import EXPECTED, Ledger, is_io_error, is_mistake, members
+from uncaught import EXPECTED, Ledger, has_ended_in_package, is_installed, is_io_error, is_mistake, members
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
@@ -30,10 +30,16 @@ TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
 AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
 HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
+STANDARD = os.path.dirname(os.__file__) + os.sep
+
+
+def _is_own(path: str) -> bool:
+    """Returns true for a module in or below the program's folder, which may also contain Python or the simulator."""
+    return path.startswith(os.path.join(sys.path[0], "")) and not path.startswith((*HIDDEN, *LIBRARIES, STANDARD)) and not is_installed(path)
 
 
 def _program_frames(report: traceback.TracebackException) -> list[traceback.FrameSummary]:
-    return [frame for frame in report.stack if os.path.dirname(frame.filename) == sys.path[0] and not frame.filename.startswith(HIDDEN)]
+    return [frame for frame in report.stack if _is_own(frame.filename)]
 
 
 def _describe(error: BaseException) -> str:
@@ -108,7 +114,7 @@ class Simulator:
 
     def _report_uncaught(self, error: BaseException, raised_at: float) -> None:
         """Ends the run for a programming error. Python also discards other exceptions of a correct program."""
-        if is_mistake(error):
+        if is_mistake(error) and not has_ended_in_package(error):
             print(f"no except clause of the program has caught {error!r}. If the exception is expected, catch it inside its task")
             self.now = raised_at
             self.fail_with(error)
@@ -201,6 +207,18 @@ class Task(asyncio.Task[Any]):
 
 class Future(asyncio.Future[Any]):
     __hash__ = _serial_hash
+
+
+class Timer(asyncio.TimerHandle):
+    """Fires after the earlier timers with the same deadline. With a real clock, those deadlines would differ."""
+    __hash__ = _serial_hash
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self._order = self.when(), hash(self)
+
+    def __lt__(self, other: Any) -> bool:
+        return bool(self._order < other._order)
 
 
 class Selector(selectors.PollSelector):
@@ -365,6 +383,7 @@ def _replace_randomness(seed: str) -> None:
     setattr(random.Random, "seed", lambda self, a=None, version=2, real=random.Random.seed: real(self, entropy(16) if a is None else a, version))
     setattr(random, "seed", getattr(random, "_inst").seed)
     random.seed()
+    setattr(asyncio.events, "TimerHandle", Timer)
     setattr(asyncio.Event, "__hash__", _serial_hash)
     setattr(os, "getrandom", lambda size, flags=0: entropy(size))
     # The original starts the coroutines in the order of their addresses.
