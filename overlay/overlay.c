@@ -626,6 +626,9 @@ static void learn_from_answer(struct gn_overlay *o, const struct gn_call *call, 
         note_answered_contact(o, &in->from, sample);
         gn_publish_server_replied(k->publish, &in->from.addr, k->now);
     }
+    if (!k->server && known == 1 && k->table.len > known) {
+        gn_publish_grown(k->publish, false, k->now); /* The only server so far may have had every copy. */
+    }
     if (in->via == GN_VIA_DATAGRAM) {
         gn_probe_heard(k, &in->from.addr, &in->observed);
     }
