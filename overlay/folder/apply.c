@@ -163,24 +163,6 @@ static const char *find_removed(struct round *r, const struct gn_folder_intent *
     return opened ? NULL : e.slot;
 }
 
-/* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
- * member has made readable starts again from the defaults of its directory. The winner of a conflict gets the
- * permissions of the file that had its name, and so does an edit that arrives after a removal. */
-static const char *find_like(struct round *r, const struct gn_folder_intent *intent, const struct gn_folder_row *row)
-{
-    const struct gn_folder_content *old = &row->base.content;
-    const bool opened = !row->base.unpublished && (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
-                        !gn_folder_plan_find(row, old) && !find_conflict_copy(r, row->path, old);
-    if (old->kind == GN_FOLDER_FILE && !opened)
-        return row->path;
-    const bool has_left = old->kind == GN_FOLDER_ABSENT && row->base.vector.len > 0;
-    const char *loser = has_left ? find_conflict_copy(r, row->path, NULL) : NULL;
-    if (loser || intent->source_serial != 0)
-        return loser;
-    const char *removed = has_left ? find_removed(r, intent, row) : NULL;
-    return removed ? removed : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
-}
-
 /* Returns true if the goal is private only because it inherits the permissions of a private loser or removed file. */
 static bool inherits_privacy(struct round *r, const struct gn_folder_intent *intent, const char *like)
 {
@@ -193,6 +175,26 @@ static bool inherits_privacy(struct round *r, const struct gn_folder_intent *int
                (removed.content.mode & GN_FOLDER_MODE_PRIVATE);
     gn_folder_index_load(r->local.index, &loser, like);
     return loser.base.content.kind == GN_FOLDER_FILE && (loser.base.content.mode & GN_FOLDER_MODE_PRIVATE);
+}
+
+/* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
+ * member has made readable starts again from the defaults of its directory. The winner of a conflict gets the
+ * permissions of the file that had its name, and so does an edit that arrives after a removal. */
+static const char *find_like(struct round *r, const struct gn_folder_intent *intent, const struct gn_folder_row *row)
+{
+    const struct gn_folder_content *old = &row->base.content;
+    const bool opened = !row->base.unpublished && (old->mode & ~intent->goal.mode & GN_FOLDER_MODE_PRIVATE) != 0 &&
+                        !gn_folder_plan_find(row, old) && !find_conflict_copy(r, row->path, old);
+    if (old->kind == GN_FOLDER_FILE && !opened)
+        return row->path;
+    const bool has_left = old->kind == GN_FOLDER_ABSENT && row->base.vector.len > 0;
+    const char *loser = old->kind == GN_FOLDER_ABSENT ? find_conflict_copy(r, row->path, NULL) : NULL;
+    if (loser && !has_left && inherits_privacy(r, intent, loser)) /* This disk may never have had the path. */
+        loser = NULL;
+    if (loser || intent->source_serial != 0)
+        return loser;
+    const char *removed = has_left ? find_removed(r, intent, row) : NULL;
+    return removed ? removed : gn_folder_store_string(r->local.store, gn_folder_path_parent(row->path));
 }
 
 /* Gives the source its attributes, and records its fingerprint. */
