@@ -262,6 +262,8 @@ bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall
     struct gn_replica_absence *a = gn_replica_absence(r);
     if (gn_kv_entry_ends(e) > wall)
         return !needs_room || !is_dispensable(r, e, wall);
+    if (a->syncs > 0 && !needs_room) /* A peer that has seen the tombstone listed does not screen its older entry. */
+        return true;
     if (!is_running(a->grace_ends))
         return false;
     a->overdue_bytes += e->bytes.len;

@@ -306,6 +306,7 @@ struct gn_replica_absence {
     gn_wall_s warned_at;    /* When the limit on old tombstones was last reached. */
     uint64_t overdue_bytes; /* The size of the old tombstones that the current pass of expiry.c has kept. */
     uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
+    unsigned syncs;         /* Number of open syncs, which sync.c counts. */
 };
 struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */

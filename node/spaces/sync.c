@@ -251,6 +251,7 @@ static void free_ended_exchange(struct exchange *m)
         GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
         s->exchanges_len--;
         m->space->held--;
+        gn_replica_absence(m->space->replica)->syncs -= !m->is_push;
     }
     gn_kv_session_free(m->session);
     gn_buffer_fini(&m->gathered, s->env->alloc);
@@ -431,6 +432,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     m->lost = gn_spaces_store_lost(s->store);
     m->unlisted = gn_spaces_source_unlisted(config->source);
     m->claim = gn_absence_claim(sp->replica);
+    gn_replica_absence(sp->replica)->syncs += !m->is_push;
     m->taken_before = sp->taken;
     sp->held++;
     return GN_OK;

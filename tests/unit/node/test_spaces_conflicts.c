@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/absence.h"
 #include "node/spaces/conflicts.h"
 #include "node/spaces/intake.h"
 #include "node/spaces/service.h"
@@ -254,6 +255,27 @@ static void a_replica_of_release_0_2_0_estimates_its_last_sync(void **state)
     spaces_member_start(&sw, 0);
 }
 
+static bool keeps_old_tombstone(void *r)
+{
+    const struct gn_kv_entry tombstone = {.flags = GN_KV_TOMBSTONE, .expires = 1};
+    return gn_absence_keeps(r, &tombstone, gn_os_clock_wall(), false);
+}
+
+static bool discards_old_tombstone(void *r)
+{
+    return !keeps_old_tombstone(r);
+}
+
+static void no_tombstone_is_discarded_during_a_sync(void **state)
+{
+    (void)state;
+    assert_true(world_run_until(&sw.w, discards_old_tombstone, replica()));
+    assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
+    assert_int_equal(spaces_join(&sw, 1, &a, a.ticket), GN_OK);
+    assert_true(world_run_until(&sw.w, keeps_old_tombstone, replica()));
+    assert_true(world_run_until(&sw.w, discards_old_tombstone, replica()));
+}
+
 static void a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt(void **state)
 {
     static const uint8_t first[GN_KV_PLACE];
@@ -290,6 +312,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_could_not_store_entries_completes_no_replica, start, end),
         cmocka_unit_test_setup_teardown(a_replica_of_release_0_2_0_estimates_its_last_sync, start, end),
+        cmocka_unit_test_setup_teardown(no_tombstone_is_discarded_during_a_sync, start, end),
         cmocka_unit_test_setup_teardown(a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
