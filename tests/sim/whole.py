@@ -93,6 +93,17 @@ def timers_fire_in_order_and_never_early() -> None:
     check(result("run", scenario(program))["workload"]["checks"]["slept"] == {"count": 200, "ok": 200}, "a sleep was too short")
 
 
+def only_the_boot_clock_counts_a_suspend() -> None:
+    program = """
+        began = machine.now, time.clock_gettime(time.CLOCK_BOOTTIME), time.monotonic()
+        await asyncio.sleep(machine.end - machine.now)
+        machine.check("boot", abs(time.clock_gettime(time.CLOCK_BOOTTIME) - began[1] - (machine.now - began[0])) < 0.001, "")
+        machine.record("suspended", machine.now - began[0] - (time.monotonic() - began[2]))
+    """
+    run = result("run", scenario(program, "[clock]\nsuspend_every = 20s\nsuspend_for = 10s\n", 4))["workload"]
+    check(run["checks"]["boot"] == {"count": 4, "ok": 4} and run["p95_ms"] > 9000, run)
+
+
 def packages_may_catch_and_raise_exceptions() -> None:
     for path, text in (("site-packages/retry.py", "async def attempt(work):\n    try:\n        await work\n    except KeyError:\n        pass\n"),
                        ("app/core.py", "async def fail():\n    return {}['absent']\n")):
@@ -499,5 +510,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
          main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
-         packages_may_catch_and_raise_exceptions,
+         packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

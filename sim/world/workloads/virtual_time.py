@@ -371,7 +371,9 @@ def _replace_clocks(simulator: Simulator) -> None:
         setattr(time, name, staticmethod(lambda at=None, real=getattr(time, name): real(time.time() if at is None else at)))
     setattr(time, "asctime", staticmethod(lambda at=None, real=time.asctime: real(at or time.localtime())))
     setattr(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
-    setattr(time, "clock_gettime_ns", lambda clock: time.time_ns() if clock == time.CLOCK_REALTIME else time.monotonic_ns())
+    booted_us = round(simulator.now * 1e6) - simulator.monotonic_us  # CLOCK_BOOTTIME also counts the time of a suspend.
+    clocks = {time.CLOCK_REALTIME: time.time_ns, time.CLOCK_BOOTTIME: lambda: (round(simulator.now * 1e6) - booted_us) * 1000}
+    setattr(time, "clock_gettime_ns", lambda clock: clocks.get(clock, time.monotonic_ns)())
     setattr(time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9)
     _replace_datetime_now()
 
