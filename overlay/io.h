@@ -172,7 +172,6 @@ struct gn_input_query {
     /* Identifies the sender: its ephemeral public key for a datagram, or its node id on a stream. Write tokens are
      * bound to this value. */
     uint8_t client_key[32];
-    bool is_newcomer; /* The reply must say that this node is new to its network. */
     size_t reply_max; /* Maximum length in bytes of the reply body that can be sent for this query. */
     struct gn_slice body;
 };

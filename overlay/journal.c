@@ -18,9 +18,7 @@ static void code_query(struct coder *x, struct gn_input_query *q)
     q->via = (enum gn_via)gn_codec_up_to(&x->codec, q->via, GN_VIA_STREAM);
     gn_codec_addr(&x->codec, &q->addr);
     q->addr_proved = gn_codec_flag(&x->codec, q->addr_proved);
-    const uint64_t flags = gn_codec_up_to(&x->codec, (q->is_acquainted ? 1U : 0U) | (q->is_newcomer ? 2U : 0U), 3);
-    q->is_acquainted = (flags & 1U) != 0;
-    q->is_newcomer = (flags & 2U) != 0;
+    q->is_acquainted = gn_codec_flag(&x->codec, q->is_acquainted);
     q->has_self = gn_codec_flag(&x->codec, q->has_self);
     gn_codec_contact(&x->codec, &q->self);
     gn_codec_raw(&x->codec, q->client_key, sizeof q->client_key);

@@ -799,9 +799,10 @@ static void input_query(struct gn_host *h, const struct gn_seal_event *ev)
                                 .is_acquainted = gn_recent_sends_lately(&h->contacted, &ev->addr, gn_os_clock_now()),
                                 .has_self = ev->has_self,
                                 .self = ev->self,
-                                .is_newcomer = h->is_newcomer,
                                 .reply_max = ev->reply_body_max,
                                 .body = ev->body};
+    if (h->is_newcomer && ev->reply_body_max >= GN_MSG_NEWCOMER_BYTES)
+        in.u.query.reply_max -= GN_MSG_NEWCOMER_BYTES;
     memcpy(in.u.query.client_key, ev->client_key, sizeof in.u.query.client_key);
     struct gn_reply_route none;
     const unsigned departures = gn_overlay_departures(h->overlay);
@@ -1021,10 +1022,20 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
     }
 }
 
+/* Replaces `body` with a marked copy in `room`. input_query has reserved the additional bytes. */
+static enum gn_err mark_as_newcomer(struct gn_slice *body, uint8_t room[GN_SEAL_DATAGRAM_MAX])
+{
+    struct gn_msg_reply reply;
+    const enum gn_err err = gn_msg_reply_decode(&reply, *body);
+    reply.from_newcomer = true;
+    body->data = room;
+    return err ? err : gn_msg_reply_encode(room, &body->len, GN_SEAL_DATAGRAM_MAX, &reply);
+}
+
 static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
 {
     struct gn_reply_route reply;
-    uint8_t packet[GN_SEAL_DATAGRAM_MAX];
+    uint8_t packet[GN_SEAL_DATAGRAM_MAX], marked[GN_SEAL_DATAGRAM_MAX];
     size_t len = 0;
     if (!gn_replies_take(&h->replies, &reply, token))
         return; /* A newer query has overwritten the entry, or the query's stream was closed. */
@@ -1032,7 +1043,7 @@ static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
         gn_link_query_answer(reply.stream, body);
         return;
     }
-    if (h->has_left)
+    if (h->has_left || (h->is_newcomer && mark_as_newcomer(&body, marked) != GN_OK))
         return;
     if (gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
         (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);

@@ -490,7 +490,6 @@ static void read_query_fields(struct gn_server_request *query, const struct gn_i
     query->self = in->self.id;
     query->is_loopback = gn_addr_is_loopback(&in->addr);
     query->is_private = gn_addr_is_private(&in->addr);
-    query->is_newcomer = in->is_newcomer;
     query->has_token = false;
     memset(query->token, 0, sizeof(query->token));
 }

@@ -21,7 +21,6 @@ static void begin_dht_reply(struct gn_msg_reply *r, const struct gn_server_reque
     gn_msg_reply_clear(r);
     r->txid = query->q.txid;
     r->status = (uint8_t)status;
-    r->from_newcomer = query->is_newcomer;
     r->has_token = query->has_token;
     memcpy(r->token, query->token, sizeof(r->token));
 }

@@ -25,7 +25,6 @@ struct gn_server_request {
     struct gn_id self; /* The requester's id, which is omitted from the returned contacts. */
     bool is_loopback;  /* The source address is a loopback address. */
     bool is_private;   /* The requester may be given private addresses. */
-    bool is_newcomer;  /* See struct gn_input_query. */
     bool has_token;
     uint8_t token[GN_TOKEN_BYTES];
     struct gn_msg_query q;

@@ -47,6 +47,7 @@
 #define GN_MSG_REPLY_MAX (GN_MSG_RECORD_MAX + 1536U)
 /* Bytes of a reply in addition to its IPv4 contacts: txid, status, token and length headers. */
 #define GN_MSG_REPLY_FRAME 33U
+#define GN_MSG_NEWCOMER_BYTES 4U /* Maximum number of bytes that `from_newcomer` adds to a reply. */
 #define GN_MSG_CONTACT_V4 70U
 #define GN_MSG_CONTACT_V6 82U
 

@@ -65,6 +65,8 @@ static void every_shape_of_reply_has_the_predicted_size_and_comes_back(void **st
         assert_int_equal(gn_msg_reply_encode(again, &len_again, sizeof(again), &out), GN_OK);
         assert_int_equal(len, len_again);
         assert_memory_equal(buf, again, len);
+        r.from_newcomer = false;
+        assert_true(len <= gn_msg_reply_size(&r) + GN_MSG_NEWCOMER_BYTES);
     }
 }
 
