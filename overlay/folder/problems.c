@@ -90,9 +90,9 @@ static const struct {
     [GN_FOLDER_OVERFULL] = {"overfull",
                             "has exceeded the limit of 400 concurrent versions. The further versions are only in the "
                             "folder or trash of their authors. Save the file again to clear this notice"},
-    [GN_FOLDER_MAYBE_DELETED] =
-        {"maybe_deleted", "was kept, but may have been deleted before the database was rebuilt. Delete the file, or "
-                          "run 'ghostnet folder confirm' to keep all such files"},
+    [GN_FOLDER_MAYBE_DELETED] = {"maybe_deleted",
+                                 "was kept, but the rebuilt database may have lost its deletion. Delete the file, or "
+                                 "run 'ghostnet folder confirm' to keep all such files"},
     [GN_FOLDER_NO_VERSION] = {"no_version", "has changed, and this machine lacks its earlier content"},
     [GN_FOLDER_MAYBE_RENAMED] = {"maybe_renamed", "was left in place, because it may be an older file with a new name"},
     [GN_FOLDER_WAS_BEHIND] = {"was_behind", "was not in sync on this machine at that time, or a clock was wrong. To "
