@@ -262,7 +262,8 @@ bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall
     struct gn_replica_absence *a = gn_replica_absence(r);
     if (gn_kv_entry_ends(e) > wall)
         return !needs_room || !is_dispensable(r, e, wall);
-    if (a->syncs > 0 && !needs_room) /* A peer that has seen the tombstone listed does not screen its older entry. */
+    /* A peer that expects this tombstone in an open sync would otherwise keep its older entry, and revive the key. */
+    if (a->syncs > 0 && !needs_room)
         return true;
     if (!is_running(a->grace_ends))
         return false;

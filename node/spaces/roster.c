@@ -413,7 +413,7 @@ static void remove_members_without_box(struct gn_roster *r, const struct gn_kv_e
     }
 }
 
-/* A recipient that a concurrent rekey did not know has no key. It is recorded, so that the owner can be told. */
+/* A recipient that a concurrent rekey did not know has no key. The roster lists it, so that doctor can name it. */
 static void enrol_recipients(struct gn_roster *r, const struct gn_kv_epochs *all, struct gn_slice boxes)
 {
     for (size_t at = 0; at < boxes.len; at += gn_kv_epoch_item_size(GN_KV_EPOCH_BOXES)) {

@@ -156,8 +156,8 @@ bool gn_publish_round_ends(struct gn_publish *p);
 /* Returns the progress of the pass that gn_publish_all started, or its result if it has finished. */
 const struct gn_publish_round *gn_publish_round(const struct gn_publish *p);
 
-/* Republishes all of this node's records within a minute, because the network has grown rapidly. If `held` is true,
- * the records that are stored for other nodes are also replicated. */
+/* Republishes all of this node's records within a minute, because the network has grown rapidly or has gained a
+ * second server. If `held` is true, the records that are stored for other nodes are also replicated. */
 void gn_publish_grown(struct gn_publish *p, bool held, gn_time_us now);
 
 /* Republishes the mutable records that were updated at or after `since`, because a partition has healed. This node's
