@@ -70,6 +70,8 @@ static void print_rekey_member(FILE *out, const json_t *m, const char *outcome)
         (void)fputs("; can regain access, because it has the owner's key", out);
     if (has_flag(m, "needs_upgrade") && !is_in_state(m, "removed"))
         (void)fputs("; runs an earlier release, and cannot follow a rekey until it is upgraded", out);
+    else if (has_flag(m, "accepts_removed") && !is_in_state(m, "removed"))
+        (void)fputs("; runs 0.2.0, and accepts a removed device that gets a new ticket, so upgrade it", out);
     (void)fputc('\n', out);
 }
 

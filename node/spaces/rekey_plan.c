@@ -139,6 +139,7 @@ static void describe_member(const struct gn_rekey_plan *p, struct gn_api_rekey_m
                                         .first_seen = m->first_ms / 1000U,
                                         .last_seen = m->last_ms / 1000U,
                                         .needs_upgrade = gn_rekey_plan_needs_upgrade(set, m),
+                                        .accepts_removed = (m->flags & GN_ROSTER_SMALL_REKEYS) != 0,
                                         .is_forgotten = (m->flags & GN_ROSTER_FORGOTTEN) != 0,
                                         .writer = writer,
                                         .admission = gn_rekey_plan_admission(m, grant)};

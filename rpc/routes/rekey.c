@@ -43,8 +43,8 @@ GN_JSON_TABLE(gn_rpc_rekey_member_json, struct gn_api_rekey_member, NULL, GN_FIE
               GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_rekey_name),
               GN_FIELD(state, .choices = GN_API_REKEY_STATES), GN_FIELD(role, .choices = GN_API_REKEY_ROLES),
               GN_FIELD(first_seen, GN_NULL_IF_ZERO), GN_FIELD(last_seen, GN_NULL_IF_ZERO), GN_FIELD(needs_upgrade),
-              GN_FIELD(shares_ticket), GN_FIELD_AS("forgotten", is_forgotten), GN_FIELD_AS("unchecked", is_unchecked),
-              GN_FIELD_OBJECT("admission", admission, gn_rpc_admission_json));
+              GN_FIELD(accepts_removed), GN_FIELD(shares_ticket), GN_FIELD_AS("forgotten", is_forgotten),
+              GN_FIELD_AS("unchecked", is_unchecked), GN_FIELD_OBJECT("admission", admission, gn_rpc_admission_json));
 
 static GN_JSON_TABLE(ticket_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_FIELD(name));
 

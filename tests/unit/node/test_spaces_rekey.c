@@ -565,6 +565,8 @@ static void only_a_rekey_of_more_than_512_members_needs_an_upgrade(void **state)
         assert_int_equal(rekey((struct gn_api_rekey){.keep = ids, .keep_len = GN_KV_EPOCH_SMALL_MAX + extra}), GN_OK);
         assert_int_equal(reported_member(&ids[1]).needs_upgrade, extra);
         assert_false(reported_member(&ids[0]).needs_upgrade);
+        assert_true(reported_member(&ids[1]).accepts_removed);
+        assert_false(reported_member(&ids[0]).accepts_removed);
         assert_int_equal(gn_replica_writers(parts(0).replica)->epochs->items[0].bytes[0], 1U + extra);
     }
     gn_time_us now = gn_os_clock_now();
