@@ -140,12 +140,15 @@ const struct gn_cli_command *gn_cli_group(const struct gn_cli_command *commands,
 /* These functions print plain-text help for all commands, a group of subcommands, or one command. */
 void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands);
 void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const char *word);
-void gn_cli_help_command(FILE *out, const struct gn_cli_command *command);
+/* If `action` is an action of `kv space`, prints only that action and its options. `action` may be NULL. */
+void gn_cli_help_command(FILE *out, const struct gn_cli_command *command, const char *action);
 /* Returns the paragraph that introduces the group of subcommands `word`, or NULL. */
 const char *gn_cli_help_introduction(const char *word);
 void gn_cli_help_settings(FILE *out); /* Prints the documentation of all settings in config.ini. */
 /* Returns the name of the action of `kv space` at `index`, or NULL if `index` is past the last action. */
 const char *gn_cli_space_action(size_t index);
+/* Returns the names of that action's options, separated by spaces, or NULL if there is no such action. */
+const char *gn_cli_space_options(const char *action);
 /* Prints the man page of `command` in roff format, or ghostnet(1) if `command` is NULL. */
 void gn_cli_help_man(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *command);
 /* Prints the man page of a group of subcommands, such as ghostnet-kv(1). */

@@ -79,6 +79,11 @@ static const struct {
      "  $ ghostnet service leave wiki\n"},
     {",sim,sim run,sim list,", "  $ ghostnet sim list\n"
                                "  $ ghostnet sim run churn --nodes 50 --duration 5m --report churn.html\n"},
+    {",pipe,", "  alice$ ghostnet pipe --listen drop --anyone  # keeps running\n"
+               "  alice$ ghostnet id                           # prints ADDRESS\n"
+               "  bob$   ghostnet pipe ADDRESS drop\n"},
+    {",token,token new,", "  $ ghostnet token new prometheus --read-only --ttl 90d\n"
+                          "  $ ghostnet token revoke prometheus\n"},
     {",access,", "  $ ghostnet access\n"},
     {",demo,", "  $ ghostnet demo --nodes 8 --size 1MiB\n"},
     {",swarm,swarm up,", "  $ ghostnet swarm up 3\n"

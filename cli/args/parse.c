@@ -50,17 +50,31 @@ static void parser_add(struct parser *p, const struct gn_cli_option *options)
     }
 }
 
-/* Adds the former names of the command's options. Each has the code of the option that replaced it. */
-static void parser_add_former_names(struct parser *p, const struct gn_cli_command *command)
+/* A lifetime is both --ttl and --expires. Returns the other name only if `argv` has it in full, because that name must
+ * not make the abbreviation of another option ambiguous. */
+static const char *find_lifetime_name(const struct gn_cli_option *option, int argc, char **argv)
+{
+    const char *other = strcmp(option->name, "ttl") == 0       ? "--expires"
+                        : strcmp(option->name, "expires") == 0 ? "--ttl"
+                                                               : NULL;
+    for (int i = 1; other && i < argc; i++)
+        if (strcspn(argv[i], "=") == strlen(other) && strncmp(argv[i], other, strlen(other)) == 0)
+            return other + 2;
+    return NULL;
+}
+
+/* Adds the names that the help omits. Each has the code of the option for which it stands. */
+static void parser_add_other_names(struct parser *p, const struct gn_cli_command *command, int argc, char **argv)
 {
     size_t len = p->len;
     for (size_t i = 0; command && i < p->len; i++) {
         const char *former = gn_cli_former_option(command, p->options[i]);
-        if (!former)
+        const char *name = former ? former : find_lifetime_name(p->options[i], argc, argv);
+        if (!name)
             continue;
         GN_CHECK(len < OPTIONS_MAX);
         p->longs[len] = p->longs[i];
-        p->longs[len++].name = former;
+        p->longs[len++].name = name;
     }
 }
 
@@ -179,7 +193,7 @@ static int parse_options(struct gn_cli *cli, int argc, char **argv, bool *help)
     p.shorts[1] = permute ? '\0' : ':';
     parser_add(&p, gn_cli_globals);
     parser_add(&p, cli->command ? cli->command->options : NULL);
-    parser_add_former_names(&p, cli->command);
+    parser_add_other_names(&p, cli->command, argc, argv);
     optind = 0; /* Setting optind to 0 makes glibc reset its state and read the mode from p.shorts again. */
     opterr = 0;
     for (int code; (code = getopt_long(argc, argv, p.shorts, p.longs, NULL)) != -1;) {
@@ -258,7 +272,7 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     if (code >= 0)
         return code;
     if (help) {
-        gn_cli_help_command(stdout, cli->command);
+        gn_cli_help_command(stdout, cli->command, optind < argc ? argv[optind] : NULL);
         return gn_cli_flush(GN_EXIT_DONE);
     }
     cli->args = argv + optind;

@@ -315,7 +315,7 @@ static const char *find_option_synonym(const struct gn_cli_command *command, con
         {"key", "network-key"},  {"secret", "network-key"}, {"settings", "config"}, {"dir", "data-dir"},
         {"datadir", "data-dir"}, {"folder", "data-dir"},    {"home", "data-dir"},   {"debug", "verbose"},
         {"silent", "quiet"},     {"dest", "output"},        {"file", "output"},     {"overwrite", "force"},
-        {"expire", "ttl"},       {"expires", "ttl"},        {"lifetime", "ttl"},    {"file", "from"},
+        {"expire", "ttl"},       {"lifetime", "ttl"},       {"file", "from"},
     };
     for (size_t i = 0; i < GN_ARRAY_LEN(options); i++)
         if (strcmp(name, options[i][0]) == 0 &&

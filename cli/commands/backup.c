@@ -224,7 +224,7 @@ const struct gn_cli_command gn_cli_cmd_backup = {
     .summary = "write an encrypted backup of the node",
     .help = "Writes the node's data folder to FILE, encrypted with a passphrase. The node can keep running.\n"
             "Files outside the data folder are not included, such as shared files, the files of synced folders\n"
-            "and a network key.\n\n"
+            "and a configured network key. A key from 'network rotate-key' is in the data folder, and is included.\n\n"
             "Never run two nodes with the same identity. To move a node, run 'ghostnet backup FILE --move' on\n"
             "the old machine and 'ghostnet restore FILE' on the new machine.",
     .options = backup_options,

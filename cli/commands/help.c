@@ -182,8 +182,11 @@ static int cmd_help(struct gn_cli *cli)
         gn_cli_candidates_print(cli);
         return GN_EXIT_DONE;
     }
-    if (cli->args_len > 2 && strcmp(cli->args[0], "kv") == 0 && strcmp(cli->args[1], "space") == 0)
-        cli->args_len = 2; /* The actions of `kv space` share one help. */
+    const char *action = NULL;
+    if (cli->args_len > 2 && strcmp(cli->args[0], "kv") == 0 && strcmp(cli->args[1], "space") == 0) {
+        action = cli->args[2];
+        cli->args_len = 2;
+    }
     if (gn_cli_value(cli, "completion"))
         return help_completion(cli);
     if (cli->args_len > 0 && strcmp(cli->args[0], "completion") == 0)
@@ -208,7 +211,7 @@ static int cmd_help(struct gn_cli *cli)
     else if (cli->json)
         print_lines(cli->commands, c, group ? cli->args[0] : NULL);
     else if (c)
-        gn_cli_help_command(stdout, c);
+        gn_cli_help_command(stdout, c, action);
     else if (group)
         gn_cli_help_group(stdout, cli->commands, cli->args[0]);
     else if (all)

@@ -487,6 +487,14 @@ const char *gn_cli_space_action(size_t index)
     return index < GN_ARRAY_LEN(actions) ? actions[index].name : NULL;
 }
 
+const char *gn_cli_space_options(const char *action)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++)
+        if (strcmp(action, actions[i].name) == 0)
+            return actions[i].options;
+    return NULL;
+}
+
 static int report_unknown_action(const char *word)
 {
     static const char *const synonyms[][2] = {
@@ -612,7 +620,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  leave ID           delete this node's replica, after saving unsent writes and conflicts in a file\n"
             "  name NAME ID       give a space a local name, which you can then use in place of its id\n"
             "  unname NAME        remove a name\n"
-            "Only members can read a space, unless it is --public.\n"
+            "Only members can read a space, unless it is --public. 'ghostnet help kv space ACTION' shows one action.\n"
             "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.",
     .options = kv_space_options,
     .args_min = 1,

@@ -39,7 +39,7 @@ void gn_progress_format(char out[GN_PROGRESS_LINE_MAX], size_t width, const stru
         gn_units_show_size(all, l->total);
     gn_units_show_size(speed, l->rate);
     if (l->eta_us != GN_TIME_NEVER)
-        gn_units_show_duration(left, l->eta_us);
+        gn_units_show_duration(left, gn_time_max(l->eta_us, GN_SECONDS(1)));
     (void)snprintf(tail, sizeof tail, " %3u%% %s of %s, %s/s, %s left", percent, have, all, speed, left);
     size_t label_len = gn_utf8_cut((const uint8_t *)l->label, strlen(l->label), width / LABEL_SHARE);
     size_t used = label_len + strlen(tail) + 3;

@@ -88,6 +88,25 @@ def every_example_works():
     return f"{len(examples)} examples"
 
 
+def each_action_of_kv_space_has_its_own_help():
+    for action in re.findall(r"^  ([a-z]+) ", run("help", "kv", "space").stdout.decode().partition("examples:")[0], re.M):
+        text = run("help", "kv", "space", action).stdout.decode()
+        check(f"\n  {action} " in text and "examples:" not in text and ("--erase" in text) == (action == "revoke"), text)
+        check(run("kv", "space", action, "--help").stdout.decode() == text, f"--help differs for {action}")
+
+
+def a_lifetime_has_two_names_and_abbreviations_still_work():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        node.cli("kv", "space", "new", "--name", "team")
+        for words in ("kv put team/a 1 --expires 1h", "token new reader --read-only --expires=1h", "kv space invite team --ttl 1h"):
+            done = node.cli(*words.split())
+            check(done.returncode == 0, done)
+        check(b"invitation" in done.stderr, done)
+        check(json.loads(node.cli("kv", "list", "--space", "team", "--json").stdout)["expires"] > 0, "the key does not expire")
+        check(node.cli("kv", "space", "list", "--t", "5s").returncode == 0, "--t no longer means --timeout")
+
+
 def a_ticket_or_code_for_another_command_names_that_command():
     handles = {"ghostspace:abcdef": "kv space join", "ghostfolder:abcdef": "folder join", "ghostservice:abcdef": "forward PORT",
                "4821-maple-otter-violin": "receive CODE", "ghost:" + "a" * 52: "fetch LINK"}
@@ -140,4 +159,5 @@ def completion_offers_names():
 
 if __name__ == "__main__":
     main(the_short_help_fits_on_a_screen_and_its_commands_have_examples, every_example_works,
+         each_action_of_kv_space_has_its_own_help, a_lifetime_has_two_names_and_abbreviations_still_work,
          a_ticket_or_code_for_another_command_names_that_command, the_former_name_keep_works_and_is_hidden, completion_offers_names)

@@ -298,6 +298,11 @@ static char *written(void (*fn)(FILE *out, const struct gn_cli_command *c), cons
     return text;
 }
 
+static void plain_help(FILE *out, const struct gn_cli_command *c)
+{
+    gn_cli_help_command(out, c, NULL);
+}
+
 static void man(FILE *out, const struct gn_cli_command *c)
 {
     gn_cli_help_man(out, table.commands, c);
@@ -314,7 +319,7 @@ static void help_man_page_and_completion_name_every_option(void **state)
     (void)state;
     char *script = written(completion, NULL), *first_page = written(man, NULL);
     for (const struct gn_cli_command *c = table.commands; c->name; c++) {
-        char *help = written(gn_cli_help_command, c), *page = written(man, c);
+        char *help = written(plain_help, c), *page = written(man, c);
         char text[128];
         (void)snprintf(text, sizeof text, "'%s') options='", c->name);
         const char *offered = strstr(script, text);
@@ -433,6 +438,7 @@ static void the_bar_fits_the_width_and_tells_the_share(void **state)
     assert_non_null(strstr(line, "  0% 0 B of 100 B, 0 B/s, - left"));
     gn_progress_format(line, 100, &(struct gn_progress_line){"x", 100, 100, 1, 0});
     assert_non_null(strstr(line, "##]"));
+    assert_non_null(strstr(line, "1.0 s left"));
     assert_null(strstr(line, "."
                              "."));
     gn_progress_format(line, 100, &(struct gn_progress_line){"x", 200, 100, 1, 0}); /* more than all */
