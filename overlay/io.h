@@ -64,6 +64,7 @@ enum gn_command_flags {
      * do. */
     GN_CMDF_SECURE = 1U << 5,
     GN_CMDF_STRETCH = 1U << 6, /* Extend the operation's default timeout on a slow network, to at most 28 s. */
+    GN_CMDF_NARROW = 1U << 7, /* A read that finds nothing asks no further nodes, even if the network has just grown. */
 };
 
 struct gn_command {

@@ -125,7 +125,7 @@ static bool start_lookup(struct gn_traversal *r, const struct gn_id *peer, const
     return true;
 }
 
-static bool look_up_candidates(void *ctx, const struct gn_id *peer)
+static bool look_up_candidates(void *ctx, const struct gn_id *peer, bool is_frugal)
 {
     struct gn_traversal *r = ctx;
     struct gn_record record = {.kind = GN_RECORD_MUTABLE,
@@ -133,7 +133,10 @@ static bool look_up_candidates(void *ctx, const struct gn_id *peer)
                                .salt = gn_slice_of(GN_NAT_CANDIDATES_SALT, sizeof GN_NAT_CANDIDATES_SALT - 1)};
     /* The first copy may be outdated, especially a copy in the local store, so the lookup runs to its end. This adds no
      * delay, because each newer copy is reported as soon as it arrives. */
-    struct gn_command command = {.type = GN_CMD_GET, .kind = GN_RECORD_MUTABLE, .replies_min = UINT8_MAX};
+    struct gn_command command = {.type = GN_CMD_GET,
+                                 .flags = is_frugal ? GN_CMDF_NARROW : 0,
+                                 .kind = GN_RECORD_MUTABLE,
+                                 .replies_min = UINT8_MAX};
 
     gn_record_set_target(&record, r->config.crypto);
     command.target = record.target;

@@ -1935,7 +1935,7 @@ static void lookup_ended(struct gn_kad *k, struct gn_op *op)
  * false if the lookup is not extended. */
 static bool op_widen_lookup(struct gn_kad *k, struct gn_op *op)
 {
-    if (op->lookup.goal.farther || !(gn_growth_is_recent(k) || gn_growth_check(k))) {
+    if (op->lookup.goal.farther || (op->flags & GN_CMDF_NARROW) || !(gn_growth_is_recent(k) || gn_growth_check(k))) {
         return false;
     }
     op->lookup.goal.farther = true;

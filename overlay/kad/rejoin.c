@@ -11,7 +11,7 @@
 /* If this many lost peers return, a partition has probably healed, so the check for it runs without the backoff
  * delay. */
 #define MANY_RETURNED 4U
-#define SEED_CHECKERS 100U /* On a private network, about this many nodes check a seed in each interval. */
+#define SEED_CHECKERS 50U /* On a private network, about this many nodes check a seed in each interval. */
 
 static void arm_rejoin_at(struct gn_kad *k, gn_time_us at)
 {

@@ -116,10 +116,11 @@ static bool is_dialled(void *ctx)
     return !e->is_home;
 }
 
-static bool look_up(void *ctx, const struct gn_id *peer)
+static bool look_up(void *ctx, const struct gn_id *peer, bool is_frugal)
 {
     struct end *e = ctx;
 
+    (void)is_frugal;
     e->looks_up = gn_id_eq(peer, &e->home); /* answered with the next tick */
     return e->looks_up;
 }

@@ -137,10 +137,38 @@ static void young_network_is_not_taken_for_an_attack(void **state)
     step_net_free(n);
 }
 
+static uint64_t count_queries_for_missing_key(struct step_net *n, unsigned node, uint32_t flags)
+{
+    const struct gn_overlay_counters *counters = gn_overlay_counters(step_net_overlay(n, node));
+    const uint64_t before = counters->queries_for[GN_WHY_USER];
+    struct gn_command c = {.type = GN_CMD_GET, .flags = flags, .kind = GN_RECORD_IMMUTABLE, .target.b = {7}};
+    struct step_net_op *op = step_net_command(n, node, &c);
+
+    assert_true(step_net_finish(n, op, GN_SECONDS(30)));
+    assert_int_equal(op->err, GN_E_NOT_FOUND);
+    return counters->queries_for[GN_WHY_USER] - before;
+}
+
+static void a_new_node_does_not_widen_a_narrow_read(void **state)
+{
+    struct step_net *n = step_net_new(&(struct step_net_config){.seed = 63, .nodes = NODES});
+
+    (void)state;
+    for (unsigned i = 1; i < NODES; i++) {
+        bootstrap(n, i, 0);
+        step_net_run(n, GN_MS(100));
+    }
+    step_net_run(n, GN_SECONDS(10));
+    const uint64_t narrow = count_queries_for_missing_key(n, 1, GN_CMDF_NARROW);
+    assert_true(count_queries_for_missing_key(n, 1, 0) > narrow + 10U);
+    step_net_free(n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_are_found_while_the_network_grows_and_when_the_old_nodes_are_gone),
+        cmocka_unit_test(a_new_node_does_not_widen_a_narrow_read),
         cmocka_unit_test(values_of_the_first_second_move_when_the_network_has_grown),
         cmocka_unit_test(young_network_is_not_taken_for_an_attack),
     };

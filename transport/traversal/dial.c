@@ -302,6 +302,13 @@ void gn_traversal_dial_record_over(struct gn_traversal_dial *f, const struct gn_
     s->record_at = gn_time_add(gn_traversal_io_now(f->env->io), RECORD_AGAIN << s->records_asked);
 }
 
+/* On a private network, a silent peer has usually departed or is overloaded. A brief search therefore makes one late
+ * and narrow lookup of the record, and does not look up the id. */
+static bool is_frugal(const struct search *s)
+{
+    return s->records_max < RECORDS_MAX && s->targets_len > 0 && gn_addr_is_private(&s->targets[0].addr);
+}
+
 static void ask_record(struct search *s)
 {
     const struct gn_traversal_env *env = s->dial->env;
@@ -309,7 +316,7 @@ static void ask_record(struct search *s)
     s->records_asked++;
     s->record_at = GN_TIME_NEVER;
     note_search_step(s->dial, GN_TRAVERSAL_RECORD_ASKED, &s->peer, NULL, NULL);
-    s->asking = gn_traversal_io_lookup(env->io, &s->peer);
+    s->asking = gn_traversal_io_lookup(env->io, &s->peer, is_frugal(s));
     if (!s->asking)
         s->records_asked = RECORDS_MAX;
 }
@@ -347,13 +354,6 @@ static void probe_again(struct search *s)
     for (size_t i = 0; i < s->targets_len; i++)
         if (s->targets[i].answered)
             s->targets[i] = (struct target){.addr = s->targets[i].addr, .verified = s->targets[i].verified};
-}
-
-/* On a private network, a silent peer has usually departed or is overloaded. A brief search therefore delays the lookup
- * of the record, and does not look up the id. */
-static bool is_frugal(const struct search *s)
-{
-    return s->records_max < RECORDS_MAX && s->targets_len > 0 && gn_addr_is_private(&s->targets[0].addr);
 }
 
 void gn_traversal_dial_peer(struct gn_traversal_dial *f, const struct gn_contact *peer, enum gn_link_kind kind)

@@ -51,8 +51,9 @@ struct gn_traversal_calls {
      * or is limited to one of IPv4 and IPv6. May be NULL. */
     bool (*needs_relay)(void *ctx);
     /* Starts a lookup of the peer's signed record. The node calls gn_traversal_engine_record for each result, and
-     * then gn_traversal_engine_record_over. Returns false if the lookup cannot start. */
-    bool (*look_up)(void *ctx, const struct gn_id *peer);
+     * then gn_traversal_engine_record_over. Returns false if the lookup cannot start. `is_frugal` is true if the record
+     * probably does not exist. */
+    bool (*look_up)(void *ctx, const struct gn_id *peer, bool is_frugal);
     /* Starts a DHT lookup of the peer's node id and passes the addresses that it finds to gn_links_hint. May be
      * NULL. */
     void (*find_node)(void *ctx, const struct gn_id *peer);

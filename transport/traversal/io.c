@@ -564,10 +564,10 @@ bool gn_traversal_io_needs_relay(struct gn_traversal_io *n)
     return code_number(n, NEEDS_RELAY, 0, live) != 0;
 }
 
-bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer)
+bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer, bool is_frugal)
 {
     return code_number(n, LOOK_UP, hash_call(n, peer, NULL, empty_slice(), 0),
-                       io_is_live(n) && n->config.calls->look_up(n->config.ctx, peer)) != 0;
+                       io_is_live(n) && n->config.calls->look_up(n->config.ctx, peer, is_frugal)) != 0;
 }
 
 void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *peer)

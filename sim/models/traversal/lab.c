@@ -225,10 +225,11 @@ static bool on_is_dialled(void *ctx)
     return is_public(ctx);
 }
 
-static bool on_look_up(void *ctx, const struct gn_id *peer)
+static bool on_look_up(void *ctx, const struct gn_id *peer, bool is_frugal)
 {
     struct node *n = ctx;
 
+    (void)is_frugal;
     if (n->found_at != GN_TIME_NEVER) {
         return false;
     }

@@ -12,7 +12,7 @@ static struct rig {
     struct gn_links *links;
     struct gn_traversal_engine *engine;
     gn_time_us now;
-    unsigned probes, near, node_lookups, record_lookups, aside;
+    unsigned probes, near, node_lookups, record_lookups, frugal_lookups, aside;
     bool has_dht;
     struct gn_addr last_probed, verified;
 } rig;
@@ -43,11 +43,12 @@ static void on_probe_aside(void *ctx, uint64_t cookie, const struct gn_contact *
     on_probe(ctx, cookie, to);
 }
 
-static bool look_up(void *ctx, const struct gn_id *peer)
+static bool look_up(void *ctx, const struct gn_id *peer, bool is_frugal)
 {
     (void)ctx;
     (void)peer;
     rig.record_lookups++;
+    rig.frugal_lookups += is_frugal;
     return rig.has_dht;
 }
 
@@ -260,6 +261,7 @@ static void a_brief_search_for_a_private_address_makes_one_late_lookup(void **st
     assert_int_equal(rig.record_lookups, 0);
     run_engine(GN_SECONDS(5));
     assert_int_equal(rig.record_lookups, 1);
+    assert_int_equal(rig.frugal_lookups, 1);
     assert_int_equal(rig.node_lookups, 0);
     end();
 }
