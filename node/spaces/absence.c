@@ -25,25 +25,31 @@ static gn_wall_s date_of(uint64_t version)
     return gn_kv_version_ms(version) / 1000U;
 }
 
-static bool note_received_entry(void *replica, const struct gn_space_entry *row)
+static bool note_stored_entry(void *replica, const struct gn_space_entry *row)
 {
     struct gn_replica_absence *a = gn_replica_absence(replica);
     struct gn_kv_entry e;
-    if (gn_kv_entry_decode(&e, row->bytes) == GN_OK && !gn_id_eq(&e.writer, gn_replica_writer(replica)))
+    if (gn_kv_entry_decode(&e, row->bytes))
+        return true;
+    a->forgotten = gn_time_max(a->forgotten, gn_time_sub(date_of(e.version), GN_KV_MARK_S));
+    if (!gn_id_eq(&e.writer, gn_replica_writer(replica)))
         a->synced_at = gn_time_max(a->synced_at, date_of(e.version));
     return true;
 }
 
-/* Release 0.2.0 wrote no note. The stored contacts and the entries of other writers show when the replica synced. */
-static void estimate_last_sync(struct gn_replica *r, const struct gn_members *members)
+/* Release 0.2.0 wrote no note. The stored contacts and the entries of other writers show when the replica synced.
+ * That release has discarded every tombstone that was 30 days old when the replica was last active. */
+static void estimate_history(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     if (gn_members_known_len(members) == 0 || gn_members_is_incomplete(members) || gn_replica_losers(r)->is_reserved)
         return;
     for (size_t i = 0; i < gn_members_known_len(members); i++)
         a->synced_at = gn_time_max(a->synced_at, gn_members_record_at(members, i)->last_ms / 1000U);
-    (void)!gn_replica_changes(r, 0, note_received_entry, r); /* After an error, the estimate is only earlier. */
+    (void)!gn_replica_changes(r, 0, note_stored_entry, r); /* After an error, the estimate is only earlier. */
     a->synced_at = gn_time_min(a->synced_at, gn_os_clock_wall());
+    a->forgotten = gn_time_max(a->forgotten, gn_time_sub(a->synced_at, GN_KV_MARK_S));
+    a->forgotten = gn_time_min(a->forgotten, gn_time_sub(gn_os_clock_wall(), GN_KV_MARK_S));
 }
 
 void gn_absence_load(struct gn_replica *r, const struct gn_members *members)
@@ -55,7 +61,7 @@ void gn_absence_load(struct gn_replica *r, const struct gn_members *members)
         a->doubt_ends = gn_load_u64(note.data + 9);
     }
     if (gn_replica_note(r, &note, NOTE_ABSENCE) || note.len != ABSENCE_BYTES || note.data[0] != ABSENCE_FORMAT) {
-        estimate_last_sync(r, members);
+        estimate_history(r, members);
         return;
     }
     a->synced_at = gn_load_u64(note.data + 1);

@@ -239,7 +239,7 @@ static bool is_complete(void *members)
     return !gn_members_is_incomplete(members);
 }
 
-static void a_replica_of_release_0_2_0_estimates_its_last_sync(void **state)
+static void a_replica_of_release_0_2_0_estimates_its_history(void **state)
 {
     (void)state;
     assert_int_equal(spaces_invite(&sw, 0, &a, &space, GN_API_SPACE_READ), GN_OK);
@@ -251,6 +251,8 @@ static void a_replica_of_release_0_2_0_estimates_its_last_sync(void **state)
     spaces_member_stop(&sw, 1);
     spaces_member_start(&sw, 1);
     assert_in_range(gn_replica_absence(spaces_parts(&sw, 1, &space).replica)->synced_at,
+                    gn_kv_version_ms(winner_version) / 1000U, gn_os_clock_wall());
+    assert_in_range(gn_absence_claim(spaces_parts(&sw, 1, &space).replica) + GN_KV_MARK_S,
                     gn_kv_version_ms(winner_version) / 1000U, gn_os_clock_wall());
     spaces_member_start(&sw, 0);
 }
@@ -311,7 +313,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(leaving_saves_a_conflict_that_only_the_local_clock_hides, start, end),
         cmocka_unit_test_setup_teardown(a_record_of_release_0_2_0_is_listed_and_resolved, start, end),
         cmocka_unit_test_setup_teardown(a_member_that_could_not_store_entries_completes_no_replica, start, end),
-        cmocka_unit_test_setup_teardown(a_replica_of_release_0_2_0_estimates_its_last_sync, start, end),
+        cmocka_unit_test_setup_teardown(a_replica_of_release_0_2_0_estimates_its_history, start, end),
         cmocka_unit_test_setup_teardown(no_tombstone_is_discarded_during_a_sync, start, end),
         cmocka_unit_test_setup_teardown(a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt, start, end),
     };
