@@ -115,7 +115,13 @@ static int open_target(struct gn_cli_sim_output *o)
 
 int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path)
 {
+    const char *ending = strrchr(path, '.');
+
     *o = (struct gn_cli_sim_output){.path = path};
+    if (ending && (strcmp(ending, ".py") == 0 || strcmp(ending, ".ini") == 0) && access(path, F_OK) == 0) {
+        return gn_cli_fail(GN_EXIT_USAGE, "refusing to overwrite %s, which is named like a program or a scenario",
+                           path);
+    }
     int fd = open_target(o);
 
     o->file = fd >= 0 ? fdopen(fd, "w") : NULL;

@@ -133,16 +133,22 @@ static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
 void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *options,
                           const struct gn_cli_sim_outcome *outcome)
 {
-    FILE *file = path[0] != '\0' ? fopen(path, "we") : open_new(path, outcome->report.scenario, outcome->report.seed);
-    enum gn_err err = file ? gn_cli_sim_write_plan(file, options, outcome) : gn_err_from_errno(errno);
+    const bool is_new = path[0] == '\0';
+    struct gn_cli_sim_output to = {.path = path};
 
-    if (file && fclose(file) != 0 && err == GN_OK) {
-        err = gn_err_from_errno(errno);
+    if (is_new) {
+        to.file = open_new(path, outcome->report.scenario, outcome->report.seed);
+    } else if (gn_cli_sim_open_output(&to, path) >= 0) {
+        path[0] = '\0';
+        return;
     }
+    const bool has_created = is_new && to.file;
+    const enum gn_err err = to.file ? gn_cli_sim_close_output(&to, gn_cli_sim_write_plan(to.file, options, outcome))
+                                    : gn_err_from_errno(errno);
     if (err != GN_OK) {
         (void)gn_cli_fail(GN_EXIT_FAILED, "cannot write the plan %s: %s. Repeat the run with --record FILE", path,
                           gn_err_text(err));
-        if (file) {
+        if (has_created) {
             (void)remove(path);
         }
         path[0] = '\0';

@@ -449,6 +449,8 @@ def faulty_programs_are_reported() -> None:
     for body, *expected in (("await asyncio.sleep(7); {}[1]", "machine 0 failed at 7.000 s", 'p.py", line 3', "exception.KeyError"),
                             ("await asyncio.sleep(325); t = asyncio.create_task(asyncio.sleep('')); await asyncio.sleep(99)", "at 325.000 s", "TypeError"),
                             ("time.sleep(1)", "p.py:3: time.sleep blocks"),
+                            ("import threading; threading.Event().wait(2)", "p.py:3: a wait for a thread"),
+                            ("machine.check('x', [True, False])", "always true"),
                             ("ghostnet.Client().status()", "ghostnet.Client blocks"),
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
                             ("while True: await asyncio.sleep(0)", "p.py:3: the program has "),
@@ -461,6 +463,8 @@ def faulty_programs_are_reported() -> None:
                             ("os._exit(0)", "program.died")):
         errors = sim("run", scenario(body), code=1).stderr
         check(all(text in errors for text in expected), f"{body}: {errors}")
+    warnings = result("run", scenario("asyncio.get_running_loop().add_signal_handler(15, print)"))["warnings"]
+    check(any("signal handler" in text for text in warnings), warnings)
     sim("run", scenario("{}[1]"), "--record", "early.plan", code=1)
     scenario("await asyncio.sleep(9); {}[1]")
     check("[pass]" in sim("replay", "early.plan", code=1).stderr, "the replay does not mention the criteria")

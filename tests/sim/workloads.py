@@ -175,9 +175,11 @@ def outputs_overwrite_neither_inputs_nor_each_other():
     path = scenario("")
     text = pathlib.Path(path).read_text(encoding="utf-8")
     sim("run", path, "--record", "p.plan", "--only-plan")
+    pathlib.Path("module.py").write_text("# A user's module.")
     for arguments in (("run", path, "--operations", "./" + path), ("run", path, "--operations", "new.csv", "--copies", "./new.csv"),
                       ("run", path, "--record", "new.json", "--report", "new.json"), ("replay", "p.plan", "--ladder", "p.plan"),
-                      ("sweep", path, "--set", "network.loss=1%,2%", "--csv", path)):
+                      ("sweep", path, "--set", "network.loss=1%,2%", "--csv", path), ("replay", "p.plan", "--operations", path),
+                      ("shrink", "p.plan", "-o", path), ("run", path, "--record", "module.py")):
         check(sim(*arguments).returncode == 2, f"{arguments} is refused")
     check(pathlib.Path(path).read_text(encoding="utf-8") == text, "the scenario is unchanged")
 

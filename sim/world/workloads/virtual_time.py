@@ -252,6 +252,9 @@ class Loop(asyncio.SelectorEventLoop):
         """Fires just after the deadline, as a real timer does. Rounding could otherwise make the timer seem early."""
         return super().call_at(when + TIMER_SLACK_SECONDS if when >= self.time() else when, callback, *args, context=context)
 
+    def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:
+        self._simulator.warn("a signal handler never runs, because a graceful shutdown cancels main instead")
+
     def create_future(self) -> asyncio.Future[Any]:
         return Future(loop=self)
 
@@ -425,6 +428,8 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     sys.addaudithook(audit)
     setattr(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))
     setattr(threading.Thread, "start", simulator.refusal("a thread would run in real time. Use an asyncio task"))
+    setattr(threading.Condition, "wait", lambda self, timeout=None: timeout != 0 and
+            simulator.refusal("a wait for a thread would use real time. Use asyncio.Event or asyncio.Queue")())
     setattr(_http.BlockingWaiter, "wait", simulator.refusal("ghostnet.Client blocks the simulation. Use ghostnet.aio.Client"))
     setattr(aio.Peer, "_start", simulator.refusal("a Peer would use the real network. Use the node that main receives"))
     setattr(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
