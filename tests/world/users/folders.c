@@ -118,12 +118,32 @@ static void run_folder(struct action *a)
 }
 
 /* The member keeps its files, and joins again with its ticket. */
+static void excuse_conflicts(const struct member *m)
+{
+    if (!m->lost_index)
+        return;
+    const json_t *list = json_object_get(
+        client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s/conflicts", folder.id)->json, "conflicts");
+    for (size_t i = 0; i < json_array_size(list); i++)
+        trees_excuse_draft(text_field(json_array_get(list, i), "original"));
+}
+
+static void excuse_notices(const struct member *m, const struct response *status)
+{
+    const json_t *notices = json_object_get(status->json, "problems");
+    for (size_t i = 0; m->lost_index && i < json_array_size(notices); i++)
+        if (strstr(text_field(json_array_get(notices, i), "reason"), "lost its deletion"))
+            trees_excuse_draft(text_field(json_array_get(notices, i), "path"));
+}
+
 static void run_membership(struct action *a)
 {
     enum { LEAVE, REJOIN };
     struct member *m = &folder.members[a->args[0]];
     if (!m->ticket)
         return;
+    if (a->args[1] == LEAVE && m->lost_index && nodes_is_up(m->node)) /* Leaving ends the notices of a rejoin. */
+        excuse_notices(m, client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id));
     folder.lost_index = m->lost_index = true;
     if (a->args[1] == LEAVE)
         client_send(&(struct call){.node = m->node}, "DELETE /v1/folders/%s", folder.id);
@@ -318,20 +338,11 @@ static bool is_stranded(const struct response *r)
            strstr(text_field(r->json, "detail"), "waiting for its first sync");
 }
 
-static void excuse_conflicts(const struct member *m)
-{
-    const json_t *list = json_object_get(
-        client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s/conflicts", folder.id)->json, "conflicts");
-    for (size_t i = 0; i < json_array_size(list); i++)
-        trees_excuse_draft(text_field(json_array_get(list, i), "original"));
-}
-
 /* Follows the guide's advice for the folder's state. Returns false if the member is not ready yet. */
 static bool attend(struct member *m, struct problem *out)
 {
     struct member observer = {.node = m->node, .scanned_at = scheduler_now()};
-    if (m->lost_index)
-        excuse_conflicts(m);
+    excuse_conflicts(m);
     if (!m->was_checked && trees_has_damage(m->node))
         m->was_checked =
             client_wait(&(struct call){.node = m->node}, "POST /v1/folders/%s/check", folder.id)->status == 200;
@@ -340,10 +351,7 @@ static bool attend(struct member *m, struct problem *out)
     const struct response *r = client_wait(&(struct call){.node = m->node}, "GET /v1/folders/%s", folder.id);
     const char *state = text_field(r->json, "state");
     const bool is_paused = strcmp(state, "paused") == 0, is_missing = strcmp(state, "missing") == 0;
-    const json_t *notices = json_object_get(r->json, "problems");
-    for (size_t i = 0; m->lost_index && i < json_array_size(notices); i++)
-        if (strstr(text_field(json_array_get(notices, i), "reason"), "lost its deletion"))
-            trees_excuse_draft(text_field(json_array_get(notices, i), "path"));
+    excuse_notices(m, r);
     if (accept_status(&observer, r))
         return true;
     replace_unavailable(m, json_object_get(r->json, "problems"));
