@@ -598,6 +598,7 @@ static enum gn_err open_rotation(struct gn_node *n, char why[GN_WHY_MAX])
         .loop = &n->loop,
         .links = gn_host_links(n->host),
         .names = n->names,
+        .spaces = n->spaces,
         .log = &n->log,
         .self = n->identity.id,
         .home = {n->dir.path, gn_config_text(n->config, GN_CONF_NETWORK_KEY), n->key_digest},

@@ -124,6 +124,10 @@ static void advise_on_plan(const struct rotation *r, const json_t *plan)
                         id);
         if (json_is_true(json_object_get(m, "exposed")) && !has_state(m, "ready"))
             gn_cli_warn("%.8s may still sync with a removed device, and could no longer learn of a rekey", id);
+        if (json_is_true(json_object_get(m, "would_strand")))
+            gn_cli_warn("%.8s has a folder or space in which an offline member may still sync with a removed device. "
+                        "Run 'ghostnet doctor' there",
+                        id);
         if (has_state(m, "unknown"))
             (void)fprintf(stderr,
                           "If %.8s is yours, pass its id to --with, or run here:\n  ghostnet peers name NAME %s\n", id,

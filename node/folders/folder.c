@@ -186,8 +186,8 @@ static void examine_folder(struct gn_synced_folder *f, struct local *l)
     }
     if (l->space.is_removed && l->state != GN_FOLDERS_PAUSED && l->state != GN_FOLDERS_MISSING) {
         l->state = GN_FOLDERS_BLOCKED;
-        l->reason = "the folder was rekeyed without this device, or after its ticket was issued. Join with a new "
-                    "ticket, or ask the owner for 'rekey --with'";
+        l->reason = "the folder was rekeyed without this device, or after its ticket was issued. Ask the owner for "
+                    "'rekey --with'. Unless this device was removed, a new ticket works too";
         l->cause = NULL;
     } else if (f->err && l->state == GN_FOLDERS_SCANNING) {
         l->state = GN_FOLDERS_BLOCKED;

@@ -8,6 +8,7 @@
 #include "base/collect.h"
 #include "node/names/names.h"
 #include "node/rotation/messages.h"
+#include "node/spaces/service.h"
 #include "transport/link/link_admission.h"
 
 #define MARGIN GN_SECONDS(5)
@@ -115,10 +116,10 @@ enum gn_err gn_rotation_member_commit(struct gn_rotation_member *m, char path[PA
 
 /* ---- The rotations of peers ---- */
 
-static void send_rotation_reply(struct gn_link_stream *stream, enum gn_api_rotation_state state, bool fin)
+static void send_rotation_reply(struct gn_link_stream *stream, enum gn_api_rotation_state state, bool warns, bool fin)
 {
-    const uint8_t reply = gn_rotation_reply_encode(state);
-    if (gn_link_write(stream, gn_slice_of(&reply, 1), fin))
+    const uint8_t reply[] = {gn_rotation_reply_encode(state), GN_ROTATION_REPLY_STRANDS};
+    if (gn_link_write(stream, gn_slice_of(reply, warns ? 2 : 1), fin))
         gn_link_abort(stream, GN_LINK_INTERNAL);
 }
 
@@ -133,7 +134,7 @@ static void on_key_data(void *user, struct gn_slice data, bool fin)
     const enum gn_err err = gn_rotation_member_commit(m, path, why, &m->key);
     gn_alarm_after(&m->deadline, GN_ROTATION_SAVE_TIMEOUT + MARGIN);
     const enum gn_api_rotation_state saved = m->config.restart ? GN_API_ROTATION_SAVED : GN_API_ROTATION_RESTART;
-    send_rotation_reply(m->stream, err ? GN_API_ROTATION_FAILED : saved, false);
+    send_rotation_reply(m->stream, err ? GN_API_ROTATION_FAILED : saved, false, false);
 }
 
 static void on_key_stream_closed(void *user, enum gn_err err)
@@ -188,7 +189,10 @@ static void admit_rotation(void *owner, struct gn_link_stream *stream, struct gn
         gn_link_hand_over(stream, &ops, m);
         gn_link_hold(stream);
     }
-    send_rotation_reply(stream, state, !awaits_key);
+    const bool warns = state == GN_API_ROTATION_READY && !awaits_key && m->config.spaces &&
+                       gn_spaces_expose_member(m->config.spaces, &gn_link_peer(stream)->id, request.removed.items,
+                                               request.removed.len);
+    send_rotation_reply(stream, state, warns, !awaits_key);
 }
 
 /* ---- Life cycle ---- */

@@ -15,11 +15,13 @@
 struct gn_links;
 struct gn_names;
 struct gn_rotation_member;
+struct gn_spaces;
 
 struct gn_rotation_member_config {
     uv_loop_t *loop;
     struct gn_links *links;
     const struct gn_names *names;
+    const struct gn_spaces *spaces; /* May be NULL. */
     const struct gn_log *log;
     struct gn_id self;
     struct gn_key_home home; /* The strings are copied. */

@@ -6,6 +6,8 @@
 #include "rpc/api/network.h"
 
 #define GN_ROTATION_REQUEST_MAX (4U + GN_KEY_SET_MAX * sizeof(struct gn_id))
+/* The second byte of a reply to a plan, if the recipient would leave an exposed member of its own spaces behind. */
+#define GN_ROTATION_REPLY_STRANDS 1U
 
 struct gn_rotation_request {
     bool reserves;             /* The key follows. Otherwise the sender only asks whether it would be accepted. */

@@ -9,7 +9,7 @@ static bool is_left_behind(const struct gn_api_rotation_member *m)
 bool gn_rotation_plan_strands(const struct gn_api_rotation_member *members, size_t len)
 {
     for (size_t i = 0; i < len; i++)
-        if (members[i].is_exposed && is_left_behind(&members[i]))
+        if (members[i].would_strand || (members[i].is_exposed && is_left_behind(&members[i])))
             return true;
     return false;
 }

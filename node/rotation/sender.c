@@ -102,6 +102,7 @@ static void on_first_reply(void *user, enum gn_err err, struct gn_slice reply, s
         r->member->state = GN_API_ROTATION_UNSUPPORTED;
     else if (reply.len > 0)
         r->member->state = gn_rotation_reply_decode(reply.data[0], false);
+    r->member->would_strand = reply.len > 1 && reply.data[1] == GN_ROTATION_REPLY_STRANDS;
     if (err || r->sender->dry_run)
         return;
     r->stream = stream;
@@ -183,7 +184,7 @@ static void contact_recipients(struct gn_rotation_sender *s, const struct gn_rot
     struct gn_link_request_config first = {.kind = GN_LINK_ROTATION,
                                            .message = gn_slice_of(bytes, gn_rotation_request_encode(bytes, &request)),
                                            .has_more = !s->dry_run,
-                                           .reply_max = 1,
+                                           .reply_max = s->dry_run ? 2 : 1,
                                            .done = on_first_reply};
     for (size_t i = 0; i < s->members_len; i++) {
         s->members[i] = config->members[i];

@@ -333,6 +333,9 @@ static void apply_records(struct gn_epochs *ep)
 {
     gn_replica_set_epochs(ep->replica, &ep->set);
     take_successor_grants(ep);
+    /* A node that has joined after the rekey has only the rights of its new ticket. */
+    if (!gn_kv_epochs_find(&ep->set, GN_KV_EPOCH_BOXES, gn_host_id(ep->env->host)->b))
+        return;
     for (size_t i = 0; i < ep->set.len * ep->set.len; i++) /* A successor may have a successor in any other record. */
         take_successor(ep, &ep->set.items[i % ep->set.len]);
 }

@@ -216,6 +216,29 @@ enum gn_err gn_rekeying_erase(struct gn_rekeying *r, const struct gn_id *writer)
 
 /* ---- Reports ---- */
 
+bool gn_rekeying_exposes_member(const struct gn_rekeying *r, const struct gn_id *peer, const struct gn_id *lost,
+                                size_t len)
+{
+    bool has_lost = false, needs_rekey = false, has_absent = false, has_uninformed = false;
+    for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        const bool is_member = !(m->flags & GN_ROSTER_REMOVED);
+        bool is_lost = false;
+        for (size_t k = 0; k < len; k++)
+            is_lost |= gn_id_eq(&m->id, &lost[k]);
+        if (is_member && gn_id_eq(&m->id, peer))
+            return false;
+        /* In a large space, only an owner knows the state of the inactive members. */
+        const bool is_absent = is_member && !is_lost && m->reach != GN_MEMBER_REACHED &&
+                               (m->is_active || gn_replica_ticket(r->replica)->is_owner);
+        has_lost |= is_lost;
+        needs_rekey |= is_lost && is_member;
+        has_absent |= is_absent;
+        has_uninformed |= is_absent && !(m->flags & GN_ROSTER_INFORMED);
+    }
+    return needs_rekey ? has_absent : has_lost && has_uninformed;
+}
+
 /* Returns why this node can never rekey the space, or NULL. */
 static const char *why_impossible(const struct gn_rekeying *r, bool is_public)
 {
@@ -252,7 +275,6 @@ static struct gn_rekey_plan *new_plan(const struct gn_rekeying *r, const struct 
     p->replica = r->replica;
     p->epochs = r->epochs;
     p->roster = r->roster;
-    p->table = r->members;
     return p;
 }
 

@@ -370,31 +370,19 @@ static bool suspects_every_key(const struct gn_rekey_plan *p)
     return p->req->without_len == 0 && !readmits;
 }
 
-/* Returns true if a recipient has not synced during the request, and may therefore have started to use any ticket. */
-static bool has_absent_recipient(const struct gn_rekey_plan *p)
-{
-    for (size_t i = 0; i < p->len; i++) {
-        const struct gn_member *entry = gn_members_find(p->table, &p->members[i].id);
-        if (p->members[i].state == GN_API_REKEY_MEMBER && p->members[i].role != GN_API_REKEY_OWNER &&
-            (!entry || entry->last.began_at < p->began_at))
-            return true;
-    }
-    return false;
-}
-
-/* With `replaces_all`, each newly retired key gets a successor, even if no recipient is known to use that key. */
-static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all, bool replaces_all)
+static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all)
 {
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     const struct gn_kv_grant *g = &writers->items[index];
     const bool was_retired = gn_kv_writers_is_retired(writers, &g->writer);
-    bool has_recipient = false, has_leaver = false, has_unknown_recipient = replaces_all;
+    bool has_recipient = false, has_leaver = false, has_unknown_recipient = false;
     for (size_t i = 0; i < p->len; i++) {
         const bool uses = gn_id_eq(&p->members[i].writer, &g->writer),
                    gets_key = p->members[i].state == GN_API_REKEY_MEMBER;
         has_recipient |= uses && gets_key;
         has_leaver |= uses && is_leaving(p, i);
-        has_unknown_recipient |= gets_key && p->members[i].role == GN_API_REKEY_UNKNOWN;
+        /* A readmitted device may have tried a new ticket while it was removed. */
+        has_unknown_recipient |= gets_key && (p->members[i].role == GN_API_REKEY_UNKNOWN || !had_key(p, i));
     }
     const bool is_unused = !has_recipient && !has_leaver && !was_retired && g->until == GN_KV_VERSION_MAX;
     if (!was_retired &&
@@ -410,13 +398,14 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
 }
 
 /* Returns false if the successors would exceed the limit of writers. */
-static bool decide_fates(struct gn_rekey_plan *p, bool suspects_all, bool replaces_all)
+static bool decide_fates(struct gn_rekey_plan *p)
 {
+    const bool suspects_all = suspects_every_key(p);
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     size_t grants = writers->len;
     p->tickets_len = 0;
     for (size_t i = 0; i < writers->len; i++) {
-        decide_fate(p, i, suspects_all, replaces_all);
+        decide_fate(p, i, suspects_all);
         grants += p->fates[i] == GN_REKEY_REPLACED;
     }
     return grants <= GN_KV_WRITERS_MAX;
@@ -469,9 +458,7 @@ enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p)
     err = err ? err : choose_recipients(p);
     err = err ? err : check_owners(p);
     err = err ? err : check_consent(p);
-    const bool suspects_all = suspects_every_key(p);
-    /* Successors that only an absent member might need must not prevent the removal of a device. */
-    if (!err && !decide_fates(p, suspects_all, has_absent_recipient(p)) && !decide_fates(p, suspects_all, false))
+    if (!err && !decide_fates(p))
         return fail_plan(p, GN_E_LIMIT,
                          "the new writer keys would exceed the limit of 256 writers, which includes retired keys. Copy "
                          "the data to a new space");

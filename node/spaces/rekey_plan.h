@@ -22,7 +22,6 @@ struct gn_rekey_plan {
     struct gn_replica *replica;
     const struct gn_epochs *epochs;
     const struct gn_roster *roster;
-    const struct gn_members *table;
     const struct gn_api_rekey *req; /* NULL for a report of the state. */
     gn_time_us began_at;            /* When the request arrived. */
 

@@ -595,6 +595,25 @@ static void activate_sources(struct gn_members *members, const struct gn_id *wri
     gn_members_widen(members);
 }
 
+static void begin_survey(struct revocation *r)
+{
+    struct gn_members *members = r->all->members;
+    r->lost = gn_spaces_store_lost(r->all->store);
+    begin_step(r, r->step);
+    activate_sources(members, &r->writer);
+    for (size_t i = 0; i < gn_members_len(members); i++)
+        gn_members_want(members, &gn_members_at(members, i)->id, true);
+}
+
+void gn_revocations_force(struct gn_revocations *all, const struct gn_id *writer)
+{
+    struct revocation *r = find_revocation(all, writer) ? NULL : add_revocation(all, writer, SYNCING);
+    if (!r)
+        return;
+    r->force = true;
+    begin_survey(r);
+}
+
 void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, const struct gn_id *writer, bool force)
 {
     struct revocation *r = find_revocation(all, writer);
@@ -609,13 +628,9 @@ void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, 
     }
     r->call = call;
     r->force = force;
-    r->lost = gn_spaces_store_lost(all->store);
     call->work = r;
     call->cancel = on_revocation_cancel;
-    begin_step(r, r->step);
-    activate_sources(all->members, writer);
-    for (size_t i = 0; i < gn_members_len(all->members); i++)
-        gn_members_want(all->members, &gn_members_at(all->members, i)->id, true);
+    begin_survey(r);
 }
 
 /* ---- Startup and shutdown ---- */

@@ -40,6 +40,8 @@ void gn_revocations_free(struct gn_revocations *all); /* `all` may be NULL. */
  * owner, and the writer must have a grant. With `force`, the initial sync never causes a refusal. If the call is
  * cancelled during the initial sync, the writer is not revoked. */
 void gn_revocations_start(struct gn_revocations *all, struct gn_api_call *call, const struct gn_id *writer, bool force);
+/* Starts a forced revocation for which no call waits. Does nothing if one is running, or if there is no memory. */
+void gn_revocations_force(struct gn_revocations *all, const struct gn_id *writer);
 void gn_revocations_tick(struct gn_revocations *all);
 
 /* Returns the time of the revocation if this node still accepts entries of `writer` from `member`, and otherwise 0.

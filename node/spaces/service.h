@@ -51,6 +51,9 @@ void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const 
 /* Returns the space's module of rekey.h, which is valid until the node leaves the space, or NULL. */
 struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct gn_id *space);
 
+/* Returns true if gn_rekeying_exposes_member is true for any space or folder. */
+bool gn_spaces_expose_member(const struct gn_spaces *s, const struct gn_id *peer, const struct gn_id *lost, size_t len);
+
 /* Works like gn_spaces_watch, and reports one change with an empty key when the watch has caught up. That waits for the
  * first sync of a joined space. Fails with GN_E_UNSUPPORTED for the node's own space. */
 void gn_spaces_follow(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);

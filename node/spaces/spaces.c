@@ -735,7 +735,8 @@ static struct space *enter_space(struct gn_spaces *s, struct gn_api_call *call, 
         return NULL;
     }
     err = gn_rekeying_offer(sp->rekeying, t);
-    if (!err)
+    /* A retired writer key must not lead to its successor. */
+    if (!err && !(t->can_write && gn_kv_writers_is_retired(gn_replica_writers(sp->replica), &t->grant.writer)))
         err = gn_replica_improve(sp->replica, t);
     if (!err && t->seal == GN_KV_SEAL_OPEN)
         err = gn_conflicts_reveal(sp->replica);
@@ -827,6 +828,25 @@ void gn_spaces_revoke_with(struct gn_spaces *s, struct gn_api_call *call,
         gn_api_done(call, &(struct gn_api_space_revoked){0});
 }
 
+/* One machine of the owner can revoke a key while another gives that key a successor. */
+static void revoke_successors(const struct space *sp)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(sp->replica);
+    for (size_t i = 0; i < writers->len && gn_replica_ticket(sp->replica)->is_owner; i++) {
+        const struct gn_kv_grant revoked = writers->items[i];
+        if (revoked.until == GN_KV_VERSION_MAX)
+            continue;
+        const struct gn_id successor = gn_rekeying_current_writer(sp->rekeying, &revoked.writer);
+        const struct gn_kv_grant *grant = gn_kv_writers_find(writers, &successor);
+        if (!grant || grant->until != GN_KV_VERSION_MAX)
+            continue;
+        if (revoked.seq & GN_KV_SEQ_ERASED)
+            (void)!gn_rekeying_erase(sp->rekeying, &successor); /* After an error, the next tick tries again. */
+        else
+            gn_revocations_force(sp->revocations, &successor);
+    }
+}
+
 /* ---- Rekeying ---- */
 
 void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names)
@@ -838,6 +858,14 @@ struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct g
 {
     const struct space *sp = find_space(s, space);
     return sp ? sp->rekeying : NULL;
+}
+
+bool gn_spaces_expose_member(const struct gn_spaces *s, const struct gn_id *peer, const struct gn_id *lost, size_t len)
+{
+    GN_LIST_FOR (n, &s->spaces)
+        if (gn_rekeying_exposes_member(GN_CONTAINER_OF(n, struct space, node)->rekeying, peer, lost, len))
+            return true;
+    return false;
 }
 
 void gn_spaces_rekey(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_rekey *req)
@@ -1095,6 +1123,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
 {
     gn_absence_tick(sp->replica, sp->members);
     check_space(sp);
+    revoke_successors(sp);
     gn_revocations_tick(sp->revocations);
     gn_rekeying_tick(sp->rekeying, gn_announce_is_public(sp->announce));
     gn_writes_continue_pushes(sp->writes);

@@ -48,8 +48,9 @@ struct gn_api_rotation_member {
     struct gn_id id;
     char name[GN_API_NAME_MAX + 1U]; /* The local name, or an empty string. */
     enum gn_api_rotation_state state;
-    bool is_server;  /* The peer is a bootstrap peer or a relay of this node. */
-    bool is_exposed; /* The peer may still sync a folder or space with a removed device. */
+    bool is_server;    /* The peer is a bootstrap peer or a relay of this node. */
+    bool is_exposed;   /* The peer may still sync a folder or space with a removed device. */
+    bool would_strand; /* In a plan, the peer has a folder or space of its own with an unreachable, exposed member. */
 };
 
 struct gn_api_rotation {

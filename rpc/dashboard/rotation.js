@@ -22,7 +22,8 @@ const STATES = {
 };
 const ROUTE = "/v1/network/rotate-key";
 
-const describe = (member) => `${member.name ?? short(member.id)} ${STATES[member.state]}${member.exposed ? ", and may still sync with a removed device" : ""}.`;
+const describe = (member) => `${member.name ?? short(member.id)} ${STATES[member.state]}${member.exposed ? ", and may still sync with a removed device" : ""}`
+  + `${member.would_strand ? ", and has a folder or space in which an offline member may still sync with a removed device" : ""}.`;
 const showLines = (output, lines) => output.replaceChildren(...lines.map((line) => h("p", {}, line)));
 
 // Ends the authority of the peers with the ids `without` to rotate this node's key, without changing the key.

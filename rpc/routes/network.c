@@ -18,7 +18,7 @@ static json_t *write_rotation_name(const void *object)
 static GN_JSON_TABLE(member_json, struct gn_api_rotation_member, NULL, GN_FIELD(id),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_rotation_name),
                      GN_FIELD(state, .choices = GN_API_ROTATION_STATES), GN_FIELD_AS("server", is_server),
-                     GN_FIELD_AS("exposed", is_exposed));
+                     GN_FIELD_AS("exposed", is_exposed), GN_FIELD(would_strand));
 
 static GN_JSON_TABLE(rotation_json, struct gn_api_rotation, NULL,
                      GN_FIELD_LIST("members", members, members_len, member_json), GN_FIELD(key_file, GN_NULLABLE),

@@ -337,7 +337,29 @@ def a_rotation_does_not_strand_a_forgotten_member():
             output(owner.cli("access", "remove", lost.id, "--yes"))
 
 
-main(a_rotation_does_not_strand_a_forgotten_member, a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
+def a_rotation_does_not_strand_a_member_of_a_recipients_space():
+    with Swarm() as swarm:
+        key = os.path.join(swarm.dir, "key")
+        output(run("network", "new-key", key))
+        swarm.options += ["--network", "home", "--network-key", key]
+        sender, owner, lost, away = swarm.start(4)
+        output(sender.cli("peers", "name", "owner", owner.id))
+        output(owner.cli("peers", "name", "sender", sender.id))
+        request = {"without": [lost.id], "recipients": [], "dry_run": True}
+        check(not sender.json("POST", "/v1/network/rotate-key", request)["needs_force"], "there is no space yet")
+        space = output(owner.cli("kv", "space", "new"))
+        for node in lost, away:
+            output(node.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space, "--once"))))
+            node.stop()
+        for _ in "before the rekey", "after the rekey":
+            wait_for("the warning", lambda: sender.json("POST", "/v1/network/rotate-key", request)["needs_force"], 30)
+            output(owner.cli("access", "remove", lost.id, "--yes"))
+        done = sender.cli("network", "rotate-key", "--without", lost.id, "--yes")
+        check(done.returncode == 6 and b"has a folder or space" in done.stderr, done)
+
+
+main(a_rotation_does_not_strand_a_member_of_a_recipients_space,
+     a_rotation_does_not_strand_a_forgotten_member, a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
      a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
      one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,

@@ -210,6 +210,45 @@ def an_offline_member_follows_through_another_member_and_keeps_its_writes():
         wait_for("the revocation", lambda: away.cli("kv", "put", "--space", space, "k", "v").returncode == 6)
 
 
+def an_ended_write_ticket_gives_a_reader_no_permission():
+    with Swarm() as swarm:
+        space, owner, lost = team(swarm, 2)
+        colleague, reader, guest = swarm.start(3)
+        join(colleague, space, lost.ticket)  # This member makes the rekey create a successor.
+        join(reader, space, invite(owner, space, "--once"))
+        put(owner, space, "k", "before", wait=4)
+        rekey(owner, space, "--without", lost.id, "--with", colleague.id)
+        put(owner, space, "k", "after", wait=3)
+        reader.cli("kv", "space", "join", lost.ticket)
+        guest.cli("kv", "space", "join", lost.ticket, "--timeout", "1s")
+        guest.cli("kv", "space", "join", invite(owner, space, "--once"))
+        arrives(space, "k", "after", guest)
+        for node in reader, guest:
+            node.stop()
+            restart(node)
+            check(node.cli("kv", "put", "--space", space, "k", "forged").returncode == 6, f"node {node.index} can write")
+        put(colleague, space, "k", "still a writer", wait=2)
+
+
+def a_concurrent_rekey_does_not_undo_a_revocation():
+    with Swarm() as swarm:
+        space, owner, lost = team(swarm, 2)
+        second, writer = swarm.start(2)
+        join(second, space, invite(owner, space, "--owner"))
+        join(writer, space, lost.ticket)
+        put(owner, space, "k", "v", wait=4)
+        for node in lost, second, writer:
+            node.stop()
+        rekey(owner, space, "--without", lost.id, "--joined-before", "now", "--force")
+        owner.stop()
+        restart(second)
+        say(second, "kv", "space", "revoke", space, "n1", "--force")
+        restart(owner, writer)
+        wait_for("the rekey", lambda: state(writer, space)["epoch"] == 1, 30)
+        wait_for("the revocation", lambda: writer.cli("kv", "put", "--space", space, "k", "late").returncode == 6, 30)
+        check(all(w["revoked"] for w in owner.json("GET", f"/v1/spaces/{space}/writers")["writers"]), "a key can still write")
+
+
 def revoke_accepts_a_local_name_unless_another_writer_has_that_label():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -419,6 +458,7 @@ def a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade():
 
 if __name__ == "__main__":
     main(a_removed_device_receives_nothing_later_also_under_a_new_id, a_member_that_was_left_out_returns_with_its_writes,
+         an_ended_write_ticket_gives_a_reader_no_permission, a_concurrent_rekey_does_not_undo_a_revocation,
          slips_change_nothing_and_a_suspicious_member_gets_no_key, an_offline_member_follows_through_another_member_and_keeps_its_writes,
          concurrent_rekeys_and_a_restored_member_end_with_one_key, a_node_refuses_the_gossip_of_a_device_that_it_has_removed,
          revoke_accepts_a_local_name_unless_another_writer_has_that_label, a_repeated_removal_applies_a_corrected_time,

@@ -253,14 +253,14 @@ static void all_keys_are_retired_if_the_lost_device_has_switched_keys(void **sta
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
-static void an_unused_ticket_gets_a_successor_only_for_an_absent_member(void **state)
+static void an_unused_ticket_gets_a_successor_only_for_a_member_whose_key_is_unknown(void **state)
 {
     const struct gn_id ended = invite_writer();
     (void)state;
-    assert_int_equal(rekey_without(NULL), GN_OK);
-    const struct gn_id unused = invite_writer();
     (void)add_synced(1, NULL);
     assert_int_equal(rekey_without(NULL), GN_OK);
+    const struct gn_id unused = invite_writer(), unknown = add_reported(2);
+    assert_int_equal(rekey((struct gn_api_rekey){.keep = &unknown, .keep_len = 1}), GN_OK);
     assert_memory_equal(successor_of(&ended).b, ended.b, GN_ID_BYTES);
     assert_memory_not_equal(successor_of(&unused).b, unused.b, GN_ID_BYTES);
 }
@@ -269,10 +269,12 @@ static void the_successor_of_a_removed_writer_counts_as_unused(void **state)
 {
     const struct gn_id keys[] = {invite_writer(), invite_writer()};
     const struct gn_id lost[] = {add_synced(1, &keys[0]), add_synced(2, &keys[1])}, absent = add_synced(3, &keys[1]);
+    const struct gn_id kept[] = {absent, add_reported(4)};
     const struct gn_rekeying *r = gn_spaces_rekeying(sw.members[0].spaces, &space);
     (void)state;
-    assert_int_equal(rekey((struct gn_api_rekey){.without = lost, .without_len = 2, .keep = &absent, .keep_len = 1}),
-                     GN_OK);
+    assert_int_equal(
+        rekey((struct gn_api_rekey){.without = lost, .without_len = 2, .keep = kept, .keep_len = 2, .force = true}),
+        GN_OK);
     const struct gn_id unused = successor_of(&keys[0]), shared = successor_of(&keys[1]);
     assert_true(gn_rekeying_is_unused_successor(r, &unused));
     assert_false(gn_rekeying_is_unused_successor(r, &shared));
@@ -651,7 +653,7 @@ static void a_folder_trusts_no_retired_key_whose_user_is_unknown(void **state)
 {
     const struct gn_id stolen = invite_writer();
     (void)state;
-    (void)add_synced(1, NULL); /* The key gets a successor, because this member is absent. */
+    (void)add_reported(1); /* The key gets a successor, because this member's key is unknown. */
     const struct gn_id lost = add_reported(2);
     assert_int_equal(rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = UINT32_MAX}),
                      GN_OK);
@@ -936,7 +938,7 @@ int main(void)
         TEST(an_owner_stays_an_owner_after_it_has_proved_another_key),
         TEST(a_removed_owner_does_not_prevent_another_removal),
         TEST(all_keys_are_retired_if_the_lost_device_has_switched_keys),
-        TEST(an_unused_ticket_gets_a_successor_only_for_an_absent_member),
+        TEST(an_unused_ticket_gets_a_successor_only_for_a_member_whose_key_is_unknown),
         TEST(the_successor_of_a_removed_writer_counts_as_unused),
         TEST(erasing_a_successor_erases_its_predecessors),
         TEST(a_removal_survives_the_loss_of_the_rosters_commit),
