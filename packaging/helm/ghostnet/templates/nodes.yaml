@@ -1,4 +1,6 @@
 {{- $v := .Values }}
+{{- $known := list "image" "imagePullPolicy" "kind" "replicas" "storage" "storageClass" "ownerStorage" "secret" "space" "ticket" "folder" "tokens" "podMonitor" "settings" "podSecurityContext" "resources" "podSpec" "global" "enabled" }}
+{{- range keys $v }}{{ if not (has . $known) }}{{ fail (printf "%s: unknown value. See the chart's values.yaml" .) }}{{ end }}{{ end }}
 {{- if not (has $v.kind (list "StatefulSet" "DaemonSet")) }}{{ fail "kind: expected StatefulSet or DaemonSet" }}{{ end }}
 {{- if lt (int $v.replicas) 1 }}{{ fail "replicas: expected at least 1" }}{{ end }}
 {{- if eq $v.ticket "owner.ticket" }}{{ fail "ticket: expected a write or read ticket, because only one pod may own the space" }}{{ end }}
@@ -30,6 +32,10 @@
 {{- if and $running (get $v .) (not (contains (print "GHOSTNET_SET_JOIN_" (upper .)) (toJson $running.spec))) }}
 {{- fail (printf "a rolling update cannot add a %s, because no pod is ready until all pods have joined. Run 'kubectl delete %s %s', which keeps the volumes, and repeat this command" . (lower $kind) $.Release.Name) }}
 {{- end }}
+{{- end }}
+{{- $network := toJson (dict "name" "GHOSTNET_SET_NETWORK" "value" (toString $v.settings.network)) }}
+{{- if and $running $v.space $v.settings.network (not $storage) (not (contains $network (toJson $running.spec))) }}
+{{- fail (printf "a rolling update cannot change the network, because the old pods could not deliver their writes. Stop the clients, run 'kubectl delete %s %s' while the owner is running, and repeat this command" (lower $kind) $.Release.Name) }}
 {{- end }}
 {{- range $key, $file := $files }}{{ $settings = set $settings $key (print "/secret/" $file) }}{{ end }}
 ---
