@@ -472,6 +472,24 @@ def faulty_programs_are_reported() -> None:
     sim("shrink", "early.plan", code=2)
 
 
+def a_program_keeps_its_files_on_its_machine() -> None:
+    os.environ["XDG_STATE_HOME"] = os.getcwd()
+    try:
+        sim("run", scenario("""
+            import tempfile
+            machine.check('xdg', not {'XDG_STATE_HOME', 'XDG_DATA_HOME'} & set(os.environ))
+            machine.check('temporary', not os.listdir(tempfile.gettempdir()))
+            machine.check('client', (await ghostnet.aio.Client().status()).id == (await node.status()).id)
+            tempfile.mkdtemp()""", RESTART))
+    finally:
+        del os.environ["XDG_STATE_HOME"]
+    program = "log = open('log', 'w')\nasync def main(node, machine): print('line', file=log, flush=True)\n"
+    pathlib.Path("p.py").write_text(program)
+    sim("run", "s.ini")
+    pathlib.Path("p.py").write_text(program + "async def finish(machines): pass\n")
+    check("erases" in sim("run", "s.ini", code=2).stderr, "finish has emptied a machine's file")
+
+
 def every_option_of_the_guide_runs() -> None:
     options = ("node.network-key=yes dht.ttl=1h dht.store-max=64MiB storage.spaces-max=64MiB transport.congestion=cubic transport.connections-max=50",
                "nat.search=no nat.relay=on nat.relay-rate=1MB nat.relay-month=1GB limits.up=1MB limits.down=1MB limits.peer-up=1MB "
@@ -513,6 +531,6 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
-         main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
+         a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

@@ -100,13 +100,16 @@ static void send_message(int fd, json_t *message, int attached)
     json_decref(message);
 }
 
-/* A program's output blocks while a pager is not reading, so the time limit applies only if the output has room. */
+/* A program's output blocks while a pager is not reading, so the time limit applies only if the output has room.
+ * Seconds are counted instead of measured, so that a pause of all processes counts only once. */
 static void await_message(const struct program *p, unsigned node)
 {
-    while (poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, SILENCE_MAX_S * 1000) == 0)
-        if (poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, 0) != 0)
+    for (int seconds = 0; poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, 1000) == 0;) {
+        seconds += poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, 0) != 0;
+        if (seconds == SILENCE_MAX_S)
             world_fail("program.blocked", "machine %u: the program has not yielded for %d real seconds", node,
                        SILENCE_MAX_S);
+    }
 }
 
 /* Handles the messages of a process until it waits or exits. Returns the duration of its wait, or -1 after an exit. */

@@ -15,6 +15,7 @@ import pathlib
 import random
 import re
 import shlex
+import shutil
 import signal
 import socket
 import sys
@@ -57,6 +58,18 @@ def warn_of_awaited_keys(simulator: Simulator, machine: sim.Machine) -> None:
             simulator.warn(f"a program was still waiting for machine.shared[{key!r}] at the end of the run")
 
 
+def enter_home(home: pathlib.Path, is_finish: bool) -> None:
+    """Makes the usual places for a program's files lead to its machine, and never to the real user's folders."""
+    temporary = home.parent / "tmp"
+    if not is_finish:
+        shutil.rmtree(temporary, ignore_errors=True)
+    temporary.mkdir(exist_ok=True)
+    os.chdir(home)
+    for name in [name for name in os.environ if name.startswith("XDG_")]:
+        del os.environ[name]
+    os.environ.update(HOME=str(home), TMPDIR=str(temporary), XDG_RUNTIME_DIR=str(temporary), GHOSTNET_SYSTEM_DIR=str(home.parent / "ghostnet"))
+
+
 def run(simulator: Simulator, order: dict[str, Any]) -> None:
     """Runs `main` for one machine, or `finish` for all machines."""
     root, name = pathlib.Path(os.path.normpath(sys.argv[1])), sys.argv[2]
@@ -74,9 +87,9 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
                 for number, starts in order["machines"]]
     if not machines:
         simulator.fail(SETUP, "no machine has run the program")
-    os.chdir(machines[0].folder)
-    os.environ["HOME"] = str(machines[0].folder)
-    os.environ["XDG_DATA_HOME"] = os.environ["TMPDIR"] = str(machines[0].folder.parent)
+    if order["finish"] and path.is_file() and b"finish" not in path.read_bytes():
+        return
+    enter_home(machines[0].folder, order["finish"])
     loop = Loop(simulator)
     simulator.exit_checks.append(lambda: warn_of_awaited_keys(simulator, machines[0]))
     isolate(simulator, seed, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})

@@ -57,7 +57,7 @@ def _is_abandoned(task: asyncio.Task[Any]) -> bool:
 
 def _write_output(text: str) -> None:
     """Writes to the standard error. A reader that pauses or has left, as a pager does, is no fault of the program."""
-    time_left, _ = signal.setitimer(signal.ITIMER_REAL, 0)
+    timer = signal.setitimer(signal.ITIMER_REAL, 0)
     data = text.encode(errors="backslashreplace")
     try:
         while data:
@@ -65,7 +65,7 @@ def _write_output(text: str) -> None:
     except BrokenPipeError:
         pass
     finally:
-        signal.setitimer(signal.ITIMER_REAL, time_left)
+        signal.setitimer(signal.ITIMER_REAL, *timer)
 
 
 class Simulator:
@@ -76,7 +76,7 @@ class Simulator:
         self.now = 0.0
         self.is_loaded = False  # True after the program's file has been imported.
         self._socket = socket.socket(fileno=fd)
-        self._busy_turns = 0
+        self._busy_turns = self.turn_ticks = 0
         self.loop: asyncio.AbstractEventLoop | None = None
         self.exit_checks: list[Callable[[], None]] = []
         self.uncaught = Ledger(lambda: self.now, self.fail_with)
@@ -101,7 +101,8 @@ class Simulator:
             self.on_exit()
             self.wait(-1)
         signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
-        signal.alarm(TURN_REAL_SECONDS)
+        self.turn_ticks = 0
+        signal.setitimer(signal.ITIMER_REAL, 1, 1)
         if self._busy_turns > BUSY_TURNS_MAX:
             self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without a pause. Add `await asyncio.sleep(0.001)` to its loop")()
 
@@ -411,14 +412,29 @@ def _report_discarded_errors(simulator: Simulator) -> None:
             getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
 
 
+def _erases_file(event: str, arguments: tuple[Any, ...]) -> bool:
+    if event not in ("os.remove", "shutil.rmtree") and not (event == "open" and arguments[2] & os.O_TRUNC):
+        return False
+    path = "" if isinstance(arguments[0], int) else os.path.abspath(os.fsdecode(arguments[0]))
+    return path.startswith(os.environ["HOME"] + "/") and os.path.exists(path) and os.path.getsize(path) > 0
+
+
 def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     """Makes the process deterministic. It may connect only to `sockets`. This catches mistakes, and is not a sandbox."""
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event.startswith("socket.") and event not in ("socket.__new__", "socket.gethostname"):
             if event != "socket.connect" or arguments[1] not in sockets:
                 simulator.refusal(f"{event} would use the real network. Use the node's streams instead")()
+        elif simulator.label == "finish" and not simulator.is_loaded and _erases_file(event, arguments):
+            simulator.fail(SETUP, f"the program's top-level code erases {arguments[0]}, but also runs before finish. Move that code into main")
         elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
             simulator.refusal("another process would run in real time")()
+
+    def count_tick(*arguments: object) -> None:
+        """Counts seconds instead of reading a clock, so that a pause of all processes counts only once."""
+        simulator.turn_ticks += 1
+        if simulator.turn_ticks >= TURN_REAL_SECONDS:
+            simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds")()
 
     _replace_clocks(simulator)
     _replace_randomness(seed)
@@ -434,4 +450,4 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     setattr(aio.Peer, "_start", simulator.refusal("a Peer would use the real network. Use the node that main receives"))
     setattr(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
     signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting. asyncio.sleep(0) does not wait"))
-    signal.signal(signal.SIGALRM, simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds"))
+    signal.signal(signal.SIGALRM, count_tick)
