@@ -25,31 +25,35 @@ static gn_wall_s date_of(uint64_t version)
     return gn_kv_version_ms(version) / 1000U;
 }
 
-static bool note_stored_entry(void *replica, const struct gn_space_entry *row)
+struct latest_dates {
+    const struct gn_id *writer; /* This node's writer key. */
+    gn_wall_s own, received;
+};
+
+static bool note_latest_date(void *data, const struct gn_space_entry *row)
 {
-    struct gn_replica_absence *a = gn_replica_absence(replica);
+    struct latest_dates *d = data;
     struct gn_kv_entry e;
-    if (gn_kv_entry_decode(&e, row->bytes))
-        return true;
-    a->forgotten = gn_time_max(a->forgotten, gn_time_sub(date_of(e.version), GN_KV_MARK_S));
-    if (!gn_id_eq(&e.writer, gn_replica_writer(replica)))
-        a->synced_at = gn_time_max(a->synced_at, date_of(e.version));
+    if (gn_kv_entry_decode(&e, row->bytes) == GN_OK) {
+        gn_wall_s *latest = gn_id_eq(&e.writer, d->writer) ? &d->own : &d->received;
+        *latest = gn_time_max(*latest, date_of(e.version));
+    }
     return true;
 }
 
-/* Release 0.2.0 wrote no note. The stored contacts and the entries of other writers show when the replica synced.
- * That release has discarded every tombstone that was 30 days old when the replica was last active. */
+/* Earlier releases wrote no note. The stored contacts and the entries show when the replica synced. Nothing
+ * shows whether those releases have discarded a tombstone, so any old deletion may have been forgotten. */
 static void estimate_history(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
+    struct latest_dates dates = {.writer = gn_replica_writer(r)};
     if (gn_members_known_len(members) == 0 || gn_members_is_incomplete(members) || gn_replica_losers(r)->is_reserved)
         return;
     for (size_t i = 0; i < gn_members_known_len(members); i++)
-        a->synced_at = gn_time_max(a->synced_at, gn_members_record_at(members, i)->last_ms / 1000U);
-    (void)!gn_replica_changes(r, 0, note_stored_entry, r); /* After an error, the estimate is only earlier. */
-    a->synced_at = gn_time_min(a->synced_at, gn_os_clock_wall());
-    a->forgotten = gn_time_max(a->forgotten, gn_time_sub(a->synced_at, GN_KV_MARK_S));
-    a->forgotten = gn_time_min(a->forgotten, gn_time_sub(gn_os_clock_wall(), GN_KV_MARK_S));
+        dates.received = gn_time_max(dates.received, gn_members_record_at(members, i)->last_ms / 1000U);
+    (void)!gn_replica_changes(r, 0, note_latest_date, &dates); /* After an error, the estimate is only earlier. */
+    a->synced_at = gn_time_min(dates.received ? dates.received : dates.own, gn_os_clock_wall());
+    a->forgotten = gn_time_sub(gn_os_clock_wall(), GN_KV_MARK_S);
 }
 
 void gn_absence_load(struct gn_replica *r, const struct gn_members *members)

@@ -187,7 +187,6 @@ static void on_member_news(void *data, struct gn_member *m, const struct gn_id *
     /* A member whose writer key is in a table from an earlier release has synced with this node, too. */
     if (m->first_ms == 0 && (m->heard_at || (m->flags & GN_ROSTER_INFORMED) || !gn_id_is_zero(&m->writer))) {
         m->first_ms = latest_time_ms(r);
-        m->last_ms = gn_os_clock_wall_ms();
         r->unsaved = true;
     }
     /* A contact is dated only once, because the monotonic clock stops while the machine is suspended. */
