@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/os_clock.h"
 #include "node/spaces/box.h"
 
 #define NOTE_EPOCHS "epochs"
@@ -333,6 +334,10 @@ static void apply_records(struct gn_epochs *ep)
 {
     gn_replica_set_epochs(ep->replica, &ep->set);
     take_successor_grants(ep);
+    /* A readmitted device dates its writes back to the removal, so later writes must follow the owner's clock. */
+    for (const struct gn_kv_epoch *e = ep->set.items; e < ep->set.items + ep->set.len; e++)
+        if (e->time > gn_os_clock_wall() && e->time - gn_os_clock_wall() < GN_KV_DRIFT_MS / 1000U)
+            gn_replica_see(ep->replica, gn_kv_version_at((e->time + 1U) * 1000U));
     /* A node that has joined after the rekey has only the rights of its new ticket. */
     if (!gn_kv_epochs_find(&ep->set, GN_KV_EPOCH_BOXES, gn_host_id(ep->env->host)->b))
         return;

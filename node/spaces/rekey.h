@@ -57,7 +57,7 @@ struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struc
  * that, because it is not a member. */
 bool gn_rekeying_exposes_member(const struct gn_rekeying *r, const struct gn_id *peer, const struct gn_id *lost,
                                 size_t len);
-/* Returns true if a rekey has created the key only for members whose keys were unknown, and no member is using it. */
+/* Returns true if a rekey has created the key only in case an absent member needs it, and no member is using it. */
 bool gn_rekeying_is_unused_successor(const struct gn_rekeying *r, const struct gn_id *writer);
 /* Works like gn_replica_erase, and also erases all predecessors and successors of `writer`. */
 GN_MUST_CHECK enum gn_err gn_rekeying_erase(struct gn_rekeying *r, const struct gn_id *writer);

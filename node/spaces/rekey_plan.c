@@ -370,7 +370,18 @@ static bool suspects_every_key(const struct gn_rekey_plan *p)
     return p->req->without_len == 0 && !readmits;
 }
 
-static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all)
+/* Returns true if a recipient has not synced during the request, and may therefore have started to use a new ticket. */
+static bool has_absent_recipient(const struct gn_rekey_plan *p)
+{
+    for (size_t i = 0; i < gn_roster_len(p->roster); i++)
+        if (p->members[i].state == GN_API_REKEY_MEMBER && p->members[i].role != GN_API_REKEY_OWNER &&
+            gn_roster_at(p->roster, i)->last.began_at < p->began_at)
+            return true;
+    return false;
+}
+
+/* With `replaces_unused`, a ticket without a known user gets a successor. The key of a removed device does not. */
+static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all, bool replaces_unused)
 {
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     const struct gn_kv_grant *g = &writers->items[index];
@@ -388,7 +399,8 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
     if (!was_retired &&
         (g->until == 0 || g->until == GN_KV_UNTIL_HEIR || (has_recipient && !has_leaver && !suspects_all)))
         p->fates[index] = GN_REKEY_KEPT;
-    else if (g->until == GN_KV_VERSION_MAX && (has_recipient || (!was_retired && has_unknown_recipient)))
+    else if (g->until == GN_KV_VERSION_MAX &&
+             (has_recipient || (!was_retired && has_unknown_recipient) || (is_unused && replaces_unused)))
         p->fates[index] = GN_REKEY_REPLACED;
     else
         p->fates[index] = GN_REKEY_ENDED;
@@ -398,14 +410,14 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
 }
 
 /* Returns false if the successors would exceed the limit of writers. */
-static bool decide_fates(struct gn_rekey_plan *p)
+static bool decide_fates(struct gn_rekey_plan *p, bool replaces_unused)
 {
     const bool suspects_all = suspects_every_key(p);
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     size_t grants = writers->len;
     p->tickets_len = 0;
     for (size_t i = 0; i < writers->len; i++) {
-        decide_fate(p, i, suspects_all);
+        decide_fate(p, i, suspects_all, replaces_unused);
         grants += p->fates[i] == GN_REKEY_REPLACED;
     }
     return grants <= GN_KV_WRITERS_MAX;
@@ -458,7 +470,8 @@ enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p)
     err = err ? err : choose_recipients(p);
     err = err ? err : check_owners(p);
     err = err ? err : check_consent(p);
-    if (!err && !decide_fates(p))
+    /* Successors that only an absent member might need must not prevent the removal of a device. */
+    if (!err && !decide_fates(p, has_absent_recipient(p)) && !decide_fates(p, false))
         return fail_plan(p, GN_E_LIMIT,
                          "the new writer keys would exceed the limit of 256 writers, which includes retired keys. Copy "
                          "the data to a new space");

@@ -253,14 +253,16 @@ static void all_keys_are_retired_if_the_lost_device_has_switched_keys(void **sta
     assert_int_equal(reported_member(&thief).state, GN_API_REKEY_UNCONFIRMED);
 }
 
-static void an_unused_ticket_gets_a_successor_only_for_a_member_whose_key_is_unknown(void **state)
+static void an_unused_ticket_gets_a_successor_only_for_an_absent_member(void **state)
 {
     const struct gn_id ended = invite_writer();
     (void)state;
-    (void)add_synced(1, NULL);
     assert_int_equal(rekey_without(NULL), GN_OK);
-    const struct gn_id unused = invite_writer(), unknown = add_reported(2);
-    assert_int_equal(rekey((struct gn_api_rekey){.keep = &unknown, .keep_len = 1}), GN_OK);
+    const struct gn_id unused = invite_writer(), stolen = invite_writer();
+    (void)add_synced(1, NULL);
+    const struct gn_id lost = add_synced(2, &stolen);
+    assert_int_equal(rekey_without(&lost), GN_OK);
+    assert_memory_equal(successor_of(&stolen).b, stolen.b, GN_ID_BYTES);
     assert_memory_equal(successor_of(&ended).b, ended.b, GN_ID_BYTES);
     assert_memory_not_equal(successor_of(&unused).b, unused.b, GN_ID_BYTES);
 }
@@ -938,7 +940,7 @@ int main(void)
         TEST(an_owner_stays_an_owner_after_it_has_proved_another_key),
         TEST(a_removed_owner_does_not_prevent_another_removal),
         TEST(all_keys_are_retired_if_the_lost_device_has_switched_keys),
-        TEST(an_unused_ticket_gets_a_successor_only_for_a_member_whose_key_is_unknown),
+        TEST(an_unused_ticket_gets_a_successor_only_for_an_absent_member),
         TEST(the_successor_of_a_removed_writer_counts_as_unused),
         TEST(erasing_a_successor_erases_its_predecessors),
         TEST(a_removal_survives_the_loss_of_the_rosters_commit),
