@@ -15,6 +15,7 @@
 #include "node/loop/loop.h"
 #include "node/topics/streams.h"
 #include "overlay/msg/record.h"
+#include "transport/link/link_paths.h"
 
 /* The lifetime of a membership record. It is short so that departed members soon disappear. */
 #define GN_TOPICS_ANNOUNCE_FOR_S 3600U
@@ -990,6 +991,10 @@ void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pa
         return;
     s->topic->pace = pace;
     gn_gossip_set_pace(s->topics->gossip, &s->topic->target, pace);
+    bool has_slow = false;
+    GN_LIST_FOR (n, &s->topics->topics)
+        has_slow |= GN_CONTAINER_OF(n, struct gn_topics_topic, node)->pace == GN_GOSSIP_PACE_SLOW;
+    gn_links_set_many_members(gn_host_links(s->topics->config.host), has_slow);
     topics_arm(s->topics);
 }
 

@@ -9,6 +9,9 @@
  * extending that search. The value is free because DHT queries never start a search. */
 #define GN_LINK_BRIEF_SEARCH GN_LINK_QUERY
 
+/* While `has_many` is true, all searches for topics and spaces are brief, because another member will do. */
+void gn_links_set_many_members(struct gn_links *l, bool has_many);
+
 /* Starts a search for paths to `peer`, because a stream of type `kind` needs a connection or the existing connection
  * has stopped responding. The finder calls gn_links_way for each address that responds, and then gn_links_ways_over.
  * It makes these calls from the event loop, never from inside this callback. GN_LINK_PUNCH requests a direct path

@@ -383,7 +383,7 @@ static bool carries_gossip(const struct gn_link_conn *c)
 }
 
 /* Topics and spaces often dial departed members, and repeat a failed dial themselves. They get a full search only while
- * this node has few neighbours. */
+ * this node has few neighbours, and few other members to try. */
 static bool is_background(unsigned kind)
 {
     return kind == GN_LINK_GOSSIP || kind == GN_LINK_SPACE || kind == GN_LINK_EPOCH;
@@ -396,7 +396,12 @@ static bool is_well_connected(const struct gn_links *l)
         const struct gn_link_conn *c = GN_CONTAINER_OF(n, struct gn_link_conn, node);
         neighbours += c->connected && !c->closing && carries_gossip(c) && !gn_link_conn_is_silent(c);
     }
-    return neighbours >= WELL_CONNECTED;
+    return neighbours >= WELL_CONNECTED || l->has_many_members;
+}
+
+void gn_links_set_many_members(struct gn_links *l, bool has_many)
+{
+    l->has_many_members = has_many;
 }
 
 /* Returns the kind of search for a new stream. */

@@ -266,6 +266,31 @@ static void a_brief_search_for_a_private_address_makes_one_late_lookup(void **st
     end();
 }
 
+static void on_stream_closed(void *user, enum gn_err err)
+{
+    (void)user;
+    (void)err;
+}
+
+static void a_member_of_a_large_space_searches_briefly_without_neighbours(void **state)
+{
+    static const struct gn_link_stream_ops ops = {.closed = on_stream_closed};
+    const struct gn_contact peer = {.id.b = {9}, .addr = {.family = GN_ADDR_V4, .ip = {10, 1, 1, 1}, .port = 1}};
+
+    (void)state;
+    for (unsigned has_many = 0; has_many < 2; has_many++) {
+        struct gn_link_stream *stream = NULL;
+        begin();
+        rig.has_dht = true;
+        gn_links_set_many_members(rig.links, has_many);
+        assert_int_equal(gn_links_open(rig.links, &stream, &peer, GN_LINK_GOSSIP, &ops, NULL), GN_OK);
+        run_engine(GN_SECONDS(5));
+        assert_int_equal(rig.frugal_lookups, has_many);
+        assert_int_equal(rig.node_lookups, !has_many);
+        end();
+    }
+}
+
 static void a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requested(void **state)
 {
     (void)state;
@@ -285,6 +310,7 @@ int main(void)
         cmocka_unit_test(a_stale_address_leads_to_a_node_lookup_and_to_the_directory),
         cmocka_unit_test(departed_peers_leave_probes_for_the_next_dials),
         cmocka_unit_test(a_brief_search_for_a_private_address_makes_one_late_lookup),
+        cmocka_unit_test(a_member_of_a_large_space_searches_briefly_without_neighbours),
         cmocka_unit_test(a_brief_search_looks_up_the_record_once_unless_a_full_search_is_requested),
     };
 
