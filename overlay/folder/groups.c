@@ -588,8 +588,9 @@ static bool prepare_undo(struct gn_folder_groups *g, const struct gn_folder_row 
     uint32_t copies = 0; /* Another member may have made the same edit. */
     for (const struct gn_folder_row_record *k = row->records; k < row->records + row->records_len; k++)
         copies += k->live && gn_folder_content_eq(&k->record.content, &r->content) ? k->copies : 0;
+    /* A copy of the ignore rules loses its leading dot, because the rules of a conflict copy would stay in force. */
     return copies > 1U || row->base.missing || !gn_folder_content_eq(&row->base.content, &r->content) ||
-           send_as_conflict(g, row->path, *r);
+           send_as_conflict(g, row->path + gn_folder_path_is_rules(row->path), *r);
 }
 
 /* Takes one copy of the current record out of the index. */

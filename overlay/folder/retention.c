@@ -57,12 +57,14 @@ static void thin_versions(struct gn_folder_retention *r, const struct gn_folder_
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_trashed_versions(latest->path));
     struct gn_folder_trash_entry e, newer = {.serial = 0};
     uint64_t bytes = 0;
+    unsigned own = 0;
     for (size_t i = 0; gn_folder_trashed_next_older(s, &c, &e) && (i > 0 || e.serial == latest->serial); i++) {
         if (newer.serial != 0 && share_interval(r, &newer, &e) && gn_folder_trashed_load(s, &newer, newer.serial))
             (void)gn_folder_trash_delete(r->trash, &newer, false);
         bytes += e.content.length;
         newer = e;
-        if (e.is_inherited || i < NEWEST_VERSIONS || (i < SMALL_VERSIONS && bytes <= SMALL_BYTES))
+        if (e.is_inherited || (e.is_own && own++ == 0) || i < NEWEST_VERSIONS ||
+            (i < SMALL_VERSIONS && bytes <= SMALL_BYTES))
             newer.serial = 0;
     }
 }

@@ -5,6 +5,7 @@
  * - While the trash exceeds its size limit, a file stays for one day.
  * - The replaced versions of a path are thinned out. The two newest stay, as do up to 32 that together have 1 MiB. Of
  * the others, one stays for every ten minutes of the last hour, every hour of the last day, and every earlier day.
+ *   The last version of this member stays too, because a rekey may undo all later versions.
  * - If the disk is nearly full, replaced versions are deleted first, and then files that are older than a day. Younger
  *   files are deleted only if that lets a download fit.
  *

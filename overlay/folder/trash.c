@@ -201,6 +201,14 @@ static void start_recent_checks(struct gn_folder_trash *t)
     t->recent_until = now + RECENT_PERIOD;
 }
 
+/* The last stamp of a vector is that of the newest version. */
+static bool is_own_version(const struct gn_folder_local *local, struct gn_folder_vector v)
+{
+    const struct gn_folder_actor *actor =
+        v.len > 0 ? gn_folder_actors_find(&local->index->actors, gn_folder_vector_at(v, v.len - 1U).actor) : NULL;
+    return actor && gn_id_eq(&actor->member, &local->author->member);
+}
+
 void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struct gn_folder_row *row, bool removed)
 {
     GN_CHECK(!row->base.missing);
@@ -211,6 +219,7 @@ void gn_folder_trash_add(struct gn_folder_trash *t, uint64_t serial, const struc
                                       .aged_from = tree->store->meta.trash_clock,
                                       .since = row->changed_at,
                                       .removed = removed,
+                                      .is_own = is_own_version(&t->local, row->base.vector),
                                       .content = row->base.content,
                                       .path = row->path,
                                       .slot = gn_folder_trash_slot(tree->store, serial, row->path)};

@@ -8,7 +8,7 @@
 #include "overlay/folder/path.h"
 #include "overlay/folder/problems.h"
 
-enum { WAS_REMOVED = 1, WAS_DAMAGED = 2, WAS_LINKED = 4, IS_INHERITED = 8 };
+enum { WAS_REMOVED = 1, WAS_DAMAGED = 2, WAS_LINKED = 4, IS_INHERITED = 8, IS_OWN = 16 };
 
 static bool decode(struct gn_folder_store *s, struct gn_folder_trash_entry *e, struct gn_slice value)
 {
@@ -21,6 +21,7 @@ static bool decode(struct gn_folder_store *s, struct gn_folder_trash_entry *e, s
     e->damaged = (flags & WAS_DAMAGED) != 0;
     e->doubtful = false;
     e->linked = (flags & WAS_LINKED) != 0;
+    e->is_own = (flags & IS_OWN) != 0;
     gn_folder_content_read(&r, &e->content);
     gn_folder_stat_read(&r, &e->stat);
     e->path = gn_folder_string_read(&r);
@@ -131,7 +132,8 @@ void gn_folder_trashed_save(struct gn_folder_store *s, const struct gn_folder_tr
     gn_writer_u64(&w, e->serial);
     gn_writer_u64(&w, e->trashed_at);
     gn_writer_u8(&w, (uint8_t)((e->removed ? WAS_REMOVED : 0) | (e->damaged ? WAS_DAMAGED : 0) |
-                               (e->linked ? WAS_LINKED : 0) | (e->is_inherited ? IS_INHERITED : 0)));
+                               (e->linked ? WAS_LINKED : 0) | (e->is_inherited ? IS_INHERITED : 0) |
+                               (e->is_own ? IS_OWN : 0)));
     gn_folder_content_write(&w, &e->content);
     gn_folder_stat_write(&w, &e->stat);
     gn_folder_string_write(&w, e->path);

@@ -16,6 +16,7 @@ struct gn_folder_trash_entry {
     bool doubtful;      /* The damage may be an edit, so the file becomes a conflict copy. This is not stored. */
     bool linked;        /* The file has other hard links, so a change of its bytes is not an edit of this path. */
     bool is_inherited;  /* The entry was written in format 1, which promised to keep every version. */
+    bool is_own;        /* This member has written the version. */
     struct gn_folder_content content; /* The kind is GN_FOLDER_ABSENT if the content is unknown. */
     struct gn_folder_stat stat;       /* The fingerprint in the trash at which the content is known to be right. */
     const char *path;

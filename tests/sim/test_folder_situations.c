@@ -1427,6 +1427,31 @@ TEST(frequent_versions_are_thinned_out_but_the_first_and_the_last_stay)
     assert_true(trash_has(b, "0") && trash_has(b, "59") && !trash_has(b, "1"));
 }
 
+TEST(the_last_own_version_is_not_thinned_out)
+{
+    char text[8];
+    for (unsigned i = 0; i <= 60U; i++) {
+        (void)snprintf(text, sizeof text, "%u", i);
+        put(i == 3U || i == 6U ? b : a, "x", text);
+        run(GN_SECONDS(3));
+    }
+    settle();
+    assert_true(trash_has(b, "6") && !trash_has(b, "3") && !trash_has(b, "7"));
+}
+
+TEST(the_ignore_rules_of_a_revoked_member_end_with_their_undoing)
+{
+    a->partition = 1;
+    put(c, ".ghostnetignore", "*.txt\n");
+    settle();
+    gn_fswarm_revoke(c);
+    a->partition = 0;
+    settle();
+    put(a, "x.txt", "1");
+    settle();
+    assert_int_equal(status(b).files, 2);
+}
+
 TEST(a_nearly_full_disk_loses_old_versions_before_deleted_files)
 {
     put(a, "deleted", "0123456789");
@@ -2581,6 +2606,8 @@ static const struct CMUnitTest tests[] = {
     CASE(unchanged_files_follow_the_other_members_when_the_selection_grows),
     CASE(a_revert_spares_ignored_files_and_replaces_a_file_only_after_its_download),
     CASE(a_slow_removal_does_not_review_all_missing_paths_after_each_scan),
+    CASE(the_last_own_version_is_not_thinned_out),
+    CASE(the_ignore_rules_of_a_revoked_member_end_with_their_undoing),
     CASE(the_trash_of_format_1_is_not_thinned_out),
     CASE(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history),
     CASE(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts),
