@@ -135,9 +135,9 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      replay_options, 1, 1, gn_cli_sim_replay},
     {"sim shrink", "PLAN", "reduce a failing plan to a minimal one",
      "Runs the plan repeatedly with less time, fewer faults, fewer nodes and fewer operations. A reduction is kept if\n"
-     "the run still violates the same invariant with the same message, ignoring numbers. On Ctrl-C, or when the "
-     "budget\n"
-     "is used up, the smallest plan so far is written. The result of NAME.plan is written to NAME.small.plan.",
+     "the run still violates the same invariant with the same message, ignoring numbers. For whole nodes, the same\n"
+     "check must fail, or the same line must raise an exception. On Ctrl-C, or when the budget is used up, the\n"
+     "smallest plan so far is written. The result of NAME.plan is written to NAME.small.plan.",
      shrink_options, 1, 1, gn_cli_sim_shrink},
     {"sim fork", "PLAN", "find the point at which a failure became inevitable",
      "Restarts the plan from several points in time, with different random numbers in each branch, so that different\n"

@@ -104,6 +104,18 @@ def only_the_boot_clock_counts_a_suspend() -> None:
     check(run["checks"]["boot"] == {"count": 4, "ok": 4} and run["p95_ms"] > 9000, run)
 
 
+def hashes_and_monotonic_clocks_differ_between_machines_and_starts() -> None:
+    program = """
+        own = machine.shared[f"{machine.number} {machine.starts}"] = hash("a"), time.monotonic() - machine.now
+        for other in f"{machine.number} {machine.starts - 1}", f"{1 - machine.number} {machine.starts}":
+            if other in machine.shared:
+                machine.check("differ", all(abs(a - b) > 0.01 for a, b in zip(own, machine.shared[other])), other)
+        machine.check("reboot", (time.monotonic() < 60) == (machine.starts > 1))
+    """
+    checks = result("run", scenario(program, RESTART))["workload"]["checks"]
+    check(checks == {"differ": {"count": 4, "ok": 4}, "reboot": {"count": 4, "ok": 4}}, checks)
+
+
 def packages_may_catch_and_raise_exceptions() -> None:
     for path, text in (("site-packages/retry.py", "async def attempt(work):\n    try:\n        await work\n    except KeyError:\n        pass\n"),
                        ("app/core.py", "async def fail():\n    return {}['absent']\n")):
@@ -117,8 +129,7 @@ def packages_may_catch_and_raise_exceptions() -> None:
 
 def a_pager_may_pause_or_quit() -> None:
     program = """
-        import signal
-        signal.alarm(1)  # This shortens the watchdog of the first turn.
+        sys.stdout._simulator.turn_ticks = 29  # The watchdog would now end this turn after one second.
         print("x" * 200000)
         machine.check("home", os.path.samefile(os.path.expanduser("~"), machine.folder), "")
     """
@@ -460,11 +471,17 @@ def faulty_programs_are_reported() -> None:
                             ("async def fail(t, e): await asyncio.sleep(t); raise e\n"
                              "with machine.measure('m'): await asyncio.gather(fail(1, asyncio.TimeoutError), fail(2, AssertionError))\n"
                              "await asyncio.sleep(9)", "exception.AssertionError"),
+                            ("import signal; signal.alarm(1)", "timer signal"),
+                            ("import signal; signal.setitimer(signal.ITIMER_REAL, 1)", "timer signal"),
                             ("os._exit(0)", "program.died")):
         errors = sim("run", scenario(body), code=1).stderr
         check(all(text in errors for text in expected), f"{body}: {errors}")
-    warnings = result("run", scenario("asyncio.get_running_loop().add_signal_handler(15, print)"))["warnings"]
-    check(any("signal handler" in text for text in warnings), warnings)
+    for body in "asyncio.get_running_loop().add_signal_handler(15, print)", "import signal; signal.signal(15, print)":
+        warnings = result("run", scenario(body))["warnings"]
+        check(any("signal handler" in text for text in warnings), warnings)
+    body = "machine.shared.setdefault('lost', []).append(1)\nmachine.shared['kept'] = []\nmachine.shared['kept'] += [1]"
+    warnings = [text for text in result("run", scenario(body))["warnings"] if "machine.shared" in text]
+    check(len(warnings) == 1 and "'lost'" in warnings[0], warnings)
     sim("run", scenario("{}[1]"), "--record", "early.plan", code=1)
     scenario("await asyncio.sleep(9); {}[1]")
     check("[pass]" in sim("replay", "early.plan", code=1).stderr, "the replay does not mention the criteria")
@@ -532,5 +549,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
          datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
-         packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend,
+         packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

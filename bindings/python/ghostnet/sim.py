@@ -41,6 +41,8 @@ class Shared(MutableMapping[str, Any]):
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
         self._awaited: list[str] = []  # The simulator warns about these keys at the end of the run.
+        self._copies: dict[str, tuple[Any, int]] = {}  # The latest copy of each container, and its original length.
+        self._unsaved: dict[str, None] = {}  # The keys whose copies have grown without an assignment.
 
     def _path(self, key: str) -> pathlib.Path:
         if not isinstance(key, str) or len(key.encode()) > 80:
@@ -50,10 +52,30 @@ class Shared(MutableMapping[str, Any]):
     def __getitem__(self, key: str) -> Any:
         if not self._path(key).exists():
             raise KeyError(key)
-        return pickle.loads(self._path(key).read_bytes())
+        self._retire_copy(key)
+        value = pickle.loads(self._path(key).read_bytes())
+        if isinstance(value, (list, dict, set)):
+            self._copies[key] = value, len(value)
+        return value
+
+    def _retire_copy(self, key: str) -> None:
+        value, length = self._copies.pop(key, ((), 0))
+        if len(value) > length:
+            self._unsaved[key] = None
+
+    def _lost_changes(self) -> list[str]:
+        for key in list(self._copies):
+            self._retire_copy(key)
+        return list(self._unsaved)
+
+    def setdefault(self, key: str, default: Any = None) -> Any:
+        if key not in self:
+            self[key] = default
+        return self[key]
 
     def __setitem__(self, key: str, value: Any) -> None:
         data = pickle.dumps(value)
+        self._copies.pop(key, None)
         self._path(key).unlink(missing_ok=True)  # Some file systems write a truncated file to the disk immediately.
         self._path(key).write_bytes(data)
 

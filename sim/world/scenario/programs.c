@@ -19,6 +19,7 @@
 #include "sim/world/system/volume.h"
 
 #define FINISHER MACHINES_MAX /* The number of the process that runs the final checks. */
+#define LAUNCHERS 2U /* Each has its own seed for the hashes of strings, which a forked process cannot change. */
 #define READY_POLL GN_MS(100)
 #define STOP_TIMEOUT GN_SECONDS(5)
 #define SILENCE_MAX_S 90 /* In real time. A program's own watchdog normally reports first, with a traceback. */
@@ -34,14 +35,14 @@ struct program {
     struct gn_map operations; /* The operations in progress, by their ids. */
     struct bridges bridges;
     int fd; /* The socket for the turns, or 0 while there is no process. */
-    pid_t pid;
+    pid_t pid, previous_pid;
     unsigned starts;
     gn_time_us kill_at; /* 0 unless the program has been asked to end. */
 };
 
 static struct {
     const struct gn_plan_head *head;
-    int launcher; /* The socket of the process that forks the programs, or 0 if the plan has no program. */
+    int launchers[LAUNCHERS]; /* The sockets of the processes that fork the programs, or 0 without a program. */
     struct program list[MACHINES_MAX + 1];
 } programs;
 
@@ -167,9 +168,10 @@ static void launch(struct program *p, unsigned number)
         if (i == number || (number == FINISHER && programs.list[i].starts > 0))
             json_array_append_new(machines, json_pack("[ii]", i, programs.list[i].starts));
     open_pair(ends);
-    send_message(programs.launcher,
-                 json_pack("{sosbsisIsIsI}", "machines", machines, "finish", number == FINISHER, "count", h->nodes,
-                           "seed", (json_int_t)h->seed, "begin", (json_int_t)h->begin, "end", (json_int_t)h->work_end),
+    send_message(programs.launchers[(number + p->starts) % LAUNCHERS],
+                 json_pack("{sosisbsisIsIsI}", "machines", machines, "previous", p->previous_pid, "finish",
+                           number == FINISHER, "count", h->nodes, "seed", (json_int_t)h->seed, "begin",
+                           (json_int_t)h->begin, "end", (json_int_t)h->work_end),
                  ends[1]);
     close(ends[1]);
     p->fd = ends[0];
@@ -188,6 +190,7 @@ static int64_t give_turn(struct program *p, const char *order)
     volume_catch_up(true);
     if (wait < 0) {
         close(p->fd);
+        p->previous_pid = p->pid;
         p->fd = p->pid = 0;
     }
     return wait;
@@ -241,15 +244,16 @@ static void on_turn(struct event *e)
 }
 
 /* The launcher leads a process group, which it kills when its socket is closed. */
-static _Noreturn void become_launcher(int fd, char **environment)
+static _Noreturn void become_launcher(int fd, uint32_t hash_seed, char **environment)
 {
     const struct gn_plan_workload *w = &programs.head->workload;
-    char own[PATH_MAX] = "", script[PATH_MAX + 32], folder[DISK_PATH_MAX];
+    char own[PATH_MAX] = "", script[PATH_MAX + 32], folder[DISK_PATH_MAX], seed[16];
     GN_CHECK(readlink("/proc/self/exe", own, sizeof own - 1) > 0);
     snprintf(script, sizeof script, "%.*s/workloads/launcher.py", (int)(strrchr(own, '/') - own), own);
     nodes_path(folder, SEED_NODE, "..");
     environ = environment;
-    setenv("PYTHONHASHSEED", "0", 1);
+    snprintf(seed, sizeof seed, "%u", (unsigned)hash_seed);
+    setenv("PYTHONHASHSEED", seed, 1);
     setenv("TZ", "UTC0", 1);
     unsetenv("PYTHONOPTIMIZE"); /* This variable would remove the program's assert statements. */
     unsetenv("PYTHONWARNINGS");
@@ -271,18 +275,20 @@ void programs_init(const struct gn_plan_head *head, char **environment)
     if (!head->workload.program[0])
         return;
     volume_share_all();
-    open_pair(ends);
-    if (fork() == 0)
-        become_launcher(ends[1], environment);
-    close(ends[1]);
-    programs.launcher = ends[0];
+    for (unsigned i = 0; i < LAUNCHERS; i++) {
+        open_pair(ends);
+        if (fork() == 0)
+            become_launcher(ends[1], (uint32_t)(head->seed * LAUNCHERS + i), environment);
+        close(ends[1]);
+        programs.launchers[i] = ends[0];
+    }
 }
 
 void programs_start(unsigned node, bool is_fresh)
 {
     const unsigned percent = programs.head->workload.percent;
     char home[DISK_PATH_MAX];
-    if (programs.launcher == 0 || node * percent % 100 >= percent)
+    if (programs.launchers[0] == 0 || node * percent % 100 >= percent)
         return;
     if (is_fresh) {
         nodes_path(home, node, "home");

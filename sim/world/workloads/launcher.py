@@ -14,6 +14,7 @@ import os
 import pathlib
 import random
 import re
+import select
 import shlex
 import shutil
 import signal
@@ -28,6 +29,7 @@ from ghostnet import aio, sim
 from virtual_time import SETUP, Loop, Simulator, isolate
 
 FINISH_SECONDS = 600
+UPTIME_US, REBOOT_US = (60_000_000, 86_400_000_000), (5_000_000, 60_000_000)  # The monotonic clock at a first and at a later start.
 
 
 def load(simulator: Simulator, path: pathlib.Path) -> Any:
@@ -52,7 +54,9 @@ def check_built_in_arguments(simulator: Simulator, name: str, words: list[str]) 
         simulator.fail(SETUP, f"invalid arguments '{shlex.join(words)}' of the workload {name}: expected at most {expected}, positive and without a unit")
 
 
-def warn_of_awaited_keys(simulator: Simulator, machine: sim.Machine) -> None:
+def warn_of_shared_keys(simulator: Simulator, machine: sim.Machine) -> None:
+    for key in machine.shared._lost_changes():
+        simulator.warn(f"a program has added to a copy of machine.shared[{key!r}] without assigning it")
     for key in machine.shared._awaited:
         if machine.now > machine.end and key not in machine.shared:
             simulator.warn(f"a program was still waiting for machine.shared[{key!r}] at the end of the run")
@@ -91,8 +95,9 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
         return
     enter_home(machines[0].folder, order["finish"])
     loop = Loop(simulator)
-    simulator.exit_checks.append(lambda: warn_of_awaited_keys(simulator, machines[0]))
-    isolate(simulator, seed, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})
+    simulator.exit_checks.append(lambda: warn_of_shared_keys(simulator, machines[0]))
+    uptime_us = random.Random(f"{seed} uptime").randrange(*(UPTIME_US if machines[0].starts == 1 else REBOOT_US))
+    isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})
     program = load(simulator, path)
     simulator.is_loaded = True
     gc.collect()  # The times of the later collections must not depend on which modules had been compiled before.
@@ -124,6 +129,11 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
     simulator.wait(-1)
 
 
+def await_exit(pid: int) -> None:
+    with contextlib.suppress(OSError), open(os.pidfd_open(pid), "rb", 0) as process:
+        select.select([process], [], [])
+
+
 def serve() -> None:
     orders = socket.socket(fileno=0)
     processes: dict[str, int] = {}
@@ -132,7 +142,9 @@ def serve() -> None:
         order, (fd,) = json.loads(received[0]), received[1]
         label = "finish" if order["finish"] else f"machine {order['machines'][0][0]}"
         if label in processes:
-            os.waitpid(processes[label], 0)  # The previous process may still hold locks on the machine's files.
+            os.waitpid(processes[label], 0)
+        if order["previous"]:  # That process belongs to the other launcher, and may still hold locks on the machine's files.
+            await_exit(order["previous"])
         processes[label] = os.fork()
         if processes[label] == 0:
             try:

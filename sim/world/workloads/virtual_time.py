@@ -17,6 +17,7 @@ import time
 import traceback
 import warnings
 import weakref
+from signal import setitimer  # isolate() refuses the module's function to the program.
 from typing import Any, Callable, Coroutine, NoReturn
 
 from ghostnet import _http, aio
@@ -29,6 +30,7 @@ WRITE_RETRY_SECONDS = 0.002
 TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
 AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
 HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
+HANDLER_WARNING = "a signal handler never runs, because a graceful shutdown cancels main instead"
 LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
 STANDARD = os.path.dirname(os.__file__) + os.sep
 
@@ -57,7 +59,7 @@ def _is_abandoned(task: asyncio.Task[Any]) -> bool:
 
 def _write_output(text: str) -> None:
     """Writes to the standard error. A reader that pauses or has left, as a pager does, is no fault of the program."""
-    timer = signal.setitimer(signal.ITIMER_REAL, 0)
+    timer = setitimer(signal.ITIMER_REAL, 0)
     data = text.encode(errors="backslashreplace")
     try:
         while data:
@@ -65,7 +67,7 @@ def _write_output(text: str) -> None:
     except BrokenPipeError:
         pass
     finally:
-        signal.setitimer(signal.ITIMER_REAL, *timer)
+        setitimer(signal.ITIMER_REAL, *timer)
 
 
 class Simulator:
@@ -74,6 +76,7 @@ class Simulator:
     def __init__(self, fd: int, label: str) -> None:
         self.label = label
         self.now = 0.0
+        self.monotonic_offset_us = 0  # The program's monotonic clock has a new origin at each start.
         self.is_loaded = False  # True after the program's file has been imported.
         self._socket = socket.socket(fileno=fd)
         self._busy_turns = self.turn_ticks = 0
@@ -92,17 +95,18 @@ class Simulator:
 
     def _begin_turn(self) -> None:
         try:
-            now_us, self.monotonic_us, self.wall_us, order = json.loads(self._socket.recv(256))
+            now_us, monotonic_us, self.wall_us, order = json.loads(self._socket.recv(256))
         except (OSError, ValueError):
             os._exit(0)
+        self.monotonic_us: int = monotonic_us + self.monotonic_offset_us
         self._busy_turns = self._busy_turns + 1 if now_us / 1e6 - self.now < 0.0009 else 0
         self.now, self.is_stopping = now_us / 1e6, order != "run"
         if order == "crash":  # None of the program's own code may run.
             self.on_exit()
             self.wait(-1)
-        signal.setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
+        setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
         self.turn_ticks = 0
-        signal.setitimer(signal.ITIMER_REAL, 1, 1)
+        setitimer(signal.ITIMER_REAL, 1, 1)
         if self._busy_turns > BUSY_TURNS_MAX:
             self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without a pause. Add `await asyncio.sleep(0.001)` to its loop")()
 
@@ -137,7 +141,7 @@ class Simulator:
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
-        signal.alarm(0)
+        setitimer(signal.ITIMER_REAL, 0)
         self.send("wait", "", microseconds, "")
         if microseconds < 0:
             os._exit(0)
@@ -254,7 +258,7 @@ class Loop(asyncio.SelectorEventLoop):
         return super().call_at(when + TIMER_SLACK_SECONDS if when >= self.time() else when, callback, *args, context=context)
 
     def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:
-        self._simulator.warn("a signal handler never runs, because a graceful shutdown cancels main instead")
+        self._simulator.warn(HANDLER_WARNING)
 
     def create_future(self) -> asyncio.Future[Any]:
         return Future(loop=self)
@@ -367,7 +371,9 @@ def _replace_datetime_now() -> None:
     (getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache)()
 
 
-def _replace_clocks(simulator: Simulator) -> None:
+def _replace_clocks(simulator: Simulator, uptime_us: int) -> None:
+    simulator.monotonic_offset_us = uptime_us - simulator.monotonic_us
+    simulator.monotonic_us = uptime_us
     for name, field in (("time", "wall_us"), ("monotonic", "monotonic_us"), ("perf_counter", "monotonic_us")):
         setattr(time, name, staticmethod(lambda field=field: getattr(simulator, field) / 1e6))
         setattr(time, f"{name}_ns", staticmethod(lambda field=field: getattr(simulator, field) * 1000))
@@ -412,6 +418,27 @@ def _report_discarded_errors(simulator: Simulator) -> None:
             getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
 
 
+def _take_over_signals(simulator: Simulator) -> None:
+    """Installs the watchdogs, and keeps the program away from the timer signals, which use real time."""
+    def count_tick(*arguments: object) -> None:
+        """Counts seconds instead of reading a clock, so that a pause of all processes counts only once."""
+        simulator.turn_ticks += 1
+        if simulator.turn_ticks >= TURN_REAL_SECONDS:
+            simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds")()
+
+    def install(number: int, handler: Any, real: Any = signal.signal) -> Any:
+        if callable(handler):
+            simulator.warn(HANDLER_WARNING)
+        return signal.SIG_DFL if number in (signal.SIGALRM, signal.SIGPROF) else real(number, handler)
+
+    refuse = simulator.refusal("a timer signal would use real time. Use asyncio.timeout or loop.call_later")
+    signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting. asyncio.sleep(0) does not wait"))
+    signal.signal(signal.SIGALRM, count_tick)
+    setattr(signal, "signal", install)
+    setattr(signal, "alarm", lambda seconds: refuse() if seconds else 0)
+    setattr(signal, "setitimer", lambda which, seconds, interval=0.0: refuse() if seconds else (0.0, 0.0))
+
+
 def _erases_file(event: str, arguments: tuple[Any, ...]) -> bool:
     if event not in ("os.remove", "shutil.rmtree") and not (event == "open" and arguments[2] & os.O_TRUNC):
         return False
@@ -419,7 +446,7 @@ def _erases_file(event: str, arguments: tuple[Any, ...]) -> bool:
     return path.startswith(os.environ["HOME"] + "/") and os.path.exists(path) and os.path.getsize(path) > 0
 
 
-def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
+def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str]) -> None:
     """Makes the process deterministic. It may connect only to `sockets`. This catches mistakes, and is not a sandbox."""
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event.startswith("socket.") and event not in ("socket.__new__", "socket.gethostname"):
@@ -430,13 +457,8 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
         elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
             simulator.refusal("another process would run in real time")()
 
-    def count_tick(*arguments: object) -> None:
-        """Counts seconds instead of reading a clock, so that a pause of all processes counts only once."""
-        simulator.turn_ticks += 1
-        if simulator.turn_ticks >= TURN_REAL_SECONDS:
-            simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds")()
-
-    _replace_clocks(simulator)
+    _replace_clocks(simulator, uptime_us)
+    _take_over_signals(simulator)
     _replace_randomness(seed)
     _report_discarded_errors(simulator)
     simulator.uncaught.install()
@@ -449,5 +471,3 @@ def isolate(simulator: Simulator, seed: str, sockets: set[str]) -> None:
     setattr(_http.BlockingWaiter, "wait", simulator.refusal("ghostnet.Client blocks the simulation. Use ghostnet.aio.Client"))
     setattr(aio.Peer, "_start", simulator.refusal("a Peer would use the real network. Use the node that main receives"))
     setattr(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
-    signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting. asyncio.sleep(0) does not wait"))
-    signal.signal(signal.SIGALRM, count_tick)
