@@ -489,7 +489,9 @@ enum gn_err gn_folders_driver_run(struct gn_folders_driver *d, struct gn_list *i
     gn_folder_engine_status(d->engine, &status);
     d->was_scanning = status.state == GN_FOLDER_SCANNING;
     gn_os_tree_detach(&d->disk.tree);
-    return gn_lmdb_folder_is_damaged(d->db) ? GN_E_CORRUPT : d->lost_message ? GN_E_NO_MEMORY : GN_OK;
+    if (gn_lmdb_folder_is_damaged(d->db) || status.needs_restart)
+        return GN_E_CORRUPT;
+    return d->lost_message ? GN_E_NO_MEMORY : GN_OK;
 }
 
 gn_time_us gn_folders_driver_deadline(const struct gn_folders_driver *d)

@@ -101,7 +101,8 @@ struct gn_synced_folder {
 
     struct gn_folders_survey *survey; /* NULL unless a survey is running. */
     gn_time_us survey_began_at, survey_due;
-    uint64_t surveyed; /* The value of last.undelivered when the latest survey of all paths started, or 0. */
+    bool doubts_delivery; /* True from a new waiter until members with selections have been asked again. */
+    uint64_t surveyed;    /* The value of last.undelivered when the latest survey of all paths started, or 0. */
     struct gn_folders_unsent unsent; /* The result of that survey. */
     struct deselection deselection;
     char warning[256]; /* Names the unsent files of the last forced deselection. */
@@ -479,6 +480,7 @@ static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_
         return;
     }
     f->waiters[f->waiters_len++] = (struct waiter){.call = call, .since = since, .warning = warning};
+    f->doubts_delivery |= since > 0;
     update_soon(f);
 }
 
@@ -923,6 +925,11 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         start_survey(f, gn_slice_of(d->settings.only, d->settings.only_len), all);
     } else if (l->state == GN_FOLDERS_SYNCED && f->last.undelivered && members.complete > 0) {
         (void)notify_worker(f, GN_FOLDERS_DELIVERED, f->last.undelivered);
+    } else if (f->doubts_delivery && members.reached > 0 && members.partial == members.known) {
+        /* Those members may have deselected files since they received them. */
+        f->doubts_delivery = false;
+        f->surveyed = 0;
+        (void)notify_worker(f, GN_FOLDERS_DELIVERED, 0);
     } else if (!d->call && may_have_unsent(f, l, &members) &&
                (f->waiters_len > 0 ? is_new || is_due : is_new && is_due)) {
         if (is_new)

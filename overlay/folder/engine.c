@@ -626,7 +626,9 @@ void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered
     const uint64_t latest = count_undelivered(meta);
     if (undelivered > meta->delivered + meta->adoptions && undelivered <= latest)
         meta->delivered = undelivered - meta->adoptions;
-    if (undelivered == latest)
+    if (undelivered == 0)
+        meta->delivered = 0;
+    else if (undelivered == latest)
         meta->has_adopted = 0;
     (void)commit(e);
 }
@@ -851,6 +853,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .damage_found = e->tree.damage_found,
         .undelivered = count_undelivered(meta),
         .check = e->scan.check,
+        .needs_restart = e->store.has_bad_value,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),
         .polling = e->tree.polling,

@@ -153,7 +153,8 @@ void gn_folder_engine_fetched(struct gn_folder_engine *e, const struct gn_folder
 /* Records that the disk was watched until now. Call this after the last event, before the engine is freed. */
 void gn_folder_engine_stop(struct gn_folder_engine *e);
 
-/* Reports that other members have all contents that were published up to the status's `undelivered`. */
+/* Reports that other members have all contents that were published up to the status's `undelivered`.
+ * The value 0 withdraws all earlier reports. */
 void gn_folder_engine_delivered(struct gn_folder_engine *e, uint64_t undelivered);
 
 typedef void (*gn_folder_file_fn)(void *data, const char *path, const struct gn_folder_root *root, uint64_t length);
@@ -254,6 +255,7 @@ struct gn_folder_status {
     bool was_repaired;    /* The owner sets this if it has repaired the database for this run. */
     bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */
     bool has_applied_all; /* The disk has every received change. Local changes may be pending or held. */
+    bool needs_restart;   /* The database has a bad value, and only a new engine can rebuild the index. */
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
     bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };

@@ -218,13 +218,17 @@ static void load_row_from(struct gn_folder_index *x, struct gn_folder_row *row, 
     struct gn_slice value;
     gn_folder_key_add_entry(&key, parent_id(x, path), path);
     *row = (struct gn_folder_row){.path = path};
-    if (gn_folder_store_get(x->store, &key, &value)) {
-        decode_row(x, row, value);
-        return;
-    }
+    const bool is_full = gn_folder_store_get(x->store, &key, &value);
     key.b[0] = (uint8_t)removed;
-    if (gn_folder_store_get(x->store, &key, &value))
-        decode_removed(x, row, value);
+    if (!is_full && !gn_folder_store_get(x->store, &key, &value))
+        return;
+    (is_full ? decode_row : decode_removed)(x, row, value);
+    if (rows == GN_FOLDER_T_OLD_ROWS && x->store->has_bad_value) { /* A rebuild counts a bad row as lost. */
+        x->store->error = GN_OK;
+        x->store->has_bad_value = false;
+        x->store->meta.has_lost_paths = 1;
+        *row = (struct gn_folder_row){.path = path};
+    }
 }
 
 void gn_folder_index_load(struct gn_folder_index *x, struct gn_folder_row *row, const char *path)

@@ -285,6 +285,7 @@ bool gn_folder_store_take_loss(struct gn_folder_store *s)
 
 bool gn_folder_store_decoded(struct gn_folder_store *s, const struct gn_reader *r)
 {
+    s->has_bad_value |= r->failed && s->error == GN_OK;
     if (r->failed)
         gn_folder_store_fail(s, GN_E_CORRUPT);
     return s->error == GN_OK;
@@ -330,11 +331,23 @@ static void save_meta(struct gn_folder_store *s)
 void gn_folder_store_begin(struct gn_folder_store *s)
 {
     GN_CHECK(!s->open);
-    s->error = s->db.begin(s->db.ctx);
+    s->error = s->has_bad_value ? GN_E_CORRUPT : s->db.begin(s->db.ctx);
     s->open = s->error == GN_OK;
     s->base_changed = false;
     if (s->open)
         load_meta(s);
+}
+
+/* Damage from before the checksums shows as a bad value. The next engine rebuilds the index, as after a repair. */
+static void mark_loss(struct gn_folder_store *s)
+{
+    const uint8_t key = GN_FOLDER_DB_LOSS_KEY;
+    if (s->db.begin(s->db.ctx) != GN_OK)
+        return;
+    if (s->db.put(s->db.ctx, gn_slice_of(&key, 1), gn_slice_str("")) == GN_OK)
+        (void)!s->db.commit(s->db.ctx);
+    else
+        s->db.abort(s->db.ctx);
 }
 
 bool gn_folder_store_end(struct gn_folder_store *s)
@@ -345,6 +358,8 @@ bool gn_folder_store_end(struct gn_folder_store *s)
         s->error = s->db.commit(s->db.ctx);
     else if (s->open)
         s->db.abort(s->db.ctx);
+    if (s->open && s->has_bad_value)
+        mark_loss(s);
     if (s->error == GN_OK)
         s->committed = s->meta;
     s->meta = s->committed;

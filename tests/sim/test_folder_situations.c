@@ -407,6 +407,21 @@ TEST(a_rebuild_lists_each_deletion_that_it_may_have_lost)
     assert_string_equal(problems(b), "");
 }
 
+TEST(a_row_that_cannot_be_decoded_is_a_lost_row)
+{
+    const struct gn_folder_key key = gn_folder_key_entry(GN_FOLDER_T_ROWS, "d/removed-there");
+    diverge_while_stopped();
+    gn_fdb_put(&b->db, gn_slice_of(key.b, key.len), gn_slice_str("x"));
+    gn_fdb_settle(&b->db, gn_fdb_changes(&b->db));
+    gn_fmember_start(b);
+    settle();
+    assert_true(status(b).needs_restart);
+    restart(b);
+    settle();
+    EXPECT_STATE(b, "synced");
+    assert_string_equal(listing(a), "d/ d/edited-here=5 d/edited-there=6 d/removed-there~=4");
+}
+
 TEST(a_lost_database_does_not_claim_an_empty_mount_point)
 {
     uint64_t count = 0;
@@ -2529,6 +2544,7 @@ static const struct CMUnitTest tests[] = {
     CASE(joining_with_existing_files_gives_the_union_and_fetches_no_equal_file),
     CASE(a_rebuild_keeps_the_unsynced_changes_of_intact_rows),
     CASE(a_rebuild_lists_each_deletion_that_it_may_have_lost),
+    CASE(a_row_that_cannot_be_decoded_is_a_lost_row),
     CASE(a_lost_database_does_not_claim_an_empty_mount_point),
     CASE(deletions_are_listed_until_they_are_delivered),
     CASE(edits_after_a_restore_or_a_lost_database_are_concurrent),
