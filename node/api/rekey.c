@@ -132,7 +132,7 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
                        "the %s %.8s was rekeyed without this node", kind, id);
     else if (*device)
         gn_machine_say(c->report, "rekey", "warn",
-                       "run 'ghostnet access remove' on the owner's machine, or 'ghostnet access readmit' here",
+                       "run 'ghostnet access remove' on the owner's machine, or readmit the device with 'rekey --with'",
                        "the removed device %.8s is still a member of the %s %.8s", device, kind, id);
     else if (r->is_merged)
         gn_machine_say(c->report, "rekey", "warn", "on the owner's machine, run 'rekey' with --old-tickets",

@@ -200,32 +200,38 @@ static void keep_members(struct removal *r, struct gn_api_removal_step *step, co
     step->members_len = step->members ? report->members_len : 0;
 }
 
-/* Keeps a tentative step if some members have not responded, because the device may have joined through them.
- * The step fails only for a device that is unknown everywhere, because an offline member of an unrelated space must not
- * change the exit code of scripts for 0.2.0. */
+/* Keeps a tentative step if some members have not responded or cannot be asked, because the device may have joined
+ * through them. The step fails only for a device that is unknown everywhere, because an offline member of an unrelated
+ * space must not change the exit code of scripts for 0.2.0. */
 static void report_silent_members(struct rekeying *k)
 {
     struct removal *r = k->removal;
     struct gn_spaces_parts parts;
     char id[GN_ID_TEXT_LEN + 1U], detail[WHY_MAX];
     size_t silent = 0;
+    bool has_offline = false;
     if (!gn_spaces_parts(r->node->spaces, &k->step->permission.resource.id, &parts))
         return;
     for (size_t i = 0; i < gn_members_known_len(parts.members); i++) {
         const struct gn_member *m = gn_members_record_at(parts.members, i);
-        if (!(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) && m->answered_at < r->began_at && silent++ == 0)
+        const bool is_old = (m->flags & GN_ROSTER_SMALL_REKEYS) || m->release == GN_KV_RELEASE_OLDER;
+        if ((m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) || (m->answered_at >= r->began_at && !is_old))
+            continue;
+        has_offline |= m->answered_at < r->began_at;
+        if (silent++ == 0)
             gn_id_print(id, &m->id);
     }
     if (silent == 0)
         return;
-    (void)snprintf(detail, sizeof detail,
-                   "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, did not "
-                   "respond, and may have admitted it. Repeat the command later, or run 'rekey --without ID --force'",
-                   silent, silent == 1 ? "" : "s", id);
+    (void)snprintf(
+        detail, sizeof detail,
+        "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, may have "
+        "admitted it, but %s offline or too old to tell. Repeat the command later, or run 'rekey --without ID --force'",
+        silent, silent == 1 ? "" : "s", id, silent == 1 ? "is" : "are");
     set_outcome(r, k->step,
-                !r->is_known ? GN_API_STEP_IMPOSSIBLE
-                : r->dry_run ? GN_API_STEP_PLANNED
-                             : GN_API_STEP_DONE,
+                !r->is_known && has_offline ? GN_API_STEP_IMPOSSIBLE
+                : r->dry_run                ? GN_API_STEP_PLANNED
+                                            : GN_API_STEP_DONE,
                 detail);
     k->is_tentative = false;
 }

@@ -246,11 +246,16 @@ void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const 
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but)
 {
     const gn_time_us now = gn_os_clock_now();
+    const struct gn_member *peer = gn_members_record(ms, but);
+    const bool is_owner = peer && (peer->flags & GN_ROSTER_OWNER);
     size_t len = 0;
     for (size_t i = ms->known_len; i-- > 0 && len < GN_MEMBERS_MAX;) {
         const struct gn_member *m = ms->records[i];
-        if (m->reach == GN_MEMBER_REACHED && now - m->synced_at < REPORT_AGE_MAX && gn_addr_is_usable(&m->addr) &&
-            !gn_id_eq(&m->id, but))
+        const bool is_recent = m->reach == GN_MEMBER_REACHED && now - m->synced_at < REPORT_AGE_MAX;
+        const bool is_news =
+            is_owner && (peer->synced_at == 0 || m->synced_at > peer->synced_at) &&
+            (m->flags & (GN_ROSTER_SYNCED | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_SYNCED;
+        if ((is_recent || is_news) && gn_addr_is_usable(&m->addr) && m != peer)
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;

@@ -425,11 +425,32 @@ static void enrol_recipients(struct gn_roster *r, const struct gn_kv_epochs *all
     }
 }
 
+/* The machine that has signed a record may not have known all members. Its user has seen only the plan. */
+static void warn_of_left_out_members(const struct gn_roster *r, const struct gn_kv_epochs *fresh)
+{
+    const struct gn_member *first = NULL;
+    size_t count = 0;
+    const struct gn_slice boxes = fresh->items[0].lists[GN_KV_EPOCH_BOXES]; /* The signer has the first box. */
+    if (fresh->len != 1 || boxes.len == 0 || memcmp(boxes.data, gn_host_id(r->env->host)->b, GN_ID_BYTES) == 0)
+        return;
+    for (size_t i = 0; i < gn_roster_len(r); i++) {
+        const struct gn_member *m = gn_roster_at(r, i);
+        if ((m->flags & (GN_ROSTER_SYNCED | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_SYNCED &&
+            !is_in_every_record(fresh, &m->id) && !gn_kv_epochs_remove(fresh, &m->id) && count++ == 0)
+            first = m;
+    }
+    if (first)
+        GN_LOG(r->env->log, GN_LOG_WARN, "spaces.omitted", GN_F_ID("space", &gn_replica_ticket(r->replica)->space),
+               GN_F_U64("members", count), GN_F_ID("first", &first->id));
+}
+
 void gn_roster_apply(struct gn_roster *r, const struct gn_kv_epochs *all, const struct gn_kv_epochs *fresh,
                      bool is_new_key)
 {
-    if (is_new_key)
+    if (is_new_key) {
+        warn_of_left_out_members(r, fresh);
         remove_members_without_box(r, fresh);
+    }
     for (size_t i = 0; i < gn_roster_len(r); i++) {
         struct gn_member *m = gn_roster_at(r, i);
         if (!gn_kv_epochs_remove(all, &m->id))

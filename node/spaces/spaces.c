@@ -791,6 +791,12 @@ void gn_spaces_export(struct gn_spaces *s, struct gn_api_call *call, const struc
         gn_api_fail(call, GN_E_REFUSED, GN_REKEYING_REMOVED);
         return;
     }
+    if (gn_replica_key_state(sp->replica) != GN_REPLICA_KEY_CURRENT) {
+        gn_api_fail(call, GN_E_REFUSED,
+                    "cannot invite a member, because a rekey has replaced this node's key. Try again when a member "
+                    "that has the new key is online");
+        return;
+    }
     const enum gn_err err = gn_tickets_export(call, s->env.host, sp->replica, req);
     if (err)
         fail_call(s, call, err);

@@ -300,10 +300,15 @@ bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *nod
 
 bool gn_kv_epochs_refuse(const struct gn_kv_epochs *set, const struct gn_kv_entry *e)
 {
+    bool is_listed = false;
     if (!gn_kv_epochs_find(set, GN_KV_EPOCH_RETIRED, e->writer.b))
         return false;
-    for (size_t i = 0; i < set->len; i++)
-        if (lists_entry(&set->items[i], e))
-            return false;
-    return true;
+    for (const struct gn_kv_epoch *r = set->items; r < set->items + set->len; r++) {
+        if (lists_entry(r, e))
+            is_listed = true;
+        else if (gn_kv_version_ms(e->version) / 1000U > r->time &&
+                 gn_kv_epoch_find(r, GN_KV_EPOCH_RETIRED, e->writer.b))
+            return true;
+    }
+    return !is_listed;
 }

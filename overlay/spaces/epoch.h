@@ -105,7 +105,8 @@ const uint8_t *gn_kv_epochs_find(const struct gn_kv_epochs *set, enum gn_kv_epoc
 uint64_t gn_kv_epochs_marked_at(const struct gn_kv_epochs *set, const struct gn_id *node, const struct gn_id *subject);
 /* Returns true if any record marks `node` as removed, and has no box for it. `set` may be NULL. */
 bool gn_kv_epochs_remove(const struct gn_kv_epochs *set, const struct gn_id *node);
-/* Returns true if the entry's writer key is retired, and no record lists the entry. `set` may be NULL. */
+/* Returns true if the entry's writer key is retired, and no record lists the entry. An entry that is dated
+ * after a record which retires its key must be listed in that record. `set` may be NULL. */
 bool gn_kv_epochs_refuse(const struct gn_kv_epochs *set, const struct gn_kv_entry *e);
 
 #endif

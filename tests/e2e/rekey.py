@@ -287,6 +287,55 @@ def a_removal_names_a_member_that_may_know_an_unknown_device():
         check(done.returncode == 6 and away.id[:8] in done.stdout.decode(), done)
 
 
+def an_owner_learns_of_a_removed_device_that_joined_during_its_absence():
+    with Swarm() as swarm:
+        space, owner, away = team(swarm, 2)
+        ticket, lost = invite(owner, space, "--write"), swarm.start(1)[0]
+        owner.stop()
+        join(lost, space, ticket)
+        put(lost, space, "k", "v", wait=2)
+        lost.stop()
+        away.stop()
+        restart(owner)
+        say(owner, "access", "remove", lost.id, "--yes", code=6)
+        restart(away)
+        wait_for("the rekey", lambda: states(state(owner, space)) == {away.id: "member", lost.id: "removed"}, 40)
+
+
+def a_second_removal_validates_no_later_write_and_an_omitted_member_is_named():
+    with Swarm() as swarm:
+        space, owner, lost = team(swarm, 2)
+        second, late = swarm.start(2)
+        join(second, space, invite(owner, space, "--owner"))
+        wait_for("the second owner", lambda: "owner" in [m["role"] for m in state(owner, space)["members"]])
+        second.stop()
+        lost.stop()
+        join(late, space, invite(owner, space, "--write"))
+        rekey(owner, space, "--without", lost.id, "--with", second.id, "--yes")
+        put(owner, space, "k", "valid")
+        owner.stop()
+        late.stop()
+        time.sleep(1)  # A record has a time in seconds.
+        restart(second, lost)
+        put(lost, space, "k", "thief", wait=2)
+        rekey(second, space, "--without", lost.id, "--with", owner.id, "--yes")
+        restart(owner)
+        arrives(space, "k", "valid", second, owner)
+        check(b"spaces.omitted" in owner.cli("doctor").stdout, "the member without a key is not named")
+
+
+def a_node_that_lacks_the_new_key_invites_nobody():
+    with Swarm() as swarm:
+        space, owner, lost = team(swarm, 2)
+        ticket = invite(owner, space, "--owner")
+        lost.stop()
+        rekey(owner, space, "--without", lost.id, "--yes")
+        say(owner, "kv", "space", "leave", space)
+        say(owner, "kv", "space", "join", ticket, "--timeout", "1s")
+        for options in (), ("--once",):
+            check("has replaced" in say(owner, "kv", "space", "invite", space, *options, code=6), "a ticket has the old key")
+
+
 def a_member_that_was_left_out_returns_with_its_writes():
     with Swarm() as swarm:
         space, owner, first, second = team(swarm, 3)
@@ -463,5 +512,7 @@ if __name__ == "__main__":
          concurrent_rekeys_and_a_restored_member_end_with_one_key, a_node_refuses_the_gossip_of_a_device_that_it_has_removed,
          revoke_accepts_a_local_name_unless_another_writer_has_that_label, a_repeated_removal_applies_a_corrected_time,
          a_member_that_a_concurrent_rekey_did_not_know_is_named_and_returns,
-         a_removal_names_a_member_that_may_know_an_unknown_device,
+         a_removal_names_a_member_that_may_know_an_unknown_device, a_node_that_lacks_the_new_key_invites_nobody,
+         an_owner_learns_of_a_removed_device_that_joined_during_its_absence,
+         a_second_removal_validates_no_later_write_and_an_omitted_member_is_named,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)
