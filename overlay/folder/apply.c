@@ -189,7 +189,8 @@ static const char *find_like(struct round *r, const struct gn_folder_intent *int
         return row->path;
     const bool has_left = old->kind == GN_FOLDER_ABSENT && row->base.vector.len > 0;
     const char *loser = old->kind == GN_FOLDER_ABSENT ? find_conflict_copy(r, row->path, NULL) : NULL;
-    if (loser && !has_left && inherits_privacy(r, intent, loser)) /* This disk may never have had the path. */
+    /* This disk may never have had the path. Equal bytes stay private, because a rekey may have undone the path. */
+    if (loser && !has_left && inherits_privacy(r, intent, loser) && !find_conflict_copy(r, row->path, &intent->goal))
         loser = NULL;
     if (loser || intent->source_serial != 0)
         return loser;
