@@ -200,9 +200,21 @@ static void keep_members(struct removal *r, struct gn_api_removal_step *step, co
     step->members_len = step->members ? report->members_len : 0;
 }
 
+/* Returns true if the space has a ticket with the device's label, and no device is known to use that ticket. */
+static bool has_labelled_ticket(struct removal *r, const struct gn_id *space)
+{
+    const char *label = gn_permissions_label(&r->permissions, r->node, &r->peer);
+    for (size_t i = 0; label && i < r->permissions.tickets_len; i++) {
+        const struct gn_api_open_ticket *t = &r->permissions.tickets[i];
+        if (gn_id_eq(&t->resource.id, space) && t->devices_len == 0 && strcmp(t->name, label) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Keeps a tentative step if some members have not responded or cannot be asked, because the device may have joined
- * through them. The step fails only for a device that is unknown everywhere, because an offline member of an unrelated
- * space must not change the exit code of scripts for 0.2.0. */
+ * through them. The step fails only for a device that is unknown everywhere or seems to have a ticket, because an
+ * offline member of an unrelated space must not change the exit code of scripts for 0.2.0. */
 static void report_silent_members(struct rekeying *k)
 {
     struct removal *r = k->removal;
@@ -228,10 +240,11 @@ static void report_silent_members(struct rekeying *k)
         "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, may have "
         "admitted it, but %s offline or too old to tell. Repeat the command later, or run 'rekey --without ID --force'",
         silent, silent == 1 ? "" : "s", id, silent == 1 ? "is" : "are");
+    const bool fails = (!r->is_known && has_offline) || has_labelled_ticket(r, &k->step->permission.resource.id);
     set_outcome(r, k->step,
-                !r->is_known && has_offline ? GN_API_STEP_IMPOSSIBLE
-                : r->dry_run                ? GN_API_STEP_PLANNED
-                                            : GN_API_STEP_DONE,
+                fails        ? GN_API_STEP_IMPOSSIBLE
+                : r->dry_run ? GN_API_STEP_PLANNED
+                             : GN_API_STEP_DONE,
                 detail);
     k->is_tentative = false;
 }

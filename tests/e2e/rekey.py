@@ -287,6 +287,17 @@ def a_removal_names_a_member_that_may_know_an_unknown_device():
         check(done.returncode == 6 and away.id[:8] in done.stdout.decode(), done)
 
 
+def a_removal_fails_if_an_offline_member_may_have_admitted_a_ticket_with_the_label():
+    with Swarm() as swarm:
+        _, owner, away, lost = team(swarm, 3)
+        other = say(owner, "kv", "space", "new")
+        join(away, other, invite(owner, other, "--once"))
+        away.stop()
+        say(owner, "access", "remove", lost.id, "--dry-run")
+        invite(owner, other, "--write", "--name", f"n{lost.index}")
+        say(owner, "access", "remove", lost.id, "--dry-run", code=6)
+
+
 def an_owner_learns_of_a_removed_device_that_joined_during_its_absence():
     with Swarm() as swarm:
         space, owner, away = team(swarm, 2)
@@ -514,5 +525,6 @@ if __name__ == "__main__":
          a_member_that_a_concurrent_rekey_did_not_know_is_named_and_returns,
          a_removal_names_a_member_that_may_know_an_unknown_device, a_node_that_lacks_the_new_key_invites_nobody,
          an_owner_learns_of_a_removed_device_that_joined_during_its_absence,
+         a_removal_fails_if_an_offline_member_may_have_admitted_a_ticket_with_the_label,
          a_second_removal_validates_no_later_write_and_an_omitted_member_is_named,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)
