@@ -229,7 +229,7 @@ bool gn_cli_sim_is_standalone(const char *name);
 int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name);
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in);
 __attribute__((format(printf, 2, 3))) void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...);
-void gn_cli_sim_print_warnings(const struct gn_cli *cli, json_t *warnings);
+void gn_cli_sim_print_warnings(json_t *warnings);
 /* Loads a latency table. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path);
 int gn_cli_sim_list(struct gn_cli *cli);

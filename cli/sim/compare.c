@@ -268,8 +268,8 @@ int gn_cli_sim_compare(struct gn_cli *cli)
     code = code < 0 ? load_side(cli, &b, cli->args[1]) : code;
     code = code < 0 ? compare_studies(cli, &a, &b) : code;
     if (code != GN_EXIT_USAGE) {
-        gn_study_print_warnings(&a, cli, cli->args[0]);
-        gn_study_print_warnings(&b, cli, cli->args[1]);
+        gn_study_print_warnings(&a, cli->args[0]);
+        gn_study_print_warnings(&b, cli->args[1]);
     }
     gn_study_fini(&a);
     gn_study_fini(&b);

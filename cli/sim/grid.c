@@ -282,7 +282,7 @@ int gn_grid_make(struct gn_grid *g, const struct gn_cli *cli, const char *scenar
     for (size_t i = 0; code < 0 && i < m.len; i++) {
         code = add_point(&m, i);
     }
-    gn_cli_sim_print_warnings(cli, m.warnings);
+    gn_cli_sim_print_warnings(m.warnings);
     if (code < 0 && (json_array_size(m.points) != m.len || !gn_grid_parse(g, make_manifest(&m)))) {
         code = gn_cli_fail(GN_EXIT_FAILED, "out of memory");
     }

@@ -58,7 +58,7 @@ static int summarize(const struct gn_cli *cli, const struct gn_study *study, con
     if (folder && !gn_summary_is_requested(cli)) {
         gn_cli_say(cli, "wrote report.html, runs.csv, summary.csv and plots/ in %s", folder);
     }
-    gn_study_print_warnings(study, cli, "");
+    gn_study_print_warnings(study, "");
     gn_study_warn_of_gaps(study, cli, "");
     gn_study_warn_of_equal_points(study, cli);
     return gn_study_name_failures(study, "", "") ? GN_EXIT_FAILED : GN_EXIT_DONE;

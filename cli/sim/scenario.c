@@ -200,10 +200,10 @@ void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...
     (void)json_object_set_new_nocheck(in->warnings, text, json_null());
 }
 
-void gn_cli_sim_print_warnings(const struct gn_cli *cli, json_t *warnings)
+void gn_cli_sim_print_warnings(json_t *warnings)
 {
     for (void *at = json_object_iter(warnings); at; at = json_object_iter_next(warnings, at)) {
-        gn_cli_say(cli, "warning: %s", json_object_iter_key(at));
+        gn_cli_warn("%s", json_object_iter_key(at));
     }
 }
 
@@ -358,7 +358,7 @@ int gn_cli_sim_show(struct gn_cli *cli)
     }
     int code = gn_cli_sim_load_scenario(cli, &in, cli->args[0]);
 
-    gn_cli_sim_print_warnings(cli, in.warnings);
+    gn_cli_sim_print_warnings(in.warnings);
     gn_cli_sim_free_input(&in);
     if (code >= 0) {
         return code;

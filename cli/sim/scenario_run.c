@@ -303,7 +303,7 @@ int gn_cli_sim_run(struct gn_cli *cli)
     }
     int code = gn_cli_sim_set_up(cli, &setup, cli->args[0]);
 
-    gn_cli_sim_print_warnings(cli, setup.input.warnings);
+    gn_cli_sim_print_warnings(setup.input.warnings);
     if (code < 0 && setup.model) {
         code = gn_cli_sim_run_model(cli, setup.model, setup.other);
     } else if (code < 0) {

@@ -395,7 +395,7 @@ json_t *gn_study_warnings(const struct gn_study_point *p)
     return list;
 }
 
-void gn_study_print_warnings(const struct gn_study *s, const struct gn_cli *cli, const char *source)
+void gn_study_print_warnings(const struct gn_study *s, const char *source)
 {
     char label[GN_STUDY_LABEL_MAX];
 
@@ -404,8 +404,8 @@ void gn_study_print_warnings(const struct gn_study *s, const struct gn_cli *cli,
         json_t *list = gn_study_warnings(&s->points[i]);
         gn_study_label(s, label, &s->points[i], 0);
         for (size_t j = 0; j < json_array_size(list); j++) {
-            gn_cli_say(cli, "warning: %s%s%s%s%s", source, colon_after(source), label, colon_after(label),
-                       json_string_value(json_array_get(list, j)));
+            gn_cli_warn("%s%s%s%s%s", source, colon_after(source), label, colon_after(label),
+                        json_string_value(json_array_get(list, j)));
         }
         json_decref(list);
     }

@@ -67,7 +67,7 @@ bool gn_study_name_failures(const struct gn_study *s, const char *source, const 
 /* Returns a new array with each distinct warning of the point's runs, and the number of runs that gave it. */
 json_t *gn_study_warnings(const struct gn_study_point *p);
 /* Prints those warnings for all points. They name `source`, which may be empty. */
-void gn_study_print_warnings(const struct gn_study *s, const struct gn_cli *cli, const char *source);
+void gn_study_print_warnings(const struct gn_study *s, const char *source);
 /* Warns about the points and seeds that the sorted study lacks. The warnings name `source`, which may be empty. */
 void gn_study_warn_of_gaps(const struct gn_study *s, const struct gn_cli *cli, const char *source);
 /* Warns about each point whose runs equal those of an earlier point. */

@@ -109,7 +109,7 @@ static int run_and_report(struct sweep *w)
                    w->reused == 1U ? "result" : "results", w->runner.folder,
                    w->reused == counts.runs ? ", and ran nothing" : "");
     }
-    gn_study_print_warnings(&w->study, w->cli, "");
+    gn_study_print_warnings(&w->study, "");
     gn_study_warn_of_equal_points(&w->study, w->cli);
     if (w->grid.has_plans) {
         (void)snprintf(advice, sizeof advice, ": their plans are in %s", w->runner.plans);

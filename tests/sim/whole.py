@@ -116,6 +116,30 @@ def hashes_and_monotonic_clocks_differ_between_machines_and_starts() -> None:
     check(checks == {"differ": {"count": 4, "ok": 4}, "reboot": {"count": 4, "ok": 4}}, checks)
 
 
+def a_clean_exit_closes_generators_and_finalizes_globals() -> None:
+    scenario("pass  # The file is replaced below.", RESTART + "graceful = 100%\n")
+    pathlib.Path("p.py").write_text(textwrap.dedent("""
+        import asyncio, gzip, pathlib
+        LAST = pathlib.Path("last")
+        class Note:
+            def __del__(self): LAST.touch()
+        async def jobs():
+            try:
+                yield pathlib.Path("lock").touch()
+            finally:
+                pathlib.Path("lock").unlink()
+        async def main(node, machine):
+            global LOG, NOTE
+            if machine.starts > 1:
+                machine.check("clean", not pathlib.Path("lock").exists() and LAST.exists() and gzip.open("log").read() == b"x")
+            LOG, NOTE, queue = gzip.open("log", "wb"), Note(), jobs()
+            LOG.write(b"x")
+            async for _ in queue:
+                await asyncio.sleep(1000)
+        """))
+    check(result("run", "s.ini")["workload"]["checks"] == {"clean": {"count": 2, "ok": 2}}, "a check is missing")
+
+
 def packages_may_catch_and_raise_exceptions() -> None:
     for path, text in (("site-packages/retry.py", "async def attempt(work):\n    try:\n        await work\n    except KeyError:\n        pass\n"),
                        ("app/core.py", "async def fail():\n    return {}['absent']\n")):
@@ -526,7 +550,7 @@ def settings_that_have_no_effect_are_reported() -> None:
         check(text in sim("run", "s.ini", option, code=code).stderr, option)
     few_files = subprocess.run(["sh", "-c", 'ulimit -n 40; exec "$0" sim run s.ini', PROGRAM], capture_output=True, text=True)
     check("ulimit -n" in few_files.stderr, few_files.stderr)
-    check("program has no effect" in sim("run", "s.ini", "--nodes=20", "--fidelity", "model").stderr, "no warning")
+    check("program has no effect" in sim("run", "s.ini", "--nodes=20", "--fidelity", "model", "-q").stderr, "no warning")
     for more, text in (("[pass]\noperation_p95 = 0s", "above zero"), ("[pass]\ntraffic = 0", "above zero"), ("[nat]\nsymmetric = 100%", "at least 5 nodes"),
                        ("[churn]\ncrowd = 50%\ncrowd_within = 1m", "crowd has joined"), ("[churn]\ncrowd = 10%", "less than one node"),
                        ("[churn]\ncrash = 50%\ncrash_at = 2m", "after the end"), ("[partition]\nfor = 30s", "a quarter"),
@@ -550,4 +574,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
+         a_clean_exit_closes_generators_and_finalizes_globals,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

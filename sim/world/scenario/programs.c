@@ -257,6 +257,7 @@ static _Noreturn void become_launcher(int fd, uint32_t hash_seed, char **environ
     setenv("TZ", "UTC0", 1);
     unsetenv("PYTHONOPTIMIZE"); /* This variable would remove the program's assert statements. */
     unsetenv("PYTHONWARNINGS");
+    unsetenv("PYTHONSAFEPATH");
     personality(ADDR_NO_RANDOMIZE); /* Python hashes None and many objects by address. A container may refuse this. */
     if (setpgid(0, 0) == 0 && dup2(fd, STDIN_FILENO) == STDIN_FILENO)
         execlp("python3", "python3", "-B", script, folder, w->program, w->arguments, (char *)NULL);

@@ -26,7 +26,7 @@ HERE = pathlib.Path(__file__).parent
 sys.path.insert(1, str(HERE.parent))  # The simulator's copy of the package precedes any installed copy.
 
 from ghostnet import aio, sim
-from virtual_time import SETUP, Loop, Simulator, isolate
+from virtual_time import SETUP, Loop, Simulator, finalize_modules, isolate
 
 FINISH_SECONDS = 600
 UPTIME_US, REBOOT_US = (60_000_000, 86_400_000_000), (5_000_000, 60_000_000)  # The monotonic clock at a first and at a later start.
@@ -122,6 +122,7 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
         simulator.excuse(error)
     simulator.on_exit()
     atexit._run_exitfuncs()
+    finalize_modules()
     for item in gc.get_objects():
         if isinstance(item, (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):
             with contextlib.suppress(ValueError):  # The file is closed.

@@ -40,6 +40,19 @@ def _is_own(path: str) -> bool:
     return path.startswith(os.path.join(sys.path[0], "")) and not path.startswith((*HIDDEN, *LIBRARIES, STANDARD)) and not is_installed(path)
 
 
+def finalize_modules() -> None:
+    """Releases the globals of the program's modules, as Python does at its exit. Finalizers may use the other globals."""
+    def rank(value: object) -> int:
+        return 0 if hasattr(type(value), "__del__") else 2 if callable(value) or isinstance(value, type(sys)) else 1
+
+    modules = [vars(module) for module in reversed(sys.modules.values()) if _is_own(getattr(module, "__dict__", {}).get("__file__") or "")]
+    for turn in range(3):
+        for names in modules:
+            for name in [name for name in reversed(names) if not name.startswith("__") and rank(names[name]) == turn]:
+                names[name] = None
+        gc.collect()
+
+
 def _program_frames(report: traceback.TracebackException) -> list[traceback.FrameSummary]:
     return [frame for frame in report.stack if _is_own(frame.filename)]
 
@@ -339,6 +352,7 @@ class Loop(asyncio.SelectorEventLoop):
         for task in others:
             if not task.cancelled():
                 task.result()
+        self.run_until_complete(self.shutdown_asyncgens())
         main.result()
 
 
