@@ -378,6 +378,8 @@ static void list_unpublished(void *data, const struct gn_folder_problem *p)
     struct survey *s = data;
     const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(p->path));
     void *unused;
+    if (p->reason == GN_FOLDER_MAYBE_DELETED && p->error == GN_E_NOT_FOUND && s->only.len > 0)
+        list_deletion(s, p->path, false);
     if (p->reason != GN_FOLDER_BUSY && p->reason != GN_FOLDER_LOCAL_CHANGE && p->reason != GN_FOLDER_UNREADABLE)
         return;
     list_unsent(s, p->path, &(struct gn_folder_root){{0}}, 0);

@@ -34,7 +34,6 @@
 #define UNCHECKED_WARNING \
     "the paths that have left the selection may have changes that no other member has. Check that before you delete " \
     "them"
-#define HELD_WARNING "the unsent deletions outside the selection were discarded, so the other members keep those files"
 
 /* A call that is finished with the folder's description. */
 struct waiter {
@@ -105,7 +104,7 @@ struct gn_synced_folder {
     uint64_t surveyed;    /* The value of last.undelivered when the latest survey of all paths started, or 0. */
     struct gn_folders_unsent unsent; /* The result of that survey. */
     struct deselection deselection;
-    char warning[256]; /* Names the unsent files of the last forced deselection. */
+    char warning[512]; /* Names the unsent files of the last forced deselection. */
 
     bool forget; /* The database is deleted when no worker uses it. */
 };
@@ -825,9 +824,15 @@ static const char *describe_risk(struct gn_synced_folder *f, const struct gn_fol
                        unsent->files.names);
         return f->warning;
     }
-    if (unsent->err || !f->deselection.is_conclusive || f->deselection.is_contested)
-        return UNCHECKED_WARNING;
-    return unsent->held.count > 0 ? HELD_WARNING : NULL;
+    const bool is_unchecked = unsent->err || !f->deselection.is_conclusive || f->deselection.is_contested;
+    if (unsent->held.count == 0)
+        return is_unchecked ? UNCHECKED_WARNING : NULL;
+    (void)snprintf(
+        f->warning, sizeof f->warning,
+        "the unsent deletions outside the selection were discarded, so the other members keep %llu file%s: %s%s",
+        (unsigned long long)unsent->held.count, unsent->held.count == 1 ? "" : "s", unsent->held.names,
+        is_unchecked ? ". Also, " UNCHECKED_WARNING : "");
+    return f->warning;
 }
 
 static void end_deselection(struct gn_synced_folder *f, const struct gn_folders_unsent *unsent)

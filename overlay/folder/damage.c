@@ -54,10 +54,12 @@ bool gn_folder_damage_is_possible(const struct gn_folder_local *local, const str
     if (row->base.content.kind != GN_FOLDER_FILE || row->base.unpublished || old->ctime_ns == GN_FOLDER_UNVERIFIED ||
         (dirty && dirty->written) || st->size != old->size || st->mtime_ns != old->mtime_ns)
         return false;
-    if (st->inode != old->inode && local->tree->stores_modes) /* FAT numbers its inodes again at each mount. */
-        return false;
-    const bool explains_ctime =
-        st->ctime_ns == old->ctime_ns || st->mode != old->mode || had_event || strcmp(path, row->path) != 0;
+    /* FAT numbers its inodes again at each mount. Otherwise a new inode is a new file, unless the whole
+     * directory has been copied since, as in a move to another disk. */
+    if (st->inode != old->inode && local->tree->stores_modes)
+        return local->tree->disk.birth_ns(local->tree->disk.ctx, GN_FOLDER_OWN_DIR) > old->ctime_ns;
+    const bool explains_ctime = st->ctime_ns == old->ctime_ns || st->mode != old->mode || st->linked || had_event ||
+                                strcmp(path, row->path) != 0;
     /* An unpacked file can have the inode number, the size and the mtime of a deleted file. */
     return explains_ctime && local->tree->disk.birth_ns(local->tree->disk.ctx, path) <= old->ctime_ns;
 }

@@ -552,6 +552,24 @@ static enum gn_err push_entries(const struct gn_folder_local *local, struct gn_b
     return err;
 }
 
+struct preview {
+    const struct gn_folder_local *local;
+    gn_folder_problem_fn fn;
+    void *data;
+};
+
+static bool preview_deletion(struct gn_folder_index *x, struct gn_folder_row *row, void *data)
+{
+    const struct preview *p = data;
+    struct gn_folder_stat st;
+    (void)x;
+    if (!row->base.missing && row->base.content.kind != GN_FOLDER_DIR &&
+        gn_folder_tree_stat(p->local->tree, row->path, &st) == GN_OK && st.kind == GN_FOLDER_ABSENT)
+        p->fn(p->data, &(struct gn_folder_problem){
+                           .path = row->path, .reason = GN_FOLDER_MAYBE_DELETED, .error = GN_E_NOT_FOUND});
+    return true;
+}
+
 void gn_folder_scan_preview(const struct gn_folder_local *local, gn_folder_problem_fn fn, void *data)
 {
     struct gn_folder_store *s = local->store;
@@ -574,4 +592,5 @@ void gn_folder_scan_preview(const struct gn_folder_local *local, gn_folder_probl
             fn(data, &(struct gn_folder_problem){.path = path, .reason = GN_FOLDER_LOCAL_CHANGE});
     }
     gn_buffer_fini(&stack, s->alloc);
+    gn_folder_index_walk(local->index, "", preview_deletion, &(struct preview){local, fn, data});
 }

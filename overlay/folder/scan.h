@@ -35,7 +35,8 @@ bool gn_folder_scan_step(struct gn_folder_scan *s);
 /* Examines only the file `path`, while the rules for the other paths are unknown. Returns the time at which the call
  * must be repeated because the file is dirty, or GN_TIME_NEVER. */
 gn_time_us gn_folder_scan_rules(struct gn_folder_scan *s, const char *path);
-/* Reports the files and links whose fingerprints differ from their bases, and the unreadable paths. Changes nothing. */
+/* Reports the files and links whose fingerprints differ from their bases, and the unreadable paths. A deleted file has
+ * the reason GN_FOLDER_MAYBE_DELETED and the error GN_E_NOT_FOUND. Changes nothing. */
 void gn_folder_scan_preview(const struct gn_folder_local *local, gn_folder_problem_fn fn, void *data);
 /* Returns the time at which the scanner has work. */
 gn_time_us gn_folder_scan_deadline(const struct gn_folder_scan *s);

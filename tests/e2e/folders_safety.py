@@ -386,6 +386,29 @@ def the_last_copy_of_a_received_file_is_not_dropped_silently():
 
 
 @extended
+def other_bytes_under_the_same_time_are_doubtful_after_a_snapshot_or_a_move():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        for name in "linked", "moved":
+            (a.root / name).write_text("good")
+            b.reach("synced")
+            settle(a, b)
+            ticket, path = b.folder("invite"), b.root / name
+            b.folder("pause")
+            times = path.stat()
+            path.write_text("gold")
+            os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
+            if name == "linked":
+                os.link(path, f"{swarm.dir}/snapshot")
+                b.folder("resume")
+            else:
+                b = Member(b.node, shutil.copytree(b.root, f"{swarm.dir}/copy"))
+                say(b.node, "folder", "join", ticket, b.root)
+            wait_for("both versions", lambda name=name: sorted(p.read_text() for p in a.root.glob(f"{name}*")) == ["gold", "good"], 30)
+            check((a.root / name).read_text() == "good", "the doubtful bytes have replaced the file")
+
+
+@extended
 def a_paused_folder_names_its_unsent_files_and_publishes_nothing():
     with Swarm() as swarm:
         a, b = start(swarm, "write")
@@ -405,6 +428,10 @@ def a_paused_folder_names_its_unsent_files_and_publishes_nothing():
         b.reach("synced")
         check(tree(a.root) == before, f"{sorted(tree(a.root))}")
         b.folder("pause")
+        (b.root / "kept").rename(b.root / "ignored")
+        check(b"keep 1 file: kept" in b.node.cli("folder", "set", str(b.root), "only=ignored").stderr, "the deletion is not named")
+        (b.root / "ignored").rename(b.root / "kept")
+        b.folder("set", "only=kept")
         (b.root / "kept").write_text("unsent")
         done = b.node.cli("folder", "leave", str(b.root))
         check(b"1 file that no reachable member has: kept" in done.stderr, f"{done}")
@@ -494,6 +521,7 @@ if __name__ == "__main__":
         changes_that_the_space_has_lost_are_sent_before_the_folder_is_synced,
         the_last_copy_of_a_received_file_is_not_dropped_silently,
         a_paused_folder_names_its_unsent_files_and_publishes_nothing,
+        other_bytes_under_the_same_time_are_doubtful_after_a_snapshot_or_a_move,
         two_members_cannot_both_deselect_a_file_without_a_warning,
         warnings_name_held_deletions_a_stuck_folder_and_each_file_once,
         a_node_restarts_and_repairs_a_database_that_has_crashed_it,
