@@ -180,7 +180,8 @@ void gn_absence_extend_grace(struct gn_replica *r, gn_wall_s ends)
 
 bool gn_absence_doubts_clock(struct gn_replica *r)
 {
-    return is_running(gn_replica_absence(r)->doubt_ends);
+    const gn_wall_s ends = gn_replica_absence(r)->doubt_ends, now = gn_os_clock_wall();
+    return is_running(ends) || (ends > 0 && ends <= now && now - ends < GN_KV_MARK_S - GRACE_S);
 }
 
 static gn_wall_s find_oldest_contact(const struct gn_members *members, gn_wall_s now)
@@ -278,7 +279,7 @@ bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall
     if (!is_running(a->grace_ends))
         return false;
     a->overdue_bytes += e->bytes.len;
-    if (!needs_room && (a->overdue_bytes <= OVERDUE_BYTES_MAX || gn_absence_doubts_clock(r)))
+    if (!needs_room && (a->overdue_bytes <= OVERDUE_BYTES_MAX || is_running(a->doubt_ends)))
         return true;
     if (a->warned_at / DAY_S != wall / DAY_S)
         GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.deletions.limit",

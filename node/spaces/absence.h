@@ -27,7 +27,7 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
 GN_MUST_CHECK enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row);
 /* Adopts the end of a member's grace period, if that is later. May commit the open batch. */
 void gn_absence_extend_grace(struct gn_replica *r, gn_wall_s ends);
-/* Returns true in the first week after this replica has noticed its own absence, which a fast clock also causes. */
+/* Returns true for 30 days after this replica has noticed its own absence, which a fast clock also causes. */
 bool gn_absence_doubts_clock(struct gn_replica *r);
 /* Returns false for an arriving entry that the replica would discard immediately. */
 bool gn_absence_accepts(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall);

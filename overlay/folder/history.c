@@ -22,6 +22,8 @@ static bool has_bytes(const struct gn_folder_content *content)
     return content->kind == GN_FOLDER_FILE || content->kind == GN_FOLDER_SYMLINK;
 }
 
+#define OPEN_END (UINT64_C(1) << 32U) /* The end of a period of guessed dates that has not ended yet. */
+
 bool gn_folder_history_is_misdated(const struct gn_folder_store *s, uint64_t made_at)
 {
     return made_at > s->wall_s + AHEAD_MAX_S && s->setback_s == 0 && s->wall_s >= s->meta.watched_until;
@@ -78,7 +80,11 @@ static void record_change(struct gn_folder_store *s, struct gn_folder_row *row)
     /* The periods of a path must not overlap, even if a faster clock has dated the previous change. */
     const uint32_t latest = later(later(row->is_own_change ? steady_s : s->wall_s, dated), row->changed_at);
     if (row->is_own_change && s->setback_s > 0) {
-        s->first_guess_s = s->first_guess_s ? s->first_guess_s : steady_s;
+        if (s->first_guess_s == 0) { /* The node may stop before the clock is corrected. */
+            s->first_guess_s = steady_s;
+            store_period(s,
+                         &(struct gn_folder_period){.path = GN_FOLDER_ANY_PATH, .since = steady_s, .until = OPEN_END});
+        }
         s->last_guess_s = later(s->last_guess_s, latest);
     }
     if (old->kind == GN_FOLDER_DIR)
@@ -129,9 +135,16 @@ void gn_folder_history_start_setback(struct gn_folder_store *s, uint64_t from, u
 
 void gn_folder_history_end_setback(struct gn_folder_store *s, uint64_t error_s)
 {
-    if (s->first_guess_s != 0 && error_s > 0)
-        store_period(s, &(struct gn_folder_period){
-                            .path = GN_FOLDER_ANY_PATH, .since = s->first_guess_s, .until = s->last_guess_s + error_s});
+    struct gn_folder_period p;
+    for (struct gn_folder_cursor c = gn_folder_history_after(s, OPEN_END - 1U); gn_folder_history_next(s, &c, &p);) {
+        const bool is_from_earlier_run = p.since != s->first_guess_s;
+        (void)gn_folder_store_del(s, &c.key);
+        if (is_from_earlier_run || error_s > 0)
+            store_period(
+                s, &(struct gn_folder_period){.path = GN_FOLDER_ANY_PATH,
+                                              .since = p.since,
+                                              .until = is_from_earlier_run ? s->wall_s : s->last_guess_s + error_s});
+    }
     s->first_guess_s = s->last_guess_s = 0;
 }
 

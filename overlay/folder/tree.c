@@ -138,7 +138,8 @@ static void detect_setback(struct gn_folder_tree *t)
     /* The previous run has stored a reading of the clock. Many machines start with a slow clock, so a setback since
      * that reading enters the history only when it has lasted. */
     if (t->setback_until == 0)
-        t->clock_offset_s = (int64_t)gn_time_max(s->meta.trash_wall, s->meta.watched_until) - now_s;
+        t->clock_offset_s =
+            (int64_t)gn_time_max(gn_time_max(s->meta.trash_wall, s->meta.watched_until), s->meta.history_from) - now_s;
     else if ((s->setback_s == 0 || t->now >= t->setback_until) && t->clock_offset_s - offset_s >= SETBACK_MIN_S)
         gn_folder_history_start_setback(s, (uint64_t)(checked_s + t->clock_offset_s),
                                         checked_s + offset_s > 0 ? (uint64_t)(checked_s + offset_s) : 0);

@@ -403,7 +403,8 @@ static void survey_history(struct rewind *r)
     void *unused;
     for (struct gn_folder_cursor c = gn_folder_history_after(r->store, r->at);
          gn_folder_history_next(r->store, &c, &p);) {
-        if (strcmp(p.path, GN_FOLDER_ANY_PATH) == 0 && p.since <= r->at)
+        /* Until the clock is corrected, the dates that this run has guessed count. */
+        if (strcmp(p.path, GN_FOLDER_ANY_PATH) == 0 && p.since <= r->at && p.since != r->store->first_guess_s)
             skip_path(r, p.path, GN_FOLDER_NO_VERSION, GN_OK);
         else if (p.content.kind == GN_FOLDER_DIR)
             remember_dir(r, &p);

@@ -111,7 +111,7 @@ def only_writes_with_a_lost_effect_are_conflicts():
         a.start().wait_ready()
         check(metric(a, "ghostnet_space_conflicts") == 5, "a restart has lost conflicts")
         if env:
-            for day in 10, 20, 29:  # A node that has not synced for 15 days would keep its conflicts for another week.
+            for day in 10, 20, 29:  # A node that has not synced for 15 days would keep its conflicts for another 30 days.
                 keeper.kill()
                 move(day * 86400)
                 wait_for_new_sync(a, keeper, space)

@@ -2148,6 +2148,24 @@ TEST(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock)
     EXPECT_EVERYWHERE("x=1");
 }
 
+TEST(a_rewind_fails_if_a_slow_clock_was_corrected_during_a_restart)
+{
+    put(a, "x", "1");
+    settle();
+    run(GN_MINUTES(5));
+    const gn_wall_s before = wall_time(b);
+    b->disk.clock_offset_ns -= 1200 * SECOND_NS;
+    restart(b);
+    put(b, "own", "2");
+    settle();
+    gn_fmember_stop(b);
+    b->disk.clock_offset_ns += 1200 * SECOND_NS;
+    gn_fmember_start(b);
+    run(GN_MINUTES(1));
+    assert_int_equal(rewind_to(b, "", wall_time(b)).skipped, 0);
+    assert_int_equal(rewind_to(b, "", before).skipped, 1);
+}
+
 TEST(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change)
 {
     put(a, "x", "1");
@@ -2632,6 +2650,7 @@ static const struct CMUnitTest tests[] = {
     CASE(a_rewind_restores_modes_and_empty_directories),
     CASE(a_rewind_undoes_or_names_the_changes_during_a_setback_of_the_clock),
     CASE(a_rewind_undoes_the_changes_after_a_start_with_a_slow_clock),
+    CASE(a_rewind_fails_if_a_slow_clock_was_corrected_during_a_restart),
     CASE(a_rewind_fails_if_a_crash_and_a_slow_clock_have_hidden_a_change),
     CASE(a_rewind_does_not_return_a_version_that_a_fast_clock_has_replaced),
     CASE(a_file_that_was_damaged_in_the_trash_is_not_restored),
