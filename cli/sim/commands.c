@@ -155,7 +155,8 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "Runs the seeds in parallel processes, and prints their outcomes and main metrics. If a run fails or\n"
      "crashes, its plan is saved as SCENARIO-SEED.plan in the --plans folder, and the exit code is 1.\n"
      "Each --set option can list up to 32 values. The seeds then run with each combination of values, and\n"
-     "the plans of the Nth combination are named SCENARIO-N-SEED.plan.\n"
+     "the plans of the Nth combination are named SCENARIO-N-SEED.plan. A different earlier plan with\n"
+     "such a name is kept as NAME.plan.1, NAME.plan.2 and so on.\n"
      "With --out, an interrupted sweep continues when you repeat the command. The folder has copies of all\n"
      "inputs, so `sim sweep --out DIR` without a scenario continues the sweep on any machine.",
      sweep_options, 0, 1, gn_cli_sim_sweep},

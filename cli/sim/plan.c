@@ -14,6 +14,7 @@
 #include "sim/replay/plan_text.h"
 #include "sim/run/expand.h"
 
+#define OLD_PLAN_MAX ((size_t)1 << 30U)
 #define NAMES_MAX 100U /* Number of file names to try for the same scenario and seed. */
 
 const char *gn_cli_sim_build(void)
@@ -130,21 +131,52 @@ static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
     return NULL;
 }
 
+/* Saves the former bytes of a plan under the first unused name PATH.N, unless the new plan equals them. */
+static void keep_replaced_plan(const char *path, struct gn_slice old)
+{
+    char name[PATH_MAX + 16];
+    uint8_t *now = NULL;
+    size_t len = 0;
+    FILE *file = NULL;
+    const bool is_same = gn_os_file_read(gn_alloc_default(), &now, &len, path, old.len) == GN_OK &&
+                         gn_slice_eq(old, gn_slice_of(now, len));
+
+    gn_alloc_free(gn_alloc_default(), now);
+    for (unsigned i = 1; !is_same && !file && i <= NAMES_MAX; i++) {
+        (void)snprintf(name, sizeof name, "%s.%u", path, i);
+        file = fopen(name, "wxe");
+    }
+    const bool is_written = file && fwrite(old.data, 1, old.len, file) == old.len;
+    if ((file && fclose(file) != 0) || (!is_same && !is_written)) {
+        gn_cli_warn("the earlier plan %s was replaced, and no copy could be saved", path);
+    }
+}
+
 void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *options,
                           const struct gn_cli_sim_outcome *outcome)
 {
     const bool is_new = path[0] == '\0';
     struct gn_cli_sim_output to = {.path = path};
+    uint8_t *old = NULL;
+    size_t old_len = 0;
 
+    if (!is_new) { /* The user may have edited an earlier plan with this name. */
+        (void)!gn_os_file_read(gn_alloc_default(), &old, &old_len, path, OLD_PLAN_MAX);
+    }
     if (is_new) {
         to.file = open_new(path, outcome->report.scenario, outcome->report.seed);
     } else if (gn_cli_sim_open_output(&to, path) >= 0) {
+        gn_alloc_free(gn_alloc_default(), old);
         path[0] = '\0';
         return;
     }
     const bool has_created = is_new && to.file;
     const enum gn_err err = to.file ? gn_cli_sim_close_output(&to, gn_cli_sim_write_plan(to.file, options, outcome))
                                     : gn_err_from_errno(errno);
+    if (old_len > 0) {
+        keep_replaced_plan(path, gn_slice_of(old, old_len));
+    }
+    gn_alloc_free(gn_alloc_default(), old);
     if (err != GN_OK) {
         (void)gn_cli_fail(GN_EXIT_FAILED, "cannot write the plan %s: %s. Repeat the run with --record FILE", path,
                           gn_err_text(err));

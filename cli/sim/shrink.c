@@ -221,7 +221,10 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
     }
     int code = -1;
     if (err == GN_E_NOT_FOUND) {
-        code = gn_cli_fail(GN_EXIT_FAILED, "%s does not fail, so there is nothing to shrink", cli->args[0]);
+        code =
+            gn_cli_fail(GN_EXIT_FAILED,
+                        "%s does not fail, so there is nothing to shrink. The [pass] criteria do not apply to a plan",
+                        cli->args[0]);
     } else if (!t->trial.wanted.invariant[0]) {
         code = t->interrupted ? GN_EXIT_INTERRUPTED
                : t->broken_code >= 0

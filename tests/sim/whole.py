@@ -140,6 +140,20 @@ def a_clean_exit_closes_generators_and_finalizes_globals() -> None:
     check(result("run", "s.ini")["workload"]["checks"] == {"clean": {"count": 2, "ok": 2}}, "a check is missing")
 
 
+def a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan() -> None:
+    program = """
+        machine.check("edited", "old" == "ol" + "d")
+        text = open(__file__).read().replace('"old" ==', '"new" ==', 1)
+        open(__file__, "w").write(text)
+    """
+    check(result("run", scenario(program, RESTART))["workload"]["checks"]["edited"] == {"count": 4, "ok": 4}, "the run has two versions")
+    plan = pathlib.Path(result("sweep", "s.ini", "--seeds", "1", "--plans", "kept", code=1)["plan"])
+    sim("sweep", "s.ini", "--seeds", "1", "--plans", "kept", code=1)
+    plan.write_text(edited := plan.read_text() + "# This is my edit.\n")
+    sim("sweep", "s.ini", "--seeds", "1", "--plans", "kept", code=1)
+    check([path.read_text() for path in plan.parent.glob("*.plan.*")] == [edited], os.listdir("kept"))
+
+
 def packages_may_catch_and_raise_exceptions() -> None:
     for path, text in (("site-packages/retry.py", "async def attempt(work):\n    try:\n        await work\n    except KeyError:\n        pass\n"),
                        ("app/core.py", "async def fail():\n    return {}['absent']\n")):
@@ -574,5 +588,5 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
-         a_clean_exit_closes_generators_and_finalizes_globals,
+         a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

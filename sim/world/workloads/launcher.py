@@ -39,7 +39,12 @@ def load(simulator: Simulator, path: pathlib.Path) -> Any:
     sys.path[0] = str(path.parent)
     del sys.modules["uncaught"], sys.modules["virtual_time"]  # The program may have modules with these names.
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
+    try:
+        spec.loader.exec_module(module)
+    except ModuleNotFoundError as error:
+        if path.parent.name == "inputs":  # `sim sweep --out` has copied only the program.
+            simulator.fail(SETUP, f"{path.name}: cannot import {error.name} beside the sweep's copy. Put the module's folder on PYTHONPATH")
+        raise
     if not inspect.iscoroutinefunction(getattr(module, "main", None)):
         simulator.fail(SETUP, f"{path.name}: expected `async def main(node, machine)`")
     if hasattr(module, "finish") and not inspect.iscoroutinefunction(module.finish):
@@ -97,7 +102,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     loop = Loop(simulator)
     simulator.exit_checks.append(lambda: warn_of_shared_keys(simulator, machines[0]))
     uptime_us = random.Random(f"{seed} uptime").randrange(*(UPTIME_US if machines[0].starts == 1 else REBOOT_US))
-    isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines})
+    isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines}, root / "sources")
     program = load(simulator, path)
     simulator.is_loaded = True
     gc.collect()  # The times of the later collections must not depend on which modules had been compiled before.

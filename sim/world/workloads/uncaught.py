@@ -152,13 +152,13 @@ class Ledger:
         self._now, self._fail = now, fail
         self._clauses: dict[str, list[Clause]] = {}  # The keys are the paths of the rewritten modules.
 
-    def install(self) -> None:
+    def install(self, read: Callable[[str], bytes]) -> None:
         """Rewrites every module that is imported from now on, except for the standard library and installed packages."""
         real = importlib.machinery.SourceFileLoader.get_code
 
         def get_code(loader: Any, name: str) -> CodeType | None:
             is_library = loader.path.startswith(LIBRARIES) or is_installed(loader.path)
-            return real(loader, name) if is_library else self._compile(loader.get_data(loader.path), loader.path)
+            return real(loader, name) if is_library else self._compile(read(loader.path), loader.path)
 
         setattr(builtins, HOOKS, self)
         setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)

@@ -2,11 +2,13 @@
 import asyncio
 import datetime
 import gc
+import hashlib
 import io
 import itertools
 import json
 import math
 import os
+import pathlib
 import random
 import selectors
 import signal
@@ -453,6 +455,17 @@ def _take_over_signals(simulator: Simulator) -> None:
     setattr(signal, "setitimer", lambda which, seconds, interval=0.0: refuse() if seconds else (0.0, 0.0))
 
 
+def _read_once(sources: pathlib.Path, path: str) -> bytes:
+    """Returns the bytes that a module had at its first import in this run, because the user may edit it meanwhile."""
+    if path.startswith(f"{sources.parent}/"):  # A module on a simulated machine belongs to the run.
+        return pathlib.Path(path).read_bytes()
+    copy = sources / hashlib.sha256(os.fsencode(path)).hexdigest()
+    if not copy.exists():
+        sources.mkdir(exist_ok=True)
+        copy.write_bytes(pathlib.Path(path).read_bytes())
+    return copy.read_bytes()
+
+
 def _erases_file(event: str, arguments: tuple[Any, ...]) -> bool:
     if event not in ("os.remove", "shutil.rmtree") and not (event == "open" and arguments[2] & os.O_TRUNC):
         return False
@@ -460,7 +473,7 @@ def _erases_file(event: str, arguments: tuple[Any, ...]) -> bool:
     return path.startswith(os.environ["HOME"] + "/") and os.path.exists(path) and os.path.getsize(path) > 0
 
 
-def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str]) -> None:
+def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], sources: pathlib.Path) -> None:
     """Makes the process deterministic. It may connect only to `sockets`. This catches mistakes, and is not a sandbox."""
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event.startswith("socket.") and event not in ("socket.__new__", "socket.gethostname"):
@@ -475,7 +488,7 @@ def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str]) 
     _take_over_signals(simulator)
     _replace_randomness(seed)
     _report_discarded_errors(simulator)
-    simulator.uncaught.install()
+    simulator.uncaught.install(lambda path: _read_once(sources, path))
     sys.stdout = sys.stderr = Output(simulator)
     sys.addaudithook(audit)
     setattr(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))
