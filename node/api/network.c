@@ -12,7 +12,6 @@
 #include "node/api/rekey.h"
 #include "node/rotation/plan.h"
 #include "node/rotation/sender.h"
-#include "node/spaces/epochs.h"
 #include "node/spaces/service.h"
 
 #define DEFAULT_TIMEOUT_S 10U
@@ -74,25 +73,16 @@ static void add_known_servers(struct roster *r, const struct gn_traversal_status
     }
 }
 
-/* Leaves out the devices that an owner of the space has removed with `access remove`. Only an owner whose own rotation
- * this node would accept has that authority. */
-static void follow_owners_removals(void *roster, const char *kind, const struct gn_api_rekey_report *report)
+/* Leaves out the devices that the owner of a common space has removed with `access remove`. Only an owner whose own
+ * rotation this node would accept has that authority. */
+static void follow_owners_removals(struct roster *r)
 {
-    struct roster *r = roster;
-    const struct gn_names *names = r->node->names;
-    struct gn_spaces_parts parts;
-    struct gn_id owner;
-    (void)kind;
-    if (!gn_spaces_parts(r->node->spaces, &report->space, &parts))
-        return;
-    for (const struct gn_api_rekey_member *m = report->members; m < report->members + report->members_len; m++) {
-        if (m->role != GN_API_REKEY_OWNER || !gn_names_find_peer(names, &owner, gn_names_of(names, &m->id)) ||
-            is_removed_here(r, &owner))
-            continue;
-        for (size_t i = r->requested_len; i < r->len; i++)
-            if (gn_epochs_is_removed_by(gn_replica_writers(parts.replica)->epochs, &r->items[i].id, &owner))
+    struct gn_api_name owner;
+    for (struct gn_slice rest = gn_names_entries(r->node->names); r->node->spaces && gn_names_next(&owner, &rest);)
+        for (size_t i = r->requested_len; i < r->len && owner.kind == GN_API_NAME_PEER; i++)
+            if (!is_removed_here(r, &owner.id) &&
+                gn_spaces_owner_has_removed(r->node->spaces, &owner.id, &r->items[i].id))
                 r->items[i].state = GN_API_ROTATION_REMOVED;
-    }
 }
 
 static bool is_locked_out(const struct roster *r, const struct gn_id *id)
@@ -155,8 +145,8 @@ static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct
             add_to_roster(r, &peers[i].contact.id, GN_API_ROTATION_UNKNOWN);
     add_known_servers(r, &reach);
     free(peers);
-    enum gn_err err = gn_api_rekey_visit(n, follow_owners_removals, r);
-    err = err ? err : gn_api_rekey_visit(n, add_exposed_members, r);
+    follow_owners_removals(r);
+    const enum gn_err err = gn_api_rekey_visit(n, add_exposed_members, r);
     return err ? err : r->err;
 }
 

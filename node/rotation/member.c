@@ -150,6 +150,21 @@ static void on_reservation_expired(void *data)
     (void)gn_rotation_member_release(data);
 }
 
+/* Returns true if a peer that may rotate the key has removed the device from a common space. If the device has done the
+ * same to that peer, this node cannot know which of the two was stolen. */
+static bool was_removed_by_owner(const struct gn_rotation_member *m, const struct gn_key_history *history,
+                                 const struct gn_id *device)
+{
+    struct gn_api_name named;
+    for (struct gn_slice rest = gn_names_entries(m->config.names); m->config.spaces && gn_names_next(&named, &rest);)
+        if (named.kind == GN_API_NAME_PEER && !gn_key_set_has(&history->removed, &named.id) &&
+            !gn_names_is_removed(m->config.names, &named.id) &&
+            gn_spaces_owner_has_removed(m->config.spaces, &named.id, device) &&
+            !gn_spaces_owner_has_removed(m->config.spaces, device, &named.id))
+            return true;
+    return false;
+}
+
 static enum gn_api_rotation_state check_sender(struct gn_rotation_member *m, const struct gn_id *peer,
                                                const struct gn_rotation_request *request)
 {
@@ -161,7 +176,8 @@ static enum gn_api_rotation_state check_sender(struct gn_rotation_member *m, con
     if (name.len == 0 || !gn_names_find_peer(m->config.names, &named, name))
         return GN_API_ROTATION_UNTRUSTED;
     enum gn_err err = gn_key_history_load(&history, why, m->dir);
-    if (!err && (gn_key_set_has(&history.removed, peer) || gn_names_is_removed(m->config.names, peer)))
+    if (!err && (gn_key_set_has(&history.removed, peer) || gn_names_is_removed(m->config.names, peer) ||
+                 was_removed_by_owner(m, &history, peer)))
         return GN_API_ROTATION_REFUSED;
     if (!err)
         err = begin_rotation(m, why, peer, &request->removed, request->reserves);

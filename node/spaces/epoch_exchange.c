@@ -37,6 +37,7 @@ struct gn_epoch_server {
 
 struct gn_epoch_exchange {
     struct gn_list_node node;
+    struct gn_epoch_server *server;
     const struct gn_spaces_env *env;
     struct gn_replica *replica;
     struct gn_members *members;
@@ -402,6 +403,17 @@ void gn_epoch_exchange_seek(struct gn_epoch_exchange *x, const struct gn_id *dev
     x->sought = device ? *device : (struct gn_id){{0}};
 }
 
+uint64_t gn_epoch_exchange_removed_at(const struct gn_epoch_exchange *x, const struct gn_id *device)
+{
+    uint64_t latest = 0;
+    GN_LIST_FOR (n, &x->server->spaces) {
+        const struct gn_epoch_exchange *other = GN_CONTAINER_OF(n, struct gn_epoch_exchange, node);
+        if (gn_replica_ticket(other->replica)->is_owner && gn_kv_epochs_remove(records_of(other), device))
+            latest = gn_time_max(latest, gn_kv_epochs_marked_at(records_of(other), device, gn_host_id(x->env->host)));
+    }
+    return latest;
+}
+
 /* ---- Responding ---- */
 
 struct response {
@@ -623,8 +635,12 @@ struct gn_epoch_exchange *gn_epoch_exchange_new(struct gn_epoch_server *server, 
     struct gn_epoch_exchange *x = gn_alloc_zeroed(server->env->alloc, 1, sizeof *x);
     if (!x)
         return NULL;
-    *x = (struct gn_epoch_exchange){
-        .env = server->env, .replica = replica, .members = members, .epochs = epochs, .roster = roster};
+    *x = (struct gn_epoch_exchange){.server = server,
+                                    .env = server->env,
+                                    .replica = replica,
+                                    .members = members,
+                                    .epochs = epochs,
+                                    .roster = roster};
     gn_list_init(&x->queries);
     gn_list_init(&x->responses);
     gn_list_push_back(&server->spaces, &x->node);

@@ -33,6 +33,8 @@ void gn_epoch_exchange_seek(struct gn_epoch_exchange *x, const struct gn_id *dev
 /* Returns true during a search if a query to `member` is due or pending. Its other messages do not answer the search.
  */
 bool gn_epoch_exchange_is_seeking(struct gn_epoch_exchange *x, const struct gn_id *member);
+/* Returns the version at which this node has removed `device` from any of its own spaces, or 0. */
+uint64_t gn_epoch_exchange_removed_at(const struct gn_epoch_exchange *x, const struct gn_id *device);
 /* Resets the responses that refer to records. Call this when the records have changed. */
 void gn_epoch_exchange_reset(struct gn_epoch_exchange *x);
 

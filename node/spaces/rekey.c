@@ -239,6 +239,12 @@ bool gn_rekeying_exposes_member(const struct gn_rekeying *r, const struct gn_id 
     return needs_rekey ? has_absent : has_lost && has_uninformed;
 }
 
+bool gn_rekeying_owner_has_removed(const struct gn_rekeying *r, const struct gn_id *owner, const struct gn_id *device)
+{
+    const struct gn_member *m = gn_roster_find(r->roster, owner);
+    return m && (m->flags & GN_ROSTER_OWNER) && gn_epochs_is_removed_by(gn_epochs_records(r->epochs), device, owner);
+}
+
 /* Returns why this node can never rekey the space, or NULL. */
 static const char *why_impossible(const struct gn_rekeying *r, bool is_public)
 {
@@ -445,6 +451,8 @@ static void run_plan(struct gn_rekeying *r)
         return;
     }
     p->began_at = q->began_at;
+    if (q->call == &r->expulsion)
+        p->removed_at = gn_epoch_exchange_removed_at(r->exchange, q->req.without);
     enum gn_err err = gn_rekey_plan_make(p);
     if (!err && q->call == &r->expulsion)
         err = check_unattended(p);

@@ -53,6 +53,8 @@ GN_MUST_CHECK enum gn_err gn_rekeying_save_replaced_keys(struct gn_rekeying *r);
 GN_MUST_CHECK enum gn_err gn_rekeying_offer(struct gn_rekeying *r, const struct gn_kv_ticket *ticket);
 /* Works like gn_epochs_current_writer. `writer` may also be the id of a member that has proved a writer key. */
 struct gn_id gn_rekeying_current_writer(const struct gn_rekeying *r, const struct gn_id *writer);
+/* Returns true if `owner` has proved the owner's key, and has removed `device` with `access remove`. */
+bool gn_rekeying_owner_has_removed(const struct gn_rekeying *r, const struct gn_id *owner, const struct gn_id *device);
 /* Returns true if an unreachable member may still sync with one of the `len` devices `lost`, and `peer` cannot know
  * that, because it is not a member. */
 bool gn_rekeying_exposes_member(const struct gn_rekeying *r, const struct gn_id *peer, const struct gn_id *lost,

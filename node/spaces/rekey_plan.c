@@ -386,12 +386,13 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
     const struct gn_kv_grant *g = &writers->items[index];
     const bool was_retired = gn_kv_writers_is_retired(writers, &g->writer);
-    bool has_recipient = false, has_leaver = false, has_unknown_recipient = false;
+    bool has_recipient = false, has_leaver = false, has_unknown_recipient = false, has_other_user = false;
     for (size_t i = 0; i < p->len; i++) {
         const bool uses = gn_id_eq(&p->members[i].writer, &g->writer),
                    gets_key = p->members[i].state == GN_API_REKEY_MEMBER;
         has_recipient |= uses && gets_key;
         has_leaver |= uses && is_leaving(p, i);
+        has_other_user |= uses && !is_lost(p, &p->members[i].id);
         /* A readmitted device may have tried a new ticket while it was removed. */
         has_unknown_recipient |= gets_key && (p->members[i].role == GN_API_REKEY_UNKNOWN || !had_key(p, i));
     }
@@ -404,6 +405,7 @@ static void decide_fate(struct gn_rekey_plan *p, size_t index, bool suspects_all
         p->fates[index] = GN_REKEY_REPLACED;
     else
         p->fates[index] = GN_REKEY_ENDED;
+    p->is_suspect[index] = !was_retired && !has_other_user;
     if (is_unused && !gn_epochs_is_successor(writers->epochs, &g->writer))
         p->tickets[p->tickets_len++] =
             (struct gn_api_writer){.id = g->writer, .name = gn_slice_of(g->name, g->name_len), .revoked = true};
@@ -630,7 +632,9 @@ static bool list_retired_entry(void *data, const struct gn_space_entry *row)
     struct gn_kv_entry e;
     l->is_damaged = gn_kv_entry_decode(&e, row->bytes) != GN_OK;
     const struct gn_kv_grant *g = l->is_damaged ? NULL : gn_kv_writers_find(writers, &e.writer);
-    if (g && l->plan->fates[g - writers->items] != GN_REKEY_KEPT && !gn_kv_writers_refuses(writers, &e)) {
+    const bool is_late =
+        g && l->plan->removed_at && e.version > l->plan->removed_at && l->plan->is_suspect[g - writers->items];
+    if (g && l->plan->fates[g - writers->items] != GN_REKEY_KEPT && !is_late && !gn_kv_writers_refuses(writers, &e)) {
         gn_kv_epoch_digest(digest, &l->draft->epoch.secret_hash, &e);
         gn_writer_bytes(&l->draft->lists[GN_KV_EPOCH_DIGESTS], digest, sizeof digest);
     }

@@ -24,8 +24,10 @@ struct gn_rekey_plan {
     const struct gn_roster *roster;
     const struct gn_api_rekey *req; /* NULL for a report of the state. */
     gn_time_us began_at;            /* When the request arrived. */
+    uint64_t removed_at; /* The version at which this node has removed the device from another space, or 0. */
 
     enum gn_rekey_fate fates[GN_KV_WRITERS_MAX];     /* One for each grant, in the order of the replica's writers. */
+    bool is_suspect[GN_KV_WRITERS_MAX];              /* No remaining member is known to use the grant's key. */
     struct gn_api_writer tickets[GN_KV_WRITERS_MAX]; /* The write tickets that end although no member uses them. */
     size_t tickets_len;
     char why[GN_API_DETAIL_MAX]; /* The message for the last error, or "". */

@@ -79,8 +79,13 @@ struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *
 
 uint64_t gn_roster_earlier_until(const struct gn_roster *r, const struct gn_member *m)
 {
-    if (m->first_ms > 0 || m->listed_at == 0) /* A device that only a lookup has found can have joined at any time. */
+    /* A contact that this node has refused, because the device was removed, says nothing about the time of its join. */
+    const bool was_refused =
+        !(m->flags & GN_ROSTER_SYNCED) && !*m->invitation.id && gn_replica_refuses(r->replica, &m->id);
+    if (m->first_ms > 0 && !was_refused)
         return m->first_ms;
+    if (m->listed_at == 0) /* A device that only a lookup has found can have joined at any time. */
+        return 0;
     return gn_time_max(gn_time_sub(m->listed_ms, REPORT_DELAY_MS), r->loaded_ms <= m->listed_ms ? r->loaded_ms : 0);
 }
 

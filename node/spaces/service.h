@@ -51,6 +51,8 @@ void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const 
 /* Returns the space's module of rekey.h, which is valid until the node leaves the space, or NULL. */
 struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct gn_id *space);
 
+/* Returns true if gn_rekeying_owner_has_removed is true for any space or folder. */
+bool gn_spaces_owner_has_removed(const struct gn_spaces *s, const struct gn_id *owner, const struct gn_id *device);
 /* Returns true if gn_rekeying_exposes_member is true for any space or folder. */
 bool gn_spaces_expose_member(const struct gn_spaces *s, const struct gn_id *peer, const struct gn_id *lost, size_t len);
 

@@ -866,6 +866,14 @@ struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct g
     return sp ? sp->rekeying : NULL;
 }
 
+bool gn_spaces_owner_has_removed(const struct gn_spaces *s, const struct gn_id *owner, const struct gn_id *device)
+{
+    GN_LIST_FOR (n, &s->spaces)
+        if (gn_rekeying_owner_has_removed(GN_CONTAINER_OF(n, struct space, node)->rekeying, owner, device))
+            return true;
+    return false;
+}
+
 bool gn_spaces_expose_member(const struct gn_spaces *s, const struct gn_id *peer, const struct gn_id *lost, size_t len)
 {
     GN_LIST_FOR (n, &s->spaces)

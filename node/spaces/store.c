@@ -711,6 +711,9 @@ enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant
     const bool revokes = grant->until < until || (old && gn_kv_grant_is_frozen(grant));
     if (revokes)
         gn_replica_check_again(r);
+    /* The owner's clock may be fast, and later writes must replace all entries that the frozen grant covers. */
+    if (gn_kv_grant_is_frozen(grant) && gn_kv_version_ms(grant->until) < gn_os_clock_wall_ms() + GN_KV_DRIFT_MS)
+        gn_replica_see(r, grant->until);
     gn_replica_request_sync(r);
     err = revokes ? open_reserve_batch(r->store) : open_batch(r->store);
     return err ? err : save_rights(r);

@@ -358,7 +358,28 @@ def a_rotation_does_not_strand_a_member_of_a_recipients_space():
         check(done.returncode == 6 and b"has a folder or space" in done.stderr, done)
 
 
-main(a_rotation_does_not_strand_a_member_of_a_recipients_space,
+def a_member_refuses_the_network_key_of_a_device_that_the_owner_has_removed():
+    with Swarm() as swarm:
+        key = os.path.join(swarm.dir, "key")
+        output(run("network", "new-key", key))
+        swarm.options += ["--network", "home", "--network-key", key]
+        owner, friend, lost = swarm.start(3)
+        space = output(owner.cli("kv", "space", "new"))
+        for node in friend, lost:
+            output(node.cli("kv", "space", "join", output(owner.cli("kv", "space", "invite", space, "--once"))))
+        for node, name, peer in (friend, "owner", owner), (friend, "lost", lost), (lost, "friend", friend):
+            output(node.cli("peers", "name", name, peer.id))
+
+        def answer():
+            plan = lost.json("POST", "/v1/network/rotate-key", {"without": [owner.id], "recipients": [], "dry_run": True})
+            return next(member["state"] for member in plan["members"] if member["id"] == friend.id)
+        check(answer() == "ready", "the friend does not trust the device")
+        output(owner.cli("access", "remove", lost.id, "--yes"))
+        check(answer() == "refused", "the removed device can rotate the key")
+
+
+main(a_member_refuses_the_network_key_of_a_device_that_the_owner_has_removed,
+     a_rotation_does_not_strand_a_member_of_a_recipients_space,
      a_rotation_does_not_strand_a_forgotten_member, a_restored_owner_recalls_a_readmission_unless_it_has_repeated_the_removal,
      a_restored_node_recalls_the_removal_of_a_named_device_that_joined_after_the_backup,
      one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,

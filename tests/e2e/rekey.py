@@ -335,6 +335,22 @@ def a_second_removal_validates_no_later_write_and_an_omitted_member_is_named():
         check(b"spaces.omitted" in owner.cli("doctor").stdout, "the member without a key is not named")
 
 
+def an_automatic_rekey_undoes_the_writes_since_the_removal():
+    with Swarm() as swarm:
+        _, owner, friend, lost = team(swarm, 3)
+        space = say(owner, "kv", "space", "new")
+        join(friend, space, invite(owner, space, "--write"))
+        spare = invite(owner, space, "--write")
+        say(owner, "access", "remove", lost.id, "--yes")
+        put(owner, space, "k", "valid", wait=2)
+        owner.stop()
+        join(lost, space, spare)
+        put(lost, space, "k", "thief", wait=2)
+        restart(owner)
+        wait_for("the rekey", lambda: states(state(owner, space)).get(lost.id) == "removed", 40)
+        arrives(space, "k", "valid", owner, friend)
+
+
 def a_node_that_lacks_the_new_key_invites_nobody():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -524,7 +540,7 @@ if __name__ == "__main__":
          revoke_accepts_a_local_name_unless_another_writer_has_that_label, a_repeated_removal_applies_a_corrected_time,
          a_member_that_a_concurrent_rekey_did_not_know_is_named_and_returns,
          a_removal_names_a_member_that_may_know_an_unknown_device, a_node_that_lacks_the_new_key_invites_nobody,
-         an_owner_learns_of_a_removed_device_that_joined_during_its_absence,
+         an_owner_learns_of_a_removed_device_that_joined_during_its_absence, an_automatic_rekey_undoes_the_writes_since_the_removal,
          a_removal_fails_if_an_offline_member_may_have_admitted_a_ticket_with_the_label,
          a_second_removal_validates_no_later_write_and_an_omitted_member_is_named,
          a_member_of_an_earlier_release_is_named_and_follows_after_its_upgrade)
