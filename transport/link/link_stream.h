@@ -22,7 +22,7 @@ struct gn_links {
     size_t len;
     uint32_t inbound_max; /* Maximum number of inbound connections. */
     bool draining, stopped;
-    bool has_many_members; /* See gn_links_set_many_members. */
+    bool has_many_members;     /* See gn_links_set_many_members. */
     gn_links_finder_fn finder; /* Callback that searches for paths to a peer, or NULL if none is set. */
     void *finder_owner;
     gn_links_directory_fn directory; /* Callback that supplies a peer's verified addresses, or NULL if none is set. */
