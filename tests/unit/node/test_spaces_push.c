@@ -56,7 +56,8 @@ static void on_change(struct gn_api_call *call, const void *part)
     *(bool *)call->asker = true;
 }
 
-static void a_gathered_push_is_committed_after_250_ms_if_its_end_does_not_arrive(void **state)
+/* Returns the time after which member 1 has committed the entry of an unfinished push. */
+static gn_time_us time_unfinished_push(void)
 {
     static const struct gn_link_stream_ops ops = {.closed = on_closed};
     char ticket[sizeof a.ticket];
@@ -66,7 +67,6 @@ static void a_gathered_push_is_committed_after_250_ms_if_its_end_does_not_arrive
     struct gn_link_stream *stream = NULL;
     bool committed = false, closed = false;
     struct gn_api_call watch = {.finish = spaces_ignore, .part = on_change, .asker = &committed};
-    (void)state;
     spaces_world_start(&sw, NULL);
     assert_int_equal(spaces_make(&sw, 0, &a, false), GN_OK);
     const struct gn_id space = a.space.id;
@@ -86,12 +86,24 @@ static void a_gathered_push_is_committed_after_250_ms_if_its_end_does_not_arrive
                      GN_OK);
     assert_int_equal(gn_link_write(stream, gn_slice_of(bytes, push.len), false), GN_OK);
     assert_true(world_run(&sw.w, &committed));
-    assert_true(gn_os_clock_now() - began >= GN_MS(250));
+    const gn_time_us elapsed = gn_os_clock_now() - began;
     assert_false(closed);
     assert_int_equal(spaces_get(&sw, 1, &a, &space, "key"), GN_OK);
     assert_string_equal(a.value, "value");
     gn_link_drop(stream, GN_LINK_DONE);
     spaces_world_end(&sw);
+    return elapsed;
+}
+
+/* A member gathers a push only if the round trip takes less than 20 ms. If this process stalls during the handshake,
+ * then the member measures a longer round trip and commits at once, so the test tries again. */
+static void a_gathered_push_is_committed_after_250_ms_if_its_end_does_not_arrive(void **state)
+{
+    gn_time_us elapsed = 0;
+    (void)state;
+    for (int attempt = 0; attempt < 5 && elapsed < GN_MS(250); attempt++)
+        elapsed = time_unfinished_push();
+    assert_true(elapsed >= GN_MS(250));
 }
 
 int main(void)
