@@ -206,6 +206,14 @@ bool gn_addr_is_private(const struct gn_addr *a)
     return false;
 }
 
+bool gn_addr_is_on_lan(const struct gn_addr *a, const struct gn_addr *own, size_t own_len)
+{
+    for (size_t i = 0; i < own_len; i++)
+        if (gn_addr_group(&own[i]) == gn_addr_group(a))
+            return true;
+    return gn_addr_is_private(a);
+}
+
 bool gn_addr_is_in_scope(const struct gn_addr *offered, const struct gn_addr *source)
 {
     if (!gn_addr_is_private(offered))

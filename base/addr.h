@@ -48,6 +48,9 @@ bool gn_addr_is_loopback(const struct gn_addr *a);
 bool gn_addr_is_reserved(const struct gn_addr *a);
 /* Returns true for an RFC 1918, RFC 6598 (100.64/10), reserved, link-local, unique local or loopback address. */
 bool gn_addr_is_private(const struct gn_addr *a);
+/* Returns true if `a` is private, or is in the subnet of one of this machine's addresses `own`. A neighbour on the LAN
+ * may have a public IPv6 address. */
+bool gn_addr_is_on_lan(const struct gn_addr *a, const struct gn_addr *own, size_t own_len);
 /* Returns true if a peer at `source` can know that `offered` is reachable from this machine. Only a peer with a private
  * address can offer a private address, and only a peer on loopback can offer a loopback address. */
 bool gn_addr_is_in_scope(const struct gn_addr *offered, const struct gn_addr *source);

@@ -80,11 +80,8 @@ static bool knows_reachable_peer(const struct gn_node_mainline *m, const struct 
 
     for (size_t i = 0; i < len && i < PEERS_SAMPLED; i++) {
         const struct gn_contact *c = &peers[i].contact;
-        bool counts = peers[i].live && !gn_addr_is_private(&c->addr) &&
-                      !gn_holes_find(&m->holes, &(struct gn_addr){0}, &c->id, 0);
-        for (size_t j = 0; j < own_len; j++)
-            counts = counts && gn_addr_group(&own[j]) != gn_addr_group(&c->addr);
-        if (counts)
+        if (peers[i].live && !gn_addr_is_on_lan(&c->addr, own, own_len) &&
+            !gn_holes_find(&m->holes, &(struct gn_addr){0}, &c->id, 0))
             return true;
     }
     return false;

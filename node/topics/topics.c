@@ -250,20 +250,14 @@ static void topics_forget_ops(struct gn_topics *t)
 
 /* ---- Announcing ---- */
 
-/* Returns true if a node outside this node's LAN replied to the finished operation. A neighbour on the LAN may have a
- * public IPv6 address, so the address is also compared with this node's own networks. */
+/* Returns true if a node outside this node's LAN replied to the finished operation. */
 static bool reached_beyond_lan(const struct gn_topics *t, const struct gn_op_event *done)
 {
     struct gn_addr ours[GN_HOST_ADDRS_MAX];
     const size_t ours_len = gn_host_addrs(t->config.host, ours);
-    for (size_t i = 0; i < done->closest_len; i++) {
-        const struct gn_addr *addr = &done->closest[i].addr;
-        bool local = gn_addr_is_private(addr);
-        for (size_t j = 0; j < ours_len && !local; j++)
-            local = gn_addr_group(&ours[j]) == gn_addr_group(addr);
-        if (!local)
+    for (size_t i = 0; i < done->closest_len; i++)
+        if (!gn_addr_is_on_lan(&done->closest[i].addr, ours, ours_len))
             return true;
-    }
     return false;
 }
 

@@ -384,12 +384,7 @@ static struct gn_publish_key *publish_keys_first(const struct gn_publish *p)
 
 bool gn_publish_is_on_lan(const struct gn_publish *p, const struct gn_addr *addr)
 {
-    for (uint32_t i = 0; i < p->addrs_len; i++) {
-        if (gn_addr_group(&p->addrs[i]) == gn_addr_group(addr)) {
-            return true;
-        }
-    }
-    return gn_addr_is_private(addr);
+    return gn_addr_is_on_lan(addr, p->addrs, p->addrs_len);
 }
 
 void gn_publish_note_spread(struct gn_publish *p, uint8_t kind, const struct gn_id *target, bool left_lan)

@@ -227,6 +227,18 @@ static void no_address_prints_has_no_wire_form_and_no_group(void **state)
     assert_false(gn_addr_is_loopback(&none));
 }
 
+static void a_public_address_is_on_the_lan_only_in_an_own_subnet(void **state)
+{
+    const struct gn_addr own[] = {addr("192.168.1.2:1"), addr("[2001:db8:1::2]:1")};
+    const struct gn_addr neighbour = addr("[2001:db8:1::3]:1"), stranger = addr("[2001:db8:2::3]:1");
+
+    (void)state;
+    assert_true(gn_addr_is_on_lan(&own[0], NULL, 0));
+    assert_true(gn_addr_is_on_lan(&neighbour, own, 2));
+    assert_false(gn_addr_is_on_lan(&neighbour, own, 1));
+    assert_false(gn_addr_is_on_lan(&stranger, own, 2));
+}
+
 enum { USABLE = 1, PRIVATE = 2, LOOPBACK = 4 };
 
 static void kinds_of_addresses_at_the_edges_of_their_ranges(void **state)
@@ -421,6 +433,7 @@ int main(void)
         cmocka_unit_test(groups_are_the_24_and_48_wide_groups_the_16_and_32),
         cmocka_unit_test(a_client_is_an_address_of_v4_or_a_64_of_v6),
         cmocka_unit_test(equality_minds_the_port_and_same_ip_does_not),
+        cmocka_unit_test(a_public_address_is_on_the_lan_only_in_an_own_subnet),
         cmocka_unit_test(contacts_print_and_parse),
         cmocka_unit_test(contacts_with_a_fault_anywhere_are_refused),
     };
