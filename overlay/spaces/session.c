@@ -36,12 +36,28 @@ enum gn_kv_frame {
     GN_KV_HISTORY_FRAME,
 };
 
+/* The frame that this side sends next. RANGES, ANSWERED, ASKED and ENTRIES follow the opening frames on demand. A side
+ * that receives a push sends only RESULT. */
+enum send_phase {
+    SEND_HELLO,
+    SEND_WRITERS,
+    SEND_CLOCK,
+    SEND_RELEASES,
+    SEND_MEMBERS,
+    SEND_GIVEN,
+    SEND_RESULT,
+    SENT_ALL
+};
+/* The next frame that the peer must send. Optional frames may arrive after HELLO. */
+enum receive_phase { AWAIT_HELLO, AWAIT_GIVEN, AWAIT_RESULT, RECEIVED_ALL };
+
 struct gn_kv_session {
     struct gn_kv_session_config config;
     struct gn_ranges ranges;
-    /* These flags record which frames have been sent and received. */
-    bool hello_sent, writers_sent, clock_sent, releases_sent, members_sent, asked, given_sent, result_sent;
-    bool hello_received, clock_received, given_received, result_received;
+    enum send_phase sending;
+    enum receive_phase receiving;
+    bool asked; /* The initiator has sent ASKED, or the responder has received it. */
+    bool clock_received;
     bool cut;
     bool is_push;
     bool is_peer_incomplete, is_peer_older, has_withheld;
@@ -116,16 +132,8 @@ static void write_first_frame(struct gn_writer *w, const struct gn_kv_session_co
     end_kv_frame(w, at);
 }
 
-static void write_hello(struct gn_kv_session *s, struct gn_writer *w)
+static void write_writers(const struct gn_kv_session *s, struct gn_writer *w)
 {
-    GN_CHECK(!s->hello_sent && (s->config.begins || s->hello_received));
-    write_first_frame(w, &s->config, GN_KV_HELLO_FRAME);
-    s->hello_sent = true;
-}
-
-static void write_writers(struct gn_kv_session *s, struct gn_writer *w)
-{
-    s->writers_sent = true;
     if (s->config.writers->len == 0 || s->peer_writers_mark == gn_kv_writers_mark(s->config.writers))
         return;
     const size_t at = begin_kv_frame(w, GN_KV_WRITERS_FRAME);
@@ -133,11 +141,10 @@ static void write_writers(struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
-static void write_clock(struct gn_kv_session *s, struct gn_writer *w)
+static void write_clock(const struct gn_kv_session *s, struct gn_writer *w)
 {
     uint8_t sig[64], signed_time[GN_KV_SIGNED_TIME];
     const struct gn_kv_session_config *c = &s->config;
-    s->clock_sent = true;
     if (!c->writer || (!c->proves_writer && gn_kv_clock_agrees(clock_offset_ms(s))))
         return;
     const size_t at = begin_kv_frame(w, GN_KV_CLOCK_FRAME);
@@ -148,9 +155,8 @@ static void write_clock(struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
-static void write_releases(struct gn_kv_session *s, struct gn_writer *w)
+static void write_releases(const struct gn_kv_session *s, struct gn_writer *w)
 {
-    s->releases_sent = true;
     if (s->config.releases.len == 0 || s->is_peer_older)
         return;
     const size_t at = begin_kv_frame(w, GN_KV_RELEASES_FRAME);
@@ -171,10 +177,9 @@ static void write_history(const struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
-static void write_members(struct gn_kv_session *s, struct gn_writer *w)
+static void write_members(const struct gn_kv_session *s, struct gn_writer *w)
 {
     const size_t len = s->config.members_len < GN_KV_MEMBERS_MAX ? s->config.members_len : GN_KV_MEMBERS_MAX;
-    s->members_sent = true;
     if (s->config.is_incomplete)
         write_empty(w, GN_KV_MEMBERS_FRAME);
     if (len == 0)
@@ -190,12 +195,32 @@ static void write_members(struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
+/* Writes the opening frame that is due, unless the peer does not need that frame. */
+static void write_opening(struct gn_kv_session *s, struct gn_writer *w)
+{
+    GN_CHECK(s->sending < SEND_GIVEN);
+    GN_CHECK(s->receiving > AWAIT_HELLO || (s->config.begins && s->sending == SEND_HELLO));
+    if (s->sending == SEND_HELLO) {
+        write_first_frame(w, &s->config, GN_KV_HELLO_FRAME);
+    } else if (s->sending == SEND_WRITERS) {
+        write_writers(s, w);
+    } else if (s->sending == SEND_CLOCK) {
+        write_clock(s, w);
+    } else if (s->sending == SEND_RELEASES) {
+        write_releases(s, w);
+    } else {
+        write_history(s, w);
+        write_members(s, w);
+    }
+    s->sending++;
+}
+
 /* Writes either an ANSWERED frame, or a RANGES frame with the queued tasks that fit and precede the next ANSWERED
  * task. */
 static enum gn_err write_ranges(struct gn_kv_session *s, struct gn_writer *w)
 {
     const struct gn_ranges_task *task = gn_kv_tasks_first(&s->range_tasks);
-    GN_CHECK(s->hello_sent && s->hello_received && !s->is_push);
+    GN_CHECK(s->sending >= SEND_GIVEN && !s->is_push);
     if (task->act == GN_KV_ANSWERED_TASK) {
         GN_CHECK(!s->config.begins);
         gn_kv_tasks_pop(&s->range_tasks);
@@ -294,7 +319,7 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
     uint8_t place[GN_KV_PLACE];
     const size_t at = begin_kv_frame(w, GN_KV_ENTRIES_FRAME);
     enum gn_err err = GN_OK;
-    GN_CHECK(s->hello_received && s->writers_sent);
+    GN_CHECK(s->sending >= SEND_GIVEN && !s->is_push);
     while (!gn_kv_session_has_yielded(s) && !(err = next_entry(s, &item, &group, place))) {
         const bool is_first = w->len - at == GN_KV_HEADER;
         err = screen_for_peer(s, item);
@@ -323,12 +348,12 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
 static void write_result(struct gn_kv_session *s, struct gn_writer *w)
 {
     const size_t at = begin_kv_frame(w, GN_KV_RESULT_FRAME);
-    GN_CHECK(s->given_received && s->pending_entries == 0 && !s->result_sent);
+    GN_CHECK(gn_kv_session_is_ending(s) && s->sending == (s->is_push ? SEND_HELLO : SEND_RESULT));
     gn_writer_u32(w, s->result.taken);
     for (size_t i = 0; i < GN_KV_REFUSALS; i++)
         gn_writer_u32(w, s->result.refused[i]);
     end_kv_frame(w, at);
-    s->result_sent = true;
+    s->sending = SENT_ALL;
 }
 
 /* The first two releases report their replica as equal after any session that ends with RESULT, even if they refused
@@ -346,19 +371,10 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
         if (!gn_kv_session_is_ending(s))
             return false;
         write_result(s, w);
-    } else if (!s->hello_sent && (s->config.begins || s->hello_received)) {
-        write_hello(s, w);
-    } else if (!s->hello_received) {
+    } else if (s->receiving == AWAIT_HELLO && !(s->config.begins && s->sending == SEND_HELLO)) {
         return false; /* Send nothing more until the peer has proved its membership. */
-    } else if (!s->writers_sent) {
-        write_writers(s, w);
-    } else if (!s->clock_sent) {
-        write_clock(s, w);
-    } else if (!s->releases_sent) {
-        write_releases(s, w);
-    } else if (!s->members_sent) {
-        write_history(s, w);
-        write_members(s, w);
+    } else if (s->sending < SEND_GIVEN) {
+        write_opening(s, w);
     } else if (s->range_tasks.len > 0) {
         *err = write_ranges(s, w);
     } else if (s->config.begins && !s->asked && s->unanswered == 0) {
@@ -367,13 +383,14 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
         write_empty(w, GN_KV_ASKED_FRAME);
     } else if (s->entry_tasks.len > 0) {
         *err = write_entries(s, w);
-    } else if (s->asked && !s->given_sent) {
-        s->given_sent = true;
+    } else if (s->asked && s->sending == SEND_GIVEN) {
+        s->sending = SEND_RESULT;
         write_empty(w, GN_KV_GIVEN_FRAME);
-    } else if (s->given_sent && gn_kv_session_is_ending(s) && !gn_kv_session_omits_result(s)) {
+    } else if (s->sending == SEND_RESULT && gn_kv_session_is_ending(s) && !gn_kv_session_omits_result(s)) {
         write_result(s, w);
     } else {
-        s->result_sent |= s->result_received && gn_kv_session_is_ending(s) && gn_kv_session_omits_result(s);
+        if (s->receiving == RECEIVED_ALL && gn_kv_session_is_ending(s) && gn_kv_session_omits_result(s))
+            s->sending = SENT_ALL;
         return false;
     }
     return true;
@@ -525,12 +542,12 @@ void gn_kv_session_free(struct gn_kv_session *s)
 
 bool gn_kv_session_is_ending(const struct gn_kv_session *s)
 {
-    return s->given_received && s->pending_entries == 0 && !s->result_sent;
+    return s->receiving >= AWAIT_RESULT && s->pending_entries == 0 && s->sending != SENT_ALL;
 }
 
 bool gn_kv_session_is_over(const struct gn_kv_session *s)
 {
-    return s->result_sent && (s->result_received || s->is_push);
+    return s->sending == SENT_ALL && (s->receiving == RECEIVED_ALL || s->is_push);
 }
 
 bool gn_kv_session_is_peer_incomplete(const struct gn_kv_session *s)
@@ -594,13 +611,13 @@ static enum gn_err handle_hello(struct gn_kv_session *s, struct gn_kv_event *eve
     gn_reader_copy(body, s->peer_nonce, sizeof s->peer_nonce);
     s->peer_wall_ms = gn_reader_u64(body);
     s->peer_writers_mark = gn_reader_u64(body);
-    if (body->failed || gn_reader_left(body) > 0 || s->hello_received)
+    if (body->failed || gn_reader_left(body) > 0 || s->receiving != AWAIT_HELLO)
         return GN_E_MALFORMED;
     if (!is_proof_valid(proof, &s->config))
         return GN_E_AUTH;
     for (size_t i = 0; i < GN_KV_NONCE; i++) /* Both sides derive the same key, and each nonce contributes to it. */
         s->ranges.key[i] = s->peer_nonce[i] ^ s->config.nonce[i];
-    s->hello_received = true;
+    s->receiving = AWAIT_GIVEN;
     s->is_peer_older = memcmp(s->peer_nonce + GN_KV_NONCE - GN_KV_MARKER, release_marker, GN_KV_MARKER) != 0;
     if (s->config.begins) {
         const struct gn_ranges_task first = gn_ranges_begin();
@@ -671,19 +688,26 @@ static enum gn_err handle_result(struct gn_kv_session *s, struct gn_kv_event *ev
     event->result.taken = gn_reader_u32(body);
     for (size_t i = 0; i < GN_KV_REFUSALS; i++)
         event->result.refused[i] = gn_reader_u32(body);
-    if (body->failed || gn_reader_left(body) > 0 || !s->given_received || s->result_received)
+    if (body->failed || gn_reader_left(body) > 0 || s->receiving != AWAIT_RESULT)
         return GN_E_MALFORMED;
-    s->result_received = true;
+    s->receiving = RECEIVED_ALL;
     event->type = GN_KV_EVENT_RESULT;
     return GN_OK;
 }
 
-/* Handles a frame that must have no body and may be received only once. */
-static enum gn_err handle_empty_frame(bool *received, bool allowed, const struct gn_reader *body)
+static enum gn_err handle_asked(struct gn_kv_session *s, const struct gn_reader *body)
 {
-    if (*received || !allowed || gn_reader_left(body) > 0)
+    if (s->asked || s->config.begins || gn_reader_left(body) > 0)
         return GN_E_MALFORMED;
-    *received = true;
+    s->asked = true;
+    return GN_OK;
+}
+
+static enum gn_err handle_given(struct gn_kv_session *s, const struct gn_reader *body)
+{
+    if (s->receiving != AWAIT_GIVEN || gn_reader_left(body) > 0)
+        return GN_E_MALFORMED;
+    s->receiving = AWAIT_RESULT;
     return GN_OK;
 }
 
@@ -702,13 +726,13 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
     struct gn_reader body;
     const uint8_t type = s->in[0];
     gn_reader_init(&body, gn_slice_of(s->in + GN_KV_HEADER, s->in_want - GN_KV_HEADER));
-    if (type == GN_KV_PUSH_FRAME && !s->hello_received && !s->config.begins) {
+    if (type == GN_KV_PUSH_FRAME && s->receiving == AWAIT_HELLO && !s->config.begins) {
         s->is_push = true;
         return handle_hello(s, event, &body);
     }
     if (s->is_push && type != GN_KV_ENTRIES_FRAME && type != GN_KV_GIVEN_FRAME)
         return GN_E_MALFORMED;
-    if (!s->hello_received && type != GN_KV_HELLO_FRAME)
+    if (s->receiving == AWAIT_HELLO && type != GN_KV_HELLO_FRAME)
         return GN_E_MALFORMED;
     switch (type) {
     case GN_KV_HELLO_FRAME:
@@ -730,9 +754,9 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
         s->items_type = type;
         return GN_OK;
     case GN_KV_ASKED_FRAME:
-        return handle_empty_frame(&s->asked, !s->config.begins, &body);
+        return handle_asked(s, &body);
     case GN_KV_GIVEN_FRAME:
-        return handle_empty_frame(&s->given_received, true, &body);
+        return handle_given(s, &body);
     case GN_KV_RESULT_FRAME:
         return handle_result(s, event, &body);
     default:
