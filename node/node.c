@@ -844,9 +844,79 @@ void gn_node_run(struct gn_node *n)
 
 #define FOLDER_DELIVERY_TIME GN_SECONDS(40) /* The spaces get the rest of GN_NODE_DEPARTURE_TIME. */
 
-static void on_host_closed(void *data)
+static void continue_shutdown(void *data);
+
+static void hand_over_values(struct gn_node *n)
 {
-    struct gn_node *n = data;
+    gn_handover_run(n->host, &n->log, continue_shutdown, n);
+}
+
+static void flush_topics(struct gn_node *n)
+{
+    gn_topics_flush(n->topics, gn_time_add(n->closing_since, GN_HANDOVER_TIME_MAX), continue_shutdown, n);
+}
+
+static void deliver_folders(struct gn_node *n)
+{
+    if (n->folders && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
+        gn_folders_deliver(n->folders, n->draining_since + FOLDER_DELIVERY_TIME, continue_shutdown, n);
+    else
+        continue_shutdown(n);
+}
+
+static void close_folders(struct gn_node *n)
+{
+    struct gn_folders *folders = n->folders;
+    n->folders = NULL;
+    gn_folders_close(folders, continue_shutdown, n);
+}
+
+static void flush_spaces(struct gn_node *n)
+{
+    if (n->spaces && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
+        gn_spaces_depart(n->spaces, n->draining_since + GN_NODE_DEPARTURE_TIME, continue_shutdown, n);
+    else
+        gn_spaces_flush(n->spaces, continue_shutdown, n);
+}
+
+static void close_spaces(struct gn_node *n)
+{
+    gn_spaces_close(n->spaces, continue_shutdown, n);
+}
+
+static void pass_on_last_copies(struct gn_node *n)
+{
+    n->spaces = NULL;
+    gn_topics_close(n->topics);
+    n->topics = NULL;
+    n->last_holder = (struct gn_last_holder){.host = n->host,
+                                             .log = &n->log,
+                                             .until = n->closing_since + GN_LAST_HOLDER_TIME_MAX,
+                                             .is_store_full = n->limits && gn_limits_is_store_full(n->limits),
+                                             .done = continue_shutdown,
+                                             .data = n};
+    gn_last_holder_run(&n->last_holder, &n->group);
+}
+
+static void close_files(struct gn_node *n)
+{
+    gn_files_close(n->files, continue_shutdown, n);
+}
+
+static void close_host(struct gn_node *n)
+{
+    n->files = NULL;
+    gn_bootstrap_stop(n->bootstrap);
+    gn_bootstrap_close(n->bootstrap);
+    n->bootstrap = NULL;
+    gn_traversal_close(n->reach);
+    gn_limits_close(n->limits);
+    n->limits = NULL;
+    gn_host_close(n->host, continue_shutdown, n);
+}
+
+static void close_sockets(struct gn_node *n)
+{
     n->host = NULL;
     gn_traversal_free(n->reach);
     n->reach = NULL;
@@ -855,76 +925,26 @@ static void on_host_closed(void *data)
     gn_group_close(&n->group, NULL, NULL);
 }
 
-static void on_files_closed(void *data)
+/* The steps of a shutdown, in order. Each step but the last calls continue_shutdown once, when that step has finished.
+ */
+static void (*const shutdown_steps[])(struct gn_node *n) = {
+    hand_over_values, flush_topics,        deliver_folders, close_folders, flush_spaces,
+    close_spaces,     pass_on_last_copies, close_files,     close_host,    close_sockets,
+};
+
+static void continue_shutdown(void *data)
 {
     struct gn_node *n = data;
-    n->files = NULL;
-    gn_bootstrap_stop(n->bootstrap);
-    gn_bootstrap_close(n->bootstrap);
-    n->bootstrap = NULL;
-    gn_traversal_close(n->reach);
-    gn_limits_close(n->limits);
-    n->limits = NULL;
-    gn_host_close(n->host, on_host_closed, n);
+    GN_CHECK(n->closing && n->shutdown_step < GN_ARRAY_LEN(shutdown_steps));
+    shutdown_steps[n->shutdown_step++](n);
 }
 
-static void close_files(void *data)
+static void start_shutdown_at(struct gn_node *n, void (*first)(struct gn_node *n))
 {
-    struct gn_node *n = data;
-    gn_files_close(n->files, on_files_closed, n);
-}
-
-static void on_spaces_closed(void *data)
-{
-    struct gn_node *n = data;
-    n->spaces = NULL;
-    gn_topics_close(n->topics);
-    n->topics = NULL;
-    n->last_holder = (struct gn_last_holder){.host = n->host,
-                                             .log = &n->log,
-                                             .until = n->closing_since + GN_LAST_HOLDER_TIME_MAX,
-                                             .is_store_full = n->limits && gn_limits_is_store_full(n->limits),
-                                             .done = close_files,
-                                             .data = n};
-    gn_last_holder_run(&n->last_holder, &n->group);
-}
-
-static void on_spaces_flushed(void *data)
-{
-    struct gn_node *n = data;
-    gn_spaces_close(n->spaces, on_spaces_closed, n);
-}
-
-static void on_folders_closed(void *data)
-{
-    struct gn_node *n = data;
-    if (n->spaces && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
-        gn_spaces_depart(n->spaces, n->draining_since + GN_NODE_DEPARTURE_TIME, on_spaces_flushed, n);
-    else
-        gn_spaces_flush(n->spaces, on_spaces_flushed, n);
-}
-
-static void close_folders(void *data)
-{
-    struct gn_node *n = data;
-    struct gn_folders *folders = n->folders;
-    n->folders = NULL;
-    gn_folders_close(folders, on_folders_closed, n);
-}
-
-static void on_topics_flushed(void *data)
-{
-    struct gn_node *n = data;
-    if (n->folders && gn_config_bool(n->config, GN_CONF_EPHEMERAL))
-        gn_folders_deliver(n->folders, n->draining_since + FOLDER_DELIVERY_TIME, close_folders, n);
-    else
-        close_folders(n);
-}
-
-static void on_handed_over(void *data)
-{
-    struct gn_node *n = data;
-    gn_topics_flush(n->topics, gn_time_add(n->closing_since, GN_HANDOVER_TIME_MAX), on_topics_flushed, n);
+    GN_CHECK(n->shutdown_step == 0);
+    while (shutdown_steps[n->shutdown_step] != first)
+        n->shutdown_step++;
+    continue_shutdown(n);
 }
 
 static void stop_joining(struct gn_node *n)
@@ -974,15 +994,9 @@ void gn_node_close(struct gn_node *n)
     gn_events_close(n->events);
     n->events = NULL;
     /* If gn_node_new failed, only some services are open. Skip the steps for those that were never opened. */
-    if (n->files) {
-        gn_handover_run(n->host, &n->log, on_handed_over, n);
-    } else if (n->host) {
-        on_files_closed(n);
-    } else {
-        if (n->pool) /* A host that failed to start may still be closing its sockets. */
-            (void)uv_run(&n->loop, UV_RUN_DEFAULT);
-        on_host_closed(n);
-    }
+    if (!n->host && n->pool) /* A host that failed to start may still be closing its sockets. */
+        (void)uv_run(&n->loop, UV_RUN_DEFAULT);
+    start_shutdown_at(n, n->files ? hand_over_values : n->host ? close_host : close_sockets);
 }
 
 void gn_node_free(struct gn_node *n)
