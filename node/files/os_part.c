@@ -226,14 +226,15 @@ static bool is_left_over(const struct gn_os_part *g, int folder)
     struct stat st;
     if (!g->resumed || !stat_target(g, folder, &st) || !S_ISREG(st.st_mode))
         return false;
-    return st.st_size == 0 || (g->quick && (uint64_t)st.st_size == g->what.length && is_target_zero(g, folder));
+    return st.st_size == 0 ||
+           (g->kind == GN_PART_QUICK && (uint64_t)st.st_size == g->what.length && is_target_zero(g, folder));
 }
 
 /* Verifies an indexed small file when a folder's download resumes. Small files are indexed before they are synced,
  * so a power cut can lose their data while their size and time look correct. */
 static void distrust_index(struct gn_os_part *g)
 {
-    if (!g->copied || !g->resumed || !g->quick)
+    if (!g->copied || !g->resumed || g->kind != GN_PART_QUICK)
         return;
     bool whole = gn_place_has_content(AT_FDCWD, g->entry.path, &g->what.id);
     bool here = strcmp(g->entry.path, g->what.target) == 0;
@@ -310,11 +311,11 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder)
                              .name = gn_blob_folder_name(g->what.target),
                              .flags = g->what.flags,
                              .id = &g->what.id,
-                             .defers_sync = g->quick};
+                             .defers_sync = g->kind == GN_PART_QUICK};
     gn_id_print(id, &g->what.id);
     (void)snprintf(part, sizeof part, ".%.16s" GN_PATH_PART_SUFFIX, id);
     enum gn_err err = gn_blob_entry_check(&g->entry);
-    if (!err && g->quick)
+    if (!err && g->kind == GN_PART_QUICK)
         err = gn_blob_sync_note(g->dir, folder);
     if (!err)
         err = gn_place_recreate(&place.fd, folder, part, place.flags);
@@ -381,7 +382,7 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
         err = GN_E_NOT_FOUND;
     if (g->guarded)
         return GN_E_REFUSED;
-    if (err == GN_E_EXISTS && g->policy == GN_PLACE_KEEP_COPY && !g->single)
+    if (err == GN_E_EXISTS && g->policy == GN_PLACE_KEEP_COPY && g->kind != GN_PART_SINGLE)
         /* A repair keeps a file that the user has modified, and continues with the folder's other files. */
         return GN_OK;
     if (err != GN_E_NOT_FOUND)
@@ -389,16 +390,17 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
     if (g->copied && copy_here(g, folder) == GN_OK)
         return GN_OK;
     g->copied = false;
-    return g->quick ? gn_blob_part_new_quick(&g->part, g->dir, &g->what) : gn_blob_part_new(&g->part, g->dir, &g->what);
+    return g->kind == GN_PART_QUICK ? gn_blob_part_new_quick(&g->part, g->dir, &g->what)
+                                    : gn_blob_part_new(&g->part, g->dir, &g->what);
 }
 
 enum gn_err gn_os_part_open(struct gn_os_part *g)
 {
     int folder = -1;
     g->have_entry = false;
-    if (g->folder)
+    if (g->kind == GN_PART_FOLDER)
         return make_folder(g);
-    enum gn_err err = g->quick && gn_blob_is_treeless(g->what.length) ? GN_E_NOT_FOUND : resume_part(g);
+    enum gn_err err = g->kind == GN_PART_QUICK && gn_blob_is_treeless(g->what.length) ? GN_E_NOT_FOUND : resume_part(g);
     if (err != GN_E_NOT_FOUND)
         return err;
     err = enter_folder(g, &folder, g->what.target, true);
@@ -429,7 +431,7 @@ static bool is_manifest(const struct gn_os_part *g)
 enum gn_err gn_os_part_finish(struct gn_os_part *g)
 {
     int folder = -1;
-    g->other_kind = g->single ? is_manifest(g) : g->maybe_file && !is_manifest(g);
+    g->other_kind = g->kind == GN_PART_SINGLE ? is_manifest(g) : g->kind == GN_PART_MAYBE_MANIFEST && !is_manifest(g);
     if (g->other_kind)
         return GN_E_UNSUPPORTED;
     enum gn_err err = enter_folder(g, &folder, g->what.target, false);

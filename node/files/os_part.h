@@ -13,22 +13,24 @@
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_blob_part.h"
 
+enum gn_os_part_kind {
+    GN_PART_FILE,   /* A large file within a folder, or a manifest that is known to be one. */
+    GN_PART_QUICK,  /* A small file within a folder. The caller syncs all such files to disk together at the end. */
+    GN_PART_SINGLE, /* A single file, which may turn out to be a folder's manifest. */
+    GN_PART_MAYBE_MANIFEST, /* A folder's manifest, which may turn out to be a single file. */
+    GN_PART_FOLDER,         /* Nothing is downloaded, and only an empty folder is created at the target. */
+};
+
 struct gn_os_part {
     struct gn_blob_dir *dir;
     struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
-    bool folder;               /* Only an empty folder is created at the target. */
+    enum gn_os_part_kind kind;
     /* A repair uses GN_PLACE_KEEP_COPY, because it cannot distinguish damage from an edit that preserved the file's
      * size and time. It replaces only a file that has not been modified since known_at. */
     enum gn_place_policy policy;
     atomic_bool is_cancelled; /* Any thread may set this field to stop the verification of a resumed download. */
     gn_wall_s known_at;       /* When the content was added to the index, or 0 if it is not indexed. */
-    /* True if this is a small file within a folder. The caller syncs all such files to disk together at the end. */
-    bool quick;
     bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
-    /* True if the content is fetched as a single file, although it may turn out to be a folder's manifest. */
-    bool single;
-    /* True if the content is fetched as a folder's manifest, although it may turn out to be a single file. */
-    bool maybe_file;
     bool other_kind; /* The content is not of the expected kind (file or manifest), and was not moved to the target. */
     bool guarded;    /* The download was refused to protect the files in the data folder. */
     enum gn_blob_zone zone; /* The zone of the target's folder. */

@@ -4,7 +4,6 @@
 #include "base/check.h"
 #include "base/map.h"
 #include "base/os_clock.h"
-#include "node/files/os_part.h"
 #include "overlay/files/wire.h"
 
 #define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
@@ -114,13 +113,8 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
     g->serial = all->next_serial++;
     g->disk = (struct gn_os_part){.dir = all->env->dir,
                                   .what = config->what,
-                                  .folder = config->folder,
-                                  .policy = config->repair      ? GN_PLACE_KEEP_COPY
-                                            : config->overwrite ? GN_PLACE_REPLACE
-                                                                : GN_PLACE_REFUSE,
-                                  .single = config->single,
-                                  .maybe_file = config->maybe_file,
-                                  .quick = config->quick,
+                                  .kind = config->kind,
+                                  .policy = config->policy,
                                   .resumed = config->resumed};
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
@@ -175,7 +169,8 @@ uint64_t gn_files_part_serial(const struct gn_files_part *g)
 
 bool gn_files_part_is_short(const struct gn_files_part *g)
 {
-    return g->config.folder || (g->config.quick && g->disk.what.length <= GN_TRANSFER_SHORT);
+    return g->config.kind == GN_PART_FOLDER ||
+           (g->config.kind == GN_PART_QUICK && g->disk.what.length <= GN_TRANSFER_SHORT);
 }
 
 void gn_files_part_await(struct gn_files_part *g)
@@ -190,7 +185,7 @@ bool gn_files_part_is_awaited(const struct gn_files_part *g)
 
 bool gn_files_part_is_in_blocks(const struct gn_files_part *g)
 {
-    return g->config.single;
+    return g->config.kind == GN_PART_SINGLE;
 }
 
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
@@ -236,7 +231,7 @@ static struct gn_files_part *find_by_key(const struct gn_files_parts *all, const
  * concurrently. */
 static struct gn_files_part *find_same_content(const struct gn_files_part *g)
 {
-    return g->config.folder ? NULL : find_by_key(g->all, &g->key);
+    return g->config.kind == GN_PART_FOLDER ? NULL : find_by_key(g->all, &g->key);
 }
 
 void *gn_files_part_blocker(const struct gn_files_part *g)
@@ -306,9 +301,9 @@ static void start_part(struct gn_files_part *g)
 {
     struct gn_files_parts *all = g->all;
     const struct gn_id *id = &g->config.what.id;
-    const struct gn_files_item *item = g->config.folder ? NULL : gn_files_item_get(all->catalog, id);
+    const struct gn_files_item *item = g->config.kind == GN_PART_FOLDER ? NULL : gn_files_item_get(all->catalog, id);
     GN_CHECK(g->state == GN_FILES_PART_WAITING && !g->busy);
-    if (!g->config.folder && gn_map_set(&all->by_key, &g->key, &g))
+    if (g->config.kind != GN_PART_FOLDER && gn_map_set(&all->by_key, &g->key, &g))
         return; /* The next tick tries again. */
     const bool known = item && gn_files_item_entry(all->catalog, &g->disk.entry, id) == GN_OK;
     g->disk.copied = known && item->state == GN_FILES_SHARED;
@@ -316,7 +311,7 @@ static void start_part(struct gn_files_part *g)
     g->state = GN_FILES_PART_OPENING;
     all->waiting--;
     ++*(gn_files_part_is_short(g) ? &all->short_active : &all->active);
-    if (!g->config.folder)
+    if (g->config.kind != GN_PART_FOLDER)
         gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
     start_disk_work(g, run_open_part, on_part_opened);
 }
@@ -505,7 +500,7 @@ bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
         struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
         if (now >= g->retry_at)
             finish_if_idle(g);
-        if (g->state != GN_FILES_PART_RUNNING || g->checkpointing || g->unsaved == 0 || g->config.quick)
+        if (g->state != GN_FILES_PART_RUNNING || g->checkpointing || g->unsaved == 0 || g->config.kind == GN_PART_QUICK)
             continue;
         if (g->unsaved >= SAVE_BYTES || gn_time_sub(now, g->saved_at) >= SAVE_EVERY)
             start_checkpoint(g);
@@ -602,7 +597,7 @@ static void free_if_idle(struct gn_files_part *g)
         return;
     }
     /* A small file within a folder has no state file, so its download cannot be resumed. */
-    if (part && (g->discard || g->config.quick) && !g->disk.have_entry)
+    if (part && (g->discard || g->config.kind == GN_PART_QUICK) && !g->disk.have_entry)
         gn_blob_part_discard(part);
     /* A download into the data folder may have been cancelled while a worker thread was renaming its file. */
     if (part && g->discard && !g->disk.have_entry && (g->disk.what.flags & GN_BLOB_OWN_FILE) &&

@@ -8,7 +8,7 @@
 #define GN_NODE_FILES_PART_H
 
 #include "node/files/catalog.h"
-#include "storage/blob/os_blob_part.h"
+#include "node/files/os_part.h"
 
 #define GN_FILES_PARTS_AWAITED \
     8U /* Number of files that may be opened beyond the limits, because readers await them. */
@@ -30,16 +30,8 @@ bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now);
 
 struct gn_files_part_config {
     struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
-    bool folder;               /* If true, nothing is downloaded and only an empty folder is created at the target. */
-    bool overwrite;
-    /* If set together with `overwrite`, an existing file is replaced only if it is damaged. See os_part.h. */
-    bool repair;
-    /* True if the content is fetched as a single file, although it may turn out to be a folder's manifest. */
-    bool single;
-    /* True if the content is fetched as a folder's manifest, although it may turn out to be a single file. */
-    bool maybe_file;
-    /* True if this is a small file within a folder. The caller syncs all such files to disk together at the end. */
-    bool quick;
+    enum gn_os_part_kind kind;
+    enum gn_place_policy policy; /* The treatment of an existing file. See os_part.h. */
     bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
     void *owner;
     /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports

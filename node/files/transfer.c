@@ -169,18 +169,25 @@ static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const ch
     end_transfer(t, TRANSFER_FAILED, err, detail);
 }
 
+static enum gn_os_part_kind part_kind_of(const struct gn_files_transfer *t, const struct gn_blob_state *what)
+{
+    if (t->phase < PHASE_FILES)
+        return t->phase == PHASE_MANIFEST && !t->kind_known ? GN_PART_MAYBE_MANIFEST : GN_PART_FILE;
+    if (!t->link.folder)
+        return GN_PART_SINGLE;
+    return what->length <= QUICK_MAX ? GN_PART_QUICK : GN_PART_FILE;
+}
+
 static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, struct gn_slice path,
                                    bool folder)
 {
     struct gn_files_part_config config = {
         .what = *what,
-        .folder = folder,
-        .overwrite = t->overwrite || t->origin == GN_FILES_TRANSFER_REPAIR,
-        .repair = t->origin == GN_FILES_TRANSFER_REPAIR,
+        .kind = folder ? GN_PART_FOLDER : part_kind_of(t, what),
+        .policy = t->origin == GN_FILES_TRANSFER_REPAIR ? GN_PLACE_KEEP_COPY
+                  : t->overwrite                        ? GN_PLACE_REPLACE
+                                                        : GN_PLACE_REFUSE,
         .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
-        .single = t->phase >= PHASE_FILES && !t->link.folder,
-        .maybe_file = t->phase == PHASE_MANIFEST && !t->kind_known,
-        .quick = t->phase >= PHASE_FILES && t->link.folder && what->length <= QUICK_MAX,
         .owner = t,
         .opened = on_part_opened,
         .finished = on_part_finished,
