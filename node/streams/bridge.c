@@ -30,6 +30,19 @@
 
 static void redial(struct gn_bridge *b);
 
+/* Records that the sender of a direction has finished. A repeated report changes nothing. */
+static void end_source(enum gn_bridge_flow *flow)
+{
+    if (*flow == GN_BRIDGE_FLOWING)
+        *flow = GN_BRIDGE_SOURCE_ENDED;
+}
+
+static void finish_flow(enum gn_bridge_flow *flow)
+{
+    GN_CHECK(*flow != GN_BRIDGE_FLOWING);
+    *flow = GN_BRIDGE_FINISHED;
+}
+
 /* ---- Closing ---- */
 
 static void notify(const struct gn_bridge *b, enum gn_bridge_event_type type)
@@ -171,8 +184,8 @@ static void write_header(struct gn_bridge *b, size_t len)
  * because the target can still reset the connection. The kernel counts FIN as one byte. */
 static bool awaits_target(const struct gn_bridge *b)
 {
-    return b->inbound && b->request.framed && b->link && !b->link_finished && b->fin_sent && b->fin_delivered &&
-           b->ops->unflushed && b->ops->unflushed(b->end) > 1U;
+    return b->inbound && b->request.framed && b->link && b->outgoing == GN_BRIDGE_SOURCE_ENDED &&
+           b->incoming == GN_BRIDGE_FINISHED && b->ops->unflushed && b->ops->unflushed(b->end) > 1U;
 }
 
 /* Writes the queued bytes, and then FIN if it is due. */
@@ -190,8 +203,9 @@ static void flush_link(struct gn_bridge *b)
         b->finished_at = gn_os_clock_now();
         schedule_tick(b->all);
     }
-    if (!waits && !b->link_finished && b->fin_sent && (b->fin_delivered || !b->request.framed))
-        b->link_finished = write_link(b, gn_slice_str(""), true);
+    if (!waits && b->outgoing == GN_BRIDGE_SOURCE_ENDED && (b->incoming == GN_BRIDGE_FINISHED || !b->request.framed) &&
+        write_link(b, gn_slice_str(""), true))
+        finish_flow(&b->outgoing);
 }
 
 static void write_payload(struct gn_bridge *b, struct gn_slice data, bool fin)
@@ -221,12 +235,12 @@ static size_t deliver(struct gn_bridge *b, struct gn_slice data)
 
 static void finish_if_drained(struct gn_bridge *b)
 {
-    if (!b->open || b->ended || !b->fin_received || gn_buffer_slice(&b->pending).len > 0)
+    if (!b->open || b->ended || b->incoming == GN_BRIDGE_FLOWING || gn_buffer_slice(&b->pending).len > 0)
         return;
-    if (!b->fin_delivered)
-        b->fin_delivered = b->ops->finish(b->end);
+    if (b->incoming == GN_BRIDGE_SOURCE_ENDED && b->ops->finish(b->end))
+        finish_flow(&b->incoming);
     flush_link(b);
-    if (b->fin_delivered && !b->link && !b->failure)
+    if (b->incoming == GN_BRIDGE_FINISHED && !b->link && !b->failure)
         end_bridge(b, GN_OK, "complete");
 }
 
@@ -326,8 +340,9 @@ static void receive_frames(struct gn_bridge *b, struct gn_slice data, bool fin)
     }
     if (err || (fin && !b->frames.ended))
         end_bridge(b, GN_E_MALFORMED, "the peer sent an invalid frame");
-    b->fin_received = b->frames.ended;
-    b->confirmed = fin && b->fin_sent;
+    if (b->frames.ended)
+        end_source(&b->incoming);
+    b->confirmed = fin && b->outgoing != GN_BRIDGE_FLOWING;
 }
 
 static void receive_data(struct gn_bridge *b, struct gn_slice data, bool fin)
@@ -338,7 +353,8 @@ static void receive_data(struct gn_bridge *b, struct gn_slice data, bool fin)
         receive_frames(b, data, fin);
     } else {
         receive_payload(b, data, !fin && data.len >= FULL_PACKET_MIN);
-        b->fin_received = fin;
+        if (fin)
+            end_source(&b->incoming);
     }
     finish_if_drained(b);
 }
@@ -390,11 +406,13 @@ static void on_link_closed(void *user, enum gn_err err)
 {
     struct gn_bridge *b = user;
     const uint64_t code = gn_link_peer_code(b->link);
-    const bool delivered = b->request.framed ? b->confirmed : !err && b->open && b->fin_sent && b->fin_received;
+    const bool delivered =
+        b->request.framed ? b->confirmed
+                          : !err && b->open && b->outgoing != GN_BRIDGE_FLOWING && b->incoming != GN_BRIDGE_FLOWING;
     b->link = NULL;
     if (b->all->batched == b)
         flush_batch(b->all);
-    if (delivered && b->fin_delivered)
+    if (delivered && b->incoming == GN_BRIDGE_FINISHED)
         end_bridge(b, GN_OK, "complete");
     else if (delivered && !b->failure)
         finish_if_drained(b);
@@ -419,7 +437,7 @@ static void on_link_closed(void *user, enum gn_err err)
 
 uint64_t gn_bridge_room(const struct gn_bridge *b)
 {
-    if (b->fin_sent || b->ended)
+    if (b->outgoing != GN_BRIDGE_FLOWING || b->ended)
         return 0;
     /* After the peer's failure, the endpoint is read only to notice that it is sending data that cannot arrive. */
     if (b->failure)
@@ -453,7 +471,8 @@ bool gn_bridge_lend(struct gn_bridge *b, struct gn_slice data, struct gn_link_le
 
 void gn_bridge_send(struct gn_bridge *b, struct gn_slice data, bool fin)
 {
-    b->fin_sent = fin;
+    if (fin)
+        end_source(&b->outgoing);
     if (!b->link) {
         b->refused_data = b->refused_data || data.len > 0;
         return;
@@ -491,8 +510,10 @@ static const struct gn_link_stream_ops link_ops = {
  * another. */
 static bool is_ending(const struct gn_bridge *b)
 {
-    return b->inbound && (b->ended || (b->fin_sent && b->fin_delivered && (b->confirmed || !b->request.framed)) ||
-                          (b->link && !b->fin_received && gn_link_is_over(b->link)));
+    return b->inbound && (b->ended ||
+                          (b->outgoing != GN_BRIDGE_FLOWING && b->incoming == GN_BRIDGE_FINISHED &&
+                           (b->confirmed || !b->request.framed)) ||
+                          (b->link && b->incoming == GN_BRIDGE_FLOWING && gn_link_is_over(b->link)));
 }
 
 bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound)
@@ -544,10 +565,11 @@ static enum gn_err send_request(struct gn_bridge *b)
         gn_links_open(b->all->links, &b->link, &(struct gn_contact){.id = b->peer}, GN_LINK_SERVICE, &link_ops, b);
     if (err)
         return err;
-    b->link_finished = false;
+    if (b->outgoing == GN_BRIDGE_FINISHED) /* The new stream needs its own FIN. */
+        b->outgoing = GN_BRIDGE_SOURCE_ENDED;
     gn_buffer_fini(&b->unsent, b->all->alloc);
     write_or_queue(b, gn_slice_of(request, gn_link_service_encode(request, &b->request)));
-    write_payload(b, gn_buffer_slice(&b->early), b->fin_sent);
+    write_payload(b, gn_buffer_slice(&b->early), b->outgoing != GN_BRIDGE_FLOWING);
     return GN_OK;
 }
 
@@ -630,7 +652,8 @@ static void check_failure(struct gn_bridge *b, gn_time_us now)
     const bool local = b->failure == GN_BRIDGE_LOCAL_FAILED;
     const uint64_t left = local ? b->unsent.len + gn_link_unacked(b->link, &in_flight)
                                 : b->pending.len + (b->ops && b->ops->unflushed ? b->ops->unflushed(b->end) : 0);
-    const bool finished = local ? b->fin_sent && b->pending.len == 0 : b->fin_received && !b->refused_data;
+    const bool finished = local ? b->outgoing != GN_BRIDGE_FLOWING && b->pending.len == 0
+                                : b->incoming != GN_BRIDGE_FLOWING && !b->refused_data;
     if (left != b->undelivered || in_flight > 0)
         b->progress_at = now;
     b->undelivered = left;
@@ -650,9 +673,9 @@ static bool check_bridge(struct gn_bridge *b, gn_time_us now, gn_wall_s wall)
         gn_bridge_respond(b, "timed out");
     else if (b->failure && b->open && !b->ended)
         check_failure(b, gn_os_clock_now());
-    else if (b->finished_at && !b->link_finished && !b->ended)
+    else if (b->finished_at && b->outgoing != GN_BRIDGE_FINISHED && !b->ended)
         flush_link(b);
-    if (b->finished_at && !b->link_finished && gn_time_sub(now, b->finished_at) < GN_MS(TICK_MS))
+    if (b->finished_at && b->outgoing != GN_BRIDGE_FINISHED && gn_time_sub(now, b->finished_at) < GN_MS(TICK_MS))
         return true;
     return queued || (b->failure && gn_time_sub(now, b->failed_at) < GN_MS(TICK_MS));
 }

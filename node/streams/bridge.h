@@ -64,6 +64,13 @@ enum gn_bridge_event_type { GN_BRIDGE_OPENED, GN_BRIDGE_CLOSED, GN_BRIDGE_FAILED
 /* The side of a bridge that has failed. The bridge ends when the earlier data of that side has been delivered. */
 enum gn_bridge_failure { GN_BRIDGE_HEALTHY, GN_BRIDGE_LOCAL_FAILED, GN_BRIDGE_PEER_FAILED };
 
+/* The progress of one direction's payload. Only a redial sets the outgoing direction back. */
+enum gn_bridge_flow {
+    GN_BRIDGE_FLOWING,
+    GN_BRIDGE_SOURCE_ENDED, /* The sender has finished, but the bridge has not passed that end on. */
+    GN_BRIDGE_FINISHED,     /* The local endpoint has accepted the end, or this node has written FIN to the stream. */
+};
+
 /* Is notified when a stream of an exposed service or a port forward opens, closes, fails, is denied or must wait.
  * `notify` may be NULL. It must not change any service or port forward. */
 struct gn_bridge_observer {
@@ -85,9 +92,8 @@ struct gn_bridge {
      * has been delivered to the peer. */
     bool declined;
     bool ended;
-    bool fin_received, fin_delivered, fin_sent; /* These flags describe the ends of the two directions' payload. */
-    bool link_finished;                         /* This node has written FIN to `link`. */
-    bool confirmed;                             /* The peer has confirmed that its endpoint has accepted all bytes. */
+    enum gn_bridge_flow incoming, outgoing; /* The directions from the peer and to the peer. */
+    bool confirmed;                         /* The peer has confirmed that its endpoint has accepted all bytes. */
     uint8_t redials;
     enum gn_bridge_failure failure;
     bool refused_data;    /* Data for the failed side has arrived, so its sender must learn of the failure soon. */

@@ -76,7 +76,7 @@ static void fail(struct local_socket *s, int error)
         gn_bridge_abort(b, GN_E_CANCELLED, "the local program aborted the stream");
         return;
     }
-    for (unsigned i = 0; i < LAST_READS_MAX && len > 0 && b->link && !b->fin_sent; i++) {
+    for (unsigned i = 0; i < LAST_READS_MAX && len > 0 && b->link && b->outgoing == GN_BRIDGE_FLOWING; i++) {
         len = recv(s->fd, data, sizeof data, 0);
         /* A failed socket always reports end of file. Only EPIPE shows that the program has really sent FIN. */
         if (len > 0 || (len == 0 && error == EPIPE))
@@ -130,7 +130,7 @@ static void read_once(struct local_socket *s)
     } else if (len == 0 && is_aborted(s)) {
         gn_bridge_abort(s->bridge, GN_E_CANCELLED, "the local program aborted the stream");
     } else if (len >= 0) {
-        if (len == 0 && !s->bridge->fin_delivered)
+        if (len == 0 && s->bridge->incoming != GN_BRIDGE_FINISHED)
             watch_for_close(s);
         else if (len == 0)
             s->eof_at = gn_os_clock_now();
@@ -242,7 +242,8 @@ static bool check_socket(void *end, gn_time_us now)
     if (error)
         fail(s, error);
     else if (overdue && !s->bridge->failure && !s->bridge->finished_at &&
-             (s->bridge->fin_delivered || (is_unix(s) && send(s->fd, "", 0, MSG_NOSIGNAL) < 0 && errno == EPIPE)))
+             (s->bridge->incoming == GN_BRIDGE_FINISHED ||
+              (is_unix(s) && send(s->fd, "", 0, MSG_NOSIGNAL) < 0 && errno == EPIPE)))
         gn_bridge_fail(s->bridge, GN_E_TIMEOUT, "the local connection has ended, but the other side has not finished");
     return false;
 }
