@@ -1,6 +1,7 @@
 /* cli/sim/pass.c - checks a run against the criteria in its scenario's [pass] section. */
 #include <inttypes.h>
 #include <jansson.h>
+#include <math.h>
 #include <stdio.h>
 
 #include "cli/sim/cli_sim.h"
@@ -91,7 +92,9 @@ void gn_cli_sim_print_demands(const struct gn_cli_sim_demands *d)
         const struct gn_cli_sim_demand *one = &d->list[i];
         char value[40] = "not measured";
         if (one->measured) {
-            (void)snprintf(value, sizeof value, "%.2f %s", one->value, one->unit);
+            /* A figure that narrowly misses its limit must not be rounded to that limit. */
+            const bool is_narrow = !one->met && fabs(one->value - one->limit) < 0.01;
+            (void)snprintf(value, sizeof value, "%.*f %s", is_narrow ? 6 : 2, one->value, one->unit);
         }
         (void)printf("  %-11s %s: %s (required: %s %g)%s%s\n", one->met ? "pass" : "FAIL", one->name, value,
                      one->at_least ? "at least" : "at most", one->limit, one->counts[0] ? ", " : "", one->counts);

@@ -361,6 +361,8 @@ def python_discards_no_check_or_exception() -> None:
         for body, code, text in (("assert False", 1, "exception.AssertionError"),
                                  ("asyncio.create_task(fail(9, KeyError))", 1, "main has returned before"),
                                  ("g = asyncio.gather(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
+                                 ("t = asyncio.Task(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
+                                 ("import weakref; global dead; dead = sys.dead = weakref.proxy(set())", 0, "no check"),
                                  ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
                                  ("import atexit; atexit.register(exec, 'assert False')", 1, "exception.AssertionError"),
                                  ("eval('1 +')", 1, "exception.SyntaxError"),

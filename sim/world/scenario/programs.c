@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/personality.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -158,6 +159,17 @@ static void open_pair(int ends[2])
         world_fail(GN_WHOLE_SETUP, "cannot start a program: %s", strerror(errno));
 }
 
+/* The previous process of a machine may still hold locks on the machine's files. Its launcher has not reaped it yet, so
+ * its id cannot have been reused. */
+static void await_previous_exit(const struct program *p)
+{
+    struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, p->previous_pid, 0), .events = POLLIN};
+    if (process.fd >= 0) {
+        poll(&process, 1, SILENCE_MAX_S * 1000);
+        close(process.fd);
+    }
+}
+
 static void launch(struct program *p, unsigned number)
 {
     const struct gn_plan_head *h = programs.head;
@@ -167,11 +179,11 @@ static void launch(struct program *p, unsigned number)
     for (unsigned i = 0; i < h->nodes; i++)
         if (i == number || (number == FINISHER && programs.list[i].starts > 0))
             json_array_append_new(machines, json_pack("[ii]", i, programs.list[i].starts));
+    await_previous_exit(p);
     open_pair(ends);
     send_message(programs.launchers[(number + p->starts) % LAUNCHERS],
-                 json_pack("{sosisbsisIsIsI}", "machines", machines, "previous", p->previous_pid, "finish",
-                           number == FINISHER, "count", h->nodes, "seed", (json_int_t)h->seed, "begin",
-                           (json_int_t)h->begin, "end", (json_int_t)h->work_end),
+                 json_pack("{sosbsisIsIsI}", "machines", machines, "finish", number == FINISHER, "count", h->nodes,
+                           "seed", (json_int_t)h->seed, "begin", (json_int_t)h->begin, "end", (json_int_t)h->work_end),
                  ends[1]);
     close(ends[1]);
     p->fd = ends[0];

@@ -14,7 +14,6 @@ import os
 import pathlib
 import random
 import re
-import select
 import shlex
 import shutil
 import signal
@@ -129,15 +128,10 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
     atexit._run_exitfuncs()
     finalize_modules()
     for item in gc.get_objects():
-        if isinstance(item, (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):
+        if issubclass(type(item), (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):  # isinstance would evaluate a proxy.
             with contextlib.suppress(ValueError):  # The file is closed.
                 item.flush()
     simulator.wait(-1)
-
-
-def await_exit(pid: int) -> None:
-    with contextlib.suppress(OSError), open(os.pidfd_open(pid), "rb", 0) as process:
-        select.select([process], [], [])
 
 
 def serve() -> None:
@@ -149,8 +143,6 @@ def serve() -> None:
         label = "finish" if order["finish"] else f"machine {order['machines'][0][0]}"
         if label in processes:
             os.waitpid(processes[label], 0)
-        if order["previous"]:  # That process belongs to the other launcher, and may still hold locks on the machine's files.
-            await_exit(order["previous"])
         processes[label] = os.fork()
         if processes[label] == 0:
             try:

@@ -45,7 +45,7 @@ def _is_own(path: str) -> bool:
 def finalize_modules() -> None:
     """Releases the globals of the program's modules, as Python does at its exit. Finalizers may use the other globals."""
     def rank(value: object) -> int:
-        return 0 if hasattr(type(value), "__del__") else 2 if callable(value) or isinstance(value, type(sys)) else 1
+        return 0 if hasattr(type(value), "__del__") else 2 if callable(value) or type(value) is type(sys) else 1
 
     modules = [vars(module) for module in reversed(sys.modules.values()) if _is_own(getattr(module, "__dict__", {}).get("__file__") or "")]
     for turn in range(3):
@@ -177,8 +177,7 @@ class Simulator:
         self.fail(name, f"{self.label}: " + (f"{os.path.basename(own[-1].filename)}:{own[-1].lineno}: " if own else "") + text)
 
     def fail_with(self, error: BaseException) -> NoReturn:
-        while type(error).__name__.endswith("ExceptionGroup"):  # The first member of a TaskGroup's error is its cause.
-            error = getattr(error, "exceptions")[0]
+        error = max(members(error), key=is_mistake)  # The cause of a TaskGroup's error is its first mistake, or else its first member.
         kind = type(error).__name__
         name = SETUP if isinstance(error, (SyntaxError, ImportError)) and not self.is_loaded else f"exception.{kind}".encode("ascii", "replace").decode()
         self._report(name, traceback.TracebackException.from_exception(error), f"{kind}: {error}")
@@ -210,6 +209,10 @@ def _serial_hash(self: Any) -> int:
 class Task(asyncio.Task[Any]):
     __hash__ = _serial_hash
     was_cancelled = False
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.add_done_callback(getattr(self.get_loop(), "on_task_done"))
 
     def cancel(self, msg: Any = None) -> bool:
         if self.done():  # asyncio would mark the task's exception as retrieved.
@@ -279,9 +282,7 @@ class Loop(asyncio.SelectorEventLoop):
         return Future(loop=self)
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
-        task = Task(coro, loop=self, **options)
-        task.add_done_callback(self._on_task_done)
-        return task
+        return Task(coro, loop=self, **options)
 
     def watch_gather(self, outer: Any, returns_exceptions: bool) -> Any:
         """Treats the future of asyncio.gather like a task. The exceptions that it returns as results count as caught."""
@@ -296,10 +297,10 @@ class Loop(asyncio.SelectorEventLoop):
         for child in getattr(outer, "_children", ()) if returns_exceptions else ():
             child.add_done_callback(on_child_done)
         outer.add_done_callback(on_done)
-        outer.add_done_callback(self._on_task_done)
+        outer.add_done_callback(self.on_task_done)
         return outer
 
-    def _on_task_done(self, task: Any) -> None:
+    def on_task_done(self, task: Any) -> None:
         if task._exception is not None:
             self._simulator.uncaught.note_task(task._exception, not task._log_traceback)
         if task._log_traceback:
@@ -430,6 +431,7 @@ def _report_discarded_errors(simulator: Simulator) -> None:
 
     setattr(warnings, "showwarning", on_warning)
     sys.unraisablehook = on_unraisable
+    setattr(asyncio, "Task", Task)
     setattr(asyncio, "gather", lambda *tasks, real=asyncio.gather, return_exceptions=False:
             getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
 
