@@ -1,6 +1,6 @@
 /* node/spaces/dates.h - the shared date of a replica, which decides whether an entry is dated in the future.
  *
- * The shared date is the latest date of a received entry, or at which the local clock has agreed with a member's
+ * The shared date is the latest date of a received entry, or at which the local clock was not ahead of a member's
  * clock. Other members may have the entries up to that date, so those entries keep their versions, and members
  * accept them whatever their clocks show. A later entry exists only on its author's node, which can give it a new
  * version. No node has to decide whether the clocks were fast earlier or are slow now.
