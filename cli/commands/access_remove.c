@@ -152,7 +152,7 @@ static int offer_rotation(struct gn_cli *cli, bool *rotates, const char *id, jso
     const bool is_requested = gn_cli_value(cli, "rotate-key") != NULL;
     int code = GN_EXIT_REFUSED;
     if (is_requested || (!yes && !dry_run)) {
-        gn_cli_say(cli, "\nThe device still has the network key. A rotation of that key would affect these devices:");
+        gn_cli_say(cli, "\nThe device keeps the network key until that key is rotated.");
         code = gn_cli_rotate_key(cli, id, keep, yes, dry_run);
     }
     *rotates = code == GN_EXIT_DONE;

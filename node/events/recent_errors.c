@@ -20,7 +20,7 @@ static const struct {
     {"spaces.removed", "ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too"},
     {"spaces.omitted", "see 'rekey --status'. If such a member should stay, run 'rekey --with PEER' on the owner"},
     {"spaces.intruded", "issue new tickets, or repeat 'ghostnet access remove' if the space was not rekeyed"},
-    {"spaces.dropped", "see 'ghostnet kv conflicts', which lists the dropped writes"},
+    {"spaces.dropped", "'ghostnet kv conflicts' or 'ghostnet folder conflicts' lists the dropped writes"},
     {"spaces.revoked", "no action needed. Entries that only the revoked writer's node has become conflicts there"},
     {"spaces.clock", "set this machine's clock"},
     {"spaces.", "free some space, or check the disk that holds the data folder"},
