@@ -362,6 +362,8 @@ def python_discards_no_check_or_exception() -> None:
                                  ("asyncio.create_task(fail(9, KeyError))", 1, "main has returned before"),
                                  ("g = asyncio.gather(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
                                  ("t = asyncio.Task(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
+                                 ("for f in asyncio.gather, asyncio.shield: await asyncio.wait([g := f(fail(1, KeyError))]); g.exception()", 0, "no check"),
+                                 ("asyncio.create_task(fail(1, KeyError)).add_done_callback(asyncio.Task.exception); await asyncio.sleep(9)", 0, "no check"),
                                  ("import weakref; global dead; dead = sys.dead = weakref.proxy(set())", 0, "no check"),
                                  ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
                                  ("import atexit; atexit.register(exec, 'assert False')", 1, "exception.AssertionError"),
@@ -444,6 +446,28 @@ def a_caught_exception_keeps_no_variable_alive() -> None:
         with contextlib.suppress(ValueError):
             work()
         machine.check("freed", not alive)""", "settle = 1s"))
+
+
+def garbage_is_collected_at_the_same_time_whatever_was_allocated() -> None:
+    program = """
+        class Cycle:
+            def __del__(self): machine.record("collected", machine.now - began)
+        began, cycle = machine.now, Cycle()
+        cycle.me = cycle
+        await asyncio.sleep(0.1)
+        del cycle
+        kept = []
+        for _ in range(600):
+            kept.append([[] for _ in range({})])
+            await asyncio.sleep(0.1)
+        """
+    first, second = (result("run", scenario(program.format(lists), "settle = 1s"))["workload"]["operations"] for lists in (1, 300))
+    check("collected" in first and first == second, f"{first} differs from {second}")
+
+
+def a_module_that_cannot_be_rewritten_is_refused() -> None:
+    for body in "with " + ", ".join(["open(os.devnull)"] * 12) + ": pass", "if not node: pass\n" + "elif not node: pass\n" * 600:
+        check("nested too deeply" in sim("run", scenario(body), code=2).stderr, body[:40])
 
 
 def wrong_clocks_end_with_the_other_faults() -> None:
@@ -586,8 +610,8 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
-         a_caught_exception_keeps_no_variable_alive, wrong_clocks_end_with_the_other_faults,
-         datetime_is_the_real_class_with_a_virtual_clock,
+         a_caught_exception_keeps_no_variable_alive, garbage_is_collected_at_the_same_time_whatever_was_allocated, a_module_that_cannot_be_rewritten_is_refused,
+         wrong_clocks_end_with_the_other_faults, datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
          a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,

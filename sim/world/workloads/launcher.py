@@ -104,7 +104,6 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines}, root / "sources")
     program = load(simulator, path)
     simulator.is_loaded = True
-    gc.collect()  # The times of the later collections must not depend on which modules had been compiled before.
     if not order["finish"]:
         loop.run_program(program.main(machines[0].node, machines[0]))
     elif hasattr(program, "finish"):

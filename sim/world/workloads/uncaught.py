@@ -13,7 +13,6 @@ import os
 import sys
 import sysconfig
 import traceback
-import warnings
 from types import CodeType, FrameType, TracebackType
 from typing import Any, Callable, Iterator, NamedTuple, NoReturn
 
@@ -164,15 +163,12 @@ class Ledger:
         setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
 
     def _compile(self, source: bytes, path: str) -> CodeType:
-        rewriter = Rewriter()
-        tree = rewriter.visit(compile(source, path, "exec", ast.PyCF_ONLY_AST, dont_inherit=True))
+        rewriter, tree = Rewriter(), compile(source, path, "exec", ast.PyCF_ONLY_AST, dont_inherit=True)
         self._clauses[path] = rewriter.clauses
-        with contextlib.suppress(SyntaxError):  # The added blocks can exceed Python's limit of 20 nested blocks.
-            return compile(tree, path, "exec", dont_inherit=True)
-        code = compile(source, path, "exec", dont_inherit=True)
-        del self._clauses[path]
-        warnings.warn_explicit("the blocks are nested too deeply, so cleanup code can hide this module's exceptions", RuntimeWarning, path, 1)
-        return code
+        with contextlib.suppress(SyntaxError, RecursionError):  # The added blocks can exceed Python's limit of 20 nested blocks.
+            return compile(rewriter.visit(tree), path, "exec", dont_inherit=True)
+        compile(source, path, "exec", dont_inherit=True)  # This reports a syntax error of the module itself.
+        raise ImportError(f"{os.path.basename(path)} is nested too deeply for the simulator. Split its deepest function, or install the module as a package")
 
     def is_program(self, frame: FrameType) -> bool:
         return frame.f_code.co_filename in self._clauses

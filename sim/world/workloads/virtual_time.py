@@ -1,5 +1,6 @@
 """Runs the asyncio code of one process in the simulator's time, and keeps the real clock and network away from it."""
 import asyncio
+import builtins
 import datetime
 import gc
 import hashlib
@@ -23,12 +24,13 @@ from signal import setitimer  # isolate() refuses the module's function to the p
 from typing import Any, Callable, Coroutine, NoReturn
 
 from ghostnet import _http, aio
-from uncaught import EXPECTED, Ledger, has_ended_in_package, is_installed, is_io_error, is_mistake, members
+from uncaught import EXPECTED, HOOKS, Ledger, has_ended_in_package, is_installed, is_io_error, is_mistake, members
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
+FULL_COLLECTION_TURNS = 256
 TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
 AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
 HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
@@ -206,8 +208,17 @@ def _serial_hash(self: Any) -> int:
     return int(self._serial_number)
 
 
+def _exception(self: Any) -> BaseException | None:
+    """Replaces Future.exception. A call by the program, or as a callback, counts as an except clause."""
+    error: BaseException | None = asyncio.Future.exception(self)
+    caller, ledger = sys._getframe(1), getattr(builtins, HOOKS)
+    if ledger.is_program(caller) or caller.f_code is asyncio.Handle._run.__code__:
+        ledger.forget([error])
+    return error
+
+
 class Task(asyncio.Task[Any]):
-    __hash__ = _serial_hash
+    __hash__, exception = _serial_hash, _exception
     was_cancelled = False
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -220,16 +231,9 @@ class Task(asyncio.Task[Any]):
         self.was_cancelled = True
         return super().cancel(msg)
 
-    def exception(self) -> BaseException | None:
-        """Counts as an except clause if the program itself calls it."""
-        error, uncaught = super().exception(), getattr(self.get_loop(), "_simulator").uncaught
-        if uncaught.is_program(sys._getframe(1)):
-            uncaught.forget([error])
-        return error
-
 
 class Future(asyncio.Future[Any]):
-    __hash__ = _serial_hash
+    __hash__, exception = _serial_hash, _exception
 
 
 class Timer(asyncio.TimerHandle):
@@ -247,7 +251,7 @@ class Timer(asyncio.TimerHandle):
 class Selector(selectors.PollSelector):
     def __init__(self, simulator: Simulator) -> None:
         super().__init__()
-        self._simulator = simulator
+        self._simulator, self._turn_numbers = simulator, itertools.count(1)
         self.main: asyncio.Task[Any] | None = None  # This task is cancelled when the machine shuts down.
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
@@ -258,6 +262,8 @@ class Selector(selectors.PollSelector):
         if self._simulator.is_stopping and self.main:
             self.main.cancel()
             self.main = None
+        if gc.isenabled():
+            gc.collect(0 if next(self._turn_numbers) % FULL_COLLECTION_TURNS else 2)
         return super().select(0)
 
 
@@ -432,6 +438,7 @@ def _report_discarded_errors(simulator: Simulator) -> None:
     setattr(warnings, "showwarning", on_warning)
     sys.unraisablehook = on_unraisable
     setattr(asyncio, "Task", Task)
+    setattr(getattr(asyncio.tasks, "_GatheringFuture"), "exception", _exception)
     setattr(asyncio, "gather", lambda *tasks, real=asyncio.gather, return_exceptions=False:
             getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
 
@@ -486,6 +493,7 @@ def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], 
         elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
             simulator.refusal("another process would run in real time")()
 
+    gc.set_threshold(0)  # The Selector collects by turns, because the number of allocations depends on bytecode caches.
     _replace_clocks(simulator, uptime_us)
     _take_over_signals(simulator)
     _replace_randomness(seed)
