@@ -223,7 +223,7 @@ int gn_cli_sim_report_end(const struct gn_cli_sim_outcome *outcome, const char *
         return gn_cli_fail(GN_EXIT_FAILED,
                            "the [pass] criterion %s was not met, because the run had nothing to measure", d->name);
     }
-    return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %.2f %s, required %s %g", d->name,
+    return d ? gn_cli_fail(GN_EXIT_FAILED, "the [pass] criterion %s was not met: got %g %s, required %s %g", d->name,
                            d->value, d->unit, d->at_least ? "at least" : "at most", d->limit)
              : GN_EXIT_DONE;
 }

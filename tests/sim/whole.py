@@ -364,6 +364,8 @@ def python_discards_no_check_or_exception() -> None:
                                  ("t = asyncio.Task(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
                                  ("for f in asyncio.gather, asyncio.shield: await asyncio.wait([g := f(fail(1, KeyError))]); g.exception()", 0, "no check"),
                                  ("asyncio.create_task(fail(1, KeyError)).add_done_callback(asyncio.Task.exception); await asyncio.sleep(9)", 0, "no check"),
+                                 ("asyncio.Future().set_exception(e := KeyError())\ntry: raise e\nexcept KeyError: pass", 0, "no check"),
+                                 ("global f; (f := asyncio.Future()).set_exception(KeyError())", 1, "exception.KeyError"),
                                  ("import weakref; global dead; dead = sys.dead = weakref.proxy(set())", 0, "no check"),
                                  ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
                                  ("import atexit; atexit.register(exec, 'assert False')", 1, "exception.AssertionError"),

@@ -130,7 +130,7 @@ class Machine:
             raise TypeError(f"invalid condition {condition!r}: expected its result, because the object itself is always true")
         if isinstance(condition, str) or (isinstance(condition, tuple) and [type(item) for item in condition] == [bool, str]):
             raise TypeError(f"invalid condition {condition!r}: expected a truth value, not a {type(condition).__name__}. The detail is the third argument")
-        if isinstance(condition, list) and any(item is False for item in condition):
+        if isinstance(condition, (list, tuple, set)) and any(item is False for item in condition):
             raise TypeError("invalid condition: expected a truth value, not a list of them, which is always true. Use all()")
         holds = bool(condition)
         self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")

@@ -126,6 +126,7 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
     simulator.on_exit()
     atexit._run_exitfuncs()
     finalize_modules()
+    simulator.report_notes()
     for item in gc.get_objects():
         if issubclass(type(item), (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):  # isinstance would evaluate a proxy.
             with contextlib.suppress(ValueError):  # The file is closed.

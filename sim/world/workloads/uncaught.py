@@ -188,7 +188,7 @@ class Ledger:
                             return True
         return False
 
-    def _add(self, error: BaseException, frame: int = 0) -> None:
+    def add(self, error: BaseException, frame: int = 0) -> None:
         if isinstance(error, AssertionError):
             self._fail(error)
         if _is_followed(error) and CAUGHT not in vars(error):
@@ -206,9 +206,9 @@ class Ledger:
             if not is_retrieved:
                 vars(member).pop(CAUGHT, None)
             if self._has_passed_program(member) or not isinstance(member, OSError):  # The client catches the errors of its sockets.
-                self._add(member)
+                self.add(member)
         for old in self.replaced_by(error):
-            self._add(old)
+            self.add(old)
 
     def forget(self, caught: Any) -> None:
         for error in caught:
@@ -230,7 +230,7 @@ class Ledger:
             if not isinstance(member, AssertionError) and self._has_clause(member, frame):
                 self.forget([member])
             else:
-                self._add(member, id(frame))
+                self.add(member, id(frame))
                 self.notes[id(member)] = self.notes[id(member)]._replace(block=(id(frame), block))
 
     def _notes_of(self, block: int) -> list[Note]:

@@ -130,6 +130,9 @@ class Simulator:
     def on_exit(self) -> None:
         for check in self.exit_checks:
             check()
+        self.report_notes()
+
+    def report_notes(self) -> None:
         for note in list(self.uncaught.notes.values()):
             if not self.is_excused_by_stop(note.error, note.time, may_be_expected=True):
                 self._report_uncaught(note.error, note.time)
@@ -316,7 +319,7 @@ class Loop(asyncio.SelectorEventLoop):
     def _check_failed_tasks(self) -> None:
         for task in self._failed:
             if task._log_traceback:
-                self.default_exception_handler({"future": task, "exception": task.exception()})
+                self.default_exception_handler({"message": "", "future": task, "exception": task.exception()})
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Applies the simulator's rules first, so that a handler of the program cannot hide an exception."""
@@ -333,7 +336,10 @@ class Loop(asyncio.SelectorEventLoop):
         if context.get("message") == "a stream handler failed" and all(map(is_io_error, members(error))):
             simulator.warn(f"a stream handler has ended with {_describe(members(error)[0])}")
             return
-        if task and hasattr(task, "failed_at"):
+        if task and (not hasattr(task, "failed_at") or context["message"].endswith("in shielded future")):
+            simulator.uncaught.add(error)  # asyncio only logs such an exception, which the program may catch elsewhere.
+            return
+        if task:
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
             if simulator.is_excused_by_stop(error, task.failed_at, EXPECTED in vars(error) or not is_mistake(error)):
                 return
