@@ -467,6 +467,23 @@ def garbage_is_collected_at_the_same_time_whatever_was_allocated() -> None:
     check("collected" in first and first == second, f"{first} differs from {second}")
 
 
+def open_generators_close_in_the_order_of_their_start() -> None:
+    run = result("run", scenario("""
+        global generators
+        closed = []
+        async def generate(number):
+            try:
+                yield
+            finally:
+                machine.check("in-order", number == len(closed))
+                closed.append(number)
+        generators = [generate(number) for number in range(20)]
+        for generator in generators:
+            await anext(generator)
+        """, "settle = 1s"))
+    check(run["workload"]["checks"] == {"in-order": {"count": 40, "ok": 40}}, run["workload"])
+
+
 def a_module_that_cannot_be_rewritten_is_refused() -> None:
     for body in "with " + ", ".join(["open(os.devnull)"] * 12) + ": pass", "if not node: pass\n" + "elif not node: pass\n" * 600:
         check("nested too deeply" in sim("run", scenario(body), code=2).stderr, body[:40])
@@ -613,7 +630,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          a_caught_exception_keeps_no_variable_alive, garbage_is_collected_at_the_same_time_whatever_was_allocated, a_module_that_cannot_be_rewritten_is_refused,
-         wrong_clocks_end_with_the_other_faults, datetime_is_the_real_class_with_a_virtual_clock,
+         open_generators_close_in_the_order_of_their_start, wrong_clocks_end_with_the_other_faults, datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
          a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,

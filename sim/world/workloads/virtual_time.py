@@ -251,6 +251,16 @@ class Timer(asyncio.TimerHandle):
         return bool(self._order < other._order)
 
 
+class Generators(weakref.WeakKeyDictionary[Any, None]):
+    """Replaces asyncio's WeakSet of open generators, so that they close in the order of their start and not of their addresses."""
+
+    def add(self, generator: Any) -> None:
+        self[generator] = None
+
+    def discard(self, generator: Any) -> None:
+        self.pop(generator, None)
+
+
 class Selector(selectors.PollSelector):
     def __init__(self, simulator: Simulator) -> None:
         super().__init__()
@@ -274,7 +284,7 @@ class Loop(asyncio.SelectorEventLoop):
     def __init__(self, simulator: Simulator) -> None:
         self._simulator, self._turns = simulator, Selector(simulator)
         super().__init__(self._turns)
-        self._clock_resolution = 1e-7
+        self._clock_resolution, self._asyncgens = 1e-7, Generators()
         self._failed: weakref.WeakSet[Any] = weakref.WeakSet()
         simulator.loop = self
         simulator.exit_checks.append(self._check_failed_tasks)
@@ -426,6 +436,7 @@ def _replace_randomness(seed: str) -> None:
     random.seed()
     setattr(asyncio.events, "TimerHandle", Timer)
     setattr(asyncio.Event, "__hash__", _serial_hash)
+    setattr(getattr(asyncio.tasks, "_GatheringFuture"), "__hash__", _serial_hash)
     setattr(os, "getrandom", lambda size, flags=0: entropy(size))
     # The original starts the coroutines in the order of their addresses.
     setattr(asyncio, "as_completed", lambda fs, real=asyncio.as_completed, **options: real([*map(asyncio.ensure_future, dict.fromkeys(fs))], **options))
