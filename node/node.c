@@ -925,8 +925,7 @@ static void close_sockets(struct gn_node *n)
     gn_group_close(&n->group, NULL, NULL);
 }
 
-/* The steps of a shutdown, in order. Each step but the last calls continue_shutdown once, when that step has finished.
- */
+/* The steps of a shutdown, in order. Each step except the last calls continue_shutdown when it has finished. */
 static void (*const shutdown_steps[])(struct gn_node *n) = {
     hand_over_values, flush_topics,        deliver_folders, close_folders, flush_spaces,
     close_spaces,     pass_on_last_copies, close_files,     close_host,    close_sockets,

@@ -121,7 +121,7 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
                 count, count == 1 ? " has" : "s have");
     gn_cli_warn("writes that only such members have, and that were made with an ended ticket, become conflicts there "
                 "until their author gets the new key. A device that has joined only through such members has no key. "
-                "They name it in 'ghostnet doctor', and 'rekey --with PEER' brings it back");
+                "'ghostnet doctor' on those members names the device, and 'rekey --with PEER' gives it the key");
     if (has_folder)
         gn_cli_warn("files that the removed device changes on such a member later become conflict copies. If files are "
                     "then missing, run 'ghostnet folder restore FOLDER --at TIME' on that member");

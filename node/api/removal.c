@@ -237,8 +237,8 @@ static void report_silent_members(struct rekeying *k)
         return;
     (void)snprintf(
         detail, sizeof detail,
-        "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, may have "
-        "admitted it, but %s offline or too old to tell. Repeat the command later, or run 'rekey --without ID --force'",
+        "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, may know the "
+        "device, but %s offline or outdated. Repeat the command later, or run 'rekey --without ID --force'",
         silent, silent == 1 ? "" : "s", id, silent == 1 ? "is" : "are");
     const bool fails = (!r->is_known && has_offline) || has_labelled_ticket(r, &k->step->permission.resource.id);
     set_outcome(r, k->step,

@@ -1,9 +1,9 @@
 /* node/spaces/dates.h - the shared date of a replica, which decides whether an entry is dated in the future.
  *
- * The shared date is the latest date of a received entry, or at which the local clock was not ahead of a member's
- * clock. Other members may have the entries up to that date, so those entries keep their versions, and members
- * accept them whatever their clocks show. A later entry exists only on its author's node, which can give it a new
- * version. No node has to decide whether the clocks were fast earlier or are slow now.
+ * The shared date is the latest of the dates of the received entries, and of the local times at which a member's clock
+ * agreed with the local clock or was ahead. Other members may have the entries up to that date, so those entries keep
+ * their versions, and members accept them whatever their clocks show. A later entry exists only on its author's node,
+ * which can give it a new version. No node has to decide whether the clocks were fast earlier or are slow now.
  *
  * Any writer can advance the shared date, so no permission and no lifetime may depend on it. The agreed date counts
  * only readings of the local clock.

@@ -180,7 +180,7 @@ void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *con
 /* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
 /* Fills `out` with members that were reached recently, except the member `but`. Returns their number. If `but` is
- * an owner, which must know every holder of the key, the list also has the members that it may have missed. */
+ * an owner, which must know every holder of the key, the list also has the members that the owner may have missed. */
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
 
 /* ---- The active members ---- */

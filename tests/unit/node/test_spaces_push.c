@@ -96,7 +96,7 @@ static gn_time_us time_unfinished_push(void)
 }
 
 /* A member gathers a push only if the round trip takes less than 20 ms. If this process stalls during the handshake,
- * then the member measures a longer round trip and commits at once, so the test tries again. */
+ * then the member measures a longer round trip and commits immediately, so the test tries again. */
 static void a_gathered_push_is_committed_after_250_ms_if_its_end_does_not_arrive(void **state)
 {
     gn_time_us elapsed = 0;
