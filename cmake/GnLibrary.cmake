@@ -4,10 +4,11 @@
 # The supported API is declared in include/ghostnet/. deprecated_headers.txt and deprecated_symbols.txt list the internal
 # headers and functions that remain available because an earlier release installed them.
 
+set(program_only "/node/web/|/web_page[.]c|/node/codes/(offer|pairing|lobby)[.]c") # Only commands use these files.
 set(objects "")
 foreach(folder IN LISTS GN_FOLDERS)
     if(NOT folder MATCHES "^(sim|cli)$")
-        list(APPEND objects $<TARGET_OBJECTS:gn_${folder}>)
+        list(APPEND objects $<FILTER:$<TARGET_OBJECTS:gn_${folder}>,EXCLUDE,${program_only}>)
     endif()
 endforeach()
 file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/ghostnet/*.h)

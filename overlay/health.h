@@ -16,9 +16,9 @@ struct gn_overlay_health {
     bool has_fetched; /* The node has fetched its share of the records from the peers that it knows. */
     uint32_t records_fetched;
     uint32_t declined;    /* Number of times that a supposed server has turned out to be a client. */
-    bool is_private;      /* Every peer is in this node's private network (overlay/kad/probe.h). */
+    bool is_private;      /* Every peer is in this node's private network (overlay/kad/reach/probe.h). */
     bool is_untranslated; /* No NAT separates this node from the peers outside its own IPv4 network. */
-    bool is_narrow;       /* The limits per subnet are relaxed (overlay/kad/table.h). */
+    bool is_narrow;       /* The limits per subnet are relaxed (overlay/kad/table/table.h). */
     gn_time_us heard_at;  /* Time of the latest reply from any peer, rounded down to a second. */
 };
 

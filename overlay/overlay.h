@@ -171,7 +171,7 @@ uint32_t gn_overlay_network_size(const struct gn_overlay *o, unsigned *samples);
 /* Returns the number of running operations that were started by commands. */
 size_t gn_overlay_ops_len(const struct gn_overlay *o);
 struct gn_publish_stats;
-/* Fills `out` with the state of republishing. The structure is defined in overlay/kad/publish.h. */
+/* Fills `out` with the state of republishing. The structure is defined in overlay/kad/publish/publish.h. */
 void gn_overlay_publish_stats(const struct gn_overlay *o, struct gn_publish_stats *out);
 /* Returns true if the invariants of the routing table and timers hold. This check is slow and is meant for tests,
  * fuzzing and simulation. */

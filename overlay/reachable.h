@@ -13,7 +13,8 @@ struct gn_overlay;
 bool gn_overlay_is_reachable_from(const struct gn_overlay *o, const struct gn_addr *peer);
 /* Returns true if peers have reached this node at a public address without its help, whatever its configured mode. */
 bool gn_overlay_is_public(const struct gn_overlay *o);
-/* Returns true if this node is a DHT server only because it presumes that it is reachable (overlay/kad/probe.h). */
+/* Returns true if this node is a DHT server only because it presumes that it is reachable (overlay/kad/reach/probe.h).
+ */
 bool gn_overlay_is_presumed(const struct gn_overlay *o);
 
 #endif

@@ -9,7 +9,7 @@
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "cli/code/supervisor.h"
-#include "cli/commands/prompt.h"
+#include "cli/commands/common/prompt.h"
 #include "node/config/edit.h"
 #include "node/mainline/mainline.h"
 #include "node/system/os_datadir.h"

@@ -2,7 +2,7 @@
 #ifndef GN_CLI_CODE_JOIN_H
 #define GN_CLI_CODE_JOIN_H
 
-#include "cli/code/invitation.h"
+#include "node/codes/pairing.h"
 
 /* Adds the invitation's bootstrap nodes to the configuration file, and sets *changed if the file has changed. If
  * `replace` is true, the previous network settings become comments, and the invitation's key is stored in a new file.

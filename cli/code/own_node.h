@@ -5,7 +5,7 @@
 #ifndef GN_CLI_CODE_OWN_NODE_H
 #define GN_CLI_CODE_OWN_NODE_H
 
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "node/names/names.h"
 #include "overlay/sodium_crypto.h"
 

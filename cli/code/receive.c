@@ -8,11 +8,11 @@
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "base/units.h"
-#include "cli/code/offer.h"
 #include "cli/code/spool.h"
 #include "cli/code/target.h"
 #include "cli/code/times.h"
 #include "cli/web/web.h"
+#include "node/codes/offer.h"
 #include "node/files/target.h"
 #include "rpc/json/json.h"
 

@@ -7,10 +7,10 @@
 
 #include "base/units.h"
 #include "base/utf8.h"
-#include "cli/code/offer.h"
 #include "cli/code/spool.h"
 #include "cli/code/times.h"
 #include "cli/web/web.h"
+#include "node/codes/offer.h"
 #include "node/system/own_files.h"
 
 /* An item to send. */

@@ -5,7 +5,7 @@
 #ifndef GN_CLI_CODE_SETTINGS_H
 #define GN_CLI_CODE_SETTINGS_H
 
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 
 struct gn_user_settings {
     /* The settings of the user's running node, or else those of the configuration file. A running node without

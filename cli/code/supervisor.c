@@ -5,8 +5,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "cli/commands/cmd.h"
-#include "cli/commands/prompt.h"
+#include "cli/commands/common/cmd.h"
+#include "cli/commands/common/prompt.h"
 #include "rpc/json/json.h"
 
 bool gn_supervisor_is_present(const struct gn_cli *cli)

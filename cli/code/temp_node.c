@@ -13,7 +13,7 @@
 #include "base/units.h"
 #include "cli/args/misplaced.h"
 #include "cli/code/os_abandoned.h"
-#include "cli/commands/prompt.h"
+#include "cli/commands/common/prompt.h"
 #include "node/traversal/traversal.h"
 #include "transport/traversal/relay_limit.h"
 

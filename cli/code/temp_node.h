@@ -8,10 +8,10 @@
 #define GN_CLI_CODE_TEMP_NODE_H
 
 #include "cli/code/internet.h"
-#include "cli/code/lobby.h"
 #include "cli/code/settings.h"
 #include "cli/code/supervisor.h"
 #include "cli/term/progress.h"
+#include "node/codes/lobby.h"
 #include "node/rendezvous/rendezvous.h"
 #include "node/state.h"
 

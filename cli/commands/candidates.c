@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/sim/scenario_names.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(2) /* The user's shell is blocked while the request runs. */

@@ -13,7 +13,7 @@
 #include "base/units.h"
 #include "cli/args/overview.h"
 #include "cli/commands/candidates.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/demo/demo.h"
 
 #if defined(__clang__)

@@ -1,7 +1,7 @@
 /* cli/sim/report_json.c - converts the recorder's data to JSON. */
 #include "base/check.h"
 #include "cli/sim/report.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "overlay/msg/msg.h"
 
 #define DRAWN 80U /* Maximum number of points in a chart. More points would mostly show noise. */

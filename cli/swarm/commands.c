@@ -10,7 +10,7 @@
 #include "base/contact.h"
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
 #include "cli/swarm/nodes.h"
 

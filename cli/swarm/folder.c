@@ -14,7 +14,7 @@
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_random.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
 #include "node/system/os_datadir.h"
 

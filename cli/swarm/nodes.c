@@ -16,7 +16,7 @@
 
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/demo/process.h"
 
 #define BATCH_MAX 16U /* Number of nodes that start concurrently. */

@@ -2,7 +2,7 @@
 #include "cli/web/listen.h"
 
 #include "base/os_clock.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "node/host/addrs.h"
 
 #define CERT_DAYS 30U

@@ -3,7 +3,7 @@
 #define GN_CLI_WEB_LISTEN_H
 
 #include "cli/args/cli.h"
-#include "cli/web/gate.h"
+#include "node/web/gate.h"
 #include "transport/tls/tls_cert.h"
 
 struct gn_web_listener {

@@ -7,12 +7,12 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "cli/commands/cmd.h"
-#include "cli/commands/prompt.h"
-#include "cli/web/inbox.h"
+#include "cli/commands/common/cmd.h"
+#include "cli/commands/common/prompt.h"
 #include "cli/web/options.h"
-#include "cli/web/page.h"
 #include "cli/web/site.h"
+#include "node/web/inbox.h"
+#include "node/web/page.h"
 #include "rpc/json/json.h"
 
 #define STALL_TIMEOUT GN_SECONDS(10) /* An upload without data for this long no longer delays the timeout. */

@@ -3,12 +3,12 @@
 
 #include "base/check.h"
 #include "base/units.h"
-#include "cli/commands/cmd.h"
-#include "cli/web/download.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/web/options.h"
-#include "cli/web/page.h"
 #include "cli/web/site.h"
 #include "node/gateway/messages.h"
+#include "node/web/download.h"
+#include "node/web/page.h"
 
 #define LISTED_MAX 1000U /* Maximum number of files inside folders that the page lists. */
 #define SHOWN_MAX 512U

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/term/qr.h"
-#include "cli/web/page.h"
 #include "cli/web/via.h"
+#include "node/web/page.h"
 #include "transport/http/receipt.h"
 #include "transport/http/server/admission.h"
 

@@ -3,9 +3,9 @@
 #define GN_CLI_WEB_SITE_H
 
 #include "cli/term/progress.h"
-#include "cli/web/gate.h"
 #include "cli/web/listen.h"
 #include "node/loop/loop.h"
+#include "node/web/gate.h"
 
 #define GN_WEB_CONNECTIONS_MAX 256U
 #define GN_WEB_TRANSFERS_MAX 32U /* Maximum number of concurrent downloads or uploads. */

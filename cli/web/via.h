@@ -10,7 +10,7 @@
 
 #include "cli/args/cli.h"
 #include "cli/term/progress.h"
-#include "cli/web/gate.h"
+#include "node/web/gate.h"
 
 struct gn_web_via;
 

@@ -9,10 +9,10 @@
 #include "base/os_clock.h"
 #include "base/utf8.h"
 #include "node/access/messages.h"
-#include "node/spaces/members.h"
-#include "node/spaces/rekey.h"
+#include "node/spaces/members/members.h"
+#include "node/spaces/rekey/rekey.h"
+#include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
-#include "node/spaces/store.h"
 #include "overlay/sodium_crypto.h"
 #include "transport/link/link_admission.h"
 

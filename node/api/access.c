@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/permissions.h"
-#include "node/api/removal.h"
+#include "node/access/permissions.h"
+#include "node/access/removal.h"
 
 static int compare_permissions(const void *left, const void *right)
 {

@@ -9,9 +9,9 @@
 #include "node/api/api.h"
 #include "node/config/secret_files.h"
 #include "node/folders/folders.h"
-#include "node/spaces/first_sync.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
+#include "node/spaces/sync/first_sync.h"
 
 struct outcome {
     bool is_known;

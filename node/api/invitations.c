@@ -3,7 +3,7 @@
 
 #include "node/access/issuer.h"
 #include "node/access/messages.h"
-#include "node/api/redeem.h"
+#include "node/access/redeem.h"
 #include "node/api/roots.h"
 #include "node/api/streams.h"
 #include "node/folders/folders.h"

@@ -7,8 +7,8 @@
 
 #include "base/utf8.h"
 #include "node/access/messages.h"
+#include "node/access/redeem.h"
 #include "node/api/api.h"
-#include "node/api/redeem.h"
 #include "node/spaces/service.h"
 #include "node/spaces/tickets.h"
 #include "node/streams/streams.h"

@@ -5,11 +5,11 @@
 #include "base/check.h"
 #include "base/units.h"
 #include "node/api/api.h"
-#include "node/api/relay.h"
+#include "node/doctor/relay.h"
 #include "node/host/advice.h"
 #include "node/mainline/mainline.h"
 #include "overlay/health.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "overlay/reachable.h"
 
 static void read_nat(const struct gn_node *n, struct gn_traversal_nat_report *out)
@@ -123,7 +123,7 @@ static const char *check_presumed(const struct gn_node *n, struct gn_machine_rep
     return mainline.has_holes ? "unproved" : "public";
 }
 
-/* Only packets from peers show that the node is public (overlay/kad/probe.h). Configuring the node as
+/* Only packets from peers show that the node is public (overlay/kad/reach/probe.h). Configuring the node as
  * a DHT server does not show that incoming packets arrive. */
 const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r)
 {

@@ -9,10 +9,10 @@
 #include "base/utf8.h"
 #include "node/access/issuer.h"
 #include "node/folders/folders.h"
-#include "node/spaces/members.h"
-#include "node/spaces/rekey.h"
+#include "node/spaces/members/members.h"
+#include "node/spaces/rekey/rekey.h"
+#include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
-#include "node/spaces/store.h"
 #include "node/state.h"
 #include "transport/link/link_request.h"
 

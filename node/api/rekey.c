@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "node/api/api.h"
-#include "node/spaces/members.h"
+#include "node/spaces/members/members.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
 

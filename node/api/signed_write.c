@@ -9,7 +9,7 @@
 #include "node/backup/settle.h"
 #include "node/observe/health.h"
 #include "overlay/health.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 
 struct gn_mutable_writing {
     struct gn_mutable_writing *next; /* The next write in the node's queue, for any key. */

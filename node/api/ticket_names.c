@@ -10,8 +10,8 @@
 #include <strings.h>
 
 #include "node/access/messages.h"
+#include "node/access/redeem.h"
 #include "node/api/api.h"
-#include "node/api/redeem.h"
 #include "overlay/spaces/ticket.h"
 
 _Static_assert(GN_KV_TICKET_NAME_MAX == GN_API_NAME_MAX, "a ticket must be able to hold every local name");

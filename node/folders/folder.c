@@ -17,9 +17,9 @@
 #include "node/folders/place.h"
 #include "node/folders/survey.h"
 #include "node/loop/loop.h"
-#include "node/spaces/first_sync.h"
 #include "node/spaces/reserve.h"
 #include "node/spaces/service.h"
+#include "node/spaces/sync/first_sync.h"
 
 #define IDLE_TICK GN_SECONDS(1)
 #define BUSY_TICK GN_MS(50)

@@ -10,7 +10,7 @@
 #include "node/folders/folder.h"
 #include "node/folders/place.h"
 #include "node/loop/loop.h"
-#include "node/spaces/store.h"
+#include "node/spaces/replica/store.h"
 #include "overlay/folder/path.h"
 
 #define SPACE_TICKET_PREFIX "ghostspace:"

@@ -8,7 +8,7 @@
 #define GN_NODE_FOLDERS_PROBE_H
 
 #include "node/folders/report.h"
-#include "node/spaces/members.h"
+#include "node/spaces/members/members.h"
 #include "rpc/api/folders.h"
 
 struct gn_probe_server;

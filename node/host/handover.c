@@ -2,7 +2,7 @@
 #include "node/host/handover.h"
 
 #include "base/os_clock.h"
-#include "overlay/kad/publish.h"
+#include "overlay/kad/publish/publish.h"
 
 struct handover {
     struct gn_host *host;

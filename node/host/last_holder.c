@@ -4,9 +4,9 @@
 #include "base/os_clock.h"
 #include "node/host/responders.h"
 #include "overlay/health.h"
-#include "overlay/kad/holders.h"
-#include "overlay/kad/publish.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/lookup/holders.h"
+#include "overlay/kad/publish/publish.h"
+#include "overlay/kad/table/table.h"
 
 #define CHECK_INTERVAL GN_MS(400)
 #define STOPPED_MIN (GN_KAD_K / 2U)

@@ -5,8 +5,8 @@
 #include "base/os_clock.h"
 #include "node/topics/topics.h"
 #include "overlay/health.h"
-#include "overlay/kad/publish.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/publish/publish.h"
+#include "overlay/kad/table/table.h"
 #include "transport/link/link_info.h"
 
 #define PEAK_PERIOD GN_MINUTES(30)

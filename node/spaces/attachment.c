@@ -8,13 +8,13 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
-#include "node/spaces/author.h"
-#include "node/spaces/first_sync.h"
-#include "node/spaces/heirs.h"
-#include "node/spaces/rekey.h"
+#include "node/spaces/rekey/rekey.h"
+#include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
-#include "node/spaces/store.h"
+#include "node/spaces/sync/first_sync.h"
 #include "node/spaces/tickets.h"
+#include "node/spaces/write/author.h"
 #include "overlay/spaces/epoch.h"
 
 /* A write outlives its attachment if the attachment is freed first. */

@@ -5,7 +5,7 @@
 #ifndef GN_NODE_SPACES_ATTACHMENT_H
 #define GN_NODE_SPACES_ATTACHMENT_H
 
-#include "node/spaces/members.h"
+#include "node/spaces/members/members.h"
 #include "node/spaces/reserve.h"
 
 struct gn_attachment;

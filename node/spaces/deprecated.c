@@ -1,5 +1,5 @@
 /* node/spaces/deprecated.c - released functions that the product no longer calls. */
-#include "node/spaces/cipher.h"
+#include "node/spaces/replica/cipher.h"
 #include "node/spaces/spaces.h"
 
 size_t gn_spaces_salt(uint8_t salt[GN_RECORD_SALT_MAX], struct gn_slice key, bool sealed)

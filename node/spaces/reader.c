@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/spaces/cipher.h"
+#include "node/spaces/replica/cipher.h"
 #include "overlay/spaces/ticket.h"
 
 struct gn_space_reader {

@@ -5,7 +5,7 @@
 #ifndef GN_NODE_SPACES_SERVICE_H
 #define GN_NODE_SPACES_SERVICE_H
 
-#include "node/spaces/rekey_plan.h"
+#include "node/spaces/rekey/rekey_plan.h"
 #include "node/spaces/spaces.h"
 #include "rpc/api/kv_conflicts.h"
 #include "rpc/api/kv_replica.h"

@@ -5,8 +5,8 @@
 
 #include "base/os_random.h"
 #include "node/names/names.h"
-#include "node/spaces/author.h"
-#include "node/spaces/rekey.h"
+#include "node/spaces/rekey/rekey.h"
+#include "node/spaces/write/author.h"
 #include "overlay/sodium_crypto.h"
 
 bool gn_tickets_is_valid(const struct gn_kv_ticket *t)

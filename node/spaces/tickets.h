@@ -2,7 +2,7 @@
 #ifndef GN_NODE_SPACES_TICKETS_H
 #define GN_NODE_SPACES_TICKETS_H
 
-#include "node/spaces/store.h"
+#include "node/spaces/replica/store.h"
 #include "rpc/api/call.h"
 #include "rpc/api/spaces.h"
 

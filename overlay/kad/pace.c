@@ -3,7 +3,7 @@
 
 #include "base/hash.h"
 #include "overlay/kad/kad.h"
-#include "overlay/kad/server.h"
+#include "overlay/kad/server/server.h"
 
 #define HALF (GN_SERVER_BURST_IP / 2U)
 /* Queries per second to one peer. The rate is slightly below the limit that peers enforce, because clocks differ and

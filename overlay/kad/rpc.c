@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "overlay/kad/kad.h"
-#include "overlay/kad/probe.h"
+#include "overlay/kad/reach/probe.h"
 #include "overlay/msg/msg.h"
 
 #define CHUNK_CALLS 4U

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/slice.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "sim/run/state.h"
 
 /* ---- Routing table invariants ---- */

@@ -7,7 +7,7 @@
  * misses.
  */
 #include "base/slice.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "sim/engine/draw.h"
 #include "sim/run/state.h"
 

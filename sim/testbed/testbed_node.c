@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/slice.h"
-#include "overlay/kad/publish.h"
+#include "overlay/kad/publish/publish.h"
 #include "overlay/msg/record.h"
 #include "overlay/warm_start.h"
 #include "sim/engine/draw.h"

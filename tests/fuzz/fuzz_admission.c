@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "node/spaces/admission.h"
+#include "node/spaces/members/admission.h"
 #include "tests/support/fuzz.h"
 
 static void check_text(const char *text, const char *again, size_t cap)

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cli/code/invitation.h"
-#include "cli/code/offer.h"
+#include "node/codes/offer.h"
+#include "node/codes/pairing.h"
 #include "node/rendezvous/messages.h"
 #include "tests/support/fuzz.h"
 #include "transport/pake/handshake.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kad/server.h"
+#include "overlay/kad/server/server.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/fuzz.h"

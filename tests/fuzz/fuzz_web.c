@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cli/web/names.h"
-#include "cli/web/selection.h"
 #include "node/gateway/messages.h"
+#include "node/web/names.h"
+#include "node/web/selection.h"
 #include "tests/support/fuzz.h"
 
 static void check_selection(struct gn_slice input)

@@ -38,7 +38,7 @@ def state_problems(path, table):
             if re.search(r" [lg].{5}O \.(data|bss|tdata|tbss)(\.(?!rel\.ro)\S*)?\s", line) or " *COM*" in line]
 
 
-must_refuse(export_problems("overlay/kad/table.c", ["gn_lookup_new"]), "another file's name")
+must_refuse(export_problems("overlay/kad/table/table.c", ["gn_lookup_new"]), "another file's name")
 must_refuse(export_problems("base/heap.c", ["heap_pop"], "heap_pop"), "a name without gn_")
 must_accept(export_problems("base/os_log.c", ["gn_os_log_init", "gn_log_x"]), "a file's own names")
 must_accept(export_problems("base/slice.c", ["gn_reader_u8"], "uint8_t gn_reader_u8(void);"), "a declared name")

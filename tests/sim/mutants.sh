@@ -63,26 +63,26 @@ for scenario in "lookup 150 1 120" "churn 60 1 300" "bamboo 40 1 300" "kv 60 1 1
 done
 
 scenario="lookup 200 1 120"
-mutate overlay/kad/table.c 'cap = gn_table_bucket_cap(index);' 'cap = 100U;' \
+mutate overlay/kad/table/table.c 'cap = gn_table_bucket_cap(index);' 'cap = 100U;' \
     'GN_CHECK(b->len < gn_table_bucket_cap(' '(void)((' # the table's own check would end the run before
-link size overlay/kad/table.c
+link size overlay/kad/table/table.c
 # shellcheck disable=SC2086
 expect "a bucket that forgets its size" table.bucket_size "$("$folder/size" run $scenario)" # takes more than ten nodes
 
 scenario="bamboo 40 1 300"
-mutate overlay/kad/table.c '>= GN_TABLE_BUCKET_PER_GROUP) {' '>= 64U) {'
-link bucket overlay/kad/table.c
+mutate overlay/kad/table/table.c '>= GN_TABLE_BUCKET_PER_GROUP) {' '>= 64U) {'
+link bucket overlay/kad/table/table.c
 caught bucket "a bucket that forgets its limit for one address group" table.diversity
 
 scenario="bamboo 40 1 300"
-mutate overlay/kad/lookup.c 'l->timeouts++;' 'n->state = GN_LOOKUP_SLOW;'
-mutate overlay/kad/op.c 'timeout_us ? timeout_us : GN_OP_TIMEOUT_US' 'GN_HOURS(1)'
-link lookup overlay/kad/lookup.c overlay/kad/op.c
+mutate overlay/kad/lookup/lookup.c 'l->timeouts++;' 'n->state = GN_LOOKUP_SLOW;'
+mutate overlay/kad/op/op.c 'timeout_us ? timeout_us : GN_OP_TIMEOUT_US' 'GN_HOURS(1)'
+link lookup overlay/kad/lookup/lookup.c overlay/kad/op/op.c
 caught lookup "a lookup that never gives up" op.ends
 
 scenario="kv 60 1 120"
-mutate overlay/kad/op.c 'op_store_begin(k, op);' 'op->write.stored = 1; op_done(k, op, GN_OK);'
-link put overlay/kad/op.c
+mutate overlay/kad/op/op.c 'op_store_begin(k, op);' 'op->write.stored = 1; op_done(k, op, GN_OK);'
+link put overlay/kad/op/op.c
 caught put "a put that acknowledges before it stores" put.counted
 
 # The checker of histories: each rule of replicated spaces, broken, is a promise that it sees broken.

@@ -1,8 +1,8 @@
 /* tests/sim/test_attack.c - hostile nodes of every kind, and what must hold in spite of them. */
 #include "tests/support/gn_cmocka.h"
 
-#include "overlay/kad/lookup.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/lookup/lookup.h"
+#include "overlay/kad/table/table.h"
 #include "tests/support/sim_rig.h"
 
 #define SETTLE GN_SECONDS(12)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "overlay/health.h"
-#include "overlay/kad/key_transfer.h"
+#include "overlay/kad/server/key_transfer.h"
 #include "overlay/msg/record.h"
 #include "tests/support/step_net.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "overlay/health.h"
-#include "overlay/kad/candidates.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/candidates.h"
+#include "overlay/kad/table/table.h"
 #include "tests/support/step_script.h"
 
 #define FLOOD 2000U

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kad/publish.h"
+#include "overlay/kad/publish/publish.h"
 #include "overlay/msg/record.h"
 #include "tests/support/step_net.h"
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "base/array.h"
-#include "overlay/kad/holders.h"
 #include "overlay/kad/kad.h"
-#include "overlay/kad/lookup.h"
+#include "overlay/kad/lookup/holders.h"
+#include "overlay/kad/lookup/lookup.h"
 #include "overlay/msg/record.h"
 #include "tests/support/step_net.h"
 

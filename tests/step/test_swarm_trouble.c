@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "overlay/kad/publish.h"
+#include "overlay/kad/publish/publish.h"
 #include "overlay/msg/record.h"
 #include "tests/support/step_net.h"
 

@@ -4,7 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "transport/meeting/roster.h"
+#include "transport/meeting/member_list.h"
 #include "transport/meeting/volunteers.h"
 #include "transport/meeting/wakeup.h"
 

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "base/utf8.h"
 #include "cli/args/cli.h"
-#include "cli/commands/cmd.h"
+#include "cli/commands/common/cmd.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
 #include "node/config/config.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/spaces/cipher.h"
+#include "node/spaces/replica/cipher.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/kv_replica.h"
 

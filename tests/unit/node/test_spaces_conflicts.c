@@ -3,11 +3,11 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/absence.h"
-#include "node/spaces/conflicts.h"
-#include "node/spaces/intake.h"
+#include "node/spaces/conflicts/absence.h"
+#include "node/spaces/conflicts/conflicts.h"
+#include "node/spaces/replica/unsent.h"
 #include "node/spaces/service.h"
-#include "node/spaces/unsent.h"
+#include "node/spaces/sync/intake.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"

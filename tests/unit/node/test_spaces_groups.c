@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/intake.h"
+#include "node/spaces/sync/intake.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/intake.h"
+#include "node/spaces/sync/intake.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"

@@ -2,8 +2,8 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/older.h"
-#include "node/spaces/rekey.h"
+#include "node/spaces/members/old_releases.h"
+#include "node/spaces/rekey/rekey.h"
 #include "node/spaces/service.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"

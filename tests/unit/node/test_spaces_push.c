@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/outgoing.h"
+#include "node/spaces/sync/outgoing.h"
 #include "tests/support/spaces_world.h"
 
 static struct spaces_world sw;

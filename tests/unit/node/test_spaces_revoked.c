@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/os_clock.h"
-#include "node/spaces/author.h"
-#include "node/spaces/heirs.h"
-#include "node/spaces/intake.h"
+#include "node/spaces/rekey/revoked_writers.h"
 #include "node/spaces/service.h"
+#include "node/spaces/sync/intake.h"
+#include "node/spaces/write/author.h"
 #include "overlay/sodium_crypto.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "tests/support/gn_cmocka.h"

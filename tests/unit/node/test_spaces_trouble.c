@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/spaces/cipher.h"
+#include "node/spaces/replica/cipher.h"
 #include "overlay/sodium_crypto.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"

@@ -1,6 +1,6 @@
 /* tests/unit/node/test_spaces_turns.c - large batches wait for the network, on a real event loop. */
 #include "base/os_clock.h"
-#include "node/spaces/turns.h"
+#include "node/spaces/write/batch_queue.h"
 #include "tests/support/gn_cmocka.h"
 
 #define BATCHES 3U

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#include "overlay/kad/server.h"
+#include "overlay/kad/server/server.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/unit/overlay/fake_store.h"
 #include "tests/unit/overlay/records.h"

@@ -1,7 +1,7 @@
 /* tests/unit/overlay/test_bucket.c - places in a bucket, and the short heads of ids that searches go by. */
 #include "tests/support/gn_cmocka.h"
 
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "tests/support/failing_alloc.h"
 
 static const uint8_t key[16] = {1};

@@ -3,8 +3,8 @@
 #include "tests/support/gn_cmocka.h"
 
 #include "base/rng.h"
-#include "overlay/kad/peer_lifetime.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/peer_lifetime.h"
+#include "overlay/kad/table/table.h"
 
 static const uint8_t key[16] = {1};
 

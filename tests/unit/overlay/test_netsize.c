@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/rng.h"
-#include "overlay/kad/netsize.h"
+#include "overlay/kad/lookup/netsize.h"
 
 /* The k-th nearest of `nodes` random ids: a sum of k gaps, here by sorting. */
 static void draw_distances(struct gn_rng *rng, uint32_t *out, unsigned k, unsigned nodes)

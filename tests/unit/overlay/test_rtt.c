@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "overlay/kad/observed.h"
+#include "overlay/kad/reach/observed.h"
 #include "overlay/kad/rtt.h"
 
 static void soft_timeout_follows_the_path(void **state)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kad/query_limit.h"
+#include "overlay/kad/server/query_limit.h"
 #include "tests/unit/overlay/server_world.h"
 
 /* ---- Limits ---- */

@@ -1,7 +1,7 @@
 /* tests/unit/overlay/test_server_records.c - RECORDS: which peer is told of which records, in what portions. */
 #include "tests/unit/overlay/server_world.h"
 
-#include "overlay/kad/range.h"
+#include "overlay/kad/server/range.h"
 
 static struct gn_contact neighbour;
 static uint32_t reach;

@@ -3,7 +3,7 @@
  */
 #include "tests/support/gn_cmocka.h"
 
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "tests/support/failing_alloc.h"
 
 struct fixture {

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "overlay/kad/token.h"
+#include "overlay/kad/server/token.h"
 #include "tests/unit/overlay/records.h"
 
 #define T0 (GN_TOKEN_BUCKET_US * 1000U)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/kad/table.h"
+#include "overlay/kad/table/table.h"
 #include "sim/world/faults.h"
 #include "tests/world/users/users.h"
 

@@ -1,0 +1,119 @@
+/* cli/commands/common/short_id.c - parses ids in arguments, and expands the id prefixes that listings show. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/commands/common/cmd.h"
+#include "cli/commands/common/names.h"
+#include "node/names/names.h"
+
+/* Minimum length of an id prefix. Six characters are 30 bits, so collisions among thousands of ids are rare. */
+#define PREFIX_MIN 6U
+
+const struct gn_cli_ids gn_cli_peer_ids = {.target = "/v1/peers",
+                                           .array = "peers",
+                                           .member = "id",
+                                           .what = "peer",
+                                           .command = "peers",
+                                           .name_kind = "peer",
+                                           .forms = "a local name, ID@HOST:PORT, an id of 52 characters"};
+const struct gn_cli_ids gn_cli_file_ids = {.target = "/v1/files",
+                                           .array = "files",
+                                           .member = "root",
+                                           .what = "file id",
+                                           .command = "files",
+                                           .forms = "an id of 52 characters"};
+
+static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
+                             const struct gn_cli_ids *among)
+{
+    json_t *answer = NULL, *item = NULL;
+    size_t i = 0, found = 0;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = among->target}, GN_SECONDS(10),
+                              NULL, &answer);
+    json_array_foreach(json_object_get(answer, among->array), i, item)
+    {
+        const char *one = gn_cli_text(item, among->member);
+        if (strncmp(one, part, (size_t)len) != 0)
+            continue;
+        (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", one);
+        found++;
+    }
+    json_decref(answer);
+    if (!code && found == 0 && among->name_kind) /* A named peer can be offline, and is then missing from the list. */
+        code = gn_cli_find_named_ids(cli, id, &found, gn_slice_of(part, (size_t)len), among->name_kind);
+    if (code || found == 1)
+        return code;
+    if (found > 1)
+        return gn_cli_fail(GN_EXIT_USAGE, "more than one %s starts with '%.*s'. Type more characters of the id",
+                           among->what, len, part);
+    return gn_cli_fail(GN_EXIT_NOT_FOUND, "no known %s starts with '%.*s'. See 'ghostnet %s'", among->what, len, part,
+                       among->command);
+}
+
+char *gn_cli_trim(char *text)
+{
+    static const char around[] = " \t\r\n\"'<>,;";
+    text += strspn(text, around);
+    size_t len = strlen(text);
+    while (len > 0 && (strchr(around, text[len - 1]) || text[len - 1] == '.'))
+        text[--len] = '\0';
+    return text;
+}
+
+enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char *text)
+{
+    struct gn_id whole;
+    size_t len = 0;
+    while (*text && !isalnum((unsigned char)*text))
+        text++;
+    while (isalnum((unsigned char)text[len]))
+        len++;
+    for (const char *rest = text + len; *rest; rest++)
+        if (isalnum((unsigned char)*rest))
+            return GN_E_INVALID;
+    enum gn_err err = gn_id_parse(&whole, text, len);
+    if (!err)
+        gn_id_print(id, &whole);
+    return err;
+}
+
+int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice)
+{
+    const int shown = len < 80U ? (int)len : 80;
+    const char *stop = *advice ? ". " : "";
+    if (len != GN_ID_TEXT_LEN)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid %s '%.*s': expected %u characters, got %zu%s%s", what, shown, text,
+                           (unsigned)GN_ID_TEXT_LEN, len, stop, advice);
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "invalid %s '%.*s': expected 52 characters of base32 (a-z and 2-7) that end in 'a' or 'q'%s%s",
+                       what, shown, text, stop, advice);
+}
+
+int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what)
+{
+    if (gn_cli_read_id(id, text) == GN_OK)
+        return GN_EXIT_DONE;
+    const int code = gn_cli_find_name(cli, id, gn_slice_str(text), NULL);
+    if (code != GN_EXIT_NOT_FOUND)
+        return code;
+    return gn_cli_reject_id(what, text, strlen(text),
+                            gn_names_is_valid(gn_slice_str(text)) ? "No peer or space has this name either" : "");
+}
+
+int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
+{
+    const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
+    if (gn_cli_read_id(id, text) == GN_OK)
+        return GN_EXIT_DONE;
+    const int code =
+        among->name_kind ? gn_cli_find_name(cli, id, gn_slice_str(text), among->name_kind) : GN_EXIT_NOT_FOUND;
+    if (code != GN_EXIT_NOT_FOUND)
+        return code;
+    /* A prefix that was copied from a listing may end in an ellipsis. */
+    if (len >= PREFIX_MIN && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
+        return complete_short_id(cli, id, text, (int)len, among);
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "invalid %s '%.80s': expected %s, or the first %u characters of an id from 'ghostnet %s'",
+                       among->what, text, among->forms, PREFIX_MIN, among->command);
+}

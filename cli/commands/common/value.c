@@ -1,0 +1,120 @@
+/* cli/commands/common/value.c - sends and prints values for `put`, `get` and the `kv` commands. */
+#include "cli/commands/common/value.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/kv/own_keys.h"
+
+#define VALUE_MAX 65536U
+#define TTL_MAX GN_HOURS(48) /* The longest lifetime that the node accepts for a record. */
+
+int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s)
+{
+    gn_time_us ttl = 0;
+    const char *text = gn_cli_value(cli, "ttl");
+    if (!text)
+        return GN_EXIT_DONE;
+    if (gn_units_parse_duration(&ttl, text, strlen(text)))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration such as 30s, 10m or 2h", text);
+    if (ttl < GN_SECONDS(1) || ttl > TTL_MAX)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --ttl '%.40s': expected a duration from 1s to 48h", text);
+    *ttl_s = ttl / GN_SECONDS(1);
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target)
+{
+    uint64_t ttl_s = 0;
+    char seconds[24];
+    const int code = gn_cli_read_ttl(cli, &ttl_s);
+    if (code || ttl_s == 0)
+        return code;
+    (void)snprintf(seconds, sizeof seconds, "%llu", (unsigned long long)ttl_s);
+    gn_rpc_target_query(target, "ttl", gn_slice_str(seconds));
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, struct gn_rpc_request *request)
+{
+    char seconds[24];
+    const char *wait = gn_cli_value(cli, "wait");
+    if (!wait)
+        return GN_EXIT_DONE;
+    if (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --wait '%.40s': expected a number of nodes, such as 3", wait);
+    gn_rpc_target_query(target, "wait", gn_slice_str(wait));
+    if (cli->timeout_us) {
+        (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(cli->timeout_us));
+        gn_rpc_target_query(target, "timeout", gn_slice_str(seconds));
+        request->timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));
+    }
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_send_value(struct gn_cli *cli, struct gn_rpc_request *request, const struct gn_rpc_target *target,
+                      struct gn_slice value, json_t **answer)
+{
+    request->target = target->text;
+    request->content_type = "application/octet-stream";
+    request->body = value;
+    if (request->on_line) { /* The response stays open, so --timeout limits only the wait for replicas. */
+        request->timeout_us = 0;
+        cli->timeout_us = 0;
+        return gn_cli_request(cli, request, 0, NULL, answer);
+    }
+    return gn_cli_request(cli, request, GN_CLI_LOOKUP_TIMEOUT * 2, NULL, answer);
+}
+
+int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target,
+                     const char *value_arg, json_t **answer)
+{
+    uint8_t *value = NULL;
+    size_t len = 0;
+    int code = gn_cli_add_ttl(cli, target);
+    if (!code)
+        code = gn_cli_add_wait(cli, target, request);
+    if (!code && (!value_arg || strcmp(value_arg, "-") == 0))
+        code = gn_cli_expect_stdin(cli, "the value");
+    if (!code)
+        code = gn_cli_read_value(&value, &len, value_arg, VALUE_MAX);
+    if (code)
+        return code;
+    code = gn_cli_send_value(cli, request, target, gn_slice_of(value, len), answer);
+    free(value);
+    return code;
+}
+
+void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject)
+{
+    char left[GN_UNITS_TEXT_MAX] = "";
+    const gn_wall_s expires = (gn_wall_s)gn_cli_number(answer, "expires"), now = gn_os_clock_wall();
+    const double replicas = gn_cli_number(answer, "replicas");
+    if (expires != 0)
+        gn_units_show_duration(left, GN_SECONDS(expires > now ? expires - now : 0));
+    gn_cli_say(cli, "stored on %.0f node%s, %s%s", replicas, gn_cli_plural(replicas),
+               expires ? "expires in " : "never expires", left);
+    gn_cli_print_readers(cli, answer, subject);
+}
+
+int gn_cli_write_value(struct gn_cli *cli, struct gn_slice bytes)
+{
+    const char *path = gn_cli_value(cli, "output");
+    const bool to_stdout = !path || strcmp(path, "-") == 0;
+    FILE *out = to_stdout ? stdout : fopen(path, "wbe");
+    if (!out)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(errno));
+    bool ok = fwrite(bytes.data, 1, bytes.len, out) == bytes.len;
+    cli->write_error = ok ? 0 : errno;
+    if (to_stdout)
+        return ok ? GN_EXIT_DONE : gn_cli_report_write_error(cli);
+    if (fclose(out) != 0 && ok) {
+        ok = false;
+        cli->write_error = errno;
+    }
+    return ok ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(cli->write_error));
+}

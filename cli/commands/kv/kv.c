@@ -1,0 +1,737 @@
+/* cli/commands/kv/kv.c - the commands `kv put`, `kv get`, `kv del`, `kv list` and `kv watch`. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/id.h"
+#include "base/units.h"
+#include "cli/commands/access/rekey.h"
+#include "cli/commands/common/cmd.h"
+#include "cli/commands/common/names.h"
+#include "cli/commands/common/ticket.h"
+#include "cli/commands/common/value.h"
+#include "cli/commands/kv/kv_bulk.h"
+#include "cli/commands/kv/kv_conflicts.h"
+#include "cli/commands/kv/own_keys.h"
+#include "cli/term/table.h"
+#include "node/names/names.h"
+#include "rpc/json/kv_file.h"
+
+#define TICKET "ghostspace:"
+/* Maximum length in bytes of a key in a response. Each invalid UTF-8 byte of the original key expands to three
+ * bytes. */
+#define KEY_SHOWN 768U
+
+/* Returns the value of --space if it is a ticket, and NULL otherwise. */
+static const char *ticket_of(struct gn_cli *cli)
+{
+    const char *space = gn_cli_value(cli, "space");
+    return space && strncmp(space, TICKET, strlen(TICKET)) == 0 ? space : NULL;
+}
+
+/* If --space is missing and the first argument has the form SPACE/REST, turns SPACE into the value of --space. SPACE is
+ * an id or a local name. If `is_prefix` is true, an id is also accepted without the slash. Returns an exit code. */
+static int split_space_argument(struct gn_cli *cli, bool is_prefix)
+{
+    static const struct gn_cli_option option = {.name = "space"};
+    char id[GN_ID_TEXT_LEN + 1U];
+    struct gn_id parsed;
+    if (cli->args_len == 0 || gn_cli_value(cli, "space") || cli->given_len == GN_CLI_GIVEN_MAX)
+        return GN_EXIT_DONE;
+    char *argument = cli->args[0];
+    const size_t len = strcspn(argument, "/");
+    const bool has_slash = argument[len] == '/', is_id = gn_id_parse(&parsed, argument, len) == GN_OK;
+    if (!has_slash && !(is_id && is_prefix))
+        return GN_EXIT_DONE;
+    const int code = is_id ? GN_EXIT_DONE : gn_cli_find_prefix(cli, id, gn_slice_of(argument, len));
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    argument[len] = '\0';
+    cli->args[0] = argument + len + has_slash;
+    cli->given[cli->given_len].option = &option;
+    cli->given[cli->given_len++].value = argument;
+    return GN_EXIT_DONE;
+}
+
+/* Sets `*found` to true if one of the node's own keys starts with `prefix`. Returns an exit code. */
+static int find_own_prefix(struct gn_cli *cli, bool *found, const char *prefix)
+{
+    struct gn_rpc_target target;
+    json_t *answer = NULL;
+    gn_rpc_target_init(&target, "/v1/kv/own?limit=1");
+    gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                                    GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
+    *found = json_array_size(json_object_get(answer, "entries")) > 0;
+    json_decref(answer);
+    return code;
+}
+
+/* Warns if `prefix`, which selects no space, matches no own key and may start with a mistyped name of a space. Returns
+ * an exit code. */
+static int warn_if_unknown_space(struct gn_cli *cli, const char *prefix)
+{
+    const struct gn_slice name = gn_slice_of(prefix, strcspn(prefix, "/"));
+    bool has_spaces = false, has_own_keys = false;
+    int code = gn_names_is_valid(name) ? gn_cli_has_spaces(cli, &has_spaces) : GN_EXIT_DONE;
+    if (!code && has_spaces)
+        code = find_own_prefix(cli, &has_own_keys, prefix);
+    if (!code && has_spaces && !has_own_keys)
+        gn_cli_warn(
+            "no space has the name '%.*s', and none of this node's own keys matches. See 'ghostnet kv space list' "
+            "for the names, or add --space own",
+            (int)name.len, prefix);
+    return code;
+}
+
+/* Works like split_space_argument for a PREFIX argument. The bare name of a space also selects that space, unless it
+ * is a prefix of the node's own keys. */
+static int split_prefix_argument(struct gn_cli *cli)
+{
+    static const struct gn_cli_option option = {.name = "space"};
+    char id[GN_ID_TEXT_LEN + 1U];
+    bool has_own_keys = false;
+    int code = split_space_argument(cli, true);
+    if (code || cli->args_len == 0 || !*cli->args[0] || gn_cli_value(cli, "space") ||
+        cli->given_len == GN_CLI_GIVEN_MAX)
+        return code;
+    char *name = cli->args[0];
+    code = gn_cli_find_name(cli, id, gn_slice_str(name), "space");
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? warn_if_unknown_space(cli, name) : code;
+    code = find_own_prefix(cli, &has_own_keys, name);
+    if (has_own_keys) {
+        gn_cli_warn("using this node's own keys that start with '%s', not the space of that name. Write '%s/' "
+                    "for the space, or add --space own",
+                    name, name);
+    } else if (!code) {
+        cli->args[0] = name + strlen(name);
+        cli->given[cli->given_len].option = &option;
+        cli->given[cli->given_len++].value = name;
+    }
+    return code;
+}
+
+/* Builds the API path for `key`, which may have the form ID/KEY. If `key` is NULL, builds the path of the space. */
+static int kv_target(struct gn_cli *cli, struct gn_rpc_target *target, const char *key)
+{
+    const char *space = gn_cli_value(cli, "space");
+    struct gn_id id;
+    char named[GN_ID_TEXT_LEN + 1U];
+    if (ticket_of(cli) && gn_id_parse(&id, space + strlen(TICKET), strcspn(space + strlen(TICKET), "?")) == GN_OK) {
+        gn_id_print(named, &id);
+        space = named;
+    }
+    if (!space && key && strlen(key) > GN_ID_TEXT_LEN + 1U && key[GN_ID_TEXT_LEN] == '/' &&
+        gn_id_parse(&id, key, GN_ID_TEXT_LEN) == GN_OK) {
+        gn_id_print(named, &id);
+        space = named;
+        key += GN_ID_TEXT_LEN + 1U;
+    }
+    if (space && strcmp(space, "own") != 0 && space != named) {
+        const int code = gn_cli_require_id_or_name(cli, named, space, "space id");
+        if (code)
+            return code;
+        space = named;
+    }
+    if (key && !*key)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid key: expected at least one character");
+    gn_rpc_target_init(target, "/v1/kv/");
+    gn_rpc_target_segment(target, gn_slice_str(space ? space : "own"));
+    if (key) {
+        size_t len = strlen(key);
+        while (len > 1 && (key[len - 1] == '\n' || key[len - 1] == '\r') && strcmp(cli->command->name, "kv del") != 0)
+            /* Strip line endings from a key that was read from a file. `kv del` keeps them, so any key can be
+             * deleted. */
+            len--;
+        gn_rpc_target_raw(target, "/");
+        gn_rpc_target_segment(target, gn_slice_of(key, len));
+    }
+    return GN_EXIT_DONE;
+}
+
+/* Converts --if-version to a precondition header, and sets *len to the number of headers (0 or 1). */
+static int if_version(struct gn_cli *cli, struct gn_http_header *header, char etag[32], size_t *len)
+{
+    const char *version = gn_cli_value(cli, "if-version");
+    *len = 0;
+    if (!version)
+        return GN_EXIT_DONE;
+    size_t digits = strspn(version, "0123456789");
+    if (digits == 0 || digits > 19 || version[digits])
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "invalid --if-version '%.40s': expected a version number, or 0 for a key that must not exist", version);
+    bool none = strspn(version, "0") == digits;
+    (void)snprintf(etag, 32, "\"%s\"", version);
+    *header = none ? gn_http_header_of("if-none-match", "*") : gn_http_header_of("if-match", etag);
+    *len = 1;
+    return GN_EXIT_DONE;
+}
+
+static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
+{
+    if (cli->json)
+        gn_cli_print_json(answer);
+    else
+        (void)printf("%.0f\n", gn_cli_number(answer, "version"));
+    if (!cli->json && deleted)
+        gn_cli_say(cli, "deleted");
+    else if (!cli->json)
+        gn_cli_print_stored(cli, answer, "this key and its value");
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+static int put_many(struct gn_cli *cli, const char *path)
+{
+    if (cli->args_len > 0 || gn_cli_value(cli, "if-version"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--from cannot be combined with a KEY argument or with --if-version");
+    return gn_cli_kv_import(cli, path, kv_target);
+}
+
+static enum gn_err on_held(void *data, struct gn_slice line)
+{
+    struct gn_cli *cli = data;
+    json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const json_t *held = json_object_get(message, "held");
+    if (held && cli->json) {
+        gn_cli_print_json(held);
+    } else if (held) {
+        (void)printf("%.0f\n", gn_cli_number(held, "version"));
+        gn_cli_say(cli, "holding the key until this command ends. Press Ctrl-C to delete the key");
+        gn_cli_print_readers(cli, held, "this key and its value");
+    }
+    json_decref(message);
+    return held ? gn_cli_end_line(cli) : GN_E_MALFORMED;
+}
+
+/* Stores a key and keeps renewing it until the command is interrupted. The interrupt counts as success. */
+static int hold_key(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target, const char *value)
+{
+    gn_rpc_target_query(target, "hold", gn_slice_str("1"));
+    request->on_line = on_held;
+    request->data = cli;
+    cli->listening = true;
+    const int code = gn_cli_put_value(cli, request, target, value, NULL);
+    if (code == GN_EXIT_INTERRUPTED)
+        return GN_EXIT_DONE;
+    return code ? code : gn_cli_fail(GN_EXIT_FAILED, "kv put: the key is no longer held");
+}
+
+static int put_key(struct gn_cli *cli, const char *key, const char *value, json_t **answer)
+{
+    struct gn_rpc_target target;
+    struct gn_http_header header;
+    char etag[32];
+    size_t headers = 0;
+    int code = kv_target(cli, &target, key);
+    if (!code)
+        code = if_version(cli, &header, etag, &headers);
+    if (code)
+        return code;
+    struct gn_rpc_request request = {.method = "PUT", .headers = &header, .headers_len = headers};
+    return gn_cli_value(cli, "hold") ? hold_key(cli, &request, &target, value)
+                                     : gn_cli_put_value(cli, &request, &target, value, answer);
+}
+
+static int cmd_kv_put(struct gn_cli *cli)
+{
+    json_t *answer = NULL;
+    if (gn_cli_value(cli, "from") && gn_cli_value(cli, "hold"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--hold cannot be combined with --from");
+    if (gn_cli_value(cli, "from"))
+        return put_many(cli, gn_cli_value(cli, "from"));
+    if (gn_cli_value(cli, "literal"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--literal requires --from. A VALUE argument is always stored unchanged");
+    if (cli->args_len == 0)
+        return gn_cli_fail(
+            GN_EXIT_USAGE,
+            "kv put: missing argument: expected KEY [VALUE|-] or --from FILE. See 'ghostnet help kv put'");
+    int code = split_space_argument(cli, false);
+    if (!code)
+        code = gn_cli_confirm_own_key(cli, cli->args[0]);
+    if (!code)
+        code = put_key(cli, cli->args[0], cli->args_len > 1 ? cli->args[1] : NULL, &answer);
+    if (code || !answer)
+        return code;
+    code = print_written(cli, answer, false);
+    if (cli->args_len > 1) {
+        char command[96];
+        (void)snprintf(command, sizeof command, "kv put %.80s", cli->args[0]);
+        gn_cli_warn_if_file_name(cli, cli->args[1], command);
+    }
+    return code;
+}
+
+static const struct gn_cli_option kv_put_options[] = {
+    {"ttl", 0, "T",
+     "time until the key expires, from 1s to 48h (default 2h without --space, and never in a replicated space)"},
+    {"hold", 0, NULL, "keep running and renew the key; delete the key when the command ends (default --ttl 15s)"},
+    {"if-version", 0, "V", "write only if the current version is V; 0 means that the key must not exist"},
+    {"wait", 0, "N",
+     "wait until N nodes have stored the key (a replicated space counts this node); exit with 5 if fewer do"},
+    {"space", 0, "SPACE", "write to this replicated space, or to this node's own keys for 'own'"},
+    {"from", 0, "FILE", "read the keys from FILE, or from stdin for '-', as 'kv import' does"},
+    {"literal", 0, NULL, "with --from, split each line at its first '=' or tab, and keep quotes, comments and spaces"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_put = {
+    .name = "kv put",
+    .args = "[KEY [VALUE|-]]",
+    .summary = "set a key and print its new version",
+    .help = "Sets KEY to VALUE, which can be up to 64 KiB. Reads the value from stdin if VALUE is '-' or missing.\n\n"
+            "Without --space, the key belongs to this node alone and expires after 2 hours (see --ttl). It can\n"
+            "be up to 63 bytes long. Any node of the network can read the key and its value.\n\n"
+            "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"
+            "expires unless you pass --ttl. It can be up to 255 bytes long. You can also write SPACE/KEY. If\n"
+            "this node has spaces and SPACE is not one of them, the command asks on a terminal, and warns in a\n"
+            "script. Pass --space own if one of this node's keys contains a slash.\n\n"
+            "With --hold, the key exists for as long as the command runs. If the node crashes or loses its\n"
+            "connection, the other members see the key expire after --ttl. A held key is not a lock: another\n"
+            "write can replace it, and the command then exits with 6.",
+    .options = kv_put_options,
+    .args_max = 2,
+    .run = cmd_kv_put,
+};
+
+/* Returns the number in a response header. The number may be in quotes, as in an ETag. */
+static json_t *header_number(const struct gn_rpc_response *response, const char *name)
+{
+    struct gn_slice text;
+    uint64_t number = 0;
+    if (gn_http_headers_one(&text, response->headers, name))
+        return json_null();
+    if (text.len > 2 && text.data[0] == '"')
+        text = gn_slice_of(text.data + 1, text.len - 2);
+    return gn_http_number(&number, text) ? json_null() : json_integer((json_int_t)number);
+}
+
+/* Prints a value in the form that `kv export` uses, together with its version. */
+static int print_value_as_json(const char *key, const struct gn_rpc_response *response)
+{
+    json_t *entry = gn_kv_file_json(gn_slice_str(key), response->body);
+    const bool complete = entry && json_object_set_new(entry, "version", header_number(response, "etag")) == 0 &&
+                          json_object_set_new(entry, "expires", header_number(response, "x-ghost-expires")) == 0;
+    if (complete)
+        gn_cli_print_json(entry);
+    json_decref(entry);
+    return complete ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "kv get: out of memory");
+}
+
+static int get_value(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_response response;
+    const char *ticket = ticket_of(cli);
+    const struct gn_http_header header = gn_http_header_of("x-ghost-ticket", ticket ? ticket : "");
+    int code = kv_target(cli, &target, cli->args[0]);
+    struct gn_rpc_request request = {
+        .method = "GET", .target = target.text, .headers = &header, .headers_len = ticket ? 1 : 0};
+    if (!code)
+        code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    if (!code && gn_http_headers_one(&(struct gn_slice){0}, response.headers, "x-ghost-removed") == GN_OK)
+        gn_cli_warn(GN_CLI_REKEY_REMOVED);
+    if (!code && cli->json && !gn_cli_value(cli, "output"))
+        return print_value_as_json(cli->args[0], &response);
+    return code ? code : gn_cli_write_value(cli, response.body);
+}
+
+/* Normalises a pasted ticket in --space, or reads the ticket from stdin for "-", and then prints the value. */
+static int cmd_kv_get(struct gn_cli *cli)
+{
+    char *ticket = NULL;
+    int code = GN_EXIT_DONE;
+    for (size_t i = cli->given_len; !code && !ticket && i > 0; i--) {
+        const char *value = cli->given[i - 1].value;
+        if (strcmp(cli->given[i - 1].option->name, "space") != 0 || !gn_cli_is_ticket(value))
+            continue;
+        code = gn_cli_read_ticket(&ticket, value);
+        cli->given[i - 1].value = ticket;
+    }
+    if (!code)
+        code = split_space_argument(cli, false);
+    if (!code)
+        code = get_value(cli);
+    free(ticket);
+    return code;
+}
+
+static const struct gn_cli_option kv_get_options[] = {
+    {"space", 0, "SPACE",
+     "read from a replicated space (by id, name or ticket) or from another node instead of this node's own keys"},
+    {"output", 'o', "PATH", "write to this file instead of stdout"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_get = {
+    .name = "kv get",
+    .args = "KEY",
+    .summary = "print the value of a key",
+    .help = "Writes the value of KEY to stdout. The bytes are written unchanged, and no newline is added.\n\n"
+            "With --json, prints an object with key, value, version and expires instead. A value that is not\n"
+            "text is in the field value_base64. --output always writes the unchanged value.\n\n"
+            "You can write SPACE/KEY instead of KEY --space SPACE, where SPACE is an id or a local name.",
+    .options = kv_get_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_kv_get,
+};
+
+/* Refuses a prefix that is the bare name of a space, because the user may mean that space. */
+static int refuse_space_name(struct gn_cli *cli, const char *prefix)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    const int code = gn_cli_find_name(cli, id, gn_slice_str(prefix), "space");
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    return gn_cli_fail(GN_EXIT_USAGE,
+                       "nothing was deleted, because '%s' is the name of a space. Write '%s/PREFIX' for keys of that "
+                       "space, or add --space own for this node's own keys",
+                       prefix, prefix);
+}
+
+static int delete_prefix(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_request request = {.method = "DELETE", .target = target.text};
+    json_t *answer = NULL;
+    if (gn_cli_value(cli, "if-version"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--prefix cannot be combined with --if-version");
+    int code = split_space_argument(cli, false);
+    if (!code && !gn_cli_value(cli, "space"))
+        code = refuse_space_name(cli, cli->args[0]);
+    if (!code)
+        code = kv_target(cli, &target, NULL);
+    if (code)
+        return code;
+    gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+    code = gn_cli_add_wait(cli, &target, &request);
+    if (!code)
+        code = gn_cli_request(cli, &request, GN_MINUTES(10), NULL, &answer);
+    const double deleted = gn_cli_number(answer, "deleted");
+    if (!code && cli->json)
+        gn_cli_print_json(answer);
+    else if (!code)
+        gn_cli_say(cli, "deleted %.0f %skey%s", deleted, gn_cli_value(cli, "space") ? "" : "own ",
+                   gn_cli_plural(deleted));
+    json_decref(answer);
+    return code;
+}
+
+static int cmd_kv_del(struct gn_cli *cli)
+{
+    if (gn_cli_value(cli, "prefix"))
+        return delete_prefix(cli);
+    struct gn_rpc_target target;
+    struct gn_http_header header;
+    char etag[32];
+    json_t *answer = NULL;
+    struct gn_rpc_request request = {.method = "DELETE", .target = target.text, .headers = &header};
+    int code = split_space_argument(cli, false);
+    if (!code)
+        code = kv_target(cli, &target, cli->args[0]);
+    if (!code)
+        code = if_version(cli, &header, etag, &request.headers_len);
+    if (!code)
+        code = gn_cli_add_wait(cli, &target, &request);
+    if (code)
+        return code;
+    code = gn_cli_request(cli, &request, GN_CLI_LOOKUP_TIMEOUT * 2, NULL, &answer);
+    return code ? code : print_written(cli, answer, true);
+}
+
+static const struct gn_cli_option kv_del_options[] = {
+    {"prefix", 0, NULL, "delete all keys that start with KEY, which must not be empty"},
+    {"if-version", 0, "V", "delete only if the current version is V"},
+    {"wait", 0, "N", "wait until N nodes have stored the deletion; exit with 5 if fewer do"},
+    {"space", 0, "SPACE", "delete from this replicated space instead of this node's own keys"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_del = {
+    .name = "kv del",
+    .args = "KEY",
+    .summary = "delete a key, or all keys with a prefix",
+    .help = "Deletes KEY and prints the version of the deletion. A signed deletion marker is kept for 48 hours,\n"
+            "or for 30 days in a replicated space, so that old copies of the key do not return.",
+    .options = kv_del_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_kv_del,
+};
+
+/* Adds an entry to `list`. If `list` is NULL, prints the entry in the stable format that scripts read. */
+static void print_key(const struct gn_cli *cli, struct gn_listing *list, const json_t *entry)
+{
+    char key[KEY_SHOWN], left[GN_CLI_EXPIRY_MAX], version[32], bytes[GN_UNITS_TEXT_MAX];
+    if (cli->json) {
+        gn_cli_print_json(entry);
+        return;
+    }
+    /* Keys can come from other members of the space, so control characters are replaced before printing. */
+    gn_cli_sanitize(key, sizeof key, gn_cli_text(entry, "key"));
+    gn_cli_format_expiry(left, json_integer_value(json_object_get(entry, "expires")));
+    if (list) {
+        (void)snprintf(version, sizeof version, "%.0f", gn_cli_number(entry, "version"));
+        gn_units_show_size(bytes, (uint64_t)gn_cli_number(entry, "size"));
+        const char *const cells[] = {key, version, bytes, gn_cli_number(entry, "expires") == 0 ? "never" : left};
+        gn_listing_add(list, cells);
+        return;
+    }
+    double size = gn_cli_number(entry, "size");
+    (void)printf("%-40s  version %-6.0f %8.0f byte%-2s %s\n", key, gn_cli_number(entry, "version"), size,
+                 gn_cli_plural(size), left);
+}
+
+static int list_keys(struct gn_cli *cli, struct gn_listing *list)
+{
+    struct gn_rpc_target target;
+    char after[KEY_SHOWN] = "";
+    json_int_t cursor = 0; /* A watch that resumes here reports every change since the first page. */
+    json_t *answer = NULL, *entry = NULL;
+    size_t i = 0;
+    for (bool more = true; more;) {
+        char last[KEY_SHOWN] = "";
+        int code = kv_target(cli, &target, NULL);
+        if (code)
+            return code;
+        if (cli->args_len)
+            gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+        if (*after)
+            gn_rpc_target_query(&target, "after", gn_slice_str(after));
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                              GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
+        if (code)
+            return code;
+        cursor = *after ? cursor : json_integer_value(json_object_get(answer, "cursor"));
+        json_array_foreach(json_object_get(answer, "entries"), i, entry)
+        {
+            (void)json_object_set_new(entry, "cursor", json_integer(cursor));
+            print_key(cli, list, entry);
+            (void)snprintf(last, sizeof last, "%s", gn_cli_text(entry, "key"));
+        }
+        more = json_is_true(json_object_get(answer, "more"));
+        if (!*after)
+            gn_cli_rekey_warn_removed(answer);
+        if (!*after && json_is_true(json_object_get(answer, "incomplete")))
+            gn_cli_warn("this replica is incomplete, because it %s. Keys may be missing",
+                        json_is_true(json_object_get(answer, "damaged")) ? "was damaged" : "has never synced");
+        json_decref(answer);
+        if (more && strcmp(last, after) <= 0) /* A key that is not valid UTF-8 cannot serve as the page cursor. */
+            return gn_cli_fail(
+                GN_EXIT_FAILED,
+                "kv list: the list is incomplete because it cannot continue after a key that is not valid UTF-8");
+        memcpy(after, last, sizeof after);
+    }
+    return GN_EXIT_DONE;
+}
+
+static int cmd_kv_list(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {{.title = "key"},
+                                                       {.title = "version", .right = true},
+                                                       {.title = "size", .right = true, .drop = 1},
+                                                       {.title = "expires", .right = true, .drop = 2},
+                                                       {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing list;
+    gn_listing_init(&list, columns);
+    int code = split_prefix_argument(cli);
+    if (!code)
+        code = list_keys(cli, width ? &list : NULL);
+    gn_listing_print(&list, stdout, width);
+    gn_listing_fini(&list);
+    return code;
+}
+
+static const struct gn_cli_option kv_list_options[] = {
+    {"space", 0, "SPACE", "list this replicated space instead of this node's own keys"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_list = {
+    .name = "kv list",
+    .args = "[PREFIX]",
+    .summary = "list keys",
+    .help = "Lists the keys that start with PREFIX in sorted order, with version, size and time until expiry.\n"
+            "You can write SPACE or SPACE/PREFIX instead of --space SPACE.\n"
+            "With --json, each line also has the cursor from which 'kv watch --after' continues the list.",
+    .options = kv_list_options,
+    .args_max = 1,
+    .run = cmd_kv_list,
+};
+
+/* ---- watch ---- */
+
+static enum gn_err on_change(void *data, struct gn_slice line)
+{
+    struct gn_cli *cli = data;
+    json_t *message = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const json_t *change = json_object_get(message, "data");
+    if (!message)
+        return GN_E_MALFORMED;
+    if (strcmp(gn_cli_text(message, "type"), "dropped") == 0) {
+        gn_cli_say(cli, "%.0f change%s lost because the output was read too slowly", gn_cli_number(change, "events"),
+                   gn_cli_plural(gn_cli_number(change, "events")));
+    } else if (strcmp(gn_cli_text(message, "type"), "kv.caught_up") == 0) {
+        (void)printf(cli->json ? "{\"cursor\":%.0f,\"caught_up\":true}\n" : "%.0f  caught up\n",
+                     gn_cli_number(change, "cursor"));
+    } else if (cli->json) {
+        gn_cli_print_json(change);
+    } else {
+        char key[1100], value[200];
+        const json_t *text = json_object_get(change, "value");
+        gn_cli_sanitize(key, sizeof key, gn_cli_text(change, "key"));
+        gn_cli_sanitize(value, sizeof value, json_is_string(text) ? json_string_value(text) : "(not a text)");
+        if (json_is_true(
+                json_object_get(change, "conflict"))) /* Scripts parse stdout, so its lines stay as they are. */
+            gn_cli_say(cli, "'%s' has a conflict. See 'ghostnet kv conflicts'", key);
+        if (json_is_true(json_object_get(change, "deleted")))
+            (void)printf("%.0f  del %s\n", gn_cli_number(change, "cursor"), key);
+        else
+            (void)printf("%.0f  put %s = %s\n", gn_cli_number(change, "cursor"), key, value);
+    }
+    json_decref(message);
+    return gn_cli_end_line(cli);
+}
+
+static int cmd_kv_watch(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    const char *after = gn_cli_value(cli, "after");
+    if (after && (strspn(after, "0123456789") != strlen(after) || !*after))
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "invalid --after '%.40s': expected a cursor number, or 0 to start from the beginning",
+                           after);
+    int code = split_prefix_argument(cli);
+    if (!code)
+        code = kv_target(cli, &target, NULL);
+    if (code)
+        return code;
+    gn_rpc_target_raw(&target, "/watch");
+    if (cli->args_len)
+        gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
+    if (after)
+        gn_rpc_target_query(&target, "after", gn_slice_str(after));
+    if (gn_cli_value(cli, "mark"))
+        gn_rpc_target_query(&target, "mark", gn_slice_str("1"));
+    struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    struct gn_rpc_request request = {.method = "GET",
+                                     .target = target.text,
+                                     .headers = &accept,
+                                     .headers_len = 1,
+                                     .interruptible = true,
+                                     .on_line = on_change,
+                                     .data = cli};
+    return gn_cli_listen(cli, &request);
+}
+
+static const struct gn_cli_option kv_watch_options[] = {
+    {"space", 0, "SPACE", "watch this replicated space instead of this node's own keys"},
+    {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
+    {"mark", 0, NULL, "print a cursor and 'caught up' when all earlier changes have been printed"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_watch = {
+    .name = "kv watch",
+    .args = "[PREFIX]",
+    .summary = "print changes to keys as they happen",
+    .help = "Prints one line for each change to a key that starts with PREFIX, until you press Ctrl-C.\n"
+            "Each line starts with a cursor, which you can pass to --after to resume later.",
+    .options = kv_watch_options,
+    .args_max = 1,
+    .run = cmd_kv_watch,
+};
+
+/* ---- conflicts ---- */
+
+static int cmd_kv_conflicts(struct gn_cli *cli)
+{
+    const int code = split_prefix_argument(cli);
+    return code ? code : gn_cli_kv_conflicts(cli);
+}
+
+static const struct gn_cli_option kv_conflicts_options[] = {
+    {"space", 0, "SPACE", "use this replicated space"},
+    {"show", 0, NULL, "write the losing value of the key PREFIX to stdout, unchanged"},
+    {"dismiss", 0, NULL, "discard the losing writes of the key PREFIX on this node"},
+    {"dismiss-all", 0, NULL, "discard the losing writes of all keys that start with PREFIX on this node"},
+    {"loser", 0, "VERSION", "with --show or --dismiss, select one of several losing writes"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_conflicts = {
+    .name = "kv conflicts",
+    .args = "[PREFIX]",
+    .summary = "list writes that lost against a concurrent write",
+    .help = "If two members write a key without having seen each other's write, the later write wins. This command\n"
+            "lists the losing writes of the keys that start with PREFIX. They are kept for 30 days. You can write\n"
+            "SPACE or SPACE/PREFIX instead of --space SPACE.\n\n"
+            "The node that made a losing write lists it, and so does every node that received both writes.\n"
+            "A node also lists the entries that it has dropped after a revocation, a rekey or a long absence.\n\n"
+            "Listing a conflict or writing its key does not remove the conflict. Use --dismiss for that. The other\n"
+            "members remove a dismissed conflict when this node next writes the key.",
+    .options = kv_conflicts_options,
+    .args_max = 1,
+    .run = cmd_kv_conflicts,
+};
+
+/* ---- import and export ---- */
+
+static int cmd_kv_import(struct gn_cli *cli)
+{
+    return gn_cli_kv_import(cli, cli->args_len ? cli->args[0] : "-", kv_target);
+}
+
+static const struct gn_cli_option kv_import_options[] = {
+    {"space", 0, "SPACE", "write to this replicated space, or to this node's own keys for 'own'"},
+    {"ttl", 0, "T", "time until the keys expire, from 1s to 48h, for keys that have no expiry time in the file"},
+    {"wait", 0, "N", "wait until N nodes have stored each batch; exit with 5 if fewer do"},
+    {"literal", 0, NULL, "split each line at its first '=' or tab, and keep quotes, comments and spaces"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_import = {
+    .name = "kv import",
+    .args = "[FILE|-]",
+    .summary = "store the keys of a KEY=VALUE or JSON file",
+    .help = "Stores the keys in FILE, or in stdin if FILE is '-' or missing. Each line has one of these forms:\n\n"
+            "  host = db1             # a comment\n"
+            "  export GREETING=\"two\\nlines\"\n"
+            "  {\"key\": \"port\", \"value\": \"5432\", \"ttl\": 3600}\n\n"
+            "FILE can also be the output of 'etcdctl get \"\" --prefix -w json' or 'consul kv export'.\n\n"
+            "The entire file is checked first, and nothing is stored if a line is invalid. The keys are then\n"
+            "written in batches of up to 4,096.\n\n"
+            "Without --space, the keys become this node's own keys. Any node of the network can read them, and\n"
+            "they expire after 2 hours (see --ttl). The command therefore asks on a terminal, and warns in a\n"
+            "script, unless you pass --space own.",
+    .options = kv_import_options,
+    .args_max = 1,
+    .run = cmd_kv_import,
+};
+
+static int cmd_kv_export(struct gn_cli *cli)
+{
+    const int code = split_prefix_argument(cli);
+    return code ? code : gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
+}
+
+static const struct gn_cli_option kv_export_options[] = {
+    {"space", 0, "SPACE", "export this replicated space instead of this node's own keys"},
+    {"format", 0, "FORMAT", "jsonl for JSON Lines (the default), or env for KEY=VALUE lines"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_export = {
+    .name = "kv export",
+    .args = "[PREFIX]",
+    .summary = "print keys and values for 'kv import'",
+    .help = "Prints the keys that start with PREFIX and their values, in sorted order. Only JSON Lines can hold\n"
+            "binary values and expiry times. The output is not a snapshot: it may include concurrent writes.",
+    .options = kv_export_options,
+    .args_max = 1,
+    .run = cmd_kv_export,
+};

@@ -1,0 +1,154 @@
+/* cli/commands/kv/kv_export.c - prints the keys and values of a space in a form that `kv import` reads. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "cli/commands/access/rekey.h"
+#include "cli/commands/common/value.h"
+#include "cli/commands/kv/kv_bulk.h"
+#include "rpc/json/kv_file.h"
+
+struct export
+{
+    struct gn_cli *cli;
+    struct gn_rpc_target space;
+    /* The API path that lists the keys. For a replicated space, the response also includes the values. */
+    struct gn_rpc_target listing;
+    bool as_pairs;
+    size_t printed;
+    bool is_incomplete, is_offline, is_damaged, is_full; /* The state of the replica when the first page was read. */
+};
+
+static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
+{
+    const char *name = gn_cli_text(entry, "key");
+    const struct gn_slice key = gn_slice_str(name);
+    json_t *expires = json_object_get(entry, "expires");
+    char shown[100];
+    if (ex->as_pairs && gn_kv_file_is_text(key) && gn_kv_file_is_text(value)) {
+        gn_kv_file_print_pair(stdout, key, value);
+        return GN_EXIT_DONE;
+    }
+    if (ex->as_pairs) {
+        gn_cli_sanitize(shown, sizeof shown, name);
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: cannot write '%s' as KEY=VALUE, because it has binary data. The output is "
+                           "incomplete. Use --format jsonl",
+                           shown);
+    }
+    json_t *line = gn_kv_file_json(key, value);
+    const bool failed = !line || (json_integer_value(expires) != 0 && json_object_set(line, "expires", expires) != 0);
+    if (!failed)
+        gn_cli_print_json(line);
+    json_decref(line);
+    return failed ? gn_cli_fail(GN_EXIT_FAILED, "kv export: out of memory") : GN_EXIT_DONE;
+}
+
+static int export_listed_value(struct export *ex, const json_t *entry)
+{
+    const struct gn_slice text = gn_slice_str(gn_cli_text(entry, "value_base64"));
+    uint8_t *value = malloc(text.len + 1U);
+    size_t len = 0;
+    const enum gn_err err = value ? gn_base64_decode(value, &len, text) : GN_E_NO_MEMORY;
+    const int code = err ? gn_cli_fail(GN_EXIT_FAILED, "kv export: cannot decode a value: %s", gn_err_text(err))
+                         : print_entry(ex, entry, gn_slice_of(value, len));
+    free(value);
+    ex->printed++;
+    return code;
+}
+
+/* Requests and prints the value of a key that this node has published in the DHT. Skips the key if it was deleted
+ * after it was listed. */
+static int export_own_key(struct export *ex, const json_t *entry)
+{
+    struct gn_rpc_target target = ex->space;
+    struct gn_rpc_response response;
+    gn_rpc_target_raw(&target, "/");
+    gn_rpc_target_segment(&target, gn_slice_str(gn_cli_text(entry, "key")));
+    ex->cli->allow_not_found = true;
+    int code = gn_cli_request(ex->cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                              GN_CLI_LOOKUP_TIMEOUT, &response, NULL);
+    ex->cli->allow_not_found = false;
+    if (code)
+        return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+    ex->printed++;
+    return print_entry(ex, entry, response.body);
+}
+
+/* Requests the next page of keys from the node, and stores it in `*page`. On entry, `*page` is the previous page, or
+ * NULL to request the first page. */
+static int next_page(const struct export *ex, json_t **page, const char *prefix)
+{
+    struct gn_rpc_target target = ex->listing;
+    const json_t *entries = json_object_get(*page, "entries");
+    gn_rpc_target_query(&target, "prefix", gn_slice_str(prefix));
+    gn_rpc_target_query(&target, "after",
+                        gn_slice_str(gn_cli_text(json_array_get(entries, json_array_size(entries) - 1U), "key")));
+    json_decref(*page);
+    return gn_cli_request(ex->cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                          GN_CLI_LOOKUP_TIMEOUT, NULL, page);
+}
+
+static int report_export(const struct export *ex)
+{
+    if (ex->is_damaged && !ex->is_offline)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: this replica is incomplete, because it was damaged. The output has only %zu "
+                           "key%s. Start an undamaged member, or accept the loss with 'ghostnet kv space offline'",
+                           ex->printed, gn_cli_plural((double)ex->printed));
+    if (ex->is_full)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: this replica is incomplete, because it is full. The output has only %zu key%s. "
+                           "Export on another member",
+                           ex->printed, gn_cli_plural((double)ex->printed));
+    if (ex->is_incomplete && !ex->is_offline)
+        return gn_cli_fail(GN_EXIT_FAILED,
+                           "kv export: this replica is incomplete, because it has never synced. The output has only "
+                           "%zu key%s. Wait for the others with 'ghostnet kv space wait'",
+                           ex->printed, gn_cli_plural((double)ex->printed));
+    if (ex->is_damaged)
+        gn_cli_warn(
+            "the log was damaged, so this space may have lost the writes just before a crash. See 'ghostnet doctor'");
+    else if (ex->is_incomplete)
+        gn_cli_warn("this replica is incomplete, because it has never synced. Keys may be missing");
+    gn_cli_say(ex->cli, "%zu key%s exported", ex->printed, gn_cli_plural((double)ex->printed));
+    return GN_EXIT_DONE;
+}
+
+int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of)
+{
+    const char *format = gn_cli_value(cli, "format");
+    struct export ex = {.cli = cli, .as_pairs = format && strcmp(format, "env") == 0};
+    json_t *page = NULL;
+    if (format && !ex.as_pairs && strcmp(format, "jsonl") != 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --format '%.40s': expected jsonl or env", format);
+    int code = target_of(cli, &ex.space, NULL);
+    if (code)
+        return code;
+    const char *space = strrchr(ex.space.text, '/') + 1;
+    const bool is_own = strcmp(space, "own") == 0;
+    gn_rpc_target_init(&ex.listing, is_own ? "/v1/kv/" : "/v1/spaces/");
+    gn_rpc_target_raw(&ex.listing, space);
+    gn_rpc_target_raw(&ex.listing, is_own ? "" : "/entries");
+    for (bool more = true; more && !code; more = json_is_true(json_object_get(page, "more"))) {
+        const bool is_first = !page;
+        code = next_page(&ex, &page, prefix);
+        const bool is_damaged = json_is_true(json_object_get(page, "damaged"));
+        ex.is_damaged |= is_damaged;
+        ex.is_full |= json_is_true(json_object_get(page, "full"));
+        if (is_first || is_damaged) {
+            gn_cli_rekey_warn_removed(page);
+            ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));
+            ex.is_offline = json_is_true(json_object_get(page, "offline"));
+        }
+        const json_t *entries = json_object_get(page, "entries");
+        for (size_t i = 0; i < json_array_size(entries) && !code; i++)
+            code = (is_own ? export_own_key : export_listed_value)(&ex, json_array_get(entries, i));
+        if (!code && gn_cli_end_line(cli)) {
+            json_decref(page);
+            return gn_cli_report_write_error(cli);
+        }
+    }
+    json_decref(page);
+    return code ? code : report_export(&ex);
+}

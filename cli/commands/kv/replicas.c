@@ -1,0 +1,233 @@
+/* cli/commands/kv/replicas.c - the first sync and the members of a space, on the command line. */
+#include "cli/commands/kv/replicas.h"
+
+#include <string.h>
+
+#include "base/units.h"
+#include "cli/commands/access/access.h"
+#include "cli/commands/access/members.h"
+#include "cli/commands/access/rekey.h"
+#include "cli/commands/common/value.h"
+
+#define WAIT_DEFAULT GN_SECONDS(60)
+#define RESPONSE_TIMEOUT GN_SECONDS(15)
+#define HEALTHY_SHOWN 8U /* In a space with more members, `status` lists only those that have a problem. */
+#define LAG_SHOWN_MS 300000
+#define CONFLICTS_TEXT_MAX 160U
+
+static void init_target(struct gn_rpc_target *target, const char *space, const char *rest)
+{
+    gn_rpc_target_init(target, "/v1/spaces/");
+    gn_rpc_target_segment(target, gn_slice_str(space));
+    gn_rpc_target_raw(target, rest);
+}
+
+int gn_cli_replica_wait(struct gn_cli *cli)
+{
+    const gn_time_us timeout = cli->timeout_us ? cli->timeout_us : WAIT_DEFAULT;
+    struct gn_rpc_target target;
+    char seconds[24];
+    (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(timeout));
+    init_target(&target, cli->args[1], "/synced");
+    gn_rpc_target_query(&target, "timeout", gn_slice_str(seconds));
+    struct gn_rpc_request request = {.method = "GET", .target = target.text, .timeout_us = timeout + RESPONSE_TIMEOUT};
+    const int code = gn_cli_request(cli, &request, 0, NULL, NULL);
+    json_t *state = code ? NULL : gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    gn_cli_rekey_warn_removed(state);
+    json_decref(state);
+    return code;
+}
+
+int gn_cli_replica_offline(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    init_target(&target, cli->args[1], "/offline");
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target.text},
+                                    RESPONSE_TIMEOUT, NULL, NULL);
+    if (!code)
+        gn_cli_say(cli, "reads and conditions now use this replica as it is. A write can replace a value that has not "
+                        "arrived yet");
+    return code;
+}
+
+/* ---- Members ---- */
+
+static int request_replicas(struct gn_cli *cli, json_t **replicas)
+{
+    json_t *answer = NULL;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/replicas"},
+                                    RESPONSE_TIMEOUT, NULL, &answer);
+    *replicas = json_incref(json_object_get(answer, "replicas"));
+    json_decref(answer);
+    return code;
+}
+
+json_t *gn_cli_replicas(struct gn_cli *cli)
+{
+    json_t *replicas = NULL;
+    cli->allow_not_found = true;
+    (void)request_replicas(cli, &replicas);
+    return replicas;
+}
+
+static void print_member(const char *indent, int id_len, const json_t *member)
+{
+    char name[160], lag[GN_UNITS_TEXT_MAX], ago[GN_UNITS_TEXT_MAX];
+    const bool has_contact = json_is_number(json_object_get(member, "contact_ago_ms"));
+    gn_cli_sanitize(name, sizeof name, gn_cli_text(member, "name"));
+    gn_units_show_duration(lag, (gn_time_us)(gn_cli_number(member, "lag_ms") * 1000));
+    if (has_contact)
+        gn_units_show_duration(ago, (gn_time_us)(gn_cli_number(member, "contact_ago_ms") * 1000));
+    (void)printf("%s%.*s%s%s: %s, lag %s, last contact %s%s\n", indent, id_len, gn_cli_text(member, "id"),
+                 *name ? " " : "", name, gn_cli_text(member, "state"), lag, has_contact ? ago : "not since the start",
+                 has_contact ? " ago" : "");
+}
+
+/* In a large space, this node syncs with only some of the members that it knows. */
+static void mention_unlisted_members(struct gn_cli *cli, size_t listed)
+{
+    json_t *state = gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    const json_t *members = json_object_get(state, "members");
+    size_t known = 0;
+    for (size_t i = 0; i < json_array_size(members); i++)
+        known += strcmp(gn_cli_text(json_array_get(members, i), "state"), "removed") != 0;
+    if (known > listed && fflush(stdout) == 0)
+        gn_cli_say(cli, "this node syncs with %zu of %zu known members. 'ghostnet access' lists all members", listed,
+                   known);
+    json_decref(state);
+}
+
+int gn_cli_replica_members(struct gn_cli *cli)
+{
+    json_t *replicas = NULL;
+    const json_t *members = NULL;
+    int code = request_replicas(cli, &replicas);
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        if (strcmp(gn_cli_text(json_array_get(replicas, i), "id"), cli->args[1]) == 0)
+            members = json_object_get(json_array_get(replicas, i), "members");
+    if (!code && !members)
+        code = gn_cli_fail(GN_EXIT_NOT_FOUND, "kv space: this node is not a member of that space");
+    else if (!code && json_array_size(members) == 0)
+        gn_cli_say(cli, "the space has no other members");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        if (cli->json)
+            gn_cli_print_json(json_array_get(members, i));
+        else
+            print_member("", GN_ID_TEXT_LEN, json_array_get(members, i));
+    }
+    if (!code && !cli->json)
+        mention_unlisted_members(cli, json_array_size(members));
+    json_decref(replicas);
+    return code ? code : gn_cli_members_print_writers(cli, "spaces", cli->args[1]);
+}
+
+int gn_cli_replica_forget(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    char id[GN_ID_TEXT_LEN + 1U];
+    json_t *state = gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    const int code = gn_cli_find_device(cli, id, json_object_get(state, "members"), cli->args[2]);
+    json_decref(state);
+    if (code)
+        return code;
+    init_target(&target, cli->args[1], "/members/");
+    gn_rpc_target_segment(&target, gn_slice_str(id));
+    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, RESPONSE_TIMEOUT,
+                          NULL, NULL);
+}
+
+/* ---- Conflicts ---- */
+
+void gn_cli_warn_of_older_members(struct gn_cli *cli, const char *space)
+{
+    json_t *replicas = gn_cli_replicas(cli);
+    const json_t *older = NULL;
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        if (strcmp(gn_cli_text(json_array_get(replicas, i), "id"), space) == 0)
+            older = json_object_get(json_array_get(replicas, i), "older_members");
+    for (size_t i = 0; i < json_array_size(older); i++) {
+        char name[160];
+        gn_cli_sanitize(name, sizeof name, gn_cli_text(json_array_get(older, i), "name"));
+        gn_cli_warn(
+            "conflicts are not detected in this space, because member %.8s%s%s ran an older release at its last "
+            "sync. Upgrade that member",
+            gn_cli_text(json_array_get(older, i), "id"), *name ? " " : "", name);
+    }
+    json_decref(replicas);
+}
+
+/* Writes the number of conflicts and the command that lists them. Returns false if the replica has none. */
+static bool describe_conflicts(char out[CONFLICTS_TEXT_MAX], const json_t *replica)
+{
+    const double count = gn_cli_number(replica, "conflicts");
+    const char *name = gn_cli_text(replica, "name");
+    (void)snprintf(out, CONFLICTS_TEXT_MAX, "%.0f conflict%s. See 'ghostnet kv conflicts --space %.52s'", count,
+                   gn_cli_plural(count), *name ? name : gn_cli_text(replica, "id"));
+    return count > 0;
+}
+
+void gn_cli_warn_of_conflicts(struct gn_cli *cli)
+{
+    char text[CONFLICTS_TEXT_MAX];
+    json_t *replicas = gn_cli_replicas(cli);
+    for (size_t i = 0; i < json_array_size(replicas); i++)
+        if (describe_conflicts(text, json_array_get(replicas, i)))
+            gn_cli_warn("a space has %s", text);
+    json_decref(replicas);
+}
+
+bool gn_cli_warn_of_storage(struct gn_cli *cli)
+{
+    json_t *report = NULL;
+    bool has_failed = false;
+    cli->is_optional = true; /* A token for one space may not read the report. */
+    (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, RESPONSE_TIMEOUT, NULL,
+                         &report);
+    cli->is_optional = false;
+    const json_t *checks = json_object_get(report, "checks");
+    for (size_t i = 0; i < json_array_size(checks); i++) {
+        const json_t *check = json_array_get(checks, i);
+        if (strcmp(gn_cli_text(check, "name"), "store") != 0 || strcmp(gn_cli_text(check, "status"), "fail") != 0)
+            continue;
+        gn_cli_warn("%s. See 'ghostnet doctor'", gn_cli_text(check, "text"));
+        has_failed = true;
+    }
+    json_decref(report);
+    return has_failed;
+}
+
+/* ---- status ---- */
+
+static void print_replica(const json_t *replica)
+{
+    const json_t *members = json_object_get(replica, "members");
+    const size_t len = json_array_size(members);
+    const char *name = gn_cli_text(replica, "name");
+    (void)printf("             %.*s: %zu other member%s%s\n", *name ? 32 : 8, *name ? name : gn_cli_text(replica, "id"),
+                 len, gn_cli_plural((double)len),
+                 json_is_true(json_object_get(replica, "full"))         ? ", incomplete because the replica is full"
+                 : json_is_true(json_object_get(replica, "damaged"))    ? ", incomplete because it was damaged"
+                 : json_is_true(json_object_get(replica, "incomplete")) ? ", incomplete because it has never synced"
+                                                                        : "");
+    char conflicts[CONFLICTS_TEXT_MAX];
+    if (describe_conflicts(conflicts, replica))
+        (void)printf("               %s\n", conflicts);
+    for (size_t i = 0; i < len; i++) {
+        const json_t *member = json_array_get(members, i);
+        if (len <= HEALTHY_SHOWN || strcmp(gn_cli_text(member, "state"), "reached") != 0 ||
+            gn_cli_number(member, "lag_ms") > LAG_SHOWN_MS)
+            print_member("               ", 8, member);
+    }
+}
+
+void gn_cli_print_replicas(struct gn_cli *cli)
+{
+    json_t *replicas = gn_cli_replicas(cli);
+    if (json_array_size(replicas) > 0)
+        (void)printf("spaces       %zu\n", json_array_size(replicas));
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
+        print_replica(json_array_get(replicas, i));
+        gn_cli_rekey_print_status(cli, "spaces", gn_cli_text(json_array_get(replicas, i), "id"), "               ");
+    }
+    json_decref(replicas);
+}

@@ -1,0 +1,24 @@
+/* cli/commands/kv/replicas.h - shows and controls the sync state of replicas, for `kv space` and `status`. */
+#ifndef GN_CLI_COMMANDS_KV_REPLICAS_H
+#define GN_CLI_COMMANDS_KV_REPLICAS_H
+
+#include "cli/commands/common/cmd.h"
+
+/* These actions of `kv space` find the space's id in cli->args[1], and return an exit code. */
+int gn_cli_replica_wait(struct gn_cli *cli);
+int gn_cli_replica_offline(struct gn_cli *cli);
+int gn_cli_replica_members(struct gn_cli *cli);
+int gn_cli_replica_forget(struct gn_cli *cli);
+
+/* Returns the node's replicas as a new JSON array, or NULL if the node is too old to report them. */
+json_t *gn_cli_replicas(struct gn_cli *cli);
+/* Warns of each member of the space with the id `space` whose release turns the detection of conflicts off. */
+void gn_cli_warn_of_older_members(struct gn_cli *cli, const char *space);
+/* Warns of each space that has conflicts. */
+void gn_cli_warn_of_conflicts(struct gn_cli *cli);
+/* Warns of storage failures, which can hide a space or folder from a listing. Returns true if there are any. */
+bool gn_cli_warn_of_storage(struct gn_cli *cli);
+/* Prints the lines of `status` about spaces and their members. */
+void gn_cli_print_replicas(struct gn_cli *cli);
+
+#endif

@@ -1,0 +1,629 @@
+/* cli/commands/kv/spaces.c - the command `kv space`, which manages replicated key-value spaces. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/edit_distance.h"
+#include "base/id.h"
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "cli/commands/access/invite.h"
+#include "cli/commands/access/members.h"
+#include "cli/commands/access/rekey.h"
+#include "cli/commands/common/names.h"
+#include "cli/commands/common/ticket.h"
+#include "cli/commands/kv/replicas.h"
+#include "cli/term/progress.h"
+#include "cli/term/table.h"
+#include "node/names/names.h"
+#include "overlay/spaces/ticket.h"
+#include "rpc/api/spaces.h"
+#include "rpc/json/json.h"
+
+#define REQUEST_TIMEOUT GN_SECONDS(15)
+#define LEAVE_TIMEOUT GN_MINUTES(5)
+#define REVOKE_TIMEOUT GN_MINUTES(5)
+#define JOIN_IDLE_TIMEOUT GN_SECONDS(10) /* `join` stops waiting if no new key arrives for this long. */
+#define JOIN_POLL_US 50000U              /* The interval at which `join` checks the progress of the first sync. */
+
+/* ---- new, join, list ---- */
+
+static bool is_storage_only(const json_t *space)
+{
+    return strcmp(gn_cli_text(space, "role"), "keeper") == 0;
+}
+
+/* Prints a space as JSON, or in the stable format that scripts read. */
+static void print_space(const struct gn_cli *cli, const json_t *space)
+{
+    char ago[GN_UNITS_TEXT_MAX] = "never";
+    const json_t *equal = json_object_get(space, "equal_ago_ms"), *error = json_object_get(space, "trouble");
+    if (cli->json) {
+        gn_cli_print_json(space);
+        return;
+    }
+    if (json_is_number(equal))
+        gn_units_show_duration(ago, (gn_time_us)(json_number_value(equal) * 1000.0));
+    (void)printf("%s  %-6s %8.0f entries  %.0f of %.0f members reached, equal %s%s%s%s\n", gn_cli_text(space, "id"),
+                 gn_cli_text(space, "role"), gn_cli_number(space, "entries"), gn_cli_number(space, "reached"),
+                 gn_cli_number(space, "members"), ago, json_is_number(equal) ? " ago" : "",
+                 *gn_cli_text(space, "name") ? "  name=" : "", gn_cli_text(space, "name"));
+    if (is_storage_only(space) && fflush(stdout) == 0)
+        gn_cli_say(cli, "this node is a storage-only member of %.8s", gn_cli_text(space, "id"));
+    if (json_is_string(error))
+        (void)printf("  ! %s\n", json_string_value(error));
+}
+
+static void list_space(struct gn_listing *l, const json_t *space, bool named)
+{
+    char ago[GN_UNITS_TEXT_MAX], equal[GN_UNITS_TEXT_MAX + 8U] = "never", entries[32], members[64];
+    const json_t *since = json_object_get(space, "equal_ago_ms");
+    if (json_is_number(since)) {
+        gn_units_show_duration(ago, (gn_time_us)(json_number_value(since) * 1000.0));
+        (void)snprintf(equal, sizeof equal, "%s ago", ago);
+    }
+    (void)snprintf(entries, sizeof entries, "%.0f", gn_cli_number(space, "entries"));
+    (void)snprintf(members, sizeof members, "%.0f of %.0f", gn_cli_number(space, "reached"),
+                   gn_cli_number(space, "members"));
+    if (gn_cli_number(space, "members") == 0)
+        (void)snprintf(members, sizeof members, "no other members");
+    const char *const cells[] = {gn_cli_text(space, "name"),
+                                 gn_cli_text(space, "id"),
+                                 is_storage_only(space) ? "storage-only" : gn_cli_text(space, "role"),
+                                 entries,
+                                 members,
+                                 equal};
+    gn_listing_add(l, cells + !named);
+}
+
+/* Sets *found to the current state of the space `id`, or to NULL if the node is not a member. Returns an exit code. */
+static int get_space(struct gn_cli *cli, const char *id, json_t **found)
+{
+    json_t *answer = NULL, *space = NULL;
+    size_t i = 0;
+    *found = NULL;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT,
+                              NULL, &answer);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (strcmp(gn_cli_text(space, "id"), id) == 0)
+            *found = json_incref(space);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static bool is_incomplete(const json_t *space)
+{
+    return strncmp(gn_cli_text(space, "trouble"), GN_API_SPACE_INCOMPLETE, strlen(GN_API_SPACE_INCOMPLETE)) == 0;
+}
+
+/* Waits until the new replica has synced with another member, so that a script can read keys immediately after
+ * `join`. Takes ownership of `space`, and returns its latest state. */
+static json_t *wait_for_first_sync(struct gn_cli *cli, json_t *space)
+{
+    struct gn_progress bar;
+    char id[GN_ID_TEXT_LEN + 1], text[96];
+    double entries = 0;
+    gn_time_us from = gn_os_clock_now();
+    (void)snprintf(id, sizeof id, "%s", gn_cli_text(space, "id"));
+    gn_progress_init(&bar, cli);
+    while (space && !is_incomplete(space) && !json_is_number(json_object_get(space, "equal_ago_ms"))) {
+        const double now = gn_cli_number(space, "entries");
+        if (now > entries && !cli->timeout_us) /* Progress restarts the timeout, because a large space needs time. */
+            from = gn_os_clock_now();
+        entries = now;
+        if (gn_os_clock_now() - from > (cli->timeout_us ? cli->timeout_us : JOIN_IDLE_TIMEOUT))
+            break;
+        (void)snprintf(text, sizeof text, "%s: %.0f key%s", entries > 0 ? "syncing" : "searching for a member", entries,
+                       gn_cli_plural(entries));
+        gn_progress_wait(&bar, text);
+        (void)usleep(JOIN_POLL_US);
+        json_decref(space);
+        (void)get_space(cli, id, &space);
+    }
+    gn_progress_end(&bar);
+    return space;
+}
+
+/* Explains why a joined space has not synced yet. Returns an exit code. */
+static int explain_missing_sync(struct gn_cli *cli, const json_t *space)
+{
+    const char *why = gn_cli_text(space, "trouble");
+    json_t *state = gn_cli_rekey_state(cli, "spaces", gn_cli_text(space, "id"));
+    const bool is_removed = json_is_true(json_object_get(state, "removed"));
+    json_decref(state);
+    if (is_removed)
+        return gn_cli_fail(GN_EXIT_REFUSED, "the members refuse this node, because %s", why);
+    gn_cli_say(cli,
+               "joined the space, but %s\n"
+               "The node keeps trying. Check the progress with 'ghostnet kv space list'",
+               *why                                  ? why
+               : gn_cli_number(space, "entries") > 0 ? "not all keys have arrived yet"
+                                                     : "no member has responded yet");
+    return GN_EXIT_DONE;
+}
+
+static void print_local_name(const struct gn_cli *cli, const json_t *space, const char *suggested)
+{
+    const char *name = gn_cli_text(space, "name");
+    if (*name)
+        gn_cli_say(cli, "the space has the name '%s' on this node", name);
+    else
+        gn_cli_warn("the ticket calls this space '%s', but that name has another meaning on this node. Choose "
+                    "a name with 'ghostnet kv space name NAME %s'",
+                    suggested, gn_cli_text(space, "id"));
+}
+
+/* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts.
+ * `name` is the local name to assign or NULL, and `suggested` is the name in the ticket or an empty string. */
+static int create_or_join_space(struct gn_cli *cli, const char *ticket, const char *name, const char *suggested)
+{
+    json_t *body = json_object(), *answer = NULL;
+    if (name)
+        (void)json_object_set_new(body, "name", gn_json_text(name));
+    if (ticket)
+        (void)json_object_set_new(body, "ticket", json_string(ticket));
+    else
+        (void)json_object_set_new(body, "public", json_boolean(gn_cli_value(cli, "public") != NULL));
+    if (!ticket)
+        (void)json_object_set_new(body, "sealed", json_boolean(gn_cli_value(cli, "sealed") != NULL));
+    int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/spaces"},
+                           ticket ? GN_CLI_JOIN_TIMEOUT : REQUEST_TIMEOUT, body, &answer);
+    if (code)
+        return code;
+    if (!cli->json)
+        (void)printf("%s\n", gn_cli_text(answer, "id"));
+    if (ticket && !*suggested) /* The name of an invitation's space arrives only with the ticket. */
+        suggested = gn_cli_text(answer, "name");
+    if (*suggested && !name && !(cli->json && *gn_cli_text(answer, "name")))
+        print_local_name(cli, answer, suggested);
+    if (!ticket && !cli->json && fflush(stdout) == 0)
+        gn_cli_say(cli, "created the space. To add another node, run 'ghostnet kv space invite %s --write'",
+                   gn_cli_text(answer, *gn_cli_text(answer, "name") ? "name" : "id"));
+    if (ticket && fflush(stdout) == 0)
+        answer = wait_for_first_sync(cli, answer);
+    if (!answer)
+        return GN_EXIT_FAILED;
+    if (cli->json)
+        gn_cli_print_json(answer);
+    if (is_incomplete(answer))
+        code = gn_cli_fail(GN_EXIT_FAILED,
+                           "joined the space, but %s. Free disk space, or raise the limit and restart the node",
+                           gn_cli_text(answer, "trouble"));
+    else if (ticket && !json_is_number(json_object_get(answer, "equal_ago_ms")))
+        code = explain_missing_sync(cli, answer);
+    if (!code && !cli->json && is_storage_only(answer))
+        gn_cli_say(cli, "this node is a storage-only member, which stores the space but cannot read it");
+    else if (!code && !cli->json)
+        gn_cli_say(cli, "To use the space, run 'ghostnet kv %s --space %s'",
+                   strcmp(gn_cli_text(answer, "role"), "reader") == 0 ? "get KEY" : "put KEY VALUE",
+                   gn_cli_text(answer, *gn_cli_text(answer, "name") ? "name" : "id"));
+    json_decref(answer);
+    return code;
+}
+
+static int space_new(struct gn_cli *cli)
+{
+    int code = GN_EXIT_DONE;
+    if (gn_cli_skips_existing(cli, &code, "/v1/spaces", "spaces", gn_cli_value(cli, "name")))
+        return code;
+    return create_or_join_space(cli, NULL, gn_cli_value(cli, "name"), "");
+}
+
+/* Sets *name to NULL and prints a warning if `space` cannot have that name. --name once had no effect on `join`, so
+ * scripts pass texts that are not valid or not unique. */
+static int drop_unusable_name(struct gn_cli *cli, const char **name, const struct gn_id *space)
+{
+    char id[GN_ID_TEXT_LEN + 1], holder[GN_ID_TEXT_LEN + 1];
+    const int code = gn_cli_find_name(cli, holder, gn_slice_str(*name), NULL);
+    if (code && code != GN_EXIT_NOT_FOUND)
+        return code;
+    gn_id_print(id, space);
+    if (!gn_names_is_valid(gn_slice_str(*name)))
+        gn_cli_warn("--name '%.60s' is ignored: a local name has " GN_NAMES_SYNTAX ", and is not 'own'", *name);
+    else if (!code && strcmp(holder, id) != 0)
+        gn_cli_warn("--name '%s' is ignored: the name belongs to another peer or space", *name);
+    else
+        return GN_EXIT_DONE;
+    *name = NULL;
+    return GN_EXIT_DONE;
+}
+
+static int space_join(struct gn_cli *cli)
+{
+    char *ticket = NULL;
+    struct gn_kv_ticket parsed = {.name = ""};
+    const char *name = gn_cli_value(cli, "name");
+    int code = gn_cli_read_ticket(&ticket, cli->args[1]);
+    /* The node explains why a ticket is invalid. */
+    if (!code && gn_kv_ticket_parse(&parsed, ticket, strlen(ticket)) == GN_OK && name)
+        code = drop_unusable_name(cli, &name, &parsed.space);
+    if (!code)
+        code = create_or_join_space(cli, ticket, name, parsed.name);
+    gn_kv_ticket_wipe(&parsed);
+    free(ticket);
+    return code;
+}
+
+static int space_list(struct gn_cli *cli)
+{
+    static const struct gn_listing_column columns[] = {{.title = "name"},
+                                                       {.title = "space", .id = true, .drop = 1},
+                                                       {.title = "role"},
+                                                       {.title = "entries", .right = true},
+                                                       {.title = "members reached", .right = true, .drop = 3},
+                                                       {.title = "last sync", .right = true, .drop = 2},
+                                                       {0}};
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    struct gn_listing listing;
+    json_t *answer = NULL, *space = NULL;
+    size_t i = 0;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT,
+                              NULL, &answer);
+    if (code)
+        return code;
+    const bool named = gn_cli_any_named(json_object_get(answer, "spaces"));
+    gn_listing_init(&listing, columns + !named);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (width)
+            list_space(&listing, space, named);
+        else
+            print_space(cli, space);
+    }
+    gn_listing_print(&listing, stdout, width);
+    gn_listing_fini(&listing);
+    json_array_foreach(json_object_get(answer, "spaces"), i, space)
+    {
+        if (width && json_is_string(json_object_get(space, "trouble")))
+            (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
+    }
+    if (!gn_cli_warn_of_storage(cli) && i == 0)
+        gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
+    else
+        gn_cli_warn_of_conflicts(cli);
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+/* ---- invite, writers, revoke, leave ---- */
+
+/* Requests a ticket with the permission `right` for `space`, and returns an exit code. The caller releases *answer. */
+static int request_ticket(struct gn_cli *cli, const char *space, const char *right, const char *name, json_t **answer)
+{
+    struct gn_rpc_target target;
+    json_t *body = json_object();
+    (void)json_object_set_new(body, "right", json_string(right));
+    if (name)
+        (void)json_object_set_new(body, "name", json_string(name));
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(space));
+    gn_rpc_target_raw(&target, "/tickets");
+    return gn_cli_post(cli, &(struct gn_rpc_request){.target = target.text}, REQUEST_TIMEOUT, body, answer);
+}
+
+static int space_invite(struct gn_cli *cli)
+{
+    json_t *answer = NULL;
+    const char *right = gn_cli_value(cli, "owner")          ? "owner"
+                        : gn_cli_value(cli, "write")        ? "write"
+                        : gn_cli_value(cli, "storage-only") ? "keep"
+                                                            : "read";
+    char writers[GN_ID_TEXT_LEN + 32];
+    int code = GN_EXIT_DONE;
+    (void)snprintf(writers, sizeof writers, "/v1/spaces/%s/writers", cli->args[1]);
+    if (gn_cli_skips_existing(cli, &code, writers, "writers", gn_cli_value(cli, "name")))
+        return code;
+    if (gn_cli_wants_invitation(cli))
+        return gn_cli_invite(cli, cli->args[1], right, gn_cli_value(cli, "name"));
+    code = request_ticket(cli, cli->args[1], right, gn_cli_value(cli, "name"), &answer);
+    if (code)
+        return code;
+    if (cli->json)
+        gn_cli_print_json(answer);
+    else
+        (void)printf("%s\n", gn_cli_text(answer, "ticket"));
+    if (!cli->json && fflush(stdout) == 0)
+        gn_cli_say(cli, "On the other machine, run \"ghostnet kv space join 'TICKET'\"");
+    if (!cli->json && json_is_string(json_object_get(answer, "writer")))
+        gn_cli_say(
+            cli,
+            "Anyone who has this ticket can write to the space. To revoke it, run 'ghostnet kv space revoke %s %s'",
+            cli->args[1], gn_cli_text(answer, "writer"));
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+static int space_writers(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    json_t *answer = NULL, *writer = NULL;
+    size_t i = 0;
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    gn_rpc_target_raw(&target, "/writers");
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, REQUEST_TIMEOUT,
+                              NULL, &answer);
+    if (code)
+        return code;
+    json_array_foreach(json_object_get(answer, "writers"), i, writer)
+    {
+        char name[160];
+        gn_cli_sanitize(name, sizeof name, gn_cli_text(writer, "name"));
+        if (cli->json)
+            gn_cli_print_json(writer);
+        else
+            (void)printf("%s  %s%s\n", gn_cli_text(writer, "id"), name,
+                         json_is_true(json_object_get(writer, "revoked")) ? " (revoked)" : "");
+    }
+    json_decref(answer);
+    return GN_EXIT_DONE;
+}
+
+static void print_revocation(struct gn_cli *cli, const json_t *report)
+{
+    const double pending = gn_cli_number(report, "pending");
+    if (json_is_true(json_object_get(report, "writer_unreached")))
+        gn_cli_say(cli, "the writer was revoked, but its node could not be reached. Entries that exist only on that "
+                        "node become conflicts there");
+    if (pending > 0)
+        gn_cli_say(cli,
+                   "revoked, but %.0f %s not been synced yet. This node collects the writer's entries from each member "
+                   "that returns within 30 days",
+                   pending, pending > 1 ? "members have" : "member has");
+}
+
+static int space_revoke(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_response response;
+    char id[GN_ID_TEXT_LEN + 1];
+    const char *writer = gn_cli_read_id(id, cli->args[2]) == GN_OK ? id : cli->args[2];
+    if (!*writer)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid writer: expected an id or a name from 'ghostnet kv space members'");
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    gn_rpc_target_raw(&target, "/writers/");
+    gn_rpc_target_segment(&target, gn_slice_str(writer));
+    if (gn_cli_value(cli, "erase"))
+        gn_rpc_target_query(&target, "erase", gn_slice_str("1"));
+    if (gn_cli_value(cli, "force"))
+        gn_rpc_target_query(&target, "force", gn_slice_str("1"));
+    gn_rpc_target_query(&target, "report", gn_slice_str("1"));
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
+                                    REVOKE_TIMEOUT, &response, NULL);
+    if (code)
+        return code;
+    /* An older node responds without a report. */
+    json_t *report = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    gn_cli_members_explain_revocation(cli, "space", "kv space", cli->args[1]);
+    print_revocation(cli, report);
+    json_decref(report);
+    return GN_EXIT_DONE;
+}
+
+/* The response of an earlier release has no body. */
+static void report_unsent(const struct gn_cli *cli, struct gn_slice body)
+{
+    char path[PATH_MAX];
+    json_t *left = json_loadb((const char *)body.data, body.len, 0, NULL);
+    const double writes = gn_cli_number(left, "writes"), conflicts = gn_cli_number(left, "conflicts");
+    gn_cli_sanitize(path, sizeof path, gn_cli_text(left, "file"));
+    if (left && cli->json)
+        gn_cli_print_json(left);
+    if (*path)
+        gn_cli_warn("%.0f write%s and %.0f conflict%s may exist on no other member, and were saved in %s", writes,
+                    gn_cli_plural(writes), conflicts, gn_cli_plural(conflicts), path);
+    json_decref(left);
+}
+
+/* Leaves a space. Leaving deletes this node's copy of the owner key, which may be the last copy. If this node owns
+ * the space, the user is therefore first given a ticket that contains the owner key. */
+static int space_leave(struct gn_cli *cli)
+{
+    struct gn_rpc_target target;
+    struct gn_rpc_response response;
+    json_t *space = NULL, *answer = NULL;
+    int code = get_space(cli, cli->args[1], &space);
+    if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
+        code = request_ticket(cli, cli->args[1], "owner", NULL, &answer);
+    json_decref(space);
+    gn_rpc_target_init(&target, "/v1/spaces/");
+    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
+    gn_rpc_target_raw(&target, gn_cli_value(cli, "force") ? "?report=1&force=1" : "?report=1");
+    if (!code)
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_TIMEOUT,
+                              &response, NULL);
+    if (!code)
+        report_unsent(cli, response.body);
+    if (!code && answer)
+        gn_cli_say(
+            cli,
+            "This node owned the space. Unless another owner exists, writers can no longer be added or revoked.\n"
+            "To become the owner again, run: ghostnet kv space join '%s'",
+            gn_cli_text(answer, "ticket"));
+    json_decref(answer);
+    return code;
+}
+
+static int space_name(struct gn_cli *cli)
+{
+    return gn_cli_set_name(cli, cli->args[1], cli->args[2], "space");
+}
+
+static int space_unname(struct gn_cli *cli)
+{
+    return gn_cli_remove_name(cli, cli->args[1], "space");
+}
+
+static const struct action {
+    const char *name, *args;
+    int args_len;        /* The number of arguments after the action. */
+    int space_arg;       /* The index of the argument that is a space's id or name, or 0. */
+    const char *options; /* The options that apply to the action. */
+    int (*run)(struct gn_cli *cli);
+} actions[] = {
+    {"new", "", 0, 0, "public sealed name if-missing", space_new},
+    {"join", " TICKET|-", 1, 0, "name", space_join},
+    {"list", "", 0, 0, "", space_list},
+    {"wait", " ID", 1, 1, "", gn_cli_replica_wait},
+    {"offline", " ID", 1, 1, "", gn_cli_replica_offline},
+    {"members", " ID", 1, 1, "", gn_cli_replica_members},
+    {"forget", " ID PEER", 2, 1, "", gn_cli_replica_forget},
+    {"invite", " ID", 1, 1, "write owner storage-only name if-missing expires once", space_invite},
+    {"writers", " ID", 1, 1, "", space_writers},
+    {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
+    {"rekey", " ID", 1, 1, "without with old-tickets joined-before force dry-run status yes", gn_cli_rekey_space},
+    {"leave", " ID", 1, 1, "force", space_leave},
+    {"name", " NAME ID", 2, 2, "", space_name},
+    {"unname", " NAME", 1, 0, "", space_unname},
+};
+
+const char *gn_cli_space_action(size_t index)
+{
+    return index < GN_ARRAY_LEN(actions) ? actions[index].name : NULL;
+}
+
+const char *gn_cli_space_options(const char *action)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++)
+        if (strcmp(action, actions[i].name) == 0)
+            return actions[i].options;
+    return NULL;
+}
+
+static int report_unknown_action(const char *word)
+{
+    static const char *const synonyms[][2] = {
+        {"create", "new"},   {"add", "new"},       {"init", "new"},     {"ls", "list"},      {"import", "join"},
+        {"share", "invite"}, {"ticket", "invite"}, {"delete", "leave"}, {"remove", "leave"}, {"rm", "leave"}};
+    struct gn_similar similar = gn_similar_to(word);
+    struct gn_cli_choices choices = {0};
+    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
+        gn_similar_try(&similar, actions[i].name);
+        gn_cli_choices_add(&choices, actions[i].name);
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(synonyms); i++)
+        if (strcmp(word, synonyms[i][0]) == 0)
+            similar.best = synonyms[i][1];
+    if (similar.best)
+        return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s'. Did you mean '%s'?", word, similar.best);
+    return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s': expected %s", word, choices.text);
+}
+
+/* Returns the option that makes `option` of an invitation pointless, or NULL. */
+static const char *find_overriding_option(const struct gn_cli *cli, const char *option)
+{
+    const bool stores = strcmp(option, "storage-only") == 0;
+    if (gn_cli_value(cli, "owner") && (stores || strcmp(option, "write") == 0))
+        return "owner";
+    return stores && gn_cli_value(cli, "write") ? "write" : NULL;
+}
+
+/* Refuses an option that has no effect. Combinations that version 0.1.0 accepts get only a warning. */
+static int check_options(const struct gn_cli *cli, const struct action *action)
+{
+    static const char *const released = "public sealed write owner storage-only name erase force";
+    const bool is_new =
+        strcmp(cli->args[0], "invite") == 0 || strcmp(cli->args[0], "rekey") == 0 || gn_cli_wants_invitation(cli);
+    for (size_t i = 0; i < cli->given_len; i++) {
+        const char *option = cli->given[i].option->name, *other = find_overriding_option(cli, option);
+        char why[128];
+        if (!strstr(action->options, option))
+            (void)snprintf(why, sizeof why, "--%s has no effect on 'kv space %s'", option, action->name);
+        else if (other)
+            (void)snprintf(why, sizeof why, "--%s has no effect together with --%s", option, other);
+        else if (action->run == space_invite && strcmp(option, "name") == 0 && !gn_cli_value(cli, "write") &&
+                 !gn_cli_wants_invitation(cli))
+            (void)snprintf(why, sizeof why, "--name has no effect without --write");
+        else
+            continue;
+        if (is_new || !strstr(released, option))
+            return gn_cli_fail(GN_EXIT_USAGE, "%s, so nothing was done", why);
+        gn_cli_say(cli, "warning: %s", why);
+    }
+    return GN_EXIT_DONE;
+}
+
+static int run_action(struct gn_cli *cli, const struct action *action)
+{
+    char id[GN_ID_TEXT_LEN + 1];
+    if (check_options(cli, action))
+        return GN_EXIT_USAGE;
+    if (action->space_arg == 0)
+        return action->run(cli);
+    char *given = cli->args[action->space_arg];
+    int code = gn_cli_require_id_or_name(cli, id, given, "space id");
+    cli->args[action->space_arg] = id;
+    if (!code)
+        code = action->run(cli);
+    cli->args[action->space_arg] = given;
+    return code;
+}
+
+static int cmd_kv_space(struct gn_cli *cli)
+{
+    const char *word = strcmp(cli->args[0], "export") == 0 ? "invite" : cli->args[0]; /* The former name still works. */
+    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
+        if (strcmp(word, actions[i].name) != 0)
+            continue;
+        if (cli->args_len != 1 + actions[i].args_len)
+            return gn_cli_fail(GN_EXIT_USAGE, "wrong number of arguments: expected 'ghostnet kv space %s%s'",
+                               actions[i].name, actions[i].args);
+        return run_action(cli, &actions[i]);
+    }
+    return report_unknown_action(cli->args[0]);
+}
+
+static const struct gn_cli_option kv_space_options[] = {
+    {"public", 0, NULL, "with new: let any node read the space with 'kv get KEY --space ID'"},
+    {"sealed", 0, NULL,
+     "with new: encrypt keys and values. A space that is also --public can then be read only with a ticket"},
+    {"write", 0, NULL, "with invite: create a ticket that can also write (only the owner can do this)"},
+    {"owner", 0, NULL, "with invite: create a ticket with full ownership, to move or back up the space"},
+    {"storage-only", 0, NULL,
+     "with invite: create a storage-only ticket, which lets an untrusted node store a sealed space but not read it"},
+    {"name", 0, "NAME",
+     "with new or join: a local name for the space; with invite --write, --once or --expires: a label"},
+    {"if-missing", 0, NULL,
+     "with new or invite: create nothing if a space or a writer has this --name; save a ticket with >>, not >"},
+    GN_CLI_INVITATION_OPTIONS,
+    {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
+    {"force", 0, NULL,
+     "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost. With "
+     "rekey: proceed although a running member gets no key, or none is online. With leave: save nothing"},
+    GN_CLI_REKEY_OPTIONS("with rekey: "),
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_space = {
+    .name = "kv space",
+    .args = "ACTION [ARG...]",
+    .summary = "manage replicated key-value spaces",
+    .help = "A space is a key-value store that several nodes share. Every member stores all keys on its own\n"
+            "disk, and members sync their changes whenever they can reach each other. The actions are:\n"
+            "  new                create a space and print its id\n"
+            "  join TICKET        join a space, adopt its name and print its id; '-' reads the ticket from stdin\n"
+            "  list               list this node's spaces and their sync state\n"
+            "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
+            "  offline ID         allow conditional writes and reads of missing keys before the first sync,\n"
+            "                     or accept that damage on the disk has removed keys\n"
+            "  members ID         list the other members, with their state, lag and last contact\n"
+            "  forget ID PEER     stop reporting a retired member; this does not revoke it\n"
+            "  invite ID          print a ticket that lets another node join; read-only unless you pass --write\n"
+            "  writers ID         list only the invited writers; WRITER is an id or a name from this list\n"
+            "  revoke ID WRITER   end a writer's permission to write, but not to read (see 'rekey')\n"
+            "  rekey ID           lock a lost device out of all later changes, as 'folder rekey' does\n"
+            "  leave ID           delete this node's replica, after saving unsent writes and conflicts in a file\n"
+            "  name NAME ID       give a space a local name, which you can then use in place of its id\n"
+            "  unname NAME        remove a name\n"
+            "Only members can read a space, unless it is --public. 'ghostnet help kv space ACTION' shows one action.\n"
+            "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.",
+    .options = kv_space_options,
+    .args_min = 1,
+    .args_max = 3,
+    .run = cmd_kv_space,
+};

@@ -1,0 +1,175 @@
+/* cli/commands/node/secrets.c - the command `secrets`, which creates the keys, tokens and tickets of a fleet offline.
+ */
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/hex.h"
+#include "base/os_file.h"
+#include "cli/commands/common/cmd.h"
+#include "node/config/secret_files.h"
+#include "node/names/names.h"
+#include "node/system/os_datadir.h"
+#include "overlay/sodium_crypto.h"
+#include "rpc/json/json.h"
+
+enum content { NETWORK_KEY, HEX_KEY, OWNER_TICKET, WRITE_TICKET, READ_TICKET };
+
+/* The owner's ticket precedes the two tickets that are derived from it. */
+static const struct secret {
+    const char *kind, *file;
+    enum content content;
+    bool is_folder;
+} secrets[] = {
+    {"network", "network.key", NETWORK_KEY, false},
+    {"identity", "identity.key", HEX_KEY, false},
+    {"tokens", "api.token", HEX_KEY, false},
+    {"tokens", "read.token", HEX_KEY, false},
+    {"space", "owner.ticket", OWNER_TICKET, false},
+    {"space", "write.ticket", WRITE_TICKET, false},
+    {"space", "read.ticket", READ_TICKET, false},
+    {"folder", "folder-owner.ticket", OWNER_TICKET, true},
+    {"folder", "folder-write.ticket", WRITE_TICKET, true},
+    {"folder", "folder-read.ticket", READ_TICKET, true},
+};
+
+static bool secret_exists(const struct gn_cli *cli, char path[PATH_MAX], const struct secret *s)
+{
+    return gn_datadir_join(path, cli->args[0], s->file) == GN_OK && access(path, F_OK) == 0;
+}
+
+/* Fills `seed` with a random secret key, and returns its public key. */
+static struct gn_id generate_key_pair(uint8_t seed[32])
+{
+    struct gn_sodium_identity key;
+    randombytes_buf(seed, 32);
+    gn_sodium_crypto_identity(&key, seed);
+    const struct gn_id id = key.id;
+    gn_sodium_crypto_wipe(&key);
+    return id;
+}
+
+static int generate_owner_ticket(const struct gn_cli *cli, struct gn_kv_ticket *t, const struct secret *s)
+{
+    char path[PATH_MAX];
+    const char *name = gn_cli_value(cli, "name");
+    if (secret_exists(cli, path, s + 1) || secret_exists(cli, path, s + 2))
+        return gn_cli_fail(GN_EXIT_REFUSED, "cannot create %s, because it would not match %s", s->file, path);
+    t->is_owner = true;
+    t->space = generate_key_pair(t->owner_seed);
+    t->seal = s->is_folder ? GN_KV_SEAL_OPEN : GN_KV_SEAL_NONE;
+    randombytes_buf(t->read_key, sizeof t->read_key);
+    randombytes_buf(t->seal_key, sizeof t->seal_key);
+    (void)snprintf(t->name, sizeof t->name, "%s", s->is_folder ? "" : name ? name : "fleet");
+    return GN_EXIT_DONE;
+}
+
+static int derive_ticket(const struct gn_cli *cli, struct gn_kv_ticket *t, const struct secret *s)
+{
+    char path[PATH_MAX], why[GN_WHY_MAX];
+    struct gn_sodium_identity owner;
+    struct gn_crypto crypto;
+    (void)secret_exists(cli, path, s - (s->content - OWNER_TICKET));
+    if (gn_secret_file_read_ticket(t, why, path, s->is_folder))
+        return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+    if (!t->is_owner)
+        return gn_cli_fail(GN_EXIT_REFUSED, "cannot create %s: %s is not an owner's ticket", s->file, path);
+    t->is_owner = false;
+    t->can_write = s->content == WRITE_TICKET;
+    t->grant = (struct gn_kv_grant){.writer = generate_key_pair(t->writer_seed), .seq = 1, .until = GN_KV_VERSION_MAX};
+    gn_sodium_crypto_identity(&owner, t->owner_seed);
+    gn_sodium_crypto_init(&crypto, &owner);
+    const enum gn_err err = gn_kv_grant_sign(&t->grant, &t->space, &crypto);
+    gn_sodium_crypto_wipe(&owner);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot sign %s: %s", s->file, gn_err_text(err)) : GN_EXIT_DONE;
+}
+
+static int create_secret(const struct gn_cli *cli, const struct secret *s, const char *path)
+{
+    char text[GN_SECRET_TICKET_MAX];
+    struct gn_kv_ticket ticket = {0};
+    struct gn_id random;
+    int code = GN_EXIT_DONE;
+    randombytes_buf(random.b, sizeof random.b);
+    if (s->content == NETWORK_KEY) {
+        gn_id_print(text, &random);
+    } else if (s->content == HEX_KEY) {
+        gn_hex_encode(text, sizeof text, random.b, sizeof random.b);
+    } else {
+        code = s->content == OWNER_TICKET ? generate_owner_ticket(cli, &ticket, s) : derive_ticket(cli, &ticket, s);
+        gn_secret_file_print_ticket(text, &ticket, s->is_folder);
+    }
+    /* The file has no line ending, so that a token from a Secret can be used in a header as it is. */
+    const enum gn_err err = code ? GN_OK : gn_os_file_write(path, text, strlen(text), 0600);
+    gn_kv_ticket_wipe(&ticket);
+    sodium_memzero(&random, sizeof random);
+    sodium_memzero(text, sizeof text);
+    return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err)) : code;
+}
+
+static int ensure_secret(const struct gn_cli *cli, const struct secret *s)
+{
+    char path[PATH_MAX];
+    const bool exists = secret_exists(cli, path, s);
+    const int code = exists ? GN_EXIT_DONE : create_secret(cli, s, path);
+    if (!code && cli->json) {
+        json_t *line = json_pack("{s:o,s:b}", "file", gn_json_text(path), "created", !exists);
+        gn_cli_print_json(line);
+        json_decref(line);
+    } else if (!code) {
+        gn_cli_say(cli, "%s %s", exists ? "kept" : "created", path);
+    }
+    return code;
+}
+
+static int cmd_secrets(struct gn_cli *cli)
+{
+    bool is_requested[GN_ARRAY_LEN(secrets)] = {false};
+    const char *name = gn_cli_value(cli, "name");
+    for (int arg = 1; arg < cli->args_len; arg++) {
+        bool is_known = false;
+        for (size_t i = 0; i < GN_ARRAY_LEN(secrets); i++)
+            if (strcmp(cli->args[arg], secrets[i].kind) == 0)
+                is_known = is_requested[i] = true;
+        if (!is_known)
+            return gn_cli_fail(GN_EXIT_USAGE,
+                               "unknown kind '%.40s': expected network, identity, tokens, space or folder",
+                               cli->args[arg]);
+    }
+    if (name && !gn_names_is_valid(gn_slice_str(name)))
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --name '%.60s': expected " GN_NAMES_SYNTAX, name);
+    const enum gn_err err = sodium_init() < 0                            ? GN_E_SYSTEM
+                            : strlen(cli->args[0]) > PATH_MAX - NAME_MAX ? GN_E_LIMIT
+                                                                         : gn_os_file_mkdirs(cli->args[0], 0700);
+    int code =
+        err ? gn_cli_fail(GN_EXIT_FAILED, "cannot create %.300s: %s", cli->args[0], gn_err_text(err)) : GN_EXIT_DONE;
+    for (size_t i = 0; !code && i < GN_ARRAY_LEN(secrets); i++)
+        if (cli->args_len > 1 ? is_requested[i] : !secrets[i].is_folder)
+            code = ensure_secret(cli, &secrets[i]);
+    return code;
+}
+
+static const struct gn_cli_option secrets_options[] = {
+    {"name", 0, "NAME", "the name of a new space (default fleet)"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_secrets = {
+    .name = "secrets",
+    .args = "DIR [KIND...]",
+    .summary = "create the keys, tokens and tickets of a fleet",
+    .help = "Creates files for the options of 'ghostnet run' in DIR, and keeps the files that exist. No node needs to\n"
+            "run. Without KIND, all kinds except 'folder' are created.\n"
+            "  network    network.key, for --network-key\n"
+            "  identity   identity.key, for --identity on one node\n"
+            "  tokens     api.token and read.token, for --api-token and --api-read-token\n"
+            "  space      owner.ticket, write.ticket and read.ticket, for --join-space\n"
+            "  folder     folder-owner.ticket, folder-write.ticket and folder-read.ticket, for --join-folder\n"
+            "Give an owner's ticket to only one node, and set --founders there to the number of nodes.",
+    .options = secrets_options,
+    .args_min = 1,
+    .args_max = 6,
+    .run = cmd_secrets,
+};

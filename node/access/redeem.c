@@ -1,0 +1,192 @@
+/* node/access/redeem.c - proves the secret of an invitation to its issuer, and receives the ticket. */
+#include "node/access/redeem.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/access/messages.h"
+#include "node/spaces/replica/store.h"
+#include "node/spaces/reserve.h"
+#include "node/spaces/service.h"
+#include "transport/link/link_request.h"
+
+struct redemption {
+    struct gn_node_activity activity;
+    struct gn_node *node;
+    struct gn_api_call *call;
+    struct gn_api_join join;
+    struct gn_id issuer, space;
+    char invitation[GN_INVITATION_TEXT_MAX];
+    struct gn_link_request *request;
+    const char *texts[]; /* The copies of join.texts, followed by their bytes. */
+};
+
+/* Detaches the redemption from the node and from its call, so that the call can be finished or passed on. */
+static void detach_redemption(struct redemption *r)
+{
+    gn_list_remove(&r->activity.node);
+    gn_link_request_cancel(r->request);
+    r->call->cancel = NULL;
+    r->call->work = NULL;
+    sodium_memzero(r->invitation, sizeof r->invitation);
+}
+
+static void fail_redemption(struct redemption *r, enum gn_err err, const char *reason)
+{
+    char why[GN_API_DETAIL_MAX], issuer[GN_ID_TEXT_LEN + 1];
+    gn_id_print(issuer, &r->issuer);
+    (void)snprintf(why, sizeof why, "cannot use the invitation of node %.8s: %s", issuer, reason);
+    detach_redemption(r);
+    gn_api_fail(r->call, err, why);
+    free(r);
+}
+
+/* An offer of the invitation can never be accepted either. If its deletion fails, the offer merely stays listed. */
+static void fail_permanently(struct redemption *r, const char *reason)
+{
+    (void)!gn_offers_delete(&r->node->offers, r->invitation);
+    fail_redemption(r, GN_E_REFUSED, reason);
+}
+
+static void join_with(struct redemption *r, struct gn_kv_ticket *ticket)
+{
+    char printed[GN_KV_TICKET_MAX + 1U], text[sizeof printed + 16U];
+    gn_kv_ticket_print(printed, ticket);
+    (void)snprintf(text, sizeof text, "%.12s%s", r->join.scheme, printed + strlen(GN_INVITATION_SPACE_SCHEME));
+    detach_redemption(r);
+    r->join.run(r->node, r->call, text, r->texts, r->join.len);
+    gn_kv_ticket_wipe(ticket);
+    sodium_memzero(printed, sizeof printed);
+    sodium_memzero(text, sizeof text);
+    free(r);
+}
+
+static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
+{
+    struct redemption *r = user;
+    enum gn_invitation_status status = GN_INVITATION_FAILED;
+    struct gn_kv_ticket ticket;
+    (void)stream;
+    if (err == GN_E_REFUSED || err == GN_E_UNSUPPORTED)
+        fail_redemption(r, GN_E_REFUSED,
+                        "that node has refused the request. It may be busy, or run an earlier release");
+    else if (err == GN_E_TIMEOUT)
+        fail_redemption(r, err, "that node has not responded in time");
+    else if (err)
+        fail_redemption(r, GN_E_UNREACHABLE,
+                        "that node cannot be reached. It must be running, and in the same network as this node");
+    else if (gn_invitation_read_response(&status, &ticket, &r->space, reply))
+        fail_redemption(r, GN_E_MALFORMED, "that node has sent an invalid response");
+    else if (status == GN_INVITATION_UNKNOWN)
+        fail_permanently(r, "it has expired, or was revoked or ended by a rekey. Ask for a new invitation");
+    else if (status == GN_INVITATION_USED)
+        fail_permanently(r, "it has been used up by another device. Ask for a new invitation");
+    else if (status == GN_INVITATION_REMOVED)
+        fail_permanently(
+            r,
+            "this node's id was removed there. Ask to be readmitted, or use 'restore --new-identity' on a new machine");
+    else if (status == GN_INVITATION_FAILED)
+        fail_redemption(r, GN_E_REFUSED, "that node cannot create the ticket. Its log names the cause");
+    else if (r->join.must_be_reader && (ticket.can_write || ticket.is_owner))
+        fail_redemption(r, GN_E_REFUSED, "the offer was read-only, but its ticket would send this node's files");
+    else
+        join_with(r, &ticket);
+}
+
+static void on_redemption_cancel(struct gn_api_call *call)
+{
+    fail_redemption(call->work, GN_E_CANCELLED, "the request was cancelled");
+}
+
+static void on_node_closing(struct gn_node_activity *activity)
+{
+    fail_redemption(GN_CONTAINER_OF(activity, struct redemption, activity), GN_E_CLOSED, "this node is stopping");
+}
+
+static struct redemption *new_redemption(struct gn_node *n, struct gn_api_call *call, const struct gn_api_join *join)
+{
+    size_t size = sizeof(struct redemption) + join->len * sizeof(const char *);
+    for (size_t i = 0; i < join->len; i++)
+        size += strlen(join->texts[i]) + 1U;
+    struct redemption *r = calloc(1, size);
+    if (!r)
+        return NULL;
+    char *next = (char *)&r->texts[join->len];
+    for (size_t i = 0; i < join->len; i++) {
+        const size_t len = strlen(join->texts[i]) + 1U;
+        r->texts[i] = memcpy(next, join->texts[i], len);
+        next += len;
+    }
+    r->activity.close = on_node_closing;
+    r->node = n;
+    r->call = call;
+    r->join = *join;
+    gn_list_push_back(&n->activities, &r->activity.node);
+    call->work = r;
+    call->cancel = on_redemption_cancel;
+    return r;
+}
+
+/* The request is idempotent, because the issuer gives the same ticket to a device that it has already admitted. */
+static void send_proof(struct redemption *r, const struct gn_service_remote *issuer)
+{
+    struct gn_service_request request = {.has_proof = false};
+    uint8_t bytes[GN_SERVICE_REQUEST_MAX];
+    for (size_t i = 0; i < issuer->hints_len; i++)
+        gn_links_hint(gn_host_links(r->node->host), &(struct gn_contact){.id = issuer->peer, .addr = issuer->hints[i]});
+    memcpy(request.name, issuer->name, sizeof request.name);
+    gn_link_service_prove(&request, issuer->key, gn_host_id(r->node->host), &issuer->peer);
+    const struct gn_link_request_config config = {.kind = GN_LINK_INVITATION,
+                                                  .peer.id = issuer->peer,
+                                                  .message =
+                                                      gn_slice_of(bytes, gn_link_service_encode(bytes, &request)),
+                                                  .reply_max = GN_INVITATION_RESPONSE_MAX,
+                                                  .done = on_issuer_reply,
+                                                  .user = r};
+    const enum gn_err err = gn_link_request_start(&r->request, gn_host_links(r->node->host), &config);
+    sodium_memzero(bytes, sizeof bytes);
+    if (err)
+        fail_redemption(r, err, gn_err_text(err));
+}
+
+static bool has_room_for(struct gn_spaces *spaces, const struct gn_id *space)
+{
+    struct gn_slice settings;
+    struct gn_id folder;
+    size_t len = 0, folders = 0;
+    free(gn_spaces_replicas(spaces, &len));
+    while (gn_spaces_reserved_at(spaces, &folder, &settings, folders))
+        folders++;
+    return len + folders < GN_SPACES_MAX || gn_spaces_has(spaces, space);
+}
+
+bool gn_api_redeem(struct gn_node *n, struct gn_api_call *call, const char *text, const struct gn_api_join *join)
+{
+    struct gn_service_remote issuer;
+    struct gn_id space;
+    struct redemption *r = NULL;
+    const enum gn_err err = text ? gn_invitation_parse(&issuer, &space, join->scheme, text) : GN_E_NOT_FOUND;
+    if (err == GN_E_NOT_FOUND)
+        return false;
+    if (err)
+        gn_api_fail(call, err, "invalid invitation: it is incomplete, mistyped or from a newer version. Copy it again");
+    else if (gn_id_eq(&issuer.peer, gn_host_id(n->host)))
+        gn_api_fail(call, GN_E_INVALID, "this node has issued the invitation. Use it on another node");
+    else if (n->closing)
+        gn_api_fail(call, GN_E_CLOSED, "the node is stopping");
+    else if (!has_room_for(n->spaces, &space))
+        gn_api_fail(call, GN_E_LIMIT, "this node is already in 64 spaces, which is the limit. Leave a space first");
+    else if ((!join->check || join->check(n, call, &space, join->texts, join->len)) &&
+             !(r = new_redemption(n, call, join)))
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+    if (r) {
+        r->issuer = issuer.peer;
+        r->space = space;
+        (void)snprintf(r->invitation, sizeof r->invitation, "%s", text);
+        send_proof(r, &issuer);
+    }
+    sodium_memzero(&issuer, sizeof issuer);
+    return true;
+}

@@ -1,0 +1,273 @@
+/* node/doctor/doctor.c - runs the checks of `ghostnet doctor` on a running node. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/os_clock.h"
+#include "base/units.h"
+#include "node/api/api.h"
+#include "node/api/folders.h"
+#include "node/api/mainline.h"
+#include "node/api/network.h"
+#include "node/api/rekey.h"
+#include "node/api/replicas.h"
+#include "node/doctor/health.h"
+#include "node/doctor/mtu.h"
+#include "node/host/advice.h"
+#include "node/loop/loop.h"
+#include "node/mainline/mainline.h"
+#include "node/spaces/service.h"
+#include "node/system/checks.h"
+#include "node/traversal/traversal.h"
+
+#define TEST_POLL GN_MS(100)
+
+static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
+{
+    struct gn_addr bound[2];
+    char text[GN_ADDR_TEXT_MAX];
+    bool v4 = false, v6 = false;
+    size_t len = gn_host_listen(n->host, bound);
+    for (size_t i = 0; i < len; i++) {
+        gn_addr_print(text, &bound[i]);
+        v4 = v4 || bound[i].family == GN_ADDR_V4;
+        v6 = v6 || bound[i].family == GN_ADDR_V6;
+        gn_machine_say(r, bound[i].family == GN_ADDR_V4 ? "udp4" : "udp6", "ok", NULL, "listening on %s", text);
+    }
+    if (!v4)
+        gn_machine_say(r, "udp4", "warn", "add --listen 0.0.0.0:4747 if the node should also use IPv4",
+                       "no IPv4 socket");
+    if (!v6)
+        gn_machine_say(r, "udp6", "warn", "add --listen [::]:4747 if the node should also use IPv6", "no IPv6 socket");
+}
+
+static void check_peers(struct gn_node *n, struct gn_machine_report *r)
+{
+    size_t peers = gn_overlay_peers_len(gn_host_overlay(n->host));
+    size_t wanted = n->bootstrap ? gn_bootstrap_others(n->bootstrap) : 0;
+    struct gn_traversal_status reach;
+    enum gn_err err = GN_OK;
+    const char *failed = n->bootstrap ? gn_bootstrap_failure(n->bootstrap, &err) : NULL;
+    gn_traversal_status(n->reach, &reach);
+    if (failed && (err == GN_E_NOT_FOUND || (peers > 0 && !gn_advice_knows_public_peer(n->host))))
+        gn_machine_say(r, "bootstrap", "warn",
+                       "check the bootstrap address and this machine's Internet connection. The node keeps trying",
+                       "no bootstrap peer can be reached: %.120s %s", failed,
+                       err == GN_E_NOT_FOUND ? "does not resolve to an address" : "does not respond");
+    if (gn_api_health_check(n, r))
+        return;
+    if (peers > 0)
+        gn_machine_say(r, "peers", "ok", NULL, "%zu peer%s in the routing table", peers, peers == 1 ? "" : "s");
+    else if (reach.reservations > 0 && wanted == 0)
+        gn_machine_say(r, "peers", "ok", NULL,
+                       "relaying for %zu node%s; the routing table is empty because it lists only public nodes",
+                       reach.reservations, reach.reservations == 1 ? "" : "s");
+    else if (wanted == 0 && n->mainline)
+        gn_machine_say(r, "peers", "ok", NULL, "the routing table is empty, and peers are found through Mainline");
+    else if (wanted == 0)
+        gn_machine_say(
+            r, "peers", "warn",
+            gn_host_is_local(n->host) || gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN)
+                ? "pass another node's address with --bootstrap ID@HOST:PORT"
+                : "pass another node's address with --bootstrap ID@HOST:PORT, or start both nodes with --mainline on",
+            "no peers are known, and %s",
+            gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "the bootstrap setting leads only to this node"
+                                                            : "no bootstrap peer is configured");
+    else if (failed && err == GN_E_NOT_FOUND && wanted == 1)
+        gn_machine_say(r, "peers", "fail", "check the spelling of the name, and this machine's DNS resolver",
+                       "no peers are known, because the bootstrap name has no address");
+    else
+        gn_machine_say(
+            r, "peers", "fail",
+            "check that the bootstrap peers are running, that UDP is not blocked, and that their ids, the network name "
+            "and the key match. If a bootstrap address leads to this node, pass it to --announce",
+            "no peers are known, because no bootstrap peer responds");
+}
+
+static void check_packets(struct gn_node *n, struct gn_machine_report *r)
+{
+    struct gn_host_counters c;
+    gn_host_counters(n->host, &c);
+    const struct gn_seal_counters *s = gn_host_seal_counters(n->host);
+    if (c.udp.packets_out > 10 && c.udp.packets_in == 0)
+        gn_machine_say(r, "packets", "fail",
+                       "allow UDP for this port in the firewall, and check that all nodes use the same --network and "
+                       "--network-key",
+                       "%llu packets sent and none received. The packets are being dropped, or the peers belong to a "
+                       "different network",
+                       (unsigned long long)c.udp.packets_out);
+    else
+        gn_machine_say(r, "packets", "ok", NULL, "%llu received, %llu sent, %llu blocked by a local firewall",
+                       (unsigned long long)c.udp.packets_in, (unsigned long long)c.udp.packets_out,
+                       (unsigned long long)c.udp.not_permitted);
+    if (s->dropped_auth > 100 && s->replies_opened == 0)
+        gn_machine_say(r, "network", "fail",
+                       "check that this node uses the same --network and --network-key as the other nodes",
+                       "%llu packets could not be decrypted, probably because they belong to a different network",
+                       (unsigned long long)s->dropped_auth);
+    if (c.udp.dropped_full > 0 || c.udp.again > c.udp.calls_out / 10)
+        gn_machine_say(r, "buffers", "warn", "raise net.core.wmem_max and net.core.rmem_max",
+                       "the kernel's UDP buffers are sometimes full");
+}
+
+static void check_stores(struct gn_node *n, struct gn_machine_report *r)
+{
+    const struct gn_spaces_storage spaces = n->spaces ? gn_spaces_storage(n->spaces) : (struct gn_spaces_storage){0};
+    const size_t before = r->len;
+    char id[GN_ID_TEXT_LEN + 1];
+    struct gn_host_counters c;
+    gn_host_counters(n->host, &c);
+    gn_id_print(id, &spaces.damaged);
+    if (c.store_last_error)
+        gn_machine_say(r, "store", "fail", c.store_last_error == GN_E_NO_SPACE ? "free some space" : "check the disk",
+                       "the last write failed: %s", gn_store_error_text(n->store));
+    if (spaces.failure == GN_E_CORRUPT)
+        gn_machine_say(r, "store", "fail",
+                       "the node tries a repair every minute, which needs room for a copy of spaces/",
+                       "the database of the spaces is damaged");
+    else if (spaces.failure)
+        gn_machine_say(r, "store", "fail",
+                       spaces.failure == GN_E_NO_SPACE ? "free some disk space, or raise spaces-max" : "check the disk",
+                       "the last write to a space failed: %s", gn_err_text(spaces.failure));
+    if (spaces.locked > 0)
+        gn_machine_say(r, "store", "fail", "join each missing space or folder with a new ticket, or restore a backup",
+                       "damage has destroyed the permissions of %zu replica%s, which the node no longer serves",
+                       spaces.locked, spaces.locked == 1 ? "" : "s");
+    if (spaces.has_lost_space)
+        gn_machine_say(r, "store", "fail",
+                       "join each missing one again or restore a backup, then delete spaces/damaged.mdb",
+                       "damage may have destroyed a whole space or synced folder");
+    if (!gn_id_is_zero(&spaces.damaged))
+        gn_machine_say(r, "store", "fail",
+                       "start another member, join again with a ticket, restore a backup, or accept the loss with "
+                       "'ghostnet kv space offline ID'",
+                       "damage may have removed entries of %s", id);
+    if (r->len == before)
+        gn_machine_say(r, "store", "ok", NULL, "%llu commits, no error", (unsigned long long)c.store_commits);
+}
+
+static void check_machine(struct gn_node *n, struct gn_machine_report *r)
+{
+    gn_machine_check_descriptors(r);
+    gn_machine_check_disk(r, n->dir.path);
+    check_stores(n, r);
+    struct gn_seal_time time;
+    gn_host_time(n->host, &time);
+    gn_machine_check_clock(r, &time);
+}
+
+/* Adds a warning for each error of the last hour, even if the cause has been fixed since. */
+static void add_recent_errors(struct gn_node *n, struct gn_machine_report *r)
+{
+    struct gn_recent_error errors[GN_RECENT_ERRORS_MAX];
+    gn_time_us now = gn_os_clock_boot();
+    size_t len = gn_recent_errors_list(&n->recent_errors, errors, now);
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_recent_error *t = &errors[i];
+        char ago[GN_UNITS_TEXT_MAX], times[32] = "";
+        gn_units_show_duration(ago, gn_time_sub(now, t->at));
+        if (t->times > 1)
+            (void)snprintf(times, sizeof times, ", %llu times", (unsigned long long)t->times);
+        gn_machine_say(r, "recently", "warn", t->advice, "%s ago%s: %s %s", ago, times, t->event, t->text);
+    }
+}
+
+static void finish_with_report(struct gn_node *n, struct gn_api_call *call, struct gn_machine_report *r)
+{
+    struct gn_api_nat_storage storage;
+    struct gn_api_nat nat = {.reachability = NULL};
+    struct gn_api_check checks[GN_MACHINE_CHECKS_MAX];
+    gn_api_describe_nat(n, &nat, &storage, r);
+    gn_api_mainline_describe(n, &nat.mainline);
+    gn_api_check_mtu(n->host, r);
+    for (size_t i = 0; i < r->len; i++)
+        checks[i] = (struct gn_api_check){.name = r->checks[i].name,
+                                          .status = r->checks[i].status,
+                                          .text = r->checks[i].text,
+                                          .advice = r->checks[i].advice};
+    nat.checks = checks;
+    nat.checks_len = r->len;
+    gn_api_done(call, &nat);
+}
+
+/* `test` is a Mainline test that has ended, or NULL. */
+static void run_checks(struct gn_node *node, struct gn_api_call *call, const struct gn_selftest *test)
+{
+    struct gn_machine_report *r = calloc(1, sizeof *r);
+    if (!r) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    check_sockets(node, r);
+    check_peers(node, r);
+    gn_api_network_check(node, r);
+    (void)gn_api_check_reachability(node, r);
+    gn_api_mainline_check(node, r);
+    if (test)
+        gn_api_mainline_report_test(test, r);
+    check_packets(node, r);
+    check_machine(node, r);
+    gn_api_folders_check(node, r);
+    gn_api_replicas_check(node, r);
+    gn_api_rekey_check(node, r);
+    add_recent_errors(node, r);
+    finish_with_report(node, call, r);
+    free(r);
+}
+
+void gn_api_nat(void *node, struct gn_api_call *call)
+{
+    run_checks(node, call, NULL);
+}
+
+/* A call that waits for the Mainline test. Concurrent calls share one test. */
+struct test_wait {
+    struct gn_node *node;
+    struct gn_api_call *call;
+    struct gn_group group;
+    struct gn_alarm timer;
+};
+
+static void cancel_test_wait(struct gn_api_call *call)
+{
+    struct test_wait *w = call->work;
+    call->cancel = NULL;
+    gn_group_close(&w->group, NULL, NULL);
+    gn_api_fail(call, GN_E_CANCELLED, "the node has stopped or changed its Mainline settings during the test");
+}
+
+static void poll_test(void *data)
+{
+    struct test_wait *w = data;
+    struct gn_node_mainline_status status;
+    gn_node_mainline_status(w->node->mainline, &status);
+    if (!status.test) {
+        cancel_test_wait(w->call);
+    } else if (!status.test->client) {
+        w->call->cancel = NULL;
+        run_checks(w->node, w->call, status.test);
+        gn_group_close(&w->group, NULL, NULL);
+    }
+}
+
+static void nat_test(void *node, struct gn_api_call *call)
+{
+    struct gn_node *n = node;
+    if (!n->mainline || gn_host_is_local(n->host)) {
+        run_checks(n, call, NULL);
+        return;
+    }
+    const enum gn_err err = gn_node_mainline_test(n->mainline);
+    struct test_wait *w = err ? NULL : malloc(sizeof *w);
+    if (!w) {
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *w = (struct test_wait){.node = n, .call = call};
+    gn_group_init(&w->group, &n->loop, NULL, free, w);
+    gn_alarm_init(&w->timer, &w->group, poll_test, w);
+    gn_alarm_repeat(&w->timer, TEST_POLL, TEST_POLL);
+    call->work = w;
+    call->cancel = cancel_test_wait;
+}
+
+const struct gn_api_ops gn_api_doctor_ops = {.nat = gn_api_nat, .nat_test = nat_test};

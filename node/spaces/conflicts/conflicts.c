@@ -1,0 +1,149 @@
+/* node/spaces/conflicts/conflicts.c - collects pages of conflicts, and changes the losers of a replica in its batches.
+ */
+#include "node/spaces/conflicts/conflicts.h"
+
+#include <string.h>
+
+#include "base/os_clock.h"
+
+/* A page is full when it reaches one of the first two limits. The losers of its last key may exceed them. */
+#define PAGE_ITEMS GN_API_KV_CONFLICTS_PAGE
+#define PAGE_BYTES 262144U
+#define KEY_ITEMS GN_LOSERS_PER_KEY
+#define ITEMS_MAX (PAGE_ITEMS + KEY_ITEMS)
+#define BYTES_MAX (PAGE_BYTES + KEY_ITEMS * (GN_KV_ENTRY_KEY_MAX + GN_KV_ENTRY_VALUE_MAX))
+
+struct conflict_page {
+    const struct gn_losers *losers;
+    size_t keys_left;
+    struct gn_api_kv_conflicts result;
+    struct gn_api_kv_conflict items[ITEMS_MAX];
+    struct gn_writer copies; /* Writes to `bytes`. */
+    uint8_t bytes[BYTES_MAX];
+    uint8_t plain[GN_KV_ENTRY_VALUE_MAX];
+};
+
+static struct gn_slice copy_to_page(struct conflict_page *p, struct gn_slice bytes)
+{
+    const struct gn_slice copy = gn_slice_of(p->bytes + p->copies.len, bytes.len);
+    gn_writer_bytes(&p->copies, bytes.data, bytes.len);
+    return copy;
+}
+
+static bool collect_conflict(void *data, const struct gn_losers_item *item)
+{
+    struct conflict_page *p = data;
+    const struct gn_kv_entry *e = &item->loser.entry;
+    const size_t len = p->result.len;
+    const bool is_new_key = len == 0 || !gn_slice_eq(p->items[len - 1U].key, item->name);
+    const bool deleted = (e->flags & GN_KV_TOMBSTONE) != 0;
+    struct gn_slice value = e->value;
+    if (p->losers->ticket->seal == GN_KV_SEAL_OPEN && !deleted &&
+        gn_cipher_show_value(p->losers->cipher, p->plain, &value, e->key, e->value))
+        return true; /* Listings of keys also omit a value that cannot be decrypted. */
+    p->result.more = is_new_key ? p->keys_left == 0 || len >= PAGE_ITEMS || p->copies.len >= PAGE_BYTES
+                                : len == ITEMS_MAX || p->copies.len + item->name.len + value.len > BYTES_MAX;
+    if (p->result.more)
+        return false;
+    p->keys_left -= is_new_key;
+    struct gn_api_kv_conflict *out = &p->items[p->result.len++];
+    *out = (struct gn_api_kv_conflict){.deleted = deleted,
+                                       .local = gn_kv_conflict_is_same_node(item->author, p->losers->author),
+                                       .version = e->version,
+                                       .writer = e->writer,
+                                       .kept_until = item->ends};
+    out->key = copy_to_page(p, item->name);
+    out->value = copy_to_page(p, value);
+    return true;
+}
+
+static enum gn_err add_current_versions(struct conflict_page *p, struct gn_replica *replica)
+{
+    for (size_t i = 0; i < p->result.len; i++) {
+        struct gn_kv_entry e;
+        const enum gn_err err = gn_replica_get(replica, &e, p->items[i].key);
+        if (err && err != GN_E_NOT_FOUND && err != GN_E_AUTH)
+            return err;
+        p->items[i].current_version = gn_kv_write_current(err == GN_E_NOT_FOUND ? NULL : &e, gn_os_clock_wall());
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *replica,
+                              const struct gn_api_kv_conflict_list *req)
+{
+    struct gn_losers *losers = gn_replica_losers(replica);
+    const struct gn_alloc *alloc = losers->alloc;
+    const bool is_exact = req->key.len > 0;
+    (void)gn_spaces_store_commit(gn_replica_store(replica));
+    struct conflict_page *p = gn_alloc_zeroed(alloc, 1, sizeof *p);
+    if (!p)
+        return GN_E_NO_MEMORY;
+    p->losers = losers;
+    p->keys_left = req->base.limit;
+    p->result.items = p->items;
+    gn_writer_init(&p->copies, p->bytes, sizeof p->bytes);
+    enum gn_err err =
+        gn_losers_list(losers, is_exact ? req->key : req->base.prefix, is_exact, req->base.after, collect_conflict, p);
+    if (!err)
+        err = add_current_versions(p, replica);
+    if (!err)
+        gn_api_done(call, &p->result);
+    gn_alloc_free(alloc, p);
+    return err;
+}
+
+enum gn_err gn_conflicts_dismiss(struct gn_api_call *call, struct gn_replica *replica,
+                                 const struct gn_api_kv_dismiss *req)
+{
+    struct gn_api_kv_dismissed result = {0};
+    enum gn_err err = gn_replica_reserve_urgent(replica);
+    if (!err)
+        err = gn_spaces_store_fail_on(
+            gn_replica_store(replica),
+            gn_losers_dismiss(gn_replica_losers(replica), &result.dismissed, req->key, req->version));
+    if (!err)
+        err = gn_spaces_store_commit(gn_replica_store(replica));
+    if (!err && result.dismissed == 0)
+        gn_api_fail(call, GN_E_NOT_FOUND, "this node lists no such conflict");
+    else if (!err)
+        gn_api_done(call, &result);
+    return err;
+}
+
+enum gn_err gn_conflicts_keep(struct gn_replica *replica, const struct gn_kv_entry *loser)
+{
+    struct gn_losers *losers = gn_replica_losers(replica);
+    struct gn_spaces_store *store = gn_replica_store(replica);
+    struct gn_space_entry winner;
+    uint8_t place[GN_KV_PLACE];
+    enum gn_err err = gn_replica_reserve(replica, 1, false);
+    if (err)
+        return err;
+    err = gn_losers_add(losers, loser);
+    if (err == GN_E_STALE)
+        return GN_OK;
+    gn_kv_entry_place(place, &losers->ticket->space, loser->key, gn_replica_crypto(replica));
+    if (!err)
+        err = gn_lmdb_space_get(losers->db, &winner, losers->number, place);
+    if (err == GN_E_NOT_FOUND) /* The conflict of a departing member may have no winner here. */
+        return GN_OK;
+    if (!err)
+        err = gn_spaces_store_renumber(store, &winner, losers->number);
+    return gn_spaces_store_fail_on(store, err);
+}
+
+enum gn_err gn_conflicts_reveal(struct gn_replica *replica)
+{
+    struct gn_spaces_store *store = gn_replica_store(replica);
+    const uint64_t lost = gn_spaces_store_lost(store);
+    enum gn_err err = GN_OK;
+    while (!err && gn_spaces_store_lost(store) == lost) {
+        err = gn_replica_reserve_urgent(replica);
+        if (!err)
+            err = gn_losers_reveal_next(gn_replica_losers(replica));
+    }
+    if (gn_spaces_store_fail_on(store, err == GN_E_NOT_FOUND ? GN_OK : err) == GN_OK)
+        (void)gn_spaces_store_commit(store);
+    return gn_spaces_store_lost(store) == lost ? GN_OK : gn_spaces_store_why_lost(store);
+}

@@ -1,0 +1,149 @@
+/* node/spaces/conflicts/undo_store.c - stores and reads replaced entries. */
+#include "node/spaces/conflicts/undo_store.h"
+
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "node/spaces/write/author.h"
+#include "storage/spaces/lmdb_aux.h"
+
+static struct gn_space_aux_id displaced_id(struct gn_replica *r, enum gn_space_aux_kind kind,
+                                           const uint8_t place[GN_KV_PLACE])
+{
+    return (struct gn_space_aux_id){
+        .space = gn_replica_groups(r)->number, .kind = kind, .key = gn_slice_of(place, GN_KV_PLACE)};
+}
+
+static struct gn_space_tables *displaced_tables(struct gn_replica *r)
+{
+    return gn_lmdb_space_tables(gn_spaces_store_db(gn_replica_store(r)));
+}
+
+/* Any holder of this node's write ticket can create an entry for which this is true. */
+static bool looks_like_own(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    bool has_own_key = gn_id_eq(&e->writer, gn_replica_writer(r));
+    for (size_t i = 0; i < GN_REPLICA_FORMER_MAX; i++)
+        has_own_key |= gn_id_eq(&e->writer, &gn_replica_recheck(r)->former[i]);
+    return has_own_key && (!e->is_grouped || gn_kv_conflict_is_same_node(e->author, gn_replica_author_id(r)));
+}
+
+static bool copy_foreign_hash(void *data, const struct gn_space_aux *record)
+{
+    if (record->value.len == GN_ID_BYTES)
+        memcpy(data, record->value.data, GN_ID_BYTES);
+    return false;
+}
+
+bool gn_displaced_is_own(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    uint8_t place[GN_KV_PLACE];
+    struct gn_id foreign = {{0}}, hash;
+    if (!looks_like_own(r, e))
+        return false;
+    gn_kv_entry_place(place, &gn_replica_ticket(r)->space, e->key, gn_replica_crypto(r));
+    const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_FOREIGN, place);
+    if (gn_lmdb_aux_list_nested(displaced_tables(r), &id, gn_slice_of(NULL, 0), copy_foreign_hash, foreign.b) ||
+        gn_id_is_zero(&foreign))
+        return true;
+    gn_kv_entry_hash(&hash, e, gn_replica_crypto(r));
+    return !gn_id_eq(&hash, &foreign);
+}
+
+static enum gn_err mark_foreign(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], const struct gn_kv_entry *e)
+{
+    struct gn_id hash;
+    gn_kv_entry_hash(&hash, e, gn_replica_crypto(r));
+    const struct gn_space_aux record = {.id = displaced_id(r, GN_SPACE_AUX_FOREIGN, place),
+                                        .value = gn_slice_of(hash.b, GN_ID_BYTES),
+                                        .ends = gn_kv_entry_ends(e)};
+    return gn_lmdb_aux_put(displaced_tables(r), &record);
+}
+
+static bool is_same_write(const struct gn_kv_entry *a, const struct gn_kv_entry *b)
+{
+    return a->version == b->version && a->flags == b->flags && a->expires == b->expires &&
+           gn_slice_eq(a->value, b->value);
+}
+
+/* A folder has its own history, and a node's own earlier writes need no protection from that node. */
+static bool replaces_other_node(struct gn_replica *r, const struct gn_replica_slot *slot, const struct gn_kv_entry *e)
+{
+    const struct gn_kv_entry *old = &slot->entry;
+    return slot->found && !gn_replica_losers(r)->is_reserved && !is_same_write(e, old) &&
+           (old->is_grouped && e->is_grouped ? !gn_kv_conflict_is_same_node(old->author, e->author)
+                                             : !gn_id_eq(&old->writer, &e->writer));
+}
+
+/* A value that has expired is never listed as a conflict. */
+static gn_wall_s listable_until(const struct gn_kv_entry *e)
+{
+    return e->expires == 0 || (e->flags & GN_KV_TOMBSTONE) ? gn_kv_entry_ends(e) : e->expires;
+}
+
+enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e)
+{
+    if (gn_id_eq(&e->writer, &gn_replica_ticket(r)->space)) /* The owner's key is never retired. */
+        return GN_OK;
+    const bool replaces_own = slot->found && gn_displaced_is_own(r, &slot->entry), imitates = looks_like_own(r, e);
+    const bool keeps = replaces_own || replaces_other_node(r, slot, e);
+    if (replaces_own ? is_same_write(e, &slot->entry) : !imitates && !keeps)
+        return GN_OK;
+    enum gn_err err = GN_OK;
+    if (keeps) {
+        const gn_wall_s ends = gn_os_clock_wall() + GN_KV_MARK_S;
+        err = gn_lmdb_aux_put(
+            displaced_tables(r),
+            &(struct gn_space_aux){
+                .id = displaced_id(r, replaces_own ? GN_SPACE_AUX_DISPLACED : GN_SPACE_AUX_REPLACED, slot->place),
+                .value = slot->entry.bytes,
+                .ends = replaces_own ? ends : gn_time_min(ends, listable_until(&slot->entry))});
+    }
+    if (!err && imitates)
+        err = mark_foreign(r, slot->place, e);
+    return gn_spaces_store_fail_on(gn_replica_store(r), err ? err : gn_replica_lookup(r, slot, e->key));
+}
+
+static bool find_kept(struct gn_replica *r, struct gn_kv_entry *out, enum gn_space_aux_kind kind,
+                      const uint8_t place[GN_KV_PLACE])
+{
+    const struct gn_space_aux_id id = displaced_id(r, kind, place);
+    struct gn_space_aux record;
+    return gn_lmdb_aux_get(displaced_tables(r), &record, &id) == GN_OK &&
+           gn_kv_entry_decode(out, record.value) == GN_OK && gn_kv_entry_ends(out) > gn_os_clock_wall();
+}
+
+bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE])
+{
+    return find_kept(r, out, GN_SPACE_AUX_DISPLACED, place);
+}
+
+enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], gn_wall_s wall)
+{
+    const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_DISPLACED, place);
+    struct gn_kv_entry own;
+    if (!gn_displaced_find(r, &own, place) || listable_until(&own) > wall)
+        return GN_OK;
+    return gn_lmdb_aux_remove(displaced_tables(r), &id);
+}
+
+enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                    const struct gn_kv_entry *removed)
+{
+    struct gn_space_entry row;
+    struct gn_kv_entry old, restored;
+    const bool is_restored = gn_lmdb_space_get(gn_spaces_store_db(gn_replica_store(r)), &row,
+                                               gn_replica_groups(r)->number, place) == GN_OK &&
+                             gn_kv_entry_decode(&restored, row.bytes) == GN_OK;
+    if (!find_kept(r, &old, GN_SPACE_AUX_REPLACED, place))
+        return GN_OK;
+    const struct gn_kv_seen write = {old.author, old.version};
+    if (!gn_kv_conflict_is_resolved(removed, write) || (is_restored && gn_kv_conflict_is_resolved(&restored, write)))
+        return GN_OK;
+    for (size_t i = 0; i < removed->seen_len; i++)
+        if (removed->seen[i].version > old.version && removed->seen[i].version < removed->version &&
+            !gn_kv_conflict_is_same_node(removed->seen[i].author, removed->author))
+            return GN_OK; /* Another node's write had replaced the kept entry. */
+    const enum gn_err err = gn_losers_add(gn_replica_losers(r), &old);
+    return err == GN_E_STALE ? GN_OK : err;
+}

@@ -1,0 +1,34 @@
+/* node/spaces/conflicts/undo_store.h - keeps the entries that another node has replaced, in case a removal undoes that.
+ *
+ * A node that has not learned of a rekey or revocation still accepts writes of the removed device. The entry that such
+ * a write replaces may exist nowhere else, so its author keeps it for GN_KV_MARK_S as an auxiliary record under the
+ * key's place. Renewals of the value extend that time (renewals.h). The author may have left or been restored, so
+ * the other members keep the entry too. They cannot sign it again, and can only list it as a conflict.
+ *
+ * A device that shares this node's write ticket can imitate this node's entries. The hash of such a received entry is
+ * therefore recorded too, which costs nothing for local writes.
+ */
+#ifndef GN_NODE_SPACES_CONFLICTS_UNDO_STORE_H
+#define GN_NODE_SPACES_CONFLICTS_UNDO_STORE_H
+
+#include "node/spaces/replica/store.h"
+
+/* Returns true if this node has written `e`, with its current key or an earlier one. Data that was read from the
+ * store stays valid. */
+bool gn_displaced_is_own(struct gn_replica *r, const struct gn_kv_entry *e);
+/* Call this in an open batch, before the received entry `e` is stored in `slot`. May read `slot` again. Rolls
+ * the batch back on an error. */
+GN_MUST_CHECK enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot,
+                                            const struct gn_kv_entry *e);
+/* Reads the kept entry for `place`, which is valid until the next call on the store. Returns false if there is none. */
+bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE]);
+/* Removes the kept entry for `place` if it is a value that has expired. Writes to the caller's open transaction. */
+GN_MUST_CHECK enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                                       gn_wall_s wall);
+/* Call this after the entry `removed` has left `place`. If that entry had replaced a third node's entry, lists the
+ * latter as a conflict, which ends when its author restores it, unless the entry now at `place` has seen it. The slices
+ * of `removed` need not be valid. */
+GN_MUST_CHECK enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                                  const struct gn_kv_entry *removed);
+
+#endif

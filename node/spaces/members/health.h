@@ -1,0 +1,12 @@
+/* node/spaces/members/health.h - describes the members of a space for an operator. */
+#ifndef GN_NODE_SPACES_MEMBERS_HEALTH_H
+#define GN_NODE_SPACES_MEMBERS_HEALTH_H
+
+#include "node/spaces/members/members.h"
+#include "rpc/api/replicas.h"
+
+/* Fills out->members with the proven members. Each gets the name of its write ticket, if that is known. */
+void gn_health_describe_members(struct gn_api_replica *out, const struct gn_members *members,
+                                const struct gn_kv_writers *writers);
+
+#endif

@@ -1,0 +1,308 @@
+/* node/spaces/members/members.h - the table of a space's other members, with one record for each member.
+ *
+ * The node syncs only with the active members. In a space of up to GN_MEMBERS_MAX live members, all of them are active.
+ * In a larger space, the active members are the gossip neighbours and the members with pending work.
+ *
+ * A change that gossip cannot carry marks the active members as `behind`, and each of them is synced soon. A member
+ * that receives the change then marks its own active members in the same way.
+ *
+ * All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_SPACES_MEMBERS_MEMBERS_H
+#define GN_NODE_SPACES_MEMBERS_MEMBERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/contact.h"
+#include "base/time.h"
+#include "node/spaces/env.h"
+#include "overlay/spaces/session.h"
+#include "overlay/spaces/ticket.h"
+#include "overlay/spaces/writers.h"
+#include "rpc/api/rekey.h"
+
+/* Maximum number of active members. A further member replaces an unreachable or idle member, or stays inactive. */
+#define GN_MEMBERS_MAX 32U
+#define GN_MEMBERS_MIN 3U /* Number of reachable members that stay active in a large space without gossip. */
+/* Maximum number of records. A full table drops a peer that this node has never met, a removed member, or else the
+ * member that has been silent for longest, if that is at least a day. Otherwise a new member is not recorded. */
+#define GN_MEMBERS_KNOWN_MAX 4096U
+#define GN_MEMBERS_SCAN_MAX \
+    64U /* Periodic work visits this many records in one tick, and continues in the next tick. */
+/* A dial takes several seconds to fail. After this time without a response, it stops delaying other members. */
+#define GN_MEMBERS_OVERDUE GN_MS(750)
+#define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
+
+struct gn_members;
+struct gn_probe;
+
+#define GN_MEMBERS_WRITERS_MAX (GN_MEMBERS_MAX * 2U * GN_ID_BYTES)
+
+/* The outcome of a completed sync session. Only `refused_revoked` covers the entries of other, revoked writers. */
+struct gn_member_sync {
+    gn_time_us began_at;
+    bool initiated;                  /* True if this node opened the stream. */
+    bool cut;                        /* True if the session reached a limit, so that another session is needed. */
+    bool refused_there;              /* True if the member refused entries from this node. */
+    bool refused_revoked;            /* True if the member lacks entries of a revoked writer, and refused them. */
+    bool withheld;                   /* True if the member lacks grouped entries, which its release does not accept. */
+    bool is_incomplete;              /* True if the member has not had its own first sync. */
+    enum gn_kv_refusal refused_here; /* Why this node refused entries, or GN_KV_REFUSALS if it refused none. */
+    uint64_t mark;                   /* The fingerprint of the local replica at the end of the session. */
+    uint64_t adopted; /* Number of entries that this node accepted from writers whose revocation is in progress. */
+};
+
+/* The member's reachability, as observed since this node started. */
+enum gn_member_reach {
+    GN_MEMBER_DORMANT,     /* Nothing indicates that the member is running. */
+    GN_MEMBER_REPORTED,    /* The member is probably running, but no sync has ended yet. */
+    GN_MEMBER_REACHED,     /* The last sync succeeded. */
+    GN_MEMBER_UNREACHABLE, /* The last sync failed. */
+    GN_MEMBER_REFUSING,    /* The member has refused the last sync. */
+};
+
+enum gn_roster_flag {
+    GN_ROSTER_SYNCED = 1U,      /* A sync was completed, so the member has revealed its writer key if it has one. */
+    GN_ROSTER_CONFIRMED = 4U,   /* The last rekey had a box for the member. */
+    GN_ROSTER_INFORMED = 8U,    /* The member has proved the current read key. */
+    GN_ROSTER_REMOVED = 16U,    /* A rekey has left the member out, and it has not proved the current key since. */
+    GN_ROSTER_FORGOTTEN = 512U, /* The user has forgotten the member, and it has not proved the current key since. */
+    GN_ROSTER_SMALL_REKEYS = 1024U, /* The member's release cannot read format 2 of a rekey's record. */
+    /* The remaining flags are never cleared, because a device can keep a key that it no longer uses. */
+    GN_ROSTER_OWNER = 32U,    /* The member has proved the owner's key. */
+    GN_ROSTER_SWITCHED = 64U, /* The member has proved two writer keys, and neither is the successor of the other. */
+    GN_ROSTER_INVITED_GROUP = 256U, /* The member has redeemed an invitation for several devices. */
+    GN_ROSTER_REINVITED = 4096U,    /* The id of such an invitation is not recorded. */
+    GN_ROSTER_ORIGINAL = 2048U,     /* This node was restored from that owner's backup under a new identity. */
+};
+
+/* The record of one member. Each group of fields names the module that modifies the group. */
+struct gn_member {
+    struct gn_id id;
+
+    /* roster.c maintains and stores these fields. */
+    unsigned flags;
+    uint64_t first_ms, last_ms;         /* Wall-clock times of the first and the last contact with the member, or 0. */
+    uint64_t saved_ms;                  /* The stored value of `last_ms`. */
+    gn_time_us dated_at;                /* The contact that `last_ms` describes, or 0 if it was in an earlier run. */
+    uint64_t listed_ms;                 /* When this node first learned of the member. */
+    struct gn_api_admission invitation; /* The invitation of this node that the member has redeemed, or zero. */
+
+    /* older.c maintains and stores these fields. */
+    enum gn_kv_release release;
+    gn_wall_s release_at; /* When a sync showed the release, or 0. */
+
+    /* epoch_exchange.c schedules its queries with these fields. */
+    gn_time_us asked_at, answered_at;
+    unsigned attempts;
+    bool wants_query;
+
+    /* push.c records the last change of an acknowledged partial push. That change is not recorded in `has`, because an
+     * earlier write may have been replaced by a later write that was not sent. */
+    uint64_t pushed_part;
+    bool knows_departure; /* push.c has notified the member that this node will not return. */
+
+    bool is_founder; /* first_sync.c has found the member running at its last count of the founders. */
+
+    struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
+    bool is_awaited; /* That module still needs the member's report. Such members do not take each other's slots. */
+
+    /* members.c maintains the remaining fields. */
+    struct gn_addr addr; /* Last known address, which is only a hint for gn_links_open. */
+    enum gn_member_reach reach;
+    gn_time_us listed_at; /* When the member was first reported, became active, or stopped being a neighbour. */
+    bool is_active;
+    bool is_neighbour; /* True while the member is a neighbour in the space's gossip topic. */
+    bool must_sync;    /* True if the member stays active until a sync with it has succeeded. */
+    bool behind;       /* True if the replicas may have diverged since the last sync, so a sync is due. */
+    bool meeting;      /* True while a sync session is running. */
+    /* Earliest time for the next sync, which follows from the minimum interval between syncs or from the back-off
+     * after a failure. */
+    gn_time_us after;
+    /* Until this time, each further change from another member postpones the sync that forwards those changes. It is
+     * 0 if the sync has another reason. */
+    gn_time_us forward_by;
+    gn_time_us forward_since; /* When the first of those changes arrived. */
+    unsigned failures;        /* Number of consecutive failed syncs. */
+    gn_time_us refused_at;    /* When the member last refused a session, or 0 if it never has. */
+    gn_time_us begun_at;      /* When this node last started a session with the member, or 0 if it never has. */
+    gn_time_us lost_at;       /* When the current series of failed syncs began. */
+    gn_time_us ping_at;       /* Earliest time for the next ping that checks whether the member is back. */
+    bool silent;              /* True if the member did not respond to the last ping. */
+    /* True if the peer is not known to be a member. Anyone can join the topic, for example. */
+    bool candidate;
+    gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
+    gn_time_us synced_at;       /* When the last session was completed, or 0 if none was. */
+    gn_time_us equal_at;        /* When a session last left both replicas equal, or 0 if none has. */
+    uint64_t mark;              /* The fingerprint of the local replica at that time. */
+    gn_time_us differs_at;      /* When the local replica first differed from `mark`, or 0 while it does not. */
+    gn_time_us active_at;       /* When the replica last changed, or the member last had a problem. */
+    struct gn_member_sync last; /* Outcome of the last completed session. */
+    struct gn_id writer; /* The member's writer key. It is zero if the key is unknown or the member is read-only. */
+    /* The member has stored all of this node's writes up to this change number, or newer versions of them. */
+    uint64_t has;
+    gn_time_us rtt; /* Round-trip time in the last session, or 0 if it is unknown. */
+    /* Number of direct deliveries of new writes (pushes) to the member that have not been acknowledged yet. */
+    unsigned pushes;
+    /* Before this time, new writes are not pushed to the member and reach it only through a sync. */
+    gn_time_us push_after;
+    bool clock_known;
+    int64_t clock_ms; /* The member's wall clock minus this machine's uptime, comparable with gn_members_clock_ms. */
+    /* The writer key that signed the time which the member reported. No signature is needed if that time agrees with
+     * the local clock. */
+    struct gn_id clock_by;
+};
+
+/* Creates an empty table that borrows `env` and `writers`. Returns NULL if there is no memory. */
+struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct gn_kv_writers *writers);
+void gn_members_free(struct gn_members *ms); /* `ms` may be NULL. */
+
+/* Reports that a member was added, has sent data, has ended a sync, or has replaced the key `old_writer`. */
+typedef void (*gn_members_observer_fn)(void *data, struct gn_member *m, const struct gn_id *old_writer);
+void gn_members_observe(struct gn_members *ms, gn_members_observer_fn observer, void *data); /* NULL removes it. */
+/* Sets the function that frees the `probe` of a member that becomes inactive. */
+void gn_members_set_probe_free(struct gn_members *ms, void (*probe_free)(struct gn_probe *probe));
+
+/* ---- All records. A pointer is valid until a record is added, or until the next tick. ---- */
+
+size_t gn_members_records_len(const struct gn_members *ms);
+/* Returns the number of records that are not candidates. These records have the lowest indexes. */
+size_t gn_members_known_len(const struct gn_members *ms);
+struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i);
+struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn_id *id); /* Returns NULL if unknown. */
+/* Returns the record for `id`, and creates a dormant record if necessary. A record stays a candidate until `is_member`
+ * is true. Returns NULL for this node's id, if the table is full, or if there is no memory. */
+struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member);
+/* Records a member that another member has reported. The unverified address never replaces that of a live member. */
+void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact);
+/* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
+void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer);
+/* Fills `out` with members that were reached recently, except the member `but`. Returns their number. If `but` is
+ * an owner, which must know every holder of the key, the list also has the members that the owner may have missed. */
+size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
+
+/* ---- The active members ---- */
+
+size_t gn_members_len(const struct gn_members *ms);
+const struct gn_member *gn_members_at(const struct gn_members *ms, size_t i);
+/* Returns the member with this id, or NULL if it is not active. */
+const struct gn_member *gn_members_find(const struct gn_members *ms, const struct gn_id *id);
+/* Records a member and its address. An inactive member becomes active if there is a slot, and is then synced. */
+void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
+/* Works like gn_members_add for a peer in a ticket. The peer stays active until a sync has shown this node to it. */
+void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *contact);
+/* Activates the member, if necessary in place of an idle one. Returns false if all slots are busy. */
+bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m);
+/* Schedules a sync with the member, which stays active until a sync has succeeded. */
+void gn_members_require_sync(struct gn_members *ms, struct gn_member *m);
+/* Records that a peer has become a gossip neighbour or has stopped being one, and schedules a sync with the peer. */
+void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour);
+void gn_members_clear_neighbours(struct gn_members *ms); /* Records that this node has left the topic. */
+/* Makes a member dormant until a sync or a ticket adds it again. Returns false if it was not active. */
+bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
+/* Keeps GN_MEMBERS_MAX members active for the next 30 seconds, even in a large space. */
+void gn_members_widen(struct gn_members *ms);
+/* Activates and deactivates members. `is_owner` is true if this node has the owner's key. */
+void gn_members_tick(struct gn_members *ms, bool is_owner);
+/* Returns true if more than GN_MEMBERS_MAX members seemed to be running at the last tick. */
+bool gn_members_is_large(const struct gn_members *ms);
+
+/* Writes the active members' ids and addresses to `text` if they have changed since the last call. Returns the length
+ * of the text, or 0 if nothing has changed. */
+size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX]);
+void gn_members_load(struct gn_members *ms, struct gn_slice text);
+/* These two functions save and load the members' writer keys, as pairs of a node id and a key. Saving returns 0 if
+ * nothing has changed. Call gn_members_load before loading the keys. */
+size_t gn_members_save_writers(struct gn_members *ms, uint8_t out[GN_MEMBERS_WRITERS_MAX]);
+void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
+
+/* ---- Scheduling syncs ---- */
+
+/* Schedules a sync with all members after the replica has changed. `by` is the member that sent the change and is
+ * skipped. It is NULL for a local change. */
+void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
+/* Works like gn_members_changed, for many entries from `by`. These postpone the forwarding for longer. */
+void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by);
+/* Records the current fingerprint of the replica, from which the lag of each member follows. */
+void gn_members_note_mark(struct gn_members *ms, uint64_t mark);
+/* Returns the periodic syncs to their shortest interval, after a change that gossip has carried. */
+void gn_members_note_activity(struct gn_members *ms);
+/* Schedules a sync with a member that may have entries that this node lacks. If `at_once` is true, the member's
+ * back-off is cancelled. */
+void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once);
+/* Schedules an immediate sync if the member lacks `change`, unless the member is in back-off. This is used when a
+ * write is waiting for replicas and cannot be sent to the member directly. */
+void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change);
+void gn_members_pushing(struct gn_members *ms, const struct gn_id *id);
+/* Records the result of a push of the changes up to `change`. After an error, the changes are delivered in a
+ * session. GN_E_REFUSED suspends pushes for a while, because the member's release may not support them.
+ * GN_E_LIMIT suspends pushes briefly, because a large push was too slow. */
+void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err);
+/* Returns the number of members that have stored this node's writes up to `change`. */
+size_t gn_members_have(const struct gn_members *ms, uint64_t change);
+/* Returns true if no sync has completed recently, so that the replica may have a lot to catch up on. */
+bool gn_members_were_offline(const struct gn_members *ms);
+
+/* Returns the time from the last sync to the next periodic sync, which is 1 to 30 minutes. */
+gn_time_us gn_members_sync_interval(const struct gn_member *m);
+/* Returns true if a sync should start now. Retries and periodic checks that need a new connection take turns, so their
+ * traffic does not depend on the number of members. */
+bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m);
+/* Records that this node is starting a sync with the member. A change after this call schedules another sync. */
+void gn_members_begin(struct gn_members *ms, const struct gn_id *id);
+/* Records whether a sync with the member is running, regardless of which side started it. */
+void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting);
+/* Records that the member has sent data in a session, on a connection with the round-trip time `rtt`. */
+void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt);
+/* Cancels every back-off and schedules a sync with all members. Call this after the node's network has changed. */
+void gn_members_retry(struct gn_members *ms);
+/* Records the outcome of a completed session with the member. */
+void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync);
+/* Records that a session started by this node has failed, and schedules a retry with back-off. */
+void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err);
+/* Returns why this replica lacks entries that a member has offered, or GN_KV_REFUSALS if it lacks none. */
+enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms);
+/* Records that the member has stored all of this node's writes up to `change`. */
+void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change);
+
+/* ---- The first sync ---- */
+
+/* Sets whether sessions report to the members that this replica has not had its first sync. When the flag is cleared,
+ * the members that still wait for their own first sync are synced again. */
+void gn_members_set_incomplete(struct gn_members *ms, bool incomplete);
+bool gn_members_is_incomplete(const struct gn_members *ms);
+/* Returns true if a session since the node's start has delivered all entries of a complete replica. */
+bool gn_members_have_completed(const struct gn_members *ms);
+
+/* ---- Unreachable members ---- */
+
+/* Sets whether a rekey has left this node out. Such a node cannot sync, so it rarely dials unreachable members. */
+void gn_members_set_left_out(struct gn_members *ms, bool is_left_out);
+/* Returns true if the member is unreachable and a ping is due. `silent` says that a running session with the member
+ * has stalled. */
+bool gn_members_is_lost(const struct gn_member *m, bool silent);
+/* Records that a ping is being sent. The interval to the next ping grows with the length of the outage, and with the
+ * number of unreachable members. */
+void gn_members_pinged(struct gn_members *ms, const struct gn_id *id);
+/* Records whether the member responded to a ping at this address. `was_cut` says that a connection to the member had
+ * stalled before the ping. */
+void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, bool answered, bool was_cut);
+
+/* ---- Clock comparison ---- */
+
+/* Returns the wall-clock time minus the machine's uptime, in milliseconds. The result changes only when the wall
+ * clock is adjusted. */
+int64_t gn_members_clock_ms(void);
+/* Records the member's clock from a HELLO or CLOCK event. Returns true if this event is the first to show that the
+ * local clock is wrong. */
+bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event);
+/* Returns how many milliseconds the clocks of most members are ahead of the local clock. The result is negative if
+ * they are behind. Returns 0 unless a majority differs by more than the tolerance. A read-only member with a
+ * different clock is ignored. */
+int64_t gn_members_clock_off(const struct gn_members *ms);
+/* Returns true if a member that holds the valid key `writer` has a clock that agrees with the local clock. */
+bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *writer);
+
+#endif

@@ -1,0 +1,184 @@
+/* node/spaces/members/old_releases.c - stores the members' releases, and reacts when an older member appears. */
+#include "node/spaces/members/old_releases.h"
+
+#include <stdio.h>
+
+#include "base/os_clock.h"
+#include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/write/author.h"
+
+#define NOTE_RELEASES "releases"
+#define NAMED_MAX 3U /* Maximum number of members that a message names. */
+
+static struct gn_kv_release_record release_of(const struct gn_member *m)
+{
+    return (struct gn_kv_release_record){.member = m->id, .at = m->release_at, .release = m->release};
+}
+
+static void set_release(struct gn_member *m, const struct gn_kv_release_record *record)
+{
+    m->release = record->release;
+    m->release_at = record->at;
+}
+
+/* Returns true if the member's release has changed. */
+static bool merge_release(struct gn_members *members, const struct gn_kv_release_record *record)
+{
+    struct gn_member *m = gn_members_enrol(members, &record->member, false);
+    if (!m)
+        return false;
+    struct gn_kv_release_record known = release_of(m);
+    const bool has_changed = gn_kv_releases_merge(&known, record, gn_os_clock_wall());
+    set_release(m, &known);
+    return has_changed;
+}
+
+static gn_wall_s last_older_expiry(const struct gn_members *members)
+{
+    gn_wall_s latest = 0;
+    for (size_t i = 0; i < gn_members_records_len(members); i++) {
+        const struct gn_member *m = gn_members_record_at(members, i);
+        if (m->release != GN_KV_RELEASE_CURRENT && m->release_at > latest)
+            latest = m->release_at;
+    }
+    return latest ? latest + GN_KV_MARK_S : 0;
+}
+
+void gn_older_load(struct gn_replica *r, struct gn_members *members)
+{
+    struct gn_replica_older *older = gn_replica_older(r);
+    struct gn_kv_release_record record = {.at = gn_os_clock_wall(), .release = GN_KV_RELEASE_UNKNOWN};
+    struct gn_slice note;
+    struct gn_reader in;
+    if (gn_replica_note(r, &note, NOTE_RELEASES) == GN_OK) {
+        gn_reader_init(&in, note);
+        while (gn_kv_releases_decode(&record, &in) == GN_OK)
+            (void)merge_release(members, &record);
+    } else {
+        for (size_t i = 0; i < gn_members_known_len(members); i++)
+            set_release(gn_members_record_at(members, i), &record);
+        older->unsaved = true;
+    }
+    older->until = last_older_expiry(members);
+}
+
+struct gn_slice gn_older_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
+                                bool with_unknown)
+{
+    static const enum gn_kv_release order[] = {GN_KV_RELEASE_UNKNOWN, GN_KV_RELEASE_OLDER, GN_KV_RELEASE_CURRENT};
+    const gn_wall_s wall = gn_os_clock_wall();
+    struct gn_writer w;
+    gn_writer_init(&w, out, GN_KV_RELEASES_BYTES_MAX);
+    for (size_t k = with_unknown ? 0 : 1; k < GN_ARRAY_LEN(order); k++) {
+        for (size_t i = 0; i < gn_members_records_len(members) && w.len < w.cap; i++) {
+            const struct gn_kv_release_record record = release_of(gn_members_record_at(members, i));
+            if (record.release == order[k] && !gn_kv_releases_is_expired(&record, wall))
+                gn_kv_releases_encode(&w, &record);
+        }
+    }
+    return gn_slice_of(out, w.len);
+}
+
+void gn_older_save(struct gn_replica *r, const struct gn_members *members)
+{
+    struct gn_replica_older *older = gn_replica_older(r);
+    uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
+    if (!older->unsaved)
+        return;
+    older->unsaved = false;
+    /* After an error, the next sync with the older member records it again. */
+    (void)!gn_replica_set_note(r, NOTE_RELEASES, gn_older_encode(members, bytes, true));
+}
+
+static void start_conversion(struct gn_replica *r)
+{
+    const bool was_checking = gn_replica_is_checking(r);
+    if (gn_id_is_zero(gn_replica_writer(r)))
+        return;
+    gn_replica_check_again(r);
+    gn_replica_recheck(r)->converts = true;
+    if (!was_checking) /* Save that a check is running, so that the check also runs after a restart. */
+        (void)!gn_replica_save(r);
+}
+
+static void note_release_changed(struct gn_replica *r, const struct gn_members *members)
+{
+    struct gn_replica_older *older = gn_replica_older(r);
+    const bool had_older = older->until >= gn_os_clock_wall();
+    older->unsaved = true;
+    older->until = last_older_expiry(members);
+    if (had_older || older->until < gn_os_clock_wall())
+        return;
+    start_conversion(r);
+    gn_replica_request_sync(r); /* The syncs pass the record on to the other writers. */
+}
+
+void gn_older_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member, bool is_older)
+{
+    struct gn_member *m = is_older ? gn_members_enrol(members, member, false) : gn_members_record(members, member);
+    if (!m)
+        return;
+    struct gn_kv_release_record known = release_of(m);
+    if (!gn_kv_releases_observe(&known, is_older ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT, gn_os_clock_wall()))
+        return;
+    set_release(m, &known);
+    note_release_changed(r, members);
+}
+
+void gn_older_suspect(struct gn_member *m)
+{
+    if (m->release == GN_KV_RELEASE_CURRENT)
+        m->release_at = 0;
+    m->release = GN_KV_RELEASE_OLDER;
+}
+
+void gn_older_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record)
+{
+    if (merge_release(members, record))
+        note_release_changed(r, members);
+}
+
+void gn_older_received_group(struct gn_replica *r, const struct gn_id *writer)
+{
+    if (!gn_replica_writes_groups(r) && gn_replica_key_of(r, writer))
+        start_conversion(r);
+}
+
+bool gn_older_is_converting(struct gn_replica *r)
+{
+    return gn_replica_is_checking(r) && gn_replica_recheck(r)->converts;
+}
+
+void gn_older_list(struct gn_api_replica *out, const struct gn_members *members)
+{
+    for (size_t i = 0; i < gn_members_records_len(members) && out->older_len < GN_API_OLDER_MEMBERS_MAX; i++) {
+        const struct gn_kv_release_record record = release_of(gn_members_record_at(members, i));
+        if (gn_kv_releases_is_older(&record, gn_os_clock_wall()))
+            out->older[out->older_len++].id = record.member;
+    }
+}
+
+bool gn_older_describe(const struct gn_members *members, char *out, size_t cap)
+{
+    char names[NAMED_MAX * 10U + 8U] = "", id[GN_ID_TEXT_LEN + 1U];
+    size_t count = 0, len = 0;
+    for (size_t i = 0; i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (!m->last.withheld || count++ > NAMED_MAX)
+            continue;
+        gn_id_print(id, &m->id);
+        len += (size_t)snprintf(names + len, sizeof names - len, "%s%.8s", len ? ", " : "",
+                                count > NAMED_MAX ? "..." : id);
+    }
+    if (count == 1)
+        (void)snprintf(out, cap,
+                       "member %s runs an older release, and lacks entries until their writer is online. "
+                       "Upgrade that member",
+                       names);
+    else if (count > 1)
+        (void)snprintf(out, cap,
+                       "members %s run an older release, and lack entries until their writer is online. "
+                       "Upgrade them",
+                       names);
+    return count > 0;
+}

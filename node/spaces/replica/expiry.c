@@ -1,0 +1,244 @@
+/* node/spaces/replica/expiry.c - walks the expiry index of all spaces in limited batches. */
+#include "node/spaces/replica/expiry.h"
+
+#include <string.h>
+
+#include "base/os_clock.h"
+#include "node/spaces/conflicts/absence.h"
+#include "node/spaces/conflicts/undo_store.h"
+#include "storage/spaces/lmdb_aux.h"
+
+#define EXPIRY_CHECK GN_SECONDS(60)
+#define EXPIRY_CHECK_FULL GN_SECONDS(2)
+#define PAUSE_PER_KEPT_ROW \
+    GN_MS(2)              /* Each pass reads the kept rows again, so this pause limits its share of the CPU. */
+#define REPORT_TIME_S 3U  /* The watches have this long to report an expired value before a full store discards it. */
+#define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are examined in one batch. */
+#define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
+#define RENUMBER_RETRY GN_SECONDS(60)
+/* Name of the metadata value that holds `cursor`. It applies to the entire store, and is saved under space number 0. */
+#define NOTE_EXPIRY_CURSOR "lapsed"
+#define EXPIRY_CURSOR_BYTES (8U + 4U + GN_SPACE_PLACE)
+
+/* Returns the position in the expiry index that follows all keys that have expired by the time `wall`. */
+static struct gn_space_due due_end(gn_wall_s wall)
+{
+    struct gn_space_due due = {.ends = wall + GN_KV_MARK_S, .space = UINT32_MAX};
+    memset(due.place, 0xff, sizeof due.place);
+    return due;
+}
+
+static enum gn_err load_expiry_cursor(struct gn_spaces_expiry *x, gn_wall_s wall)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    struct gn_slice info;
+    struct gn_reader r;
+    enum gn_err err = gn_lmdb_space_info(db, &info, 0, NOTE_EXPIRY_CURSOR);
+    x->cursor = due_end(wall);
+    if (err)
+        return err;
+    gn_reader_init(&r, info);
+    x->cursor.ends = gn_reader_u64(&r);
+    x->cursor.space = gn_reader_u32(&r);
+    gn_reader_copy(&r, x->cursor.place, GN_SPACE_PLACE);
+    return r.failed ? GN_E_CORRUPT : GN_OK;
+}
+
+static enum gn_err save_expiry_cursor(struct gn_spaces_expiry *x, const struct gn_space_due *due)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    uint8_t bytes[EXPIRY_CURSOR_BYTES];
+    gn_store_u64(bytes, due->ends);
+    gn_store_u32(bytes + 8, due->space);
+    memcpy(bytes + 12, due->place, GN_SPACE_PLACE);
+    return gn_lmdb_space_set_info(db, 0, NOTE_EXPIRY_CURSOR, gn_slice_of(bytes, sizeof bytes));
+}
+
+/* Finds the next expired key after `*due`, and moves `*due` to it. Returns GN_E_NOT_FOUND if there is none. */
+static enum gn_err next_expired_key(struct gn_spaces_expiry *x, struct gn_space_entry *row, struct gn_space_due *due,
+                                    gn_wall_s wall)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    struct gn_space_due at = *due;
+    struct gn_kv_entry e;
+    enum gn_err err = GN_OK;
+    do {
+        err = gn_lmdb_space_ending(db, row, &at);
+        if (!err && row->ends > wall + GN_KV_MARK_S)
+            err = GN_E_NOT_FOUND;
+    } while (!err && (gn_kv_entry_decode(&e, row->bytes) || (e.flags & GN_KV_TOMBSTONE)));
+    if (!err)
+        *due = at;
+    return err;
+}
+
+/* Gives new change numbers to expired keys. This uses a separate batch, so that a failure in a full store does not
+ * roll back other writes. */
+static enum gn_err renumber_expired_keys(struct gn_spaces_expiry *x, gn_wall_s wall)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    struct gn_space_due due = x->cursor;
+    struct gn_space_entry row;
+    (void)gn_spaces_store_commit(x->store);
+    enum gn_err err = gn_lmdb_space_begin(db, true);
+    for (unsigned i = 0; i < RENUMBER_MAX && !err; i++) {
+        err = next_expired_key(x, &row, &due, wall);
+        if (!err)
+            err = gn_spaces_store_renumber(x->store, &row, due.space);
+    }
+    if (!err) /* The limit was reached, so more keys may be waiting. */
+        gn_alarm_within(x->env->tick, GN_SPACES_SOON);
+    if (!err || err == GN_E_NOT_FOUND)
+        err = save_expiry_cursor(x, &due);
+    if (!err)
+        err = gn_lmdb_space_commit(db);
+    gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
+    if (!err)
+        x->cursor = due;
+    return err;
+}
+
+static void report_expired_keys(struct gn_spaces_expiry *x)
+{
+    const gn_wall_s wall = gn_os_clock_wall();
+    const struct gn_space_due end = due_end(wall);
+    enum gn_err known = x->cursor.ends ? GN_OK : load_expiry_cursor(x, wall);
+    if (gn_os_clock_now() < x->retry_at)
+        return;
+    if (x->cursor.ends > end.ends) /* The wall clock was set back. */
+        x->cursor = end;
+    struct gn_space_due due = x->cursor;
+    struct gn_space_entry row;
+    enum gn_err err = known ? GN_OK : next_expired_key(x, &row, &due, wall);
+    if (err == GN_E_NOT_FOUND) {
+        x->cursor = end;
+        return;
+    }
+    if (!err)
+        err = renumber_expired_keys(x, wall);
+    if (!err) {
+        gn_spaces_store_notify(x->store);
+        return;
+    }
+    x->retry_at = gn_os_clock_now() + RENUMBER_RETRY;
+    GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.lapse.failed", GN_F_ERR("err", err));
+}
+
+/* One batch of a pass over the expiry index. */
+struct removal {
+    gn_wall_s wall;
+    bool needs_room, is_last;
+    size_t removed, limit;
+};
+
+static struct gn_replica *replica_numbered(const struct gn_spaces_store *store, uint32_t number)
+{
+    struct gn_replica *r = gn_spaces_store_next(store, NULL);
+    while (r && gn_replica_groups(r)->number != number)
+        r = gn_spaces_store_next(store, r);
+    return r;
+}
+
+/* Discards the row at x->passed, unless its replica still needs it. */
+static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step, const struct gn_space_entry *row)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    struct gn_replica *r = replica_numbered(x->store, x->passed.space);
+    const bool is_early = row->ends > step->wall;
+    struct gn_groups groups;
+    struct gn_kv_entry e;
+    if (r && !gn_kv_entry_decode(&e, row->bytes) ? gn_absence_keeps(r, &e, step->wall, step->needs_room) : is_early) {
+        x->kept++;
+        return GN_OK;
+    }
+    step->removed++;
+    gn_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
+    enum gn_err err = gn_groups_release(&groups, row->group, &row->hash);
+    if (!err && r)
+        err = is_early ? gn_displaced_discard_expired(r, row->place, step->wall) : gn_absence_forget(r, row);
+    if (!err && is_early && row->ends > x->cursor.ends) /* The watches have missed this expiry. */
+        err = gn_lmdb_space_forget(db, x->passed.space);
+    return err ? err : gn_lmdb_space_discard(db, x->passed.space, row->place);
+}
+
+static enum gn_err examine_rows(struct gn_spaces_expiry *x, struct removal *step)
+{
+    const gn_wall_s until = step->wall + (step->needs_room ? GN_KV_MARK_S - REPORT_TIME_S : 0);
+    enum gn_err err = GN_OK;
+    for (unsigned i = 0; i < EXPIRY_MAX && step->removed < step->limit && !err; i++) {
+        struct gn_space_entry row;
+        err = gn_lmdb_space_ending(gn_spaces_store_db(x->store), &row, &x->passed);
+        step->is_last = err == GN_E_NOT_FOUND || (!err && x->passed.ends > until);
+        if (step->is_last)
+            return GN_OK;
+        err = err ? err : examine_row(x, step, &row);
+    }
+    return err;
+}
+
+/* Conflicts are among these records, and must survive a fast clock. */
+static enum gn_err remove_auxiliary_records(struct gn_spaces_expiry *x, struct removal *step)
+{
+    for (struct gn_replica *r = NULL; !step->needs_room && (r = gn_spaces_store_next(x->store, r));)
+        if (gn_absence_doubts_clock(r))
+            return GN_OK;
+    return gn_lmdb_aux_expire(gn_lmdb_space_tables(gn_spaces_store_db(x->store)), &step->removed, step->wall,
+                              step->limit);
+}
+
+/* Returns false if the next pass is not due yet. */
+static bool start_pass(struct gn_spaces_expiry *x)
+{
+    const gn_time_us pause = gn_spaces_store_is_full(x->store) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
+    if (x->pass_ended && gn_os_clock_now() - x->pass_ended < pause + x->kept * PAUSE_PER_KEPT_ROW)
+        return false;
+    x->kept = 0;
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+        gn_replica_absence(r)->overdue_bytes = 0;
+    return true;
+}
+
+/* Removes the tombstones, expired entries and auxiliary records that are no longer needed. */
+static void remove_expired(struct gn_spaces_expiry *x)
+{
+    struct gn_space_store *db = gn_spaces_store_db(x->store);
+    if (x->passed.ends == 0 && !start_pass(x))
+        return;
+    (void)gn_spaces_store_commit(x->store);
+    struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
+    step.limit = EXPIRY_MAX >> x->halvings;
+    const struct gn_space_due from = x->passed;
+    enum gn_err err = gn_lmdb_space_begin(db, true);
+    if (!err)
+        err = remove_auxiliary_records(x, &step);
+    if (!err)
+        err = examine_rows(x, &step);
+    if (!err && step.removed > 0)
+        err = gn_lmdb_space_commit(db);
+    gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
+    if (err == GN_E_NO_SPACE && step.limit > 1) {
+        x->halvings++;
+        x->passed = from;
+        return;
+    }
+    if (err)
+        GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.expire.failed", GN_F_ERR("err", err));
+    if (step.removed > 0)
+        gn_spaces_store_notify(x->store);                              /* This schedules a checkpoint. */
+    if (!err && step.removed > 0 && gn_spaces_store_is_full(x->store)) /* The refused entries may fit now. */
+        for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+            gn_replica_request_sync(r);
+    if (err || step.is_last) {
+        x->passed = (struct gn_space_due){0};
+        x->halvings = 0;
+        x->pass_ended = gn_os_clock_now();
+    } else {
+        gn_alarm_within(x->env->tick, GN_SPACES_SOON);
+    }
+}
+
+void gn_spaces_expiry_tick(struct gn_spaces_expiry *x)
+{
+    remove_expired(x);
+    report_expired_keys(x);
+}

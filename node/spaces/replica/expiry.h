@@ -1,0 +1,29 @@
+/* node/spaces/replica/expiry.h - removes old tombstones, and reports expired keys as changes.
+ *
+ * A watch must report an expired key as a change, although no node has written the key. The unchanged entry
+ * therefore gets a new change number in this replica. A watcher that resumes from an older cursor then sees the
+ * expiry, too.
+ */
+#ifndef GN_NODE_SPACES_REPLICA_EXPIRY_H
+#define GN_NODE_SPACES_REPLICA_EXPIRY_H
+
+#include "node/spaces/replica/store.h"
+
+/* The owner sets `env` and `store`, which are borrowed. The other fields start as zero. */
+struct gn_spaces_expiry {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_space_due passed; /* The last row that the current pass over the expiry index has examined, or zero. */
+    uint64_t kept;              /* Number of rows that the current or last pass has kept. */
+    gn_time_us pass_ended;
+    unsigned halvings; /* Number of times that a batch of this pass has not fitted into the reserve of a full store. */
+    /* Position in the expiry index of the last key whose expiry was reported to watches. It is zero until it has
+     * been loaded. */
+    struct gn_space_due cursor;
+    gn_time_us retry_at;
+};
+
+/* Discards entries whose retention time has passed, and records newly expired keys as changes. */
+void gn_spaces_expiry_tick(struct gn_spaces_expiry *x);
+
+#endif

@@ -1,0 +1,257 @@
+/* node/spaces/replica/recheck.c - finds the entries that no longer match a replica's keys or grants, and repairs them.
+ */
+#include "node/spaces/replica/recheck.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/spaces/conflicts/undo_store.h"
+#include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/replica/dates.h"
+#include "node/spaces/write/author.h"
+#include "overlay/spaces/epoch.h"
+#include "overlay/spaces/validate.h"
+
+#define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
+#define REPAIR_COST 16U    /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
+#define CHECK_DELAY_MAX GN_SECONDS(10)
+
+bool gn_replica_can_wait(struct gn_replica *r)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    for (size_t i = 0; i < gn_replica_writers(r)->len && gn_replica_ticket(r)->is_owner; i++)
+        if (gn_kv_grant_is_frozen(&gn_replica_writers(r)->items[i]))
+            return false; /* Do not postpone the check of the entries, because a revocation is waiting for it. */
+    return !check->converts && gn_os_clock_now() - check->began <= CHECK_DELAY_MAX;
+}
+
+void gn_replica_redate(struct gn_replica *r)
+{
+    if (!gn_replica_recheck(r)->redates)
+        gn_replica_check_again(r);
+    gn_replica_recheck(r)->redates = true;
+}
+
+static bool is_in_future(struct gn_replica *r, uint64_t version)
+{
+    return gn_kv_version_is_ahead(version, gn_dates_latest_ms(r, gn_os_clock_wall_ms(), 0));
+}
+
+static enum gn_err sign_backdated(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    gn_replica_renew_author(r); /* The versions of one author must never decrease. */
+    e->author = gn_replica_author_id(r);
+    return gn_replica_sign(r, e, gn_replica_identity(r));
+}
+
+/* An entry that names all entries that it has replaced gets the date of the last sync, and a derived author. A restored
+ * backup then repeats that write, instead of making a newer write that would undo later ones. */
+static enum gn_err redate_entry(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    const uint64_t wall_ms = gn_os_clock_wall_ms();
+    const uint64_t shared = gn_kv_version_at(gn_dates_latest_ms(r, wall_ms, 0) + GN_DATES_LAG_S * UINT64_C(1000));
+    const uint64_t synced = gn_kv_version_at(gn_replica_absence(r)->synced_at * 1000U);
+    const bool is_slow = gn_kv_version_is_ahead(shared, wall_ms);
+    const bool repeats = !is_slow && synced > 0 && synced < shared && e->is_grouped && e->seen_len < GN_KV_SEEN_MAX;
+    /* If the clocks are slow, the write must still win against the entries that it has replaced. */
+    e->version = is_slow ? shared : repeats ? synced : gn_replica_next_version(r);
+    for (size_t i = 0; i < e->seen_len; i++)
+        if (e->seen[i].version >= e->version && !is_in_future(r, e->seen[i].version))
+            e->version = e->seen[i].version + 2U; /* A difference of 1 would look like a renewal. */
+    e->author ^= GN_KV_RUN_BITS;
+    return repeats ? gn_replica_sign(r, e, gn_replica_identity(r)) : sign_backdated(r, e);
+}
+
+enum fault { INTACT, REVOKED, INHERITED, RENAMED, AHEAD, SHARED, GROUPED, UNSENT };
+
+/* Returns the version of the removal after which this readmitted node has written `e`, or 0. */
+static uint64_t removal_before(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(r);
+    const uint64_t removed_at =
+        gn_kv_epochs_marked_at(writers->epochs, gn_host_id(gn_replica_author(r)->env->host), &e->writer);
+    return removed_at < e->version && gn_kv_writers_refuses(writers, e) ? removed_at : 0;
+}
+
+/* A write that followed this node's removal gets the removal's version, so that every later valid write wins. */
+static enum gn_err sign_with_current_key(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    const uint64_t removed_at = removal_before(r, e);
+    e->writer = *gn_replica_writer(r);
+    if (removed_at == 0)
+        return gn_replica_sign(r, e, gn_replica_identity(r));
+    e->version = removed_at;
+    for (size_t i = 0; i < e->seen_len; i++)
+        e->seen[i].version = e->seen[i].version < removed_at ? e->seen[i].version : removed_at - 1U;
+    return sign_backdated(r, e);
+}
+
+/* Decides about an entry of a retired key that no rekey lists. This node keeps its own writes, and signs them again as
+ * soon as it has a valid key. A folder ignores dates, so it publishes the writes after a removal again by itself. */
+static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    if (!gn_displaced_is_own(r, e) || (gn_replica_losers(r)->is_reserved && removal_before(r, e) != 0) ||
+        !gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
+        return REVOKED;
+    return gn_kv_writers_check(gn_replica_writers(r), gn_replica_writer(r), e->version) ? INTACT : UNSENT;
+}
+
+static bool is_abandoned(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    const uint64_t grants = gn_replica_recheck(r)->abandoned_grants;
+    return grants != 0 && gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
+           grants == gn_kv_writers_mark(gn_replica_writers(r));
+}
+
+static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry *row, const struct gn_kv_entry *e)
+{
+    if (gn_kv_writers_refuses(gn_replica_writers(r), e))
+        return unlisted_fault(r, e);
+    if (gn_replica_is_after_revocation(r, e))
+        return REVOKED;
+    if (gn_replica_inherits_from(r, &e->writer))
+        return INHERITED;
+    if (!gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version) || is_abandoned(r, e))
+        return REVOKED;
+    const bool is_ours = gn_id_eq(&e->writer, gn_replica_writer(r)) &&
+                         !gn_kv_writers_is_frozen(gn_replica_writers(r), &e->writer) &&
+                         !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer);
+    if (gn_replica_recheck(r)->redates && is_in_future(r, e->version)) {
+        const uint64_t network_ms = gn_host_wall(gn_replica_author(r)->env->host) * 1000U;
+        return is_ours && gn_kv_version_is_ahead(e->version, network_ms) ? AHEAD : SHARED;
+    }
+    if (e->is_grouped && !gn_replica_writes_groups(r) && gn_replica_key_of(r, &e->writer) &&
+        !gn_kv_writers_is_retired(gn_replica_writers(r), &e->writer))
+        return GROUPED;
+    return gn_replica_is_indexed(r, row, e->key) ? INTACT : RENAMED;
+}
+
+/* Removes an entry. Unless the user has erased its writer, the entry becomes a conflict. This node's own entry
+ * that it had replaced returns, or becomes a conflict if this node cannot write. */
+static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *e, const uint8_t place[GN_KV_PLACE])
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(r);
+    const struct gn_kv_grant *grant = gn_kv_writers_find(writers, &e->writer);
+    const bool is_erased = grant && (grant->seq & GN_KV_SEQ_ERASED);
+    struct gn_kv_entry own;
+    gn_replica_recheck(r)->dropped += !is_erased;
+    if (!gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r))) && gn_displaced_find(r, &own, place) &&
+        gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer))
+        return sign_with_current_key(r, &own);
+    enum gn_err err = gn_replica_retract(r, place);
+    if (!err && gn_displaced_find(r, &own, place))
+        err = gn_losers_add(gn_replica_losers(r), &own);
+    return err == GN_E_STALE ? GN_OK : err;
+}
+
+/* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */
+static enum gn_err reindex_entry(struct gn_replica *r, struct gn_kv_entry *e)
+{
+    uint8_t *copy = gn_replica_author(r)->buffer; /* The write can move the entry in the database. */
+    struct gn_replica_slot slot;
+    memcpy(copy, e->bytes.data, e->bytes.len);
+    enum gn_err err = gn_kv_entry_decode(e, gn_slice_of(copy, e->bytes.len));
+    if (!err)
+        err = gn_replica_reserve(r, 1, false);
+    if (!err)
+        err = gn_replica_lookup(r, &slot, e->key);
+    /* The entry may be gone, because opening the batch can roll back an earlier batch. */
+    if (err || !slot.found || !gn_slice_eq(slot.entry.bytes, e->bytes))
+        return err;
+    return gn_replica_put(r, &slot, e, &slot.rank.hash, 0);
+}
+
+/* Applies the repair that `fault` calls for. `e` points into the database. */
+static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct gn_kv_entry *e,
+                                const uint8_t place[GN_KV_PLACE])
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    check->repaired |= fault != INTACT && fault != SHARED;
+    switch (fault) {
+    case INTACT:
+        return GN_OK;
+    case REVOKED: {
+        const enum gn_err err = remove_entry(r, e, place);
+        return err ? err : gn_displaced_list_other(r, place, e);
+    }
+    case INHERITED:
+        return gn_replica_inherit(r, e);
+    case RENAMED:
+        return reindex_entry(r, e);
+    case UNSENT:
+        return sign_with_current_key(r, e);
+    case AHEAD:
+        return redate_entry(r, e);
+    case SHARED:
+        check->repaired |= gn_dates_share(r, gn_kv_version_ms(e->version) / 1000U);
+        return GN_OK;
+    case GROUPED:
+        return gn_replica_sign(r, e, gn_replica_key_of(r, &e->writer));
+    }
+    return GN_OK;
+}
+
+/* Finishes a check of all entries. The saved flag that restarts the check at the next start is cleared only after
+ * all repairs are on disk. */
+static void end_check(struct gn_replica *r)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    struct gn_spaces_store *s = gn_replica_store(r);
+    if (check->repaired)
+        (void)gn_spaces_store_commit(s);
+    if (check->repaired && gn_spaces_store_lost(s) != check->lost) {
+        gn_replica_check_again(r);
+        return;
+    }
+    if (check->repaired)
+        /* Sync again, because a member may still have an older entry for a key whose entry was just removed. */
+        gn_replica_request_sync(r);
+    if (check->dropped > 0)
+        GN_LOG(gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
+               GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", check->dropped),
+               GN_F_STR("why", "their writer was revoked or removed"));
+    check->dropped = 0;
+    check->ended = gn_os_clock_now();
+    gn_replica_end_check(r);
+}
+
+enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    GN_CHECK(check->active);
+    for (unsigned i = 0; i < CHECK_BUDGET;) {
+        struct gn_space_entry row;
+        struct gn_kv_entry e;
+        uint8_t place[GN_KV_PLACE];
+        enum gn_err err = gn_replica_next_row(r, &row, check->from);
+        if (err) {
+            check->active = false; /* If the store is damaged, the check starts again after the repair. */
+            if (err == GN_E_NOT_FOUND)
+                end_check(r);
+            return GN_REPLICA_CHECKED;
+        }
+        memcpy(place, row.place, sizeof place);
+        const enum fault fault = gn_kv_entry_decode(&e, row.bytes) ? INTACT : entry_fault(r, &row, &e);
+        if (fault == REVOKED && !may_remove) {
+            *removed = e;
+            return GN_REPLICA_REMOVES;
+        }
+        may_remove &= fault != REVOKED; /* `may_remove` allows only one removal, so clear it after a revoked entry. */
+        err = repair_entry(r, fault, &e, place);
+        i += fault == INTACT ? 1U : REPAIR_COST;
+        if (err == GN_E_AGAIN)
+            return GN_REPLICA_CHECKS;
+        if (err) {
+            gn_spaces_store_fail(gn_replica_store(r), err);
+            gn_replica_check_again(r); /* The rollback also undid earlier repairs, so start over. */
+            return GN_REPLICA_CHECKED;
+        }
+        memcpy(check->from, place, sizeof place);
+        if (!gn_sync_next_place(check->from)) {
+            end_check(r);
+            return GN_REPLICA_CHECKED;
+        }
+    }
+    return GN_REPLICA_CHECKS;
+}

@@ -1,0 +1,25 @@
+/* node/spaces/replica/recheck.h - performs the check of all entries that gn_replica_check_again has requested. */
+#ifndef GN_NODE_SPACES_REPLICA_RECHECK_H
+#define GN_NODE_SPACES_REPLICA_RECHECK_H
+
+#include "node/spaces/replica/store.h"
+
+/* Returns true if the pending check of all entries may still be postponed. Waiting is useful because a running sync
+ * may be about to deliver replacements for the entries that the check would remove. */
+bool gn_replica_can_wait(struct gn_replica *r);
+
+/* Starts a check that gives new versions to this node's entries after the shared date (dates.h), and advances that date
+ * to all other entries. Call this if a member whose clock agrees has refused entries for their dates. */
+void gn_replica_redate(struct gn_replica *r);
+
+enum gn_replica_check {
+    GN_REPLICA_CHECKED, /* The check has finished, or it has failed and should not be retried immediately. */
+    GN_REPLICA_CHECKS,  /* More entries remain to be checked. */
+    /* The check has found the entry `*removed`, which must be removed. The next call removes it if `may_remove` is
+     * true. */
+    GN_REPLICA_REMOVES,
+};
+/* Checks the next group of entries, and returns whether the caller should continue. */
+enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove);
+
+#endif

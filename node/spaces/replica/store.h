@@ -1,0 +1,348 @@
+/* node/spaces/replica/store.h - the replicas on this node's disk. Every entry enters a replica through this module.
+ *
+ * Writes are collected in a batch that is committed shortly afterwards. If a caller is waiting, the commit is
+ * immediate unless the disk is slow. If any write fails, the entire
+ * batch is rolled back and its waiters receive the error.
+ *
+ * The entries of a sealed space stay encrypted when they are sent, compared and stored. Only the name index, which
+ * is used for listing and is never sent, holds plaintext names.
+ *
+ * All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_SPACES_REPLICA_STORE_H
+#define GN_NODE_SPACES_REPLICA_STORE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/list.h"
+#include "node/spaces/conflicts/conflict_store.h"
+#include "node/spaces/env.h"
+#include "node/spaces/replica/groups.h"
+#include "overlay/sodium_crypto.h"
+#include "overlay/spaces/session.h"
+#include "overlay/spaces/ticket.h"
+#include "overlay/spaces/write.h"
+#include "storage/spaces/lmdb_space.h"
+
+#define GN_SPACES_MAX 64U /* Maximum number of spaces on one node. */
+
+struct gn_spaces_store;
+struct gn_replica;
+
+/* ---- The store ---- */
+
+/* The store's callbacks, which are called from the event loop. */
+struct gn_spaces_store_listener {
+    /* A small batch is about to be committed, and is expected to succeed. It has no atomic entries
+     * (gn_replica_reserve). */
+    void (*committing)(void *owner);
+    void (*committed)(void *owner); /* A batch was committed or has failed, and no batch is open. */
+    void *owner;
+};
+
+/* Creates the store without opening it. Borrows `env` and options->path. Returns NULL if there is no memory. */
+struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
+                                            const struct gn_lmdb_store_options *options,
+                                            const struct gn_spaces_store_listener *listener);
+void gn_spaces_store_free(struct gn_spaces_store *s); /* `s` may be NULL. */
+/* Opens the folder, creating it if necessary, and loads its replicas. Does nothing if the store is already open.
+ * Returns the errors of gn_lmdb_store_open, with details in `why`. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STORE_WHY_MAX]);
+bool gn_spaces_store_is_open(const struct gn_spaces_store *s);
+/* Returns the details of the last error. Never returns NULL. */
+const char *gn_spaces_store_error(const struct gn_spaces_store *s);
+void gn_spaces_store_trim(struct gn_spaces_store *s);
+/* Returns the replica that follows `after`, or the first replica if `after` is NULL. Returns NULL after the last
+ * replica. */
+struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const struct gn_replica *after);
+
+/* Commits the open batch now, if there is one. Call this before a read that must see only durable data, and before
+ * acknowledging an entry. After an error, the entire batch has been rolled back. */
+enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s);
+/* Commits the open batch if it has atomic entries (gn_replica_reserve). Call this before entries are sent, because a
+ * crash could otherwise leave a member with a part of those writes and lose the rest. */
+void gn_spaces_store_commit_atomic(struct gn_spaces_store *s);
+/* Schedules a commit as if a caller were waiting. The `committed` callback follows even if no batch is open. */
+void gn_spaces_store_commit_soon(struct gn_spaces_store *s);
+/* Returns true if a batch is open. Data that is read during a batch may still be rolled back, and its change numbers
+ * may then be reused. */
+bool gn_spaces_store_in_batch(const struct gn_spaces_store *s);
+/* Returns the number of batches that failed to reach the disk. */
+uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s);
+enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s); /* Returns the error of the last such batch. */
+/* Returns the error of the last batch or checkpoint, or GN_E_CORRUPT while the store awaits a repair. */
+enum gn_err gn_spaces_store_failure(const struct gn_spaces_store *s);
+/* These two functions return the last change number that was assigned, and the last change number that is on disk. */
+uint64_t gn_spaces_store_last_change(const struct gn_spaces_store *s);
+uint64_t gn_spaces_store_last_durable(const struct gn_spaces_store *s);
+/* Returns a watch cursor that follows all changes on disk. */
+uint64_t gn_spaces_store_cursor(const struct gn_spaces_store *s);
+/* Sets whether any watch exists. While one does, batches are committed promptly so that the watch sees changes soon. */
+void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched);
+
+/* Embed this struct in an object that waits for the open batch to be committed. */
+struct gn_spaces_waiter {
+    struct gn_list_node node;
+    enum gn_err err; /* Result of the commit. */
+};
+void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w);
+/* Removes and returns the oldest waiter whose batch has finished. Returns NULL if there is none. */
+struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s);
+
+/* ---- Creating and removing a replica ---- */
+
+/* Creates a replica in memory. gn_replica_save writes it to the open batch. Returns GN_E_LIMIT if the node already
+ * has GN_SPACES_MAX replicas. */
+GN_MUST_CHECK enum gn_err gn_replica_new(struct gn_replica **out, struct gn_spaces_store *s,
+                                         const struct gn_kv_ticket *ticket);
+GN_MUST_CHECK enum gn_err gn_replica_save(struct gn_replica *r);
+/* Saves a replica for the first time. Watch cursors from an earlier time when this node was a member of the same
+ * space become invalid. */
+GN_MUST_CHECK enum gn_err gn_replica_save_new(struct gn_replica *r);
+void gn_replica_free(struct gn_replica *r); /* Frees the memory of the replica, and leaves its data on disk. */
+/* Records on disk that the replica is being deleted, so that the deletion continues after a restart. */
+GN_MUST_CHECK enum gn_err gn_replica_leave(struct gn_replica *r);
+/* Deletes one batch of the replica's entries from disk. Sets `*done` when nothing is left. */
+GN_MUST_CHECK enum gn_err gn_replica_drop(struct gn_replica *r, bool *done);
+/* Returns true if the stored replica `number` has lost its ticket or its grants (repair.h). */
+bool gn_spaces_store_is_locked(struct gn_spaces_store *s, uint32_t number);
+bool gn_spaces_store_is_empty(struct gn_spaces_store *s, uint32_t number);
+/* Loads a locked replica, with `ticket` in place of a lost ticket. gn_replica_improve then saves the permissions. */
+GN_MUST_CHECK enum gn_err gn_replica_unlock(struct gn_replica **out, struct gn_spaces_store *s, uint32_t number,
+                                            const struct gn_kv_ticket *ticket);
+/* Deletes a stored replica that is not loaded. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_discard(struct gn_spaces_store *s, uint32_t number);
+
+/* Writes a note to the open batch. A note is a named value that another module stores with the replica. `name` can
+ * be up to 16 bytes long. */
+GN_MUST_CHECK enum gn_err gn_replica_set_note(struct gn_replica *r, const char *name, struct gn_slice value);
+/* Works like gn_replica_set_note, for a small metadata value that must be written even when the store is full. */
+GN_MUST_CHECK enum gn_err gn_replica_set_urgent_note(struct gn_replica *r, const char *name, struct gn_slice value);
+/* Reads a metadata value that gn_replica_set_note has stored. `*out` is valid until the next call on the store.
+ * Returns GN_E_NOT_FOUND if the value does not exist. */
+GN_MUST_CHECK enum gn_err gn_replica_note(const struct gn_replica *r, struct gn_slice *out, const char *name);
+
+/* ---- Permissions ---- */
+
+/* Returns the ticket that holds this node's keys and permissions. Its list of peers is empty. */
+const struct gn_kv_ticket *gn_replica_ticket(const struct gn_replica *r);
+const struct gn_kv_writers *gn_replica_writers(const struct gn_replica *r);
+/* Returns this node's writer key, which is zero if the node is read-only. */
+const struct gn_id *gn_replica_writer(const struct gn_replica *r);
+const struct gn_sodium_identity *gn_replica_identity(const struct gn_replica *r); /* Returns the writer's key pair. */
+const struct gn_crypto *gn_replica_crypto(const struct gn_replica *r);
+const struct gn_kv_source *gn_replica_source(const struct gn_replica *r);
+
+/* Saves the ticket and the grants, also when the store is full, and commits the batch. */
+GN_MUST_CHECK enum gn_err gn_replica_commit_rights(struct gn_replica *r);
+/* Adds the permissions of another ticket for the same space, and commits them. After an error, the old permissions
+ * remain. */
+GN_MUST_CHECK enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *ticket);
+/* Switches to the read key and the retired writer keys of `epochs`, which is borrowed and must not be empty. */
+void gn_replica_set_epochs(struct gn_replica *r, const struct gn_kv_epochs *epochs);
+
+/* A node that knows of a rekey whose record it lacks must not use its read key. epochs.c sets this state. */
+enum gn_replica_key_state {
+    GN_REPLICA_KEY_CURRENT,
+    GN_REPLICA_KEY_AWAITED,  /* This node may still get the record. */
+    GN_REPLICA_KEY_WITHHELD, /* The rekey has left this node out. */
+};
+void gn_replica_set_key_state(struct gn_replica *r, enum gn_replica_key_state state);
+enum gn_replica_key_state gn_replica_key_state(const struct gn_replica *r);
+/* Returns true if a rekey or this node's user has removed `peer`. */
+bool gn_replica_refuses(const struct gn_replica *r, const struct gn_id *peer);
+/* Returns the 32-byte key for traffic with `peer`, or with all members if `peer` is NULL. That is the read key, unless
+ * it is outdated or the peer is refused. The result is then a key that no other node has. */
+const uint8_t *gn_replica_traffic_key(const struct gn_replica *r, const struct gn_id *peer);
+
+/* Adds a signed write permission (grant) that was received from another member. Returns the errors of
+ * gn_kv_writers_take or of the store. */
+GN_MUST_CHECK enum gn_err gn_replica_take_grant(struct gn_replica *r, const struct gn_kv_grant *grant);
+/* Signs a write permission (grant) with the owner's key, adds it to the replica and commits it. */
+GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_grant *grant);
+
+/* ---- Entries. Data that is read stays valid until the next call on the store. ---- */
+
+/* Returns the number of entries, including tombstones. Sets `*mark` to a fingerprint that is the same for equal
+ * replicas. */
+uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark);
+/* Commits the open batch, unless the entry for `name` is already on disk. Readers must see only durable entries, but a
+ * commit for every read would keep concurrent writes from sharing one. */
+void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name);
+/* Reads and decrypts the entry for `name`. Returns GN_E_NOT_FOUND if there is none. Returns GN_E_AUTH if the value
+ * cannot be decrypted, in which case the other fields of `*out` are valid. */
+GN_MUST_CHECK enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name);
+/* These two functions visit the entries that follow `after`, in the order of names or of change numbers. The only
+ * store function that `visit` may call is gn_replica_read. */
+GN_MUST_CHECK enum gn_err gn_replica_list(struct gn_replica *r, struct gn_slice prefix, struct gn_slice after,
+                                          gn_space_visit_fn visit, void *data);
+GN_MUST_CHECK enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);
+/* Works like gn_replica_changes, but also visits the removals of revoked entries, which gn_replica_read returns as
+ * tombstones. */
+GN_MUST_CHECK enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);
+/* Reads the horizon, which is the change number of the last deletion that the store has forgotten. A watcher with a
+ * lower cursor may have missed a deletion. */
+GN_MUST_CHECK enum gn_err gn_replica_horizon(struct gn_replica *r, uint64_t *out);
+/* Checks that a watch can resume from `cursor`. Returns GN_E_STALE if this store did not issue the cursor, for
+ * example because it was restored from a backup. Returns GN_E_EXPIRED if the store has forgotten a deletion that
+ * happened after the cursor. */
+GN_MUST_CHECK enum gn_err gn_replica_check_cursor(struct gn_replica *r, uint64_t cursor);
+/* Decodes and decrypts a row that was passed to a visitor. Returns GN_E_AUTH if the value cannot be decrypted, or
+ * GN_E_CORRUPT if the row is damaged. */
+GN_MUST_CHECK enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out,
+                                          const struct gn_space_entry *row);
+
+/* Sets e->key from `name`, and encrypts the key and e->value if the space is encrypted. The encrypted bytes are
+ * valid until gn_replica_write (author.h). Returns GN_E_LIMIT if the name or value is too long, or GN_E_INVALID if the
+ * name is empty in an encrypted space. */
+GN_MUST_CHECK enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct gn_slice name);
+/* The following functions are the steps of a write, in order, for a caller that stores several entries together. */
+
+/* Commits the open batch unless `len` more entries fit into it. Call this before conditions are checked, so that no
+ * condition depends on a write that is rolled back afterwards. */
+void gn_replica_make_room(struct gn_replica *r, size_t len);
+/* The stored state of one key. */
+struct gn_replica_slot {
+    uint8_t place[GN_KV_PLACE];
+    bool found;   /* True if the key has an entry, which the remaining fields describe. */
+    bool is_seen; /* A local write sets this, because it replaces the entry knowingly. */
+    struct gn_kv_rank rank;
+    uint64_t group;           /* The entry's reference to its group (groups.h). */
+    struct gn_kv_entry entry; /* Its slices are valid until the next call on the store. */
+};
+/* Reads the state of `key`, which must be in the form that gn_replica_seal produces. */
+GN_MUST_CHECK enum gn_err gn_replica_lookup(struct gn_replica *r, struct gn_replica_slot *out, struct gn_slice key);
+/* Works like gn_replica_lookup, but reads only the entry. Returns GN_E_NOT_FOUND if there is no entry. */
+GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key);
+/* Opens a batch if necessary, and reserves it for the next `len` entries, which then reach the disk together or not at
+ * all. If `is_atomic` is true, they are not sent to other members before they are on disk. */
+GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, bool is_atomic);
+/* Works like gn_replica_reserve, for tombstones that free space. In a full store, they may use the reserve, and share
+ * no batch with values, because a value that does not fit would roll them back. */
+GN_MUST_CHECK enum gn_err gn_replica_reserve_deletions(struct gn_replica *r, size_t len);
+/* Returns true if a batch has recently failed for lack of space. */
+bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
+/* Returns true if the store is full or nearly full. */
+bool gn_spaces_store_needs_room(const struct gn_spaces_store *s);
+/* Opens a batch for one write that frees space, and that is therefore allowed when the store is full. */
+GN_MUST_CHECK enum gn_err gn_replica_reserve_urgent(struct gn_replica *r);
+/* Stores an encoded entry in `slot`. An entry of format 2 must have the position `index` in the open group, unless the
+ * slot already holds that entry. Rolls the batch back on an error. */
+GN_MUST_CHECK enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *slot,
+                                         const struct gn_kv_entry *e, const struct gn_id *hash, unsigned index);
+
+/* Encodes the stored entries of the group `number` as one item, which is valid until the next call on the store. */
+GN_MUST_CHECK enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct gn_groups_packed *packed,
+                                          uint64_t number);
+
+/* Ensures that later local writes get a version higher than `version`. */
+void gn_replica_see(struct gn_replica *r, uint64_t version);
+
+/* ---- Rechecking all entries ---- */
+
+/* Starts a check of all entries, which recheck.h then performs in steps. An interrupted check starts again
+ * after a restart. The check:
+ * - removes entries whose writer's grant no longer covers them,
+ * - gives a new version to this node's entries that are dated in the future, if recheck.h has requested that,
+ * - indexes names that can now be decrypted,
+ * - signs this node's grouped entries again in format 1 if a member needs that (older.h), and
+ * - on an owner's node, signs the entries of revoked writers again. */
+void gn_replica_check_again(struct gn_replica *r);
+bool gn_replica_is_checking(const struct gn_replica *r);
+/* Returns true if the replica has had a change since the last call that members can receive only through a sync. */
+bool gn_replica_take_news(struct gn_replica *r);
+
+/* ---- Operations for absence.c, author.c, heirs.c, older.c, recheck.c and expiry.c ---- */
+
+/* The state of author.c for one replica. */
+struct gn_replica_author {
+    const struct gn_spaces_env *env;
+    uint8_t *buffer;                    /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
+    uint64_t seen;                      /* The highest entry version seen so far. */
+    uint64_t id;                        /* The author of this node's entries (entry.h). */
+    int64_t booted_ms;                  /* The wall clock minus the time since the boot, at the last write. */
+    gn_wall_s shared_date, agreed_date; /* See dates.h. */
+};
+/* The state of heirs.c for one replica. */
+struct gn_replica_heirs {
+    /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `of`. */
+    struct gn_sodium_identity key;
+    struct gn_id of;
+    /* True if the write permission for a revoked writer's replacement key (heir key) may not be on disk yet. */
+    bool unsaved;
+};
+#define GN_REPLICA_FORMER_MAX 8U
+/* The progress of recheck.c through one replica. gn_replica_check_again resets it. */
+struct gn_replica_recheck {
+    bool active;      /* True while a check of all entries is in progress. It resumes at `from`. */
+    bool repaired;    /* True if the current check has changed or removed an entry. */
+    bool converts;    /* True if older.c has requested the check. */
+    bool redates;     /* True if gn_replica_redate has requested the check. */
+    uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
+    /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
+    uint64_t abandoned_grants;
+    gn_time_us began, ended;
+    uint8_t from[GN_KV_PLACE];
+    uint64_t lost;                              /* Value of gn_spaces_store_lost when the current check began. */
+    struct gn_id former[GN_REPLICA_FORMER_MAX]; /* This node's earlier writer keys, which epochs.c maintains. */
+};
+/* The state of older.c for one replica. */
+struct gn_replica_older {
+    gn_wall_s until; /* When the last record of an older member expires, or 0. */
+    bool unsaved;
+    bool avoids_groups; /* True if this node writes format 1 regardless of the members' releases. */
+};
+/* The state of absence.c for one replica. A time of 0 is unknown. */
+struct gn_replica_absence {
+    gn_wall_s synced_at;           /* The last complete sync, by the slower one of the two clocks. */
+    gn_wall_s away_since, back_at; /* The last long absence. */
+    gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
+    gn_wall_s grace_ends;          /* Old tombstones are kept until this time. */
+    gn_wall_s doubt_ends;          /* The end of the first week after this replica has noticed its own absence. */
+    gn_wall_s oldest_contact;      /* The last contact with the awaited member that has been silent for longest. */
+    gn_wall_s saved_at, checked_at;
+    gn_wall_s warned_at;    /* When the limit on old tombstones was last reached. */
+    uint64_t overdue_bytes; /* The size of the old tombstones that the current pass of expiry.c has kept. */
+    uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
+    unsigned syncs;         /* Number of open syncs, which sync.c counts. */
+};
+struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
+/* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */
+void gn_replica_renew_author(struct gn_replica *r);
+struct gn_replica_author *gn_replica_author(struct gn_replica *r);
+struct gn_groups *gn_replica_groups(struct gn_replica *r);
+struct gn_losers *gn_replica_losers(struct gn_replica *r);
+struct gn_replica_older *gn_replica_older(struct gn_replica *r);
+struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);
+struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r);
+struct gn_spaces_store *gn_replica_store(const struct gn_replica *r);
+/* Requests a sync with all members, for a change that gossip does not carry. */
+void gn_replica_request_sync(struct gn_replica *r);
+/* Signs a write permission (grant) with the owner's key and adds it to the open batch. */
+GN_MUST_CHECK enum gn_err gn_replica_issue_grant(struct gn_replica *r, struct gn_kv_grant *grant);
+/* Signs a grant with the owner's key and adds it in memory only. gn_replica_commit_rights saves the grant. */
+GN_MUST_CHECK enum gn_err gn_replica_add_unsaved_grant(struct gn_replica *r, struct gn_kv_grant *grant);
+/* Reads the first row at or after the position `from`. Returns GN_E_NOT_FOUND if there is none. */
+GN_MUST_CHECK enum gn_err gn_replica_next_row(struct gn_replica *r, struct gn_space_entry *out,
+                                              const uint8_t from[GN_KV_PLACE]);
+/* Returns true if `row` is indexed under the name that the entry's `key` decrypts to. */
+bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_entry *row, struct gn_slice key);
+/* Removes an entry in the open batch, keeps it as a conflict (losers.h), and records the removal for the watches. */
+GN_MUST_CHECK enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE]);
+/* Marks the check of all entries as finished, in memory and in the open batch. */
+void gn_replica_end_check(struct gn_replica *r);
+/* Rolls back the open batch after one of its writes has failed. */
+void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err);
+/* Calls gn_spaces_store_fail if `err` is an error, and returns `err`. */
+enum gn_err gn_spaces_store_fail_on(struct gn_spaces_store *s, enum gn_err err);
+/* Stores `row` again with a new change number. The row is copied first, because it points into the database. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row,
+                                                   uint32_t space);
+/* Returns the database, for a transaction of its own. The caller must commit the open batch before it begins one. */
+struct gn_space_store *gn_spaces_store_db(const struct gn_spaces_store *s);
+/* Schedules the `committed` callback after such a transaction, so that the watches are notified. */
+void gn_spaces_store_notify(struct gn_spaces_store *s);
+
+#endif

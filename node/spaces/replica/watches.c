@@ -1,0 +1,399 @@
+/* node/spaces/replica/watches.c - delivers the changes of a space to its watches. */
+#include "node/spaces/replica/watches.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "base/utf8.h"
+#include "node/spaces/replica/repair.h"
+#include "rpc/api/kv_conflicts.h"
+
+#define WATCH_TURN 200U /* Maximum number of changes sent to one watch in one loop iteration. */
+/* Maximum number of changes that are read or sent in one loop iteration, for the watches that are up to date and again
+ * for the other watches. */
+#define WORK_TURN 10000U
+#define BUCKETS 4096U
+/* The prefixes are hashed with FNV-1a, because one pass over a key then gives the hashes of all its prefixes. */
+#define FNV_BASIS 2166136261U
+#define FNV_PRIME 16777619U
+
+struct gn_watches {
+    struct gn_watches_shared *shared;
+    struct gn_replica *replica;
+    const struct gn_first_sync *first_sync;
+    struct gn_list watches;
+    /* The watches that are up to date, by the hash of their prefix. NULL while the space has no watches. */
+    struct gn_list *buckets;
+    uint64_t delivered;    /* The watches in `buckets` have received all changes up to this number. */
+    struct gn_list behind; /* The watches that must read the changes on their own. */
+    uint64_t turn;         /* Number of calls of gn_watches_report. */
+    size_t work;
+};
+
+struct watch {
+    struct gn_list_node node;
+    /* Links the watch into a bucket or into `behind`. The watch is in neither while its client has no buffer space. */
+    struct gn_list_node queue_node;
+    struct gn_watches *all;
+    struct gn_api_call *call;
+    uint64_t cursor; /* The watcher has received all changes up to this number. */
+    /* The change number of the last deletion that the replica had forgotten when the watch began (see
+     * gn_replica_horizon). */
+    uint64_t horizon;
+    uint64_t turn;
+    size_t reported; /* Number of changes sent in that turn. */
+    bool marks;      /* True until the watch has reported that it has caught up. */
+    bool paused;     /* True if the watch stopped reading before the last change. */
+    bool over;       /* True if the watch has ended. It is freed as soon as `busy` is false. */
+    bool busy;
+    size_t prefix_len;
+    uint8_t prefix[];
+};
+
+/* ---- Ending a watch ---- */
+
+static void watch_free(struct watch *w)
+{
+    struct gn_watches_shared *shared = w->all->shared;
+    GN_CHECK(shared->len > 0);
+    gn_list_remove(&w->node);
+    gn_list_remove(&w->queue_node);
+    gn_spaces_store_set_watched(shared->store, --shared->len > 0);
+    gn_alloc_free(shared->env->alloc, w);
+}
+
+static const char *why_watch_fails(enum gn_err err)
+{
+    if (err == GN_E_STALE)
+        return "the cursor is unknown to this node, which may have been restored from a backup. Discard your copy of "
+               "the keys and watch again from cursor 0";
+    if (err == GN_E_EXPIRED)
+        return "the cursor is too old: keys were deleted since then, and this node no longer knows which. Discard your "
+               "copy of the keys and watch again from cursor 0";
+    return NULL;
+}
+
+static void end_watch(struct watch *w, enum gn_err err)
+{
+    if (w->over)
+        return;
+    struct gn_api_call *call = w->call;
+    w->over = true;
+    call->cancel = NULL;
+    if (!w->busy)
+        watch_free(w);
+    if (err)
+        gn_api_fail(call, err, why_watch_fails(err));
+    else
+        gn_api_done(call, NULL);
+}
+
+static void on_watch_cancel(struct gn_api_call *call)
+{
+    end_watch(call->work, GN_E_CANCELLED);
+}
+
+void gn_watches_end(struct gn_watches *all)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->watches)
+        end_watch(GN_CONTAINER_OF(n, struct watch, node), GN_OK);
+}
+
+/* ---- Sending one change ---- */
+
+static bool has_prefix_of(const struct watch *w, struct gn_slice key)
+{
+    return key.len >= w->prefix_len && (w->prefix_len == 0 || memcmp(key.data, w->prefix, w->prefix_len) == 0);
+}
+
+/* Returns false if the row is not reported. Keys that are not valid text are replicated, but never reported. */
+static bool read_change(const struct gn_watches *all, struct gn_api_kv_event *out, const struct gn_space_entry *row)
+{
+    struct gn_kv_entry e;
+    const bool is_text = row->key.len > 0 && gn_utf8_is_text(row->key.data, row->key.len);
+    const enum gn_err err = is_text ? gn_replica_read(all->replica, &e, row) : GN_E_NOT_FOUND;
+    if (err && err != GN_E_AUTH)
+        return false;
+    if (err) /* Report a value that cannot be decrypted as a deletion, because listings omit such a key, too. */
+        e = (struct gn_kv_entry){.flags = GN_KV_TOMBSTONE, .writer = e.writer, .version = e.version};
+    out->conflict = gn_losers_exist(gn_replica_losers(all->replica), row->key);
+    out->base = (struct gn_api_kv_change){.key = row->key,
+                                          .value = e.value,
+                                          .deleted = !gn_kv_entry_is_live(&e, gn_os_clock_wall()),
+                                          .version = e.version,
+                                          .expires = e.expires,
+                                          .writer = e.writer,
+                                          .at_ms = gn_os_clock_wall_ms(),
+                                          .cursor = row->change};
+    out->expired = out->base.deleted && !(e.flags & GN_KV_TOMBSTONE);
+    return true;
+}
+
+/* Returns false if the watch cannot receive another change in this turn. The watch must be marked as busy. */
+static bool send_change(struct watch *w, const struct gn_api_kv_event *change)
+{
+    w->reported = w->turn == w->all->turn ? w->reported : 0;
+    w->turn = w->all->turn;
+    w->all->work++;
+    gn_api_part(w->call, change);
+    if (w->over || w->call->full)
+        return false;
+    w->cursor = change->base.cursor > w->cursor ? change->base.cursor : w->cursor;
+    return ++w->reported < WATCH_TURN;
+}
+
+/* Makes the watch read the changes on its own, as soon as its client has buffer space. */
+static void fall_behind(struct watch *w)
+{
+    gn_list_remove(&w->queue_node);
+    if (w->call->full)
+        return;
+    gn_list_push_back(&w->all->behind, &w->queue_node);
+    gn_alarm_within(w->all->shared->resume, GN_MS(1));
+}
+
+static void on_watch_writable(struct gn_api_call *call)
+{
+    fall_behind(call->work);
+}
+
+/* ---- The watches that are up to date ---- */
+
+static uint32_t extend_hash(uint32_t hash, uint8_t byte)
+{
+    return (hash ^ byte) * FNV_PRIME;
+}
+
+static struct gn_list *bucket_of(const struct gn_watches *all, uint32_t hash)
+{
+    return &all->buckets[(hash ^ (hash >> 16U)) % BUCKETS];
+}
+
+static void send_to_current_watch(struct watch *w, const struct gn_api_kv_event *change)
+{
+    w->cursor = w->cursor > w->all->delivered ? w->cursor : w->all->delivered;
+    w->busy = true;
+    const bool accepts_more = send_change(w, change);
+    w->busy = false;
+    if (w->over)
+        watch_free(w);
+    else if (!accepts_more)
+        fall_behind(w);
+}
+
+static bool dispatch_change(void *data, const struct gn_space_entry *row)
+{
+    struct gn_watches *all = data;
+    struct gn_api_kv_event change;
+    bool is_read = false, is_reported = true;
+    uint32_t hash = FNV_BASIS;
+    for (size_t len = 0; len <= row->key.len && is_reported; len++) {
+        GN_LIST_FOR_SAFE (n, after, bucket_of(all, hash)) {
+            struct watch *w = GN_CONTAINER_OF(n, struct watch, queue_node);
+            if (w->prefix_len != len || w->cursor >= row->change || !has_prefix_of(w, row->key))
+                continue;
+            is_reported = is_read ? is_reported : read_change(all, &change, row);
+            is_read = true;
+            if (is_reported)
+                send_to_current_watch(w, &change);
+        }
+        hash = len < row->key.len ? extend_hash(hash, row->key.data[len]) : hash;
+    }
+    all->delivered = row->change;
+    return ++all->work < WORK_TURN;
+}
+
+/* After an error or a forgotten deletion, each watch must find out on its own whether it can continue. */
+static void dissolve_buckets(struct gn_watches *all)
+{
+    for (size_t i = 0; i < BUCKETS; i++) {
+        for (struct gn_list_node *n; (n = gn_list_first(&all->buckets[i]));) {
+            struct watch *w = GN_CONTAINER_OF(n, struct watch, queue_node);
+            w->cursor = w->cursor > all->delivered ? w->cursor : all->delivered;
+            fall_behind(w);
+        }
+    }
+}
+
+static void serve_current_watches(struct gn_watches *all, uint64_t last)
+{
+    uint64_t horizon = 0;
+    all->work = 0;
+    if (gn_replica_horizon(all->replica, &horizon) || horizon > all->delivered ||
+        gn_replica_events(all->replica, all->delivered, dispatch_change, all)) {
+        dissolve_buckets(all);
+        all->work = 0;
+    }
+    if (all->work >= WORK_TURN)
+        gn_alarm_within(all->shared->resume, GN_MS(1));
+    else if (all->delivered < last)
+        all->delivered = last;
+}
+
+/* ---- The watches that read on their own ---- */
+
+static bool read_for_watch(void *data, const struct gn_space_entry *row)
+{
+    struct watch *w = data;
+    struct gn_api_kv_event change;
+    if (has_prefix_of(w, row->key) && read_change(w->all, &change, row))
+        w->paused = !send_change(w, &change);
+    else
+        w->cursor = row->change;
+    w->paused = w->paused || ++w->all->work >= WORK_TURN;
+    return !w->paused;
+}
+
+static enum gn_err read_missed_changes(struct watch *w, uint64_t last)
+{
+    const struct gn_api_replica_state state = gn_first_sync_state(w->all->first_sync);
+    uint64_t horizon = 0;
+    enum gn_err err = gn_replica_horizon(w->all->replica, &horizon);
+    w->paused = false;
+    if (!err && horizon > w->cursor && horizon > w->horizon)
+        err = GN_E_EXPIRED;
+    if (!err)
+        err = gn_replica_events(w->all->replica, w->cursor, read_for_watch, w);
+    if (err || w->paused)
+        return err;
+    w->cursor = w->cursor > last ? w->cursor : last;
+    if (w->marks && !gn_repair_is_marked(w->all->replica) && (!state.incomplete || state.offline)) {
+        (void)send_change(w,
+                          &(struct gn_api_kv_event){.base = {.at_ms = gn_os_clock_wall_ms(), .cursor = state.cursor}});
+        w->marks = w->paused = !w->over && w->call->full;
+    }
+    return GN_OK;
+}
+
+/* May free the watch. Adds the watch to `waiting` if it has used up its turn, or if its mark awaits the first sync. */
+static void catch_up(struct watch *w, uint64_t last, struct gn_list *waiting)
+{
+    uint32_t hash = FNV_BASIS;
+    w->busy = true;
+    const enum gn_err err = read_missed_changes(w, last);
+    w->busy = false;
+    gn_list_remove(&w->queue_node);
+    for (size_t i = 0; i < w->prefix_len; i++)
+        hash = extend_hash(hash, w->prefix[i]);
+    if (w->over) {
+        watch_free(w);
+    } else if (err) {
+        end_watch(w, err);
+    } else if (!w->paused) {
+        gn_list_push_back(w->marks ? waiting : bucket_of(w->all, hash), &w->queue_node);
+    } else if (!w->call->full) {
+        gn_list_push_back(waiting, &w->queue_node);
+        gn_alarm_within(w->all->shared->resume, GN_MS(1));
+    }
+}
+
+void gn_watches_report(struct gn_watches *all)
+{
+    struct gn_list waiting;
+    if (gn_list_is_empty(&all->watches)) {
+        gn_alloc_free(all->shared->env->alloc, all->buckets);
+        all->buckets = NULL;
+        return;
+    }
+    const uint64_t last = gn_spaces_store_last_durable(all->shared->store);
+    all->turn++;
+    serve_current_watches(all, last);
+    gn_list_init(&waiting);
+    all->work = 0;
+    for (struct gn_list_node *n; all->work < WORK_TURN && (n = gn_list_first(&all->behind));)
+        catch_up(GN_CONTAINER_OF(n, struct watch, queue_node), last, &waiting);
+    if (!gn_list_is_empty(&all->behind))
+        gn_alarm_within(all->shared->resume, GN_MS(1));
+    for (struct gn_list_node *n; (n = gn_list_first(&waiting));) {
+        gn_list_remove(n);
+        gn_list_push_back(&all->behind, n);
+    }
+}
+
+void gn_watches_report_own(struct gn_watches *all, const struct gn_api_kv_change *change)
+{
+    if (!gn_utf8_is_text(change->key.data, change->key.len))
+        return;
+    GN_LIST_FOR_SAFE (n, after, &all->watches) {
+        struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
+        if (has_prefix_of(w, change->key))
+            gn_api_part(w->call, &(struct gn_api_kv_event){.base = *change});
+    }
+}
+
+/* ---- Starting a watch ---- */
+
+static enum gn_err prepare_replica(struct gn_watches *all, uint64_t *horizon, const struct gn_api_kv_watch *req)
+{
+    (void)gn_spaces_store_commit(all->shared->store);
+    enum gn_err err = req->resume && req->after > 0 ? gn_replica_check_cursor(all->replica, req->after) : GN_OK;
+    if (!err)
+        err = gn_replica_horizon(all->replica, horizon);
+    if (err || all->buckets)
+        return err;
+    all->buckets = gn_alloc_zeroed(all->shared->env->alloc, BUCKETS, sizeof *all->buckets);
+    for (size_t i = 0; all->buckets && i < BUCKETS; i++)
+        gn_list_init(&all->buckets[i]);
+    all->delivered = gn_spaces_store_last_durable(all->shared->store);
+    return all->buckets ? GN_OK : GN_E_NO_MEMORY;
+}
+
+void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch *req, bool marks)
+{
+    struct gn_watches_shared *shared = all->shared;
+    if (!all->replica && (req->resume || marks)) {
+        gn_api_fail(call, GN_E_UNSUPPORTED,
+                    "this node's own space has no history. Only a replicated space can be watched from a cursor");
+        return;
+    }
+    if (shared->len == GN_WATCHES_MAX || req->prefix.len > GN_KV_ENTRY_KEY_MAX) {
+        gn_api_fail(call, GN_E_LIMIT,
+                    req->prefix.len > GN_KV_ENTRY_KEY_MAX ? "the prefix is too long: expected at most 255 bytes"
+                                                          : "too many watches: the limit is 16384");
+        return;
+    }
+    uint64_t horizon = 0;
+    enum gn_err err = gn_group_is_closing(shared->env->group) ? GN_E_CLOSED : GN_OK;
+    if (!err && all->replica)
+        err = prepare_replica(all, &horizon, req);
+    struct watch *w = err ? NULL : gn_alloc_zeroed(shared->env->alloc, 1, sizeof *w + req->prefix.len);
+    if (!w) {
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, why_watch_fails(err));
+        return;
+    }
+    *w = (struct watch){.all = all, .call = call, .horizon = horizon, .marks = marks, .prefix_len = req->prefix.len};
+    if (req->prefix.len > 0)
+        memcpy(w->prefix, req->prefix.data, req->prefix.len);
+    gn_list_push_back(&all->watches, &w->node);
+    shared->len++;
+    gn_spaces_store_set_watched(shared->store, true);
+    call->work = w;
+    call->cancel = on_watch_cancel;
+    if (!all->replica)
+        return;
+    w->cursor = req->resume ? req->after : gn_spaces_store_last_change(shared->store);
+    call->on_room = on_watch_writable;
+    fall_behind(w);
+}
+
+struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_replica *replica,
+                                  const struct gn_first_sync *first_sync)
+{
+    struct gn_watches *all = gn_alloc_zeroed(shared->env->alloc, 1, sizeof *all);
+    if (!all)
+        return NULL;
+    *all = (struct gn_watches){.shared = shared, .replica = replica, .first_sync = first_sync};
+    gn_list_init(&all->watches);
+    gn_list_init(&all->behind);
+    return all;
+}
+
+void gn_watches_free(struct gn_watches *all)
+{
+    if (!all)
+        return;
+    GN_CHECK(gn_list_is_empty(&all->watches));
+    gn_alloc_free(all->shared->env->alloc, all->buckets);
+    gn_alloc_free(all->shared->env->alloc, all);
+}

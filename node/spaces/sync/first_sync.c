@@ -1,0 +1,392 @@
+/* node/spaces/sync/first_sync.c - the state of a replica's first sync. */
+#include "node/spaces/sync/first_sync.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/spaces/replica/repair.h"
+
+#define NOTE "first-sync"      /* The note has one byte, an enum phase. A replica without the note is complete. */
+#define NOTE_REFUSED "refused" /* The id of a member whose entries this replica lacks, or an empty value. */
+#define SILENCE GN_SECONDS(4)
+#define SEARCH GN_SECONDS(10) /* A restarted node looks this long for a member with a complete replica. */
+#define RECOUNT GN_SECONDS(15)
+#define WAIT_MAX_S 86400U
+
+enum phase { COMPLETE, AWAITED, OFFLINE };
+
+struct gn_first_sync {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    enum phase phase;
+    bool is_leaving;
+    bool was_complete; /* True if the replica was complete when the node started. */
+    gn_time_us opened_at;
+    size_t founders; /* See gn_first_sync_set_founders. */
+    uint64_t ticket_epoch;
+    bool may_be_new, is_declared;
+    size_t counted_len; /* The number of members that seemed to be running at `counted_at`. */
+    gn_time_us counted_at;
+    struct gn_id refused;  /* The value of NOTE_REFUSED, or zero. */
+    gn_time_us tracked_at; /* The time of the last sync that has shown or ended a refusal. */
+    struct gn_list waiters;
+    size_t waiters_len;
+};
+
+struct waiter {
+    struct gn_list_node node;
+    struct gn_first_sync *first_sync;
+    struct gn_api_call *call;
+    gn_time_us until;
+    bool gives_up;
+};
+
+/* An owner that works offline vouches for its replica, so that a space whose other replicas are lost can be used
+ * again. */
+static void enter_phase(struct gn_first_sync *f, enum phase phase)
+{
+    f->phase = phase;
+    f->was_complete &= phase == COMPLETE;
+    gn_members_set_incomplete(f->members, f->is_leaving || phase == AWAITED ||
+                                              (phase == OFFLINE && !gn_replica_ticket(f->replica)->is_owner));
+}
+
+static enum gn_err save_phase(struct gn_first_sync *f, enum phase phase)
+{
+    const uint8_t byte = (uint8_t)phase;
+    enum gn_err err = gn_replica_set_urgent_note(f->replica, NOTE, gn_slice_of(&byte, 1));
+    if (!err)
+        err = gn_spaces_store_commit(f->store);
+    if (err)
+        return err;
+    enter_phase(f, phase);
+    gn_spaces_store_commit_soon(f->store); /* The commit's callback lets the watches report that they have caught up. */
+    return GN_OK;
+}
+
+/* Entries with a future date count unless their sender alone has a fast clock, or cannot write. Such a member could
+ * otherwise keep every new replica incomplete. */
+static bool has_refused_entries(const struct gn_members *members)
+{
+    const enum gn_kv_refusal why = gn_members_why_incomplete(members);
+    for (size_t i = 0; why == GN_KV_REFUSED_AHEAD && i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (m->last.refused_here == why &&
+            (gn_members_clock_off(members) > 0 || gn_members_share_clock(members, &m->writer)))
+            return true;
+    }
+    return why == GN_KV_REFUSED_SPACE;
+}
+
+/* `member` is NULL to clear the note. */
+static enum gn_err save_refusal(struct gn_first_sync *f, const struct gn_id *member)
+{
+    enum gn_err err = gn_replica_set_urgent_note(f->replica, NOTE_REFUSED,
+                                                 member ? gn_slice_of(member->b, GN_ID_BYTES) : gn_slice_of(NULL, 0));
+    if (!err)
+        err = gn_spaces_store_commit(f->store);
+    if (err)
+        return err;
+    f->refused = member ? *member : (struct gn_id){{0}};
+    if (!member)
+        gn_replica_request_sync(f->replica); /* Other members may be waiting for a complete replica. */
+    return GN_OK;
+}
+
+/* A refusal lasts until this replica has been equal to that of the refused member, or to a complete one. After a
+ * failure to save the note, the next sync tries again. */
+static void track_refusal(struct gn_first_sync *f)
+{
+    const bool is_refusing = has_refused_entries(f->members), is_saved = !gn_id_is_zero(&f->refused);
+    for (size_t i = 0; (is_refusing || is_saved) && i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        const bool is_source = !m->last.is_incomplete || gn_id_eq(&m->id, &f->refused);
+        const bool is_decisive =
+            is_refusing ? m->last.refused_here != GN_KV_REFUSALS : is_source && m->equal_at >= m->synced_at;
+        if (!is_decisive || m->synced_at <= f->tracked_at)
+            continue;
+        f->tracked_at = m->synced_at;
+        if (is_refusing != is_saved)
+            (void)!save_refusal(f, is_refusing ? &m->id : NULL);
+        return;
+    }
+}
+
+struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store,
+                                        struct gn_replica *replica, struct gn_members *members)
+{
+    struct gn_slice note;
+    struct gn_first_sync *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
+    if (!f)
+        return NULL;
+    *f = (struct gn_first_sync){
+        .env = env, .store = store, .replica = replica, .members = members, .opened_at = gn_os_clock_now()};
+    gn_list_init(&f->waiters);
+    if (gn_replica_note(replica, &note, NOTE) == GN_OK && note.len == 1)
+        enter_phase(f, note.data[0] <= OFFLINE ? (enum phase)note.data[0] : AWAITED);
+    if (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len == GN_ID_BYTES)
+        memcpy(f->refused.b, note.data, GN_ID_BYTES);
+    f->was_complete = f->phase == COMPLETE;
+    return f;
+}
+
+void gn_first_sync_free(struct gn_first_sync *f)
+{
+    if (!f)
+        return;
+    GN_CHECK(f->waiters_len == 0);
+    gn_alloc_free(f->env->alloc, f);
+}
+
+enum gn_err gn_first_sync_require(struct gn_first_sync *f)
+{
+    return save_phase(f, AWAITED);
+}
+
+enum gn_err gn_first_sync_allow_offline(struct gn_first_sync *f)
+{
+    const enum gn_err err = gn_id_is_zero(&f->refused) ? GN_OK : save_refusal(f, NULL);
+    return !err && f->phase == AWAITED ? save_phase(f, OFFLINE) : err;
+}
+
+void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving)
+{
+    f->is_leaving = is_leaving;
+    enter_phase(f, f->phase);
+}
+
+struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
+{
+    return (struct gn_api_replica_state){
+        .incomplete = f->phase != COMPLETE, .offline = f->phase == OFFLINE, .cursor = gn_spaces_store_cursor(f->store)};
+}
+
+bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const gn_time_us response_wait = gn_members_have_completed(f->members) ? 2U * GN_MEMBERS_OVERDUE : SEARCH;
+    for (size_t i = 0; f->was_complete && i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        const bool is_sending = m->heard_at && m->failures == 0 && now - m->heard_at < SILENCE;
+        if (!m->candidate && (!m->synced_at || m->last.cut) && (is_sending || now - f->opened_at < response_wait))
+            return true;
+    }
+    return false;
+}
+
+bool gn_first_sync_has_refused(const struct gn_first_sync *f)
+{
+    return has_refused_entries(f->members) || !gn_id_is_zero(&f->refused);
+}
+
+bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members)
+{
+    struct gn_slice note;
+    return gn_members_is_incomplete(members) || has_refused_entries(members) ||
+           (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len > 0);
+}
+
+/* A member of release 0.1.0 does not report that it lacks grouped entries, so the other members are tried first. */
+bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, const struct gn_kv_session *session)
+{
+    if (!gn_kv_session_is_peer_older(session) || !gn_members_is_incomplete(members))
+        return gn_kv_session_is_peer_incomplete(session);
+    for (size_t i = 0; i < gn_members_len(members); i++) {
+        const struct gn_member *m = gn_members_at(members, i);
+        if (!m->candidate && m->reach == GN_MEMBER_REPORTED && m->release != GN_KV_RELEASE_OLDER) {
+            gn_members_want(members, peer, false);
+            return true;
+        }
+    }
+    return gn_kv_session_has_withheld(session);
+}
+
+/* ---- The founders ---- */
+
+void gn_first_sync_declare(struct gn_first_sync *f)
+{
+    f->is_declared = true;
+}
+
+bool gn_first_sync_lacks_source(const struct gn_first_sync *f)
+{
+    return f->is_declared && f->phase == AWAITED;
+}
+
+void gn_first_sync_set_founders(struct gn_first_sync *f, size_t founders, const struct gn_kv_ticket *ticket)
+{
+    f->founders = founders;
+    f->ticket_epoch = ticket->epoch;
+    f->may_be_new = founders > 0 && ticket->peers_len == 0;
+}
+
+size_t gn_first_sync_awaited_majority(const struct gn_first_sync *f)
+{
+    if (f->phase != AWAITED || f->founders < 2U)
+        return 0;
+    /* Each later rekey may have removed a member, whose replacement cannot join before the tickets are replaced. */
+    const uint64_t epoch = gn_replica_ticket(f->replica)->epoch;
+    const uint64_t rekeys = epoch > f->ticket_epoch ? epoch - f->ticket_epoch : 0;
+    const size_t voters = f->founders < GN_MEMBERS_MAX ? f->founders : GN_MEMBERS_MAX;
+    return rekeys < voters ? (voters - 1U - (size_t)rekeys) / 2U + 1U : 1U;
+}
+
+static bool has_majority(struct gn_first_sync *f)
+{
+    const size_t majority = gn_first_sync_awaited_majority(f);
+    size_t synced = 0;
+    bool has_source = false;
+    if (majority == 0)
+        return true;
+    gn_members_widen(f->members);
+    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
+        const struct gn_member *m = gn_members_record_at(f->members, i);
+        if (m->reach != GN_MEMBER_REACHED || m->last.cut || m->last.refused_here != GN_KV_REFUSALS)
+            continue;
+        synced++;
+        has_source |= !m->last.is_incomplete;
+    }
+    /* After a rekey, the check drops the entries that a removed member has delivered. */
+    return has_source && synced >= majority && !gn_replica_is_checking(f->replica) &&
+           gn_replica_key_state(f->replica) == GN_REPLICA_KEY_CURRENT;
+}
+
+/* Marks the members that seem to be running, and syncs with them again if they are enough. */
+static void count_founders(struct gn_first_sync *f)
+{
+    f->counted_at = gn_os_clock_now();
+    f->counted_len = 0;
+    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
+        struct gn_member *m = gn_members_record_at(f->members, i);
+        m->is_founder = m->reach == GN_MEMBER_REACHED;
+        f->counted_len += m->is_founder;
+    }
+    for (size_t i = 0; f->counted_len + 1U >= f->founders && i < gn_members_known_len(f->members); i++)
+        if (gn_members_record_at(f->members, i)->is_founder)
+            gn_members_require_sync(f->members, gn_members_record_at(f->members, i));
+}
+
+/* Returns true if enough members have reported that they have never synced, and no member remains to be tried. Each
+ * must respond both before and after one count, because a replaced node would otherwise count under two ids. */
+static bool have_founders_met(struct gn_first_sync *f)
+{
+    const gn_time_us recount = RECOUNT * (1U + f->founders / GN_MEMBERS_MAX);
+    size_t met = 1;
+    bool has_untried = false;
+    gn_members_widen(f->members);
+    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
+        struct gn_member *m = gn_members_record_at(f->members, i);
+        if (m->synced_at && !m->last.is_incomplete)
+            return false;
+        if (!m->is_active && (m->must_sync || m->reach == GN_MEMBER_REPORTED))
+            gn_members_require_sync(f->members, m); /* The members of a large fleet take turns. */
+        has_untried |= !m->synced_at && m->reach == GN_MEMBER_REPORTED;
+        met += m->is_founder && m->synced_at > f->counted_at;
+    }
+    if (met < f->founders && (f->counted_len + 1U < f->founders || gn_os_clock_now() - f->counted_at > recount))
+        count_founders(f);
+    /* A member that has the data gets some time to appear, in case the fleet has more members than founders. */
+    return met >= f->founders && !has_untried && gn_os_clock_now() - f->opened_at > SILENCE;
+}
+
+size_t gn_first_sync_missing_founders(const struct gn_first_sync *f)
+{
+    const bool is_founding = f->phase == AWAITED && f->may_be_new && !gn_members_have_completed(f->members);
+    return is_founding && f->founders > f->counted_len ? f->founders - f->counted_len - 1U : 0;
+}
+
+/* ---- Waiting calls ---- */
+
+static void end_wait(struct waiter *w, enum gn_err err)
+{
+    struct gn_api_call *call = w->call;
+    const char *why = w->first_sync->phase == COMPLETE ? GN_API_SPACE_INCOMPLETE ", because " GN_REPAIR_DAMAGED
+                                                       : GN_API_SPACE_INCOMPLETE
+                          ", because its first sync has not finished";
+    gn_list_remove(&w->node);
+    w->first_sync->waiters_len--;
+    gn_alloc_free(w->first_sync->env->alloc, w);
+    call->cancel = NULL;
+    if (err)
+        gn_api_fail(call, err, err == GN_E_TIMEOUT ? why : NULL);
+    else
+        gn_api_done(call, NULL);
+}
+
+static void on_wait_cancel(struct gn_api_call *call)
+{
+    end_wait(call->work, GN_E_CANCELLED);
+}
+
+static bool are_members_silent(const struct gn_first_sync *f)
+{
+    gn_time_us heard_at = f->opened_at;
+    for (size_t i = 0; i < gn_members_len(f->members); i++) {
+        const struct gn_member *m = gn_members_at(f->members, i);
+        heard_at = m->meeting ? gn_time_max(heard_at, m->heard_at) : heard_at;
+    }
+    return gn_os_clock_now() - heard_at > SILENCE;
+}
+
+/* Ends the wait if its outcome is known. */
+static void check_waiter(struct waiter *w)
+{
+    const struct gn_first_sync *f = w->first_sync;
+    if (f->phase == COMPLETE && !gn_repair_is_marked(f->replica))
+        end_wait(w, GN_OK);
+    else if (gn_os_clock_now() >= w->until || (w->gives_up && (f->phase == OFFLINE || are_members_silent(f))))
+        end_wait(w, GN_E_TIMEOUT);
+}
+
+void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool gives_up)
+{
+    if (f->waiters_len == GN_FIRST_SYNC_WAITERS_MAX) {
+        gn_api_fail(call, GN_E_FULL,
+                    "4096 requests are already waiting for the space's first sync, which is the limit");
+        return;
+    }
+    struct waiter *w = gn_alloc_zeroed(f->env->alloc, 1, sizeof *w);
+    if (!w) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    const uint64_t seconds = timeout_s == 0 ? GN_API_FIRST_SYNC_S : timeout_s < WAIT_MAX_S ? timeout_s : WAIT_MAX_S;
+    *w = (struct waiter){
+        .first_sync = f, .call = call, .until = gn_os_clock_now() + GN_SECONDS(seconds), .gives_up = gives_up};
+    gn_list_push_back(&f->waiters, &w->node);
+    f->waiters_len++;
+    call->work = w;
+    call->cancel = on_wait_cancel;
+    check_waiter(w);
+}
+
+void gn_first_sync_tick(struct gn_first_sync *f)
+{
+    struct gn_list due;
+    track_refusal(f);
+    /* After a failure to save the state, the next tick tries again. */
+    if (f->phase != COMPLETE && gn_members_have_completed(f->members) && has_majority(f))
+        (void)!save_phase(f, COMPLETE);
+    if (f->phase == AWAITED && f->may_be_new && have_founders_met(f) && save_phase(f, COMPLETE) == GN_OK)
+        GN_LOG(f->env->log, GN_LOG_INFO, "spaces.founded", GN_F_ID("space", &gn_replica_ticket(f->replica)->space));
+    /* The callback of a finished call can cancel other calls, so the list is not iterated in place. */
+    gn_list_init(&due);
+    for (struct gn_list_node *n; (n = gn_list_first(&f->waiters));) {
+        gn_list_remove(n);
+        gn_list_push_back(&due, n);
+    }
+    for (struct gn_list_node *n; (n = gn_list_first(&due));) {
+        gn_list_remove(n);
+        gn_list_push_back(&f->waiters, n);
+        check_waiter(GN_CONTAINER_OF(n, struct waiter, node));
+    }
+}
+
+void gn_first_sync_close(struct gn_first_sync *f)
+{
+    for (struct gn_list_node *n; (n = gn_list_first(&f->waiters));)
+        end_wait(GN_CONTAINER_OF(n, struct waiter, node), GN_E_CLOSED);
+}

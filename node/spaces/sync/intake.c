@@ -1,0 +1,167 @@
+/* node/spaces/sync/intake.c - judges each entry of a received item, and stores the accepted entries with their proof.
+ */
+#include "node/spaces/sync/intake.h"
+
+#include "base/os_clock.h"
+#include "node/spaces/conflicts/absence.h"
+#include "node/spaces/conflicts/conflicts.h"
+#include "node/spaces/conflicts/undo_store.h"
+#include "node/spaces/members/old_releases.h"
+#include "node/spaces/rekey/revoked_writers.h"
+#include "node/spaces/replica/dates.h"
+#include "overlay/spaces/validate.h"
+
+/* One entry of an item, with the stored entry for the same key. */
+struct candidate {
+    struct gn_kv_entry entry;
+    struct gn_replica_slot slot;
+};
+
+/* Orders the results for entries. A refusal because of a revocation is the least serious, because it is expected. */
+static unsigned severity_of(enum gn_err err)
+{
+    const enum gn_kv_refusal refusal = gn_kv_refusal_of(err);
+    if (refusal == GN_KV_REFUSALS)
+        return err == GN_OK ? 1U : 0U;
+    return refusal == GN_KV_REFUSED_REVOKED ? 2U : 3U + (unsigned)refusal;
+}
+
+static enum gn_err more_serious(enum gn_err a, enum gn_err b)
+{
+    return severity_of(a) > severity_of(b) ? a : b;
+}
+
+static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
+                               const struct gn_id *hash)
+{
+    enum gn_err err = gn_kv_entry_decode(&c->entry, in->item.entries[index]);
+    if (!err)
+        err = gn_replica_lookup(r, &c->slot, c->entry.key);
+    if (err)
+        return err;
+    const struct gn_kv_rank rank = gn_kv_rank_of(&c->entry, hash);
+    const struct gn_kv_rank *stored = c->slot.found ? &c->slot.rank : NULL;
+    const uint64_t wall_ms = gn_os_clock_wall_ms();
+    if (!gn_absence_accepts(r, &c->entry, wall_ms / 1000U) &&
+        !gn_kv_judge_replaces(&c->entry, stored, gn_replica_writers(r)))
+        return GN_E_EXPIRED;
+    err = gn_kv_judge_unsigned(&rank, &c->entry, stored, gn_replica_writers(r),
+                               gn_dates_latest_ms(r, wall_ms, in->shared_date));
+    const bool adopts = in->adopts_until && gn_kv_version_ms(c->entry.version) / 1000U <= in->adopts_until &&
+                        !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
+                        !gn_replica_is_after_revocation(r, &c->entry);
+    return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;
+}
+
+/* Returns true if the entry is stale, but should be kept as a conflict. `verdict` is the result of judge_entry. */
+static bool is_late_loser(struct gn_replica *r, const struct candidate *c, enum gn_err verdict)
+{
+    return verdict == GN_E_STALE && gn_losers_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
+           gn_kv_writers_check(gn_replica_writers(r), &c->entry.writer, c->entry.version) == GN_OK;
+}
+
+enum gn_err gn_intake_weigh(struct gn_replica *r, const struct gn_intake *in)
+{
+    enum gn_err result = GN_E_STALE;
+    for (unsigned i = 0; i < in->item.proof.size; i++) {
+        struct candidate c;
+        struct gn_id hash;
+        if (in->item.entries[i].len == 0)
+            continue;
+        gn_kv_entry_hash(&hash, &(struct gn_kv_entry){.bytes = in->item.entries[i]}, gn_replica_crypto(r));
+        const enum gn_err err = judge_entry(r, &c, in, i, &hash);
+        if (!err || is_late_loser(r, &c, err))
+            return GN_OK;
+        result = more_serious(result, err);
+    }
+    return result;
+}
+
+/* Returns true if the item has only tombstones, and `first` replaces a larger entry. */
+static bool frees_space(const struct gn_intake *in, const struct candidate *first)
+{
+    struct gn_kv_entry e;
+    bool frees = first->slot.found && first->slot.entry.bytes.len > first->entry.bytes.len;
+    for (unsigned i = 0; i < in->item.proof.size && frees; i++)
+        frees = in->item.entries[i].len == 0 ||
+                (gn_kv_entry_decode(&e, in->item.entries[i]) == GN_OK && (e.flags & GN_KV_TOMBSTONE));
+    return frees;
+}
+
+static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, const struct gn_intake *in,
+                                   unsigned index, const struct gn_id *leaves)
+{
+    if (in->adopts_until) {
+        enum gn_err err = gn_replica_reserve(r, 1, false);
+        err = err ? err : gn_replica_lookup(r, &c->slot, c->entry.key);
+        err = err ? err : gn_displaced_keep(r, &c->slot, &c->entry);
+        err = err ? err : gn_replica_inherit(r, &c->entry);
+        return err == GN_E_AGAIN ? gn_replica_inherit(r, &c->entry) : err;
+    }
+    /* The first entry reserves room for all, so that no commit separates the entries from their record. */
+    enum gn_err err = GN_OK;
+    if (in->stored == 0)
+        err = frees_space(in, c) ? gn_replica_reserve_deletions(r, in->item.len)
+                                 : gn_replica_reserve(r, in->item.len, false);
+    if (!err && in->stored == 0 && in->item.is_group)
+        err = gn_spaces_store_fail_on(gn_replica_store(r),
+                                      gn_groups_receive(gn_replica_groups(r), &in->item.proof, leaves));
+    if (!err && in->stored == 0 && c->slot.found) /* These steps have invalidated the slices of the stored entry. */
+        err = gn_replica_lookup(r, &c->slot, c->entry.key);
+    if (!err)
+        err = gn_displaced_keep(r, &c->slot, &c->entry);
+    return err ? err : gn_replica_put(r, &c->slot, &c->entry, &leaves[index], index);
+}
+
+/* Bit i of `losers` selects entry i. This follows the accepted entries, because it may start a new batch. */
+static enum gn_err keep_late_losers(struct gn_replica *r, const struct gn_intake *in, uint64_t losers)
+{
+    enum gn_err err = GN_OK;
+    for (unsigned i = 0; i < in->item.proof.size && !err; i++) {
+        struct gn_kv_entry e;
+        if ((losers >> i & 1U) && gn_kv_entry_decode(&e, in->item.entries[i]) == GN_OK)
+            err = gn_conflicts_keep(r, &e);
+    }
+    return err;
+}
+
+enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
+{
+    struct gn_id leaves[GN_KV_GROUP_MAX];
+    enum gn_err result = GN_E_STALE;
+    bool is_verified = in->is_verified;
+    uint64_t losers = 0, latest = 0;
+    in->stored = 0;
+    gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
+    gn_replica_make_room(r, in->item.len);
+    for (unsigned i = 0; i < in->item.proof.size && gn_kv_refusal_of(result) != GN_KV_REFUSED_SPACE; i++) {
+        struct candidate c;
+        if (in->item.entries[i].len == 0)
+            continue;
+        enum gn_err err = judge_entry(r, &c, in, i, &leaves[i]);
+        const bool is_loser = is_late_loser(r, &c, err);
+        /* The signature is verified only if an entry is acceptable, so that a duplicate costs little. */
+        if ((!err || is_loser) && !is_verified &&
+            !gn_kv_item_verify(&in->item, leaves, &gn_replica_ticket(r)->space, gn_replica_crypto(r)))
+            return GN_E_AUTH;
+        is_verified |= !err || is_loser;
+        losers |= (uint64_t)is_loser << i;
+        if (!err)
+            err = store_candidate(r, &c, in, i, leaves);
+        in->stored += !err;
+        latest = !err && c.entry.version > latest ? c.entry.version : latest;
+        result = more_serious(result, err);
+    }
+    (void)gn_dates_share(r, gn_kv_version_ms(latest) / 1000U);
+    if (in->stored > 0 && in->item.is_group && !in->adopts_until)
+        gn_older_received_group(r, &in->item.writer);
+    const enum gn_err err = gn_kv_refusal_of(result) == GN_KV_REFUSED_SPACE ? GN_OK : keep_late_losers(r, in, losers);
+    return err ? err : result;
+}
+
+enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice item, bool is_verified)
+{
+    struct gn_intake in = {.is_verified = is_verified};
+    const enum gn_err err = gn_kv_item_decode(&in.item, item);
+    return err ? err : gn_intake_store(r, &in);
+}

@@ -1,0 +1,30 @@
+/* node/spaces/sync/intake.h - validates and stores the items that other members send.
+ *
+ * An item (overlay/spaces/group.h) has one signature, but each of its entries is validated separately. The result for
+ * an item is the most serious error among its entries, so some entries may have been stored despite an error. An entry
+ * that is stale or has expired determines the result only if all entries are such entries. The errors are those of
+ * gn_kv_item_decode, of gn_kv_judge and of the store. All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_SPACES_SYNC_INTAKE_H
+#define GN_NODE_SPACES_SYNC_INTAKE_H
+
+#include "node/spaces/replica/store.h"
+
+struct gn_intake {
+    struct gn_kv_item item;
+    bool is_verified; /* True if the caller has already verified the signature. */
+    /* 0 unless this node is an owner that collects the entries of the item's writer, whose revocation is in progress.
+     * The entries up to this date are then signed again with the writer's heir key. */
+    gn_wall_s adopts_until;
+    gn_wall_s shared_date; /* The sender's shared date (dates.h), or 0. */
+    size_t stored;         /* Set by gn_intake_store to the number of entries that it has stored. */
+};
+
+/* Returns GN_OK if gn_intake_store would store an entry, assuming that the signature is valid. Stores nothing. */
+GN_MUST_CHECK enum gn_err gn_intake_weigh(struct gn_replica *r, const struct gn_intake *in);
+/* Writes the acceptable entries to the open batch. The item must not point into the store. */
+GN_MUST_CHECK enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in);
+/* Decodes an item and calls gn_intake_store. */
+GN_MUST_CHECK enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice item, bool is_verified);
+
+#endif

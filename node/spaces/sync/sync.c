@@ -1,0 +1,1084 @@
+/* node/spaces/sync/sync.c - schedules sync sessions and connects them to streams, timers and worker threads.
+ *
+ * An exchange is one stream together with the session (overlay/spaces/session.h) that runs on it. Each space has at
+ * most one exchange with each member, apart from pushes. A replica that is catching up syncs with one member at a
+ * time, so that it does not download the same entries several times.
+ */
+#include "node/spaces/sync/sync.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/buffer.h"
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/spaces/conflicts/absence.h"
+#include "node/spaces/conflicts/conflicts.h"
+#include "node/spaces/members/old_releases.h"
+#include "node/spaces/members/pings.h"
+#include "node/spaces/replica/dates.h"
+#include "node/spaces/replica/recheck.h"
+#include "node/spaces/replica/repair.h"
+#include "node/spaces/sync/first_sync.h"
+#include "node/spaces/sync/intake.h"
+#include "node/spaces/sync/source.h"
+#include "node/spaces/sync/verify.h"
+#include "node/spaces/write/push.h"
+#include "rpc/api/spaces.h"
+#include "transport/link/link_admission.h"
+
+#define BULK_ENTRIES 1024U /* This many entries in one session or push indicate an import. */
+#define EXCHANGES_MAX 16U  /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
+#define OVERDUE_MAX 32U    /* Number of additional sessions that may wait for an overdue first response. */
+#define OUT_BYTES (2U * GN_KV_FRAME_MAX)
+#define KEEPALIVE_INTERVAL GN_SECONDS(2)
+/* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
+#define SILENCE_MIN GN_SECONDS(3)
+#define TURN_BYTES (128U * 1024U) /* A sync yields to the event loop after writing this many bytes. */
+/* While the replica is catching up, it syncs with one member at a time. A sync may block the other members for this
+ * long, however slow it is. */
+#define CATCH_UP_GRACE GN_SECONDS(5)
+/* After CATCH_UP_GRACE, a sync keeps blocking the other members only if it delivers this many new entries per
+ * second. */
+#define CATCH_UP_RATE_MIN 100U
+#define DIAL_MAX GN_SECONDS(45)
+/* A member of an older release waits at most this long while this node signs its grouped entries again. */
+#define CONVERSION_WAIT GN_SECONDS(5)
+/* A group with this many entries is not given to a worker, because storing it takes longer than verifying it. */
+#define DIRECT_GROUP_MIN 8U
+#define GATHERED_MAX (UINT32_C(1) << 20U) /* The largest push of this release fits into this many bytes. */
+#define GATHERING_MAX GN_MS(250)
+#define GATHERING_RTT_MAX GN_MS(20) /* On a longer path, a push is paced, so storing it on arrival saves time. */
+
+struct gn_sync {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_list spaces, exchanges;
+    size_t exchanges_len; /* Number of sync streams whose space is known. */
+    struct gn_link_admission admission;
+    struct gn_alarm push; /* Timer that resumes the exchanges that yielded after TURN_BYTES. */
+    struct gn_pings pings;
+    struct gn_verifier verifier;
+};
+
+struct gn_sync_space {
+    struct gn_list_node node;
+    struct gn_sync *sync;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_revocations *revocations;
+    struct gn_rekeying *rekeying;
+    unsigned held; /* Number of sync streams that refer to this space. */
+    bool leaving;
+    char problem[160];
+    char store_problem[160]; /* The reason why this node last failed to store received entries. */
+    uint64_t taken;          /* Number of entries that all syncs have stored, excluding pushes. */
+};
+
+/* One stream to another member, with its sync session. The exchange lives until the stream is closed and all of its
+ * entries have been verified. */
+struct exchange {
+    struct gn_list_node node;
+    struct gn_sync *sync;
+    /* The space that is being synced. It is NULL if no session could be opened. */
+    struct gn_sync_space *space;
+    struct gn_link_stream *stream; /* The QUIC stream, or NULL after it has closed. */
+    struct gn_kv_session *session;
+    struct gn_contact peer;
+    unsigned verifying; /* Number of this exchange's batches that are queued or being verified. */
+    bool begins, fin_sent;
+    /* True if this stream only receives new writes that a member has pushed (push.h), and does not compare the
+     * replicas. */
+    bool is_push;
+    bool superseded;      /* True if the exchange is being closed in favour of another exchange. */
+    bool has_departed;    /* True if the peer has announced that it will not return. */
+    bool more;            /* True if the exchange has yielded and has more data to write. */
+    bool refused;         /* True if the peer refused some of the entries that were sent. */
+    bool refused_revoked; /* See struct gn_member_sync. */
+    uint64_t change;      /* The last committed change number when the session started. */
+    uint64_t lost;        /* Value of gn_spaces_store_lost when the session started. */
+    uint64_t taken;       /* Number of received entries that were new and were stored. */
+    uint64_t adopted;     /* Number of stored entries of writers whose revocation is in progress. */
+    uint64_t unlisted;    /* Value of gn_spaces_source_unlisted when the session started. */
+    gn_time_us began_at;
+    struct gn_verify_batch *batch; /* The batch to which received entries are being added, or NULL. */
+    gn_time_us authenticated_at;   /* When the peer proved its membership, or 0 if it has not done so. */
+    gn_time_us heard_at, sent_at;
+    struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
+    uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
+    struct gn_buffer gathered; /* The received part of a push that has not been read yet. */
+    size_t out_len;
+    /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
+     * non-member uses little memory. */
+    uint8_t *out;
+    gn_wall_s claim;       /* The result of gn_absence_claim when the session was opened. */
+    uint64_t taken_before; /* The value of space->taken at that time. */
+};
+
+static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
+{
+    if (strcmp(sp->problem, text) != 0) /* Log a problem once, instead of in every session. */
+        GN_LOG(sp->sync->env->log, GN_LOG_WARN, event, GN_F_ID("space", &gn_replica_ticket(sp->replica)->space),
+               GN_F_STR("what", text));
+    (void)snprintf(sp->problem, sizeof sp->problem, "%s", text);
+}
+
+/* ---- Resolving duplicate exchanges ---- */
+
+/* If two members start a sync simultaneously, every entry would be sent twice. Neither member knows whether its own
+ * stream has arrived. A member that receives the other's stream therefore withdraws its own if its own is still
+ * connecting, or if it has the larger id. If its own exchange has already been answered, entries may be in flight,
+ * so it refuses the incoming stream instead. See docs/reference/protocol.md, section 8.4. */
+
+/* Returns false if the stream has ended, even if its `closed` callback has not run yet. */
+static bool is_exchange_active(const struct exchange *m)
+{
+    return m->stream && !gn_link_is_over(m->stream);
+}
+
+static bool is_exchange_with(const struct exchange *m, const struct gn_sync_space *sp, const struct gn_id *id)
+{
+    return is_exchange_active(m) && !m->is_push && m->space == sp && gn_id_eq(&m->peer.id, id);
+}
+
+/* Returns true if a sync with the member is active, regardless of which side started it. */
+static bool has_exchange_with(const struct gn_sync_space *sp, const struct gn_id *id)
+{
+    GN_LIST_FOR (n, &sp->sync->exchanges)
+        if (is_exchange_with(GN_CONTAINER_OF(n, struct exchange, node), sp, id))
+            return true;
+    return false;
+}
+
+/* Returns a timeout of `least`, or of the given number of QUIC probe timeouts if that is longer on this connection. */
+static gn_time_us exchange_timeout(const struct exchange *m, gn_time_us least, unsigned ptos)
+{
+    return m->stream ? gn_time_max(least, ptos * gn_link_pto(m->stream)) : least;
+}
+
+/* Returns true if nothing has arrived for a while, because the stream is still connecting or the peer is
+ * unreachable. */
+static bool is_exchange_silent(const struct exchange *m)
+{
+    return gn_os_clock_now() - m->heard_at > exchange_timeout(m, SILENCE_MIN, 2);
+}
+
+bool gn_sync_is_hearing(const struct gn_sync_space *sp)
+{
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->space == sp && is_exchange_active(m) && !is_exchange_silent(m))
+            return true;
+    }
+    return false;
+}
+
+static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *id)
+{
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (is_exchange_with(m, sp, id) && is_exchange_silent(m))
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if the replica is catching up from a member other than `except`. After a node was offline, all
+ * members sync with it together, and each would send the same entries. The node therefore completes one exchange and
+ * makes the other members retry later. */
+static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *except)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!gn_members_were_offline(sp->members))
+        return false;
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->space == sp && is_exchange_active(m) && m->authenticated_at && !gn_id_eq(&m->peer.id, except) &&
+            (now - m->authenticated_at < exchange_timeout(m, CATCH_UP_GRACE, 4) ||
+             m->taken > (now - m->authenticated_at) / GN_SECONDS(1) * CATCH_UP_RATE_MIN))
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if an incoming sync should be refused as a duplicate. That is the case if this node has the larger id
+ * and the member has just responded to this node's own sync. */
+static bool is_answered(const struct gn_sync_space *sp, const struct gn_id *id)
+{
+    GN_LIST_FOR (n, &sp->sync->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (is_exchange_with(m, sp, id) && m->begins && m->authenticated_at &&
+            gn_os_clock_now() - m->authenticated_at < exchange_timeout(m, CATCH_UP_GRACE, 4))
+            return gn_id_cmp(gn_host_id(sp->sync->env->host), id) > 0;
+    }
+    return false;
+}
+
+/* Returns true if the sync `m` makes the sync `o` with the same member redundant. `m` was started by the member, and
+ * has either just begun or completed successfully. */
+static bool is_exchange_needless(const struct exchange *o, const struct exchange *m)
+{
+    if (!o->begins)
+        return is_exchange_active(m); /* The member has started a new exchange, so it has abandoned the previous one. */
+    return !is_exchange_active(m) || !gn_link_stands(o->stream) ||
+           gn_id_cmp(gn_host_id(m->sync->env->host), &m->peer.id) > 0;
+}
+
+static void end_needless_exchanges(const struct exchange *m)
+{
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o == m || !is_exchange_with(o, m->space, &m->peer.id) || !is_exchange_needless(o, m))
+            continue;
+        /* `o` may have been started for a write that `m`, which has already finished, was too early to include. */
+        if (o->begins && !is_exchange_active(m) && m->change < gn_spaces_store_last_change(m->sync->store))
+            gn_members_want(m->space->members, &m->peer.id, false);
+        o->superseded = true;
+        gn_link_abort(o->stream, GN_LINK_DONE);
+    }
+}
+
+/* ---- Ending an exchange ---- */
+
+/* Frees the exchange if its stream is closed and none of its batches is being verified. */
+static void free_ended_exchange(struct exchange *m)
+{
+    struct gn_sync *s = m->sync;
+    if (m->verifying > 0 || m->stream)
+        return;
+    gn_list_remove(&m->node);
+    if (m->space) {
+        GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
+        s->exchanges_len--;
+        m->space->held--;
+        gn_replica_absence(m->space->replica)->syncs -= !m->is_push;
+    }
+    gn_kv_session_free(m->session);
+    gn_buffer_fini(&m->gathered, s->env->alloc);
+    gn_alloc_free(s->env->alloc, m->out);
+    gn_alloc_free(s->env->alloc, m);
+}
+
+static void abort_exchange(struct exchange *m, enum gn_err err)
+{
+    GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.gave_up", GN_F_ID("peer", &m->peer.id), GN_F_ERR("err", err));
+    if (m->space && (err == GN_E_CORRUPT || err == GN_E_IO))
+        set_space_problem(m->space, "spaces.store.failed",
+                          err == GN_E_IO ? "cannot sync, because reading the replica from the disk failed"
+                                         : "cannot sync, because the replica contains corrupt data");
+    gn_link_abort(m->stream, gn_err_class(err) == GN_ERR_CLASS_PEER ? GN_LINK_BAD_REQUEST
+                             : err == GN_E_FULL                     ? GN_LINK_BUSY
+                                                                    : GN_LINK_INTERNAL);
+}
+
+static enum gn_kv_refusal why_refused_here(const struct exchange *m)
+{
+    const struct gn_kv_result *result = gn_kv_session_result(m->session);
+    for (unsigned i = GN_KV_REFUSALS; i-- > 0;)
+        if (i != GN_KV_REFUSED_REVOKED && result->refused[i] > 0)
+            return (enum gn_kv_refusal)i;
+    return GN_KV_REFUSALS;
+}
+
+/* Returns true if another sync has delivered entries since `m` was opened. */
+static bool has_overlapped(const struct exchange *m)
+{
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        const struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o->space == m->space && !o->is_push && o->verifying > 0)
+            return true;
+    }
+    return m->space->taken - m->taken_before != m->taken;
+}
+
+/* A sync ends an absence only if it has screened all entries. Concurrent syncs are repeated, because they have stated
+ * an outdated claim, so that their peers could still deliver deleted keys. */
+static void note_informed(const struct exchange *m)
+{
+    struct gn_sync_space *sp = m->space;
+    const bool has_missed = gn_absence_has_missed(sp->replica, m->session);
+    if (has_missed && has_overlapped(m)) {
+        gn_members_want(sp->members, &m->peer.id, false);
+        return;
+    }
+    gn_absence_synced(sp->replica, m->session, sp->members);
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o->space != sp || o->is_push || !is_exchange_active(o) || o->claim == gn_absence_claim(sp->replica) ||
+            (o->authenticated_at && !has_missed))
+            continue;
+        gn_members_want(sp->members, &o->peer.id, false);
+        o->superseded = true;
+        gn_link_abort(o->stream, GN_LINK_DONE);
+    }
+}
+
+static void note_completed(struct exchange *m)
+{
+    uint64_t mark = 0;
+    (void)gn_replica_count(m->space->replica, &mark);
+    const struct gn_member_sync sync = {.mark = mark,
+                                        .began_at = m->began_at,
+                                        .initiated = m->begins,
+                                        .cut = gn_kv_session_was_cut(m->session),
+                                        .refused_there = m->refused,
+                                        .refused_revoked = m->refused_revoked,
+                                        .withheld = gn_kv_session_has_withheld(m->session),
+                                        .is_incomplete =
+                                            gn_first_sync_doubts(m->space->members, &m->peer.id, m->session),
+                                        .refused_here = why_refused_here(m),
+                                        .adopted = m->adopted};
+    gn_members_synced(m->space->members, &m->peer.id, &sync);
+    if (!sync.cut && !m->refused)
+        gn_members_note_has(m->space->members, &m->peer.id, m->change);
+    if (!sync.cut && !m->refused && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
+        note_informed(m);
+    gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
+}
+
+/* Records the outcome of an exchange in the member table. */
+static void note_end(struct exchange *m, enum gn_err err, bool equal)
+{
+    struct gn_members *members = m->space->members;
+    const bool has_other_exchange = has_exchange_with(m->space, &m->peer.id);
+    /* An exchange that either side closed in favour of another exchange does not count as a failure. */
+    const bool failed = m->begins && !m->superseded && !has_other_exchange;
+    gn_members_set_meeting(members, &m->peer.id, has_other_exchange);
+    if (equal)
+        note_completed(m);
+    else if (failed)
+        gn_members_failed(members, &m->peer.id, err ? err : GN_E_CLOSED);
+    GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.done", GN_F_ID("peer", &m->peer.id), GN_F_BOOL("equal", equal),
+           GN_F_ERR("err", err), GN_F_U64("taken", m->taken),
+           GN_F_U64("given", m->session ? gn_kv_session_given(m->session) : 0));
+}
+
+static void on_exchange_closed(void *user, enum gn_err err)
+{
+    struct exchange *m = user;
+    m->stream = NULL;
+    const bool equal = !m->has_departed && m->session && gn_kv_session_is_over(m->session);
+    if (equal && !err && !m->begins && !m->is_push)
+        end_needless_exchanges(m);
+    if (m->space && !m->is_push)
+        note_end(m, err, equal);
+    free_ended_exchange(m);
+}
+
+/* Closes a sync immediately instead of from the event loop, so that it stops counting towards the limits and stops
+ * referring to its space. */
+static void end_exchange(struct exchange *m, enum gn_link_code code)
+{
+    gn_link_drop(m->stream, code);
+    on_exchange_closed(m, GN_E_CANCELLED);
+}
+
+/* ---- Receiving ---- */
+
+static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const struct gn_id *peer, bool begins)
+{
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
+    struct gn_kv_session_config c = {.alloc = sp->sync->env->alloc,
+                                     .crypto = gn_replica_crypto(sp->replica),
+                                     .source = gn_replica_source(sp->replica),
+                                     .writers = gn_replica_writers(sp->replica),
+                                     .self = *gn_host_id(sp->sync->env->host),
+                                     .peer = *peer,
+                                     .writer =
+                                         ticket->is_owner || ticket->can_write ? gn_replica_writer(sp->replica) : NULL,
+                                     .proves_writer = true,
+                                     .is_incomplete = gn_first_sync_lacks_entries(sp->replica, sp->members),
+                                     .begins = begins,
+                                     .wall_ms = gn_os_clock_wall_ms()};
+    memcpy(c.read_key, gn_replica_traffic_key(sp->replica, peer), sizeof c.read_key);
+    gn_rng_bytes(sp->sync->env->rng, c.nonce, sizeof c.nonce);
+    gn_kv_session_mark_nonce(c.nonce);
+    gn_absence_configure(&c, sp->replica);
+    c.is_incomplete |= gn_repair_is_marked(sp->replica);
+    return c;
+}
+
+/* Returns the number of sessions that count towards EXCHANGES_MAX. */
+static size_t count_used_slots(const struct gn_sync *s)
+{
+    const gn_time_us now = gn_os_clock_now();
+    size_t overdue = 0;
+    GN_LIST_FOR (n, &s->exchanges) {
+        const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        overdue += overdue < OVERDUE_MAX && m->space && m->begins && !m->authenticated_at &&
+                   now - m->began_at >= GN_MEMBERS_OVERDUE;
+    }
+    return s->exchanges_len - overdue;
+}
+
+static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
+{
+    struct gn_sync *s = m->sync;
+    GN_CHECK(!m->space && !sp->leaving);
+    if (count_used_slots(s) >= EXCHANGES_MAX)
+        return GN_E_FULL;
+    if (!m->is_push) {
+        config->members = m->members;
+        config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
+        config->releases = gn_older_encode(sp->members, m->releases, false);
+    }
+    m->out = gn_alloc_resize(s->env->alloc, NULL, OUT_BYTES);
+    enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
+    if (err)
+        return err;
+    s->exchanges_len++;
+    m->space = sp;
+    m->change = gn_spaces_store_last_durable(s->store);
+    m->lost = gn_spaces_store_lost(s->store);
+    m->unlisted = gn_spaces_source_unlisted(config->source);
+    m->claim = gn_absence_claim(sp->replica);
+    gn_replica_absence(sp->replica)->syncs += !m->is_push;
+    m->taken_before = sp->taken;
+    sp->held++;
+    return GN_OK;
+}
+
+/* Finds the space for which the peer's first frame proves membership, and opens a session for it. Returns GN_OK
+ * without a session if the sync is refused as a duplicate of one that this node started. */
+static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_HELLO])
+{
+    GN_LIST_FOR (n, &m->sync->spaces) {
+        struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
+        struct gn_kv_session_config config = config_of(sp, &m->peer.id, false);
+        if (sp->leaving || !gn_kv_session_knows(hello, &config))
+            continue;
+        m->is_push = gn_kv_session_is_push(hello);
+        if (m->is_push)
+            return open_session(m, sp, &config);
+        if (is_answered(sp, &m->peer.id)) {
+            gn_link_abort(m->stream, GN_LINK_DONE);
+            return GN_OK;
+        }
+        enum gn_err err = is_catching_up(sp, &m->peer.id) ? GN_E_FULL : open_session(m, sp, &config);
+        if (!err)
+            end_needless_exchanges(m);
+        return err;
+    }
+    return GN_E_AUTH;
+}
+
+static void note_result(struct exchange *m, const struct gn_kv_result *result)
+{
+    static const char *const why[GN_KV_REFUSALS] = {
+        "a member refused entries from this node, because it does not know their writer",
+        "a member refused entries from this node, because the write permission was revoked",
+        "a member refused entries from this node, because they are dated in the future. Check the clocks",
+        "a member refused entries from this node, because their signatures are invalid",
+        "a member could not store entries. Its disk may be full or failing, or it may have reached 'spaces-max'",
+    };
+    const struct gn_replica *replica = m->space->replica;
+    const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
+    const bool has_withheld = gn_kv_session_has_withheld(m->session);
+    const bool has_skipped = gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
+    m->refused = has_withheld || has_skipped;
+    m->refused_revoked = result->refused[GN_KV_REFUSED_REVOKED] > 0;
+    if (has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
+        set_space_problem(m->space, "spaces.refused",
+                          "this node has unsent writes, and a rekey has ended its write ticket. Join with a new one");
+    for (size_t i = 0; i < GN_KV_REFUSALS; i++) {
+        /* While a writer is being revoked, only the owner accepts its entries, so it is normal that other members
+         * refuse them. */
+        if (result->refused[i] == 0 || (i == GN_KV_REFUSED_REVOKED && !is_revoked))
+            continue;
+        if (i == GN_KV_REFUSED_SIGNATURE && has_withheld && result->refused[i] == 1)
+            continue; /* The member has refused only the placeholder for the grouped entries. */
+        set_space_problem(m->space, "spaces.refused", why[i]);
+        m->refused = true;
+    }
+    if (gn_members_clock_off(m->space->members) != 0)
+        return;
+    if (!m->refused)
+        m->space->problem[0] = '\0'; /* Clear the message, because the problem is resolved. */
+    else if (result->refused[GN_KV_REFUSED_AHEAD] > 0 && gn_kv_session_clocks_agree(m->session))
+        gn_replica_redate(m->space->replica);
+}
+
+static void note_store_error(struct gn_sync_space *sp, enum gn_err err)
+{
+    if (err == GN_E_NO_SPACE)
+        (void)snprintf(sp->store_problem, sizeof sp->store_problem,
+                       GN_API_SPACE_INCOMPLETE ": the disk is full, or the limit 'spaces-max' is reached");
+    else
+        (void)snprintf(sp->store_problem, sizeof sp->store_problem,
+                       GN_API_SPACE_INCOMPLETE ": cannot store received entries: %s", gn_err_text(err));
+}
+
+static void record_entry_result(struct exchange *m, enum gn_err verdict)
+{
+    if (gn_kv_refusal_of(verdict) == GN_KV_REFUSED_SPACE)
+        note_store_error(m->space, verdict);
+    gn_kv_session_judged(m->session, verdict);
+}
+
+/* Decodes an item, and finds out whether its writer is being revoked and this node still accepts that writer's entries
+ * from this member. */
+static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in, struct gn_slice item)
+{
+    const enum gn_err err = gn_kv_item_decode(&in->item, item);
+    in->shared_date = gn_kv_session_peer_history(m->session).shared;
+    in->adopts_until = err ? 0 : gn_revocations_collects_until(m->space->revocations, &in->item.writer, &m->peer.id);
+    return err;
+}
+
+static enum gn_err store_intake(struct exchange *m, struct gn_intake *in)
+{
+    const enum gn_err err = gn_intake_store(m->space->replica, in);
+    if (in->stored > 0 && m->taken == 0)
+        gn_members_changed(m->space->members, &m->peer.id);
+    else if ((m->taken + in->stored) / BULK_ENTRIES > m->taken / BULK_ENTRIES)
+        gn_members_changed_in_bulk(m->space->members, &m->peer.id);
+    m->taken += in->stored;
+    m->space->taken += m->is_push ? 0 : in->stored;
+    m->adopted += in->adopts_until ? in->stored : 0;
+    return err;
+}
+
+static enum gn_err store_entry(struct exchange *m, struct gn_slice item)
+{
+    struct gn_intake in = {.is_verified = true};
+    const enum gn_err err = prepare_intake(m, &in, item);
+    return err ? err : store_intake(m, &in);
+}
+
+static void write_exchange(struct exchange *m);
+static void send_keepalive(struct exchange *m);
+
+/* Stores the valid entries of a verified batch and frees `p`. The stream or the space may have been closed while a
+ * worker thread had the batch. */
+static void on_batch_verified(struct gn_verify_batch *p)
+{
+    struct exchange *m = p->owner;
+    GN_CHECK(m->verifying > 0 && m->space);
+    m->verifying--;
+    const bool may = !gn_group_is_closing(m->sync->env->group) && !m->space->leaving;
+    for (size_t i = 0; i < p->len; i++)
+        record_entry_result(m, !p->items[i].is_valid ? GN_E_AUTH
+                               : may                 ? store_entry(m, p->items[i].bytes)
+                                                     : GN_E_CLOSED);
+    if (m->stream)
+        gn_link_consume(m->stream, p->credit);
+    gn_alloc_free(m->sync->env->alloc, p);
+    m->heard_at = gn_os_clock_now();
+    write_exchange(m);
+    send_keepalive(m);
+    free_ended_exchange(m);
+}
+
+/* Submits the current batch for verification. `credit` bytes of the stream are consumed only when the batch is done,
+ * so flow control stops the peer from sending faster than this node can verify. */
+static void submit_verify_batch(struct exchange *m, uint64_t credit)
+{
+    struct gn_verify_batch *p = m->batch;
+    m->batch = NULL;
+    p->credit += credit;
+    m->verifying++;
+    gn_verifier_submit(p, credit > 0);
+}
+
+static void receive_entry(struct exchange *m, struct gn_slice entry)
+{
+    struct gn_intake in = {0};
+    enum gn_err err = prepare_intake(m, &in, entry);
+    const bool is_direct = !err && in.item.len >= DIRECT_GROUP_MIN;
+    if (!err)
+        err = is_direct ? store_intake(m, &in) : gn_intake_weigh(m->space->replica, &in);
+    if (err || is_direct) {
+        record_entry_result(m, err);
+        return;
+    }
+    if (!m->batch) { /* Without reopening, every small packet would allocate a batch while the workers are busy. */
+        m->batch = gn_verifier_reopen(&m->sync->verifier, m);
+        m->verifying -= m->batch != NULL;
+    }
+    if (m->batch && gn_verifier_add(m->batch, entry))
+        return;
+    if (m->batch)
+        submit_verify_batch(m, 0);
+    m->batch = gn_verifier_begin(&m->sync->verifier, m->space->replica, m);
+    if (!m->batch || !gn_verifier_add(m->batch, entry))
+        record_entry_result(m, GN_E_NO_MEMORY);
+}
+
+static void note_clock(struct exchange *m, const struct gn_kv_event *event)
+{
+    struct gn_sync_space *sp = m->space;
+    if (gn_members_note_clock(sp->members, &m->peer.id, event))
+        set_space_problem(
+            sp, "spaces.clock",
+            gn_members_clock_off(sp->members) < 0
+                ? "this node's clock is ahead of the other members' clocks. The node cannot write until its clock is "
+                  "corrected"
+                : "this node refuses new entries, because another member's clock shows a later time. The node cannot "
+                  "know which clock is wrong, so check both clocks");
+}
+
+static void note_hello(struct exchange *m, const struct gn_kv_event *event)
+{
+    gn_members_add(m->space->members, &m->peer);
+    gn_members_set_meeting(m->space->members, &m->peer.id, true);
+    note_clock(m, event);
+    if (gn_kv_session_clocks_agree(m->session))
+        gn_dates_agree(m->space->replica, gn_os_clock_wall());
+    else if (event->clock_ms > 0) /* A member with a later clock accepts this node's entries too. */
+        (void)gn_dates_share(m->space->replica, gn_os_clock_wall());
+    gn_losers_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
+    gn_older_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
+    m->superseded |= is_catching_up(m->space, &m->peer.id);
+    m->authenticated_at = gn_os_clock_now();
+}
+
+/* A sync that ended later would list the member again. */
+static void note_departure(struct exchange *m)
+{
+    GN_LIST_FOR (n, &m->sync->exchanges) {
+        struct exchange *o = GN_CONTAINER_OF(n, struct exchange, node);
+        if (o->space != m->space || o->is_push || !o->stream || !gn_id_eq(&o->peer.id, &m->peer.id))
+            continue;
+        o->has_departed = o->superseded = true;
+        gn_link_abort(o->stream, GN_LINK_DONE);
+    }
+    (void)gn_rekeying_forget(m->space->rekeying, &m->peer.id);
+    record_entry_result(m, GN_E_STALE);
+}
+
+/* A losing entry is stored without its signature, so the sender must have proved that it can still write with the
+ * entry's key. */
+static enum gn_err adopt_conflict(const struct exchange *m, struct gn_slice bytes)
+{
+    const struct gn_member *sender = gn_members_record(m->space->members, &m->peer.id);
+    const struct gn_kv_writers *writers = gn_replica_writers(m->space->replica);
+    struct gn_kv_entry e;
+    if (gn_kv_entry_decode(&e, bytes) || !sender || !gn_id_eq(&e.writer, &sender->writer) ||
+        gn_kv_writers_is_frozen(writers, &e.writer) || gn_kv_writers_is_retired(writers, &e.writer))
+        return GN_E_AUTH;
+    const enum gn_err err = gn_kv_writers_check(writers, &e.writer, gn_kv_version_at(gn_os_clock_wall_ms()));
+    return err ? err : gn_conflicts_keep(m->space->replica, &e);
+}
+
+static void on_session_event(struct exchange *m, const struct gn_kv_event *event)
+{
+    enum gn_err err;
+    switch (event->type) {
+    case GN_KV_EVENT_NONE:
+        return;
+    case GN_KV_EVENT_HELLO:
+        if (!m->is_push)
+            note_hello(m, event);
+        return;
+    case GN_KV_EVENT_CLOCK:
+        gn_members_set_writer(m->space->members, &m->peer.id, &event->writer);
+        note_clock(m, event);
+        return;
+    case GN_KV_EVENT_GRANT:
+        err = gn_replica_take_grant(m->space->replica, &event->grant);
+        if (err && err != GN_E_STALE)
+            GN_LOG(m->sync->env->log, GN_LOG_WARN, "spaces.grant.refused", GN_F_ID("peer", &m->peer.id),
+                   GN_F_ERR("err", err));
+        return;
+    case GN_KV_EVENT_MEMBER:
+        gn_members_add_reported(m->space->members, &event->member);
+        return;
+    case GN_KV_EVENT_RELEASE:
+        gn_older_merge(m->space->replica, m->space->members, &event->release);
+        return;
+    case GN_KV_EVENT_ENTRY:
+        gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
+        if (m->is_push && gn_slice_eq(event->entry, gn_slice_str(GN_PUSHES_DEPARTURE)))
+            note_departure(m);
+        else if (m->is_push && event->entry.data[0] == GN_PUSHES_CONFLICT)
+            record_entry_result(m, adopt_conflict(m, gn_slice_of(event->entry.data + 1, event->entry.len - 1U)));
+        else
+            receive_entry(m, event->entry);
+        return;
+    case GN_KV_EVENT_RESULT:
+        note_result(m, &event->result);
+        return;
+    }
+}
+
+static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
+{
+    struct gn_kv_event event;
+    enum gn_err err = GN_OK;
+    do {
+        err = gn_kv_session_read(m->session, &event, &in);
+        if (!err)
+            on_session_event(m, &event);
+    } while (!err && event.type != GN_KV_EVENT_NONE);
+    return err;
+}
+
+/* ---- Sending ---- */
+
+/* Commits before RESULT is sent, because the peer treats RESULT as an acknowledgement. This includes entries that
+ * arrived by gossip and were therefore not sent in this session. If a batch has failed, the number of lost entries
+ * is unknown, so at least one is reported as lost. */
+static void commit_before_ack(struct exchange *m)
+{
+    (void)gn_spaces_store_commit(m->sync->store);
+    const uint64_t lost = gn_spaces_store_lost(m->sync->store);
+    if (lost != m->lost) {
+        note_store_error(m->space, gn_spaces_store_why_lost(m->sync->store));
+        gn_kv_session_lost(m->session, m->taken > 0 ? (uint32_t)m->taken : 1U);
+    }
+    m->lost = lost;
+}
+
+/* Returns true if the sync with a member of an older release should pause, because this node is about to have its
+ * entries in a format that the member accepts. */
+static bool awaits_conversion(const struct exchange *m)
+{
+    return !m->is_push && gn_kv_session_is_peer_older(m->session) && gn_older_is_converting(m->space->replica) &&
+           gn_os_clock_now() - m->authenticated_at < CONVERSION_WAIT;
+}
+
+static void yield_exchange(struct exchange *m, gn_time_us delay)
+{
+    m->more = true;
+    gn_alarm_within(&m->sync->push, delay);
+}
+
+static void write_exchange(struct exchange *m)
+{
+    size_t written = 0;
+    enum gn_err err = GN_OK;
+    m->more = false;
+    if (m->session && gn_kv_session_is_ending(m->session))
+        commit_before_ack(m);
+    if (!is_exchange_active(m) || !m->session)
+        return;
+    if (m->superseded) {
+        gn_link_abort(m->stream, GN_LINK_DONE);
+        return;
+    }
+    if (awaits_conversion(m)) {
+        yield_exchange(m, GN_SPACES_SOON);
+        return;
+    }
+    gn_spaces_store_commit_atomic(m->sync->store);
+    while (!err && written < TURN_BYTES) {
+        if (m->out_len == 0)
+            err = gn_kv_session_write(m->session, m->out, &m->out_len, OUT_BYTES);
+        if (err || m->out_len == 0)
+            break;
+        err = gn_link_write(m->stream, gn_slice_of(m->out, m->out_len), false);
+        if (err == GN_E_FULL)
+            return; /* on_exchange_writable resumes the write. */
+        written += gn_kv_session_has_yielded(m->session) ? TURN_BYTES : m->out_len;
+        m->out_len = 0;
+        m->sent_at = gn_os_clock_now();
+    }
+    if (err) {
+        abort_exchange(m, err);
+        return;
+    }
+    if (written >= TURN_BYTES) /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
+        yield_exchange(m, GN_MS(1));
+    if (gn_kv_session_is_over(m->session) && gn_kv_session_omits_result(m->session)) {
+        gn_link_abort(m->stream, GN_LINK_DONE);
+    } else if (!m->fin_sent && gn_kv_session_is_over(m->session)) {
+        m->fin_sent = true;
+        err = gn_link_write(m->stream, gn_slice_of(NULL, 0), true);
+        if (err)
+            abort_exchange(m, err);
+    }
+}
+
+/* Sends an empty frame periodically. A member that has sent many entries would otherwise receive nothing while this
+ * node stores them, and would time out. */
+static void send_keepalive(struct exchange *m)
+{
+    static const uint8_t no_entries[] = GN_KV_SIGN_OF_LIFE;
+    const gn_time_us now = gn_os_clock_now();
+    if (!is_exchange_active(m) || !m->session || m->is_push || m->fin_sent || m->out_len > 0 || m->more ||
+        now - m->sent_at < KEEPALIVE_INTERVAL)
+        return;
+    m->sent_at = now;
+    (void)!gn_link_write(m->stream, gn_slice_of(no_entries, sizeof no_entries), false);
+}
+
+static void on_sync_push(void *owner)
+{
+    struct gn_sync *s = owner;
+    GN_LIST_FOR (n, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->more)
+            write_exchange(m);
+    }
+}
+
+static void on_exchange_writable(void *user)
+{
+    struct exchange *m = user;
+    m->heard_at = gn_os_clock_now(); /* The peer is acknowledging data, so it is still alive. */
+    write_exchange(m);
+}
+
+/* Reads the gathered bytes, and then `data`. */
+static void read_exchange(struct exchange *m, struct gn_slice data)
+{
+    enum gn_err err = m->gathered.len > 0 ? feed_session(m, gn_slice_of(m->gathered.data, m->gathered.len)) : GN_OK;
+    gn_buffer_fini(&m->gathered, m->sync->env->alloc);
+    if (!err)
+        err = feed_session(m, data);
+    if (m->authenticated_at)
+        gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
+    if (m->batch)
+        submit_verify_batch(m, data.len);
+    else
+        gn_link_consume(m->stream, data.len);
+    if (err)
+        abort_exchange(m, err);
+    else
+        write_exchange(m);
+    send_keepalive(m);
+}
+
+/* A push is gathered until it has ended, unless it takes long. Storing its entries on arrival would slow the stream
+ * down, so that the sender could not store its next batch meanwhile (turns.h). */
+static void on_exchange_data(void *user, struct gn_slice data, bool fin)
+{
+    struct exchange *m = user;
+    const bool gathers = m->is_push && !fin && gn_link_rtt(m->stream) < GATHERING_RTT_MAX &&
+                         gn_os_clock_now() - m->began_at <= GATHERING_MAX &&
+                         m->gathered.len + data.len <= GATHERED_MAX &&
+                         gn_buffer_append(&m->gathered, m->sync->env->alloc, data.data, data.len);
+    if (gathers)
+        gn_link_consume(m->stream, data.len);
+    else
+        read_exchange(m, data);
+    m->heard_at = gn_os_clock_now();
+}
+
+static void read_slow_pushes(struct gn_sync *s)
+{
+    GN_LIST_FOR_SAFE (n, after, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->gathered.len > 0 && is_exchange_active(m) && gn_os_clock_now() - m->began_at > GATHERING_MAX)
+            read_exchange(m, gn_slice_of(NULL, 0));
+    }
+}
+
+/* ---- Starting an exchange ---- */
+
+static const struct gn_link_stream_ops stream_ops = {
+    .data = on_exchange_data, .writable = on_exchange_writable, .closed = on_exchange_closed};
+
+static struct exchange *exchange_new(struct gn_sync *s, const struct gn_contact *peer)
+{
+    struct exchange *m = gn_group_is_closing(s->env->group) ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *m);
+    if (!m)
+        return NULL;
+    m->sync = s;
+    m->peer = *peer;
+    m->began_at = m->heard_at = m->sent_at = gn_os_clock_now();
+    gn_list_push_back(&s->exchanges, &m->node);
+    return m;
+}
+
+static enum gn_err begin_exchange(struct gn_sync_space *sp, const struct gn_contact *with)
+{
+    struct gn_sync *s = sp->sync;
+    struct gn_kv_session_config config = config_of(sp, &with->id, true);
+    struct exchange *m = exchange_new(s, with);
+    if (!m)
+        return GN_E_FULL;
+    m->begins = true;
+    enum gn_err err = open_session(m, sp, &config);
+    if (!err)
+        err = gn_links_open(gn_host_links(s->env->host), &m->stream, &m->peer, GN_LINK_SPACE, &stream_ops, m);
+    if (!err)
+        write_exchange(m);
+    free_ended_exchange(m);
+    return err;
+}
+
+static void admit_exchange(void *owner, struct gn_link_stream *stream, struct gn_slice hello)
+{
+    struct exchange *m = exchange_new(owner, gn_link_peer(stream));
+    if (!m) {
+        gn_link_abort(stream, GN_LINK_BUSY);
+        return;
+    }
+    m->stream = stream;
+    gn_link_hand_over(stream, &stream_ops, m);
+    enum gn_err err = identify_space(m, hello.data);
+    if (!err && m->session)
+        err = feed_session(m, hello);
+    if (err)
+        abort_exchange(m, err);
+}
+
+static const struct gn_link_protocol protocol = {
+    .kind = GN_LINK_SPACE, .is_bulk = true, .message_max = GN_KV_HELLO, .admit = admit_exchange};
+
+/* Closes the exchanges that have timed out, or all exchanges if `all` is true. If `of` is not NULL, only that space
+ * is affected. */
+static void end_exchanges(struct gn_sync *s, const struct gn_sync_space *of, bool all)
+{
+    const gn_time_us now = gn_os_clock_now();
+    GN_LIST_FOR_SAFE (n, after, &s->exchanges) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        /* The link layer closes the stream itself if dialling fails. */
+        const bool dials = m->begins && m->stream && !gn_link_stands(m->stream);
+        const bool silent = now - m->heard_at > (dials ? DIAL_MAX : exchange_timeout(m, GN_KV_SESSION_IDLE, 4));
+        if ((all || silent) && (!of || m->space == of) && m->stream)
+            end_exchange(m, all ? GN_LINK_SHUTDOWN : GN_LINK_INTERNAL);
+    }
+}
+
+/* ---- Pinging unreachable members ---- */
+
+static void on_ping_result(void *owner, const struct gn_contact *member, bool answered, bool was_cut)
+{
+    const struct gn_sync *s = owner;
+    GN_LIST_FOR (n, &s->spaces)
+        gn_members_ponged(GN_CONTAINER_OF(n, struct gn_sync_space, node)->members, member, answered, was_cut);
+}
+
+static void ping_lost(struct gn_sync_space *sp)
+{
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (!gn_members_is_lost(m, is_silent_with(sp, &m->id)) || !gn_pings_may_send(&sp->sync->pings, m))
+            continue;
+        GN_LIST_FOR (n, &sp->sync->spaces) { /* Every space receives the result, so one ping serves all of them. */
+            const struct gn_sync_space *other = GN_CONTAINER_OF(n, struct gn_sync_space, node);
+            if (gn_members_find(other->members, &m->id))
+                gn_members_pinged(other->members, &m->id);
+        }
+        gn_pings_send(&sp->sync->pings, m);
+    }
+}
+
+/* ---- Starting the syncs that are due ---- */
+
+/* Half of the slots are reserved for incoming sessions. Retries of members that ignore pings have a lower limit, which
+ * includes the overdue sessions. */
+static bool has_slot_for(const struct gn_sync *s, const struct gn_member *m)
+{
+    return m->failures > 0 && m->silent ? s->exchanges_len < EXCHANGES_MAX * 3U / 8U
+                                        : count_used_slots(s) < EXCHANGES_MAX / 2U;
+}
+
+static void sync_due_members(struct gn_sync_space *sp)
+{
+    const struct gn_sync *s = sp->sync;
+    gn_members_tick(sp->members, gn_replica_ticket(sp->replica)->is_owner);
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (!gn_members_is_due(sp->members, m) || has_exchange_with(sp, &m->id) || !has_slot_for(s, m) ||
+            is_catching_up(sp, &m->id))
+            continue;
+        gn_members_begin(sp->members, &m->id);
+        enum gn_err err = begin_exchange(sp, &(struct gn_contact){.id = m->id, .addr = m->addr});
+        if (!err)
+            continue;
+        gn_members_set_meeting(sp->members, &m->id, false);
+        gn_members_failed(sp->members, &m->id, err);
+    }
+}
+
+void gn_sync_tick(struct gn_sync *s)
+{
+    read_slow_pushes(s);
+    end_exchanges(s, NULL, false);
+    GN_LIST_FOR (n, &s->spaces) {
+        struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
+        if (!sp->leaving)
+            sync_due_members(sp);
+    }
+    GN_LIST_FOR (n, &s->spaces) {
+        struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);
+        if (!sp->leaving)
+            ping_lost(sp);
+    }
+}
+
+/* ---- Startup and shutdown ---- */
+
+struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
+                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying)
+{
+    struct gn_sync_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
+    if (!sp)
+        return NULL;
+    sp->sync = s;
+    sp->replica = replica;
+    sp->members = members;
+    sp->revocations = revocations;
+    sp->rekeying = rekeying;
+    gn_list_push_back(&s->spaces, &sp->node);
+    return sp;
+}
+
+void gn_sync_leave(struct gn_sync_space *sp)
+{
+    sp->leaving = true;
+    end_exchanges(sp->sync, sp, true);
+}
+
+void gn_sync_interrupt(struct gn_sync_space *sp)
+{
+    end_exchanges(sp->sync, sp, true);
+}
+
+bool gn_sync_is_busy(const struct gn_sync_space *sp)
+{
+    return sp->held > 0;
+}
+
+void gn_sync_remove(struct gn_sync_space *sp)
+{
+    GN_CHECK(sp->held == 0);
+    gn_list_remove(&sp->node);
+    gn_alloc_free(sp->sync->env->alloc, sp);
+}
+
+const char *gn_sync_error(const struct gn_sync_space *sp)
+{
+    return sp->problem;
+}
+
+const char *gn_sync_store_error(const struct gn_sync_space *sp)
+{
+    return sp->store_problem;
+}
+
+struct gn_sync *gn_sync_new(const struct gn_spaces_env *env, struct gn_spaces_store *store)
+{
+    struct gn_sync *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
+    if (!s)
+        return NULL;
+    s->env = env;
+    s->store = store;
+    gn_list_init(&s->spaces);
+    gn_list_init(&s->exchanges);
+    gn_pings_init(&s->pings, env, on_ping_result, s);
+    gn_verifier_init(&s->verifier, env, on_batch_verified);
+    gn_alarm_init(&s->push, env->group, on_sync_push, s);
+    gn_link_admission_start(&s->admission, gn_host_links(env->host), &protocol, s);
+    return s;
+}
+
+void gn_sync_close(struct gn_sync *s)
+{
+    GN_CHECK(gn_group_is_closing(s->env->group));
+    gn_link_admission_stop(&s->admission);
+    end_exchanges(s, NULL, true);
+    gn_verifier_close(&s->verifier);
+    gn_pings_close(&s->pings);
+}
+
+void gn_sync_free(struct gn_sync *s)
+{
+    if (!s)
+        return;
+    GN_CHECK(gn_list_is_empty(&s->exchanges) && gn_list_is_empty(&s->spaces));
+    gn_alloc_free(s->env->alloc, s);
+}

@@ -1,0 +1,727 @@
+/* node/spaces/write/announce.c - sends changes to gossip topics, the DHT and watches. Each of the three tracks its
+ * progress by change number. */
+#include "node/spaces/write/announce.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/hash.h"
+#include "base/map.h"
+#include "base/os_clock.h"
+#include "node/spaces/rekey/rekey.h"
+#include "node/spaces/replica/cipher.h"
+#include "node/spaces/replica/watches.h"
+#include "node/spaces/sync/intake.h"
+#include "node/spaces/sync/outgoing.h"
+#include "node/spaces/write/push.h"
+#include "overlay/msg/record.h"
+
+struct gn_announce {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    struct gn_list spaces, puts;
+    struct gn_watches_shared watches;
+    struct gn_watches *own_watches;
+    struct gn_alarm push; /* Timer that resumes work that did not fit into one loop iteration. */
+    uint64_t own_changes; /* Number of changes in the node's own space since the node started. */
+    /* Expiry time of each key that was written to the node's own space since the node started. */
+    struct gn_map own_expiries;
+    struct gn_alarm own; /* Timer for the earliest time in `own_expiries`. */
+};
+
+struct gn_announce_space {
+    struct gn_list_node node;
+    struct gn_announce *announce;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_rekeying *rekeying;
+    struct gn_watches *watches;
+    bool leaving;
+    struct gn_id topic; /* Id of the gossip topic in which the members find each other. */
+    /* The subscription to the space's gossip topic, or NULL if the node is not subscribed. */
+    struct gn_topics_subscription *subscription;
+    gn_time_us suggested_at; /* When members were last suggested to the topic, or when the topic was joined. */
+    gn_time_us rescue_at;    /* When rescue_topic next searches, or 0. */
+    unsigned rescues;
+    bool wrote;         /* True if a local write has not been published in the topic yet. */
+    bool skips_gossip;  /* True if the unpublished writes reach the members by push instead. */
+    uint64_t published; /* The last change number that was published in the topic. */
+    bool is_public;
+    unsigned puts;             /* Number of DHT puts in progress. */
+    uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
+    gn_wall_s dht_round_began; /* When the current pass that republishes all entries began. */
+    bool dht_cursor_unsaved;
+};
+
+/* ---- The gossip topic, in which members find each other and publish new writes ---- */
+
+/* The topic id is derived from the read key, so non-members cannot compute it. They can still discover the id in the
+ * DHT, so messages are encrypted with another key derived from the read key. A message holds entries in the format
+ * of an ENTRIES frame (docs/reference/protocol.md, section 8). An empty message announces a write that is too large
+ * for gossip. The next sync delivers any write that a member has missed. */
+
+#define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
+#define TAG crypto_aead_xchacha20poly1305_ietf_ABYTES
+#define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
+#define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
+#define RESCUE_PAUSE_MAX GN_MINUTES(2)
+#define PAD_TO 256U
+_Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
+               "a group must fit into a message");
+#define PUBLISH_TURN 16U /* Maximum number of messages published for a space in one loop iteration. */
+
+static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, const char *label)
+{
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
+    const struct gn_slice pieces[] = {gn_slice_str(label), gn_slice_of(ticket->space.b, GN_ID_BYTES)};
+    gn_hash_pieces(out->b, sizeof out->b, gn_replica_traffic_key(sp->replica, NULL), sizeof ticket->read_key, pieces,
+                   GN_ARRAY_LEN(pieces));
+}
+
+/* Learns a member's writer key from an entry that the member has published, which works because a member publishes
+ * only its own writes. Older releases reveal their writer key in no other way. */
+static void note_publisher(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice entry)
+{
+    const struct gn_member *m = gn_members_record(sp->members, publisher);
+    struct gn_kv_item item;
+    if (m && gn_id_is_zero(&m->writer) && gn_kv_item_decode(&item, entry) == GN_OK)
+        gn_members_set_writer(sp->members, publisher, &item.writer);
+}
+
+static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
+{
+    struct gn_reader r;
+    bool missing = plain.len == 0;
+    gn_reader_init(&r, plain);
+    while (gn_reader_left(&r) > 0) {
+        size_t len = (size_t)gn_reader_u8(&r) << 16U;
+        len |= gn_reader_u16(&r);
+        const struct gn_slice entry = gn_reader_take(&r, len);
+        if (r.failed)
+            return;
+        const enum gn_err err = gn_replica_take(sp->replica, entry, false);
+        if (!err)
+            note_publisher(sp, publisher, entry);
+        /* The entry's writer is unknown. A sync will deliver the signed grant that allows it to write. */
+        missing |= err == GN_E_NOT_FOUND;
+    }
+    gn_members_note_activity(sp->members);
+    if (missing)
+        gn_members_want(sp->members, publisher, false);
+}
+
+static void on_topic_message(void *data, const struct gn_gossip_message *message)
+{
+    struct gn_announce_space *sp = data;
+    struct gn_id key;
+    uint8_t plain[GN_GOSSIP_MESSAGE_MAX];
+    unsigned long long len = 0;
+    const struct gn_slice sealed = message->data;
+    if (sealed.len < NONCE + TAG || sp->leaving || gn_id_eq(&message->publisher, gn_host_id(sp->announce->env->host)))
+        return;
+    derive_key(&key, sp, "ghostnet/1 v");
+    const bool is_valid =
+        crypto_aead_xchacha20poly1305_ietf_decrypt(plain, &len, NULL, sealed.data + NONCE, sealed.len - NONCE, NULL, 0,
+                                                   sealed.data, key.b) == 0;
+    if (is_valid && gn_slice_eq(gn_slice_of(plain, (size_t)len), gn_slice_str(GN_PUSHES_DEPARTURE)))
+        (void)gn_rekeying_forget(sp->rekeying, &message->publisher);
+    else if (is_valid && !gn_replica_refuses(sp->replica, &message->publisher))
+        store_gossiped_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
+    sodium_memzero(&key, sizeof key);
+}
+
+static void on_topic_neighbour(void *data, const struct gn_contact *peer, bool up)
+{
+    struct gn_announce_space *sp = data;
+    if (!sp->leaving)
+        gn_members_set_neighbour(sp->members, peer, up);
+}
+
+/* Derives the nonce from random bytes and the plaintext, because a machine that was restored from a snapshot can
+ * repeat its random bytes. */
+static void make_nonce(uint8_t out[NONCE], const struct gn_announce_space *sp, struct gn_slice plain)
+{
+    struct gn_id key;
+    uint8_t random[NONCE] = {0};
+    const struct gn_slice pieces[] = {gn_slice_of(random, sizeof random), plain};
+    gn_rng_bytes(sp->announce->env->rng, random, sizeof random);
+    derive_key(&key, sp, "ghostnet/1 o");
+    gn_hash_pieces(out, NONCE, key.b, sizeof key.b, pieces, GN_ARRAY_LEN(pieces));
+    sodium_memzero(&key, sizeof key);
+}
+
+static enum gn_err publish_message(struct gn_announce_space *sp, struct gn_slice plain)
+{
+    struct gn_id key;
+    uint8_t sealed[GN_GOSSIP_MESSAGE_MAX];
+    unsigned long long len = 0;
+    GN_CHECK(plain.len <= PLAIN_MAX);
+    make_nonce(sealed, sp, plain);
+    derive_key(&key, sp, "ghostnet/1 v");
+    (void)crypto_aead_xchacha20poly1305_ietf_encrypt(sealed + NONCE, &len, plain.data, plain.len, NULL, 0, NULL, sealed,
+                                                     key.b);
+    sodium_memzero(&key, sizeof key);
+    return gn_topics_publish(sp->announce->env->topics, &sp->topic, gn_slice_of(sealed, NONCE + (size_t)len));
+}
+
+void gn_announce_departure(struct gn_announce_space *sp)
+{
+    (void)!publish_message(sp, gn_slice_str(GN_PUSHES_DEPARTURE));
+}
+
+struct gossip_batch {
+    struct gn_announce_space *sp;
+    struct gn_writer out;
+    bool large;
+};
+
+static bool select_written(void *data, const struct gn_space_entry *row)
+{
+    const struct gossip_batch *c = data;
+    struct gn_kv_entry e;
+    return gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
+           /* An entry gets a new change number when it expires, but must not be published again. */
+           ((e.flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(&e, gn_os_clock_wall()));
+}
+
+static bool add_written(void *data, struct gn_slice item, size_t entries)
+{
+    struct gossip_batch *c = data;
+    (void)entries;
+    if (item.len + 3U > PLAIN_MAX)
+        c->large = true;
+    else if (c->out.len + 3U + item.len <= PLAIN_MAX)
+        gn_kv_group_add(&c->out, item);
+    else
+        return false;
+    return true;
+}
+
+/* Pads a message, because anyone can join the topic and see the length of a message. The padding is encoded as an
+ * entry of the unknown format 0, which every release skips. */
+static void pad_message(struct gn_writer *out)
+{
+    const size_t padded = (out->len + 3U + PAD_TO - 1U) / PAD_TO * PAD_TO;
+    if (padded > PLAIN_MAX)
+        return;
+    const size_t len = padded - out->len - 3U;
+    gn_writer_u8(out, 0);
+    gn_writer_u16(out, (uint16_t)len);
+    gn_writer_zeros(out, len);
+}
+
+/* Publishes the new local writes in the topic. Returns false if some of them could not be published. */
+static bool publish_written(struct gn_announce_space *sp)
+{
+    uint8_t plain[PLAIN_MAX];
+    struct gossip_batch c = {.sp = sp};
+    struct gn_outgoing walk = {.select = select_written,
+                               .add = add_written,
+                               .data = &c,
+                               .change = sp->published,
+                               .rows_left = SIZE_MAX,
+                               .is_stopped = true};
+    enum gn_err err = GN_OK;
+    for (unsigned i = 0; i < PUBLISH_TURN && walk.is_stopped && !err; i++) {
+        gn_writer_init(&c.out, plain, sizeof plain);
+        err = gn_outgoing_walk(&walk, sp->replica, sp->announce->env->alloc);
+        if (err || c.out.len == 0)
+            continue;
+        pad_message(&c.out);
+        err = publish_message(sp, gn_slice_of(plain, c.out.len));
+    }
+    if (!err && c.large)
+        err = publish_message(sp, gn_slice_of(NULL, 0));
+    return !err && !walk.is_stopped;
+}
+
+/* Sends the new local writes to the members by gossip, or schedules a sync if gossip cannot deliver them. */
+static void announce_changes_to_members(struct gn_announce_space *sp)
+{
+    const struct gn_announce *a = sp->announce;
+    if (!sp->wrote || sp->leaving)
+        return;
+    sp->wrote = false;
+    gn_members_note_activity(sp->members);
+    const bool has_neighbours =
+        sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
+    if (!sp->skips_gossip && (!has_neighbours || !publish_written(sp)))
+        gn_members_changed(sp->members, NULL); /* Fall back to a sync with each member. */
+    sp->skips_gossip = false;
+    sp->published = gn_spaces_store_last_change(a->store);
+}
+
+/* A large space suggests each member that has just synced, because that member has the key and a connection. After a
+ * rekey, the new topic therefore gets the neighbours of the old topic without searches or handshakes. */
+static void guide_topic(struct gn_announce_space *sp)
+{
+    const bool is_large = gn_members_is_large(sp->members);
+    if (!sp->subscription)
+        return;
+    gn_topics_set_pace(sp->subscription, is_large ? GN_GOSSIP_PACE_SLOW : GN_GOSSIP_PACE_QUIET);
+    for (size_t i = 0; is_large && i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (!m->is_neighbour && m->synced_at > sp->suggested_at)
+            gn_topics_suggest(sp->subscription, &(struct gn_contact){.id = m->id, .addr = m->addr});
+    }
+    sp->suggested_at = gn_os_clock_now();
+}
+
+/* Members that have joined during a partition have enough neighbours in each other, so their topic rarely searches. */
+static void rescue_topic(struct gn_announce_space *sp)
+{
+    const gn_time_us now = gn_os_clock_now();
+    bool has_incomplete_neighbour = false;
+    if (!sp->subscription || !gn_members_is_incomplete(sp->members) || now < sp->rescue_at)
+        return;
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        has_incomplete_neighbour |= m->is_neighbour && m->last.is_incomplete;
+    }
+    if (!has_incomplete_neighbour)
+        return;
+    if (sp->rescue_at)
+        gn_topics_rescue(sp->subscription);
+    const gn_time_us pause = gn_time_min(RESCUE_PAUSE + GN_SECONDS(sp->rescues), RESCUE_PAUSE_MAX);
+    sp->rescue_at = now + gn_rng_jitter(sp->announce->env->rng, pause, 25);
+    sp->rescues++;
+}
+
+static void join_topic(struct gn_announce_space *sp)
+{
+    static const struct gn_topics_listener listener = {.message = on_topic_message, .neighbour = on_topic_neighbour};
+    const struct gn_spaces_env *env = sp->announce->env;
+    sp->published = gn_spaces_store_last_change(sp->announce->store);
+    if (!env->topics)
+        return;
+    derive_key(&sp->topic, sp, "ghostnet/1 t");
+    enum gn_err err = gn_topics_subscribe(env->topics, &sp->subscription, &sp->topic, gn_slice_str(""), &listener, sp);
+    if (err) /* Joining the topic has failed, but the members that are already known can still be synced. */
+        GN_LOG(env->log, GN_LOG_WARN, "spaces.topic.failed", GN_F_ERR("err", err));
+    sp->suggested_at = gn_os_clock_now();
+    guide_topic(sp);
+}
+
+static void leave_topic(struct gn_announce_space *sp)
+{
+    if (sp->subscription && gn_members_is_large(sp->members))
+        gn_topics_set_pace(sp->subscription, GN_GOSSIP_PACE_STOPPED);
+    if (sp->subscription)
+        gn_topics_unsubscribe(sp->subscription);
+    sp->subscription = NULL;
+    gn_members_clear_neighbours(sp->members);
+}
+
+void gn_announce_rekeyed(struct gn_announce_space *sp)
+{
+    leave_topic(sp);
+    join_topic(sp);
+}
+
+void gn_announce_wrote(struct gn_announce_space *sp)
+{
+    GN_CHECK(!sp->leaving);
+    sp->wrote = true;
+}
+
+void gn_announce_skip_gossip(struct gn_announce_space *sp)
+{
+    sp->skips_gossip = true;
+}
+
+/* ---- Publishing a public space in the DHT, for non-members ---- */
+
+/* Only the owner's node publishes, because non-members trust only the signature of the space's own key. The node
+ * publishes a few changes at a time, in order. It republishes all entries once a day, because a record lives for at
+ * most 48 hours. A record's owner is the space id and its salt comes from gn_cipher_salt, so it is read in the same
+ * way as a key in a node's own space. */
+
+#define PUTS_MAX 8U /* Maximum number of concurrent DHT puts for one space. */
+#define TOMBSTONE_PUTS_MAX \
+    8U /* Number of additional concurrent DHT puts that are reserved for deleting erased entries, so that republishing \
+          cannot delay the deletions. */
+#define REPUBLISH_S UINT64_C(86400)
+#define NOTE_PUBLIC "public"
+
+struct put {
+    struct gn_list_node node;
+    struct gn_announce_space *space;
+    gn_op_id op; /* The running operation, or 0 if the overlay was too busy and the put must be retried. */
+    bool stopped;
+    struct gn_command command;
+    uint8_t bytes[GN_RECORD_BYTES_MAX]; /* The signed record. */
+};
+
+static void put_free(struct put *p)
+{
+    struct gn_announce *a = p->space->announce;
+    GN_CHECK(p->op == 0 && p->space->puts > 0);
+    p->space->puts--;
+    gn_list_remove(&p->node);
+    gn_alloc_free(a->env->alloc, p);
+    gn_group_release(a->env->group);
+}
+
+static void on_put_event(void *data, const struct gn_op_event *event)
+{
+    struct put *p = data;
+    struct gn_announce *a = p->space->announce;
+    if (event->type != GN_OPEV_DONE)
+        return;
+    p->op = 0;
+    if (event->err == GN_E_FULL && !gn_group_is_closing(a->env->group))
+        /* The overlay was too busy to start the put, so keep it for retry_record_puts. The overlay itself retries
+         * other failures. */
+        return;
+    gn_alarm_within(&a->push, GN_MS(1));
+    put_free(p);
+}
+
+static enum gn_err begin_record_put(struct put *p)
+{
+    return gn_host_command(p->space->announce->env->host, &p->op, &p->command, on_put_event, p);
+}
+
+static void retry_record_puts(struct gn_announce *a)
+{
+    GN_LIST_FOR_SAFE (n, after, &a->puts) {
+        struct put *p = GN_CONTAINER_OF(n, struct put, node);
+        if (p->op == 0 && p->space->leaving)
+            put_free(p);
+        else if (p->op == 0)
+            (void)!begin_record_put(p);
+    }
+}
+
+/* Cancels one put, or returns false if all puts have been cancelled. Cancelling a put can free other puts, so the
+ * caller must restart the iteration each time. */
+static bool stop_next_put(struct gn_announce *a)
+{
+    GN_LIST_FOR (n, &a->puts) {
+        struct put *p = GN_CONTAINER_OF(n, struct put, node);
+        if (p->stopped)
+            continue;
+        p->stopped = true;
+        if (p->op)
+            gn_host_cancel(a->env->host, p->op);
+        else
+            put_free(p);
+        return true;
+    }
+    return false;
+}
+
+/* Starts a DHT put for an entry, or for its tombstone if `live` is false. A key that is too long for a salt is not
+ * published, and neither is a rekeyed space, because the removed device could read the records. */
+static enum gn_err put_entry_record(struct gn_announce_space *sp, const struct gn_kv_entry *e, uint64_t seq, bool live)
+{
+    const struct gn_spaces_env *env = sp->announce->env;
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
+    const struct gn_crypto *crypto = gn_replica_crypto(sp->replica);
+    uint8_t salt[GN_RECORD_SALT_MAX];
+    struct gn_record r = {.kind = GN_RECORD_MUTABLE,
+                          .owner = ticket->space,
+                          .seq = seq,
+                          .expiry = gn_host_wall(env->host) + GN_RECORD_TTL_MAX,
+                          .flags = live ? 0 : GN_RECORD_TOMBSTONE,
+                          .value = live ? e->value : gn_slice_of(NULL, 0)};
+    size_t len = 0;
+    r.salt = gn_slice_of(salt, gn_cipher_salt(salt, e->key, ticket->seal != GN_KV_SEAL_NONE));
+    if (r.salt.len == 0 || ticket->epoch > 0)
+        return GN_OK;
+    if (live && e->expires && e->expires < r.expiry)
+        r.expiry = e->expires;
+    struct put *p = gn_alloc_zeroed(env->alloc, 1, sizeof *p);
+    enum gn_err err = p ? gn_record_sign(&r, p->bytes, &len, sizeof p->bytes, crypto) : GN_E_NO_MEMORY;
+    if (!err) {
+        gn_record_set_target(&r, crypto);
+        p->space = sp;
+        p->command = (struct gn_command){.type = GN_CMD_PUT,
+                                         .flags = GN_CMDF_KEEP | GN_CMDF_BACKGROUND,
+                                         .target = r.target,
+                                         .record = gn_slice_of(p->bytes, len)};
+        err = begin_record_put(p);
+    }
+    if (err) {
+        gn_alloc_free(env->alloc, p);
+        return err;
+    }
+    gn_list_push_back(&sp->announce->puts, &p->node);
+    sp->puts++;
+    gn_group_hold(env->group);
+    return GN_OK;
+}
+
+enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, const struct gn_kv_entry *e)
+{
+    if (!sp->is_public || !gn_replica_ticket(sp->replica)->is_owner || !gn_kv_entry_is_live(e, gn_os_clock_wall()))
+        return GN_OK;
+    if (sp->puts >= PUTS_MAX + TOMBSTONE_PUTS_MAX)
+        return GN_E_AGAIN;
+    gn_replica_see(sp->replica, e->version + 1U); /* The next write to this key must be newer than the tombstone. */
+    return put_entry_record(sp, e, e->version + 1U, false);
+}
+
+static bool put_change_record(void *data, const struct gn_space_entry *row)
+{
+    struct gn_announce_space *sp = data;
+    struct gn_kv_entry e;
+    if (gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
+        put_entry_record(sp, &e, e.version, gn_kv_entry_is_live(&e, gn_os_clock_wall())))
+        return false; /* The put could not be started. It is retried later. */
+    sp->dht_cursor = row->change;
+    sp->dht_cursor_unsaved = true;
+    return sp->puts < PUTS_MAX;
+}
+
+static void put_space_records(struct gn_announce_space *sp)
+{
+    const gn_wall_s wall = gn_os_clock_wall();
+    if (!sp->is_public || !gn_replica_ticket(sp->replica)->is_owner || sp->leaving || sp->puts >= PUTS_MAX)
+        return;
+    if (wall - sp->dht_round_began >= REPUBLISH_S) {
+        sp->dht_round_began = wall;
+        sp->dht_cursor = 0;
+    }
+    enum gn_err err = gn_replica_changes(sp->replica, sp->dht_cursor, put_change_record, sp);
+    if (err)
+        GN_LOG(sp->announce->env->log, GN_LOG_ERROR, "spaces.place.failed", GN_F_ERR("err", err));
+}
+
+/* Retries the DHT puts that could not be started, and publishes new changes of the public spaces that this node
+ * owns. */
+static void put_public_records(struct gn_announce *a)
+{
+    retry_record_puts(a);
+    GN_LIST_FOR (n, &a->spaces)
+        put_space_records(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+}
+
+/* Writes the progress of DHT publishing to the open batch, so that publishing resumes after a restart. An error
+ * rolls the batch back. */
+static enum gn_err save_dht_cursor(struct gn_announce_space *sp)
+{
+    uint8_t bytes[16];
+    gn_store_u64(bytes, sp->dht_cursor);
+    gn_store_u64(bytes + 8, sp->dht_round_began);
+    sp->dht_cursor_unsaved = false;
+    return gn_replica_set_note(sp->replica, NOTE_PUBLIC, gn_slice_of(bytes, sizeof bytes));
+}
+
+static void load_dht_cursor(struct gn_announce_space *sp)
+{
+    struct gn_slice note;
+    if (gn_replica_note(sp->replica, &note, NOTE_PUBLIC) != GN_OK || note.len != 16U)
+        return;
+    sp->is_public = true;
+    sp->dht_cursor = gn_load_u64(note.data);
+    sp->dht_round_began = gn_load_u64(note.data + 8);
+}
+
+enum gn_err gn_announce_make_public(struct gn_announce_space *sp)
+{
+    sp->is_public = true;
+    sp->dht_round_began = gn_os_clock_wall();
+    return save_dht_cursor(sp);
+}
+
+bool gn_announce_is_public(const struct gn_announce_space *sp)
+{
+    return sp->is_public;
+}
+
+void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
+                       const struct gn_api_kv_watch *req, bool marks)
+{
+    gn_watches_add(sp ? sp->watches : a->own_watches, call, req, marks);
+}
+
+/* ---- The node's own space ---- */
+
+#define OWN_EXPIRIES_MAX 4096U /* Maximum number of keys in the node's own space whose expiry is tracked. */
+/* Maximum time in seconds before expiry times are checked again, because the wall clock may be changed. */
+#define OWN_RECHECK_S 600U
+
+/* The expiry time of a key in the node's own space. These keys are DHT records, whose expiry no other module
+ * reports. */
+struct own_expiry {
+    gn_wall_s expires;
+    uint64_t version;
+};
+
+struct own_key {
+    uint8_t len, bytes[GN_RECORD_SALT_MAX];
+};
+
+static void arm_own_alarm(struct gn_announce *a, gn_wall_s expires)
+{
+    const gn_wall_s wall = gn_host_wall(a->env->host);
+    const uint64_t left_s = expires > wall ? expires - wall : 0;
+    gn_alarm_within(&a->own, GN_SECONDS(left_s < OWN_RECHECK_S ? left_s : OWN_RECHECK_S) + GN_MS(1));
+}
+
+static void on_own_alarm(void *owner)
+{
+    struct gn_announce *a = owner;
+    const gn_wall_s wall = gn_host_wall(a->env->host);
+    const void *name = NULL;
+    void *value = NULL;
+    gn_wall_s next = UINT64_MAX;
+    for (uint32_t cursor = 0; gn_map_next(&a->own_expiries, &cursor, &name, &value);) {
+        const struct own_expiry end = *(const struct own_expiry *)value;
+        const struct own_key key = *(const struct own_key *)name;
+        if (end.expires <= wall)
+            gn_announce_own(a, &(struct gn_api_kv_change){.key = gn_slice_of(key.bytes, key.len),
+                                                          .deleted = true,
+                                                          .version = end.version,
+                                                          .expires = end.expires,
+                                                          .writer = *gn_host_id(a->env->host)});
+        else if (end.expires < next)
+            next = end.expires;
+    }
+    if (next != UINT64_MAX)
+        arm_own_alarm(a, next);
+}
+
+static void track_own_expiry(struct gn_announce *a, const struct gn_api_kv_change *change)
+{
+    const struct own_expiry end = {.expires = change->expires, .version = change->version};
+    struct own_key key = {.len = (uint8_t)change->key.len};
+    if (change->key.len > sizeof key.bytes)
+        return;
+    memcpy(key.bytes, change->key.data, change->key.len);
+    if (change->deleted || change->expires == 0)
+        (void)gn_map_remove(&a->own_expiries, &key);
+    else if (gn_map_set(&a->own_expiries, &key, &end) ==
+             GN_OK) /* If the map is full, the expiry of this key is not reported. */
+        arm_own_alarm(a, end.expires);
+}
+
+void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change)
+{
+    struct gn_api_kv_change reported = *change;
+    track_own_expiry(a, change);
+    reported.at_ms = gn_os_clock_wall_ms();
+    reported.cursor = ++a->own_changes;
+    gn_watches_report_own(a->own_watches, &reported);
+}
+
+/* ---- Functions that cover all spaces ---- */
+
+void gn_announce_committed(struct gn_announce *a)
+{
+    GN_CHECK(!gn_spaces_store_in_batch(a->store));
+    GN_LIST_FOR (n, &a->spaces)
+        announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+    put_public_records(a);
+    GN_LIST_FOR (n, &a->spaces)
+        gn_watches_report(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
+}
+
+/* Resumes the watches and DHT puts that still have changes to process. */
+static void on_announce_push(void *owner)
+{
+    struct gn_announce *a = owner;
+    if (!gn_spaces_store_in_batch(a->store)) /* If a batch is open, its commit will call gn_announce_committed. */
+        gn_announce_committed(a);
+}
+
+void gn_announce_tick(struct gn_announce *a)
+{
+    GN_LIST_FOR (n, &a->spaces) {
+        struct gn_announce_space *sp = GN_CONTAINER_OF(n, struct gn_announce_space, node);
+        guide_topic(sp);
+        rescue_topic(sp);
+        if (sp->dht_cursor_unsaved && !sp->leaving)
+            (void)!save_dht_cursor(sp);
+    }
+    if (!gn_spaces_store_in_batch(a->store))
+        put_public_records(a);
+}
+
+struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
+                                          const struct gn_first_sync *first_sync, struct gn_rekeying *rekeying)
+{
+    struct gn_announce_space *sp = gn_alloc_zeroed(a->env->alloc, 1, sizeof *sp);
+    if (!sp)
+        return NULL;
+    sp->watches = gn_watches_new(&a->watches, replica, first_sync);
+    if (!sp->watches) {
+        gn_alloc_free(a->env->alloc, sp);
+        return NULL;
+    }
+    sp->announce = a;
+    sp->replica = replica;
+    sp->members = members;
+    sp->rekeying = rekeying;
+    gn_list_push_back(&a->spaces, &sp->node);
+    load_dht_cursor(sp);
+    join_topic(sp);
+    return sp;
+}
+
+void gn_announce_leave(struct gn_announce_space *sp)
+{
+    sp->leaving = true;
+    leave_topic(sp);
+    gn_watches_end(sp->watches);
+}
+
+bool gn_announce_is_busy(const struct gn_announce_space *sp)
+{
+    return sp->puts > 0;
+}
+
+void gn_announce_remove(struct gn_announce_space *sp)
+{
+    GN_CHECK(sp->puts == 0);
+    leave_topic(sp);
+    gn_watches_free(sp->watches);
+    gn_list_remove(&sp->node);
+    gn_alloc_free(sp->announce->env->alloc, sp);
+}
+
+struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_spaces_store *store)
+{
+    struct gn_announce *a = gn_alloc_zeroed(env->alloc, 1, sizeof *a);
+    if (!a)
+        return NULL;
+    a->watches = (struct gn_watches_shared){.env = env, .store = store};
+    a->own_watches = gn_watches_new(&a->watches, NULL, NULL);
+    if (!a->own_watches) {
+        gn_alloc_free(env->alloc, a);
+        return NULL;
+    }
+    a->env = env;
+    a->store = store;
+    gn_list_init(&a->spaces);
+    gn_list_init(&a->puts);
+    gn_map_init(&a->own_expiries, env->alloc, sizeof(struct own_key), sizeof(struct own_expiry), OWN_EXPIRIES_MAX);
+    a->watches.resume = &a->push;
+    gn_alarm_init(&a->push, env->group, on_announce_push, a);
+    gn_alarm_init(&a->own, env->group, on_own_alarm, a);
+    return a;
+}
+
+void gn_announce_close(struct gn_announce *a)
+{
+    GN_CHECK(gn_group_is_closing(a->env->group));
+    gn_watches_end(a->own_watches);
+    GN_LIST_FOR (n, &a->spaces)
+        gn_watches_end(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
+    while (stop_next_put(a))
+        continue;
+    GN_LIST_FOR (n, &a->spaces)
+        leave_topic(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+}
+
+void gn_announce_free(struct gn_announce *a)
+{
+    if (!a)
+        return;
+    GN_CHECK(gn_list_is_empty(&a->spaces) && gn_list_is_empty(&a->puts));
+    gn_watches_free(a->own_watches);
+    gn_map_fini(&a->own_expiries);
+    gn_alloc_free(a->env->alloc, a);
+}

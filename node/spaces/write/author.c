@@ -1,0 +1,118 @@
+/* node/spaces/write/author.c - stamps, encodes and signs the entries that this node creates. */
+#include "node/spaces/write/author.h"
+
+#include "base/check.h"
+#include "base/os_clock.h"
+
+#define JUMP_MIN_MS 60000
+
+bool gn_replica_writes_groups(struct gn_replica *r)
+{
+    const struct gn_replica_older *older = gn_replica_older(r);
+    return !older->avoids_groups && (older->until == 0 || older->until < gn_os_clock_wall());
+}
+
+uint64_t gn_replica_next_version(struct gn_replica *r)
+{
+    return gn_kv_version_next(&gn_replica_author(r)->seen, gn_os_clock_wall_ms());
+}
+
+uint64_t gn_replica_author_id(struct gn_replica *r)
+{
+    return gn_replica_author(r)->id;
+}
+
+/* An entry names one version for each author, so a new author keeps the last version from before a jump known. */
+static void notice_clock_jump(struct gn_replica *r, uint64_t wall_ms)
+{
+    struct gn_replica_author *author = gn_replica_author(r);
+    const int64_t booted_ms = (int64_t)wall_ms - (int64_t)(gn_os_clock_boot() / 1000U);
+    if (author->booted_ms != 0 && booted_ms - author->booted_ms > JUMP_MIN_MS)
+        gn_replica_renew_author(r);
+    author->booted_ms = booted_ms;
+}
+
+void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
+                      const struct gn_kv_entry *stored)
+{
+    struct gn_replica_author *author = gn_replica_author(r);
+    GN_CHECK(gn_replica_ticket(r)->is_owner || gn_replica_ticket(r)->can_write);
+    const uint64_t wall_ms = gn_os_clock_wall_ms();
+    notice_clock_jump(r, wall_ms);
+    e->writer = *gn_replica_writer(r);
+    e->is_grouped = gn_replica_writes_groups(r);
+    e->author = gn_replica_author_id(r);
+    gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
+    gn_kv_write_stamp(e, &author->seen, change, stored, wall_ms);
+    /* With the date of a very slow clock, the members would discard the tombstone immediately. */
+    const gn_wall_s latest = gn_time_max(author->agreed_date, gn_kv_version_ms(e->version) / 1000U);
+    if (change->del && latest > e->expires + GN_KV_DRIFT_MS / 1000U)
+        e->expires = latest;
+    gn_losers_resolve(gn_replica_losers(r), e);
+}
+
+static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
+{
+    struct gn_sodium_identity key = *signer;
+    struct gn_crypto crypto;
+    gn_sodium_crypto_init(&crypto, &key);
+    const enum gn_err err =
+        gn_kv_entry_sign(e, gn_replica_author(r)->buffer, GN_KV_ITEM_MAX, &gn_replica_ticket(r)->space, &crypto);
+    gn_sodium_crypto_wipe(&key);
+    return err;
+}
+
+/* Encodes `e` into the scratch buffer, and makes `e` point there, because a write can move data in the database. */
+static enum gn_err encode_entry(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
+{
+    const enum gn_err err = e->is_grouped ? gn_kv_entry_encode_grouped(e, gn_replica_author(r)->buffer, GN_KV_ITEM_MAX)
+                                          : sign_singly(r, e, signer);
+    return err ? err : gn_kv_entry_decode(e, e->bytes);
+}
+
+static enum gn_err put_encoded(struct gn_replica *r, const struct gn_replica_slot *slot, const struct gn_kv_entry *e,
+                               const struct gn_sodium_identity *signer)
+{
+    struct gn_id hash;
+    unsigned index = 0;
+    gn_kv_entry_hash(&hash, e, gn_replica_crypto(r));
+    const enum gn_err err =
+        e->is_grouped ? gn_groups_add(gn_replica_groups(r), &index, signer, &hash, e->bytes.len) : GN_OK;
+    return err ? gn_spaces_store_fail_on(gn_replica_store(r), err) : gn_replica_put(r, slot, e, &hash, index);
+}
+
+enum gn_err gn_replica_put_own(struct gn_replica *r, const struct gn_replica_slot *slot, struct gn_kv_entry *e)
+{
+    const enum gn_err err = encode_entry(r, e, gn_replica_identity(r));
+    return err ? gn_spaces_store_fail_on(gn_replica_store(r), err) : put_encoded(r, slot, e, gn_replica_identity(r));
+}
+
+enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
+{
+    struct gn_replica_slot slot;
+    e->is_grouped = e->is_grouped && gn_replica_writes_groups(r);
+    enum gn_err err = encode_entry(r, e, signer);
+    if (!err)
+        err = gn_replica_reserve(r, 1, false);
+    if (!err)
+        err = gn_replica_lookup(r, &slot, e->key);
+    return err ? err : put_encoded(r, &slot, e, signer);
+}
+
+enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change)
+{
+    struct gn_replica_slot slot;
+    gn_replica_make_room(r, 1);
+    enum gn_err err = gn_replica_lookup(r, &slot, e->key);
+    const struct gn_kv_entry *stored = slot.found ? &slot.entry : NULL;
+    if (!err)
+        err = gn_kv_write_check(change, stored, gn_os_clock_wall());
+    if (err)
+        return err;
+    slot.is_seen = true;
+    gn_replica_stamp(r, e, change, stored);
+    err = encode_entry(r, e, gn_replica_identity(r));
+    if (!err)
+        err = gn_replica_reserve(r, 1, false);
+    return err ? err : put_encoded(r, &slot, e, gn_replica_identity(r));
+}

@@ -1,0 +1,33 @@
+/* node/spaces/write/author.h - turns this node's writes into entries, and signs them singly or in groups.
+ *
+ * All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_SPACES_WRITE_AUTHOR_H
+#define GN_NODE_SPACES_WRITE_AUTHOR_H
+
+#include "node/spaces/replica/store.h"
+
+/* Checks the condition in `change`, and writes `e` to the open batch. Returns GN_E_CONFLICT or GN_E_NOT_FOUND as
+ * gn_kv_write_check does. */
+GN_MUST_CHECK enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e,
+                                           const struct gn_kv_change *change);
+/* Returns true if local writes have format 2, and are signed in groups when the batch is committed. Otherwise each
+ * write has format 1 and is signed immediately. */
+bool gn_replica_writes_groups(struct gn_replica *r);
+
+uint64_t gn_replica_author_id(struct gn_replica *r); /* Returns the author of this node's entries of format 2. */
+/* Sets the writer, format, author and salt of `e`, and calls gn_kv_write_stamp. */
+void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
+                      const struct gn_kv_entry *stored);
+/* Works like gn_replica_put, for an entry of this node that has not been encoded yet. */
+GN_MUST_CHECK enum gn_err gn_replica_put_own(struct gn_replica *r, const struct gn_replica_slot *slot,
+                                             struct gn_kv_entry *e);
+
+/* Returns a version that is higher than every version seen so far. */
+uint64_t gn_replica_next_version(struct gn_replica *r);
+/* Signs `e` again with `signer`, which must be the key of e->writer, and writes it to the open batch. The entry keeps
+ * its format, unless this node does not write groups. Afterwards `e` points into the store's scratch buffer. */
+GN_MUST_CHECK enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e,
+                                          const struct gn_sodium_identity *signer);
+
+#endif

@@ -1,0 +1,336 @@
+/* node/spaces/write/batch.c - prepares, signs and stores the entries for an atomic write of several keys. */
+#include "node/spaces/write/batch.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "base/utf8.h"
+#include "node/spaces/replica/cipher.h"
+#include "node/spaces/write/author.h"
+#include "overlay/sodium_crypto.h"
+
+#define SIGNERS_MAX 4U /* Maximum number of worker threads for one batch. */
+/* Minimum number of entries per signing thread. A smaller batch is signed on the event loop's thread. */
+#define SIGNER_ENTRIES_MIN 32U
+#define SEAL_OVERHEAD 160U /* Upper bound on the bytes that encryption adds to a key and its value. */
+#define KEY_SHOWN 60U      /* Maximum number of bytes of a key that an error message quotes. */
+
+struct item {
+    struct gn_kv_change change;
+    struct gn_slice name; /* The plaintext key. */
+    bool writes;          /* False if the operation deletes a key that does not exist. */
+    struct gn_kv_entry entry;
+    uint8_t *encoded;  /* Buffer for an entry of format 1 that is signed in advance. */
+    struct gn_id hash; /* The hash of that entry. */
+};
+
+struct signer {
+    struct gn_job job;
+    struct gn_batch *batch;
+    size_t first, end;
+};
+
+struct gn_batch {
+    const struct gn_spaces_env *env;
+    struct gn_id space;
+    enum gn_kv_seal seal;
+    /* A copy of the writer's key pair, because the node may leave the space while the workers are signing. */
+    struct gn_sodium_identity writer;
+    struct gn_crypto crypto;
+    size_t len;
+    struct item *items;
+    bool is_grouped; /* True if the entries have format 2, so that none is signed in advance. */
+    uint8_t *bytes;  /* Storage for the keys, values and signed entries. */
+    size_t bytes_len, bytes_cap;
+    struct signer signers[SIGNERS_MAX];
+    size_t signing;
+    void (*done)(void *data);
+    void *data;
+};
+
+static void describe_operation(char why[GN_API_DETAIL_MAX], size_t index, struct gn_slice key, const char *problem)
+{
+    const size_t shown = gn_utf8_is_text(key.data, key.len) ? gn_utf8_cut(key.data, key.len, KEY_SHOWN) : 0;
+    (void)snprintf(why, GN_API_DETAIL_MAX, "operations[%zu], key '%.*s%s': %.130s. Nothing was written", index,
+                   (int)shown, shown ? (const char *)key.data : "", shown < key.len ? "..." : "", problem);
+}
+
+/* ---- Preparing ---- */
+
+static uint8_t *reserve_bytes(struct gn_batch *b, size_t len)
+{
+    GN_CHECK(len <= b->bytes_cap - b->bytes_len);
+    b->bytes_len += len;
+    return b->bytes + b->bytes_len - len;
+}
+
+static struct gn_slice copy_bytes(struct gn_batch *b, struct gn_slice from)
+{
+    uint8_t *to = reserve_bytes(b, from.len);
+    if (from.len > 0)
+        memcpy(to, from.data, from.len);
+    return gn_slice_of(to, from.len);
+}
+
+static enum gn_err check_operation(char why[GN_API_DETAIL_MAX], const struct gn_api_kv_operation *op, size_t index,
+                                   bool sealed)
+{
+    const size_t key_max = sealed ? GN_CIPHER_NAME_MAX : GN_KV_ENTRY_KEY_MAX;
+    const size_t value_max = sealed ? GN_CIPHER_VALUE_MAX : GN_KV_ENTRY_VALUE_MAX;
+    char problem[128];
+    enum gn_err err = GN_E_LIMIT;
+    if (op->key.len == 0 || !gn_utf8_is_text(op->key.data, op->key.len)) {
+        (void)snprintf(problem, sizeof problem, "invalid key: expected non-empty UTF-8 text without NUL");
+        err = GN_E_INVALID;
+    } else if (op->key.len > key_max) {
+        (void)snprintf(problem, sizeof problem, "the key has %zu bytes, and the limit is %zu", op->key.len, key_max);
+    } else if (!op->del && op->value.len > value_max) {
+        (void)snprintf(problem, sizeof problem, "the value has %zu bytes, and the limit is %zu", op->value.len,
+                       value_max);
+    } else if (op->ttl_s > GN_API_KV_TTL_MAX_S) {
+        (void)snprintf(problem, sizeof problem, "invalid ttl: expected at most %u seconds", GN_API_KV_TTL_MAX_S);
+        err = GN_E_INVALID;
+    } else {
+        return GN_OK;
+    }
+    describe_operation(why, index, op->key, problem);
+    return err;
+}
+
+static enum gn_err add_operation(struct gn_batch *b, struct gn_replica *replica, const struct gn_api_kv_operation *op,
+                                 struct gn_api_kv_expiry expiry)
+{
+    struct item *item = &b->items[b->len];
+    struct gn_kv_entry *e = &item->entry;
+    item->change = gn_batch_change_of(op);
+    item->change.expires = expiry.at;
+    item->change.is_renewal = expiry.is_renewal;
+    e->flags = op->del ? GN_KV_TOMBSTONE : 0;
+    if (!b->is_grouped)
+        gn_replica_stamp(replica, e, &item->change, NULL);
+    e->value = op->del ? gn_slice_of(NULL, 0) : op->value;
+    enum gn_err err = gn_replica_seal(replica, e, op->key);
+    if (err)
+        return err;
+    item->name = copy_bytes(b, op->key);
+    e->key = copy_bytes(b, e->key);
+    e->value = copy_bytes(b, e->value);
+    item->encoded = reserve_bytes(b, b->is_grouped ? 0 : GN_KV_ENTRY_FIXED + e->key.len + e->value.len);
+    b->len++;
+    return GN_OK;
+}
+
+struct indexed_name {
+    struct gn_slice name;
+    size_t index;
+};
+
+static int compare_names(const void *left, const void *right)
+{
+    const struct indexed_name *x = left, *y = right;
+    if (x->name.len != y->name.len)
+        return x->name.len < y->name.len ? -1 : 1;
+    const int order = memcmp(x->name.data, y->name.data, x->name.len);
+    return order ? order : (x->index > y->index) - (x->index < y->index);
+}
+
+/* Rejects a batch that contains the same key twice, because all conditions are checked against the state before the
+ * batch. */
+static enum gn_err check_unique(const struct gn_batch *b, char why[GN_API_DETAIL_MAX])
+{
+    struct indexed_name *names = gn_alloc_zeroed(b->env->alloc, b->len + 1U, sizeof *names);
+    enum gn_err err = GN_OK;
+    if (!names)
+        return GN_E_NO_MEMORY;
+    for (size_t i = 0; i < b->len; i++)
+        names[i] = (struct indexed_name){.name = b->items[i].name, .index = i};
+    qsort(names, b->len, sizeof *names, compare_names);
+    for (size_t i = 1; i < b->len && !err; i++) {
+        if (!gn_slice_eq(names[i].name, names[i - 1U].name))
+            continue;
+        describe_operation(why, names[i].index, names[i].name, "the key appears twice in the batch");
+        err = GN_E_INVALID;
+    }
+    gn_alloc_free(b->env->alloc, names);
+    return err;
+}
+
+struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op)
+{
+    static const enum gn_kv_if conds[] = {[GN_API_KV_ALWAYS] = GN_KV_ALWAYS,
+                                          [GN_API_KV_IF_VERSION] = GN_KV_IF_VERSION,
+                                          [GN_API_KV_IF_EXISTS] = GN_KV_IF_EXISTS,
+                                          [GN_API_KV_IF_ABSENT] = GN_KV_IF_ABSENT};
+    return (struct gn_kv_change){
+        .del = op->del, .cond = conds[op->cond], .version = op->version, .ttl_s = op->del ? 0 : op->ttl_s};
+}
+
+enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], const struct gn_spaces_env *env,
+                         struct gn_replica *replica, const struct gn_api_kv_timed_batch *timed)
+{
+    const struct gn_api_kv_batch *req = &timed->base;
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(replica);
+    const bool sealed = ticket->seal != GN_KV_SEAL_NONE;
+    size_t cap = 1;
+    enum gn_err err = GN_OK;
+    *out = NULL;
+    why[0] = '\0';
+    for (size_t i = 0; i < req->len && !err; i++) {
+        const struct gn_api_kv_operation *op = &req->items[i];
+        err = check_operation(why, op, i, sealed);
+        cap +=
+            GN_KV_ENTRY_FIXED + 3U * op->key.len + 2U * ((op->del ? 0 : op->value.len) + (sealed ? SEAL_OVERHEAD : 0));
+    }
+    struct gn_batch *b = err ? NULL : gn_alloc_zeroed(env->alloc, 1, sizeof *b);
+    if (!b)
+        return err ? err : GN_E_NO_MEMORY;
+    *b = (struct gn_batch){.env = env,
+                           .space = ticket->space,
+                           .seal = ticket->seal,
+                           .writer = *gn_replica_identity(replica),
+                           .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
+                           .is_grouped = gn_replica_writes_groups(replica),
+                           .bytes = gn_alloc_resize(env->alloc, NULL, cap),
+                           .bytes_cap = cap};
+    gn_sodium_crypto_init(&b->crypto, &b->writer);
+    err = b->items && b->bytes ? GN_OK : GN_E_NO_MEMORY;
+    for (size_t i = 0; i < req->len && !err; i++)
+        err = add_operation(b, replica, &req->items[i],
+                            timed->expiries ? timed->expiries[i] : (struct gn_api_kv_expiry){0});
+    if (!err)
+        err = check_unique(b, why);
+    if (err)
+        gn_batch_free(b);
+    else
+        *out = b;
+    return err;
+}
+
+void gn_batch_free(struct gn_batch *b)
+{
+    if (!b)
+        return;
+    const struct gn_alloc *alloc = b->env->alloc;
+    GN_CHECK(b->signing == 0);
+    gn_sodium_crypto_wipe(&b->writer);
+    gn_alloc_free(alloc, b->items);
+    gn_alloc_free(alloc, b->bytes);
+    gn_alloc_free(alloc, b);
+}
+
+/* ---- Signing ---- */
+
+/* Signs the entries from `first` up to `end`. This may run on a worker thread, so it changes only those entries. */
+static void sign_entries(struct gn_batch *b, size_t first, size_t end)
+{
+    for (size_t i = first; i < end; i++) {
+        struct gn_kv_entry *e = &b->items[i].entry;
+        const enum gn_err err = gn_kv_entry_sign(e, b->items[i].encoded, GN_KV_ENTRY_FIXED + e->key.len + e->value.len,
+                                                 &b->space, &b->crypto);
+        if (err)
+            e->bytes.len = 0;
+        else
+            gn_kv_entry_hash(&b->items[i].hash, e, &b->crypto);
+    }
+}
+
+static void on_sign_work(struct gn_job *job)
+{
+    const struct signer *s = GN_CONTAINER_OF(job, struct signer, job);
+    sign_entries(s->batch, s->first, s->end);
+}
+
+static void on_sign_done(struct gn_job *job)
+{
+    struct gn_batch *b = GN_CONTAINER_OF(job, struct signer, job)->batch;
+    if (--b->signing == 0)
+        b->done(b->data);
+}
+
+void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data)
+{
+    const size_t wanted = b->len / SIGNER_ENTRIES_MIN, signers = wanted < SIGNERS_MAX ? wanted : SIGNERS_MAX;
+    if (b->is_grouped || signers == 0) {
+        sign_entries(b, 0, b->is_grouped ? 0 : b->len);
+        done(data);
+        return;
+    }
+    b->done = done;
+    b->data = data;
+    b->signing = signers;
+    for (size_t i = 0; i < signers; i++) {
+        struct signer *s = &b->signers[i];
+        *s = (struct signer){.batch = b, .first = b->len * i / signers, .end = b->len * (i + 1U) / signers};
+        gn_job_start(&s->job, b->env->group, GN_JOB_NORMAL, on_sign_work, on_sign_done);
+    }
+}
+
+/* ---- Storing ---- */
+
+/* Checks the condition of operation `i` against the key's current state in the replica. Sets `*writes` to false if the
+ * operation deletes a key that does not exist. */
+static enum gn_err check_condition(const struct gn_batch *b, bool *writes, char why[GN_API_DETAIL_MAX],
+                                   struct gn_replica *replica, size_t i)
+{
+    const struct item *item = &b->items[i];
+    struct gn_kv_entry old;
+    char problem[GN_KV_CONFLICT_MAX];
+    *writes = true;
+    if (item->change.cond == GN_KV_ALWAYS && !item->change.del)
+        return GN_OK;
+    const enum gn_err err = gn_replica_find(replica, &old, item->entry.key);
+    if (err && err != GN_E_NOT_FOUND)
+        return err;
+    const uint64_t current = gn_kv_write_current(err ? NULL : &old, gn_os_clock_wall());
+    *writes = !item->change.del || current != 0;
+    if (gn_kv_write_allows(&item->change, current))
+        return GN_OK;
+    gn_kv_write_explain(problem, &item->change, current);
+    describe_operation(why, i, item->name, problem);
+    return GN_E_CONFLICT;
+}
+
+/* Writes the entry of one operation to the reserved batch, and rolls the batch back on an error. */
+static enum gn_err store_operation(struct item *item, struct gn_replica *replica)
+{
+    struct gn_kv_entry *e = &item->entry;
+    struct gn_replica_slot slot;
+    const enum gn_err err = gn_replica_lookup(replica, &slot, e->key);
+    if (err) {
+        gn_spaces_store_fail(gn_replica_store(replica), err);
+        return err;
+    }
+    slot.is_seen = true;
+    /* An entry that was signed in advance needs a later version if the other members would prefer the stored entry. */
+    if (e->bytes.len > 0 && !item->change.is_renewal && (!slot.found || slot.entry.version < e->version))
+        return gn_replica_put(replica, &slot, e, &item->hash, 0);
+    gn_replica_stamp(replica, e, &item->change, slot.found ? &slot.entry : NULL);
+    return gn_replica_put_own(replica, &slot, e);
+}
+
+enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written, char why[GN_API_DETAIL_MAX],
+                           struct gn_replica *replica)
+{
+    enum gn_err err = GN_OK;
+    *written = 0;
+    why[0] = '\0';
+    if (!gn_id_eq(&b->writer.id, gn_replica_writer(replica)) || b->seal != gn_replica_ticket(replica)->seal) {
+        (void)snprintf(why, GN_API_DETAIL_MAX, "this node's ticket for the space changed during the batch. Try again");
+        return GN_E_AGAIN;
+    }
+    gn_replica_make_room(replica, b->len);
+    for (size_t i = 0; i < b->len && !err; i++) {
+        err = check_condition(b, &b->items[i].writes, why, replica, i);
+        *written += b->items[i].writes;
+    }
+    if (!err && *written > 0)
+        err = gn_replica_reserve(replica, *written, *written > 1U);
+    for (size_t i = 0; i < b->len && !err; i++) {
+        err = b->items[i].writes ? store_operation(&b->items[i], replica) : GN_OK;
+        versions[i] = b->items[i].writes ? b->items[i].entry.version : 0;
+    }
+    return err;
+}

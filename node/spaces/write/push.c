@@ -1,0 +1,446 @@
+/* node/spaces/write/push.c - the sending side of a push. */
+#include "node/spaces/write/push.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/collect.h"
+#include "base/os_clock.h"
+#include "node/spaces/sync/outgoing.h"
+
+/* Maximum size of a small push, chosen so that the largest entry fits. */
+#define SMALL_BYTES (GN_KV_FRAME_MAX + 4096U)
+/* Maximum size of a large push, which starts only if no other push to the member is in flight. */
+#define LARGE_BYTES 1000000U
+#define END_BYTES 4U    /* Number of bytes that gn_kv_push_end writes. */
+#define ROWS_MAX 20000U /* Maximum number of changes that are examined for one push. */
+/* The limit on pushes in flight to one member. Further writes wait for an acknowledgement. */
+#define MEMBER_PUSHES_MAX 4U
+#define BYTES_PER_SECOND 131072U /* The timeout of a push grows by one second for each multiple of this size. */
+#define TIMEOUT_MIN GN_SECONDS(2)
+#define TIMEOUT_PTOS 4U
+#define NOTICES_MAX 128U /* The limit on unacknowledged notices of a departure. */
+
+struct gn_pushes {
+    const struct gn_spaces_env *env;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_list list;
+    bool is_departing;                    /* True if all pushes announce the departure. */
+    struct gn_writer handover;            /* The notice that also has the conflicts. */
+    uint64_t conflicts_len, handover_len; /* The number of undelivered conflicts, and of those in that notice. */
+    bool ready;                           /* True if the next tick should try to push the waiting writes. */
+};
+
+struct push {
+    struct gn_list_node node;
+    struct gn_pushes *all;
+    struct gn_link_stream *stream;
+    struct gn_id member;
+    uint64_t change;
+    bool partial;  /* True if the push ends at `change`, before the end of the changes. */
+    bool followed; /* True if further writes are waiting for this push. */
+    size_t len;    /* 0 for a spare stream, which waits for the next large push. */
+    gn_time_us began_at;
+    bool is_pending; /* True from sending the push until its result has been reported. */
+    struct gn_collect in;
+    uint8_t reply[GN_KV_PUSH_REPLY];
+};
+
+static void resume_pushes_after(struct gn_pushes *all, gn_time_us delay)
+{
+    all->ready = true;
+    gn_alarm_within(all->env->tick, delay);
+}
+
+static void report_push(struct push *p, enum gn_err err)
+{
+    struct gn_pushes *all = p->all;
+    if (!p->is_pending)
+        return;
+    p->is_pending = false;
+    if (all->is_departing && err)
+        err = GN_E_AGAIN; /* A busy member refuses the stream, and is tried again after a short pause. */
+    gn_members_pushed(all->members, &p->member, p->partial && !err ? 0 : p->change, err);
+    struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
+    if (m)
+        m->pushed_part = p->change;
+    if (p->partial || p->followed)
+        resume_pushes_after(all, 0);
+}
+
+static void free_push(struct push *p, enum gn_err err)
+{
+    report_push(p, err);
+    gn_list_remove(&p->node);
+    gn_alloc_free(p->all->env->alloc, p);
+}
+
+static void drop_push(struct push *p, enum gn_err err)
+{
+    gn_link_drop(p->stream, GN_LINK_DONE);
+    free_push(p, err);
+}
+
+static void on_push_data(void *user, struct gn_slice data, bool fin)
+{
+    struct push *p = user;
+    (void)fin;
+    gn_link_consume(p->stream, data.len);
+    if (!p->is_pending || !gn_collect_feed(&p->in, &data))
+        return;
+    struct gn_member *m = p->all->is_departing ? gn_members_record(p->all->members, &p->member) : NULL;
+    if (m)
+        m->knows_departure = true;
+    if (m && p->len == p->all->handover.len && gn_kv_push_succeeded(p->reply)) {
+        p->all->conflicts_len -= p->all->handover_len;
+        p->all->handover_len = 0;
+    }
+    report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
+}
+
+static void on_push_closed(void *user, enum gn_err err)
+{
+    free_push(user, err ? err : GN_E_CLOSED);
+}
+
+/* An encoded push, which all members that lack the same changes share. Only its first frame differs between them. */
+struct collection {
+    const struct gn_id *writer;
+    size_t cap;
+    uint64_t first;  /* The oldest change that a caller is waiting for. */
+    uint64_t after;  /* The push starts after this change. */
+    enum gn_err err; /* The result of encoding. */
+    uint64_t change; /* The last change that was examined and did not exceed a limit. */
+    size_t entries;
+    bool partial;
+    struct gn_writer out;
+};
+
+/* Selects this node's entries. An entry of a different writer is selected if it may have replaced a write that a caller
+ * is waiting for. */
+static bool select_for_push(void *data, const struct gn_space_entry *row)
+{
+    const struct collection *c = data;
+    struct gn_kv_entry e;
+    return row->change >= c->first || (gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, c->writer));
+}
+
+static bool add_to_push(void *data, struct gn_slice item, size_t entries)
+{
+    struct collection *c = data;
+    /* The number of entries is limited so that the member can store the push in one commit. */
+    if (c->entries + entries > GN_SPACE_BATCH || GN_KV_PUSH_OVERHEAD + item.len + END_BYTES > c->out.cap - c->out.len)
+        return false;
+    c->entries += entries;
+    gn_kv_push_entry(&c->out, item);
+    return true;
+}
+
+/* Makes `c` a push with the writes after the change `after`, unless it has them already. The caller must free
+ * c->out.data, also after an error. Returns GN_E_LIMIT if there are too many changes to examine. */
+static enum gn_err encode_push(struct gn_pushes *all, struct collection *c, uint64_t after)
+{
+    if (c->out.data && c->after == after)
+        return c->err;
+    uint8_t *bytes = c->out.data ? c->out.data : gn_alloc_resize(all->env->alloc, NULL, c->cap);
+    if (!bytes)
+        return GN_E_NO_MEMORY;
+    gn_writer_init(&c->out, bytes, c->cap);
+    gn_writer_zeros(&c->out, GN_KV_HELLO);
+    c->after = after;
+    c->entries = 0;
+    struct gn_outgoing walk = {
+        .select = select_for_push, .add = add_to_push, .data = c, .change = after, .rows_left = ROWS_MAX};
+    const enum gn_err err = gn_outgoing_walk(&walk, all->replica, all->env->alloc);
+    gn_kv_push_end(&c->out);
+    c->change = walk.change;
+    c->partial = walk.is_stopped;
+    c->err = !err && (c->out.overflow || walk.rows_left == 0) ? GN_E_LIMIT : err;
+    return c->err;
+}
+
+/* Writes the first frame, which proves this node's membership to `member`. */
+static void address_push(const struct gn_pushes *all, const struct collection *c, const struct gn_id *member)
+{
+    struct gn_kv_session_config config = {.crypto = gn_replica_crypto(all->replica),
+                                          .writers = gn_replica_writers(all->replica),
+                                          .self = *gn_host_id(all->env->host),
+                                          .peer = *member,
+                                          .begins = true,
+                                          .wall_ms = gn_os_clock_wall_ms()};
+    struct gn_writer frame;
+    memcpy(config.read_key, gn_replica_traffic_key(all->replica, &config.peer), sizeof config.read_key);
+    gn_kv_session_mark_nonce(config.nonce);
+    gn_writer_init(&frame, c->out.data, GN_KV_HELLO);
+    gn_kv_push_begin(&frame, &config);
+    GN_CHECK(frame.len == GN_KV_HELLO && !frame.overflow);
+}
+
+static enum gn_err open_push(struct gn_pushes *all, struct push **out, const struct gn_member *m)
+{
+    static const struct gn_link_stream_ops ops = {.data = on_push_data, .closed = on_push_closed};
+    const struct gn_contact peer = {.id = m->id, .addr = m->addr};
+    struct push *p = gn_alloc_zeroed(all->env->alloc, 1, sizeof *p);
+    if (!p)
+        return GN_E_NO_MEMORY;
+    *p = (struct push){.all = all, .member = m->id, .began_at = gn_os_clock_now()};
+    gn_collect_begin(&p->in, p->reply, sizeof p->reply);
+    const enum gn_err err = gn_links_open(gn_host_links(all->env->host), &p->stream, &peer, GN_LINK_SPACE, &ops, p);
+    if (err) {
+        gn_alloc_free(all->env->alloc, p);
+        return err;
+    }
+    gn_list_push_back(&all->list, &p->node);
+    *out = p;
+    return GN_OK;
+}
+
+static struct push *find_spare(struct gn_pushes *all, const struct gn_id *member)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (p->len == 0 && gn_id_eq(&p->member, member) && !gn_link_is_over(p->stream))
+            return p;
+    }
+    return NULL;
+}
+
+/* A new stream needs a round trip to get a large window, so each large push opens the stream for the next one. */
+static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, const struct collection *c,
+                             uint64_t last)
+{
+    const bool is_large = c->out.len > SMALL_BYTES;
+    struct push *p = is_large ? find_spare(all, &m->id) : NULL, *spare = NULL;
+    enum gn_err err = p ? GN_OK : open_push(all, &p, m);
+    if (err)
+        return err;
+    p->change = c->partial ? c->change : last;
+    p->partial = c->partial;
+    p->len = c->out.len;
+    p->began_at = gn_os_clock_now();
+    p->is_pending = true;
+    gn_members_pushing(all->members, &m->id);
+    address_push(all, c, &m->id);
+    err = gn_link_write(p->stream, gn_slice_of(c->out.data, c->out.len), true);
+    if (err)
+        drop_push(p, err);
+    else if (is_large)
+        (void)open_push(all, &spare, m);
+    return err;
+}
+
+/* Returns true if new writes may be pushed to the member now. A push sends entries before the member has replied, so
+ * it requires an earlier completed sync, which proves that the member has the space's read key. A member that has
+ * refused entries gets a full sync instead, because only a sync shows that the problem is resolved. */
+static bool may_push(const struct gn_member *m)
+{
+    return m->reach == GN_MEMBER_REACHED && !m->last.refused_there && gn_os_clock_now() >= m->push_after;
+}
+
+bool gn_pushes_reach_all(const struct gn_pushes *all)
+{
+    const size_t len = gn_members_len(all->members);
+    for (size_t i = 0; i < len; i++)
+        if (!may_push(gn_members_at(all->members, i)))
+            return false;
+    return len > 0 && gn_members_known_len(all->members) < GN_MEMBERS_MAX;
+}
+
+/* Returns the newest unacknowledged push to the member, or NULL if there is none. */
+static struct push *newest_push(struct gn_pushes *all, const struct gn_id *member)
+{
+    for (struct gn_list_node *n = gn_list_last(&all->list); n; n = gn_list_prev(&all->list, n)) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (p->is_pending && gn_id_eq(&p->member, member))
+            return p;
+    }
+    return NULL;
+}
+
+/* Spreads the pushes to a member over the round trip. A burst of writes would otherwise use all of them, and the next
+ * write would wait for a whole round trip. Returns true if the push after `newest` must wait. */
+static bool pace_push(const struct push *newest)
+{
+    const gn_time_us due = newest->began_at + gn_link_rtt(newest->stream) / (MEMBER_PUSHES_MAX + 1U);
+    const gn_time_us delay = gn_time_sub(due, gn_os_clock_now());
+    if (delay < GN_MS(1)) /* An alarm cannot measure a shorter delay. */
+        return false;
+    resume_pushes_after(newest->all, delay);
+    return true;
+}
+
+struct delivery {
+    struct collection small, large;
+    uint64_t last;
+};
+
+/* Starts a push to the member, or makes the writes wait for a push that is in flight. */
+static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, const struct gn_member *m)
+{
+    const uint64_t after = m->pushed_part > m->has ? m->pushed_part : m->has;
+    struct push *newest = newest_push(all, &m->id);
+    struct collection *c = &d->small;
+    if (newest && !newest->partial && newest->change >= d->last)
+        return GN_OK;
+    if (newest && (m->pushes >= MEMBER_PUSHES_MAX || newest->len > SMALL_BYTES || pace_push(newest))) {
+        newest->followed = true;
+        return GN_OK;
+    }
+    enum gn_err err = encode_push(all, c, after);
+    if (!err && c->partial && newest) {
+        newest->followed = true;
+        return GN_OK;
+    }
+    if (!err && c->partial) {
+        c = &d->large;
+        err = encode_push(all, c, after);
+    }
+    return err ? err : send_push(all, m, c, d->last);
+}
+
+void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
+{
+    const struct gn_id *writer = gn_replica_writer(all->replica);
+    struct delivery d = {.small = {.writer = writer, .cap = SMALL_BYTES, .first = first},
+                         .large = {.writer = writer, .cap = LARGE_BYTES, .first = first},
+                         .last = last};
+    for (size_t i = 0; i < gn_members_len(all->members) && !gn_group_is_closing(all->env->group); i++) {
+        const struct gn_member *m = gn_members_at(all->members, i);
+        if (m->has < last && (!may_push(m) || push_to_member(all, &d, m)))
+            gn_members_hurry(all->members, &m->id, last);
+    }
+    gn_alloc_free(all->env->alloc, d.small.out.data);
+    gn_alloc_free(all->env->alloc, d.large.out.data);
+}
+
+/* ---- The departure ---- */
+
+#define NOTICE_BYTES (GN_KV_HELLO + GN_KV_PUSH_OVERHEAD + sizeof GN_PUSHES_DEPARTURE + END_BYTES)
+
+static bool add_conflict(void *data, const struct gn_losers_item *item)
+{
+    struct gn_pushes *all = data;
+    const struct gn_slice entry = item->loser.entry.bytes;
+    const bool fits = all->handover.len + GN_KV_PUSH_OVERHEAD + 1U + entry.len + NOTICE_BYTES <= all->handover.cap;
+    const bool is_own = gn_id_eq(&item->loser.entry.writer, gn_replica_writer(all->replica));
+    uint8_t *bytes = fits && is_own ? gn_alloc_resize(all->env->alloc, NULL, 1U + entry.len) : NULL;
+    all->conflicts_len++;
+    if (!bytes)
+        return true;
+    bytes[0] = GN_PUSHES_CONFLICT;
+    memcpy(bytes + 1, entry.data, entry.len);
+    gn_kv_push_entry(&all->handover, gn_slice_of(bytes, 1U + entry.len));
+    gn_alloc_free(all->env->alloc, bytes);
+    all->handover_len++;
+    return true;
+}
+
+static void end_notice(struct gn_writer *out)
+{
+    gn_kv_push_entry(out, gn_slice_str(GN_PUSHES_DEPARTURE));
+    gn_kv_push_end(out);
+}
+
+static void encode_handover(struct gn_pushes *all)
+{
+    struct gn_losers *losers = gn_replica_losers(all->replica);
+    uint8_t *bytes = gn_losers_count(losers) > 0 ? gn_alloc_resize(all->env->alloc, NULL, LARGE_BYTES) : NULL;
+    if (bytes) {
+        gn_writer_init(&all->handover, bytes, LARGE_BYTES);
+        gn_writer_zeros(&all->handover, GN_KV_HELLO);
+    }
+    if (gn_losers_list(losers, gn_slice_str(""), false, gn_slice_str(""), add_conflict, all))
+        all->conflicts_len++;
+    if (bytes)
+        end_notice(&all->handover);
+}
+
+uint64_t gn_pushes_unsent_conflicts(const struct gn_pushes *all)
+{
+    return all->conflicts_len;
+}
+
+bool gn_pushes_are_handing_over(const struct gn_pushes *all)
+{
+    return all->handover_len > 0;
+}
+
+bool gn_pushes_announce_departure(struct gn_pushes *all)
+{
+    uint8_t bytes[NOTICE_BYTES];
+    struct collection c = {0};
+    size_t pending = 0;
+    const bool is_retry = all->is_departing;
+    all->is_departing = true;
+    gn_writer_init(&c.out, bytes, sizeof bytes);
+    gn_writer_zeros(&c.out, GN_KV_HELLO);
+    end_notice(&c.out);
+    if (!is_retry)
+        encode_handover(all);
+    const struct collection handover = {.out = all->handover};
+    for (size_t i = 0; i < gn_members_known_len(all->members) && pending < NOTICES_MAX; i++) {
+        const struct gn_member *m = gn_members_record_at(all->members, i);
+        if (m->knows_departure || m->reach == GN_MEMBER_DORMANT || m->silent)
+            continue;
+        pending++;
+        if (m->pushes == 0 && (!is_retry || gn_os_clock_now() >= m->push_after))
+            (void)send_push(all, m, all->handover_len > 0 && m->is_active ? &handover : &c, 0);
+    }
+    return pending == 0;
+}
+
+/* ---- Progress and life cycle ---- */
+
+bool gn_pushes_are_sending(const struct gn_pushes *all)
+{
+    GN_LIST_FOR (n, &all->list) {
+        const struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        uint64_t in_flight = 0;
+        const uint64_t unacked = gn_link_unacked(p->stream, &in_flight);
+        if (unacked > in_flight || (p->followed && p->is_pending))
+            return true;
+    }
+    return all->ready;
+}
+
+bool gn_pushes_tick(struct gn_pushes *all)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        const gn_time_us timeout =
+            gn_time_max(TIMEOUT_MIN, TIMEOUT_PTOS * gn_link_pto(p->stream)) + GN_SECONDS(p->len / BYTES_PER_SECOND);
+        if (gn_os_clock_now() - p->began_at > timeout)
+            drop_push(p, p->len > SMALL_BYTES ? GN_E_LIMIT : GN_E_TIMEOUT);
+    }
+    const bool ready = all->ready;
+    all->ready = false;
+    return ready;
+}
+
+struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_replica *replica, struct gn_members *members)
+{
+    struct gn_pushes *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
+    if (!all)
+        return NULL;
+    *all = (struct gn_pushes){.env = env, .replica = replica, .members = members};
+    gn_list_init(&all->list);
+    return all;
+}
+
+void gn_pushes_close(struct gn_pushes *all)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->list)
+        drop_push(GN_CONTAINER_OF(n, struct push, node), GN_E_CANCELLED);
+    for (size_t i = 0; i < gn_members_records_len(all->members); i++)
+        gn_members_record_at(all->members, i)->pushed_part = 0;
+}
+
+void gn_pushes_free(struct gn_pushes *all)
+{
+    if (!all)
+        return;
+    gn_pushes_close(all);
+    gn_alloc_free(all->env->alloc, all->handover.data);
+    gn_alloc_free(all->env->alloc, all);
+}

@@ -1,0 +1,640 @@
+/* node/spaces/write/writes.c - takes local writes through their commit and their wait for replicas. */
+#include "node/spaces/write/writes.h"
+
+#include <stdio.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/spaces/write/author.h"
+#include "node/spaces/write/batch.h"
+#include "node/spaces/write/batch_queue.h"
+
+#define WRITES_MAX 1024U   /* Maximum number of writes that wait for a commit. */
+#define SIGNING_MAX 64U    /* Maximum number of batches that are being signed. */
+#define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
+#define BULK_MIN 1024U     /* A batch with this many entries is pushed to each member instead of being gossiped. */
+#define FLUSH_MS 1500U
+
+struct gn_writes_space {
+    struct gn_list_node node;
+    struct gn_writes *writes;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_pushes *pushes;
+    struct gn_announce_space *announce;
+    bool leaving;
+    bool has_undelivered;  /* True if a committed write must still be pushed to the members. */
+    uint64_t last_written; /* The last change of a committed local write since the node started, or 0. */
+    uint64_t bulk_change;  /* The changes up to this number include writes that gossip has not carried. */
+    /* First change of the oldest write that waits for its commit and will then wait for replicas, or 0. */
+    uint64_t first_uncommitted;
+    bool pushed_early; /* True if the writes that are being committed have already been pushed. */
+};
+
+struct gn_writes {
+    const struct gn_spaces_env *env;
+    struct gn_spaces_store *store;
+    gn_writes_find_fn find;
+    void *owner;
+    struct gn_list spaces;
+    size_t writes_len;
+    size_t signing_len; /* Number of batches that are being signed or wait for their turn. */
+    struct gn_turns turns;
+    struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
+    size_t awaiting_len;
+    uint64_t lost_delivered; /* Value of gn_spaces_store_lost when writes were last pushed. */
+    gn_time_us flush_until;
+    void (*flushed)(void *data); /* The callback of gn_writes_flush while that function waits, otherwise NULL. */
+    void *flushed_data;
+};
+
+/* Fails a call with `err` and the store's error message. */
+static void fail_call(const struct gn_writes *s, struct gn_api_call *call, enum gn_err err)
+{
+    const char *why = gn_spaces_store_error(s->store);
+    gn_api_fail(call, err, *why ? why : NULL);
+}
+
+/* ---- Waiting until enough replicas have stored a write ---- */
+
+/* A member counts as having stored a write in two cases. It has acknowledged a message that contained the write
+ * (push.h), or it refused nothing in a sync that began after the write. */
+
+#define WAIT_DEFAULT_S 10U
+#define WAIT_MAX_S 3600U
+
+struct write {
+    struct gn_spaces_waiter waiter; /* Links the write into the store's list of waiters, and later into `awaiting`. */
+    struct gn_writes_space *space;
+    struct gn_api_call *call;
+    struct gn_api_kv_value result;
+    uint64_t first_change, change; /* Change numbers of the write's first and last entry. */
+    uint64_t wanted;   /* Number of replicas that must store the write. With 0 or 1, the local replica is enough. */
+    uint64_t within_s; /* Timeout in seconds for reaching that many replicas, or 0 for the default. */
+    gn_time_us until;
+    bool only_counts;  /* True if a timeout is not an error. */
+    bool skips_gossip; /* True if the write is pushed to every member instead of being gossiped. */
+    /* The remaining fields are used only by a batch. */
+    bool is_batch;
+    struct gn_writes *writes;
+    struct gn_id space_id;  /* The space is looked up again after signing, because the node may have left it. */
+    struct gn_batch *batch; /* The entries, until they are in the store. */
+    size_t versions_len;
+    uint64_t versions[];
+};
+
+static void report_written(const struct write *w)
+{
+    const struct gn_api_kv_batch_result batch = {
+        .versions = w->versions, .len = w->versions_len, .replicas = w->result.replicas};
+    gn_api_done(w->call, w->is_batch ? (const void *)&batch : &w->result);
+}
+
+#define LEFT_OUT "no member will accept the write, because the space was rekeyed without this node"
+
+static bool is_left_out(const struct gn_writes_space *sp)
+{
+    return gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
+}
+
+#define REVOKED "this node's write permission was revoked by the owner of the space"
+
+static bool is_revoked(const struct gn_writes_space *sp)
+{
+    return gn_kv_writers_check(gn_replica_writers(sp->replica), gn_replica_writer(sp->replica),
+                               gn_kv_version_at(gn_os_clock_wall_ms())) == GN_E_PERMISSION;
+}
+
+/* Returns the number of replicas that have stored the write, including the local replica. The syncs of a revoked
+ * writer confirm nothing, because they omit the writes that have become conflicts. */
+static uint32_t count_holders(const struct write *w)
+{
+    return is_revoked(w->space) ? 1U : 1U + (uint32_t)gn_members_have(w->space->members, w->change);
+}
+
+/* Finishes the call of a write that was waiting for replicas, and frees the write. */
+static void end_write(struct write *w, enum gn_err err)
+{
+    struct gn_writes *s = w->space->writes;
+    struct gn_api_call *call = w->call;
+    char why[GN_API_DETAIL_MAX];
+    GN_CHECK(s->awaiting_len > 0);
+    gn_list_remove(&w->waiter.node);
+    s->awaiting_len--;
+    call->cancel = NULL;
+    w->result.replicas = count_holders(w);
+    (void)snprintf(why, sizeof why, "%u of %llu replicas have stored the write%s", (unsigned)w->result.replicas,
+                   (unsigned long long)w->wanted,
+                   is_left_out(w->space)  ? ", and " LEFT_OUT
+                   : is_revoked(w->space) ? ", and " REVOKED
+                   : err == GN_E_TIMEOUT  ? ". The other members will receive it when they next sync"
+                                          : "");
+    if (err)
+        gn_api_fail(call, err, why);
+    else
+        report_written(w);
+    gn_alloc_free(s->env->alloc, w);
+}
+
+static void on_write_cancel(struct gn_api_call *call)
+{
+    end_write(call->work, GN_E_CANCELLED);
+}
+
+/* Makes a committed write wait for other replicas. */
+static void await_members(struct write *w)
+{
+    struct gn_writes *s = w->space->writes;
+    const uint64_t within_s = w->within_s ? w->within_s : WAIT_DEFAULT_S;
+    w->until = gn_os_clock_now() + GN_SECONDS(within_s < WAIT_MAX_S ? within_s : WAIT_MAX_S);
+    w->space->has_undelivered = true;
+    gn_list_push_back(&s->awaiting, &w->waiter.node);
+    s->awaiting_len++;
+    w->call->work = w;
+    w->call->cancel = on_write_cancel;
+}
+
+/* Pushes the writes that wait for replicas to the members that lack them. The changes from `first` to `last` are
+ * pushed too. */
+static void deliver_writes(struct gn_writes_space *sp, uint64_t first, uint64_t last)
+{
+    GN_LIST_FOR (n, &sp->writes->awaiting) {
+        const struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
+        if (w->space != sp)
+            continue;
+        first = w->first_change < first ? w->first_change : first;
+        last = w->change > last ? w->change : last;
+    }
+    if (last == 0 || sp->leaving)
+        return;
+    gn_spaces_store_commit_atomic(sp->writes->store);
+    gn_pushes_deliver(sp->pushes, first, last);
+}
+
+void gn_writes_push_early(struct gn_writes *s)
+{
+    bool pushed = false;
+    if (s->lost_delivered != gn_spaces_store_lost(s->store))
+        return;
+    GN_LIST_FOR (n, &s->spaces) {
+        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+        if (sp->first_uncommitted == 0)
+            continue;
+        deliver_writes(sp, sp->first_uncommitted, gn_spaces_store_last_change(s->store));
+        pushed = sp->pushed_early = true;
+    }
+    if (!pushed)
+        return;
+    /* Send the packets now, because the commit blocks the event loop. */
+    gn_links_pump(gn_host_links(s->env->host));
+    gn_uv_udp_flush(gn_host_udp(s->env->host));
+}
+
+/* Pushes the writes whose batch has ended. */
+static void deliver_committed_writes(struct gn_writes *s)
+{
+    const bool lost = s->lost_delivered != gn_spaces_store_lost(s->store);
+    s->lost_delivered = gn_spaces_store_lost(s->store);
+    GN_LIST_FOR (n, &s->spaces) {
+        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+        if (lost) /* The change numbers of a failed batch are reused, so their acknowledgements must not count. */
+            gn_pushes_close(sp->pushes);
+        if (sp->has_undelivered)
+            deliver_writes(sp, UINT64_MAX, sp->bulk_change);
+        sp->has_undelivered = sp->pushed_early = false;
+    }
+}
+
+static void fail_uncommitted_write(struct gn_writes *s, const struct write *w)
+{
+    char why[GN_API_DETAIL_MAX];
+    (void)snprintf(why, sizeof why, "%.140s. Other members may have the write, so it may still take effect",
+                   gn_spaces_store_error(s->store));
+    if (w->space->pushed_early)
+        gn_api_fail(w->call, w->waiter.err, why);
+    else
+        fail_call(s, w->call, w->waiter.err);
+}
+
+static void keep_waiting(const struct write *w, gn_time_us now)
+{
+    if (w->wanted > GN_MEMBERS_MIN + 1U)
+        gn_members_widen(w->space->members);
+    if (w->only_counts) /* This timeout is given in milliseconds. */
+        gn_alarm_within(w->space->writes->env->tick, w->until - now);
+}
+
+/* Finishes the waiting writes that have enough replicas or have timed out. Also fails the writes to the space
+ * `leaving`, which may be NULL. */
+static void check_awaiting(struct gn_writes *s, const struct gn_writes_space *leaving)
+{
+    const gn_time_us now = gn_os_clock_now();
+    GN_LIST_FOR_SAFE (n, after, &s->awaiting) {
+        struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
+        if (count_holders(w) >= w->wanted)
+            end_write(w, GN_OK);
+        else if (gn_group_is_closing(s->env->group) || w->space == leaving)
+            end_write(w, GN_E_CLOSED);
+        else if (now >= w->until)
+            end_write(w, w->only_counts ? GN_OK : GN_E_TIMEOUT);
+        else
+            keep_waiting(w, now);
+    }
+}
+
+void gn_writes_finish_committed(struct gn_writes *s)
+{
+    for (struct gn_spaces_waiter *waiter; (waiter = gn_spaces_store_decided(s->store));) {
+        struct write *w = GN_CONTAINER_OF(waiter, struct write, waiter);
+        GN_CHECK(s->writes_len > 0);
+        s->writes_len--;
+        w->space->first_uncommitted = 0;
+        w->space->last_written = waiter->err ? w->space->last_written : w->change;
+        if (w->skips_gossip || s->flushed) {
+            w->space->bulk_change = gn_spaces_store_last_durable(s->store);
+            w->space->has_undelivered = true;
+        }
+        const bool waits = !waiter->err && w->wanted > 1U;
+        if (waits && !w->call->gone && s->awaiting_len < AWAITING_MAX) {
+            await_members(w);
+            continue;
+        }
+        if (waiter->err)
+            fail_uncommitted_write(s, w);
+        else if (!waits)
+            report_written(w);
+        else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
+            gn_api_fail(w->call, GN_E_CANCELLED, NULL);
+        else
+            gn_api_fail(w->call, GN_E_FULL,
+                        "the value is stored on this node, but too many other writes are already waiting for replicas");
+        gn_alloc_free(s->env->alloc, w);
+    }
+    deliver_committed_writes(s);
+}
+
+void gn_writes_check_waits(struct gn_writes *s)
+{
+    check_awaiting(s, NULL);
+}
+
+void gn_writes_continue_pushes(struct gn_writes_space *sp)
+{
+    if (gn_pushes_tick(sp->pushes)) {
+        sp->has_undelivered = true;
+        gn_spaces_store_commit_soon(sp->writes->store);
+    }
+}
+
+/* ---- Writing ---- */
+
+/* Returns the reason why this node cannot write to the space now, or NULL if it can. */
+static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *err)
+{
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
+    *err = GN_E_REFUSED;
+    if (is_left_out(sp) && !gn_replica_losers(sp->replica)->is_reserved) /* A folder reports this in its state. */
+        return LEFT_OUT ". See 'ghostnet doctor'";
+    if (!ticket->can_write && !ticket->is_owner)
+        return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space invite --write'";
+    if (is_revoked(sp))
+        return REVOKED;
+    if (gn_members_clock_off(sp->members) < 0)
+        return "this node's clock is ahead of the other members' clocks, so they would refuse the entry. Correct the "
+               "clock";
+    return NULL;
+}
+
+static const char *why_too_large(const struct gn_writes_space *sp)
+{
+    return gn_replica_ticket(sp->replica)->seal
+               ? "the key or value is too large: a sealed space allows keys of up to 223 bytes and values of up to "
+                 "65471 bytes. Share larger data as a file"
+               : "the key or value is too large: a space allows keys of up to 255 bytes and values of up to 65536 "
+                 "bytes. Share larger data as a file, and store its link";
+}
+
+static bool is_overloaded(const struct gn_writes *s)
+{
+    return s->writes_len >= WRITES_MAX || s->signing_len == SIGNING_MAX;
+}
+
+/* Returns true if a write that waits for `wait` replicas may start. Otherwise fails the call. */
+static bool admit_write(const struct gn_writes_space *sp, struct gn_api_call *call, uint64_t wait, bool is_held)
+{
+    enum gn_err err = GN_E_FULL;
+    const char *why =
+        is_overloaded(sp->writes) && !is_held ? "too many writes are in progress. Try again" : why_not_write(sp, &err);
+    if (!why && wait > GN_MEMBERS_MAX + 1U) {
+        err = GN_E_INVALID;
+        why = "cannot wait for more than 33 replicas, because a node tracks at most 32 other members";
+    }
+    if (why)
+        gn_api_fail(call, err, why);
+    return !why;
+}
+
+/* Makes a write wait for the commit. Its `entries` entries are the last ones in the open batch. */
+static void await_commit(struct write *w, struct gn_writes_space *sp, size_t entries)
+{
+    struct gn_writes *s = sp->writes;
+    w->space = sp;
+    w->change = gn_spaces_store_last_change(s->store);
+    w->first_change = w->change + 1U - entries;
+    s->writes_len++;
+    gn_announce_wrote(sp->announce);
+    if (w->wanted > 1U && sp->first_uncommitted == 0)
+        sp->first_uncommitted = w->first_change;
+    w->skips_gossip = entries >= BULK_MIN || (w->wanted > 1U && gn_pushes_reach_all(sp->pushes));
+    if (w->skips_gossip)
+        gn_announce_skip_gossip(sp->announce);
+    gn_spaces_store_wait(s->store, &w->waiter);
+}
+
+/* Writes the entry to the open batch. On an error, fails the call and returns false. */
+static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
+                          const struct gn_kv_change *change)
+{
+    char why[GN_KV_CONFLICT_MAX];
+    struct gn_kv_entry old;
+    enum gn_err err = gn_replica_write(sp->replica, e, change);
+    if (err == GN_E_NOT_FOUND) {
+        gn_api_fail(call, err, "there is no such key");
+    } else if (err == GN_E_CONFLICT) {
+        const bool found = gn_replica_find(sp->replica, &old, e->key) == GN_OK;
+        gn_kv_write_explain(why, change, gn_kv_write_current(found ? &old : NULL, gn_os_clock_wall()));
+        gn_api_fail(call, err, why);
+    } else if (err) {
+        fail_call(sp->writes, call, err);
+    }
+    return !err;
+}
+
+void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
+                     bool is_held)
+{
+    struct gn_writes *s = sp->writes;
+    const struct gn_kv_change change = gn_batch_change_of(
+        &(struct gn_api_kv_operation){.del = del, .cond = req->cond, .version = req->version, .ttl_s = req->ttl_s});
+    struct gn_kv_entry e = {.flags = del ? GN_KV_TOMBSTONE : 0, .value = del ? gn_slice_of(NULL, 0) : req->value};
+    if (!admit_write(sp, call, req->wait, is_held))
+        return;
+    if (gn_replica_seal(sp->replica, &e, req->key)) {
+        gn_api_fail(call, GN_E_LIMIT, why_too_large(sp));
+        return;
+    }
+    struct write *w = gn_alloc_zeroed(s->env->alloc, 1, sizeof *w);
+    if (!w) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    if (!write_or_fail(sp, call, &e, &change)) {
+        gn_alloc_free(s->env->alloc, w);
+        return;
+    }
+    *w = (struct write){.call = call,
+                        .result = {.version = e.version, .expires = e.expires, .replicas = 1},
+                        .wanted = req->wait,
+                        .within_s = req->timeout_s};
+    await_commit(w, sp, 1);
+}
+
+/* Returns the waiting request. On an error, fails the call and returns NULL. */
+static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_api_call *call,
+                                          const struct gn_api_kv_write *req)
+{
+    struct gn_writes *s = sp->writes;
+    const enum gn_err err = gn_spaces_store_commit(s->store);
+    if (!admit_write(sp, call, req->wait, false))
+        return NULL;
+    if (err) {
+        fail_call(s, call, err);
+        return NULL;
+    }
+    if (s->awaiting_len >= AWAITING_MAX) {
+        gn_api_fail(call, GN_E_FULL, "too many writes are already waiting for replicas. Try again");
+        return NULL;
+    }
+    struct write *w = gn_alloc_zeroed(s->env->alloc, 1, sizeof *w);
+    if (!w) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return NULL;
+    }
+    const uint64_t change = gn_spaces_store_last_durable(s->store);
+    *w = (struct write){.space = sp,
+                        .call = call,
+                        .first_change = change + 1U,
+                        .change = change,
+                        .wanted = req->wait,
+                        .within_s = req->timeout_s};
+    await_members(w);
+    deliver_writes(sp, w->first_change, change);
+    gn_alarm_soon(s->env->tick); /* Enough members may have the writes already. */
+    return w;
+}
+
+void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    (void)await_earlier_writes(sp, call, req);
+}
+
+void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
+                              const struct gn_api_kv_count_replicas *req)
+{
+    struct write *w =
+        await_earlier_writes(sp, call, &(struct gn_api_kv_write){.wait = req->wait, .timeout_s = WAIT_MAX_S});
+    if (!w)
+        return;
+    w->only_counts = true;
+    if (req->timeout_ms > 0 && req->timeout_ms / 1000U < WAIT_MAX_S)
+        w->until = gn_os_clock_now() + GN_MS(req->timeout_ms);
+}
+
+static void store_batch(struct gn_list_node *node)
+{
+    struct write *w = GN_CONTAINER_OF(node, struct write, waiter.node);
+    struct gn_writes *s = w->writes;
+    char why[GN_API_DETAIL_MAX];
+    size_t written = 0;
+    s->signing_len--;
+    struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
+    if (sp && !admit_write(sp, w->call, w->wanted, false))
+        sp = NULL;
+    const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
+    gn_batch_free(w->batch);
+    w->batch = NULL;
+    if (sp && !err && (written > 0 || gn_spaces_store_in_batch(s->store))) {
+        /* Even if nothing was written, wait for the commit, because the conditions may depend on earlier writes that
+         * are not on disk yet. */
+        w->wanted = written > 0 ? w->wanted : 0;
+        await_commit(w, sp, written);
+        return;
+    }
+    if (err && *why)
+        gn_api_fail(w->call, err, why);
+    else if (err)
+        fail_call(s, w->call, err);
+    else if (sp)
+        report_written(w);
+    gn_alloc_free(s->env->alloc, w);
+}
+
+/* Returns true if earlier writes are about to be pushed, or their pushes still have unsent bytes. */
+static bool is_sending_writes(void *owner)
+{
+    const struct gn_writes *s = owner;
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+        if (sp->has_undelivered || gn_pushes_are_sending(sp->pushes))
+            return true;
+    }
+    return s->writes_len > 0;
+}
+
+static void on_batch_signed(void *data)
+{
+    struct write *w = data;
+    if (w->versions_len >= BULK_MIN)
+        gn_turns_add(&w->writes->turns, &w->waiter.node);
+    else
+        store_batch(&w->waiter.node);
+}
+
+void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
+                           const struct gn_api_kv_timed_batch *timed)
+{
+    const struct gn_api_kv_batch *req = &timed->base;
+    struct gn_writes *s = sp->writes;
+    char why[GN_API_DETAIL_MAX];
+    struct gn_batch *batch = NULL;
+    if (!admit_write(sp, call, req->wait, false))
+        return;
+    const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, timed);
+    struct write *w = err ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *w + req->len * sizeof *w->versions);
+    if (!w) {
+        gn_batch_free(batch);
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, *why ? why : NULL);
+        return;
+    }
+    *w = (struct write){.call = call,
+                        .result = {.replicas = 1},
+                        .wanted = req->wait,
+                        .within_s = req->timeout_s,
+                        .is_batch = true,
+                        .writes = s,
+                        .space_id = req->space,
+                        .batch = batch,
+                        .versions_len = req->len};
+    s->signing_len++;
+    gn_batch_sign(batch, on_batch_signed, w);
+}
+
+/* ---- Delivering the last writes before the node stops ---- */
+
+/* Returns true if a connected member lacks a local write. Other members are dialled only if no member has the write,
+ * because they will otherwise receive it from that member. */
+static bool has_unconfirmed_write(const struct gn_writes_space *sp)
+{
+    const bool is_only_copy = gn_members_have(sp->members, sp->last_written) == 0;
+    for (size_t i = 0; i < gn_members_len(sp->members) && !sp->leaving; i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (m->has < sp->last_written && !m->candidate && m->failures == 0 && !m->last.refused_there &&
+            (is_only_copy || gn_links_connected(gn_host_links(sp->writes->env->host), &m->id)))
+            return true;
+    }
+    return false;
+}
+
+static void warn_of_only_copy(const struct gn_writes_space *sp)
+{
+    if (sp->last_written > 0 && gn_members_len(sp->members) > 0 && gn_members_have(sp->members, sp->last_written) == 0)
+        GN_LOG(sp->writes->env->log, GN_LOG_WARN, "spaces.unsent",
+               GN_F_ID("space", &gn_replica_ticket(sp->replica)->space));
+}
+
+void gn_writes_check_flush(struct gn_writes *s)
+{
+    void (*done)(void *data) = s->flushed;
+    bool must_wait = s->writes_len > 0;
+    if (!done)
+        return;
+    GN_LIST_FOR (n, &s->spaces)
+        must_wait = must_wait || has_unconfirmed_write(GN_CONTAINER_OF(n, struct gn_writes_space, node));
+    if (must_wait && gn_os_clock_now() < s->flush_until) {
+        gn_alarm_within(s->env->tick, GN_SPACES_SOON);
+        return;
+    }
+    GN_LIST_FOR (n, &s->spaces)
+        warn_of_only_copy(GN_CONTAINER_OF(n, struct gn_writes_space, node));
+    s->flushed = NULL;
+    done(s->flushed_data);
+}
+
+void gn_writes_flush(struct gn_writes *s, void (*done)(void *data), void *data)
+{
+    s->flushed = done;
+    s->flushed_data = data;
+    s->flush_until = gn_os_clock_now() + GN_MS(FLUSH_MS);
+    GN_LIST_FOR (n, &s->spaces) {
+        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+        sp->bulk_change = sp->last_written > sp->bulk_change ? sp->last_written : sp->bulk_change;
+        sp->has_undelivered = true;
+    }
+    gn_spaces_store_commit_soon(s->store);
+    gn_writes_check_flush(s);
+}
+
+/* ---- Startup and shutdown ---- */
+
+struct gn_writes_space *gn_writes_add(struct gn_writes *s, struct gn_replica *replica, struct gn_members *members,
+                                      struct gn_pushes *pushes, struct gn_announce_space *announce)
+{
+    struct gn_writes_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
+    if (!sp)
+        return NULL;
+    *sp = (struct gn_writes_space){
+        .writes = s, .replica = replica, .members = members, .pushes = pushes, .announce = announce};
+    gn_list_push_back(&s->spaces, &sp->node);
+    return sp;
+}
+
+void gn_writes_leave(struct gn_writes_space *sp)
+{
+    sp->leaving = true;
+    gn_writes_finish_committed(sp->writes);
+    check_awaiting(sp->writes, sp);
+}
+
+void gn_writes_remove(struct gn_writes_space *sp)
+{
+    if (!sp)
+        return;
+    gn_list_remove(&sp->node);
+    gn_alloc_free(sp->writes->env->alloc, sp);
+}
+
+struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_spaces_store *store, gn_writes_find_fn find,
+                                void *owner)
+{
+    struct gn_writes *s = gn_alloc_zeroed(env->alloc, 1, sizeof *s);
+    if (!s)
+        return NULL;
+    *s = (struct gn_writes){.env = env, .store = store, .find = find, .owner = owner};
+    gn_list_init(&s->spaces);
+    gn_list_init(&s->awaiting);
+    gn_turns_init(&s->turns, env->group, is_sending_writes, store_batch, s);
+    return s;
+}
+
+void gn_writes_close(struct gn_writes *s)
+{
+    gn_turns_close(&s->turns);
+    gn_writes_finish_committed(s);
+    check_awaiting(s, NULL);
+}
+
+void gn_writes_free(struct gn_writes *s)
+{
+    if (s)
+        gn_alloc_free(s->env->alloc, s);
+}
