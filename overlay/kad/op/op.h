@@ -17,6 +17,7 @@
 #include "overlay/kad/lookup/sybil_lookup.h"
 
 struct gn_kad;
+struct gn_op_hooks;
 struct gn_publish_put;
 
 #define GN_OPS_MAX 256U /* Default limit of concurrent operations that the application starts. */
@@ -103,6 +104,7 @@ struct gn_op_local {
 struct gn_op {
     /* The operation's id and state. */
     gn_op_id id;
+    const struct gn_op_hooks *hooks;
     uint32_t handle;
     uint8_t state;   /* A value of enum gn_op_state. */
     bool reported;   /* The DONE event has been emitted. */
