@@ -18,7 +18,7 @@
 #define KEY_FILES_MAX 100U
 
 struct edit {
-    const struct gn_invitation *invitation;
+    const struct gn_pairing *invitation;
     bool replace;
     char path[PATH_MAX];     /* The configuration file. */
     char key_path[PATH_MAX]; /* The new key file, or an empty string. */
@@ -116,7 +116,7 @@ static int read_old_file(struct edit *e, const struct gn_cli *cli)
                                         : GN_EXIT_DONE;
 }
 
-int gn_join_write(const struct gn_cli *cli, bool *changed, const struct gn_invitation *in, bool replace)
+int gn_join_write(const struct gn_cli *cli, bool *changed, const struct gn_pairing *in, bool replace)
 {
     struct edit e = {.invitation = in, .replace = replace};
     int code = read_old_file(&e, cli);

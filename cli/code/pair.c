@@ -21,7 +21,7 @@ struct pairing {
     char name[GN_API_NAME_MAX + 1U];    /* The name that this side suggests for itself. */
     struct gn_id peer;                  /* The peer's permanent id. */
     char peer_name[GN_API_NAME_MAX + 1U];
-    struct gn_invitation own, received;
+    struct gn_pairing own, received;
     bool has_switched;   /* The joining side has changed its network. */
     bool needs_restart;  /* The running node stays in its old network until the user starts it again. */
     bool defers_restart; /* A restart through the API completes the switch, and is left to the supervisor. */
@@ -59,7 +59,7 @@ static int send_card(struct pairing *p)
     (void)crypto_sign_detached(signature, NULL, message, sizeof message, p->identity.secret);
     gn_hex_encode(text, sizeof text, signature, sizeof signature);
     gn_id_print(id, &p->identity.id);
-    json_t *network = p->temp.is_host ? gn_invitation_encode(&p->own) : json_null();
+    json_t *network = p->temp.is_host ? gn_pairing_encode(&p->own) : json_null();
     return gn_temp_node_send(&p->temp, json_pack("{s:s,s:s,s:s,s:s,s:o}", "type", "card", "id", id, "name", p->name,
                                                  "signature", text, "network", network));
 }
@@ -74,7 +74,7 @@ static bool read_card(struct pairing *p, const json_t *card)
     return gn_id_parse(&p->peer, id, strlen(id)) == GN_OK && gn_names_is_valid(gn_slice_str(name)) &&
            gn_hex_decode(signature, sizeof signature, &len, text, strlen(text)) == GN_OK && len == sizeof signature &&
            crypto_sign_verify_detached(signature, message, sizeof message, p->peer.b) == 0 &&
-           (p->temp.is_host || gn_invitation_decode(&p->received, json_object_get(card, "network")) == GN_OK);
+           (p->temp.is_host || gn_pairing_decode(&p->received, json_object_get(card, "network")) == GN_OK);
 }
 
 static int receive_card(struct pairing *p)
@@ -259,7 +259,7 @@ static int join_peer(struct pairing *p)
         code = send_card(p);
     if (!code)
         code = receive_card(p);
-    p->has_switched = !code && !gn_invitation_is_same_network(&p->own, &p->received);
+    p->has_switched = !code && !gn_pairing_is_same_network(&p->own, &p->received);
     if (p->has_switched)
         code = confirm_switch(p);
     p->leaves_private = p->has_switched && p->received.key_len == 0 && gn_private_network_is_remembered(cli->data_dir);
@@ -314,6 +314,7 @@ static void print_paired(const struct pairing *p)
 
 static int cmd_pair(struct gn_cli *cli)
 {
+    char why[GN_WHY_MAX];
     struct gn_code entered;
     struct pairing p = {.temp = {.cli = cli, .purpose = GN_CODE_PAIR, .peer_role = "the other machine"}};
     const bool joins = gn_cli_value(cli, "join") || cli->args_len > 0;
@@ -326,15 +327,15 @@ static int cmd_pair(struct gn_cli *cli)
         code = gn_own_node_identity(&p.identity, cli);
     if (!code)
         code = gn_temp_node_open(&p.temp, joins ? &entered : NULL, NULL);
-    if (!code)
-        code = gn_invitation_load(&p.own, &p.temp.user.config);
+    if (!code && gn_pairing_load(&p.own, why, &p.temp.user.config))
+        code = gn_cli_fail(GN_EXIT_FAILED, "%s", why);
     if (!code)
         code = joins ? join_peer(&p) : invite_peer(&p);
     if (!code)
         print_paired(&p);
     gn_temp_node_close(&p.temp);
-    gn_invitation_fini(&p.own);
-    gn_invitation_fini(&p.received);
+    gn_pairing_fini(&p.own);
+    gn_pairing_fini(&p.received);
     gn_sodium_crypto_wipe(&p.identity);
     if (!code && p.temp.uses_mainline)
         code = gn_internet_offer_setting(cli, p.peer_name);

@@ -1,11 +1,15 @@
 /* cli/web/receive.c - the command `receive --web`: the upload page, the question, and the messages on the terminal. */
+#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "base/os_compat_file.h"
+#include "base/os_file.h"
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/prompt.h"
@@ -14,6 +18,7 @@
 #include "node/web/inbox.h"
 #include "node/web/page.h"
 #include "rpc/json/json.h"
+#include "storage/blob/os_place.h"
 
 #define STALL_TIMEOUT GN_SECONDS(10) /* An upload without data for this long no longer delays the timeout. */
 #define SHOWN_MAX 512U
@@ -215,6 +220,64 @@ static int check_receive_arguments(uint64_t *size_max, const struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+static bool is_in_data_folder(const char *path, const struct gn_cli *cli)
+{
+    char folder[PATH_MAX];
+    return cli->data_dir[0] && realpath(cli->data_dir, folder) && gn_path_below(folder, path);
+}
+
+/* The files are not deleted, because another command may still be writing them. */
+static void report_other_parts(const struct gn_web_destination *d)
+{
+    char size[GN_UNITS_TEXT_MAX], shown[PATH_MAX];
+    uint64_t bytes = 0;
+    size_t count = 0;
+    DIR *dir = opendir(d->path);
+    if (!dir)
+        return;
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        struct stat st;
+        if (e->d_name[0] == '.' && gn_path_is_part(e->d_name) &&
+            fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode)) {
+            count++;
+            bytes += (uint64_t)st.st_size;
+        }
+    }
+    (void)closedir(dir);
+    gn_units_show_size(size, bytes);
+    gn_cli_sanitize(shown, sizeof shown, d->path);
+    if (count > 0)
+        gn_cli_warn("%s has %zu incomplete file%s (%s) from another transfer. Unless that transfer is still running, "
+                    "you can delete .*" GN_PATH_PART_SUFFIX " there",
+                    shown, count, gn_cli_plural((double)count), size);
+}
+
+/* Creates and opens the folder of the option --output. `d->fd` is -1 after an error. */
+static int open_destination(struct gn_web_destination *d, const struct gn_cli *cli)
+{
+    const char *given = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output") : ".";
+    d->fd = -1;
+    if (strcmp(given, "-") == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "--web cannot write to stdout. Choose a folder with -o");
+    enum gn_err err = gn_web_gate_token(d->token);
+    err = err ? err : gn_os_file_mkdirs(given, 0777);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given,
+                           err == GN_E_EXISTS ? "expected a folder" : gn_err_text(err));
+    if (!realpath(given, d->path) || access(d->path, W_OK | X_OK) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
+    if (is_in_data_folder(d->path, cli))
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "cannot receive into %s, because the node reads its settings and keys from its data folder",
+                           given);
+    report_other_parts(d);
+    d->fd = open(d->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (strcmp(d->path, "/") == 0)
+        d->path[0] = '\0';
+    return d->fd >= 0 ? GN_EXIT_DONE
+                      : gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
+}
+
 int gn_web_receive(struct gn_cli *cli)
 {
     static const struct gn_web_app app = {.title = "Send files",
@@ -229,7 +292,7 @@ int gn_web_receive(struct gn_cli *cli)
                               .inbox = {.group = &s.site.group, .events = &events, .data = &s}};
     int code = gn_web_options_check(cli);
     code = code ? code : check_receive_arguments(&s.inbox.size_max, cli);
-    code = code ? code : gn_web_destination_open(&s.inbox.destination, cli);
+    code = code ? code : open_destination(&s.inbox.destination, cli);
     if (code)
         return code;
     gn_web_inbox_init(&s.inbox);

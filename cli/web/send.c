@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/web/listing.h"
 #include "cli/web/options.h"
 #include "cli/web/site.h"
 #include "node/gateway/messages.h"
@@ -227,7 +228,7 @@ int gn_web_send(struct gn_cli *cli)
     gn_web_download_init(&s.downloads, gn_cli_value(cli, "via") != NULL);
     int code = gn_web_options_check(cli);
     code = code ? code : check_paths(cli);
-    code = code ? code : gn_web_outbox_load(&s.outbox, cli);
+    code = code ? code : gn_web_listing_load(&s.outbox, cli);
     code = code ? code : gn_web_site_run(&s.site);
     code = s.outbox.failed_len > 0 ? GN_EXIT_FAILED : code;
     gn_web_receipts_expire(&s.downloads.receipts, 0);

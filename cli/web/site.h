@@ -8,7 +8,6 @@
 #include "node/web/gate.h"
 
 #define GN_WEB_CONNECTIONS_MAX 256U
-#define GN_WEB_TRANSFERS_MAX 32U /* Maximum number of concurrent downloads or uploads. */
 #define GN_WEB_SITE_SIGNALS 3U
 
 struct gn_web_via;

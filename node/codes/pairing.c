@@ -2,6 +2,7 @@
 #include "node/codes/pairing.h"
 
 #include <sodium.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/alloc.h"
@@ -11,9 +12,8 @@
 
 #define KEY_MIN 16U
 
-int gn_invitation_load(struct gn_invitation *out, const struct gn_config *config)
+enum gn_err gn_pairing_load(struct gn_pairing *out, char why[GN_WHY_MAX], const struct gn_config *config)
 {
-    char why[GN_WHY_MAX];
     uint8_t *key = NULL;
     size_t len = 0;
     const char *file = gn_config_text(config, GN_CONF_NETWORK_KEY);
@@ -21,21 +21,23 @@ int gn_invitation_load(struct gn_invitation *out, const struct gn_config *config
     if (gn_config_init(&out->config) || gn_config_copy(&out->config, config, GN_CONF_NETWORK) ||
         gn_config_copy(&out->config, config, GN_CONF_NETWORK_HIDDEN) ||
         gn_config_copy(&out->config, config, GN_CONF_BOOTSTRAP))
-        return gn_cli_fail(GN_EXIT_FAILED, "out of memory");
-    if (!*file)
-        return GN_EXIT_DONE;
-    if (gn_settings_read_secret(&key, &len, why, file))
-        return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+        return gn_why_fail(why, GN_E_NO_MEMORY, "cannot copy", "the network settings", NULL);
+    const enum gn_err err = *file ? gn_settings_read_secret(&key, &len, why, file) : GN_OK;
+    if (err || !*file)
+        return err;
     out->key_len = len <= sizeof out->key ? len : 0;
     memcpy(out->key, key, out->key_len);
     sodium_memzero(key, len);
     gn_alloc_free(gn_alloc_default(), key);
-    return out->key_len > 0 ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "the network key in %s is too long", file);
+    if (out->key_len > 0)
+        return GN_OK;
+    (void)snprintf(why, GN_WHY_MAX, "the network key in %.400s is too long", file);
+    return GN_E_LIMIT;
 }
 
-json_t *gn_invitation_encode(const struct gn_invitation *in)
+json_t *gn_pairing_encode(const struct gn_pairing *in)
 {
-    char key[2U * GN_INVITATION_KEY_MAX + 1U];
+    char key[2U * GN_PAIRING_KEY_MAX + 1U];
     json_t *bootstrap = json_array();
     for (size_t i = 0; i < gn_config_len(&in->config, GN_CONF_BOOTSTRAP); i++)
         (void)json_array_append_new(bootstrap, json_string(gn_config_text_at(&in->config, GN_CONF_BOOTSTRAP, i)));
@@ -61,7 +63,7 @@ static enum gn_err set_received(struct gn_config *c, enum gn_config_key key, con
     return err && err != GN_E_NO_MEMORY ? GN_E_INVALID : err;
 }
 
-enum gn_err gn_invitation_decode(struct gn_invitation *out, const json_t *object)
+enum gn_err gn_pairing_decode(struct gn_pairing *out, const json_t *object)
 {
     const json_t *bootstrap = json_object_get(object, "bootstrap");
     const char *key = json_string_value(json_object_get(object, "key"));
@@ -79,14 +81,14 @@ enum gn_err gn_invitation_decode(struct gn_invitation *out, const json_t *object
     return err;
 }
 
-bool gn_invitation_is_same_network(const struct gn_invitation *a, const struct gn_invitation *b)
+bool gn_pairing_is_same_network(const struct gn_pairing *a, const struct gn_pairing *b)
 {
     return strcmp(gn_config_text(&a->config, GN_CONF_NETWORK), gn_config_text(&b->config, GN_CONF_NETWORK)) == 0 &&
            gn_config_bool(&a->config, GN_CONF_NETWORK_HIDDEN) == gn_config_bool(&b->config, GN_CONF_NETWORK_HIDDEN) &&
            a->key_len == b->key_len && sodium_memcmp(a->key, b->key, a->key_len) == 0;
 }
 
-void gn_invitation_fini(struct gn_invitation *in)
+void gn_pairing_fini(struct gn_pairing *in)
 {
     gn_config_fini(&in->config);
     sodium_memzero(in->key, sizeof in->key);

@@ -1,18 +1,16 @@
 /* node/web/destination.c - checks the free space of the destination, and moves finished uploads into place. */
 #include "node/web/destination.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <stdlib.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
-#include "base/os_file.h"
 #include "base/os_io.h"
-#include "base/units.h"
 #include "base/utf8.h"
-#include "cli/commands/common/cmd.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_place.h"
 
@@ -21,63 +19,6 @@
 #define RESERVE_INODES 16U
 #define MARKED_NAME_MAX 224U /* This length leaves space for the mark and a number. */
 #define NUMBER_MAX 1000000U
-
-static bool is_in_data_folder(const char *path, const struct gn_cli *cli)
-{
-    char folder[PATH_MAX];
-    return cli->data_dir[0] && realpath(cli->data_dir, folder) && gn_path_below(folder, path);
-}
-
-/* The files are not deleted, because another command may still be writing them. */
-static void report_other_parts(const struct gn_web_destination *d)
-{
-    char size[GN_UNITS_TEXT_MAX], shown[PATH_MAX];
-    uint64_t bytes = 0;
-    size_t count = 0;
-    DIR *dir = opendir(d->path);
-    if (!dir)
-        return;
-    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
-        struct stat st;
-        if (e->d_name[0] == '.' && gn_path_is_part(e->d_name) &&
-            fstatat(dirfd(dir), e->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode)) {
-            count++;
-            bytes += (uint64_t)st.st_size;
-        }
-    }
-    (void)closedir(dir);
-    gn_units_show_size(size, bytes);
-    gn_cli_sanitize(shown, sizeof shown, d->path);
-    if (count > 0)
-        gn_cli_warn("%s has %zu incomplete file%s (%s) from another transfer. Unless that transfer is still running, "
-                    "you can delete .*" GN_PATH_PART_SUFFIX " there",
-                    shown, count, gn_cli_plural((double)count), size);
-}
-
-int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *cli)
-{
-    const char *given = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output") : ".";
-    d->fd = -1;
-    if (strcmp(given, "-") == 0)
-        return gn_cli_fail(GN_EXIT_USAGE, "--web cannot write to stdout. Choose a folder with -o");
-    enum gn_err err = gn_web_gate_token(d->token);
-    err = err ? err : gn_os_file_mkdirs(given, 0777);
-    if (err)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given,
-                           err == GN_E_EXISTS ? "expected a folder" : gn_err_text(err));
-    if (!realpath(given, d->path) || access(d->path, W_OK | X_OK) != 0)
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
-    if (is_in_data_folder(d->path, cli))
-        return gn_cli_fail(GN_EXIT_REFUSED,
-                           "cannot receive into %s, because the node reads its settings and keys from its data folder",
-                           given);
-    report_other_parts(d);
-    d->fd = open(d->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (strcmp(d->path, "/") == 0)
-        d->path[0] = '\0';
-    return d->fd >= 0 ? GN_EXIT_DONE
-                      : gn_cli_fail(GN_EXIT_FAILED, "cannot receive into %s: %s", given, strerror(errno));
-}
 
 enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, uint64_t bytes, uint64_t entries)
 {

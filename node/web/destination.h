@@ -6,7 +6,8 @@
 #ifndef GN_NODE_WEB_DESTINATION_H
 #define GN_NODE_WEB_DESTINATION_H
 
-#include "cli/args/cli.h"
+#include <limits.h>
+
 #include "node/web/gate.h"
 #include "node/web/names.h"
 #include "node/web/selection.h"
@@ -32,9 +33,6 @@ struct gn_web_commit {
     bool is_damaged;  /* The commit could not verify or sync the part file. */
 };
 
-/* Creates and opens the folder of the option --output, and reports the part files of other commands. `d->fd` is -1
- * after an error. */
-int gn_web_destination_open(struct gn_web_destination *d, const struct gn_cli *cli);
 /* Returns GN_E_NO_SPACE if `bytes` in `entries` new files and folders would leave less than a reserve free. */
 GN_MUST_CHECK enum gn_err gn_web_destination_check_space(const struct gn_web_destination *d, uint64_t bytes,
                                                          uint64_t entries);

@@ -10,6 +10,7 @@
 
 #define GN_WEB_TOKEN_LEN 26U /* The length of 128 bits in base32. */
 #define GN_WEB_ORIGIN_MAX 288U
+#define GN_WEB_TRANSFERS_MAX 32U /* Maximum number of concurrent downloads or uploads. */
 
 /* The caller zeroes the struct, and sets the fields from `secret` to `data`. */
 struct gn_web_gate {

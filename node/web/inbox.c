@@ -12,7 +12,6 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "cli/web/site.h"
 #include "node/web/page.h"
 #include "storage/blob/os_place.h"
 

@@ -2,7 +2,7 @@
  *
  * A visitor has at most one unfinished batch. Announcing the same list again resumes that batch, and announcing another
  * list abandons it, but keeps its unchanged files. The page compares the checksums of all stored bytes first.
- * docs/reference/protocol.md, "Browsers", describes the requests.
+ * docs/protocol/codes.md, "Browsers", describes the requests.
  */
 #ifndef GN_NODE_WEB_INBOX_H
 #define GN_NODE_WEB_INBOX_H

@@ -5,13 +5,16 @@
 #ifndef GN_NODE_WEB_OUTBOX_H
 #define GN_NODE_WEB_OUTBOX_H
 
-#include "cli/args/cli.h"
+#include <limits.h>
+#include <sys/stat.h>
+
 #include "node/web/names.h"
 #include "node/web/zip.h"
 
 #define GN_WEB_ITEMS_MAX 1000U
 #define GN_WEB_ENTRIES_MAX 1000000U
 #define GN_WEB_RANGES_MAX 32U
+#define GN_WEB_FULL_PATH_MAX (2U * PATH_MAX)
 
 /* The ranges of a download that have been sent. A further range is forgotten if it touches none of a full list. */
 struct gn_web_ranges {
@@ -63,8 +66,11 @@ struct gn_web_resource {
     struct gn_web_item *archive;
 };
 
-/* Lists the paths in the command's arguments, without the secret files of the user's node. */
-int gn_web_outbox_load(struct gn_web_outbox *o, struct gn_cli *cli);
+uint64_t gn_web_outbox_version(const struct stat *st);
+/* Writes the path of an entry below `root`. */
+void gn_web_outbox_join(char out[GN_WEB_FULL_PATH_MAX], const char *root, const char *path);
+/* Computes item->offsets, after all entries have been added. The only error is GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_web_outbox_lay_out(const struct gn_web_outbox *o, struct gn_web_item *item);
 void gn_web_outbox_fini(struct gn_web_outbox *o);
 
 uint64_t gn_web_outbox_length(struct gn_web_resource r);

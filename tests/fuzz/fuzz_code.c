@@ -50,15 +50,15 @@ static void check_offer(const json_t *message)
 
 static void check_invitation(const json_t *message)
 {
-    struct gn_invitation a = {0}, b = {0};
-    if (gn_invitation_decode(&a, message) == GN_OK) {
-        json_t *again = gn_invitation_encode(&a);
-        GN_CHECK(gn_invitation_decode(&b, again) == GN_OK && gn_invitation_is_same_network(&a, &b));
+    struct gn_pairing a = {0}, b = {0};
+    if (gn_pairing_decode(&a, message) == GN_OK) {
+        json_t *again = gn_pairing_encode(&a);
+        GN_CHECK(gn_pairing_decode(&b, again) == GN_OK && gn_pairing_is_same_network(&a, &b));
         GN_CHECK(!strchr(gn_config_text(&a.config, GN_CONF_NETWORK), '\n'));
         json_decref(again);
     }
-    gn_invitation_fini(&a);
-    gn_invitation_fini(&b);
+    gn_pairing_fini(&a);
+    gn_pairing_fini(&b);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,0 +1,11 @@
+/* cli/web/listing.h - fills the outbox of `send --web` from the command's arguments. */
+#ifndef GN_CLI_WEB_LISTING_H
+#define GN_CLI_WEB_LISTING_H
+
+#include "cli/args/cli.h"
+#include "node/web/outbox.h"
+
+/* Lists the paths without the secret files of the user's node. Returns an exit code, and has printed any error. */
+int gn_web_listing_load(struct gn_web_outbox *o, struct gn_cli *cli);
+
+#endif
