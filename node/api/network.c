@@ -16,9 +16,9 @@
 
 #define DEFAULT_TIMEOUT_S 10U
 #define REMOVALS_SHOWN 4U
-#define ROSTER_MAX 65536U /* A rotation that would list more peers fails. */
+#define PEERS_MAX 65536U /* A rotation that would list more peers fails. */
 
-struct roster {
+struct peer_list {
     const struct gn_node *node;
     const struct gn_key_set *removed;
     struct gn_api_rotation_member *items;
@@ -27,21 +27,21 @@ struct roster {
     enum gn_err err;
 };
 
-static bool is_removed_here(const struct roster *r, const struct gn_id *id)
+static bool is_removed_here(const struct peer_list *r, const struct gn_id *id)
 {
     return gn_key_set_has(r->removed, id) || gn_names_is_removed(r->node->names, id);
 }
 
-/* Adds a peer with the given state, unless the roster has that peer already. Returns NULL for this node's id, and after
+/* Adds a peer with the given state, unless the list has that peer already. Returns NULL for this node's id, and after
  * an error. */
-static struct gn_api_rotation_member *add_to_roster(struct roster *r, const struct gn_id *id,
-                                                    enum gn_api_rotation_state state)
+static struct gn_api_rotation_member *add_peer(struct peer_list *r, const struct gn_id *id,
+                                               enum gn_api_rotation_state state)
 {
     for (size_t i = 0; i < r->len; i++)
         if (gn_id_eq(&r->items[i].id, id))
             return &r->items[i];
     if (!r->err)
-        r->err = GN_ARRAY_RESERVE(gn_alloc_default(), &r->items, &r->cap, r->len + 1U, 16U, ROSTER_MAX);
+        r->err = GN_ARRAY_RESERVE(gn_alloc_default(), &r->items, &r->cap, r->len + 1U, 16U, PEERS_MAX);
     if (r->err || gn_id_eq(id, &r->node->identity.id))
         return NULL;
     const struct gn_slice name = gn_names_of(r->node->names, id);
@@ -52,30 +52,30 @@ static struct gn_api_rotation_member *add_to_roster(struct roster *r, const stru
     return m;
 }
 
-static void add_server_to_roster(struct roster *r, const struct gn_id *id)
+static void add_server(struct peer_list *r, const struct gn_id *id)
 {
-    struct gn_api_rotation_member *m = add_to_roster(r, id, GN_API_ROTATION_UNKNOWN);
+    struct gn_api_rotation_member *m = add_peer(r, id, GN_API_ROTATION_UNKNOWN);
     if (m)
         m->is_server = true;
 }
 
 /* Adds the relays, and the bootstrap peers whose setting includes an id. */
-static void add_known_servers(struct roster *r, const struct gn_traversal_status *reach)
+static void add_known_servers(struct peer_list *r, const struct gn_traversal_status *reach)
 {
     const struct gn_config *c = r->node->config;
     struct gn_id id;
     for (size_t i = 0; i < reach->relays_len; i++)
-        add_server_to_roster(r, &reach->relays[i].id);
+        add_server(r, &reach->relays[i].id);
     for (size_t i = 0; i < gn_config_len(c, GN_CONF_BOOTSTRAP); i++) {
         const char *text = gn_config_text_at(c, GN_CONF_BOOTSTRAP, i);
         if (gn_id_parse(&id, text, strcspn(text, "@")) == GN_OK)
-            add_server_to_roster(r, &id);
+            add_server(r, &id);
     }
 }
 
 /* Leaves out the devices that the owner of a common space has removed with `access remove`. Only an owner whose own
  * rotation this node would accept has that authority. */
-static void follow_owners_removals(struct roster *r)
+static void follow_owners_removals(struct peer_list *r)
 {
     struct gn_api_name owner;
     for (struct gn_slice rest = gn_names_entries(r->node->names); r->node->spaces && gn_names_next(&owner, &rest);)
@@ -85,7 +85,7 @@ static void follow_owners_removals(struct roster *r)
                 r->items[i].state = GN_API_ROTATION_REMOVED;
 }
 
-static bool is_locked_out(const struct roster *r, const struct gn_id *id)
+static bool is_locked_out(const struct peer_list *r, const struct gn_id *id)
 {
     for (size_t i = 0; i < r->len; i++)
         if (gn_id_eq(&r->items[i].id, id))
@@ -94,9 +94,9 @@ static bool is_locked_out(const struct roster *r, const struct gn_id *id)
 }
 
 /* A member without the new network key can no longer learn of a rekey, but can still reach the removed device. */
-static void add_exposed_members(void *roster, const char *kind, const struct gn_api_rekey_report *report)
+static void add_exposed_members(void *peer_list, const char *kind, const struct gn_api_rekey_report *report)
 {
-    struct roster *r = roster;
+    struct peer_list *r = peer_list;
     const struct gn_api_rekey_member *end = report->members + report->members_len;
     struct gn_spaces_parts parts;
     bool has_lost = false, needs_rekey = false;
@@ -113,7 +113,7 @@ static void add_exposed_members(void *roster, const char *kind, const struct gn_
         const bool is_exposed = m->state == GN_API_REKEY_REMOVED ? has_lost && m->last_seen <= report->rekeyed_at &&
                                                                        !gn_replica_refuses(parts.replica, &m->id)
                                                                  : m->state == GN_API_REKEY_PENDING || needs_rekey;
-        struct gn_api_rotation_member *peer = is_exposed ? add_to_roster(r, &m->id, GN_API_ROTATION_UNKNOWN) : NULL;
+        struct gn_api_rotation_member *peer = is_exposed ? add_peer(r, &m->id, GN_API_ROTATION_UNKNOWN) : NULL;
         if (peer)
             peer->is_exposed = peer->state != GN_API_ROTATION_REMOVED;
     }
@@ -121,7 +121,7 @@ static void add_exposed_members(void *roster, const char *kind, const struct gn_
 
 /* Lists the peers of the request, the named peers, the exposed members, and the peers that this node is in contact
  * with. The caller frees r->items. */
-static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct gn_api_rotate_key *req)
+static enum gn_err fill_peer_list(struct peer_list *r, struct gn_node *n, const struct gn_api_rotate_key *req)
 {
     struct gn_api_name entry;
     struct gn_traversal_status reach;
@@ -131,18 +131,18 @@ static enum gn_err fill_roster(struct roster *r, struct gn_node *n, const struct
     if (peers_len > 0 && !peers)
         return GN_E_NO_MEMORY;
     for (size_t i = 0; i < req->without_len; i++)
-        add_to_roster(r, &req->without[i], GN_API_ROTATION_REMOVED);
+        add_peer(r, &req->without[i], GN_API_ROTATION_REMOVED);
     for (size_t i = 0; i < req->recipients_len; i++)
-        add_to_roster(r, &req->recipients[i], GN_API_ROTATION_READY);
+        add_peer(r, &req->recipients[i], GN_API_ROTATION_READY);
     r->requested_len = r->len;
     for (struct gn_slice rest = gn_names_entries(n->names); gn_names_next(&entry, &rest);)
         if (entry.kind == GN_API_NAME_PEER)
-            add_to_roster(r, &entry.id, req->dry_run ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
+            add_peer(r, &entry.id, req->dry_run ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
     for (size_t i = 0; i < peers_len; i++)
         if (peers[i].bootstrap)
-            add_server_to_roster(r, &peers[i].contact.id);
+            add_server(r, &peers[i].contact.id);
         else
-            add_to_roster(r, &peers[i].contact.id, GN_API_ROTATION_UNKNOWN);
+            add_peer(r, &peers[i].contact.id, GN_API_ROTATION_UNKNOWN);
     add_known_servers(r, &reach);
     free(peers);
     follow_owners_removals(r);
@@ -204,7 +204,7 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
     char detail[GN_WHY_MAX];
     const char *why = NULL;
     struct gn_key_history history;
-    struct roster roster = {.node = n, .removed = &history.removed};
+    struct peer_list peer_list = {.node = n, .removed = &history.removed};
     enum gn_err err = check_can_rotate(n, &why);
     if (!err) {
         err = gn_key_history_load(&history, detail, n->dir.path);
@@ -215,13 +215,13 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
         return;
     }
     if (!err)
-        err = why ? GN_E_INVALID : fill_roster(&roster, n, req);
-    if (!err && !req->dry_run && !req->force && gn_rotation_plan_strands(roster.items, roster.len)) {
+        err = why ? GN_E_INVALID : fill_peer_list(&peer_list, n, req);
+    if (!err && !req->dry_run && !req->force && gn_rotation_plan_strands(peer_list.items, peer_list.len)) {
         err = GN_E_REFUSED;
         why = "the network key was not changed, because " GN_ROTATION_STRANDS;
     }
     if (err) {
-        gn_alloc_free(gn_alloc_default(), roster.items);
+        gn_alloc_free(gn_alloc_default(), peer_list.items);
         gn_api_fail(call, err, why);
         return;
     }
@@ -230,12 +230,12 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
         .links = gn_host_links(n->host),
         .self = n->rotation,
         .removed = &history.removed,
-        .members = roster.items,
-        .members_len = roster.len,
+        .members = peer_list.items,
+        .members_len = peer_list.len,
         .dry_run = req->dry_run,
         .timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : DEFAULT_TIMEOUT_S)};
     gn_rotation_sender_start(&n->rotation_sender, call, &config);
-    gn_alloc_free(gn_alloc_default(), roster.items);
+    gn_alloc_free(gn_alloc_default(), peer_list.items);
 }
 
 /* Returns a text if the members that this node relies on do not respond, and NULL otherwise. The removed device and

@@ -534,7 +534,7 @@ static enum gn_err create_meeting(struct gn_node_mainline *m)
                                        .role = c->role,
                                        .code = c->code,
                                        .may_search = gn_config_bool(c->settings, GN_CONF_SEARCH),
-                                       .has_roster = *gn_config_text(c->settings, GN_CONF_NETWORK_KEY) != '\0',
+                                       .has_member_list = *gn_config_text(c->settings, GN_CONF_NETWORK_KEY) != '\0',
                                        .is_public = m->is_public};
     enum gn_err err = gn_os_random_fill(config.rng_seed, sizeof config.rng_seed);
 

@@ -72,7 +72,7 @@ static void on_presence_closed(void *user, enum gn_err err)
     const struct gn_id peer = s->peer;
 
     s->stream = NULL;
-    /* The member may only have moved. If this dial fails too, the roster asks again later. */
+    /* The member may only have moved. If this dial fails too, the member list asks again later. */
     if (s->has_opened && err == GN_E_TIMEOUT)
         gn_presence_add(s->all, &peer);
 }

@@ -4,7 +4,7 @@
 #define SILENT_ADDR_AFTER GN_SECONDS(30)
 #define SILENCE_DIVISOR 16U /* The pause is at most the duration of the silence divided by this number. */
 #define SHARED_PAUSE GN_SECONDS(30)
-#define IN_USE_FOR GN_MINUTES(30) /* Spaces and the roster repeat a search sooner. */
+#define IN_USE_FOR GN_MINUTES(30) /* Spaces and the member list repeat a search sooner. */
 #define RETRY_CREDIT 4U           /* A path search probes an address this many times. */
 
 static struct gn_silent_addr *find_or_add_silent(struct gn_silent *s, const struct gn_addr *addr, gn_time_us now)

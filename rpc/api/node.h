@@ -139,7 +139,7 @@ struct gn_api_mainline {
     bool polling;              /* The node polls its mailbox, because callers cannot reach it otherwise. */
     bool announced;            /* The node is announced as a volunteer. */
     uint64_t nodes;            /* Number of known Mainline nodes that respond. */
-    uint64_t members;          /* Number of connected members from the roster of a private network. */
+    uint64_t members;          /* Number of connected members from the member list of a private network. */
     uint64_t volunteers;       /* Number of volunteers that the latest lookup has found. */
     uint64_t bytes_in, bytes_out;
 };

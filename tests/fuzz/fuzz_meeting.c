@@ -50,16 +50,16 @@ static void check_mailbox(struct gn_slice input)
     GN_CHECK(gn_meeting_request_open(&request, &box.requests[0], &self) == GN_E_MALFORMED);
 }
 
-static void check_roster(struct gn_slice input)
+static void check_member_list(struct gn_slice input)
 {
-    uint8_t item[GN_MEETING_ROSTER_BYTES];
-    struct gn_meeting_roster roster;
-    if (gn_meeting_roster_decode(&roster, encrypt_input(item, sizeof item, input), &keys))
+    uint8_t item[GN_MEETING_MEMBER_LIST_BYTES];
+    struct gn_meeting_member_list member_list;
+    if (gn_meeting_member_list_decode(&member_list, encrypt_input(item, sizeof item, input), &keys))
         return;
-    for (size_t i = 0; i < roster.len; i++)
-        for (size_t j = i + 1U; j < roster.len; j++)
-            GN_CHECK(roster.members[i].time >= roster.members[j].time &&
-                     !gn_id_eq(&roster.members[i].id, &roster.members[j].id));
+    for (size_t i = 0; i < member_list.len; i++)
+        for (size_t j = i + 1U; j < member_list.len; j++)
+            GN_CHECK(member_list.members[i].time >= member_list.members[j].time &&
+                     !gn_id_eq(&member_list.members[i].id, &member_list.members[j].id));
 }
 
 /* A packet without the key never opens a lobby, and never causes a larger packet. */
@@ -83,7 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct gn_slice input = gn_slice_of(data, size);
     check_record(input);
     check_mailbox(input);
-    check_roster(input);
+    check_member_list(input);
     check_lobby(input);
     return 0;
 }

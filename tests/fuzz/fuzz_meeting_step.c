@@ -244,7 +244,7 @@ static void create_side(uint8_t index, uint8_t roles)
                                                              : GN_MEETING_HOST,
                                        .code = {{7}},
                                        .may_search = (roles & 2U) != 0,
-                                       .has_roster = (roles & 4U) != 0,
+                                       .has_member_list = (roles & 4U) != 0,
                                        .is_public = (roles & 8U) != 0};
     *s = (struct side){.peer = &world.sides[1U - index],
                        .addr = {.family = GN_ADDR_V4, .ip = {(uint8_t)(81U + index), 1, 1, 1}, .port = 4747},

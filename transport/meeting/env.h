@@ -45,7 +45,7 @@ struct gn_meeting_calls {
     /* Adds a step to the trace. `addr` and `why` may be NULL, and `why` is a string literal. */
     void (*note)(void *ctx, enum gn_traversal_what what, const struct gn_id *peer, const struct gn_addr *addr,
                  const char *why);
-    /* Requests a connection to a member from the roster. */
+    /* Requests a connection to a member from the member list. */
     void (*member)(void *ctx, const struct gn_id *peer);
     /* Requests that the node joins the network through the volunteer at `addr`, if that address responds. */
     void (*volunteer)(void *ctx, const struct gn_addr *addr);

@@ -1,4 +1,4 @@
-/* transport/meeting/items.c - derives the keys of records, mailboxes and rosters, and encodes and decodes them. */
+/* transport/meeting/items.c - derives the keys of records, mailboxes and member lists, and encodes and decodes them. */
 #include "transport/meeting/items.h"
 
 #include <sodium.h>
@@ -22,8 +22,8 @@ _Static_assert(GN_MEETING_RECORD_BYTES == ENVELOPE + RECORD_SIGNED + SIGNATURE, 
 _Static_assert(GN_MEETING_REQUEST_BYTES == 32U + REQUEST_SIGNED + SIGNATURE + TAG, "size of a request");
 _Static_assert(GN_MEETING_MAILBOX_BYTES == ENVELOPE + GN_MEETING_MAILBOX_REQUESTS * (8U + GN_MEETING_REQUEST_BYTES),
                "size of a mailbox");
-_Static_assert(GN_MEETING_ROSTER_BYTES == ENVELOPE + GN_MEETING_ROSTER_MEMBERS * (8U + GN_ID_BYTES),
-               "size of a roster");
+_Static_assert(GN_MEETING_MEMBER_LIST_BYTES == ENVELOPE + GN_MEETING_MEMBER_LIST_MAX * (8U + GN_ID_BYTES),
+               "size of a member list");
 
 /* Bits of an endpoint's first byte. */
 enum { PORTS_VARY = 1, MAY_SEARCH = 2, SEEKS_RELAY = 4, WILL_REPEAT = 8, IS_MIXED = 16 };
@@ -398,50 +398,51 @@ enum gn_err gn_meeting_mailbox_decode(struct gn_meeting_mailbox *out, struct gn_
     return err;
 }
 
-/* ---- Rosters ---- */
+/* ---- Member lists ---- */
 
-void gn_meeting_roster_add(struct gn_meeting_roster *roster, const struct gn_meeting_member *member)
+void gn_meeting_member_list_add(struct gn_meeting_member_list *member_list, const struct gn_meeting_member *member)
 {
     size_t at = 0;
 
-    while (at < roster->len && !gn_id_eq(&roster->members[at].id, &member->id))
+    while (at < member_list->len && !gn_id_eq(&member_list->members[at].id, &member->id))
         at++;
-    if (at == GN_MEETING_ROSTER_MEMBERS)
+    if (at == GN_MEETING_MEMBER_LIST_MAX)
         at--;
-    if (at < roster->len && roster->members[at].time >= member->time)
+    if (at < member_list->len && member_list->members[at].time >= member->time)
         return;
-    roster->len += at == roster->len;
-    for (; at > 0 && roster->members[at - 1U].time < member->time; at--)
-        roster->members[at] = roster->members[at - 1U];
-    roster->members[at] = *member;
+    member_list->len += at == member_list->len;
+    for (; at > 0 && member_list->members[at - 1U].time < member->time; at--)
+        member_list->members[at] = member_list->members[at - 1U];
+    member_list->members[at] = *member;
 }
 
-void gn_meeting_roster_encode(uint8_t out[GN_MEETING_ROSTER_BYTES], const struct gn_meeting_roster *roster,
-                              const struct gn_meeting_keys *keys, struct gn_rng *rng)
+void gn_meeting_member_list_encode(uint8_t out[GN_MEETING_MEMBER_LIST_BYTES],
+                                   const struct gn_meeting_member_list *member_list, const struct gn_meeting_keys *keys,
+                                   struct gn_rng *rng)
 {
     struct gn_writer w;
 
-    begin_item(&w, out, GN_MEETING_ROSTER_BYTES);
-    for (size_t i = 0; i < roster->len; i++) {
-        gn_writer_u64(&w, roster->members[i].time);
-        gn_writer_bytes(&w, roster->members[i].id.b, GN_ID_BYTES);
+    begin_item(&w, out, GN_MEETING_MEMBER_LIST_BYTES);
+    for (size_t i = 0; i < member_list->len; i++) {
+        gn_writer_u64(&w, member_list->members[i].time);
+        gn_writer_bytes(&w, member_list->members[i].id.b, GN_ID_BYTES);
     }
-    encrypt_item(out, GN_MEETING_ROSTER_BYTES, keys, rng);
+    encrypt_item(out, GN_MEETING_MEMBER_LIST_BYTES, keys, rng);
 }
 
-enum gn_err gn_meeting_roster_decode(struct gn_meeting_roster *out, struct gn_slice item,
-                                     const struct gn_meeting_keys *keys)
+enum gn_err gn_meeting_member_list_decode(struct gn_meeting_member_list *out, struct gn_slice item,
+                                          const struct gn_meeting_keys *keys)
 {
-    uint8_t plain[GN_MEETING_ROSTER_BYTES];
+    uint8_t plain[GN_MEETING_MEMBER_LIST_BYTES];
     struct gn_reader r;
     const enum gn_err err = decrypt_item(&r, plain, sizeof plain, item, keys);
 
     out->len = 0;
-    for (size_t i = 0; !err && i < GN_MEETING_ROSTER_MEMBERS; i++) {
+    for (size_t i = 0; !err && i < GN_MEETING_MEMBER_LIST_MAX; i++) {
         struct gn_meeting_member member = {.time = gn_reader_u64(&r)};
         gn_reader_copy(&r, member.id.b, GN_ID_BYTES);
         if (member.time != 0)
-            gn_meeting_roster_add(out, &member);
+            gn_meeting_member_list_add(out, &member);
     }
     return err;
 }

@@ -1,7 +1,7 @@
 /* transport/meeting/items.h - the keys and formats of the items that nodes store in the Mainline DHT.
  *
  * Every item has a fixed size and is encrypted. Its keys are derived from a topic, which is a node id, the public part
- * of a code, or zero for the roster. The formats are in docs/reference/protocol.md, "Meeting through Mainline".
+ * of a code, or zero for the member list. The formats are in docs/protocol/mainline.md, "Meeting through Mainline".
  */
 #ifndef GN_TRANSPORT_MEETING_ITEMS_H
 #define GN_TRANSPORT_MEETING_ITEMS_H
@@ -18,15 +18,15 @@
 #define GN_MEETING_ADDRS_MAX 4U
 #define GN_MEETING_RELAYS_MAX 2U
 #define GN_MEETING_MAILBOX_REQUESTS 4U
-#define GN_MEETING_ROSTER_MEMBERS 16U
+#define GN_MEETING_MEMBER_LIST_MAX 16U
 
 /* The sizes of the encrypted items, and of one request in a mailbox. */
 #define GN_MEETING_RECORD_BYTES 363U
 #define GN_MEETING_MAILBOX_BYTES 837U
-#define GN_MEETING_ROSTER_BYTES 681U
+#define GN_MEETING_MEMBER_LIST_BYTES 681U
 #define GN_MEETING_REQUEST_BYTES 191U
 
-enum gn_meeting_kind { GN_MEETING_RECORD, GN_MEETING_MAILBOX, GN_MEETING_ROSTER };
+enum gn_meeting_kind { GN_MEETING_RECORD, GN_MEETING_MAILBOX, GN_MEETING_MEMBER_LIST };
 enum gn_meeting_family { GN_MEETING_IPV4 = 1, GN_MEETING_IPV6 = 2 };
 
 struct gn_meeting_keys {
@@ -82,8 +82,8 @@ struct gn_meeting_member {
     gn_wall_s time; /* When the member last added itself. */
 };
 
-struct gn_meeting_roster {
-    struct gn_meeting_member members[GN_MEETING_ROSTER_MEMBERS]; /* Newest first. */
+struct gn_meeting_member_list {
+    struct gn_meeting_member members[GN_MEETING_MEMBER_LIST_MAX]; /* Newest first. */
     size_t len;
 };
 
@@ -134,11 +134,12 @@ void gn_meeting_mailbox_encode(uint8_t out[GN_MEETING_MAILBOX_BYTES], const stru
 GN_MUST_CHECK enum gn_err gn_meeting_mailbox_decode(struct gn_meeting_mailbox *out, struct gn_slice item,
                                                     const struct gn_meeting_keys *keys);
 
-/* Inserts a member, or advances its time. A full roster drops its oldest member, which may be the new one. */
-void gn_meeting_roster_add(struct gn_meeting_roster *roster, const struct gn_meeting_member *member);
-void gn_meeting_roster_encode(uint8_t out[GN_MEETING_ROSTER_BYTES], const struct gn_meeting_roster *roster,
-                              const struct gn_meeting_keys *keys, struct gn_rng *rng);
-GN_MUST_CHECK enum gn_err gn_meeting_roster_decode(struct gn_meeting_roster *out, struct gn_slice item,
-                                                   const struct gn_meeting_keys *keys);
+/* Inserts a member, or advances its time. A full member list drops its oldest member, which may be the new one. */
+void gn_meeting_member_list_add(struct gn_meeting_member_list *member_list, const struct gn_meeting_member *member);
+void gn_meeting_member_list_encode(uint8_t out[GN_MEETING_MEMBER_LIST_BYTES],
+                                   const struct gn_meeting_member_list *member_list, const struct gn_meeting_keys *keys,
+                                   struct gn_rng *rng);
+GN_MUST_CHECK enum gn_err gn_meeting_member_list_decode(struct gn_meeting_member_list *out, struct gn_slice item,
+                                                        const struct gn_meeting_keys *keys);
 
 #endif

@@ -11,7 +11,7 @@
 #define TICK GN_SECONDS(1)
 #define CALL_AFTER GN_SECONDS(1)
 #define CALL_REPLACEABLE GN_SECONDS(2) /* A call that no search has wanted for this long can make room for another. */
-#define CALL_EXPIRES GN_MINUTES(30)    /* Spaces and the roster repeat a search sooner. */
+#define CALL_EXPIRES GN_MINUTES(30)    /* Spaces and the member list repeat a search sooner. */
 #define OUTAGE_AFTER GN_SECONDS(5)     /* Each side of a code polls about once a second. */
 /* Volunteers see a host that uses the DHT, so each side of a code first retries a failing put for this long. */
 #define PUT_FAILS_AFTER GN_SECONDS(30)
@@ -30,7 +30,7 @@ struct gn_meeting {
     struct gn_meeting_call *calls[GN_MEETING_CALLS_MAX]; /* A guest's first call is for its code. */
     uint64_t calls_created;
     unsigned outages;                        /* Number of outages after which the calls have been restarted. */
-    struct gn_meeting_members *roster;       /* NULL unless the network has a key. */
+    struct gn_meeting_members *member_list;  /* NULL unless the network has a key. */
     struct gn_meeting_volunteers volunteers; /* Zeroed unless the node joins the public network. */
     struct gn_meeting_wakeups wakeups;
     gn_time_us online_at; /* The start, or the end of the latest outage. */
@@ -47,8 +47,8 @@ static void restart_modules(struct gn_meeting *m)
     for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++)
         if (m->calls[i])
             gn_meeting_call_restart(m->calls[i]);
-    if (m->roster)
-        gn_meeting_roster_restart(m->roster);
+    if (m->member_list)
+        gn_meeting_member_list_restart(m->member_list);
     gn_meeting_volunteers_restart(&m->volunteers);
 }
 
@@ -227,8 +227,8 @@ static gn_time_us tick_modules(struct gn_meeting *m)
         next = gn_time_min(next, gn_meeting_listener_tick(m->listener));
     if (gn_meeting_allowance(&m->env) == GN_MEETING_SPENT)
         return next;
-    if (m->roster)
-        gn_meeting_roster_tick(m->roster);
+    if (m->member_list)
+        gn_meeting_member_list_tick(m->member_list);
     if (needs_volunteers(m))
         gn_meeting_volunteers_tick(&m->volunteers);
     return next;
@@ -359,7 +359,7 @@ void gn_meeting_status(const struct gn_meeting *m, struct gn_meeting_status *out
     *out = (struct gn_meeting_status){.endpoint = m->env.endpoint,
                                       .mainline = gn_mainline_stats(m->env.mainline),
                                       .calls = m->calls_created,
-                                      .members = m->roster ? gn_meeting_roster_len(m->roster) : 0,
+                                      .members = m->member_list ? gn_meeting_member_list_len(m->member_list) : 0,
                                       .volunteers = m->volunteers.found,
                                       .lacks_volunteers = m->volunteers.has_searched && m->volunteers.found == 0,
                                       .needs_dht = needs_dht(m),
@@ -390,9 +390,9 @@ static enum gn_err create_modules(struct gn_meeting *m, const struct gn_meeting_
         m->listener = gn_meeting_listener_new(&m->env, c->role == GN_MEETING_HOST ? &c->code : NULL);
     if (is_guest ? !add_call(m, &c->code, true) : !m->listener)
         return GN_E_NO_MEMORY;
-    if (c->has_roster && c->role == GN_MEETING_NODE) {
-        m->roster = gn_meeting_roster_new(&m->env);
-        return m->roster ? GN_OK : GN_E_NO_MEMORY;
+    if (c->has_member_list && c->role == GN_MEETING_NODE) {
+        m->member_list = gn_meeting_member_list_new(&m->env);
+        return m->member_list ? GN_OK : GN_E_NO_MEMORY;
     }
     return c->is_public ? gn_meeting_volunteers_init(&m->volunteers, &m->env) : GN_OK;
 }
@@ -435,7 +435,7 @@ void gn_meeting_free(struct gn_meeting *m)
     for (size_t i = 0; i < GN_MEETING_CALLS_MAX; i++)
         gn_meeting_call_free(m->calls[i]);
     gn_meeting_listener_free(m->listener);
-    gn_meeting_roster_free(m->roster);
+    gn_meeting_member_list_free(m->member_list);
     gn_mainline_free(m->env.mainline);
     sodium_memzero(m, sizeof *m);
     gn_alloc_free(alloc, m);

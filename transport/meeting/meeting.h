@@ -2,7 +2,7 @@
  *
  * A node publishes a record and polls a mailbox (listener.h). A peer that knows the node's id or code reads the record,
  * and writes to the mailbox to arrange hole punching (call.h). Members of a private network learn each other's ids from
- * a roster (roster.h), and nodes of a public network find relays among volunteers (volunteers.h).
+ * a member list (member_list.h), and nodes of a public network find relays among volunteers (volunteers.h).
  *
  * This is a pure state machine, which only one thread may use at a time. After every other function that takes a
  * non-const meeting, the owner calls gn_meeting_tick soon.
@@ -32,10 +32,10 @@ struct gn_meeting_config {
     uint8_t net_id[16];
     uint8_t rng_seed[32];
     enum gn_meeting_role role;
-    struct gn_id code; /* The topic of a code, from gn_handshake_channel_key. */
-    bool may_search;   /* Allows port searches. */
-    bool has_roster;   /* The network has a key. */
-    bool is_public;    /* The node searches for volunteers. */
+    struct gn_id code;    /* The topic of a code, from gn_handshake_channel_key. */
+    bool may_search;      /* Allows port searches. */
+    bool has_member_list; /* The network has a key. */
+    bool is_public;       /* The node searches for volunteers. */
 };
 
 struct gn_meeting_status {
@@ -44,7 +44,7 @@ struct gn_meeting_status {
     struct gn_meeting_listener_status listener;
     struct gn_meeting_call_status code; /* A guest's call to the host of its code. */
     uint64_t calls;                     /* Number of calls that have been created. */
-    size_t members;                     /* Number of other members in the roster. */
+    size_t members;                     /* Number of other members in the member list. */
     size_t volunteers;                  /* Number of volunteers that the latest lookup has found. */
     bool lacks_volunteers;              /* That lookup has ended without a result. */
     bool needs_dht;                     /* Mainline cannot bring the two sides of the code together. */

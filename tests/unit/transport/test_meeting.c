@@ -70,20 +70,20 @@ static void a_request_is_bound_to_its_caller_host_and_time(void **state)
     assert_int_equal(gn_meeting_request_open(&read, &sealed, &host), GN_E_MALFORMED);
 }
 
-static void full_mailboxes_and_rosters_keep_the_newest_entries(void **state)
+static void full_mailboxes_and_member_lists_keep_the_newest_entries(void **state)
 {
     struct gn_meeting_mailbox box = {.len = 0};
-    struct gn_meeting_roster roster = {.len = 0};
+    struct gn_meeting_member_list member_list = {.len = 0};
     (void)state;
     for (unsigned i = 0; i < 40; i++) {
         const uint8_t number = (uint8_t)(i * 7U % 20U + 1U);
         gn_meeting_mailbox_add(&box, &(struct gn_meeting_sealed){.time = number, .bytes = {number}});
-        gn_meeting_roster_add(&roster, &(struct gn_meeting_member){.time = number, .id = {{number}}});
+        gn_meeting_member_list_add(&member_list, &(struct gn_meeting_member){.time = number, .id = {{number}}});
     }
     for (size_t i = 0; i < GN_MEETING_MAILBOX_REQUESTS; i++)
         assert_int_equal(box.requests[i].time, 20U - i);
-    for (size_t i = 0; i < GN_MEETING_ROSTER_MEMBERS; i++)
-        assert_int_equal(roster.members[i].id.b[0], 20U - i);
+    for (size_t i = 0; i < GN_MEETING_MEMBER_LIST_MAX; i++)
+        assert_int_equal(member_list.members[i].id.b[0], 20U - i);
 }
 
 struct sent {
@@ -298,7 +298,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_named_node_can_write_its_record),
         cmocka_unit_test(a_request_is_bound_to_its_caller_host_and_time),
-        cmocka_unit_test(full_mailboxes_and_rosters_keep_the_newest_entries),
+        cmocka_unit_test(full_mailboxes_and_member_lists_keep_the_newest_entries),
         cmocka_unit_test(no_probe_reaches_the_host_before_it_has_polled),
         cmocka_unit_test(a_stranger_cannot_cause_a_port_search),
         cmocka_unit_test(an_attempt_cannot_end_the_port_search_of_another_attempt),
