@@ -33,6 +33,19 @@ uint64_t gn_os_clock_wall_ms(void)
     return t.tv_sec < 0 ? 0 : (uint64_t)t.tv_sec * 1000U + (uint64_t)t.tv_nsec / 1000000U;
 }
 
+int64_t gn_os_clock_booted_ms(void)
+{
+    return (int64_t)gn_os_clock_wall_ms() - (int64_t)(gn_os_clock_boot() / GN_MS(1));
+}
+
+int64_t gn_os_clock_step_ms(int64_t *booted_ms)
+{
+    const int64_t before = *booted_ms;
+
+    *booted_ms = gn_os_clock_booted_ms();
+    return before != 0 ? *booted_ms - before : 0;
+}
+
 gn_wall_s gn_os_clock_wall(void)
 {
     return gn_os_clock_wall_ms() / 1000U;

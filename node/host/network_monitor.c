@@ -35,7 +35,7 @@ struct gn_network_monitor {
     bool overrun;          /* True if the kernel has dropped netlink messages. */
     struct gn_addr seen;   /* The address at which peers last saw this node. */
     gn_time_us suspended;  /* The total time spent in suspend, which is boot time minus monotonic time. */
-    int64_t wall_ahead_s;  /* Wall-clock time minus boot time. A change indicates that the clock was set. */
+    int64_t booted_ms;     /* See gn_os_clock_step_ms. */
 };
 
 static uint64_t digest_addrs(void)
@@ -107,11 +107,6 @@ static void on_netlink(uv_poll_t *poll, int status, int events)
         gn_alarm_after(&w->settle, GN_MS(SETTLE_MS));
 }
 
-static int64_t wall_ahead(void)
-{
-    return (int64_t)gn_os_clock_wall() - (int64_t)(gn_os_clock_boot() / GN_SECONDS(1));
-}
-
 /* Returns true if peers now see this node at a different public IP address. A router does not announce that its
  * address has changed, so the responses of peers are the only sign. */
 static bool observed_ip_changed(struct gn_network_monitor *w)
@@ -133,9 +128,7 @@ static void on_tick(void *data)
     gn_time_us suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
     gn_time_us slept = gn_time_sub(suspended, w->suspended);
     w->suspended = suspended;
-    int64_t ahead = wall_ahead();
-    int64_t jump = ahead - w->wall_ahead_s;
-    w->wall_ahead_s = ahead;
+    const int64_t jump = gn_os_clock_step_ms(&w->booted_ms) / 1000;
     if (jump > CLOCK_JUMP_MIN_S || jump < -CLOCK_JUMP_MIN_S) {
         GN_LOG(w->config.log, GN_LOG_WARN, "clock.jumped", GN_F_I64("seconds", jump));
         gn_host_clock_changed(w->config.host);
@@ -176,7 +169,7 @@ enum gn_err gn_network_monitor_new(struct gn_network_monitor **out, const struct
     w->addrs = digest_addrs();
     (void)update_routes(w);
     w->suspended = gn_time_sub(gn_os_clock_boot(), gn_os_clock_now());
-    w->wall_ahead_s = wall_ahead();
+    w->booted_ms = gn_os_clock_booted_ms();
     gn_group_init(&w->group, config->loop, NULL, free_monitor, w);
     gn_alarm_init(&w->settle, &w->group, on_settled, w);
     w->tick.handle.data = w;
