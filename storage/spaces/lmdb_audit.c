@@ -239,7 +239,8 @@ static bool is_later_commit(const struct gn_space_audit *a, const struct gn_spac
 {
     if (a->last_change != b->last_change)
         return a->last_change > b->last_change;
-    return a->log.epoch != b->log.epoch ? a->log.epoch > b->log.epoch : a->log.number > b->log.number;
+    return a->log.generation != b->log.generation ? a->log.generation > b->log.generation
+                                                  : a->log.number > b->log.number;
 }
 
 enum gn_err gn_lmdb_audit_file(struct gn_space_audit *out, const struct gn_alloc *alloc, int fd)

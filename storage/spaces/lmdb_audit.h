@@ -40,7 +40,7 @@ struct gn_space_audit {
     bool has_mirror;            /* True if any mirror row is intact. */
     bool has_format_1;          /* True if GN_SPACE_ENTRIES holds entries. */
     uint32_t format;            /* 0 if the row "format" is damaged. */
-    struct gn_wal_position log; /* The epoch is 0 if there is no log. */
+    struct gn_wal_position log; /* The generation is 0 if there is no log. */
     uint64_t last_change;       /* The highest change number that can be trusted. */
 };
 

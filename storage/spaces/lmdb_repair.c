@@ -430,7 +430,7 @@ static enum gn_err begin_repair(struct repair **out, const struct gn_alloc *allo
     gn_space_log_init(&r->log, alloc, folder, true);
     r->fd = open(path_of(r, path, DATABASE), O_RDONLY | O_CLOEXEC);
     const enum gn_err err = r->fd < 0 ? gn_err_from_errno(errno) : gn_lmdb_audit_file(&r->audit, alloc, r->fd);
-    if (err || r->audit.log.epoch == 0)
+    if (err || r->audit.log.generation == 0)
         return err;
     const int rc = gn_space_log_load(&r->log, r->audit.log, r->audit.format >= GN_SPACE_FORMAT_LOG);
     r->has_log_gap = rc == ENOENT || rc == EBADMSG;

@@ -4,9 +4,9 @@
  * The transaction stays open and serves all reads. A checkpoint commits the transaction and restarts the log. A batch
  * that cannot use the log is committed by a checkpoint.
  *
- * While the log is in use, the row "log" holds its epoch and the format of the other rows, and the row "format" holds
- * GN_SPACE_FORMAT_LOG, so that releases that cannot read the log refuse the store. Each checkpoint stores a new epoch,
- * and thereby invalidates the records that it contains in the same atomic step.
+ * While the log is in use, the row "log" holds its generation and the format of the other rows, and the row "format"
+ * holds GN_SPACE_FORMAT_LOG, so that releases that cannot read the log refuse the store. Each checkpoint stores a new
+ * generation, and thereby invalidates the records that it contains in the same atomic step.
  *
  * A background checkpoint never commits the open transaction. A worker thread replays the records in a twin, which is a
  * second handle of the database, and commits them with the number of the next record. The twin then replays the records
@@ -30,6 +30,7 @@
 /* The limit on the estimate of the changed pages, which LMDB holds in memory. */
 #define DIRTY_MAX (UINT64_C(256) << 20U)
 #define SCATTERED_MAX (UINT64_C(16) << 20U)
+#define ROWS_PER_PAGE 16U /* The number of small entries in a page. */
 #define LOG_PER_INDEX 6U
 #define LARGE_CHECKPOINT (UINT64_C(4) << 20U)
 /* The log is used only while the file can grow by this much more than the estimate, which leaves space for the next
@@ -86,14 +87,23 @@ static int store_row(struct gn_space_tables *t, unsigned table, MDB_val key, MDB
     return rc;
 }
 
+/* Consecutive deletions free whole pages, which a checkpoint does not write. */
+static void note_deletion(struct gn_space_scattered *s, uint64_t change)
+{
+    const size_t page = (size_t)(change / ROWS_PER_PAGE % (8U * sizeof s->bits));
+    const uint8_t bit = (uint8_t)(1U << page % 8U);
+    if (change != s->last + 1U && !(s->bits[page / 8U] & bit)) {
+        s->bits[page / 8U] |= bit;
+        s->pages++;
+    }
+    s->last = change;
+}
+
 static int delete_row(struct gn_space_tables *t, unsigned table, MDB_val key)
 {
     t->changed_rows[table]++;
-    if (table == GN_SPACE_CHANGES && key.mv_size == CHANGE_KEY) {
-        const uint64_t change = gn_load_u64((const uint8_t *)key.mv_data + 4);
-        t->scattered_deletions += change != t->last_deleted + 1U;
-        t->last_deleted = change;
-    }
+    if (table == GN_SPACE_CHANGES && key.mv_size == CHANGE_KEY)
+        note_deletion(&t->scattered, gn_load_u64((const uint8_t *)key.mv_data + 4));
     return mdb_del(t->env.write, t->env.tables[table], &key, NULL);
 }
 
@@ -103,7 +113,8 @@ static void abort_transaction(struct gn_space_tables *t)
     gn_lmdb_env_abort(&t->env);
     gn_lmdb_sums_clear(&t->sums);
     memset(t->changed_rows, 0, sizeof t->changed_rows);
-    t->scattered_deletions = 0;
+    if (t->scattered.pages > 0)
+        t->scattered = (struct gn_space_scattered){0};
     t->needs_checkpoint = gn_space_log_has_records(&t->log);
 }
 
@@ -127,7 +138,7 @@ static enum gn_err read_log_row(struct gn_space_tables *t, MDB_txn *txn, struct 
         return gn_lmdb_env_error(&t->env, rc, "reading");
     if (gn_lmdb_format_unwrap(&row, gn_slice_str("log"), gn_slice_of(value.mv_data, value.mv_size)) ||
         row.len < LOG_ROW_MIN)
-        return gn_lmdb_env_damaged(&t->env, "the epoch of the log");
+        return gn_lmdb_env_damaged(&t->env, "the generation of the log");
     *first = gn_wal_record_position(row);
     *format = gn_load_u32(row.data + 8);
     return GN_OK;
@@ -213,9 +224,9 @@ static enum gn_err replay_log(struct gn_space_tables *t)
     if (!err)
         err = read_log_row(t, t->env.write, &first, &format);
     /* A checkpoint that reported an error may still have been stored. LMDB then contains its records already. */
-    if (!err && first.epoch == t->log.epoch)
+    if (!err && first.generation == t->log.generation)
         err = replay_records(t, gn_buffer_slice(&t->log.frozen), first.number);
-    if (!err && first.epoch == t->log.epoch)
+    if (!err && first.generation == t->log.generation)
         err = replay_records(t, gn_space_log_durable(&t->log), first.number);
     if (!err || err == GN_E_NOT_FOUND)
         return GN_OK;
@@ -258,7 +269,7 @@ static enum gn_err write_log_row(struct gn_space_tables *t, const struct gn_wal_
 {
     uint8_t data[LOG_ROW_BYTES], row[GN_LMDB_FORMAT_SUM + LOG_ROW_BYTES];
     MDB_val key = gn_lmdb_env_val("log", 3), value = gn_lmdb_env_val(row, sizeof row);
-    gn_store_u64(data, next ? next->epoch : 0);
+    gn_store_u64(data, next ? next->generation : 0);
     gn_store_u32(data + 8, t->batch_format);
     gn_store_u32(data + 12, next ? next->number : 0);
     gn_lmdb_format_wrap(row, gn_slice_str("log"), gn_slice_of(data, sizeof data));
@@ -297,13 +308,13 @@ static enum gn_err checkpoint(struct gn_space_tables *t, bool keep_log)
     const bool has_old_log = t->log.loaded.len > 0 && !t->log.loaded.has_magic; /* Such a file must be deleted first. */
     keep_log = keep_log && !has_old_log && gn_lmdb_env_room(&t->env) >= ROOM_MIN &&
                gn_os_random_fill(&random, sizeof random) == GN_OK && gn_space_log_create(&t->log) == 0;
-    const struct gn_wal_position next = {.epoch = gn_wal_record_next_epoch(t->log.epoch, random)};
-    t->log.is_usable = false; /* After an error, it is unknown which epoch the disk holds. */
+    const struct gn_wal_position next = {.generation = gn_wal_record_next_generation(t->log.generation, random)};
+    t->log.is_usable = false; /* After an error, it is unknown which generation the disk holds. */
     t->may_have_log |= keep_log;
     const enum gn_err err = commit_with_log_row(t, keep_log ? &next : NULL);
     if (!err) {
         if (keep_log)
-            gn_space_log_restart(&t->log, next.epoch, log_bytes);
+            gn_space_log_restart(&t->log, next.generation, log_bytes);
         else if (t->may_have_log)
             gn_space_log_remove(&t->log);
         t->may_have_log = keep_log;
@@ -338,10 +349,7 @@ enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log)
  * the disk from syncing the log for longer. */
 static bool has_many_scattered_pages(const struct gn_space_tables *t)
 {
-    MDB_stat st;
-    return t->scattered_deletions * t->env.page_bytes >= SCATTERED_MAX &&
-           mdb_stat(t->env.write, t->env.tables[GN_SPACE_CHANGES], &st) == 0 &&
-           (uint64_t)st.ms_leaf_pages * t->env.page_bytes >= 2U * SCATTERED_MAX;
+    return (uint64_t)t->scattered.pages * t->env.page_bytes >= SCATTERED_MAX;
 }
 
 enum gn_space_backlog gn_lmdb_tables_backlog(const struct gn_space_tables *t)
@@ -418,7 +426,7 @@ static bool start_background(struct gn_space_tables *t)
     }
     gn_space_log_freeze(&t->log, wanted_log_bytes(t));
     b->frozen = gn_buffer_slice(&t->log.frozen);
-    b->next = (struct gn_wal_position){t->log.epoch, t->log.number};
+    b->next = (struct gn_wal_position){t->log.generation, t->log.number};
     b->copied = b->rounds = 0;
     request_step(b, GN_SPACE_COMMITTING);
     return true;
@@ -456,7 +464,7 @@ static void swap_transactions(struct gn_space_tables *t, struct gn_space_tables 
     t->sums = twin->sums;
     t->sums.env = &t->env;
     memcpy(t->changed_rows, twin->changed_rows, sizeof t->changed_rows);
-    t->scattered_deletions = twin->scattered_deletions;
+    t->scattered = twin->scattered;
     twin->env = outdated;
     twin->sums = outdated_sums;
     twin->sums.env = &twin->env;

@@ -33,8 +33,8 @@ enum { GN_SPACE_MIRROR = 'm', GN_SPACE_AUX_RECORD = 'r', GN_SPACE_AUX_DUE = 'x' 
  * Format 1 stored the row in GN_SPACE_ENTRIES, and the place in GN_SPACE_CHANGES. Such an entry is recognized by the
  * size of these values, and keeps its layout until it is replaced. An upgrade thus needs no time and no disk space. */
 enum gn_space_table {
-    /* Store-wide rows: the format version ("format"), the epoch of the log ("log"), the last change number ("change"),
-     * the skipped change numbers
+    /* Store-wide rows: the format version ("format"), the generation of the log ("log"), the last change number
+     * ("change"), the skipped change numbers
      * ("gaps"), for each space the last forgotten deletion ("horizon"), the mirror rows, and the rows of lmdb_aux.c. */
     GN_SPACE_SYSTEM,
     /* Metadata: space u32, name -> checksum, value. The name of a head (space_row.h) is a zero byte and its number. */
@@ -64,6 +64,13 @@ struct gn_space_background {
     enum gn_err err;
 };
 
+/* Estimates the number of pages from which a transaction has deleted single entries. */
+struct gn_space_scattered {
+    uint32_t pages;
+    uint64_t last;      /* The change number of the last deleted entry. */
+    uint8_t bits[4096]; /* One bit for each counted page. Distant pages can share a bit. */
+};
+
 struct gn_space_tables {
     struct gn_lmdb_env env;
     struct gn_space_sums sums;
@@ -75,8 +82,7 @@ struct gn_space_tables {
     bool needs_checkpoint;
     uint64_t room;                          /* The result of gn_lmdb_env_room at the last commit. */
     uint64_t changed_rows[GN_SPACE_TABLES]; /* The transaction's writes that may each have changed another page. */
-    /* The transaction's deleted entries that did not directly follow the previous one, and the last one's number. */
-    uint64_t scattered_deletions, last_deleted;
+    struct gn_space_scattered scattered;
     /* The cursors of the write transaction, or NULL. LMDB skips the search from the root if a key is on the cursor's
      * page, as it is for consecutive keys and for a key that has just been looked up. */
     MDB_cursor *cursors[GN_SPACE_TABLES];

@@ -117,7 +117,7 @@ int gn_space_log_load(struct gn_space_log *log, struct gn_wal_position first, bo
 {
     char path[PATH_MAX];
     name_log(log, path);
-    log->epoch = first.epoch;
+    log->generation = first.generation;
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return errno;
@@ -143,8 +143,8 @@ bool gn_space_log_needs_restart(const struct gn_space_log *log)
 
 bool gn_space_log_is_filling(const struct gn_space_log *log)
 {
-    /* All members log the same writes. The random epoch keeps their checkpoints from starting together. */
-    const size_t threshold = log->limit / 2U + (size_t)(log->epoch % (log->limit / 4U));
+    /* All members log the same writes. The random generation keeps their checkpoints from starting together. */
+    const size_t threshold = log->limit / 2U + (size_t)(log->generation % (log->limit / 4U));
     return log->durable_len >= threshold || log->offset - log->start >= GN_SPACE_LOG_MAX / 2U;
 }
 
@@ -195,7 +195,7 @@ static int write_record(struct gn_space_log *log)
 static void write_receipt(const struct gn_space_log *log)
 {
     uint8_t receipt[GN_WAL_RECEIPT];
-    gn_wal_record_finish(receipt, sizeof receipt, log->epoch, log->number);
+    gn_wal_record_finish(receipt, sizeof receipt, log->generation, log->number);
     (void)!gn_os_io_write_at(log->receipt_fd, receipt, sizeof receipt, 0);
 }
 
@@ -204,7 +204,7 @@ int gn_space_log_commit(struct gn_space_log *log)
     static const uint8_t no_record[GN_WAL_RECORD_HEAD];
     GN_CHECK(gn_space_log_can_commit(log));
     gn_buffer_grow(&log->records, GN_WAL_RECORD_TAIL);
-    gn_wal_record_finish(log->records.data + log->durable_len, log->records.len - log->durable_len, log->epoch,
+    gn_wal_record_finish(log->records.data + log->durable_len, log->records.len - log->durable_len, log->generation,
                          log->number);
     int rc = write_record(log);
     if (rc == 0 && !log->no_sync && fdatasync(log->fd) != 0)
@@ -217,7 +217,7 @@ int gn_space_log_commit(struct gn_space_log *log)
         return 0;
     }
     /* Linux marks the pages as clean after a failed sync, so a later sync would succeed without writing them. No
-     * record may follow this one, and the next epoch starts with an empty file. The record is also invalidated, so
+     * record may follow this one, and the next generation starts with an empty file. The record is also invalidated, so
      * that a restart does not replay a batch that was reported as failed. */
     (void)!gn_os_io_write_at(log->fd, no_record, sizeof no_record, log->offset);
     log->is_usable = false;
@@ -279,13 +279,13 @@ int gn_space_log_create(struct gn_space_log *log)
     return 0;
 }
 
-void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wanted)
+void gn_space_log_restart(struct gn_space_log *log, uint64_t generation, uint64_t wanted)
 {
     GN_CHECK(log->fd >= 0);
     const bool keeps_size = log->allocated > 0 && log->allocated <= STEP;
     gn_buffer_fini(&log->frozen, log->alloc);
     gn_buffer_fini(&log->records, log->alloc);
-    log->epoch = epoch;
+    log->generation = generation;
     log->limit = clamp_log_limit(wanted);
     log->number = 0;
     log->durable_len = 0;

@@ -21,7 +21,7 @@ struct gn_space_log {
     const char *folder;
     bool no_sync;
     int fd, receipt_fd;
-    uint64_t epoch;
+    uint64_t generation;
     uint32_t number;          /* The number of the next record. */
     struct gn_buffer frozen;  /* The records of a background checkpoint, which a worker thread may be reading. */
     struct gn_buffer records; /* The later durable records, followed by the record of the open batch. */
@@ -50,7 +50,8 @@ bool gn_space_log_lacks_database(const char *folder);
 int gn_space_log_load(struct gn_space_log *log, struct gn_wal_position first, bool needs_magic);
 struct gn_slice gn_space_log_durable(const struct gn_space_log *log);
 bool gn_space_log_has_records(const struct gn_space_log *log); /* Ignores the open batch. */
-/* Returns true if this epoch has been used, or the file is still large. Each restart frees only a part of the file. */
+/* Returns true if this generation has been used, or the file is still large. Each restart frees only a part of the
+ * file. */
 bool gn_space_log_needs_restart(const struct gn_space_log *log);
 bool gn_space_log_is_filling(const struct gn_space_log *log); /* Returns true if a checkpoint should start. */
 
@@ -71,9 +72,9 @@ struct gn_buffer gn_space_log_release(struct gn_space_log *log);
 
 /* Creates the file durably if it is missing, and leaves its records unchanged. The file must not have format 4. */
 int gn_space_log_create(struct gn_space_log *log);
-/* These two functions discard all records, which LMDB must have committed. The first starts a new epoch in the
+/* These two functions discard all records, which LMDB must have committed. The first starts a new generation in the
  * created file, with room for about `wanted` bytes. The second deletes the file. */
-void gn_space_log_restart(struct gn_space_log *log, uint64_t epoch, uint64_t wanted);
+void gn_space_log_restart(struct gn_space_log *log, uint64_t generation, uint64_t wanted);
 void gn_space_log_remove(struct gn_space_log *log);
 
 #endif

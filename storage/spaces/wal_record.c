@@ -37,10 +37,10 @@ enum gn_err gn_wal_record_read_operation(struct gn_wal_operation *out, struct gn
     return GN_OK;
 }
 
-void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t epoch, uint32_t number)
+void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t generation, uint32_t number)
 {
     GN_CHECK(len >= FRAME_BYTES);
-    gn_store_u64(record, epoch);
+    gn_store_u64(record, generation);
     gn_store_u32(record + NUMBER_AT, number);
     gn_store_u32(record + LENGTH_AT, (uint32_t)(len - FRAME_BYTES));
     gn_store_u64(record + len - GN_WAL_RECORD_TAIL, gn_hash_table(record, len - GN_WAL_RECORD_TAIL));
@@ -67,10 +67,10 @@ struct gn_wal_position gn_wal_record_position(struct gn_slice row)
     return (struct gn_wal_position){gn_load_u64(row.data), row.len >= 16U ? gn_load_u32(row.data + 12) : 0};
 }
 
-/* Returns the length of the record at the offset `at`, or 0 if no intact record of `epoch` starts there. */
-static size_t intact_record_len(struct gn_slice file, size_t at, uint64_t epoch)
+/* Returns the length of the record at the offset `at`, or 0 if no intact record of `generation` starts there. */
+static size_t intact_record_len(struct gn_slice file, size_t at, uint64_t generation)
 {
-    if (file.len - at < FRAME_BYTES || gn_load_u64(file.data + at) != epoch)
+    if (file.len - at < FRAME_BYTES || gn_load_u64(file.data + at) != generation)
         return 0;
     const uint8_t *record = file.data + at;
     const size_t operations_len = gn_load_u32(record + LENGTH_AT);
@@ -80,9 +80,9 @@ static size_t intact_record_len(struct gn_slice file, size_t at, uint64_t epoch)
     return gn_load_u64(record + covered) == gn_hash_table(record, covered) ? covered + GN_WAL_RECORD_TAIL : 0;
 }
 
-uint64_t gn_wal_record_next_epoch(uint64_t epoch, uint64_t random)
+uint64_t gn_wal_record_next_generation(uint64_t generation, uint64_t random)
 {
-    return epoch == 0 ? random : ((epoch >> 32U) + 1U) << 32U | (uint32_t)random;
+    return generation == 0 ? random : ((generation >> 32U) + 1U) << 32U | (uint32_t)random;
 }
 
 size_t gn_wal_record_padded(size_t len)
@@ -91,12 +91,12 @@ size_t gn_wal_record_padded(size_t len)
 }
 
 /* A program that copies the files of a running node one after another can produce such a log. */
-static bool has_later_epoch(struct gn_slice file, uint64_t epoch)
+static bool has_later_generation(struct gn_slice file, uint64_t generation)
 {
     if (file.len < GN_WAL_BLOCK + FRAME_BYTES)
         return false;
     const uint64_t found = gn_load_u64(file.data + GN_WAL_BLOCK);
-    return (uint32_t)((found >> 32U) - (epoch >> 32U) - 1U) < LATER_EPOCHS &&
+    return (uint32_t)((found >> 32U) - (generation >> 32U) - 1U) < LATER_EPOCHS &&
            intact_record_len(file, GN_WAL_BLOCK, found) > 0;
 }
 
@@ -107,7 +107,7 @@ static size_t find_oldest_record(struct gn_slice file, struct gn_wal_position fi
     size_t found = 0;
     for (size_t at = GN_WAL_BLOCK; at + FRAME_BYTES <= file.len; at += GN_WAL_BLOCK) {
         const uint32_t number = gn_load_u32(file.data + at + NUMBER_AT);
-        if (number >= first.number && number < oldest && intact_record_len(file, at, first.epoch) > FRAME_BYTES) {
+        if (number >= first.number && number < oldest && intact_record_len(file, at, first.generation) > FRAME_BYTES) {
             oldest = number;
             found = at;
         }
@@ -119,11 +119,11 @@ static size_t find_oldest_record(struct gn_slice file, struct gn_wal_position fi
 static void collect_records(struct gn_wal_scan *scan, uint8_t *out, struct gn_wal_position *next, struct gn_slice file,
                             size_t at)
 {
-    for (; at + sizeof next->epoch <= file.len; at = scan->has_magic ? gn_wal_record_padded(at) : at) {
-        const size_t len = intact_record_len(file, at, next->epoch);
+    for (; at + sizeof next->generation <= file.len; at = scan->has_magic ? gn_wal_record_padded(at) : at) {
+        const size_t len = intact_record_len(file, at, next->generation);
         if (len == 0) {
-            const uint64_t wrong_bits = gn_load_u64(file.data + at++) ^ next->epoch;
-            scan->has_torn_end |= (wrong_bits & (wrong_bits - 1U)) == 0; /* The damaged bit may be in the epoch. */
+            const uint64_t wrong_bits = gn_load_u64(file.data + at++) ^ next->generation;
+            scan->has_torn_end |= (wrong_bits & (wrong_bits - 1U)) == 0; /* The damaged bit may be in the generation. */
             continue;
         }
         const uint32_t number = gn_load_u32(file.data + at + NUMBER_AT);
@@ -144,12 +144,12 @@ struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct
 {
     struct gn_wal_scan scan = {.has_magic = file.len >= sizeof GN_WAL_MAGIC &&
                                             memcmp(file.data, GN_WAL_MAGIC, sizeof GN_WAL_MAGIC) == 0,
-                               .has_gap = has_later_epoch(file, first.epoch)};
+                               .has_gap = has_later_generation(file, first.generation)};
     /* A log of format 4 is not a ring. A later log may have lost its first block. */
     const size_t oldest = scan.has_magic || first.number > 0 ? find_oldest_record(file, first) : 0;
     collect_records(&scan, out, &first, file, oldest);
     collect_records(&scan, out, &first, gn_slice_of(file.data, oldest), 0);
-    if (scan.has_magic && intact_record_len(receipt, 0, first.epoch) > 0 &&
+    if (scan.has_magic && intact_record_len(receipt, 0, first.generation) > 0 &&
         gn_load_u32(receipt.data + NUMBER_AT) >= first.number) {
         scan.has_gap |= gn_load_u32(receipt.data + NUMBER_AT) > first.number;
         scan.last_at = 0;

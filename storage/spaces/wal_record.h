@@ -1,17 +1,17 @@
 /* storage/spaces/wal_record.h - encodes and decodes the records of the write-ahead log of spaces.
  *
- *   record: epoch u64 | number u32 | n u32 | operations, n bytes | checksum u64
+ *   record: generation u64 | number u32 | n u32 | operations, n bytes | checksum u64
  *   operation: action u8 | table u8 | k u16 | v u32 | key, k bytes | value, v bytes
  *
- * A record holds one batch. The checksum covers all preceding bytes of the record. The epoch changes whenever the log
- * restarts, and the records of an epoch are numbered from 0. The upper half of an epoch counts from a random start, and
- * the lower half is random. Neither a record of an earlier epoch nor a stored value that imitates a record can
- * therefore be taken for a current record.
+ * A record holds one batch. The checksum covers all preceding bytes of the record. The generation changes whenever the
+ * log restarts, and the records of a generation are numbered from 0. The upper half of a generation counts from a
+ * random start, and the lower half is random. Neither a record of an earlier generation nor a stored value that
+ * imitates a record can therefore be taken for a current record.
  *
  * In format 5, the file's first block holds GN_WAL_MAGIC, and each record starts a new block, so that no write touches
  * the block of an acknowledged record. Format 4 has neither the first block nor any padding.
  *
- * The file is a ring. A background checkpoint keeps the epoch, and stores the number of the first record that the
+ * The file is a ring. A background checkpoint keeps the generation, and stores the number of the first record that the
  * database lacks. Later records may overwrite the records before that number.
  *
  * The receipt is a record without operations that has the number of the next record. It is written to a separate file
@@ -56,14 +56,14 @@ void gn_wal_record_write_operation(uint8_t *out, const struct gn_wal_operation *
 GN_MUST_CHECK enum gn_err gn_wal_record_read_operation(struct gn_wal_operation *out, struct gn_reader *r);
 
 /* Fills in the head and the tail of a record of `len` bytes, whose operations are already in place. */
-void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t epoch, uint32_t number);
+void gn_wal_record_finish(uint8_t *record, size_t len, uint64_t generation, uint32_t number);
 /* Consumes one record of `r`, which must hold only records that are known to be intact, and returns its operations. */
 struct gn_slice gn_wal_record_take(struct gn_reader *r);
 uint32_t gn_wal_record_number(struct gn_reader r); /* Returns the number of the next record of such a reader. */
 
 /* Identifies the first record that the database lacks. */
 struct gn_wal_position {
-    uint64_t epoch;
+    uint64_t generation;
     uint32_t number;
 };
 
@@ -72,16 +72,16 @@ struct gn_wal_scan {
     size_t last_at; /* The position of the last intact record in the file, or 0 if the receipt covers it. */
     bool has_magic;
     bool has_torn_end; /* The last record is incomplete or damaged, which a power cut can cause. */
-    bool has_gap;      /* A record is missing before an intact one, or a later epoch has overwritten the file. */
+    bool has_gap;      /* A record is missing before an intact one, or a later generation has overwritten the file. */
 };
 /* Copies the intact records from `first` on to `out`, in order and without padding. `out` must hold file.len bytes. An
  * empty or damaged `receipt` is ignored. */
 struct gn_wal_scan gn_wal_record_scan(uint8_t *out, struct gn_slice file, struct gn_slice receipt,
                                       struct gn_wal_position first);
-/* Decodes the value of the database's row "log", which is epoch u64 | format u32 | [number u32]. */
+/* Decodes the value of the database's row "log", which is generation u64 | format u32 | [number u32]. */
 struct gn_wal_position gn_wal_record_position(struct gn_slice row);
-/* Returns the epoch that follows `epoch`, which is 0 if there has been none. */
-uint64_t gn_wal_record_next_epoch(uint64_t epoch, uint64_t random);
+/* Returns the generation that follows `generation`, which is 0 if there has been none. */
+uint64_t gn_wal_record_next_generation(uint64_t generation, uint64_t random);
 size_t gn_wal_record_padded(size_t len); /* Rounds `len` up to whole blocks. */
 
 #endif

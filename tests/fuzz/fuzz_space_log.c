@@ -28,12 +28,13 @@ static void check_operations(struct gn_slice operations)
     free(again);
 }
 
-static struct gn_wal_scan check_file(struct gn_slice file, struct gn_slice receipt, uint64_t epoch, uint32_t first)
+static struct gn_wal_scan check_file(struct gn_slice file, struct gn_slice receipt, uint64_t generation, uint32_t first)
 {
     struct gn_reader r;
     uint8_t *copy = malloc(file.len);
     GN_CHECK(copy);
-    const struct gn_wal_scan scan = gn_wal_record_scan(copy, file, receipt, (struct gn_wal_position){epoch, first});
+    const struct gn_wal_scan scan =
+        gn_wal_record_scan(copy, file, receipt, (struct gn_wal_position){generation, first});
     GN_CHECK(scan.len <= file.len);
     gn_reader_init(&r, gn_slice_of(copy, scan.len));
     while (gn_reader_left(&r) > 0)
@@ -47,24 +48,24 @@ static void check_damage(const uint8_t *data, size_t size, bool has_blocks)
 {
     const size_t record = size + FRAME, at = gn_load_u16(data) % (2U * record);
     const size_t first = has_blocks ? GN_WAL_BLOCK : 0, step = has_blocks ? gn_wal_record_padded(record) : record;
-    const uint64_t epoch = gn_load_u64(data) ^ UINT64_C(0x9e3779b97f4a7c15);
+    const uint64_t generation = gn_load_u64(data) ^ UINT64_C(0x9e3779b97f4a7c15);
     const uint32_t base = has_blocks ? data[4] : 0, wraps = base & 1U; /* A ring may have the later record first. */
     uint8_t *file = calloc(1, first + 2U * step);
     GN_CHECK(file);
     memcpy(file, GN_WAL_MAGIC, has_blocks ? sizeof GN_WAL_MAGIC : 0);
     for (uint32_t number = 0; number < 2; number++) {
         memcpy(file + first + number * step + GN_WAL_RECORD_HEAD, data, size);
-        gn_wal_record_finish(file + first + number * step, record, epoch, base + (number ^ wraps));
+        gn_wal_record_finish(file + first + number * step, record, generation, base + (number ^ wraps));
     }
     const struct gn_slice whole = gn_slice_of(file, first + 2U * step);
-    struct gn_wal_scan scan = check_file(whole, gn_slice_of(NULL, 0), epoch, base);
+    struct gn_wal_scan scan = check_file(whole, gn_slice_of(NULL, 0), generation, base);
     GN_CHECK(!scan.has_gap && scan.len == 2U * record);
     file[first + at / record * step + at % record] ^= data[2] | 1U;
-    scan = check_file(whole, gn_slice_of(NULL, 0), epoch, base);
+    scan = check_file(whole, gn_slice_of(NULL, 0), generation, base);
     GN_CHECK(scan.has_gap == (at / record == wraps) && scan.len == record);
     uint8_t receipt[GN_WAL_RECEIPT];
-    gn_wal_record_finish(receipt, sizeof receipt, epoch, base + 2U);
-    GN_CHECK(!has_blocks || check_file(whole, gn_slice_of(receipt, sizeof receipt), epoch, base).has_gap);
+    gn_wal_record_finish(receipt, sizeof receipt, generation, base + 2U);
+    GN_CHECK(!has_blocks || check_file(whole, gn_slice_of(receipt, sizeof receipt), generation, base).has_gap);
     free(file);
 }
 

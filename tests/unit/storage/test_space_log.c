@@ -145,12 +145,12 @@ static void a_killed_store_has_the_newest_format_until_its_log_is_replayed(void 
     assert_copy_has_keys(5, 0);
 }
 
-static void the_records_of_an_earlier_epoch_are_not_replayed(void **state)
+static void the_records_of_an_earlier_generation_are_not_replayed(void **state)
 {
     (void)state;
     commit_keys(0, 5);
     assert_int_equal(gn_lmdb_space_checkpoint(s, true), GN_OK);
-    commit_keys(5, 6); /* The second record of the earlier epoch directly follows this record. */
+    commit_keys(5, 6); /* The second record of the earlier generation directly follows this record. */
     copy_files(0);
     assert_copy_has_keys(6, 0);
 }
@@ -422,7 +422,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_killed_store_has_the_newest_format_until_its_log_is_replayed, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(the_records_of_an_earlier_epoch_are_not_replayed, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_records_of_an_earlier_generation_are_not_replayed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_rollback_keeps_the_earlier_batches_of_the_transaction, setup, teardown),
         cmocka_unit_test_setup_teardown(a_log_without_its_database_is_reported_and_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(an_interrupted_last_record_is_dropped_and_reported, setup, teardown),

@@ -322,7 +322,7 @@ static void a_log_of_format_4_is_replayed(void **state)
 {
     (void)state;
     uint8_t *blocks = memcpy(test_malloc(log_file.len), log_file.bytes, log_file.len);
-    const struct gn_wal_position first = {.epoch = gn_load_u64(blocks + GN_WAL_BLOCK)};
+    const struct gn_wal_position first = {.generation = gn_load_u64(blocks + GN_WAL_BLOCK)};
     log_file.len =
         gn_wal_record_scan(log_file.bytes, gn_slice_of(blocks, log_file.len), gn_slice_of(NULL, 0), first).len;
     test_free(blocks);
