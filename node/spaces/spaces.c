@@ -43,8 +43,9 @@
 #include "overlay/sodium_crypto.h"
 
 #define TICK_MS 1000U
-#define REMOVED_MAX 125U   /* Maximum number of revoked entries that are removed in one tick. */
-#define CLOCK_SET_MS 10000 /* A wall-clock jump of this size between two ticks means that the clock was set. */
+#define REMOVED_MAX 125U /* Maximum number of revoked entries that are removed in one tick. */
+/* After the clock was set by this much, the entries that were refused because of their dates are synced again. */
+#define CLOCK_SET_MS 10000
 
 struct space {
     struct gn_list_node node;
@@ -92,8 +93,8 @@ struct gn_spaces {
     } departure;
     struct gn_epoch_server *epoch_server;
     struct gn_list spaces;
-    int64_t clock_ms; /* Value of gn_members_clock_ms at the last tick. */
-    uint64_t lost;    /* Value of gn_spaces_store_lost at the last tick. */
+    int64_t booted_ms; /* See gn_os_clock_step_ms. */
+    uint64_t lost;     /* Value of gn_spaces_store_lost at the last tick. */
 };
 
 /* ---- Finding a space ---- */
@@ -188,6 +189,7 @@ static struct gn_api_replica_state replica_state_of(const struct space *sp)
     state.is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
     state.is_slow =
         gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_AHEAD && gn_members_clock_off(sp->members) > 0;
+    state.is_fast = gn_members_clock_off(sp->members) < 0;
     state.is_removed = gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
     state.damaged = gn_repair_is_damaged(&sp->repair);
     if (state.damaged) {
@@ -233,6 +235,16 @@ void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, cons
 
 /* ---- Reading ---- */
 
+/* The local clock has a vote too, so that one slow member causes no errors on the others. */
+static bool has_expired_only_here(const struct space *sp, const struct gn_kv_entry *e)
+{
+    const gn_wall_s wall = gn_os_clock_wall();
+    if ((e->flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(e, wall))
+        return false;
+    const int64_t ago_ms = (int64_t)gn_time_max(wall - e->expires, GN_MEMBERS_CLOCK_SLACK_S) * 1000;
+    return gn_members_vote_ahead(sp->members, -ago_ms) < -1 || gn_members_clock_off(sp->members) < -ago_ms;
+}
+
 void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
 {
     struct gn_kv_entry e;
@@ -247,6 +259,10 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
                     is_removed ? "no such key here, but the space was rekeyed without this node" : "no such key");
     else if (err && err != GN_E_AUTH)
         fail_call(s, call, err);
+    else if (has_expired_only_here(sp, &e))
+        gn_api_fail(call, GN_E_REFUSED,
+                    "the key has expired only by this node's clock, which is ahead of the other members' clocks. "
+                    "Correct the clock");
     else if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
         gn_api_fail(call, GN_E_NOT_FOUND, "the key was deleted, or has expired");
     else if (err)
@@ -418,7 +434,7 @@ static const char *describe_problem(struct space *sp)
     if (gn_revocations_has_uncollected(sp->revocations))
         return "this node has entries of a revoked writer that other members lack, and waits for the owner to collect "
                "them";
-    return gn_older_describe(sp->members, sp->unreached, sizeof sp->unreached)
+    return gn_old_releases_describe(sp->members, sp->unreached, sizeof sp->unreached)
                ? sp->unreached
                : gn_unreached_explain(sp->unreached, &sp->spaces->env, sp->replica, sp->members, sp->opened_at);
 }
@@ -480,10 +496,10 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
         out->id = gn_replica_ticket(sp->replica)->space;
         out->state = replica_state_of(sp);
         out->entries = gn_replica_count(sp->replica, &mark);
-        out->conflicts = gn_losers_count(gn_replica_losers(sp->replica));
+        out->conflicts = gn_conflict_store_count(gn_replica_losers(sp->replica));
         out->conflicts_total = gn_replica_losers(sp->replica)->total;
         out->is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
-        gn_older_list(out, sp->members);
+        gn_old_releases_list(out, sp->members);
         gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
     }
     return items;
@@ -506,7 +522,7 @@ void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, cons
 {
     const struct space *sp = need_space(s, call, &req->space);
     if (sp)
-        gn_older_observe(sp->replica, sp->members, &req->peer, false);
+        gn_old_releases_observe(sp->replica, sp->members, &req->peer, false);
     if (sp && gn_rekeying_forget(sp->rekeying, &req->peer))
         gn_api_done(call, NULL);
     else if (sp)
@@ -612,7 +628,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
         gn_members_load_writers(sp->members, members);
-    gn_older_load(replica, sp->members);
+    gn_old_releases_load(replica, sp->members);
     gn_dates_load(replica);
     gn_absence_load(replica, sp->members);
     gn_rekeying_resume(sp->rekeying);
@@ -749,7 +765,7 @@ static void save_members(struct space *sp)
 {
     char text[GN_MEMBERS_TEXT_MAX];
     uint8_t writers[GN_MEMBERS_WRITERS_MAX];
-    gn_older_save(sp->replica, sp->members);
+    gn_old_releases_save(sp->replica, sp->members);
     size_t len = gn_members_save(sp->members, text);
     if (len > 0)
         (void)!gn_replica_set_note(sp->replica, "members", gn_slice_of(text, len));
@@ -1089,16 +1105,6 @@ void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *
 
 /* ---- Periodic work ---- */
 
-/* Returns true if the wall clock was set since the last tick. The caller then syncs the entries that were refused
- * because of their timestamps. */
-static bool was_clock_set(struct gn_spaces *s)
-{
-    const int64_t before = s->clock_ms;
-    s->clock_ms = gn_members_clock_ms();
-    const int64_t by = s->clock_ms - before;
-    return before != 0 && (by >= CLOCK_SET_MS || by <= -CLOCK_SET_MS);
-}
-
 /* Continues the check of all entries. Before an entry is removed from a public space, a tombstone for it is sent to
  * the DHT. */
 static void check_space(struct space *sp)
@@ -1179,7 +1185,7 @@ static void on_tick_alarm(void *owner)
         continue_departure(s);
     if (gn_list_is_empty(&s->spaces) || s->departure.announced_at || gn_group_is_closing(s->env.group))
         return;
-    const bool clock_was_set = was_clock_set(s);
+    const bool clock_was_set = llabs(gn_os_clock_step_ms(&s->booted_ms)) >= CLOCK_SET_MS;
     const bool batch_was_lost = s->lost != gn_spaces_store_lost(s->store);
     s->lost = gn_spaces_store_lost(s->store);
     gn_alarm_within(s->env.tick, GN_MS(TICK_MS));

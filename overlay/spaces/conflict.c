@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define LOSER_FORMAT 1U
+#define EXPIRY_SLACK_S 1U /* Expiry times are rounded to seconds. */
 
 /* A version vector with one spare item. Each author appears once, and `floor` is the item of GN_KV_ANY_AUTHOR. */
 struct version_vector {
@@ -143,7 +144,7 @@ bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const str
     /* The version of a renewal does not show its time, so the winner's expiry may be the outdated one. */
     if (gn_kv_conflict_may_be_renewal(loser))
         return loser->expires == winner->expires;
-    return loser->expires != 0 || winner->expires == 0;
+    return winner->expires == 0 || (loser->expires != 0 && loser->expires <= winner->expires + EXPIRY_SLACK_S);
 }
 
 struct gn_slice gn_kv_loser_encode(uint8_t *out, const struct gn_kv_loser *loser)

@@ -14,6 +14,7 @@ struct gn_api_replica_state {
     bool damaged;    /* The replica is incomplete, because damage on the disk may have removed entries. */
     bool is_full;    /* The replica has refused entries for lack of space. */
     bool is_slow;    /* The replica has refused entries, because this node's clock is slow. */
+    bool is_fast;    /* This node's clock is so far ahead that the node refuses to write. */
     bool is_removed; /* A rekey has left this node out, so the replica receives no changes. */
     uint64_t cursor; /* A watch that resumes after this cursor reports every later change. */
 };

@@ -54,6 +54,9 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b)
     else if (state.is_slow)
         gn_redis_batch_fail(b, GN_E_REFUSED,
                             GN_API_SPACE_INCOMPLETE ", because this node's clock is more than 5 minutes slow");
+    else if (state.is_fast)
+        gn_redis_batch_fail(b, GN_E_REFUSED,
+                            "this node's clock is more than 5 minutes fast, so keys would seem expired");
     return !b->error[0];
 }
 

@@ -24,6 +24,9 @@ enum gn_redis_flag {
     GN_REDIS_PATTERNS = 256U,
 };
 
+/* A client that asks to cache a reply receives an invalidation directly after that reply. */
+enum gn_redis_caching { GN_REDIS_NOT_CACHING, GN_REDIS_CACHING_REQUESTED, GN_REDIS_CACHING_NEXT };
+
 struct gn_redis_context {
     const struct gn_redis_command *command;
     const struct gn_slice *args; /* args[0] is the command's name. */
@@ -32,6 +35,7 @@ struct gn_redis_context {
     struct gn_redis_batch batch;
     struct gn_redis_backend *backend;
     struct gn_redis_login login;
+    enum gn_redis_caching caching;
     int64_t id;
     char name[GN_REDIS_NAME_MAX + 1U]; /* The name from CLIENT SETNAME. */
 };

@@ -92,6 +92,15 @@ static bool is_subcommand(const struct gn_redis_context *c, const char *name, si
     return c->len == len && gn_resp_is(c->args[1], name);
 }
 
+/* With OPTIN, a client caches only the replies that it announces with CLIENT CACHING. */
+static bool is_supported_tracking(const struct gn_redis_context *c)
+{
+    if (is_subcommand(c, "tracking", 3))
+        return gn_resp_is(c->args[2], "off");
+    return c->reply.is_resp3 && is_subcommand(c, "tracking", 4) && gn_resp_is(c->args[2], "on") &&
+           gn_resp_is(c->args[3], "optin");
+}
+
 static void run_client(struct gn_redis_context *c)
 {
     if (is_subcommand(c, "setname", 3)) {
@@ -104,11 +113,15 @@ static void run_client(struct gn_redis_context *c)
             gn_resp_null(&c->reply);
     } else if (is_subcommand(c, "id", 2)) {
         gn_resp_integer(&c->reply, c->id);
-    } else if (is_subcommand(c, "setinfo", 4)) {
+    } else if (is_subcommand(c, "setinfo", 4) || is_supported_tracking(c)) {
+        gn_resp_status(&c->reply, "OK");
+    } else if (c->reply.is_resp3 && is_subcommand(c, "caching", 3) && gn_resp_is(c->args[2], "yes")) {
+        c->caching = GN_REDIS_CACHING_REQUESTED;
         gn_resp_status(&c->reply, "OK");
     } else {
         gn_resp_error(&c->reply,
-                      "ERR unknown subcommand or arguments: expected CLIENT SETNAME, GETNAME, SETINFO or ID");
+                      "ERR unknown subcommand or arguments: expected CLIENT SETNAME, GETNAME, SETINFO or ID, "
+                      "or with RESP3 CLIENT TRACKING ON OPTIN or CACHING YES");
     }
 }
 

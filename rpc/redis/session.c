@@ -343,6 +343,17 @@ static void start_group(struct gn_redis_session *s)
         gn_redis_batch_submit(&c->batch, begin_call(s, GN_REDIS_COMMITTING));
 }
 
+static void invalidate_cached_reply(struct gn_redis_session *s)
+{
+    struct gn_redis_context *c = &s->context;
+    if (c->caching == GN_REDIS_CACHING_REQUESTED) {
+        c->caching = GN_REDIS_CACHING_NEXT;
+    } else if (c->caching == GN_REDIS_CACHING_NEXT && s->transaction.state == NO_TRANSACTION) {
+        c->caching = GN_REDIS_NOT_CACHING;
+        gn_resp_raw(&s->output, gn_slice_str(c->reply.is_resp3 ? ">2\r\n$10\r\ninvalidate\r\n_\r\n" : ""));
+    }
+}
+
 static void release_replies(struct gn_redis_session *s)
 {
     struct gn_redis_context *c = &s->context;
@@ -351,6 +362,7 @@ static void release_replies(struct gn_redis_session *s)
     else if (c->reply.overflow || !gn_buffer_append(&s->output.bytes, NULL, c->reply.bytes.data, c->reply.bytes.len))
         s->output.overflow = true;
     s->output.is_resp3 = c->reply.is_resp3;
+    invalidate_cached_reply(s);
     s->repeats -= s->repeats > 0;
     c->backend->api->redis.requests += s->group_len;
     gn_buffer_consume(&s->input, s->group_size);
@@ -392,7 +404,7 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
     while (s->state == GN_REDIS_READY) {
         if (s->group_len > 0)
             finish_group(s);
-        if (is_revoked)
+        if (is_revoked && s->input.len > 0) /* A reply without a command crashes some clients. */
             gn_resp_error(&s->output, "NOAUTH the token has expired or has been revoked");
         if (is_revoked || s->is_ending || s->output.overflow || s->subscriber.has_ended) {
             gn_redis_subscriber_clear(&s->subscriber);

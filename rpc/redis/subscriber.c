@@ -65,10 +65,8 @@ static void on_watch_ended(struct gn_api_call *call, enum gn_err err, const char
     s->is_watching = false;
     if (call->gone)
         return;
-    gn_resp_error(s->output, "ERR cannot watch the space: %s",
-                  detail ? detail
-                  : err  ? gn_err_text(err)
-                         : "this node has left it");
+    if (s->len == 0) /* The error is the reply to SUBSCRIBE. Otherwise the client expects none. */
+        gn_resp_error(s->output, "ERR cannot watch the space: %s", detail ? detail : gn_err_text(err));
     s->has_ended = true;
     s->wake(s->owner);
 }

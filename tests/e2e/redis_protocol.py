@@ -133,7 +133,7 @@ def tokens_keep_their_limits() -> None:
         client.refuses(["AUTH", other, token_of(node)], "subscriptions")
         node.json("DELETE", "/v1/tokens/reader", expect=(204,))
         Client(node.redis, token_of(node)).expect("SET secret 1", OK)
-        check(client.input.read() == b"-NOAUTH the token has expired or has been revoked\r\n", "the revoked token was not disconnected")
+        check(client.input.read() == b"", "the revoked token was not disconnected silently")
         check(re.search(rb"\nghostnet_api_denied_total 8\n", node.ask("GET", "/metrics")[2]), "the refusals were not counted")
         swarm.drain()
 
@@ -146,7 +146,7 @@ def a_missing_replica_is_not_reported_as_missing_keys() -> None:
         client, watcher = (Client(owner.redis, space, token_of(owner)) for _ in range(2))
         watcher.call("PSUBSCRIBE *")
         owner.json("DELETE", f"/v1/spaces/{space}", expect=(200, 204))
-        check(b"has left" in watcher.input.read(), "the subscriber was not disconnected")
+        check(watcher.input.read() == b"", "the subscriber was not disconnected silently")
         client.refuses("GET a", "has left")
         owner.stop()
         node.json("POST", "/v1/spaces", {"ticket": ticket})
@@ -228,6 +228,12 @@ def commands_that_depend_on_a_refused_command_fail() -> None:
         check(all("WATCH was refused" in str(reply) for reply in replies[3:5]) and replies[5] is None, replies)
         for start in [], ["WATCH n", "UNWATCH"], ["WATCH n", "MULTI", "DISCARD"]:
             check(client.pipeline(*start, "MULTI", "SET n 1", "EXEC")[-1] == [OK], f"the transaction after {start}")
+        client.refuses("CLIENT TRACKING ON OPTIN", "RESP3")
+        caching = Client(node.redis, token_of(node))
+        replies = caching.pipeline("HELLO 3", "CLIENT TRACKING ON", "CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES", "MULTI", "GET n", "EXEC")
+        check(is_error(replies[1]) and replies[2:4] == [OK, OK] and replies[6] == [b"1"], replies)
+        check(caching.read() == (">", [b"invalidate", ("_", "")]), "a cached reply is invalidated at once")
+        check(caching.pipeline("GET n", "GET n") == [b"1", b"1"], "other replies are not invalidated")
         replies = client.pipeline("SET a 1", ["SET", "", 1], "SELECT 1", "SET n 2", "GET n", "PING", "SELECT 0", "GET n")
         check([is_error(reply) for reply in replies] == [False, True, True, True, True, False, False, False], replies)
         check("SELECT was refused" in replies[3][1] and replies[-1] == b"1", replies)
@@ -263,7 +269,7 @@ def a_pipeline_that_is_too_large_gets_an_error() -> None:
 
 
 @extended
-def a_member_with_a_slow_clock_refuses_reads() -> str:
+def a_member_with_a_slow_clock_refuses_reads_and_short_expiries() -> str:
     library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
     if SANITIZED or not library:
         return "SKIPPED: this case needs the plain build and libfaketime"
@@ -275,6 +281,10 @@ def a_member_with_a_slow_clock_refuses_reads() -> str:
         b.start().wait_ready()
         reader = Client(b.redis, space, token_of(b))
         wait_for("a write from before the shared date", lambda: reader.call("GET new") == b"1", 60)
+        wait_for("the refusal of an expiry", lambda: "expire too early" in str(reader.call("SET brief 1 EX 600")), 60)
+        reader.refuses("EXPIRE new 60", "expire too early")
+        check(b.cli("kv", "put", "brief", "1", "--ttl", "1m", "--space", space).returncode == 6, "the command line sets the expiry")
+        reader.expect("SET lasting 1 EX 800", OK)
         b.stop()
         a.stop()
         a.env = {**b.env, "FAKETIME": "+600"}
@@ -283,6 +293,22 @@ def a_member_with_a_slow_clock_refuses_reads() -> str:
         b.start().wait_ready()
         reader = Client(b.redis, space, token_of(b))
         wait_for("the refusal", lambda: "clock" in str(reader.call("GET later")), 60)
+    return ""
+
+
+def a_member_with_a_fast_clock_does_not_report_live_keys_as_missing() -> str:
+    library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+    if SANITIZED or not library:
+        return "SKIPPED: this case needs the plain build and libfaketime"
+    with Swarm(LISTEN) as swarm:
+        (a, b, _), space = make_team(swarm, ["write", "write"])
+        check(Client(a.redis, space, token_of(a)).pipeline("SET session 1 EX 190", "WAIT 2 0") == [OK, 2], "the write was not confirmed")
+        for offset, command in ("+200", "DEL session"), ("+3600", "DBSIZE"):
+            b.stop()
+            b.env = {**os.environ, "LD_PRELOAD": str(library), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+            b.start().wait_ready()
+            client = Client(b.redis, space, token_of(b))
+            wait_for(f"the refusal of {command}", lambda: "clock" in str(client.call(command)), 60)
     return ""
 
 
@@ -296,6 +322,32 @@ def a_renewal_that_loses_against_older_renewals_is_a_conflict() -> None:
         write_apart([a, b], (b, lambda node: renew(node, 10, 11)), (a, lambda node: renew(node, 3600)))
         restart([a, b], space)
         wait_for("the conflict", lambda: losers(a, space) == [("first", "1")], 30)
+
+
+def a_longer_expiry_that_loses_against_the_same_value_is_a_conflict() -> None:
+    def put(*option: Any) -> Any:
+        return lambda node: Client(node.redis, space, token_of(node)).expect(["SET", "first", "2", *option], OK)
+
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        write_apart([a, b], (a, put("EXAT", FUTURE + 3600)), (b, put("EXAT", FUTURE)))
+        restart([a, b], space)
+        wait_for("the conflict", lambda: losers(a, space) == [("first", "2")], 30)
+
+
+def a_renewal_restores_a_key_that_had_expired_before_its_deletion() -> None:
+    def delete(node: Any) -> None:
+        client = Client(node.redis, space, token_of(node))
+        wait_for("the expiry", lambda: client.call("GET late") is None, 30)
+        client.expect("DEL late", 0)
+
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        writer = Client(a.redis, space, token_of(a))
+        check(writer.pipeline("SET late 1 EX 8", "WAIT 1 0") == [OK, 1], "the write was not confirmed")
+        write_apart([a, b], (a, lambda node: writer.expect(["EXPIREAT", "late", FUTURE], 1)), (b, delete))
+        restart([a, b], space)
+        Client(b.redis, space, token_of(b)).expect("GET late", b"1")
 
 
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
@@ -368,8 +420,11 @@ if __name__ == "__main__":
          commands_that_depend_on_a_refused_command_fail,
          inline_commands_accept_quoted_words,
          a_pipeline_that_is_too_large_gets_an_error,
-         a_member_with_a_slow_clock_refuses_reads,
+         a_member_with_a_slow_clock_refuses_reads_and_short_expiries,
          a_renewal_that_loses_against_older_renewals_is_a_conflict,
+         a_renewal_restores_a_key_that_had_expired_before_its_deletion,
+         a_longer_expiry_that_loses_against_the_same_value_is_a_conflict,
+         a_member_with_a_fast_clock_does_not_report_live_keys_as_missing,
          a_full_replica_refuses_reads_until_keys_are_deleted,
          a_replica_that_is_full_of_expired_values_recovers,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)

@@ -20,6 +20,9 @@ static void on_log(void *sink, enum gn_log_level level, const char *event, const
     m->gave_up += strcmp(event, "spaces.sync.gave_up") == 0;
     if (strcmp(event, "spaces.sync.done") != 0)
         return;
+    GN_CHECK(strcmp(fields[0].name, "space") == 0);
+    if (m->counted && !gn_id_eq(fields[0].v.id, m->counted))
+        return;
     for (size_t i = 0; i < len; i++) {
         if (strcmp(fields[i].name, "given") == 0)
             m->given += fields[i].v.u64;

@@ -213,7 +213,7 @@ static void update_grace(struct gn_replica *r, const struct gn_members *members,
         save_grace(r, a->doubt_ends);
     }
     if (gn_replica_losers(r)->doubts_clock != gn_absence_doubts_clock(r))
-        gn_losers_invalidate(gn_replica_losers(r));
+        gn_conflict_store_invalidate(gn_replica_losers(r));
     gn_replica_losers(r)->doubts_clock = gn_absence_doubts_clock(r);
     if (now > a->oldest_contact + LONG_ABSENCE_S)
         gn_absence_extend_grace(r, now - now % DAY_S + GRACE_S);

@@ -33,8 +33,8 @@ static uint64_t author_of_record(uint64_t id, const struct gn_kv_loser *loser)
     return (id & 1U) ? id : id - 2U * loser->version - 1U;
 }
 
-static struct gn_space_aux_id loser_id(const struct gn_losers *l, uint8_t key[RECORD_KEY_MAX], struct gn_slice name,
-                                       uint64_t id)
+static struct gn_space_aux_id loser_id(const struct gn_conflict_store *l, uint8_t key[RECORD_KEY_MAX],
+                                       struct gn_slice name, uint64_t id)
 {
     GN_CHECK(name.len <= GN_KV_ENTRY_KEY_MAX);
     if (name.len > 0)
@@ -51,7 +51,7 @@ static bool is_listable(struct gn_slice name)
 
 /* Returns the plaintext name of an entry's key, which is empty if it cannot be decrypted. A storage-only replica uses
  * an opaque name with the key's IV. The name is a copy. */
-static struct gn_slice name_of(const struct gn_losers *l, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice key)
+static struct gn_slice name_of(const struct gn_conflict_store *l, uint8_t out[GN_KV_ENTRY_KEY_MAX], struct gn_slice key)
 {
     struct gn_slice name = gn_slice_of(out, key.len);
     if (l->ticket->seal == GN_KV_SEAL_OPEN)
@@ -68,20 +68,20 @@ static struct gn_slice name_of(const struct gn_losers *l, uint8_t out[GN_KV_ENTR
 /* ---- Reading ---- */
 
 struct loser_scan {
-    const struct gn_losers *losers;
+    const struct gn_conflict_store *losers;
     bool includes_hidden, includes_expired;
-    gn_losers_visit_fn visit;
+    gn_conflict_store_visit_fn visit;
     void *data;
     enum gn_err err;
 };
 
-static bool is_discarded(const struct gn_losers *l, const struct gn_losers_item *item)
+static bool is_discarded(const struct gn_conflict_store *l, const struct gn_conflict_store_item *item)
 {
     const struct gn_kv_grant *grant = gn_kv_writers_find(l->writers, &item->loser.entry.writer);
     return item->loser.state == GN_KV_LOSER_DISMISSED || (grant && (grant->seq & GN_KV_SEQ_ERASED));
 }
 
-static bool is_visible(const struct gn_losers *l, const struct gn_losers_item *item)
+static bool is_visible(const struct gn_conflict_store *l, const struct gn_conflict_store_item *item)
 {
     const bool is_extended = l->doubts_clock && item->ends != item->loser.entry.expires;
     return (is_extended || item->ends > gn_os_clock_wall()) && !is_discarded(l, item);
@@ -91,7 +91,7 @@ static bool visit_record(void *data, const struct gn_space_aux *record)
 {
     struct loser_scan *scan = data;
     const struct gn_slice key = record->id.key;
-    struct gn_losers_item item = {.ends = record->ends};
+    struct gn_conflict_store_item item = {.ends = record->ends};
     if (key.len <= SUFFIX || key.len > RECORD_KEY_MAX || gn_kv_loser_decode(&item.loser, record->value)) {
         scan->err = GN_E_CORRUPT;
         return false;
@@ -107,7 +107,7 @@ static bool visit_record(void *data, const struct gn_space_aux *record)
 static enum gn_err scan_losers(struct loser_scan *scan, struct gn_slice prefix, bool is_exact, struct gn_slice after,
                                bool is_nested)
 {
-    const struct gn_losers *l = scan->losers;
+    const struct gn_conflict_store *l = scan->losers;
     uint8_t first[RECORD_KEY_MAX], last[RECORD_KEY_MAX];
     if (prefix.len > GN_KV_ENTRY_KEY_MAX)
         return GN_OK;
@@ -120,51 +120,51 @@ static enum gn_err scan_losers(struct loser_scan *scan, struct gn_slice prefix, 
     return err ? err : scan->err;
 }
 
-static bool note_found(void *data, const struct gn_losers_item *item)
+static bool note_found(void *data, const struct gn_conflict_store_item *item)
 {
     (void)item;
     *(bool *)data = true;
     return false;
 }
 
-static bool may_have_losers(struct gn_losers *l)
+static bool may_have_losers(struct gn_conflict_store *l)
 {
-    if (l->presence == GN_LOSERS_UNKNOWN) {
+    if (l->presence == GN_CONFLICT_STORE_UNKNOWN) {
         bool found = false;
         struct loser_scan scan = {.losers = l, .includes_hidden = true, .visit = note_found, .data = &found};
         const enum gn_err err = scan_losers(&scan, gn_slice_of(NULL, 0), false, gn_slice_of(NULL, 0), true);
-        l->presence = err || found ? GN_LOSERS_SOME : GN_LOSERS_NONE;
+        l->presence = err || found ? GN_CONFLICT_STORE_SOME : GN_CONFLICT_STORE_NONE;
     }
-    return l->presence == GN_LOSERS_SOME;
+    return l->presence == GN_CONFLICT_STORE_SOME;
 }
 
-enum gn_err gn_losers_list(struct gn_losers *l, struct gn_slice prefix, bool is_exact, struct gn_slice after,
-                           gn_losers_visit_fn visit, void *data)
+enum gn_err gn_conflict_store_list(struct gn_conflict_store *l, struct gn_slice prefix, bool is_exact,
+                                   struct gn_slice after, gn_conflict_store_visit_fn visit, void *data)
 {
     return scan_losers(&(struct loser_scan){.losers = l, .visit = visit, .data = data}, prefix, is_exact, after, false);
 }
 
-enum gn_err gn_losers_list_stored(struct gn_losers *l, gn_losers_visit_fn visit, void *data)
+enum gn_err gn_conflict_store_list_stored(struct gn_conflict_store *l, gn_conflict_store_visit_fn visit, void *data)
 {
     struct loser_scan scan = {.losers = l, .includes_expired = true, .visit = visit, .data = data};
     return scan_losers(&scan, gn_slice_of(NULL, 0), false, gn_slice_of(NULL, 0), false);
 }
 
-bool gn_losers_exist(struct gn_losers *l, struct gn_slice name)
+bool gn_conflict_store_exist(struct gn_conflict_store *l, struct gn_slice name)
 {
     bool found = false;
     struct loser_scan scan = {.losers = l, .visit = note_found, .data = &found};
     return may_have_losers(l) && scan_losers(&scan, name, true, gn_slice_of(NULL, 0), true) == GN_OK && found;
 }
 
-static bool count_loser(void *data, const struct gn_losers_item *item)
+static bool count_loser(void *data, const struct gn_conflict_store_item *item)
 {
-    struct gn_losers *l = data;
+    struct gn_conflict_store *l = data;
     l->count_until = item->ends < l->count_until ? item->ends : l->count_until;
-    return ++l->count < GN_LOSERS_COUNT_MAX;
+    return ++l->count < GN_CONFLICT_STORE_COUNT_MAX;
 }
 
-uint64_t gn_losers_count(struct gn_losers *l)
+uint64_t gn_conflict_store_count(struct gn_conflict_store *l)
 {
     if (!may_have_losers(l))
         return 0;
@@ -174,14 +174,14 @@ uint64_t gn_losers_count(struct gn_losers *l)
     l->count = 0;
     l->count_until = UINT64_MAX;
     l->count_writers = writers;
-    if (gn_losers_list(l, gn_slice_of(NULL, 0), false, gn_slice_of(NULL, 0), count_loser, l))
+    if (gn_conflict_store_list(l, gn_slice_of(NULL, 0), false, gn_slice_of(NULL, 0), count_loser, l))
         l->count_until = 0;
     return l->count;
 }
 
-void gn_losers_invalidate(struct gn_losers *l)
+void gn_conflict_store_invalidate(struct gn_conflict_store *l)
 {
-    l->presence = GN_LOSERS_UNKNOWN;
+    l->presence = GN_CONFLICT_STORE_UNKNOWN;
     l->count_until = 0;
 }
 
@@ -197,13 +197,13 @@ struct key_loser {
 };
 
 struct key_losers {
-    const struct gn_losers *losers;
+    const struct gn_conflict_store *losers;
     const struct gn_kv_entry *compared; /* May be NULL. */
-    struct key_loser items[GN_LOSERS_PER_KEY + 1U];
+    struct key_loser items[GN_CONFLICT_STORE_PER_KEY + 1U];
     size_t len;
 };
 
-static bool collect_key_loser(void *data, const struct gn_losers_item *item)
+static bool collect_key_loser(void *data, const struct gn_conflict_store_item *item)
 {
     struct key_losers *k = data;
     struct key_loser *out = &k->items[k->len];
@@ -225,7 +225,7 @@ static bool collect_key_loser(void *data, const struct gn_losers_item *item)
 }
 
 /* Does not invalidate data that was read from the store. */
-static enum gn_err read_key_losers(struct gn_losers *l, struct key_losers *out, struct gn_slice name,
+static enum gn_err read_key_losers(struct gn_conflict_store *l, struct key_losers *out, struct gn_slice name,
                                    const struct gn_kv_entry *compared)
 {
     struct loser_scan scan = {.losers = l, .includes_hidden = true, .visit = collect_key_loser, .data = out};
@@ -235,7 +235,7 @@ static enum gn_err read_key_losers(struct gn_losers *l, struct key_losers *out, 
     return may_have_losers(l) && is_listable(name) ? scan_losers(&scan, name, true, gn_slice_of(NULL, 0), true) : GN_OK;
 }
 
-static enum gn_err write_loser(struct gn_losers *l, const struct gn_losers_item *item)
+static enum gn_err write_loser(struct gn_conflict_store *l, const struct gn_conflict_store_item *item)
 {
     uint8_t key[RECORD_KEY_MAX];
     uint8_t *bytes = gn_alloc_zeroed(l->alloc, 1, GN_KV_LOSER_FIXED + item->loser.entry.bytes.len);
@@ -246,12 +246,12 @@ static enum gn_err write_loser(struct gn_losers *l, const struct gn_losers_item 
                                         .ends = item->ends};
     const enum gn_err err = gn_lmdb_aux_put(gn_lmdb_space_tables(l->db), &record);
     gn_alloc_free(l->alloc, bytes);
-    l->presence = GN_LOSERS_SOME;
+    l->presence = GN_CONFLICT_STORE_SOME;
     l->count_until = 0;
     return err;
 }
 
-static enum gn_err remove_loser(struct gn_losers *l, struct gn_slice name, uint64_t record_id)
+static enum gn_err remove_loser(struct gn_conflict_store *l, struct gn_slice name, uint64_t record_id)
 {
     uint8_t key[RECORD_KEY_MAX];
     const struct gn_space_aux_id id = loser_id(l, key, name, record_id);
@@ -259,7 +259,8 @@ static enum gn_err remove_loser(struct gn_losers *l, struct gn_slice name, uint6
     return gn_lmdb_aux_remove(gn_lmdb_space_tables(l->db), &id);
 }
 
-bool gn_losers_have_equal_values(const struct gn_losers *l, const struct gn_kv_entry *a, const struct gn_kv_entry *b)
+bool gn_conflict_store_have_equal_values(const struct gn_conflict_store *l, const struct gn_kv_entry *a,
+                                         const struct gn_kv_entry *b)
 {
     struct gn_slice x, y;
     if (l->ticket->seal != GN_KV_SEAL_OPEN || a->value.len != b->value.len)
@@ -272,25 +273,26 @@ bool gn_losers_have_equal_values(const struct gn_losers *l, const struct gn_kv_e
     return equal;
 }
 
-static bool have_different_effects(const struct gn_losers *l, const struct gn_kv_entry *loser,
+static bool have_different_effects(const struct gn_conflict_store *l, const struct gn_kv_entry *loser,
                                    const struct gn_kv_entry *winner)
 {
     return gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()) &&
-           !(gn_kv_conflict_depends_on_values(loser, winner) && gn_losers_have_equal_values(l, loser, winner));
+           !(gn_kv_conflict_depends_on_values(loser, winner) && gn_conflict_store_have_equal_values(l, loser, winner));
 }
 
 /* An uncertain order is left to the replicas that have stored the loser, because duplicates often arrive late. */
-bool gn_losers_is_conflict(const struct gn_losers *l, const struct gn_kv_entry *loser, const struct gn_kv_entry *winner)
+bool gn_conflict_store_is_conflict(const struct gn_conflict_store *l, const struct gn_kv_entry *loser,
+                                   const struct gn_kv_entry *winner)
 {
     return !l->is_reserved && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT &&
            have_different_effects(l, loser, winner);
 }
 
-static enum gn_err enforce_limit(struct gn_losers *l, struct gn_slice name)
+static enum gn_err enforce_limit(struct gn_conflict_store *l, struct gn_slice name)
 {
     struct key_losers k;
     const enum gn_err err = read_key_losers(l, &k, name, NULL);
-    if (err || k.len <= GN_LOSERS_PER_KEY)
+    if (err || k.len <= GN_CONFLICT_STORE_PER_KEY)
         return err;
     const struct key_loser *least = k.items;
     for (const struct key_loser *at = k.items; at < k.items + k.len; at++)
@@ -299,7 +301,7 @@ static enum gn_err enforce_limit(struct gn_losers *l, struct gn_slice name)
     if (least->priority != HIDDEN && gn_os_clock_now() >= l->warn_after) {
         l->warn_after = gn_os_clock_now() + WARN_INTERVAL;
         GN_LOG(l->log, GN_LOG_WARN, "spaces.conflicts.limit", GN_F_ID("space", &l->ticket->space),
-               GN_F_U64("limit", GN_LOSERS_PER_KEY),
+               GN_F_U64("limit", GN_CONFLICT_STORE_PER_KEY),
                GN_F_STR("why", "a key has too many conflicts, so its oldest conflict was discarded"));
     }
     return remove_loser(l, name, least->id);
@@ -307,7 +309,7 @@ static enum gn_err enforce_limit(struct gn_losers *l, struct gn_slice name)
 
 /* Removes the losers that k->compared has replaced knowingly, and that entry itself if it has returned to the replica.
  */
-static enum gn_err remove_resolved(struct gn_losers *l, const struct key_losers *k, struct gn_slice name)
+static enum gn_err remove_resolved(struct gn_conflict_store *l, const struct key_losers *k, struct gn_slice name)
 {
     enum gn_err err = GN_OK;
     for (size_t i = 0; i < k->len && !err; i++)
@@ -316,22 +318,22 @@ static enum gn_err remove_resolved(struct gn_losers *l, const struct key_losers 
     return err;
 }
 
-void gn_losers_note_clock(struct gn_losers *l, int64_t ahead_ms)
+void gn_conflict_store_note_clock(struct gn_conflict_store *l, int64_t ahead_ms)
 {
     const gn_wall_s lead = ahead_ms > 0 ? gn_time_min((uint64_t)ahead_ms / 1000U, CLOCK_LEAD_MAX_S) : 0;
     l->member_time = gn_time_max(l->member_time, gn_os_clock_wall() + lead);
 }
 
-enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
+enum gn_err gn_conflict_store_add(struct gn_conflict_store *l, const struct gn_kv_entry *loser)
 {
     uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
     struct key_losers k;
     /* A slow clock must not shorten the time for which the loser is kept. */
     const gn_wall_s now = gn_time_max(gn_os_clock_wall(), gn_kv_version_ms(loser->version) / 1000U);
-    struct gn_losers_item item = {.name = name_of(l, buffer, loser->key),
-                                  .id = id_of_write(loser),
-                                  .loser = {.version = loser->version, .entry = *loser},
-                                  .ends = gn_time_max(now, l->member_time) + GN_KV_MARK_S};
+    struct gn_conflict_store_item item = {.name = name_of(l, buffer, loser->key),
+                                          .id = id_of_write(loser),
+                                          .loser = {.version = loser->version, .entry = *loser},
+                                          .ends = gn_time_max(now, l->member_time) + GN_KV_MARK_S};
     if (!(loser->flags & GN_KV_TOMBSTONE) && loser->expires != 0 && loser->expires < item.ends)
         item.ends = loser->expires;
     if (l->is_reserved || !is_listable(item.name) || !is_visible(l, &item))
@@ -345,7 +347,7 @@ enum gn_err gn_losers_add(struct gn_losers *l, const struct gn_kv_entry *loser)
     if (!err)
         err = remove_resolved(l, &k, item.name);
     l->total += err == GN_OK;
-    return err || k.len < GN_LOSERS_PER_KEY ? err : enforce_limit(l, item.name);
+    return err || k.len < GN_CONFLICT_STORE_PER_KEY ? err : enforce_limit(l, item.name);
 }
 
 static bool has_loser_of(const struct key_losers *k, uint64_t author)
@@ -356,7 +358,7 @@ static bool has_loser_of(const struct key_losers *k, uint64_t author)
     return false;
 }
 
-void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e)
+void gn_conflict_store_resolve(struct gn_conflict_store *l, struct gn_kv_entry *e)
 {
     uint8_t buffer[GN_KV_ENTRY_KEY_MAX];
     struct gn_kv_seen dismissed[GN_KV_SEEN_MAX];
@@ -372,8 +374,8 @@ void gn_losers_resolve(struct gn_losers *l, struct gn_kv_entry *e)
         e->author = (e->author & ~GN_KV_RUN_BITS) | ((e->author + 2U) & GN_KV_RUN_BITS);
 }
 
-enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLACE], const struct gn_kv_entry *stored,
-                              const struct gn_kv_entry *e)
+enum gn_err gn_conflict_store_replace(struct gn_conflict_store *l, const uint8_t place[GN_KV_PLACE],
+                                      const struct gn_kv_entry *stored, const struct gn_kv_entry *e)
 {
     struct gn_space_entry row;
     struct gn_kv_entry loser;
@@ -394,16 +396,16 @@ enum gn_err gn_losers_replace(struct gn_losers *l, const uint8_t place[GN_KV_PLA
     /* A revoked entry is always listed, because the older entry that replaces it may be outdated. */
     if (!err && (have_different_effects(l, &loser, e) ||
                  (e->version < loser.version && !gn_kv_writers_may_keep(l->writers, &loser.writer, loser.version))))
-        err = gn_losers_add(l, &loser);
+        err = gn_conflict_store_add(l, &loser);
     return err == GN_E_STALE ? GN_OK : err;
 }
 
-static enum gn_err dismiss_loser(struct gn_losers *l, struct gn_slice name, uint64_t record_id)
+static enum gn_err dismiss_loser(struct gn_conflict_store *l, struct gn_slice name, uint64_t record_id)
 {
     uint8_t key[RECORD_KEY_MAX];
     const struct gn_space_aux_id id = loser_id(l, key, name, record_id);
     struct gn_space_aux record;
-    struct gn_losers_item item = {.name = name, .id = record_id};
+    struct gn_conflict_store_item item = {.name = name, .id = record_id};
     const enum gn_err err = gn_lmdb_aux_get(gn_lmdb_space_tables(l->db), &record, &id);
     if (err || gn_kv_loser_decode(&item.loser, record.value))
         return err ? err : GN_E_CORRUPT;
@@ -412,7 +414,8 @@ static enum gn_err dismiss_loser(struct gn_losers *l, struct gn_slice name, uint
     return write_loser(l, &item);
 }
 
-enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *changed, struct gn_slice name, uint64_t version)
+enum gn_err gn_conflict_store_dismiss(struct gn_conflict_store *l, uint64_t *changed, struct gn_slice name,
+                                      uint64_t version)
 {
     struct key_losers k;
     enum gn_err err = read_key_losers(l, &k, name, NULL);
@@ -428,13 +431,13 @@ enum gn_err gn_losers_dismiss(struct gn_losers *l, uint64_t *changed, struct gn_
 /* ---- Opaque names ---- */
 
 struct renaming {
-    const struct gn_losers *losers;
-    struct gn_losers_item item; /* The loser under its plaintext name. */
-    struct gn_slice opaque;     /* Empty until a loser has been found. */
+    const struct gn_conflict_store *losers;
+    struct gn_conflict_store_item item; /* The loser under its plaintext name. */
+    struct gn_slice opaque;             /* Empty until a loser has been found. */
     uint8_t name_bytes[GN_KV_ENTRY_KEY_MAX], opaque_bytes[GN_KV_ENTRY_KEY_MAX];
 };
 
-static bool find_opaque_name(void *data, const struct gn_losers_item *item)
+static bool find_opaque_name(void *data, const struct gn_conflict_store_item *item)
 {
     struct renaming *r = data;
     r->item = *item;
@@ -444,18 +447,20 @@ static bool find_opaque_name(void *data, const struct gn_losers_item *item)
     return r->opaque.len == 0;
 }
 
-enum gn_err gn_losers_reveal_next(struct gn_losers *l)
+enum gn_err gn_conflict_store_reveal_next(struct gn_conflict_store *l)
 {
     struct renaming r = {.losers = l};
-    enum gn_err err = gn_losers_list(l, gn_slice_str(OPAQUE_PREFIX), false, gn_slice_str(""), find_opaque_name, &r);
+    enum gn_err err =
+        gn_conflict_store_list(l, gn_slice_str(OPAQUE_PREFIX), false, gn_slice_str(""), find_opaque_name, &r);
     if (!err)
         err = r.opaque.len > 0 ? write_loser(l, &r.item) : GN_E_NOT_FOUND;
     return err ? err : remove_loser(l, r.opaque, r.item.id);
 }
 
-void gn_losers_init(struct gn_losers *l, struct gn_space_store *db, uint32_t number, const struct gn_kv_ticket *ticket,
-                    const struct gn_cipher *cipher, const struct gn_kv_writers *writers)
+void gn_conflict_store_init(struct gn_conflict_store *l, struct gn_space_store *db, uint32_t number,
+                            const struct gn_kv_ticket *ticket, const struct gn_cipher *cipher,
+                            const struct gn_kv_writers *writers)
 {
-    *l = (struct gn_losers){
+    *l = (struct gn_conflict_store){
         .alloc = writers->alloc, .db = db, .number = number, .ticket = ticket, .cipher = cipher, .writers = writers};
 }

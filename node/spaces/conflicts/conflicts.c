@@ -9,12 +9,12 @@
 /* A page is full when it reaches one of the first two limits. The losers of its last key may exceed them. */
 #define PAGE_ITEMS GN_API_KV_CONFLICTS_PAGE
 #define PAGE_BYTES 262144U
-#define KEY_ITEMS GN_LOSERS_PER_KEY
+#define KEY_ITEMS GN_CONFLICT_STORE_PER_KEY
 #define ITEMS_MAX (PAGE_ITEMS + KEY_ITEMS)
 #define BYTES_MAX (PAGE_BYTES + KEY_ITEMS * (GN_KV_ENTRY_KEY_MAX + GN_KV_ENTRY_VALUE_MAX))
 
 struct conflict_page {
-    const struct gn_losers *losers;
+    const struct gn_conflict_store *losers;
     size_t keys_left;
     struct gn_api_kv_conflicts result;
     struct gn_api_kv_conflict items[ITEMS_MAX];
@@ -30,7 +30,7 @@ static struct gn_slice copy_to_page(struct conflict_page *p, struct gn_slice byt
     return copy;
 }
 
-static bool collect_conflict(void *data, const struct gn_losers_item *item)
+static bool collect_conflict(void *data, const struct gn_conflict_store_item *item)
 {
     struct conflict_page *p = data;
     const struct gn_kv_entry *e = &item->loser.entry;
@@ -72,7 +72,7 @@ static enum gn_err add_current_versions(struct conflict_page *p, struct gn_repli
 enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *replica,
                               const struct gn_api_kv_conflict_list *req)
 {
-    struct gn_losers *losers = gn_replica_losers(replica);
+    struct gn_conflict_store *losers = gn_replica_losers(replica);
     const struct gn_alloc *alloc = losers->alloc;
     const bool is_exact = req->key.len > 0;
     (void)gn_spaces_store_commit(gn_replica_store(replica));
@@ -83,8 +83,8 @@ enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *repli
     p->keys_left = req->base.limit;
     p->result.items = p->items;
     gn_writer_init(&p->copies, p->bytes, sizeof p->bytes);
-    enum gn_err err =
-        gn_losers_list(losers, is_exact ? req->key : req->base.prefix, is_exact, req->base.after, collect_conflict, p);
+    enum gn_err err = gn_conflict_store_list(losers, is_exact ? req->key : req->base.prefix, is_exact, req->base.after,
+                                             collect_conflict, p);
     if (!err)
         err = add_current_versions(p, replica);
     if (!err)
@@ -101,7 +101,7 @@ enum gn_err gn_conflicts_dismiss(struct gn_api_call *call, struct gn_replica *re
     if (!err)
         err = gn_spaces_store_fail_on(
             gn_replica_store(replica),
-            gn_losers_dismiss(gn_replica_losers(replica), &result.dismissed, req->key, req->version));
+            gn_conflict_store_dismiss(gn_replica_losers(replica), &result.dismissed, req->key, req->version));
     if (!err)
         err = gn_spaces_store_commit(gn_replica_store(replica));
     if (!err && result.dismissed == 0)
@@ -113,14 +113,14 @@ enum gn_err gn_conflicts_dismiss(struct gn_api_call *call, struct gn_replica *re
 
 enum gn_err gn_conflicts_keep(struct gn_replica *replica, const struct gn_kv_entry *loser)
 {
-    struct gn_losers *losers = gn_replica_losers(replica);
+    struct gn_conflict_store *losers = gn_replica_losers(replica);
     struct gn_spaces_store *store = gn_replica_store(replica);
     struct gn_space_entry winner;
     uint8_t place[GN_KV_PLACE];
     enum gn_err err = gn_replica_reserve(replica, 1, false);
     if (err)
         return err;
-    err = gn_losers_add(losers, loser);
+    err = gn_conflict_store_add(losers, loser);
     if (err == GN_E_STALE)
         return GN_OK;
     gn_kv_entry_place(place, &losers->ticket->space, loser->key, gn_replica_crypto(replica));
@@ -141,7 +141,7 @@ enum gn_err gn_conflicts_reveal(struct gn_replica *replica)
     while (!err && gn_spaces_store_lost(store) == lost) {
         err = gn_replica_reserve_urgent(replica);
         if (!err)
-            err = gn_losers_reveal_next(gn_replica_losers(replica));
+            err = gn_conflict_store_reveal_next(gn_replica_losers(replica));
     }
     if (gn_spaces_store_fail_on(store, err == GN_E_NOT_FOUND ? GN_OK : err) == GN_OK)
         (void)gn_spaces_store_commit(store);

@@ -4,7 +4,7 @@
 #include "base/os_clock.h"
 #include "storage/spaces/lmdb_aux.h"
 
-enum gn_err gn_renewals_follow(const struct gn_losers *l, const uint8_t place[GN_KV_PLACE],
+enum gn_err gn_renewals_follow(const struct gn_conflict_store *l, const uint8_t place[GN_KV_PLACE],
                                const struct gn_kv_entry *old, const struct gn_kv_entry *e)
 {
     const bool may_renew = e && gn_kv_conflict_may_be_renewal(e);
@@ -17,7 +17,7 @@ enum gn_err gn_renewals_follow(const struct gn_losers *l, const uint8_t place[GN
     const enum gn_err err = gn_lmdb_aux_get(tables, &record, &id);
     if (err || gn_kv_entry_decode(&own, record.value))
         return err == GN_E_NOT_FOUND ? GN_OK : err;
-    const gn_wall_s ends = may_renew && gn_losers_have_equal_values(l, &own, e)
+    const gn_wall_s ends = may_renew && gn_conflict_store_have_equal_values(l, &own, e)
                                ? gn_time_min(gn_kv_entry_ends(&own), gn_kv_entry_ends(e))
                                : gn_time_min(record.ends, gn_os_clock_wall() + GN_KV_MARK_S);
     return ends == record.ends ? GN_OK : gn_lmdb_aux_put(tables, &(struct gn_space_aux){id, record.value, ends});

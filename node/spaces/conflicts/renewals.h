@@ -1,4 +1,4 @@
-/* node/spaces/conflicts/renewals.h - keeps a displaced entry (displaced.h) for as long as other writers only renew its
+/* node/spaces/conflicts/renewals.h - keeps a displaced entry (undo_store.h) for as long as other writers only renew its
  * value.
  *
  * A renewal makes its member the writer of the key. If that writer is erased, the displaced entry is the only copy of
@@ -11,7 +11,7 @@
 
 /* Call this in the open batch after `e` has replaced `old` at `place`. `e` is NULL after a removal, and must not point
  * into the store. The slices of `old` need not be valid. The batch must be rolled back after an error. */
-GN_MUST_CHECK enum gn_err gn_renewals_follow(const struct gn_losers *l, const uint8_t place[GN_KV_PLACE],
+GN_MUST_CHECK enum gn_err gn_renewals_follow(const struct gn_conflict_store *l, const uint8_t place[GN_KV_PLACE],
                                              const struct gn_kv_entry *old, const struct gn_kv_entry *e);
 
 #endif

@@ -35,7 +35,7 @@ static bool copy_foreign_hash(void *data, const struct gn_space_aux *record)
     return false;
 }
 
-bool gn_displaced_is_own(struct gn_replica *r, const struct gn_kv_entry *e)
+bool gn_undo_store_is_own(struct gn_replica *r, const struct gn_kv_entry *e)
 {
     uint8_t place[GN_KV_PLACE];
     struct gn_id foreign = {{0}}, hash;
@@ -81,11 +81,11 @@ static gn_wall_s listable_until(const struct gn_kv_entry *e)
     return e->expires == 0 || (e->flags & GN_KV_TOMBSTONE) ? gn_kv_entry_ends(e) : e->expires;
 }
 
-enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e)
+enum gn_err gn_undo_store_keep(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e)
 {
     if (gn_id_eq(&e->writer, &gn_replica_ticket(r)->space)) /* The owner's key is never retired. */
         return GN_OK;
-    const bool replaces_own = slot->found && gn_displaced_is_own(r, &slot->entry), imitates = looks_like_own(r, e);
+    const bool replaces_own = slot->found && gn_undo_store_is_own(r, &slot->entry), imitates = looks_like_own(r, e);
     const bool keeps = replaces_own || replaces_other_node(r, slot, e);
     if (replaces_own ? is_same_write(e, &slot->entry) : !imitates && !keeps)
         return GN_OK;
@@ -113,22 +113,22 @@ static bool find_kept(struct gn_replica *r, struct gn_kv_entry *out, enum gn_spa
            gn_kv_entry_decode(out, record.value) == GN_OK && gn_kv_entry_ends(out) > gn_os_clock_wall();
 }
 
-bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE])
+bool gn_undo_store_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE])
 {
     return find_kept(r, out, GN_SPACE_AUX_DISPLACED, place);
 }
 
-enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], gn_wall_s wall)
+enum gn_err gn_undo_store_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], gn_wall_s wall)
 {
     const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_DISPLACED, place);
     struct gn_kv_entry own;
-    if (!gn_displaced_find(r, &own, place) || listable_until(&own) > wall)
+    if (!gn_undo_store_find(r, &own, place) || listable_until(&own) > wall)
         return GN_OK;
     return gn_lmdb_aux_remove(displaced_tables(r), &id);
 }
 
-enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
-                                    const struct gn_kv_entry *removed)
+enum gn_err gn_undo_store_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                     const struct gn_kv_entry *removed)
 {
     struct gn_space_entry row;
     struct gn_kv_entry old, restored;
@@ -144,6 +144,6 @@ enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN
         if (removed->seen[i].version > old.version && removed->seen[i].version < removed->version &&
             !gn_kv_conflict_is_same_node(removed->seen[i].author, removed->author))
             return GN_OK; /* Another node's write had replaced the kept entry. */
-    const enum gn_err err = gn_losers_add(gn_replica_losers(r), &old);
+    const enum gn_err err = gn_conflict_store_add(gn_replica_losers(r), &old);
     return err == GN_E_STALE ? GN_OK : err;
 }

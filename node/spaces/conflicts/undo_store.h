@@ -15,20 +15,20 @@
 
 /* Returns true if this node has written `e`, with its current key or an earlier one. Data that was read from the
  * store stays valid. */
-bool gn_displaced_is_own(struct gn_replica *r, const struct gn_kv_entry *e);
+bool gn_undo_store_is_own(struct gn_replica *r, const struct gn_kv_entry *e);
 /* Call this in an open batch, before the received entry `e` is stored in `slot`. May read `slot` again. Rolls
  * the batch back on an error. */
-GN_MUST_CHECK enum gn_err gn_displaced_keep(struct gn_replica *r, struct gn_replica_slot *slot,
-                                            const struct gn_kv_entry *e);
+GN_MUST_CHECK enum gn_err gn_undo_store_keep(struct gn_replica *r, struct gn_replica_slot *slot,
+                                             const struct gn_kv_entry *e);
 /* Reads the kept entry for `place`, which is valid until the next call on the store. Returns false if there is none. */
-bool gn_displaced_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE]);
+bool gn_undo_store_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE]);
 /* Removes the kept entry for `place` if it is a value that has expired. Writes to the caller's open transaction. */
-GN_MUST_CHECK enum gn_err gn_displaced_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
-                                                       gn_wall_s wall);
+GN_MUST_CHECK enum gn_err gn_undo_store_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                                        gn_wall_s wall);
 /* Call this after the entry `removed` has left `place`. If that entry had replaced a third node's entry, lists the
  * latter as a conflict, which ends when its author restores it, unless the entry now at `place` has seen it. The slices
  * of `removed` need not be valid. */
-GN_MUST_CHECK enum gn_err gn_displaced_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
-                                                  const struct gn_kv_entry *removed);
+GN_MUST_CHECK enum gn_err gn_undo_store_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],
+                                                   const struct gn_kv_entry *removed);
 
 #endif

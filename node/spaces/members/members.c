@@ -956,16 +956,11 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
 
 /* ---- Clock comparison ---- */
 
-int64_t gn_members_clock_ms(void)
-{
-    return (int64_t)gn_os_clock_wall_ms() - (int64_t)(gn_os_clock_boot() / GN_MS(1));
-}
-
 /* Returns how many milliseconds the member's clock is ahead of the local clock. A correction of the local clock
  * takes effect immediately. */
 static int64_t ahead_ms(const struct gn_member *m)
 {
-    return m->clock_ms - gn_members_clock_ms();
+    return m->clock_ms - gn_os_clock_booted_ms();
 }
 
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event)
@@ -978,7 +973,7 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
         return false;
     m->clock_known = true;
     const int64_t ms_ahead = event->clock_ms < CLOCK_MS_MAX ? event->clock_ms : CLOCK_MS_MAX;
-    m->clock_ms = (ms_ahead > -CLOCK_MS_MAX ? ms_ahead : -CLOCK_MS_MAX) + gn_members_clock_ms();
+    m->clock_ms = (ms_ahead > -CLOCK_MS_MAX ? ms_ahead : -CLOCK_MS_MAX) + gn_os_clock_booted_ms();
     m->clock_by = event->writer;
     return before == 0 && gn_members_clock_off(ms) != 0;
 }
@@ -1017,6 +1012,19 @@ int64_t gn_members_clock_off(const struct gn_members *ms)
     if (ahead > 0 && ahead * 2U > known + (gn_host_wall(ms->env->host) + GN_KV_DRIFT_MS / 1000U > gn_os_clock_wall()))
         return one_ahead;
     return behind * 2U > known ? one_behind : 0;
+}
+
+int gn_members_vote_ahead(const struct gn_members *ms, int64_t ms_ahead)
+{
+    const int64_t limit = gn_os_clock_booted_ms() + ms_ahead;
+    const uint64_t now = gn_kv_version_at(gn_os_clock_wall_ms());
+    int votes = 0;
+    for (size_t i = 0; i < ms->len; i++) {
+        const struct gn_member *m = ms->active[i];
+        if (m->clock_known && m->failures == 0 && gn_kv_writers_check(ms->writers, &m->clock_by, now) == GN_OK)
+            votes += m->clock_ms > limit ? 1 : -1;
+    }
+    return votes;
 }
 
 bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *writer)

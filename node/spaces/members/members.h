@@ -90,7 +90,7 @@ struct gn_member {
     uint64_t listed_ms;                 /* When this node first learned of the member. */
     struct gn_api_admission invitation; /* The invitation of this node that the member has redeemed, or zero. */
 
-    /* older.c maintains and stores these fields. */
+    /* old_releases.c maintains and stores these fields. */
     enum gn_kv_release release;
     gn_wall_s release_at; /* When a sync showed the release, or 0. */
 
@@ -149,7 +149,7 @@ struct gn_member {
     /* Before this time, new writes are not pushed to the member and reach it only through a sync. */
     gn_time_us push_after;
     bool clock_known;
-    int64_t clock_ms; /* The member's wall clock minus this machine's uptime, comparable with gn_members_clock_ms. */
+    int64_t clock_ms; /* The member's wall clock minus this machine's uptime, comparable with gn_os_clock_booted_ms. */
     /* The writer key that signed the time which the member reported. No signature is needed if that time agrees with
      * the local clock. */
     struct gn_id clock_by;
@@ -292,9 +292,8 @@ void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, b
 
 /* ---- Clock comparison ---- */
 
-/* Returns the wall-clock time minus the machine's uptime, in milliseconds. The result changes only when the wall
- * clock is adjusted. */
-int64_t gn_members_clock_ms(void);
+#define GN_MEMBERS_CLOCK_SLACK_S 10U /* A smaller difference between the clocks causes no error about an expiry. */
+
 /* Records the member's clock from a HELLO or CLOCK event. Returns true if this event is the first to show that the
  * local clock is wrong. */
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event);
@@ -302,6 +301,9 @@ bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const 
  * they are behind. Returns 0 unless a majority differs by more than the tolerance. A read-only member with a
  * different clock is ignored. */
 int64_t gn_members_clock_off(const struct gn_members *ms);
+/* Returns the number of reachable writers whose clocks are more than `ms_ahead` ahead of the local clock, less the
+ * number of the other reachable writers. */
+int gn_members_vote_ahead(const struct gn_members *ms, int64_t ms_ahead);
 /* Returns true if a member that holds the valid key `writer` has a clock that agrees with the local clock. */
 bool gn_members_share_clock(const struct gn_members *ms, const struct gn_id *writer);
 

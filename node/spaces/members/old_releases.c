@@ -44,7 +44,7 @@ static gn_wall_s last_older_expiry(const struct gn_members *members)
     return latest ? latest + GN_KV_MARK_S : 0;
 }
 
-void gn_older_load(struct gn_replica *r, struct gn_members *members)
+void gn_old_releases_load(struct gn_replica *r, struct gn_members *members)
 {
     struct gn_replica_older *older = gn_replica_older(r);
     struct gn_kv_release_record record = {.at = gn_os_clock_wall(), .release = GN_KV_RELEASE_UNKNOWN};
@@ -62,8 +62,8 @@ void gn_older_load(struct gn_replica *r, struct gn_members *members)
     older->until = last_older_expiry(members);
 }
 
-struct gn_slice gn_older_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
-                                bool with_unknown)
+struct gn_slice gn_old_releases_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
+                                       bool with_unknown)
 {
     static const enum gn_kv_release order[] = {GN_KV_RELEASE_UNKNOWN, GN_KV_RELEASE_OLDER, GN_KV_RELEASE_CURRENT};
     const gn_wall_s wall = gn_os_clock_wall();
@@ -79,7 +79,7 @@ struct gn_slice gn_older_encode(const struct gn_members *members, uint8_t out[GN
     return gn_slice_of(out, w.len);
 }
 
-void gn_older_save(struct gn_replica *r, const struct gn_members *members)
+void gn_old_releases_save(struct gn_replica *r, const struct gn_members *members)
 {
     struct gn_replica_older *older = gn_replica_older(r);
     uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
@@ -87,7 +87,7 @@ void gn_older_save(struct gn_replica *r, const struct gn_members *members)
         return;
     older->unsaved = false;
     /* After an error, the next sync with the older member records it again. */
-    (void)!gn_replica_set_note(r, NOTE_RELEASES, gn_older_encode(members, bytes, true));
+    (void)!gn_replica_set_note(r, NOTE_RELEASES, gn_old_releases_encode(members, bytes, true));
 }
 
 static void start_conversion(struct gn_replica *r)
@@ -113,7 +113,8 @@ static void note_release_changed(struct gn_replica *r, const struct gn_members *
     gn_replica_request_sync(r); /* The syncs pass the record on to the other writers. */
 }
 
-void gn_older_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member, bool is_older)
+void gn_old_releases_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member,
+                             bool is_older)
 {
     struct gn_member *m = is_older ? gn_members_enrol(members, member, false) : gn_members_record(members, member);
     if (!m)
@@ -125,31 +126,31 @@ void gn_older_observe(struct gn_replica *r, struct gn_members *members, const st
     note_release_changed(r, members);
 }
 
-void gn_older_suspect(struct gn_member *m)
+void gn_old_releases_suspect(struct gn_member *m)
 {
     if (m->release == GN_KV_RELEASE_CURRENT)
         m->release_at = 0;
     m->release = GN_KV_RELEASE_OLDER;
 }
 
-void gn_older_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record)
+void gn_old_releases_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record)
 {
     if (merge_release(members, record))
         note_release_changed(r, members);
 }
 
-void gn_older_received_group(struct gn_replica *r, const struct gn_id *writer)
+void gn_old_releases_received_group(struct gn_replica *r, const struct gn_id *writer)
 {
     if (!gn_replica_writes_groups(r) && gn_replica_key_of(r, writer))
         start_conversion(r);
 }
 
-bool gn_older_is_converting(struct gn_replica *r)
+bool gn_old_releases_is_converting(struct gn_replica *r)
 {
     return gn_replica_is_checking(r) && gn_replica_recheck(r)->converts;
 }
 
-void gn_older_list(struct gn_api_replica *out, const struct gn_members *members)
+void gn_old_releases_list(struct gn_api_replica *out, const struct gn_members *members)
 {
     for (size_t i = 0; i < gn_members_records_len(members) && out->older_len < GN_API_OLDER_MEMBERS_MAX; i++) {
         const struct gn_kv_release_record record = release_of(gn_members_record_at(members, i));
@@ -158,7 +159,7 @@ void gn_older_list(struct gn_api_replica *out, const struct gn_members *members)
     }
 }
 
-bool gn_older_describe(const struct gn_members *members, char *out, size_t cap)
+bool gn_old_releases_describe(const struct gn_members *members, char *out, size_t cap)
 {
     char names[NAMED_MAX * 10U + 8U] = "", id[GN_ID_TEXT_LEN + 1U];
     size_t count = 0, len = 0;

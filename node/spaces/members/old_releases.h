@@ -14,28 +14,29 @@
 #include "rpc/api/replicas.h"
 
 /* Loads the members' releases. If an older release has stored the replica, every member counts as older at first. */
-void gn_older_load(struct gn_replica *r, struct gn_members *members);
+void gn_old_releases_load(struct gn_replica *r, struct gn_members *members);
 /* Writes the releases to the open batch if they have changed. */
-void gn_older_save(struct gn_replica *r, const struct gn_members *members);
+void gn_old_releases_save(struct gn_replica *r, const struct gn_members *members);
 /* Encodes the unexpired records into `out`, those of older members first. Unknown releases are only for storage. */
-struct gn_slice gn_older_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
-                                bool with_unknown);
+struct gn_slice gn_old_releases_encode(const struct gn_members *members, uint8_t out[GN_KV_RELEASES_BYTES_MAX],
+                                       bool with_unknown);
 
 /* Records the release that a member's HELLO has shown. A member that was removed is recorded as not older. */
-void gn_older_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member, bool is_older);
+void gn_old_releases_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member,
+                             bool is_older);
 /* Records that a member has rejected a stream of this release. This node keeps writing groups, because a
  * stopping node rejects streams too. */
-void gn_older_suspect(struct gn_member *m);
+void gn_old_releases_suspect(struct gn_member *m);
 /* Adds a record from another member's list. */
-void gn_older_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record);
+void gn_old_releases_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record);
 /* Reports that a group of `writer` was received. The writer may be this node's key, used on another machine. */
-void gn_older_received_group(struct gn_replica *r, const struct gn_id *writer);
+void gn_old_releases_received_group(struct gn_replica *r, const struct gn_id *writer);
 /* Returns true while this node is signing its grouped entries again. */
-bool gn_older_is_converting(struct gn_replica *r);
+bool gn_old_releases_is_converting(struct gn_replica *r);
 
 /* Fills out->older with the first members that keep this node from writing groups. */
-void gn_older_list(struct gn_api_replica *out, const struct gn_members *members);
+void gn_old_releases_list(struct gn_api_replica *out, const struct gn_members *members);
 /* Writes a message that names the members which lack entries because of their release. Returns false if none does. */
-bool gn_older_describe(const struct gn_members *members, char *out, size_t cap);
+bool gn_old_releases_describe(const struct gn_members *members, char *out, size_t cap);
 
 #endif

@@ -413,7 +413,7 @@ static void remove_members_without_box(struct gn_roster *r, const struct gn_kv_e
             continue;
         /* The query makes the node fetch the notice. The owner of a large space may not know the node's address. */
         m->wants_query |= gn_members_remove(r->members, &m->id);
-        gn_older_observe(r->replica, r->members, &m->id, false);
+        gn_old_releases_observe(r->replica, r->members, &m->id, false);
     }
 }
 

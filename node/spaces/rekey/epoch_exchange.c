@@ -88,7 +88,7 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
                            const struct gn_kv_epoch_status *theirs, bool may_fetch)
 {
     struct gn_kv_epoch_status wanted = {.fetches = true};
-    gn_older_observe(x->replica, x->members, &peer->id, false);
+    gn_old_releases_observe(x->replica, x->members, &peer->id, false);
     const uint8_t *key = gn_replica_ticket(x->replica)->read_key;
     const bool is_removed = gn_kv_epochs_remove(records_of(x), &peer->id);
     /* A removed device that holds a new ticket has the current key until the next rekey, whatever it sends later. */
@@ -263,10 +263,10 @@ static void on_status_reply(void *user, enum gn_err err, struct gn_slice reply, 
     struct gn_member *m = gn_roster_find(x->roster, &q->peer.id);
     if (m && err == GN_E_UNSUPPORTED) {
         gn_roster_note_answered(x->roster, m);
-        gn_older_suspect(m);
+        gn_old_releases_suspect(m);
     } else if (m && !err && reply.len < GN_KV_EPOCH_STATUS) { /* The member does not know the space. */
         gn_roster_note_answered(x->roster, m);
-        gn_older_observe(x->replica, x->members, &m->id, false);
+        gn_old_releases_observe(x->replica, x->members, &m->id, false);
     }
     gn_alarm_within(x->env->tick, GN_SPACES_SOON);
     free_query(q);

@@ -1,6 +1,6 @@
 /* node/spaces/rekey/rekey_plan.h - decides who gets a new key and which writer keys are retired, and signs the record.
  *
- * docs/design/access.md gives the rules. A plan is valid only until control returns to the event loop.
+ * docs/reference/access.md gives the rules. A plan is valid only until control returns to the event loop.
  */
 #ifndef GN_NODE_SPACES_REKEY_REKEY_PLAN_H
 #define GN_NODE_SPACES_REKEY_REKEY_PLAN_H

@@ -2,7 +2,7 @@
  *
  * A name always encrypts to the same bytes, so a replica can find, compare and replace entries without the
  * encryption key. Names use a synthetic IV, as in Rogaway and Shrimpton, "Deterministic Authenticated-Encryption",
- * 2006. A value encrypts to different bytes each time. The format is specified in docs/reference/protocol.md,
+ * 2006. A value encrypts to different bytes each time. The format is specified in docs/protocol/spaces.md,
  * "Sealed spaces".
  *
  * An initialized cipher is read-only, so any thread may use it. Call gn_cipher_wipe after use.

@@ -155,7 +155,7 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     gn_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
     enum gn_err err = gn_groups_release(&groups, row->group, &row->hash);
     if (!err && r)
-        err = is_early ? gn_displaced_discard_expired(r, row->place, step->wall) : gn_absence_forget(r, row);
+        err = is_early ? gn_undo_store_discard_expired(r, row->place, step->wall) : gn_absence_forget(r, row);
     if (!err && is_early && row->ends > x->cursor.ends) /* The watches have missed this expiry. */
         err = gn_lmdb_space_forget(db, x->passed.space);
     return err ? err : gn_lmdb_space_discard(db, x->passed.space, row->place);

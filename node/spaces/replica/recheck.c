@@ -91,7 +91,7 @@ static enum gn_err sign_with_current_key(struct gn_replica *r, struct gn_kv_entr
  * soon as it has a valid key. A folder ignores dates, so it publishes the writes after a removal again by itself. */
 static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    if (!gn_displaced_is_own(r, e) || (gn_replica_losers(r)->is_reserved && removal_before(r, e) != 0) ||
+    if (!gn_undo_store_is_own(r, e) || (gn_replica_losers(r)->is_reserved && removal_before(r, e) != 0) ||
         !gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
         return REVOKED;
     return gn_kv_writers_check(gn_replica_writers(r), gn_replica_writer(r), e->version) ? INTACT : UNSENT;
@@ -136,12 +136,12 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
     const bool is_erased = grant && (grant->seq & GN_KV_SEQ_ERASED);
     struct gn_kv_entry own;
     gn_replica_recheck(r)->dropped += !is_erased;
-    if (!gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r))) && gn_displaced_find(r, &own, place) &&
+    if (!gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r))) && gn_undo_store_find(r, &own, place) &&
         gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer))
         return sign_with_current_key(r, &own);
     enum gn_err err = gn_replica_retract(r, place);
-    if (!err && gn_displaced_find(r, &own, place))
-        err = gn_losers_add(gn_replica_losers(r), &own);
+    if (!err && gn_undo_store_find(r, &own, place))
+        err = gn_conflict_store_add(gn_replica_losers(r), &own);
     return err == GN_E_STALE ? GN_OK : err;
 }
 
@@ -173,7 +173,7 @@ static enum gn_err repair_entry(struct gn_replica *r, enum fault fault, struct g
         return GN_OK;
     case REVOKED: {
         const enum gn_err err = remove_entry(r, e, place);
-        return err ? err : gn_displaced_list_other(r, place, e);
+        return err ? err : gn_undo_store_list_other(r, place, e);
     }
     case INHERITED:
         return gn_replica_inherit(r, e);

@@ -17,8 +17,9 @@
 #include "storage/spaces/lmdb_repair.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
-/* A commit blocks the event loop. If it takes longer than QUICK_COMMIT, the next commit waits for the excess time, so
- * that a slow disk leaves time for other work. Writes that arrive during a commit share the next one. */
+/* A commit blocks the event loop. If two commits in a row take longer than QUICK_COMMIT, the next one waits for the
+ * excess time, so that a slow disk leaves time for other work. Writes that arrive during a commit share the next one.
+ */
 #define QUICK_COMMIT GN_MS(5)
 #define PAUSE_MAX GN_MS(50)
 #define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
@@ -50,7 +51,7 @@ struct gn_replica {
     struct gn_replica_older older;
     struct gn_replica_absence absence;
     struct gn_groups groups;
-    struct gn_losers losers;
+    struct gn_conflict_store losers;
     bool news;
 };
 
@@ -75,7 +76,7 @@ struct gn_spaces_store {
     enum gn_err why_last; /* Result of the last batch. */
     /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
      * on a slow disk. */
-    gn_time_us commit_after;
+    gn_time_us commit_after, commit_took;
     struct gn_spaces_checkpoint checkpoint;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* Scratch buffer for the name that is being written. */
     uint8_t text[GN_KV_ENTRY_VALUE_MAX]; /* Scratch buffer for encrypting or decrypting a value. */
@@ -118,7 +119,7 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
     if (err) {
         GN_LIST_FOR (n, &s->replicas) {
             gn_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
-            gn_losers_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
+            gn_conflict_store_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
         }
         s->why_lost = err;
         GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
@@ -155,7 +156,9 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     const gn_time_us ended = gn_os_clock_now();
     /* A checkpoint slows the disk only briefly, and a pause would double the delay that it causes. */
     const gn_time_us pause_max = gn_lmdb_space_is_busy(s->db) ? 0 : PAUSE_MAX;
-    s->commit_after = ended + gn_time_min(gn_time_sub(ended - began, QUICK_COMMIT), pause_max);
+    s->commit_after =
+        ended + gn_time_min(gn_time_sub(gn_time_min(ended - began, s->commit_took), QUICK_COMMIT), pause_max);
+    s->commit_took = ended - began;
     arm_commit(s, true); /* The alarm's callback notifies the waiters. */
     GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
     return err;
@@ -464,7 +467,7 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
     memcpy(row.place, slot->place, GN_KV_PLACE);
     r->store->batch_bytes += e->bytes.len;
     enum gn_err err =
-        gn_losers_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
+        gn_conflict_store_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
     if (!err && !is_same)
         err = gn_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
@@ -759,7 +762,7 @@ void gn_replica_end_check(struct gn_replica *r)
         gn_spaces_store_fail(s, err);
 }
 
-/* ---- Operations for author.c, heirs.c, older.c, recheck.c and expiry.c ---- */
+/* ---- Operations for author.c, revoked_writers.c, old_releases.c, recheck.c and expiry.c ---- */
 
 struct gn_replica_author *gn_replica_author(struct gn_replica *r)
 {
@@ -781,7 +784,7 @@ struct gn_groups *gn_replica_groups(struct gn_replica *r)
     return &r->groups;
 }
 
-struct gn_losers *gn_replica_losers(struct gn_replica *r)
+struct gn_conflict_store *gn_replica_losers(struct gn_replica *r)
 {
     return &r->losers;
 }
@@ -832,7 +835,7 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
         err = read_slot(r, &slot);
     if (err || !slot.found)
         return err;
-    err = gn_losers_add(&r->losers, &slot.entry);
+    err = gn_conflict_store_add(&r->losers, &slot.entry);
     if (!err || err == GN_E_STALE)
         err = gn_groups_release(&r->groups, slot.group, &slot.rank.hash);
     if (!err)
@@ -888,7 +891,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     gn_spaces_source_init(&r->source, s->db, number, &r->writers, pack_for_session, r);
     gn_groups_init(&r->groups, s->db, number, &ticket->space);
     r->author = (struct gn_replica_author){.env = s->env, .buffer = s->entry};
-    gn_losers_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
+    gn_conflict_store_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
     gn_rng_bytes(s->env->rng, r->unshared_key, sizeof r->unshared_key);
     r->author.id = r->losers.author = gn_kv_conflict_author(&ticket->space, gn_host_id(s->env->host), &r->crypto);
     r->losers.log = s->env->log;

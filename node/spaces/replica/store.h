@@ -247,14 +247,14 @@ void gn_replica_see(struct gn_replica *r, uint64_t version);
  * - removes entries whose writer's grant no longer covers them,
  * - gives a new version to this node's entries that are dated in the future, if recheck.h has requested that,
  * - indexes names that can now be decrypted,
- * - signs this node's grouped entries again in format 1 if a member needs that (older.h), and
+ * - signs this node's grouped entries again in format 1 if a member needs that (old_releases.h), and
  * - on an owner's node, signs the entries of revoked writers again. */
 void gn_replica_check_again(struct gn_replica *r);
 bool gn_replica_is_checking(const struct gn_replica *r);
 /* Returns true if the replica has had a change since the last call that members can receive only through a sync. */
 bool gn_replica_take_news(struct gn_replica *r);
 
-/* ---- Operations for absence.c, author.c, heirs.c, older.c, recheck.c and expiry.c ---- */
+/* ---- Operations for absence.c, author.c, revoked_writers.c, old_releases.c, recheck.c and expiry.c ---- */
 
 /* The state of author.c for one replica. */
 struct gn_replica_author {
@@ -265,7 +265,7 @@ struct gn_replica_author {
     int64_t booted_ms;                  /* The wall clock minus the time since the boot, at the last write. */
     gn_wall_s shared_date, agreed_date; /* See dates.h. */
 };
-/* The state of heirs.c for one replica. */
+/* The state of revoked_writers.c for one replica. */
 struct gn_replica_heirs {
     /* Cached replacement key (heir key) with which the owner re-signs the entries of the revoked writer `of`. */
     struct gn_sodium_identity key;
@@ -278,7 +278,7 @@ struct gn_replica_heirs {
 struct gn_replica_recheck {
     bool active;      /* True while a check of all entries is in progress. It resumes at `from`. */
     bool repaired;    /* True if the current check has changed or removed an entry. */
-    bool converts;    /* True if older.c has requested the check. */
+    bool converts;    /* True if old_releases.c has requested the check. */
     bool redates;     /* True if gn_replica_redate has requested the check. */
     uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */
     /* While the grants have this fingerprint, a check removes the entries of frozen writers (revoke.h). */
@@ -288,7 +288,7 @@ struct gn_replica_recheck {
     uint64_t lost;                              /* Value of gn_spaces_store_lost when the current check began. */
     struct gn_id former[GN_REPLICA_FORMER_MAX]; /* This node's earlier writer keys, which epochs.c maintains. */
 };
-/* The state of older.c for one replica. */
+/* The state of old_releases.c for one replica. */
 struct gn_replica_older {
     gn_wall_s until; /* When the last record of an older member expires, or 0. */
     bool unsaved;
@@ -313,7 +313,7 @@ struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 void gn_replica_renew_author(struct gn_replica *r);
 struct gn_replica_author *gn_replica_author(struct gn_replica *r);
 struct gn_groups *gn_replica_groups(struct gn_replica *r);
-struct gn_losers *gn_replica_losers(struct gn_replica *r);
+struct gn_conflict_store *gn_replica_losers(struct gn_replica *r);
 struct gn_replica_older *gn_replica_older(struct gn_replica *r);
 struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);
 struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r);
@@ -329,7 +329,8 @@ GN_MUST_CHECK enum gn_err gn_replica_next_row(struct gn_replica *r, struct gn_sp
                                               const uint8_t from[GN_KV_PLACE]);
 /* Returns true if `row` is indexed under the name that the entry's `key` decrypts to. */
 bool gn_replica_is_indexed(const struct gn_replica *r, const struct gn_space_entry *row, struct gn_slice key);
-/* Removes an entry in the open batch, keeps it as a conflict (losers.h), and records the removal for the watches. */
+/* Removes an entry in the open batch, keeps it as a conflict (conflict_store.h), and records the removal for the
+ * watches. */
 GN_MUST_CHECK enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_PLACE]);
 /* Marks the check of all entries as finished, in memory and in the open batch. */
 void gn_replica_end_check(struct gn_replica *r);

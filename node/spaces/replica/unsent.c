@@ -138,7 +138,7 @@ bool gn_unsent_delays_departure(struct gn_replica *replica, const struct gn_memb
         if (!m->candidate && (m->last.began_at < since || m->last.cut))
             heard_at = gn_time_max(heard_at, gn_time_max(since, m->heard_at));
     }
-    is_safe &= gn_losers_count(gn_replica_losers(replica)) == 0; /* A sync does not deliver conflicts. */
+    is_safe &= gn_conflict_store_count(gn_replica_losers(replica)) == 0; /* A sync does not deliver conflicts. */
     const bool is_sole_member = gn_replica_ticket(replica)->is_owner && gn_members_known_len(members) == 0;
     return !is_sole_member && (!is_safe || (heard_at && gn_os_clock_now() - heard_at < GN_UNSENT_WAIT)) &&
            !gn_unsent_is_confirmed(replica, members, since);
@@ -172,7 +172,7 @@ static bool save_write(void *data, const struct gn_space_entry *row)
     return has_expired || save_entry(u, row->key, &e, false);
 }
 
-static bool save_conflict(void *data, const struct gn_losers_item *item)
+static bool save_conflict(void *data, const struct gn_conflict_store_item *item)
 {
     struct unsent *u = data;
     struct gn_kv_entry e;
@@ -183,7 +183,7 @@ static bool save_conflict(void *data, const struct gn_losers_item *item)
 enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica, const struct gn_members *members,
                            gn_time_us since, const char *store_folder)
 {
-    struct gn_losers *losers = gn_replica_losers(replica);
+    struct gn_conflict_store *losers = gn_replica_losers(replica);
     const char *slash = strrchr(store_folder, '/');
     *out = (struct gn_api_space_left){0};
     struct unsent *u = gn_alloc_zeroed(losers->alloc, 1, sizeof *u);
@@ -205,7 +205,7 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
     (void)gn_spaces_store_commit(gn_replica_store(replica));
     enum gn_err err = gn_replica_changes(replica, 0, save_write, u);
     if (!err && !u->err)
-        err = gn_losers_list_stored(losers, save_conflict, u);
+        err = gn_conflict_store_list_stored(losers, save_conflict, u);
     err = err ? err : u->err;
     if (u->file)
         err = close_unsent_file(u, err);

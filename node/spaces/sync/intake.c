@@ -47,7 +47,9 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
         return GN_E_EXPIRED;
     err = gn_kv_judge_unsigned(&rank, &c->entry, stored, gn_replica_writers(r),
                                gn_dates_latest_ms(r, wall_ms, in->shared_date));
+    /* The version of a renewal does not show whether the renewal preceded the revocation. */
     const bool adopts = in->adopts_until && gn_kv_version_ms(c->entry.version) / 1000U <= in->adopts_until &&
+                        !gn_kv_conflict_may_be_renewal(&c->entry) &&
                         !gn_kv_writers_refuses(gn_replica_writers(r), &c->entry) &&
                         !gn_replica_is_after_revocation(r, &c->entry);
     return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;
@@ -56,7 +58,7 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
 /* Returns true if the entry is stale, but should be kept as a conflict. `verdict` is the result of judge_entry. */
 static bool is_late_loser(struct gn_replica *r, const struct candidate *c, enum gn_err verdict)
 {
-    return verdict == GN_E_STALE && gn_losers_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
+    return verdict == GN_E_STALE && gn_conflict_store_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
            gn_kv_writers_check(gn_replica_writers(r), &c->entry.writer, c->entry.version) == GN_OK;
 }
 
@@ -94,7 +96,7 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
     if (in->adopts_until) {
         enum gn_err err = gn_replica_reserve(r, 1, false);
         err = err ? err : gn_replica_lookup(r, &c->slot, c->entry.key);
-        err = err ? err : gn_displaced_keep(r, &c->slot, &c->entry);
+        err = err ? err : gn_undo_store_keep(r, &c->slot, &c->entry);
         err = err ? err : gn_replica_inherit(r, &c->entry);
         return err == GN_E_AGAIN ? gn_replica_inherit(r, &c->entry) : err;
     }
@@ -109,7 +111,7 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
     if (!err && in->stored == 0 && c->slot.found) /* These steps have invalidated the slices of the stored entry. */
         err = gn_replica_lookup(r, &c->slot, c->entry.key);
     if (!err)
-        err = gn_displaced_keep(r, &c->slot, &c->entry);
+        err = gn_undo_store_keep(r, &c->slot, &c->entry);
     return err ? err : gn_replica_put(r, &c->slot, &c->entry, &leaves[index], index);
 }
 
@@ -154,7 +156,7 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
     }
     (void)gn_dates_share(r, gn_kv_version_ms(latest) / 1000U);
     if (in->stored > 0 && in->item.is_group && !in->adopts_until)
-        gn_older_received_group(r, &in->item.writer);
+        gn_old_releases_received_group(r, &in->item.writer);
     const enum gn_err err = gn_kv_refusal_of(result) == GN_KV_REFUSED_SPACE ? GN_OK : keep_late_losers(r, in, losers);
     return err ? err : result;
 }

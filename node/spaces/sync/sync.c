@@ -128,7 +128,7 @@ static void set_space_problem(struct gn_sync_space *sp, const char *event, const
 /* If two members start a sync simultaneously, every entry would be sent twice. Neither member knows whether its own
  * stream has arrived. A member that receives the other's stream therefore withdraws its own if its own is still
  * connecting, or if it has the larger id. If its own exchange has already been answered, entries may be in flight,
- * so it refuses the incoming stream instead. See docs/reference/protocol.md, section 8.4. */
+ * so it refuses the incoming stream instead. See docs/protocol/spaces.md, "Simultaneous conversations". */
 
 /* Returns false if the stream has ended, even if its `closed` callback has not run yet. */
 static bool is_exchange_active(const struct exchange *m)
@@ -348,8 +348,9 @@ static void note_end(struct exchange *m, enum gn_err err, bool equal)
         note_completed(m);
     else if (failed)
         gn_members_failed(members, &m->peer.id, err ? err : GN_E_CLOSED);
-    GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.done", GN_F_ID("peer", &m->peer.id), GN_F_BOOL("equal", equal),
-           GN_F_ERR("err", err), GN_F_U64("taken", m->taken),
+    GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.done",
+           GN_F_ID("space", &gn_replica_ticket(m->space->replica)->space), GN_F_ID("peer", &m->peer.id),
+           GN_F_BOOL("equal", equal), GN_F_ERR("err", err), GN_F_U64("taken", m->taken),
            GN_F_U64("given", m->session ? gn_kv_session_given(m->session) : 0));
 }
 
@@ -420,7 +421,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     if (!m->is_push) {
         config->members = m->members;
         config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
-        config->releases = gn_older_encode(sp->members, m->releases, false);
+        config->releases = gn_old_releases_encode(sp->members, m->releases, false);
     }
     m->out = gn_alloc_resize(s->env->alloc, NULL, OUT_BYTES);
     enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
@@ -626,8 +627,8 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
         gn_dates_agree(m->space->replica, gn_os_clock_wall());
     else if (event->clock_ms > 0) /* A member with a later clock accepts this node's entries too. */
         (void)gn_dates_share(m->space->replica, gn_os_clock_wall());
-    gn_losers_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
-    gn_older_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
+    gn_conflict_store_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
+    gn_old_releases_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
     m->authenticated_at = gn_os_clock_now();
 }
@@ -684,7 +685,7 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         gn_members_add_reported(m->space->members, &event->member);
         return;
     case GN_KV_EVENT_RELEASE:
-        gn_older_merge(m->space->replica, m->space->members, &event->release);
+        gn_old_releases_merge(m->space->replica, m->space->members, &event->release);
         return;
     case GN_KV_EVENT_ENTRY:
         gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
@@ -733,7 +734,7 @@ static void commit_before_ack(struct exchange *m)
  * entries in a format that the member accepts. */
 static bool awaits_conversion(const struct exchange *m)
 {
-    return !m->is_push && gn_kv_session_is_peer_older(m->session) && gn_older_is_converting(m->space->replica) &&
+    return !m->is_push && gn_kv_session_is_peer_older(m->session) && gn_old_releases_is_converting(m->space->replica) &&
            gn_os_clock_now() - m->authenticated_at < CONVERSION_WAIT;
 }
 
@@ -840,7 +841,7 @@ static void read_exchange(struct exchange *m, struct gn_slice data)
 }
 
 /* A push is gathered until it has ended, unless it takes long. Storing its entries on arrival would slow the stream
- * down, so that the sender could not store its next batch meanwhile (turns.h). */
+ * down, so that the sender could not store its next batch meanwhile (batch_queue.h). */
 static void on_exchange_data(void *user, struct gn_slice data, bool fin)
 {
     struct exchange *m = user;

@@ -58,7 +58,7 @@ struct gn_announce_space {
 
 /* The topic id is derived from the read key, so non-members cannot compute it. They can still discover the id in the
  * DHT, so messages are encrypted with another key derived from the read key. A message holds entries in the format
- * of an ENTRIES frame (docs/reference/protocol.md, section 8). An empty message announces a write that is too large
+ * of an ENTRIES frame (docs/protocol/spaces.md, "Gossip"). An empty message announces a write that is too large
  * for gossip. The next sync delivers any write that a member has missed. */
 
 #define NONCE crypto_aead_xchacha20poly1305_ietf_NPUBBYTES

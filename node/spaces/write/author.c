@@ -22,23 +22,15 @@ uint64_t gn_replica_author_id(struct gn_replica *r)
     return gn_replica_author(r)->id;
 }
 
-/* An entry names one version for each author, so a new author keeps the last version from before a jump known. */
-static void notice_clock_jump(struct gn_replica *r, uint64_t wall_ms)
-{
-    struct gn_replica_author *author = gn_replica_author(r);
-    const int64_t booted_ms = (int64_t)wall_ms - (int64_t)(gn_os_clock_boot() / 1000U);
-    if (author->booted_ms != 0 && booted_ms - author->booted_ms > JUMP_MIN_MS)
-        gn_replica_renew_author(r);
-    author->booted_ms = booted_ms;
-}
-
 void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change,
                       const struct gn_kv_entry *stored)
 {
     struct gn_replica_author *author = gn_replica_author(r);
     GN_CHECK(gn_replica_ticket(r)->is_owner || gn_replica_ticket(r)->can_write);
     const uint64_t wall_ms = gn_os_clock_wall_ms();
-    notice_clock_jump(r, wall_ms);
+    /* An entry names one version for each author, so a new author keeps the last version from before a jump known. */
+    if (gn_os_clock_step_ms(&author->booted_ms) > JUMP_MIN_MS)
+        gn_replica_renew_author(r);
     e->writer = *gn_replica_writer(r);
     e->is_grouped = gn_replica_writes_groups(r);
     e->author = gn_replica_author_id(r);
@@ -48,7 +40,7 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     const gn_wall_s latest = gn_time_max(author->agreed_date, gn_kv_version_ms(e->version) / 1000U);
     if (change->del && latest > e->expires + GN_KV_DRIFT_MS / 1000U)
         e->expires = latest;
-    gn_losers_resolve(gn_replica_losers(r), e);
+    gn_conflict_store_resolve(gn_replica_losers(r), e);
 }
 
 static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)

@@ -8,7 +8,7 @@
 
 static void on_turn_alarm(void *data)
 {
-    struct gn_turns *t = data;
+    struct gn_batch_queue *t = data;
     if (gn_os_clock_now() >= t->until || !t->is_sending(t->owner)) {
         t->begin(gn_list_pop_front(&t->waiting));
         t->until = gn_os_clock_now() + WAIT_MAX;
@@ -17,15 +17,15 @@ static void on_turn_alarm(void *data)
         gn_alarm_after(&t->alarm, POLL_INTERVAL);
 }
 
-void gn_turns_init(struct gn_turns *t, struct gn_group *group, bool (*is_sending)(void *owner),
-                   void (*begin)(struct gn_list_node *batch), void *owner)
+void gn_batch_queue_init(struct gn_batch_queue *t, struct gn_group *group, bool (*is_sending)(void *owner),
+                         void (*begin)(struct gn_list_node *batch), void *owner)
 {
-    *t = (struct gn_turns){.is_sending = is_sending, .begin = begin, .owner = owner};
+    *t = (struct gn_batch_queue){.is_sending = is_sending, .begin = begin, .owner = owner};
     gn_list_init(&t->waiting);
     gn_alarm_init(&t->alarm, group, on_turn_alarm, t);
 }
 
-void gn_turns_add(struct gn_turns *t, struct gn_list_node *batch)
+void gn_batch_queue_add(struct gn_batch_queue *t, struct gn_list_node *batch)
 {
     const bool is_first = gn_list_is_empty(&t->waiting);
     if (gn_group_is_closing(t->alarm.group) || (is_first && !t->is_sending(t->owner))) {
@@ -39,7 +39,7 @@ void gn_turns_add(struct gn_turns *t, struct gn_list_node *batch)
     }
 }
 
-void gn_turns_close(struct gn_turns *t)
+void gn_batch_queue_close(struct gn_batch_queue *t)
 {
     for (struct gn_list_node *batch; (batch = gn_list_pop_front(&t->waiting));)
         t->begin(batch);

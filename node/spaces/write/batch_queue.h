@@ -10,7 +10,7 @@
 
 #include "node/loop/loop.h"
 
-struct gn_turns {
+struct gn_batch_queue {
     struct gn_list waiting;
     struct gn_alarm alarm;
     gn_time_us until; /* When the first waiting batch begins at the latest. */
@@ -19,11 +19,11 @@ struct gn_turns {
     void *owner;
 };
 
-void gn_turns_init(struct gn_turns *t, struct gn_group *group, bool (*is_sending)(void *owner),
-                   void (*begin)(struct gn_list_node *batch), void *owner);
+void gn_batch_queue_init(struct gn_batch_queue *t, struct gn_group *group, bool (*is_sending)(void *owner),
+                         void (*begin)(struct gn_list_node *batch), void *owner);
 /* Calls `begin` when the batch may be stored, which can be before this function returns. */
-void gn_turns_add(struct gn_turns *t, struct gn_list_node *batch);
+void gn_batch_queue_add(struct gn_batch_queue *t, struct gn_list_node *batch);
 /* Calls `begin` for all waiting batches. The group must be closing. */
-void gn_turns_close(struct gn_turns *t);
+void gn_batch_queue_close(struct gn_batch_queue *t);
 
 #endif

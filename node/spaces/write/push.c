@@ -318,7 +318,7 @@ void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
 
 #define NOTICE_BYTES (GN_KV_HELLO + GN_KV_PUSH_OVERHEAD + sizeof GN_PUSHES_DEPARTURE + END_BYTES)
 
-static bool add_conflict(void *data, const struct gn_losers_item *item)
+static bool add_conflict(void *data, const struct gn_conflict_store_item *item)
 {
     struct gn_pushes *all = data;
     const struct gn_slice entry = item->loser.entry.bytes;
@@ -344,13 +344,13 @@ static void end_notice(struct gn_writer *out)
 
 static void encode_handover(struct gn_pushes *all)
 {
-    struct gn_losers *losers = gn_replica_losers(all->replica);
-    uint8_t *bytes = gn_losers_count(losers) > 0 ? gn_alloc_resize(all->env->alloc, NULL, LARGE_BYTES) : NULL;
+    struct gn_conflict_store *losers = gn_replica_losers(all->replica);
+    uint8_t *bytes = gn_conflict_store_count(losers) > 0 ? gn_alloc_resize(all->env->alloc, NULL, LARGE_BYTES) : NULL;
     if (bytes) {
         gn_writer_init(&all->handover, bytes, LARGE_BYTES);
         gn_writer_zeros(&all->handover, GN_KV_HELLO);
     }
-    if (gn_losers_list(losers, gn_slice_str(""), false, gn_slice_str(""), add_conflict, all))
+    if (gn_conflict_store_list(losers, gn_slice_str(""), false, gn_slice_str(""), add_conflict, all))
         all->conflicts_len++;
     if (bytes)
         end_notice(&all->handover);

@@ -39,7 +39,7 @@ struct gn_writes {
     struct gn_list spaces;
     size_t writes_len;
     size_t signing_len; /* Number of batches that are being signed or wait for their turn. */
-    struct gn_turns turns;
+    struct gn_batch_queue turns;
     struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
     size_t awaiting_len;
     uint64_t lost_delivered; /* Value of gn_spaces_store_lost when writes were last pushed. */
@@ -319,6 +319,30 @@ static bool is_overloaded(const struct gn_writes *s)
     return s->writes_len >= WRITES_MAX || s->signing_len == SIGNING_MAX;
 }
 
+/* Returns true if a value with this lifetime may be written. Otherwise fails the call. A lifetime of 0 never ends. */
+static bool admit_lifetime(const struct gn_writes_space *sp, struct gn_api_call *call, uint64_t ttl_s)
+{
+    if (ttl_s == 0 || ttl_s > GN_API_KV_TTL_MAX_S ||
+        gn_members_vote_ahead(sp->members, (int64_t)gn_time_max(ttl_s / 2U, GN_MEMBERS_CLOCK_SLACK_S) * 1000) <= 0)
+        return true;
+    gn_api_fail(call, GN_E_REFUSED,
+                "this node's clock is behind the other members' clocks, so the value would expire too early there. "
+                "Correct the clocks");
+    return false;
+}
+
+static uint64_t shortest_lifetime(const struct gn_api_kv_timed_batch *timed)
+{
+    const gn_wall_s now = gn_os_clock_wall();
+    uint64_t shortest = UINT64_MAX;
+    for (size_t i = 0; i < timed->base.len; i++) {
+        const struct gn_api_kv_operation *op = &timed->base.items[i];
+        const uint64_t ttl_s = op->ttl_s || !timed->expiries ? op->ttl_s : gn_time_sub(timed->expiries[i].at, now);
+        shortest = ttl_s > 0 && !op->del ? gn_time_min(shortest, ttl_s) : shortest;
+    }
+    return shortest;
+}
+
 /* Returns true if a write that waits for `wait` replicas may start. Otherwise fails the call. */
 static bool admit_write(const struct gn_writes_space *sp, struct gn_api_call *call, uint64_t wait, bool is_held)
 {
@@ -377,7 +401,7 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
     const struct gn_kv_change change = gn_batch_change_of(
         &(struct gn_api_kv_operation){.del = del, .cond = req->cond, .version = req->version, .ttl_s = req->ttl_s});
     struct gn_kv_entry e = {.flags = del ? GN_KV_TOMBSTONE : 0, .value = del ? gn_slice_of(NULL, 0) : req->value};
-    if (!admit_write(sp, call, req->wait, is_held))
+    if (!admit_write(sp, call, req->wait, is_held) || !admit_lifetime(sp, call, change.ttl_s))
         return;
     if (gn_replica_seal(sp->replica, &e, req->key)) {
         gn_api_fail(call, GN_E_LIMIT, why_too_large(sp));
@@ -495,7 +519,7 @@ static void on_batch_signed(void *data)
 {
     struct write *w = data;
     if (w->versions_len >= BULK_MIN)
-        gn_turns_add(&w->writes->turns, &w->waiter.node);
+        gn_batch_queue_add(&w->writes->turns, &w->waiter.node);
     else
         store_batch(&w->waiter.node);
 }
@@ -507,7 +531,7 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
     struct gn_writes *s = sp->writes;
     char why[GN_API_DETAIL_MAX];
     struct gn_batch *batch = NULL;
-    if (!admit_write(sp, call, req->wait, false))
+    if (!admit_write(sp, call, req->wait, false) || !admit_lifetime(sp, call, shortest_lifetime(timed)))
         return;
     const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, timed);
     struct write *w = err ? NULL : gn_alloc_zeroed(s->env->alloc, 1, sizeof *w + req->len * sizeof *w->versions);
@@ -622,13 +646,13 @@ struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_space
     *s = (struct gn_writes){.env = env, .store = store, .find = find, .owner = owner};
     gn_list_init(&s->spaces);
     gn_list_init(&s->awaiting);
-    gn_turns_init(&s->turns, env->group, is_sending_writes, store_batch, s);
+    gn_batch_queue_init(&s->turns, env->group, is_sending_writes, store_batch, s);
     return s;
 }
 
 void gn_writes_close(struct gn_writes *s)
 {
-    gn_turns_close(&s->turns);
+    gn_batch_queue_close(&s->turns);
     gn_writes_finish_committed(s);
     check_awaiting(s, NULL);
 }

@@ -1,9 +1,9 @@
 /* node/spaces/write/writes.h - the path of a local write, from the request to the response.
  *
- * A batch is first signed (batch.h), and a large batch then waits for its turn (turns.h). Every write waits for the
- * store's commit. If the user has asked for replicas, the write is pushed (push.h) and waits until enough members have
- * stored it. The results and errors are those of the write functions in spaces.h. All functions must be called on the
- * event loop's thread.
+ * A batch is first signed (batch.h), and a large batch then waits for its turn (batch_queue.h). Every write waits for
+ * the store's commit. If the user has asked for replicas, the write is pushed (push.h) and waits until enough members
+ * have stored it. The results and errors are those of the write functions in spaces.h. All functions must be called on
+ * the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_WRITE_WRITES_H
 #define GN_NODE_SPACES_WRITE_WRITES_H

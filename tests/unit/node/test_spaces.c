@@ -134,8 +134,10 @@ static bool one_was_ended_and_one_went_on(void *data)
 /* Both join with a ticket of the other, in one turn of the loop: both begin before either hears anything. */
 static void meet_at_once(const char *first, const char *second)
 {
-    for (unsigned i = 0; i < SPACES_MEMBERS; i++)
+    for (unsigned i = 0; i < SPACES_MEMBERS; i++) {
         sw.members[i].equal = sw.members[i].ended = sw.members[i].gave_up = 0, sw.members[i].given = 0;
+        sw.members[i].counted = &space; /* The space of an earlier round can sync again at any time. */
+    }
     struct spaces_answer a;
     assert_int_equal(spaces_join(&sw, 1, &a, first), GN_OK);
     assert_int_equal(spaces_join(&sw, 0, &a, second), GN_OK);

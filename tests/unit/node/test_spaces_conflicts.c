@@ -100,7 +100,8 @@ static uint64_t dismiss(uint64_t version)
 {
     uint64_t count = 0;
     assert_int_equal(gn_replica_reserve_urgent(replica()), GN_OK);
-    assert_int_equal(gn_losers_dismiss(gn_replica_losers(replica()), &count, gn_slice_str("key"), version), GN_OK);
+    assert_int_equal(gn_conflict_store_dismiss(gn_replica_losers(replica()), &count, gn_slice_str("key"), version),
+                     GN_OK);
     return count;
 }
 
@@ -108,7 +109,7 @@ static void store_record_of_release_0_2_0(gn_wall_s ends)
 {
     static const uint8_t key[] = {'k', 'e', 'y', 0, 0, 0, 0, 0, 0, 0, 0, 7};
     uint8_t value[256];
-    struct gn_losers *losers = gn_replica_losers(replica());
+    struct gn_conflict_store *losers = gn_replica_losers(replica());
     struct gn_kv_entry e = earlier_entry();
     e.author = 7;
     assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
@@ -118,7 +119,7 @@ static void store_record_of_release_0_2_0(gn_wall_s ends)
         .ends = ends};
     assert_int_equal(gn_replica_reserve_urgent(replica()), GN_OK);
     assert_int_equal(gn_lmdb_aux_put(gn_lmdb_space_tables(losers->db), &record), GN_OK);
-    gn_losers_invalidate(losers);
+    gn_conflict_store_invalidate(losers);
 }
 
 static void leaving_saves_a_conflict_that_only_the_local_clock_hides(void **state)
@@ -181,7 +182,7 @@ static void a_key_keeps_a_limited_number_of_losers_and_always_the_local_one(void
     for (uint64_t age = 100; age > 0; age--)
         keep_loser_of(1, age);
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "merged"), GN_OK);
-    assert_int_equal(count_listed(), GN_LOSERS_PER_KEY);
+    assert_int_equal(count_listed(), GN_CONFLICT_STORE_PER_KEY);
     assert_int_equal(dismiss(earlier_entry().version - 100U), 0);
     assert_int_equal(dismiss(earlier_entry().version - 1U), 1);
     assert_int_equal(dismiss(earlier_entry().version - 1000U), 1);
@@ -200,7 +201,7 @@ static void conflicts_can_be_listed_on_a_full_disk(void **state)
     const uint64_t listed = count_listed();
     spaces_disk_is_full(false);
     assert_int_equal(listed, 1);
-    assert_int_equal(gn_losers_count(gn_replica_losers(replica())), 1);
+    assert_int_equal(gn_conflict_store_count(gn_replica_losers(replica())), 1);
 }
 
 static bool has_met_owner(void *data)
@@ -290,16 +291,16 @@ static void a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt(voi
     assert_int_equal(spaces_invite(&sw, 0, &invitation, &space, GN_API_SPACE_KEEP), GN_OK);
     assert_int_equal(spaces_join(&sw, 1, &a, invitation.ticket), GN_OK);
     const struct gn_spaces_parts parts = spaces_parts(&sw, 1, &space);
-    struct gn_losers *losers = gn_replica_losers(parts.replica);
+    struct gn_conflict_store *losers = gn_replica_losers(parts.replica);
     assert_true(world_run_until(&sw.w, is_complete, parts.members));
     assert_int_equal(spaces_invite(&sw, 0, &invitation, &space, GN_API_SPACE_READ), GN_OK);
     spaces_member_stop(&sw, 0);
     assert_int_equal(gn_replica_next_row(parts.replica, &row, first), GN_OK);
     assert_int_equal(gn_replica_retract(parts.replica, row.place), GN_OK);
-    assert_int_equal(gn_losers_count(losers), 1);
+    assert_int_equal(gn_conflict_store_count(losers), 1);
     assert_int_equal(spaces_join(&sw, 1, &a, invitation.ticket), GN_OK);
-    assert_true(gn_losers_exist(losers, gn_slice_str("key")));
-    assert_int_equal(gn_losers_count(losers), 1);
+    assert_true(gn_conflict_store_exist(losers, gn_slice_str("key")));
+    assert_int_equal(gn_conflict_store_count(losers), 1);
     spaces_member_start(&sw, 0);
 }
 

@@ -203,7 +203,7 @@ static bool is_overwritten_by_revoked(const struct write *w)
 
 static void check_writes(void)
 {
-    struct gn_losers *losers = gn_replica_losers(spaces_parts(&sw, REVOKED, &h.space).replica);
+    struct gn_conflict_store *losers = gn_replica_losers(spaces_parts(&sw, REVOKED, &h.space).replica);
     for (size_t i = 0; i < h.writes_len; i++) {
         const struct write *w = &h.writes[i];
         const uint64_t version = version_at(OWNER, w->key);
@@ -211,7 +211,7 @@ static void check_writes(void)
             assert_int_not_equal(version, w->version);
         else if (w->is_late)
             assert_true(version > w->version ||
-                        (version < w->version && gn_losers_exist(losers, gn_slice_str(key_name(w->key)))));
+                        (version < w->version && gn_conflict_store_exist(losers, gn_slice_str(key_name(w->key)))));
         else if (w->must_stay && version < w->version && !(h.erased && is_overwritten_by_revoked(w)))
             fail_msg("write %zu of member %u to key %s is lost", i, w->member, key_name(w->key));
     }

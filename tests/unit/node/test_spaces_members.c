@@ -222,10 +222,10 @@ static void upgraded_members_do_not_displace_an_older_one_and_unknown_releases_a
         const enum gn_kv_release release = i == 0      ? GN_KV_RELEASE_UNKNOWN
                                            : i == 100U ? GN_KV_RELEASE_OLDER
                                                        : GN_KV_RELEASE_CURRENT;
-        gn_older_merge(spaces_parts(&sw, 0, &space).replica, members,
-                       &(struct gn_kv_release_record){peer(i)->id, gn_os_clock_wall(), release});
+        gn_old_releases_merge(spaces_parts(&sw, 0, &space).replica, members,
+                              &(struct gn_kv_release_record){peer(i)->id, gn_os_clock_wall(), release});
     }
-    assert_int_equal(gn_older_encode(members, bytes, false).len, sizeof bytes);
+    assert_int_equal(gn_old_releases_encode(members, bytes, false).len, sizeof bytes);
     assert_memory_equal(bytes, peer(100)->id.b, GN_ID_BYTES);
     assert_int_equal(gn_members_known_len(members), 0);
 }

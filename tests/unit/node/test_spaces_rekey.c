@@ -355,7 +355,7 @@ static void a_member_enters_the_roster_when_the_table_is_full(void **state)
 static void an_older_member_without_a_box_no_longer_prevents_groups(void **state)
 {
     (void)state;
-    gn_older_observe(parts(0).replica, parts(0).members, &(struct gn_id){{7}}, true);
+    gn_old_releases_observe(parts(0).replica, parts(0).members, &(struct gn_id){{7}}, true);
     assert_false(gn_replica_writes_groups(parts(0).replica));
     assert_int_equal(rekey_without(NULL), GN_OK);
     assert_true(gn_replica_writes_groups(parts(0).replica));
@@ -387,9 +387,9 @@ static void a_losing_write_of_a_removed_device_remains_a_conflict(void **state)
     struct gn_kv_entry e = {.writer = writer, .version = a.version - 1U, .key = gn_slice_str("key"), .author = 1};
     assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
     assert_int_equal(gn_conflicts_keep(parts(0).replica, &e), GN_OK);
-    assert_int_equal(gn_losers_count(gn_replica_losers(parts(0).replica)), 1);
+    assert_int_equal(gn_conflict_store_count(gn_replica_losers(parts(0).replica)), 1);
     assert_int_equal(rekey_without(&lost), GN_OK);
-    assert_int_equal(gn_losers_count(gn_replica_losers(parts(0).replica)), 1);
+    assert_int_equal(gn_conflict_store_count(gn_replica_losers(parts(0).replica)), 1);
 }
 
 static bool has_synced_since(void *time)
@@ -419,12 +419,12 @@ static void a_received_entry_with_this_nodes_key_is_not_its_own(void **state)
     assert_int_equal(gn_kv_entry_sign(&e, buffer, sizeof buffer, &space, gn_replica_crypto(r)), GN_OK);
     assert_int_equal(gn_replica_take(r, e.bytes, false), GN_OK);
     assert_int_equal(gn_replica_lookup(r, &slot, e.key), GN_OK);
-    assert_false(gn_displaced_is_own(r, &slot.entry));
-    assert_true(gn_displaced_find(r, &stored, slot.place));
+    assert_false(gn_undo_store_is_own(r, &slot.entry));
+    assert_true(gn_undo_store_find(r, &stored, slot.place));
     assert_true(gn_slice_eq(stored.value, gn_slice_str("own")));
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "key", "own again"), GN_OK);
     assert_int_equal(gn_replica_find(r, &stored, e.key), GN_OK);
-    assert_true(gn_displaced_is_own(r, &stored));
+    assert_true(gn_undo_store_is_own(r, &stored));
 }
 
 static void a_member_with_unsendable_writes_is_not_equal(void **state)
@@ -826,7 +826,7 @@ static void a_readmitted_node_delivers_the_writes_that_replace_no_later_one(void
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "other", "removed"), GN_OK);
     spaces_member_start(&sw, 0);
     assert_true(world_run_until(&sw.w, has_merged_values, NULL));
-    assert_int_equal(gn_losers_count(gn_replica_losers(parts(1).replica)), 2);
+    assert_int_equal(gn_conflict_store_count(gn_replica_losers(parts(1).replica)), 2);
 }
 
 static void a_stored_record_of_format_1_holds_the_version_of_a_removal(void **state)

@@ -147,7 +147,7 @@ static gn_wall_s displaced_until(const char *key)
 {
     struct gn_replica_slot slot;
     struct gn_space_aux record;
-    const struct gn_losers *l = gn_replica_losers(replica(0));
+    const struct gn_conflict_store *l = gn_replica_losers(replica(0));
     assert_int_equal(gn_replica_lookup(replica(0), &slot, gn_slice_str(key)), GN_OK);
     const struct gn_space_aux_id id = {l->number, GN_SPACE_AUX_DISPLACED, gn_slice_of(slot.place, GN_KV_PLACE)};
     return gn_lmdb_aux_get(gn_lmdb_space_tables(l->db), &record, &id) ? 0 : record.ends;
@@ -239,7 +239,7 @@ static void strand_entry(void)
 static bool third_lists_conflict(void *data)
 {
     return has(2, "stranded", NULL) && has(2, "of the writer", "2") && !third_awaits_owner(data) &&
-           gn_losers_count(gn_replica_losers(replica(2))) == 1;
+           gn_conflict_store_count(gn_replica_losers(replica(2))) == 1;
 }
 
 static void an_entry_that_the_owner_does_not_collect_becomes_a_conflict(void **state)
@@ -256,7 +256,7 @@ static bool third_has_value(void *value)
     return has(2, "of the owner", value);
 }
 
-static bool count_loser(void *count, const struct gn_losers_item *item)
+static bool count_loser(void *count, const struct gn_conflict_store_item *item)
 {
     (void)item;
     ++*(unsigned *)count;
@@ -266,8 +266,8 @@ static bool count_loser(void *count, const struct gn_losers_item *item)
 static unsigned count_third_losers(void)
 {
     unsigned count = 0;
-    assert_int_equal(gn_losers_list(gn_replica_losers(replica(2)), gn_slice_str("of the owner"), true, gn_slice_str(""),
-                                    count_loser, &count),
+    assert_int_equal(gn_conflict_store_list(gn_replica_losers(replica(2)), gn_slice_str("of the owner"), true,
+                                            gn_slice_str(""), count_loser, &count),
                      GN_OK);
     return count;
 }
@@ -301,6 +301,56 @@ static void a_replaced_write_survives_a_revocation_without_its_author(void **sta
     assert_true(world_run_until(&sw.w, third_lists_both_writes, NULL));
     spaces_member_start(&sw, 0);
     assert_true(world_run_until(&sw.w, third_has_restored_value, NULL));
+    spaces_member_stop(&sw, 2);
+}
+
+static bool is_frozen(void *data)
+{
+    (void)data;
+    return gn_kv_writers_is_frozen(gn_replica_writers(replica(0)), &writer);
+}
+
+static gn_wall_s expiry_at(unsigned i)
+{
+    struct gn_replica_slot slot;
+    assert_int_equal(gn_replica_lookup(replica(i), &slot, gn_slice_str("of the owner")), GN_OK);
+    return slot.found ? slot.entry.expires : UINT64_MAX;
+}
+
+static bool third_has_renewal(void *data)
+{
+    (void)data;
+    return expiry_at(2) != 0;
+}
+
+static bool third_has_dropped_renewal(void *data)
+{
+    assert_int_equal(expiry_at(0), 0);
+    return expiry_at(2) == 0 && third_has_restored_value(data);
+}
+
+static void a_renewal_after_a_revocation_becomes_a_conflict(void **state)
+{
+    struct gn_kv_entry e = {.key = gn_slice_str("of the owner"), .value = gn_slice_str("1")};
+    (void)state;
+    join_third();
+    spaces_member_stop(&sw, 1);
+    spaces_member_stop(&sw, 2);
+    a = (struct spaces_answer){.call = {.finish = spaces_ignore}};
+    gn_spaces_revoke_with(sw.members[0].spaces, &a.call,
+                          &(struct gn_api_space_revocation){.base = {.space = space, .writer = writer}, .force = true});
+    assert_true(world_run_until(&sw.w, is_frozen, NULL));
+    spaces_member_stop(&sw, 0);
+    spaces_member_start(&sw, 1);
+    spaces_member_start(&sw, 2);
+    assert_int_equal(gn_replica_write(replica(1), &e, &(struct gn_kv_change){.ttl_s = 3600, .is_renewal = true}),
+                     GN_OK);
+    gn_replica_request_sync(replica(1));
+    assert_true(world_run_until(&sw.w, third_has_renewal, NULL));
+    spaces_member_stop(&sw, 1);
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, third_has_dropped_renewal, NULL));
+    spaces_member_start(&sw, 1);
     spaces_member_stop(&sw, 2);
 }
 
@@ -400,6 +450,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restart_goes_on_with_what_a_revocation_has_begun, start, end),
         cmocka_unit_test_setup_teardown(an_entry_that_the_owner_does_not_collect_becomes_a_conflict, start, end),
         cmocka_unit_test_setup_teardown(a_replaced_write_survives_a_revocation_without_its_author, start, end),
+        cmocka_unit_test_setup_teardown(a_renewal_after_a_revocation_becomes_a_conflict, start, end),
         cmocka_unit_test_setup_teardown(leaving_saves_an_uncollected_entry, start, end),
         cmocka_unit_test_setup_teardown(a_sync_does_not_confirm_the_write_of_a_revoked_writer, start, end),
         cmocka_unit_test_setup_teardown(a_future_date_does_not_postpone_a_revocation, start, end),

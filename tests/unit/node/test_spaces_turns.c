@@ -8,7 +8,7 @@
 static struct fixture {
     uv_loop_t loop;
     struct gn_group group;
-    struct gn_turns turns;
+    struct gn_batch_queue turns;
     struct gn_list_node batches[BATCHES];
     bool is_sending;
     unsigned begun;
@@ -32,7 +32,7 @@ static int set_up(void **state)
     f = (struct fixture){.is_sending = true};
     assert_int_equal(uv_loop_init(&f.loop), 0);
     gn_group_init(&f.group, &f.loop, NULL, NULL, NULL);
-    gn_turns_init(&f.turns, &f.group, is_sending, begin_batch, NULL);
+    gn_batch_queue_init(&f.turns, &f.group, is_sending, begin_batch, NULL);
     return 0;
 }
 
@@ -49,12 +49,12 @@ static void a_batch_waits_only_for_the_network_and_for_earlier_batches(void **st
 {
     (void)state;
     f.is_sending = false;
-    gn_turns_add(&f.turns, &f.batches[0]);
+    gn_batch_queue_add(&f.turns, &f.batches[0]);
     assert_int_equal(f.begun, 1);
     f.is_sending = true;
-    gn_turns_add(&f.turns, &f.batches[1]);
+    gn_batch_queue_add(&f.turns, &f.batches[1]);
     f.is_sending = false;
-    gn_turns_add(&f.turns, &f.batches[2]);
+    gn_batch_queue_add(&f.turns, &f.batches[2]);
     assert_int_equal(f.begun, 1);
     assert_int_equal(uv_run(&f.loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(f.begun, BATCHES);
@@ -65,7 +65,7 @@ static void a_stalled_network_delays_each_batch_but_blocks_none(void **state)
     const gn_time_us began = gn_os_clock_now();
     (void)state;
     for (unsigned i = 0; i < BATCHES; i++)
-        gn_turns_add(&f.turns, &f.batches[i]);
+        gn_batch_queue_add(&f.turns, &f.batches[i]);
     assert_int_equal(uv_run(&f.loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(f.begun, BATCHES);
     assert_true(gn_os_clock_now() - began >= BATCHES * GN_MS(30));
@@ -74,11 +74,11 @@ static void a_stalled_network_delays_each_batch_but_blocks_none(void **state)
 static void no_batch_waits_after_the_shutdown_has_begun(void **state)
 {
     (void)state;
-    gn_turns_add(&f.turns, &f.batches[0]);
+    gn_batch_queue_add(&f.turns, &f.batches[0]);
     gn_group_close(&f.group, NULL, NULL);
-    gn_turns_close(&f.turns);
+    gn_batch_queue_close(&f.turns);
     assert_int_equal(f.begun, 1);
-    gn_turns_add(&f.turns, &f.batches[1]);
+    gn_batch_queue_add(&f.turns, &f.batches[1]);
     assert_int_equal(f.begun, 2);
 }
 
