@@ -20,7 +20,7 @@
  * valid for SCAN_VALID, because a client that polls would otherwise never see the end of a scan. */
 #define SCAN_SHORT GN_SECONDS(2)
 #define SCAN_VALID GN_SECONDS(5)
-#define COMMAND_WAIT GN_SECONDS(10) /* A command waits at most this long for the index or for a scan. */
+#define COMMAND_WAIT GN_SECONDS(10) /* A command waits at most this long for the index, or after a full scan. */
 #define TRIM_AFTER GN_SECONDS(3)    /* Time after a step at which the mapped pages of the database are released. */
 
 struct gn_folders_driver {
@@ -426,6 +426,8 @@ static void handle_message(struct gn_folders_driver *d, struct gn_folders_messag
         gn_folder_engine_suspect(d->engine, now, m->data);
     else if (m->type == GN_FOLDERS_CHECK)
         check_unwatched(d, now, m->number == 1U);
+    else if (m->type == GN_FOLDERS_RESCAN)
+        gn_folder_engine_rescan(d->engine);
     else if (m->type == GN_FOLDERS_DELIVERED)
         gn_folder_engine_delivered(d->engine, m->number);
     else if (m->type == GN_FOLDERS_PUBLISH)
@@ -455,6 +457,8 @@ static void handle_messages(struct gn_folders_driver *d, struct gn_list *in, gn_
             continue;
         if (needs_scan(m) && !d->is_paused) {
             gn_folders_driver_status(d, &status);
+            if (status.is_scanning_all)
+                d->commands_due = now + COMMAND_WAIT;
             if (status.state == GN_FOLDER_SCANNING && now < d->commands_due)
                 continue;
         }

@@ -642,7 +642,8 @@ void gn_synced_folder_command(struct gn_synced_folder *f, struct gn_api_call *ca
                                                                         : path_len};
     GN_CHECK(path_len <= GN_FOLDER_PATH_MAX);
     struct gn_folders_message *m = gn_folders_message_new(f->env->alloc, type, data);
-    if (!m) {
+    if (!m || (type == GN_FOLDERS_REWIND && !notify_worker(f, GN_FOLDERS_RESCAN, 0))) {
+        gn_alloc_free(f->env->alloc, m);
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
@@ -700,13 +701,16 @@ static bool start_deselection(struct gn_synced_folder *f, struct gn_api_call *ca
         start_worker(f);
     if (!f->index)
         return false;
+    if (f->is_departing) /* A full scan could outlast the time that a node has for its stop. */
+        scan_unwatched(f);
+    else if (!notify_worker(f, GN_FOLDERS_RESCAN, 0))
+        return false;
     f->deselection = (struct deselection){.call = call,
                                           .settings = *settings,
                                           .began_at = now,
                                           .until = f->settings.paused ? gn_time_min(until, now + STATUS_WAIT) : until,
                                           .mode = mode};
     f->survey_due = f->deselection.began_at;
-    scan_unwatched(f);
     update_soon(f);
     return true;
 }

@@ -24,6 +24,7 @@ enum gn_folders_message_type {
     /* Other inputs of the worker. */
     GN_FOLDERS_CHANGED,   /* The file at the path `data` does not have the expected content. */
     GN_FOLDERS_CHECK,     /* Look for changes that cause no event. Unless `number` is 1, a recent scan may suffice. */
+    GN_FOLDERS_RESCAN,    /* Scan all paths, because an edit through a hard link or a memory mapping causes no event. */
     GN_FOLDERS_DELIVERED, /* Other members have the contents up to the counter `number`, or perhaps none if it is 0. */
     GN_FOLDERS_SURVEY,    /* Send GN_FOLDERS_UNSENT for the paths outside the selection `data`, and then set `err`. */
     /* Requests of the worker. */

@@ -1,6 +1,6 @@
 /* node/folders/report.h - the message in which a member of a folder reports its state to another member.
  *
- * The request and the response of a probe have the same format (docs/reference/protocol.md, "Folder states").
+ * The request and the response of a probe have the same format (docs/protocol/files.md, "Folder states").
  */
 #ifndef GN_NODE_FOLDERS_REPORT_H
 #define GN_NODE_FOLDERS_REPORT_H

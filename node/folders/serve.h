@@ -1,7 +1,7 @@
 /* node/folders/serve.h - sends the contents of synced folders to their members.
  *
  * A node has one server, to which each folder is attached. A stream starts with a proof that the peer knows a
- * folder's seal key, and can then fetch only that folder's contents (docs/reference/protocol.md, "Folder contents").
+ * folder's seal key, and can then fetch only that folder's contents (docs/protocol/files.md, "Folder contents").
  * All functions must be called on the event loop's thread. Files are read and hashed on worker threads.
  */
 #ifndef GN_NODE_FOLDERS_SERVE_H

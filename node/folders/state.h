@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The numbers are sent to other members (docs/reference/protocol.md, "Folder states"). */
+/* The numbers are sent to other members (docs/protocol/files.md, "Folder states"). */
 enum gn_folders_state {
     GN_FOLDERS_SYNCED = 0,
     GN_FOLDERS_SCANNING = 1,

@@ -563,18 +563,13 @@ enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct 
     gn_hash_256(&hash, batch);
     if (!gn_id_eq(&hash, key))
         return GN_E_MALFORMED;
+    if (published_at > e->store.published_s && published_at <= UINT32_MAX)
+        e->store.published_s = (uint32_t)published_at;
     err = store_inbox(e);
     if (err != GN_OK)
         return err == GN_E_VERSION ? GN_E_CORRUPT : err; /* GN_E_VERSION would blame the batch. */
     return gn_folder_inbox_push(&e->inbox, e->config.alloc, GN_FOLDER_INPUT_ADD, batch, published_at) ? GN_OK
                                                                                                       : GN_E_NO_MEMORY;
-}
-
-bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key)
-{
-    begin(e); /* A rebuild discards the batches. */
-    const bool known = gn_folder_groups_has(&e->groups, key);
-    return commit(e) && known;
 }
 
 void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked)
@@ -857,6 +852,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),
         .polling = e->tree.polling,
+        .is_scanning_all = has_rules(e) && (e->dirty.everything || (e->scan.full && e->scan.stack.len > 0)),
         .has_applied_all = !is_walking(e) && !is_receiving(e) &&
                            count_of(e, GN_FOLDER_T_WAITING) + count_of(e, GN_FOLDER_T_FAILED) == 0,
     };

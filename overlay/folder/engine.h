@@ -127,8 +127,6 @@ void gn_folder_engine_check(struct gn_folder_engine *e);
  * Only gn_folder_engine_rewind uses `published_at`. */
 GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e, const struct gn_id *key,
                                                      struct gn_slice batch, gn_wall_s published_at);
-/* Returns true if the database holds the batch, so that the owner can skip reading it at start. */
-bool gn_folder_engine_has_batch(struct gn_folder_engine *e, const struct gn_id *key);
 /* Reports that a batch has left the space. Records that are still needed are published again. If the batch's writer
  * `is_revoked`, their changes are undone instead, and their files become conflict copies. */
 void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked);
@@ -257,6 +255,7 @@ struct gn_folder_status {
     bool has_applied_all; /* The disk has every received change. Local changes may be pending or held. */
     bool needs_restart;   /* The database has a bad value, and only a new engine can rebuild the index. */
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
+    bool is_scanning_all; /* A scan of the whole folder is due or running. */
     bool polling;         /* True if some directories cannot be watched, so that the folder is scanned every minute. */
 };
 

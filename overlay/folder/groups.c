@@ -176,7 +176,7 @@ static bool next_record(struct gn_folder_store *s, struct records *it)
 
 /* ---- Batches in the space ---- */
 
-bool gn_folder_groups_has(struct gn_folder_groups *g, const struct gn_id *key)
+static bool has_batch(struct gn_folder_groups *g, const struct gn_id *key)
 {
     struct location at;
     return load_location(g->index->store, &at, key);
@@ -188,7 +188,7 @@ void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, s
     struct gn_folder_store *s = g->index->store;
     struct gn_folder_batch batch;
     struct gn_slice stored;
-    if (gn_folder_groups_has(g, key) || gn_folder_batch_open(&batch, bytes) != GN_OK)
+    if (has_batch(g, key) || gn_folder_batch_open(&batch, bytes) != GN_OK)
         return;
     struct group group = load_group(s, batch.group);
     const struct location at = {.group = batch.group, .part = batch.part};
@@ -815,7 +815,7 @@ void gn_folder_groups_retract(struct gn_folder_groups *g, const struct gn_folder
         for (struct gn_folder_cursor c = batches_of(s, last_number(&retired)); gn_folder_store_next(s, &c);) {
             struct gn_id hash;
             gn_hash_256(&hash, c.value);
-            if (gn_folder_groups_has(g, &hash))
+            if (has_batch(g, &hash))
                 output->retract(output->ctx, &hash);
         }
     }

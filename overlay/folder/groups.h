@@ -25,7 +25,6 @@ void gn_folder_groups_reset(struct gn_folder_groups *g);
 
 /* ---- Batches in the space ---- */
 
-bool gn_folder_groups_has(struct gn_folder_groups *g, const struct gn_id *key);
 /* Stores a batch that gn_folder_batch_check has accepted. */
 void gn_folder_groups_add(struct gn_folder_groups *g, const struct gn_id *key, struct gn_slice bytes,
                           gn_wall_s published_at);

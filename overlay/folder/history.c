@@ -29,6 +29,16 @@ bool gn_folder_history_is_misdated(const struct gn_folder_store *s, uint64_t mad
     return made_at > s->wall_s + AHEAD_MAX_S && s->setback_s == 0 && s->wall_s >= s->meta.watched_until;
 }
 
+void gn_folder_history_begin(struct gn_folder_store *s)
+{
+    /* With a slow clock, the history would claim to include the latest changes before its start. */
+    const uint32_t start = later(s->wall_s, s->published_s);
+    if (s->meta.history_from == 0)
+        s->meta.history_from = start;
+    if (s->meta.periods_from == 0)
+        s->meta.periods_from = start;
+}
+
 void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at)
 {
     row->pending_since =

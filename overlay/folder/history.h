@@ -25,6 +25,8 @@ struct gn_folder_period {
 
 /* Returns true if an arriving change is dated over a day ahead, and the local clock is not known to be slow. */
 bool gn_folder_history_is_misdated(const struct gn_folder_store *s, uint64_t made_at);
+/* Starts the history of a new, repaired or upgraded database. Does nothing if the history has started. */
+void gn_folder_history_begin(struct gn_folder_store *s);
 /* Notes that a change of the row was made at `made_at`. The caller then saves the row. */
 void gn_folder_history_expect(struct gn_folder_row *row, uint64_t made_at);
 /* Works like gn_folder_history_expect for a change that a scan has just found on this disk. */

@@ -1,6 +1,7 @@
 /* overlay/folder/record.h - the records of a synced folder, and the batches that carry them.
  *
- * docs/reference/protocol.md defines the format. Decoded records point into the bytes from which they were read.
+ * docs/protocol/files.md, "Batches and records", defines the format. Decoded records point into the bytes from which
+ * they were read.
  */
 #ifndef GN_OVERLAY_FOLDER_RECORD_H
 #define GN_OVERLAY_FOLDER_RECORD_H

@@ -97,11 +97,12 @@ struct gn_folder_store {
     struct gn_folder_meta meta;
     struct gn_folder_meta committed; /* The value of `meta` in the database. */
     enum gn_err error;
-    bool open;          /* True during a transaction. */
-    bool base_changed;  /* True if the transaction has changed a base, so that the marker must advance. */
-    bool has_bad_value; /* A value could not be decoded. The store then begins no more transactions. */
-    uint32_t wall_s;    /* The wall-clock time of the step that uses the disk. */
-    uint32_t setback_s; /* The amount by which the clock was recently set back. Either time may be right. */
+    bool open;            /* True during a transaction. */
+    bool base_changed;    /* True if the transaction has changed a base, so that the marker must advance. */
+    bool has_bad_value;   /* A value could not be decoded. The store then begins no more transactions. */
+    uint32_t wall_s;      /* The wall-clock time of the step that uses the disk. */
+    uint32_t published_s; /* The latest date of the batches that the engine has received since its start. */
+    uint32_t setback_s;   /* The amount by which the clock was recently set back. Either time may be right. */
     uint32_t first_guess_s, last_guess_s; /* The dates of this disk's changes during that setback, or 0. */
     uint32_t unwatched_since; /* If this is not 0, a change that a scan finds may be as old as this wall-clock time. */
     struct gn_folder_scratch *scratch;

@@ -159,10 +159,7 @@ bool gn_folder_tree_open(struct gn_folder_tree *t)
     if (t->store->error != GN_OK || !check_marker(t))
         return false;
     detect_setback(t);
-    if (t->store->meta.history_from == 0)
-        t->store->meta.history_from = t->store->wall_s;
-    if (t->store->meta.periods_from == 0)
-        t->store->meta.periods_from = t->store->wall_s;
+    gn_folder_history_begin(t->store);
     /* If these calls fail, the operations that need the directories report the error. */
     (void)ensure_dir(t, GN_FOLDER_TMP_DIR);
     (void)ensure_dir(t, GN_FOLDER_TRASH_DIR);

@@ -1,7 +1,7 @@
 /* overlay/folder/wire.h - the messages with which members of a synced folder fetch its contents.
  *
  * A client sends a greeting and then requests, without waiting. The replies arrive in the same order. Numbers are
- * big-endian. See docs/reference/protocol.md, "Folder contents".
+ * big-endian. See docs/protocol/files.md, "Folder contents".
  *
  *   greeting  version u8 | nonce 16 | proof 32                                        49 bytes
  *   request   op u8 | 0 u8 | count u16 | first u32 | length u64 | root 32, encrypted  48 bytes

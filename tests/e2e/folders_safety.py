@@ -249,9 +249,30 @@ def restore_at_undoes_a_bad_hour_on_all_members():
         check("another member" in error and "thesis: " in error, error)
         plan = b.folder("restore", "--at", f"@{moment}", "--dry-run")
         check(plan.split() == ["restore", "thesis", "remove", "ransom"] and (b.root / "ransom").exists(), plan)
+        check(b.folder("restore", "--at", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(moment)), "--dry-run") == plan, "a time in UTC")
         check("--at" in b.folder("restore", "thesis", "--dry-run", code=2), "a dry run without a time")
         b.folder("restore", "--at", time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(moment)))
         check(settle(b, a) == before, "the earlier state")
+        swarm.drain()
+
+
+def restoring_and_deselecting_find_edits_that_cause_no_event():
+    with Swarm() as swarm:
+        a, b = start(swarm, "write")
+        for name in "kept", "dropped":
+            (b.root / name).mkdir()
+            (b.root / name / "x").write_text(name)
+        link = b.root.parent / "link"
+        link.hardlink_to(b.root / "dropped/x")
+        settle(b, a)
+        moment = int(time.time())
+        wait_for("the next second", lambda: time.time() > moment + 1.1)
+        link.write_text("edited")
+        check("dropped/x" in b.folder("restore", "--at", f"@{moment}", code=1), "the restore has missed the edit")
+        settle(b, a)
+        link.write_text("edited again")
+        b.folder("set", "only=kept")
+        check((a.root / "dropped/x").read_text() == "edited again", "the deselected edit was not sent")
         swarm.drain()
 
 
@@ -515,6 +536,7 @@ if __name__ == "__main__":
         git_at_the_root_neither_commits_nor_cleans_the_trash,
         conflicts_are_shown_and_either_side_can_be_kept,
         restore_at_undoes_a_bad_hour_on_all_members,
+        restoring_and_deselecting_find_edits_that_cause_no_event,
         a_member_keeps_only_the_selected_paths_and_deletes_nothing_else,
         a_partial_member_counts_only_for_its_paths_and_follows_their_move,
         a_damaged_or_lost_database_is_repaired_without_the_user,

@@ -2012,6 +2012,25 @@ TEST(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history)
     }
 }
 
+TEST(a_slow_clock_at_an_upgrade_does_not_extend_the_history)
+{
+    put(a, "x", "1");
+    settle();
+    for (unsigned format = 2; format > 0; format--) {
+        const gn_wall_s before = wall_time(b);
+        put(a, "x", "2");
+        settle();
+        b->disk.clock_offset_ns -= 1200 * SECOND_NS;
+        convert_to_format(b, format);
+        settle();
+        b->disk.clock_offset_ns += 1200 * SECOND_NS;
+        assert_int_equal(gn_folder_engine_rewind(b->engine, swarm.now, "", before, &(struct gn_folder_rewound){0}),
+                         format == 2U ? GN_OK : GN_E_EXPIRED);
+        settle();
+        EXPECT_EVERYWHERE(format == 2U ? "x=1" : "x=2");
+    }
+}
+
 TEST(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts)
 {
     struct gn_folder_rewound plan = {.dry_run = true};
@@ -2644,6 +2663,7 @@ static const struct CMUnitTest tests[] = {
     CASE(the_ignore_rules_of_a_revoked_member_end_with_their_undoing),
     CASE(the_trash_of_format_1_is_not_thinned_out),
     CASE(a_rewind_uses_the_trash_for_times_of_format_2_or_of_a_trimmed_history),
+    CASE(a_slow_clock_at_an_upgrade_does_not_extend_the_history),
     CASE(a_rewind_undoes_renames_swaps_and_old_times_as_its_dry_run_predicts),
     CASE(a_rewind_leaves_the_paths_in_which_the_member_was_behind_unless_it_is_forced),
     CASE(a_rewind_does_not_create_a_directory_whose_removal_arrived_late),

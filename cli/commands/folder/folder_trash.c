@@ -119,8 +119,8 @@ bool gn_cli_parse_time(json_int_t *out, const char *text)
         struct tm local = {.tm_isdst = -1};
         const char *end = strptime(text, formats[i], &local);
         const int day = local.tm_mday;
-        if (end && !*end) {
-            *out = (json_int_t)mktime(&local);
+        if (end && (!*end || strcmp(end, "Z") == 0)) {
+            *out = (json_int_t)(*end ? timegm(&local) : mktime(&local));
             return *out >= 0 && local.tm_mday == day; /* mktime turns February 30 into a day of March. */
         }
     }

@@ -191,7 +191,7 @@ static void report_space(struct gn_fmember *m)
             gn_folder_engine_remove_batch(m->engine, key, true);
         if (presence_of(m, i) != PRESENT)
             continue;
-        while (!gn_folder_engine_has_batch(m->engine, key) && !offer_batch(m, i))
+        while (!offer_batch(m, i))
             continue;
         GN_CHECK(gn_buffer_append(&keys, NULL, key, sizeof *key));
     }
