@@ -47,7 +47,7 @@ static enum gn_err put_expanded(FILE *file, const struct gn_plan_head *head, con
 
     while (err == GN_OK) {
         err = gn_expand_next(x, &e);
-        if (err == GN_OK) {
+        if (err == GN_OK && e.at <= head->end) {
             err = put_entry(file, &e, entries);
         }
     }
@@ -131,25 +131,31 @@ static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
     return NULL;
 }
 
-/* Saves the former bytes of a plan under the first unused name PATH.N, unless the new plan equals them. */
-static void keep_replaced_plan(const char *path, struct gn_slice old)
+static bool have_same_bytes(const char *a, const char *b)
 {
-    char name[PATH_MAX + 16];
-    uint8_t *now = NULL;
-    size_t len = 0;
-    FILE *file = NULL;
-    const bool is_same = gn_os_file_read(gn_alloc_default(), &now, &len, path, old.len) == GN_OK &&
-                         gn_slice_eq(old, gn_slice_of(now, len));
+    uint8_t *x = NULL, *y = NULL;
+    size_t x_len = 0, y_len = 0;
+    const bool is_same = gn_os_file_read(gn_alloc_default(), &x, &x_len, a, OLD_PLAN_MAX) == GN_OK &&
+                         gn_os_file_read(gn_alloc_default(), &y, &y_len, b, OLD_PLAN_MAX) == GN_OK &&
+                         gn_slice_eq(gn_slice_of(x, x_len), gn_slice_of(y, y_len));
 
-    gn_alloc_free(gn_alloc_default(), now);
-    for (unsigned i = 1; !is_same && !file && i <= NAMES_MAX; i++) {
-        (void)snprintf(name, sizeof name, "%s.%u", path, i);
-        file = fopen(name, "wxe");
+    gn_alloc_free(gn_alloc_default(), x);
+    gn_alloc_free(gn_alloc_default(), y);
+    return is_same;
+}
+
+/* Renames a file to the first unused name PATH.N. */
+static enum gn_err set_aside(const char *path)
+{
+    char kept[PATH_MAX + 16];
+
+    for (unsigned i = 1; i <= NAMES_MAX; i++) {
+        (void)snprintf(kept, sizeof kept, "%s.%u", path, i);
+        if (access(kept, F_OK) != 0) {
+            return rename(path, kept) == 0 ? GN_OK : gn_err_from_errno(errno);
+        }
     }
-    const bool is_written = file && fwrite(old.data, 1, old.len, file) == old.len;
-    if ((file && fclose(file) != 0) || (!is_same && !is_written)) {
-        gn_cli_warn("the earlier plan %s was replaced, and no copy could be saved", path);
-    }
+    return GN_E_EXISTS;
 }
 
 void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *options,
@@ -157,26 +163,20 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
 {
     const bool is_new = path[0] == '\0';
     struct gn_cli_sim_output to = {.path = path};
-    uint8_t *old = NULL;
-    size_t old_len = 0;
 
-    if (!is_new) { /* The user may have edited an earlier plan with this name. */
-        (void)!gn_os_file_read(gn_alloc_default(), &old, &old_len, path, OLD_PLAN_MAX);
-    }
     if (is_new) {
         to.file = open_new(path, outcome->report.scenario, outcome->report.seed);
     } else if (gn_cli_sim_open_output(&to, path) >= 0) {
-        gn_alloc_free(gn_alloc_default(), old);
         path[0] = '\0';
         return;
     }
     const bool has_created = is_new && to.file;
-    const enum gn_err err = to.file ? gn_cli_sim_close_output(&to, gn_cli_sim_write_plan(to.file, options, outcome))
-                                    : gn_err_from_errno(errno);
-    if (old_len > 0) {
-        keep_replaced_plan(path, gn_slice_of(old, old_len));
+    enum gn_err err = to.file ? gn_cli_sim_write_plan(to.file, options, outcome) : gn_err_from_errno(errno);
+    /* The user may have edited an earlier plan with this name. */
+    if (err == GN_OK && to.part[0] != '\0' && access(path, F_OK) == 0 && !have_same_bytes(path, to.part)) {
+        err = set_aside(path);
     }
-    gn_alloc_free(gn_alloc_default(), old);
+    err = gn_cli_sim_close_output(&to, err);
     if (err != GN_OK) {
         (void)gn_cli_fail(GN_EXIT_FAILED, "cannot write the plan %s: %s. Repeat the run with --record FILE", path,
                           gn_err_text(err));

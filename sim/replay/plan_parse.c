@@ -256,7 +256,7 @@ static enum gn_err read_head(struct in *in, struct gn_plan *p)
         if (gn_text_is(name, f->name)) {
             err = read_field(in, p, f);
             err = err == GN_OK ? read_name(in, &name) : err;
-        } else if (!f->optional) {
+        } else if (!f->optional && !p->actions) {
             err = FAIL(in, "found '%.*s' instead of '%s'", shown_word_length(name), (const char *)name.data, f->name);
         }
     }
@@ -341,6 +341,49 @@ static enum gn_err read_arg(struct in *in, uint64_t *out, const struct gn_action
     return GN_OK;
 }
 
+static enum gn_err read_option(struct in *in, uint32_t *out, const struct gn_action_option *option,
+                               struct gn_slice text)
+{
+    uint64_t value = 0;
+    enum gn_err err =
+        option->choices ? GN_OK : read_number(in, &value, text, option->name, (uint64_t[2]){0, option->most});
+
+    while (option->choices && gn_action_choice(option, value).len > 0 &&
+           !gn_slice_eq(gn_action_choice(option, value), text)) {
+        value++;
+    }
+    if (option->choices && gn_action_choice(option, value).len == 0) {
+        err = FAIL(in, "invalid %s '%.*s': expected %s", option->name, shown_word_length(text), (const char *)text.data,
+                   option->choices);
+    }
+    *out = (uint32_t)value;
+    return err;
+}
+
+static enum gn_err read_options(struct in *in, struct gn_plan_entry *e, const struct gn_action *a)
+{
+    struct gn_slice word = {0}, name = {0}, value = {0};
+    uint32_t values[GN_ACTION_OPTIONS_MAX] = {0};
+
+    while (gn_text_word(&word, &in->line)) {
+        size_t i = 0;
+        enum gn_err err = read_pair(in, &name, &value, word);
+        while (err == GN_OK && a->options[i].name && !gn_text_is(name, a->options[i].name)) {
+            i++;
+        }
+        if (err == GN_OK) {
+            err = a->options[i].name ? read_option(in, &values[i], &a->options[i], value)
+                                     : FAIL(in, "%s: unexpected argument '%.*s'", a->name, shown_word_length(word),
+                                            (const char *)word.data);
+        }
+        if (err != GN_OK) {
+            return err;
+        }
+    }
+    gn_action_pack(e, a, values);
+    return GN_OK;
+}
+
 /* Parses the node index and the action name of a plan entry. */
 static enum gn_err read_place(struct in *in, struct gn_plan_entry *e, const struct gn_plan *p)
 {
@@ -351,11 +394,10 @@ static enum gn_err read_place(struct in *in, struct gn_plan_entry *e, const stru
     if (!gn_text_word(&place, &in->line) || !gn_text_word(&name, &in->line)) {
         return FAIL(in, "invalid entry: expected a time, a node number (or *), an action and its arguments");
     }
-    const struct gn_action *a = gn_action_find((const char *)name.data, name.len);
-    if (!a) {
+    if (!gn_action_find(&e->act, p, name)) {
         return FAIL(in, "unknown action '%.*s'", shown_word_length(name), (const char *)name.data);
     }
-    e->act = (uint16_t)gn_action_id(a);
+    const struct gn_action *a = gn_action_of(p, e->act);
     if (a->worldwide != gn_text_is(place, "*")) {
         return FAIL(in,
                     a->worldwide ? "%s affects the whole network: expected * instead of a node number"
@@ -381,12 +423,15 @@ static enum gn_err read_entry(struct in *in, struct gn_plan *p, struct gn_slice 
     if (err == GN_OK) {
         err = read_place(in, &e, p);
     }
-    const struct gn_action *a = &gn_actions[e.act];
+    const struct gn_action *a = gn_action_of(p, e.act);
     if (err == GN_OK) {
         err = read_word(in, &e.word, a);
     }
     for (size_t i = 0; err == GN_OK && i < GN_ARRAY_LEN(a->args); i++) {
         err = read_arg(in, &e.args[i], a, &a->args[i]);
+    }
+    if (err == GN_OK && a->options) {
+        err = read_options(in, &e, a);
     }
     if (err == GN_OK && gn_text_word(&time, &in->line)) {
         err = FAIL(in, "%s: unexpected argument '%.*s'", a->name, shown_word_length(time), (const char *)time.data);

@@ -165,7 +165,7 @@ static bool is_field_set(const struct gn_plan *p, const struct gn_plan_text_fiel
 {
     const uint8_t *at = (const uint8_t *)p + f->offset;
 
-    if (!f->optional) {
+    if (!f->optional && !p->actions) {
         return true;
     }
     return f->kind == GN_PLAN_TEXT_TEXT || f->kind == GN_PLAN_TEXT_REST || f->kind == GN_PLAN_TEXT_ESCAPED ||
@@ -211,10 +211,29 @@ static void put_arg(struct out *o, const struct gn_action_arg *arg, uint64_t val
     }
 }
 
+static void put_options(struct out *o, const struct gn_action *a, const struct gn_plan_entry *e)
+{
+    uint32_t values[GN_ACTION_OPTIONS_MAX] = {0};
+
+    gn_action_unpack(values, a, e);
+    for (size_t i = 0; i < GN_ACTION_OPTIONS_MAX && a->options[i].name; i++) {
+        const struct gn_slice word = gn_action_choice(&a->options[i], values[i]);
+        if (word.len > 0) {
+            put(o, " %s=%.*s", a->options[i].name, (int)word.len, (const char *)word.data);
+        } else {
+            put(o, " %s=%" PRIu32, a->options[i].name, values[i]);
+        }
+    }
+}
+
 size_t gn_plan_text_entry(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_plan_entry *e)
 {
+    return gn_plan_text_action(out, &gn_actions[e->act], e);
+}
+
+size_t gn_plan_text_action(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_action *a, const struct gn_plan_entry *e)
+{
     struct out o = {.text = out, .cap = GN_PLAN_TEXT_LINE_MAX};
-    const struct gn_action *a = &gn_actions[e->act];
 
     put_time(&o, e->at);
     if (a->worldwide) {
@@ -228,6 +247,9 @@ size_t gn_plan_text_entry(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_plan_
     }
     put_arg(&o, &a->args[0], e->args[0]);
     put_arg(&o, &a->args[1], e->args[1]);
+    if (a->options) {
+        put_options(&o, a, e);
+    }
     put(&o, "\n");
     return o.len;
 }

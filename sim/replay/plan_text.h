@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "sim/run/plan.h"
+#include "sim/run/action.h"
 
 #define GN_PLAN_TEXT_MAGIC "ghostnet plan"
 #define GN_PLAN_TEXT_VERSION 1U
@@ -60,6 +60,8 @@ extern const struct gn_plan_text_field gn_plan_text_fields[];
 size_t gn_plan_text_head(char out[GN_PLAN_TEXT_HEAD_MAX], const struct gn_plan *p);
 /* Writes the line for a valid entry to `out` as a string with a trailing newline. Returns its length. */
 size_t gn_plan_text_entry(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_plan_entry *e);
+/* Works like gn_plan_text_entry for an action of any table. */
+size_t gn_plan_text_action(char out[GN_PLAN_TEXT_LINE_MAX], const struct gn_action *a, const struct gn_plan_entry *e);
 /* Writes the final "end" line with the number of entries to `out`. Returns its length. */
 size_t gn_plan_text_end(char out[GN_PLAN_TEXT_LINE_MAX], size_t entries);
 

@@ -93,7 +93,7 @@ static uint32_t number_units(struct work *w, enum pass pass, uint32_t *unit_of_p
     memset(unit_of_place, 0xff, w->plan->head.nodes * sizeof *unit_of_place);
     for (size_t i = 0; i < w->plan->len; i++) {
         const struct gn_plan_entry *e = &w->plan->entries[i];
-        const struct gn_action *a = &gn_actions[e->act];
+        const struct gn_action *a = gn_action_of(w->plan, e->act);
         bool in_pass = (pass == PASS_FAULTS && a->kind == GN_ACTION_FAULT) ||
                        (pass == PASS_WORK && a->kind == GN_ACTION_WORK) ||
                        (pass == PASS_STARTS && a->kind == GN_ACTION_NODE);
@@ -294,7 +294,7 @@ static enum gn_err least_arguments(struct work *w)
     for (size_t i = 0; err == GN_OK && i < w->plan->len; i++) {
         for (unsigned arg = 0; err == GN_OK && i < w->plan->len && arg < 2U; arg++) {
             const struct gn_plan_entry *e = &w->plan->entries[i];
-            const struct gn_action_arg *shape = &gn_actions[e->act].args[arg];
+            const struct gn_action_arg *shape = &gn_action_of(w->plan, e->act)->args[arg];
             if (shape->shape == GN_SHAPE_NUMBER || shape->shape == GN_SHAPE_TIME) {
                 err = minimize_variable(
                     w, (struct variable){
@@ -403,6 +403,7 @@ enum gn_err gn_shrink(struct gn_plan *plan, const struct gn_shrink_oracle *oracl
     enum gn_err err;
 
     gn_plan_init(&w.candidate, plan->alloc);
+    w.candidate.actions = plan->actions;
     w.unit = gn_alloc_zeroed(plan->alloc, plan->len + 1U, sizeof *w.unit);
     err = w.unit ? copy_best_plan(&w) : GN_E_NO_MEMORY;
     if (err == GN_OK) {

@@ -248,19 +248,54 @@ const struct gn_action gn_actions[GN_ACTIONS] = {
                             .run = run_read_key},
 };
 
-const struct gn_action *gn_action_find(const char *name, size_t len)
+bool gn_action_find(uint16_t *out, const struct gn_plan *p, struct gn_slice name)
 {
-    for (size_t i = 0; i < GN_ACTIONS; i++) {
-        if (strlen(gn_actions[i].name) == len && memcmp(gn_actions[i].name, name, len) == 0) {
-            return &gn_actions[i];
+    for (*out = 0; p->actions ? p->actions[*out].name != NULL : *out < GN_ACTIONS; ++*out) {
+        if (gn_slice_eq(name, gn_slice_str(gn_action_of(p, *out)->name))) {
+            return true;
         }
     }
-    return NULL;
+    return false;
 }
 
-enum gn_action_id gn_action_id(const struct gn_action *a)
+struct gn_slice gn_action_choice(const struct gn_action_option *option, uint64_t value)
 {
-    return (enum gn_action_id)(a - gn_actions);
+    const char *word = option->choices;
+
+    for (; word && value > 0; value--) {
+        word = strchr(word, '|');
+        word = word ? word + 1 : NULL;
+    }
+    return word ? gn_slice_of(word, strcspn(word, "|")) : gn_slice_str("");
+}
+
+/* Each of an entry's two arguments holds three options, as the digits of a number with these bases. */
+static uint64_t option_base(const struct gn_action_option *option)
+{
+    return option->choices ? strlen(option->choices) : option->most + UINT64_C(1);
+}
+
+void gn_action_pack(struct gn_plan_entry *e, const struct gn_action *a, const uint32_t *values)
+{
+    uint64_t units[2] = {1, 1};
+
+    e->args[0] = e->args[1] = 0;
+    for (size_t i = 0; a->options[i].name; i++) {
+        const uint64_t base = option_base(&a->options[i]);
+        GN_CHECK(i < GN_ACTION_OPTIONS_MAX && values[i] < base && units[i / 3U] <= UINT64_MAX / base);
+        e->args[i / 3U] += values[i] * units[i / 3U];
+        units[i / 3U] *= base;
+    }
+}
+
+void gn_action_unpack(uint32_t *values, const struct gn_action *a, const struct gn_plan_entry *e)
+{
+    uint64_t rest[2] = {e->args[0], e->args[1]};
+
+    for (size_t i = 0; i < GN_ACTION_OPTIONS_MAX && a->options[i].name; i++) {
+        values[i] = (uint32_t)(rest[i / 3U] % option_base(&a->options[i]));
+        rest[i / 3U] /= option_base(&a->options[i]);
+    }
 }
 
 static bool arg_fits(const struct gn_action_arg *arg, uint64_t value)

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/slice.h"
 #include "sim/run/plan.h"
 
 struct gn_sim;
@@ -69,6 +70,14 @@ struct gn_action_arg {
     uint64_t least, most;
 };
 
+/* An argument that may be omitted, and is then 0. The shrinker does not change it. */
+struct gn_action_option {
+    const char *name;
+    uint32_t most;
+    const char *choices; /* Words separated by '|', which stand for 0, 1 and so on. NULL for a number. */
+};
+#define GN_ACTION_OPTIONS_MAX 6U
+
 struct gn_action {
     const char *name;
     const char *line; /* Human-readable description of the action. */
@@ -76,6 +85,7 @@ struct gn_action {
     bool worldwide;           /* True if the action affects the whole network instead of one node. */
     const char *const *words; /* NULL-terminated list of allowed keywords, or NULL if the action has none. */
     struct gn_action_arg args[2];
+    const struct gn_action_option *options; /* NULL, or a list that replaces `args` and ends with a NULL name. */
     enum gn_err (*run)(struct gn_sim *s, const struct gn_plan_entry *e);
 };
 
@@ -86,9 +96,17 @@ enum gn_action_disk_word { GN_DISK_FULL, GN_DISK_FREE };
 
 extern const struct gn_action gn_actions[GN_ACTIONS];
 
-/* Returns the action with this name, or NULL if the name is unknown. */
-const struct gn_action *gn_action_find(const char *name, size_t len);
-enum gn_action_id gn_action_id(const struct gn_action *a);
+static inline const struct gn_action *gn_action_of(const struct gn_plan *p, size_t act)
+{
+    return &(p->actions ? p->actions : gn_actions)[act];
+}
+/* Stores the index of the plan's action with this name. Returns false if the name is unknown. */
+bool gn_action_find(uint16_t *out, const struct gn_plan *p, struct gn_slice name);
+/* Returns the word of an option's value, or an empty slice if the option has no such word. */
+struct gn_slice gn_action_choice(const struct gn_action_option *option, uint64_t value);
+/* These two functions convert between the values of an action's options and the `args` of an entry. */
+void gn_action_pack(struct gn_plan_entry *e, const struct gn_action *a, const uint32_t *values);
+void gn_action_unpack(uint32_t *values, const struct gn_action *a, const struct gn_plan_entry *e);
 /* Returns the partition that the entry starts at the time `now`. The result is zeroed for any other entry. */
 struct gn_groups gn_action_groups(const struct gn_plan_entry *e, gn_time_us now);
 /* Returns true if the entry's node index, keyword and arguments are within the limits of its action. */

@@ -75,7 +75,7 @@ void gn_plan_init(struct gn_plan *p, const struct gn_alloc *alloc)
 void gn_plan_fini(struct gn_plan *p)
 {
     gn_alloc_free(p->alloc, p->entries);
-    *p = (struct gn_plan){.alloc = p->alloc};
+    *p = (struct gn_plan){.alloc = p->alloc, .actions = p->actions};
 }
 
 enum gn_err gn_plan_add(struct gn_plan *p, const struct gn_plan_entry *e)

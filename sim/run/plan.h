@@ -94,6 +94,9 @@ struct gn_plan_result {
 
 struct gn_plan {
     const struct gn_alloc *alloc;
+    /* NULL for gn_actions, or the caller's own table, which ends with a row without a name. Such a plan can be parsed,
+     * printed and shrunk, and all of its header fields are optional. */
+    const struct gn_action *actions;
     char build[GN_PLAN_NAME_MAX]; /* Build id of the program that wrote the plan. */
     struct gn_plan_head head;
     struct gn_plan_result result;

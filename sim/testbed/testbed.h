@@ -82,7 +82,7 @@ struct gn_testbed_net {
 };
 #define GN_TESTBED_ALPHA_MAX 16U
 #define GN_TESTBED_K_MAX 40U       /* Upper limit for k and replicas. */
-#define GN_TESTBED_MTU_LEAST 1280U /* Smallest MTU that the protocol supports (docs/reference/protocol.md). */
+#define GN_TESTBED_MTU_LEAST 1280U /* Smallest MTU that the protocol supports (docs/protocol/dht.md). */
 
 /* Returns false if some links would have an MTU that is too small for the protocol. */
 static inline bool gn_testbed_net_is_usable(const struct gn_testbed_net *net)

@@ -14,7 +14,7 @@
 #define STEADY_BITS 17U /* The jitter of QUIC packets is redrawn every 2^17 microseconds (131 ms). */
 #define STREAM_TRIPS 3U /* A query on a new stream takes this many one-way trips, including the handshake. */
 
-/* Overheads and minimum sizes of datagrams in bytes (docs/reference/protocol.md, "Sealed datagrams"). */
+/* Overheads and minimum sizes of datagrams in bytes (docs/protocol/dht.md, "Sealed datagrams"). */
 #define QUERY_AROUND 97U
 #define QUERY_SELF 136U
 #define QUERY_LEAST 416U

@@ -6,28 +6,22 @@
 #include <stdint.h>
 
 #include "base/time.h"
-
-#define PARAMETERS_MAX 6U
-
-struct parameter {
-    const char *name;
-    unsigned max;
-    const char *choices; /* Words separated by '|', which stand for 0, 1 and so on. NULL for a number. */
-};
+#include "sim/run/action.h"
 
 struct action {
     uint32_t at_ms;
     const struct verb *verb;
-    unsigned args[PARAMETERS_MAX]; /* In the order of the verb's parameters. */
-    bool is_packet_fault;          /* Set during the run if the action took effect and can drop packets. */
-    uint64_t hits;                 /* The packets that the fault has dropped. */
+    uint32_t args[GN_ACTION_OPTIONS_MAX]; /* In the order of the verb's parameters. */
+    bool is_packet_fault;                 /* Set during the run if the action took effect and can drop packets. */
+    uint64_t hits;                        /* The packets that the fault has dropped. */
 };
 
 /* A table of verbs ends with an entry that has no name. */
 struct verb {
     const char *name;
     void (*run)(struct action *a);
-    struct parameter parameters[PARAMETERS_MAX];
+    /* A first parameter named "node" is the node of the plan's entry. */
+    struct gn_action_option parameters[GN_ACTION_OPTIONS_MAX + 1U];
 };
 
 /* A promise that has not been fulfilled yet. */

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "tests/world/run.h"
 #include "tests/world/users/trees.h"
 
 #define PICK(g, ...) \
@@ -59,13 +58,12 @@ static unsigned delay(struct generator *g, unsigned max_ms)
 
 WORLD_PRINTF(3, 4) static void add(struct generator *g, unsigned at_ms, const char *format, ...)
 {
-    char line[PLAN_LINE_MAX];
+    char line[GN_PLAN_TEXT_LINE_MAX];
     va_list args;
-    const size_t len = (size_t)snprintf(line, sizeof line, "%u ", at_ms);
     va_start(args, format);
-    vsnprintf(line + len, sizeof line - len, format, args);
+    vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    GN_CHECK(plan_add(g->plan, run_verbs(), line));
+    plan_add(g->plan, at_ms, line);
 }
 
 static void add_moment(struct generator *g, unsigned at_ms, unsigned node)
@@ -96,7 +94,7 @@ static void add_site(struct generator *g, unsigned site)
     const unsigned delay_ms = PICK(g, 2, 5, 10, 10, 20, 40, 80, 150);
     const unsigned kbit = site == 0 ? PICK(g, 20000, 100000) : PICK(g, 2000, 5000, 20000, 100000);
     const char *clash = g->has_no_server && chance(g, 30) ? "yes" : "no";
-    add(g, 0, "site site=%u nat=%s delay-ms=%u kbit=%u nat-timeout-s=%u clash=%s", site, nat, delay_ms, kbit,
+    add(g, 0, "* site site=%u nat=%s delay-ms=%u kbit=%u nat-timeout-s=%u clash=%s", site, nat, delay_ms, kbit,
         PICK(g, 30, 120, 300), clash);
 }
 
@@ -109,25 +107,25 @@ static void add_topology(struct generator *g)
     const char *usual_family = PICK_WORD(g, "v4", "v4", "both");
     g->sites = 1 + homes + 2;
     const char *kind = PICK_WORD(g, "open", "key");
-    add(g, 0, "network kind=%s server=%s", g->needs_key ? "key" : kind, g->is_smallest ? "default" : "configured");
+    add(g, 0, "* network kind=%s server=%s", g->needs_key ? "key" : kind, g->is_smallest ? "default" : "configured");
     for (unsigned site = 0; site < g->sites; site++)
         add_site(g, site);
     for (unsigned node = 1; node < g->nodes; node++) {
         const char *family = mixed_families ? PICK_WORD(g, "v4", "v6", "both", "both") : usual_family;
         const char *bootstrap = PICK_WORD(g, "name", "name", "name", "name", "address", "address", "none");
         g->site_of[node] = g->is_smallest ? node : 1 + below(g, homes);
-        add(g, 0, "machine node=%u site=%u ip=%s bootstrap=%s clock-ahead-s=%u", node, g->site_of[node], family,
-            bootstrap, wrong_clocks ? below(g, 100) : 0);
+        add(g, 0, "%u machine site=%u ip=%s bootstrap=%s clock-ahead-s=%u", node, g->site_of[node], family, bootstrap,
+            wrong_clocks ? below(g, 100) : 0);
     }
     for (unsigned node = 0; node < g->nodes; node++) {
         g->start_ms[node] = node == SEED_NODE && chance(g, 85) ? 1 : delay(g, 20000);
-        add(g, g->start_ms[node], "start node=%u", node);
+        add(g, g->start_ms[node], "%u start", node);
         add_moment(g, g->start_ms[node], node);
     }
     if (g->is_smallest && chance(g, 50)) {
         const unsigned crash_ms = g->start_ms[SEED_NODE] + below(g, g->duration_ms);
-        add(g, crash_ms, "stop node=%u by=crash", SEED_NODE);
-        add(g, crash_ms + delay(g, 20000), "start node=%u", SEED_NODE);
+        add(g, crash_ms, "%u stop by=crash", SEED_NODE);
+        add(g, crash_ms + delay(g, 20000), "%u start", SEED_NODE);
     }
 }
 
@@ -148,14 +146,14 @@ static void add_write(struct generator *g, unsigned at_ms, unsigned node, unsign
     const unsigned key = below(g, KEYS_MAX), bytes = PICK(g, 0, 10, 10, 100, 2000, 50000),
                    wait = PICK(g, 0, 0, 0, 2, 3);
     if (chance(g, 15))
-        add(g, at_ms, "delete node=%u space=%u key=%u", node, space, key);
+        add(g, at_ms, "%u delete space=%u key=%u", node, space, key);
     else if (bytes == 10 && at_ms % 3 > 0)
-        add(g, at_ms, "put-many node=%u space=%u keys=%u every=%u wait=%u", node, space,
+        add(g, at_ms, "%u put-many space=%u keys=%u every=%u wait=%u", node, space,
             at_ms % (1U << KEYS_MAX) | 1U << key, at_ms % 7, wait);
     else if (bytes == 100)
-        add(g, at_ms, "race node=%u space=%u key=%u", node, space, key);
+        add(g, at_ms, "%u race space=%u key=%u", node, space, key);
     else
-        add(g, at_ms, "put node=%u space=%u key=%u bytes=%u wait=%u ttl-s=%u", node, space, key, bytes, wait,
+        add(g, at_ms, "%u put space=%u key=%u bytes=%u wait=%u ttl-s=%u", node, space, key, bytes, wait,
             chance(g, 5) ? 20U : 0U);
     add_moment(g, at_ms, node);
 }
@@ -164,15 +162,15 @@ static void add_write(struct generator *g, unsigned at_ms, unsigned node, unsign
 static void add_revocation(struct generator *g, unsigned at_ms, unsigned owner, unsigned writer, unsigned space)
 {
     if (chance(g, 60)) {
-        add(g, at_ms, "stop node=%u by=%s", owner, PICK_WORD(g, "signal", "crash", "suspend"));
+        add(g, at_ms, "%u stop by=%s", owner, PICK_WORD(g, "signal", "crash", "suspend"));
         at_ms += delay(g, 10000);
         add_write(g, at_ms, writer, space);
         at_ms += 500 + delay(g, 20000);
-        add(g, at_ms, "start node=%u", owner);
+        add(g, at_ms, "%u start", owner);
         at_ms += delay(g, 5000);
     }
     const char *erase = PICK_WORD(g, "no", "no", "no", "yes");
-    add(g, at_ms, "revoke node=%u space=%u erase=%s force=%s", writer, space, erase, PICK_WORD(g, "no", "no", "yes"));
+    add(g, at_ms, "%u revoke space=%u erase=%s force=%s", writer, space, erase, PICK_WORD(g, "no", "no", "yes"));
     add_moment(g, at_ms, owner);
 }
 
@@ -181,9 +179,9 @@ static void add_exodus(struct generator *g, unsigned at_ms, const unsigned *grou
 {
     for (unsigned i = 0; i < len; i++) {
         const unsigned back_ms = at_ms + 6000 + delay(g, 60000);
-        add(g, at_ms, "stop node=%u by=%s", group[i], PICK_WORD(g, "signal", "crash", "suspend"));
-        add(g, at_ms + 5000, "move node=%u site=%u", group[i], 1 + below(g, g->sites - 1));
-        add(g, back_ms, "start node=%u", group[i]);
+        add(g, at_ms, "%u stop by=%s", group[i], PICK_WORD(g, "signal", "crash", "suspend"));
+        add(g, at_ms + 5000, "%u move site=%u", group[i], 1 + below(g, g->sites - 1));
+        add(g, back_ms, "%u start", group[i]);
         add_write(g, back_ms + delay(g, 5000), group[i], space);
     }
 }
@@ -194,15 +192,15 @@ static void add_program(struct generator *g, unsigned at_ms, unsigned node, unsi
     const unsigned holder = below(g, HOLDERS_MAX), ttl_s = PICK(g, 2, 5, 15);
     const unsigned end_ms = at_ms + (chance(g, 50) ? 31000 : 0) + delay(g, 30000);
     if (chance(g, 40)) {
-        add(g, at_ms, "batch node=%u space=%u client=%s", node, space, PICK_WORD(g, "waits", "waits", "vanishes"));
+        add(g, at_ms, "%u batch space=%u client=%s", node, space, PICK_WORD(g, "waits", "waits", "vanishes"));
         if (chance(g, 30)) {
-            add(g, at_ms + below(g, 8), "stop node=%u by=crash", node);
-            add(g, at_ms + 10 + delay(g, 10000), "start node=%u", node);
+            add(g, at_ms + below(g, 8), "%u stop by=crash", node);
+            add(g, at_ms + 10 + delay(g, 10000), "%u start", node);
         }
     } else {
-        add(g, at_ms, "hold node=%u space=%u holder=%u ttl-s=%u from=%s", node, space, holder, ttl_s,
+        add(g, at_ms, "%u hold space=%u holder=%u ttl-s=%u from=%s", node, space, holder, ttl_s,
             PICK_WORD(g, "local", "remote", "proxy"));
-        add(g, end_ms, "vanish holder=%u by=%s", holder, PICK_WORD(g, "kill", "power", "power"));
+        add(g, end_ms, "* vanish holder=%u by=%s", holder, PICK_WORD(g, "kill", "power", "power"));
     }
     add_moment(g, at_ms, node);
 }
@@ -216,7 +214,7 @@ static void add_updates(struct generator *g, const unsigned *group, unsigned len
         const unsigned at_ms = joined_ms + below(g, g->duration_ms / 2), key = below(g, 2), first = below(g, len);
         for (unsigned i = 0, count = 1 + below(g, 3); i < count; i++) {
             const unsigned own_ms = at_ms + delay(g, 1000);
-            add(g, own_ms, "update node=%u space=%u key=%u batch=%s", group[(first + i) % len], space, key,
+            add(g, own_ms, "%u update space=%u key=%u batch=%s", group[(first + i) % len], space, key,
                 PICK_WORD(g, "no", "no", "yes"));
         }
     }
@@ -237,19 +235,17 @@ static void add_space(struct generator *g, unsigned space)
     const unsigned len = choose_group(g, group), owner = group[0];
     const char *sealed = PICK_WORD(g, "no", "no", "yes");
     unsigned latest_ms = joined_ms[0] = g->start_ms[owner] + delay(g, 10000);
-    add(g, latest_ms, "create node=%u space=%u sealed=%s public=%s", owner, space, sealed,
-        PICK_WORD(g, "no", "no", "yes"));
+    add(g, latest_ms, "%u create space=%u sealed=%s public=%s", owner, space, sealed, PICK_WORD(g, "no", "no", "yes"));
     note_creation(g, latest_ms, owner);
-    add(g, latest_ms + 20, "configure node=%u space=%u", owner, space);
+    add(g, latest_ms + 20, "%u configure space=%u", owner, space);
     for (unsigned i = 1; i < len; i++) {
         joined_ms[i] = time_for(g, group[i], joined_ms[0] + 50);
         latest_ms = joined_ms[i] > latest_ms ? joined_ms[i] : latest_ms;
-        add(g, joined_ms[i], "join node=%u space=%u right=%s", group[i], space,
+        add(g, joined_ms[i], "%u join space=%u right=%s", group[i], space,
             PICK_WORD(g, "write", "write", "write", "write", "read", "keep"));
         add_moment(g, joined_ms[i], group[i]);
         const unsigned default_ms = joined_ms[i] + 5 + delay(g, 5000);
-        add(g, default_ms, "default node=%u space=%u by=%s", group[i], space,
-            PICK_WORD(g, "put", "batch", "get", "list"));
+        add(g, default_ms, "%u default space=%u by=%s", group[i], space, PICK_WORD(g, "put", "batch", "get", "list"));
     }
     for (unsigned programs = PICK(g, 0, 0, 1, 3); programs > 0; programs--) {
         const unsigned i = below(g, len);
@@ -266,8 +262,8 @@ static void add_space(struct generator *g, unsigned space)
     else if (chance(g, 30))
         add_exodus(g, later_ms, group, len, space);
     if (chance(g, 10)) {
-        add(g, later_ms, "leave node=%u space=%u", other, space);
-        add(g, later_ms + 100 + delay(g, 30000), "join node=%u space=%u", other, space);
+        add(g, later_ms, "%u leave space=%u", other, space);
+        add(g, later_ms + 100 + delay(g, 30000), "%u join space=%u", other, space);
     }
 }
 
@@ -276,18 +272,18 @@ static void add_file(struct generator *g, unsigned file)
     unsigned group[GROUP_MAX] = {0};
     const unsigned len = choose_group(g, group), kib = PICK(g, 0, 3, 20, 70, 70, 300, 300, 1200, 3000);
     const unsigned shared_ms = time_for(g, group[0], 0);
-    add(g, shared_ms, "share node=%u file=%u kib=%u kind=%s", group[0], file, kib,
+    add(g, shared_ms, "%u share file=%u kib=%u kind=%s", group[0], file, kib,
         PICK_WORD(g, "file", "file", "folder", "upload"));
     for (unsigned i = 1; i < len && (i < 3 || kib < 1000); i++) {
         const unsigned at_ms = time_for(g, group[i], shared_ms + 400);
-        add(g, at_ms, "fetch node=%u file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
+        add(g, at_ms, "%u fetch file=%u to=%s", group[i], file, PICK_WORD(g, "path", "path", "data-folder"));
         add_moment(g, at_ms + 300, group[i]);
         add_moment(g, at_ms + 300, group[0]);
         if (chance(g, 10))
-            add(g, at_ms + delay(g, 30000), "fetch node=%u file=%u", group[i], file);
+            add(g, at_ms + delay(g, 30000), "%u fetch file=%u", group[i], file);
         if (chance(g, 30)) {
             const unsigned node = group[chance(g, 80) ? i : 0], manage_ms = at_ms + delay(g, 60000);
-            add(g, manage_ms, "manage node=%u file=%u task=%s", node, file,
+            add(g, manage_ms, "%u manage file=%u task=%s", node, file,
                 PICK_WORD(g, "pin", "public", "verify", "read", "unshare", "cancel", "clean", "clean"));
         }
     }
@@ -298,14 +294,14 @@ static void add_topic(struct generator *g, unsigned topic)
     const unsigned share = PICK(g, 40, 70, 100);
     for (unsigned node = 0; node < g->nodes; node++)
         if (chance(g, share))
-            add(g, time_for(g, node, 0), "subscribe node=%u topic=%u", node, topic);
+            add(g, time_for(g, node, 0), "%u subscribe topic=%u", node, topic);
     for (unsigned bursts = below(g, 8); bursts > 0; bursts--) {
         const unsigned node = any_node(g), at_ms = g->start_ms[node] + below(g, g->duration_ms);
-        add(g, at_ms, "publish node=%u topic=%u messages=%u", node, topic, PICK(g, 1, 1, 3, 10));
+        add(g, at_ms, "%u publish topic=%u messages=%u", node, topic, PICK(g, 1, 1, 3, 10));
         add_moment(g, at_ms, node);
     }
     if (chance(g, 20))
-        add(g, g->duration_ms + 20000, "report topic=%u messages=1", topic);
+        add(g, g->duration_ms + 20000, "* report topic=%u messages=1", topic);
 }
 
 static void add_operator_action(struct generator *g)
@@ -313,14 +309,14 @@ static void add_operator_action(struct generator *g)
     const unsigned node = any_node(g), peer = any_node(g), kind = below(g, 10);
     const unsigned at_ms = g->start_ms[node] + delay(g, g->duration_ms);
     if (kind < 4)
-        add(g, at_ms, "store node=%u key=%u", node, below(g, 2));
+        add(g, at_ms, "%u store key=%u", node, below(g, 2));
     else if (kind < 8)
-        add(g, at_ms, "contact node=%u peer=%u by=%s", node, peer,
+        add(g, at_ms, "%u contact peer=%u by=%s", node, peer,
             PICK_WORD(g, "connect", "connect", "ping", "find", "forget"));
     else if (kind < 9)
-        add(g, at_ms, "inspect node=%u", node);
+        add(g, at_ms, "%u inspect", node);
     else
-        add(g, at_ms, "limit node=%u name=%s kb=300", node, PICK_WORD(g, "up", "down", "peer-up", "peer-down"));
+        add(g, at_ms, "%u limit name=%s kb=300", node, PICK_WORD(g, "up", "down", "peer-up", "peer-down"));
     add_moment(g, at_ms, node);
 }
 
@@ -330,7 +326,7 @@ static void add_edit(struct generator *g, unsigned at_ms, unsigned node, unsigne
 {
     const unsigned bytes = PICK(g, 0, 10, 10, 5000, 70000);
     const char *by = PICK_WORD(g, "rename", "overwrite");
-    add(g, at_ms, "edit node=%u path=%u bytes=%u by=%s mode=%s", node, path, bytes, by,
+    add(g, at_ms, "%u edit path=%u bytes=%u by=%s mode=%s", node, path, bytes, by,
         PICK_WORD(g, "644", "644", "640", "600"));
 }
 
@@ -340,13 +336,13 @@ static void add_change(struct generator *g, unsigned at_ms, unsigned node, unsig
     if (kind < 6)
         add_edit(g, at_ms, node, path);
     else if (kind < 7)
-        add(g, at_ms, "remove node=%u path=%u", node, path);
+        add(g, at_ms, "%u remove path=%u", node, path);
     else if (kind < 8)
-        add(g, at_ms, "rename node=%u path=%u to=%u", node, path, below(g, TREE_FILES));
+        add(g, at_ms, "%u rename path=%u to=%u", node, path, below(g, TREE_FILES));
     else
-        add(g, at_ms, "chmod node=%u path=%u mode=%s", node, path, PICK_WORD(g, "600", "600", "640", "644"));
+        add(g, at_ms, "%u chmod path=%u mode=%s", node, path, PICK_WORD(g, "600", "600", "640", "644"));
     if (chance(g, 50))
-        add(g, at_ms + delay(g, 2000), "await node=%u", node);
+        add(g, at_ms + delay(g, 2000), "%u await", node);
     add_moment(g, at_ms, node);
 }
 
@@ -359,47 +355,47 @@ static void add_folder_fault(struct generator *g, enum folder_fault fault, unsig
     const char *call = PICK_WORD(g, "read", "write", "create", "chmod", "rename", "remove", "sync");
     const char *error = PICK_WORD(g, "EIO", "EPERM", "ENOSPC");
     if (fault == FAILING)
-        add(g, start_ms, "fail node=%u call=%s error=%s percent=%u", node, call, error, PICK(g, 30, 100));
+        add(g, start_ms, "%u fail call=%s error=%s percent=%u", node, call, error, PICK(g, 30, 100));
     else if (fault == FAILING_CHMOD)
-        add(g, start_ms, "fail node=%u call=chmod error=EPERM percent=100", node);
+        add(g, start_ms, "%u fail call=chmod error=EPERM percent=100", node);
     else if (fault == UNWATCHED)
-        add(g, 0, "disk node=%u state=unwatched", node);
+        add(g, 0, "%u disk state=unwatched", node);
     else if (fault == FULL || fault == OVERFLOW)
-        add(g, start_ms, "disk node=%u state=%s", node, fault == FULL ? "full" : "overflow");
+        add(g, start_ms, "%u disk state=%s", node, fault == FULL ? "full" : "overflow");
     else if (fault == PAUSE)
-        add(g, start_ms, "folder node=%u task=pause", node);
+        add(g, start_ms, "%u folder task=pause", node);
     else if (fault == POWER_CUT)
-        add(g, cut_ms, "stop node=%u by=power", node);
+        add(g, cut_ms, "%u stop by=power", node);
     else
-        add(g, cut_ms, "clock node=%u %s", node,
+        add(g, cut_ms, "%u clock %s", node,
             PICK_WORD(g, "ahead-s=100", "behind-s=3", "behind-s=100", "behind-s=86400"));
     if (fault == PAUSE)
-        add(g, end_ms, "folder node=%u task=resume", node);
+        add(g, end_ms, "%u folder task=resume", node);
     else if (fault == POWER_CUT)
-        add(g, end_ms, "start node=%u", node);
+        add(g, end_ms, "%u start", node);
     else if (fault == CLOCK)
-        add(g, end_ms, "clock node=%u", node);
+        add(g, end_ms, "%u clock", node);
     else if (fault != UNWATCHED)
-        add(g, end_ms, "disk node=%u state=healthy", node);
+        add(g, end_ms, "%u disk state=healthy", node);
 }
 
 /* A node reads a damaged file when a new member requests the file, or when its user checks the folder. */
 static void add_damage(struct generator *g, unsigned at_ms, unsigned node)
 {
-    add(g, at_ms, "await node=%u", node);
-    add(g, at_ms + 4000, "damage node=%u path=%u", node, below(g, 2));
+    add(g, at_ms, "%u await", node);
+    add(g, at_ms + 4000, "%u damage path=%u", node, below(g, 2));
     if (chance(g, 70))
-        add(g, at_ms + 5000, "sync node=%u", any_node(g));
+        add(g, at_ms + 5000, "%u sync", any_node(g));
     else
-        add(g, at_ms + 5000, "folder node=%u task=check", node);
+        add(g, at_ms + 5000, "%u folder task=check", node);
 }
 
 static void add_remount(struct generator *g, unsigned at_ms, unsigned node)
 {
-    add(g, 0, "exfat node=%u umask=077", node);
-    add(g, at_ms, "stop node=%u by=signal", node);
-    add(g, at_ms + 5000, "exfat node=%u umask=022", node);
-    add(g, at_ms + 5001, "start node=%u", node);
+    add(g, 0, "%u exfat umask=077", node);
+    add(g, at_ms, "%u stop by=signal", node);
+    add(g, at_ms + 5000, "%u exfat umask=022", node);
+    add(g, at_ms + 5001, "%u start", node);
 }
 
 /* Most changes concern the first two paths, so that they conflict. */
@@ -421,10 +417,10 @@ static void add_folder(struct generator *g)
             add_edit(g, at_ms - 1, group[i], below(g, TREE_FILES));
         if (ignores) {
             const unsigned ignored_ms = chance(g, 50) ? at_ms - 1 : at_ms + delay(g, g->duration_ms);
-            add(g, ignored_ms, "ignore node=%u rules=%s", group[i],
+            add(g, ignored_ms, "%u ignore rules=%s", group[i],
                 PICK_WORD(g, "shared", "shared", "shared", "local", "local-bom", "local-utf16"));
         }
-        add(g, at_ms, "sync node=%u right=%s", group[i], chance(g, 15) ? "read" : "write");
+        add(g, at_ms, "%u sync right=%s", group[i], chance(g, 15) ? "read" : "write");
         add_moment(g, at_ms, group[i]);
     }
     for (unsigned changes = 2 + below(g, 12); changes > 0; changes--) {
@@ -454,35 +450,35 @@ static void add_fault(struct generator *g, enum fault fault, unsigned at_ms, uns
     switch (fault) {
     case OUTAGE:
     case LATE_UPLINK:
-        add(g, fault == OUTAGE ? at_ms : 0, "uplink site=%u state=down", site);
-        add(g, end_ms, "uplink site=%u state=up", site);
+        add(g, fault == OUTAGE ? at_ms : 0, "* uplink site=%u state=down", site);
+        add(g, end_ms, "* uplink site=%u state=up", site);
         break;
     case MTU:
-        add(g, at_ms, "mtu site=%u bytes=%u", site, PICK(g, 1280, 1280, 1340, 1420));
+        add(g, at_ms, "* mtu site=%u bytes=%u", site, PICK(g, 1280, 1280, 1340, 1420));
         break;
     case LOSS:
-        add(g, at_ms, "loss site=%u percent=%u", site, PICK(g, 2, 10, 30));
-        add(g, end_ms, "loss site=%u percent=0", site);
+        add(g, at_ms, "* loss site=%u percent=%u", site, PICK(g, 2, 10, 30));
+        add(g, end_ms, "* loss site=%u percent=0", site);
         break;
     case MOVE:
-        add(g, at_ms, "move node=%u site=%u", node, 1 + below(g, g->sites - 1));
+        add(g, at_ms, "%u move site=%u", node, 1 + below(g, g->sites - 1));
         break;
     case RENUMBER:
-        add(g, at_ms, "renumber site=%u", site);
+        add(g, at_ms, "* renumber site=%u", site);
         if (site == 0)
-            add(g, end_ms, "dns");
+            add(g, end_ms, "* dns");
         break;
     case FAMILIES:
-        add(g, at_ms, "families node=%u ip=%s", node, PICK_WORD(g, "v4", "v6", "v6", "both"));
+        add(g, at_ms, "%u families ip=%s", node, PICK_WORD(g, "v4", "v6", "v6", "both"));
         break;
     case RESTART:
-        add(g, at_ms, "stop node=%u by=%s", node, PICK_WORD(g, "signal", "crash", "crash", "suspend"));
-        add(g, end_ms, "start node=%u", node);
+        add(g, at_ms, "%u stop by=%s", node, PICK_WORD(g, "signal", "crash", "crash", "suspend"));
+        add(g, end_ms, "%u start", node);
         break;
     case RESTORE:
     case FAULTS:
-        add(g, at_ms, "backup node=%u", node);
-        add(g, end_ms, "restore node=%u", node);
+        add(g, at_ms, "%u backup", node);
+        add(g, end_ms, "%u restore", node);
         break;
     }
     add_moment(g, end_ms, node);
@@ -497,9 +493,9 @@ static void add_disturbed_transfer(struct generator *g)
     const unsigned node = chance(g, 50) ? source : receiver;
     if (g->site_of[source] == g->site_of[receiver])
         return;
-    add(g, at_ms, "site site=%u nat=port delay-ms=10 kbit=2000 nat-timeout-s=120", g->site_of[receiver]);
-    add(g, at_ms, "share node=%u file=%u kib=1500", source, FILES_MAX - 1);
-    add(g, at_ms + 500, "fetch node=%u file=%u", receiver, FILES_MAX - 1);
+    add(g, at_ms, "* site site=%u nat=port delay-ms=10 kbit=2000 nat-timeout-s=120", g->site_of[receiver]);
+    add(g, at_ms, "%u share file=%u kib=1500", source, FILES_MAX - 1);
+    add(g, at_ms + 500, "%u fetch file=%u", receiver, FILES_MAX - 1);
     add_fault(g, fault, at_ms + 2500 + below(g, 4000), node);
 }
 
@@ -512,12 +508,12 @@ static void add_stream(struct generator *g)
     const unsigned at_ms = is_late ? last_ms + 25000 : 1000 + time_for(g, caller, g->start_ms[service]);
     const unsigned kib = PICK(g, 0, 1, 30, 30, 300), back_kib = PICK(g, 0, 1, 30, 30, 300);
     const unsigned seconds = is_late ? 40 : PICK(g, 0, 0, 5, 40), fault_ms = at_ms + 5100 + delay(g, 20000);
-    add(g, at_ms, "stream node=%u peer=%u kib=%u back-kib=%u seconds=%u reader=%s", caller, service, kib, back_kib,
-        seconds, PICK_WORD(g, "fast", "fast", "slow"));
+    add(g, at_ms, "%u stream peer=%u kib=%u back-kib=%u seconds=%u reader=%s", caller, service, kib, back_kib, seconds,
+        PICK_WORD(g, "fast", "fast", "slow"));
     if (seconds > 5 && chance(g, 35)) {
         const unsigned site = g->site_of[chance(g, 80) ? node : SEED_NODE];
-        add(g, fault_ms, "uplink site=%u state=down", site);
-        add(g, fault_ms + PICK(g, 3000, 10000, 16000, 19800), "uplink site=%u state=up", site);
+        add(g, fault_ms, "* uplink site=%u state=down", site);
+        add(g, fault_ms + PICK(g, 3000, 10000, 16000, 19800), "* uplink site=%u state=up", site);
     } else if (seconds > 5) {
         add_fault(g, (enum fault)PICK(g, MOVE, MOVE, MOVE, RENUMBER, RENUMBER, FAMILIES, MTU, RESTART), fault_ms, node);
     }
@@ -545,11 +541,11 @@ static void add_faults(struct generator *g)
 static void add_split(struct generator *g, unsigned at_ms)
 {
     const unsigned owner = any_node(g), keys = PICK(g, 20, 40), end_ms = at_ms + 2000 + PICK(g, 20000, 30000, 60000);
-    add(g, at_ms, "revise node=%u keys=%u", owner, keys);
-    add(g, at_ms + 2000, "split before-site=%u", 2 + below(g, g->nodes - 3));
-    add(g, at_ms + 2001, "revise node=%u keys=%u deletions=%u", owner, keys, keys / 4);
-    add(g, end_ms, "split before-site=0");
-    add(g, end_ms, "reread node=%u", owner);
+    add(g, at_ms, "%u revise keys=%u", owner, keys);
+    add(g, at_ms + 2000, "* split before-site=%u", 2 + below(g, g->nodes - 3));
+    add(g, at_ms + 2001, "%u revise keys=%u deletions=%u", owner, keys, keys / 4);
+    add(g, end_ms, "* split before-site=0");
+    add(g, end_ms, "%u reread", owner);
 }
 
 /* Nodes 1 and 2 write and read. The crashed nodes are still in their routing tables. */
@@ -558,18 +554,18 @@ static void add_burst(struct generator *g, unsigned at_ms)
     const unsigned share = PICK(g, 40, 70, 90), records = PICK(g, 150, 300);
     for (unsigned node = 3; node < g->nodes; node++)
         if (chance(g, share))
-            add(g, at_ms, "stop node=%u by=crash", node);
-    add(g, at_ms, "burst node=1 reader=2 records=%u parallel=120 stop=%s", records, PICK_WORD(g, "yes", "yes", "no"));
+            add(g, at_ms, "%u stop by=crash", node);
+    add(g, at_ms, "1 burst reader=2 records=%u parallel=120 stop=%s", records, PICK_WORD(g, "yes", "yes", "no"));
 }
 
 /* A swarm consists of public nodes, each at its own site. It is expensive, so it has only one workload. */
 static void add_swarm(struct generator *g)
 {
     const unsigned kind = below(g, 3);
-    add(g, 0, "network kind=%s", PICK_WORD(g, "open", "key"));
+    add(g, 0, "* network kind=%s", PICK_WORD(g, "open", "key"));
     for (unsigned node = 0; node < g->nodes; node++) {
-        add(g, 0, "site site=%u nat=none delay-ms=%u kbit=100000", node, PICK(g, 2, 5, 10, 20, 40));
-        add(g, node == SEED_NODE ? 1 : 2 + below(g, 2000), "start node=%u", node);
+        add(g, 0, "* site site=%u nat=none delay-ms=%u kbit=100000", node, PICK(g, 2, 5, 10, 20, 40));
+        add(g, node == SEED_NODE ? 1 : 2 + below(g, 2000), "%u start", node);
     }
     if (kind == 0 && g->nodes > 3) {
         add_split(g, 20000);
@@ -577,8 +573,8 @@ static void add_swarm(struct generator *g)
         add_burst(g, 33000);
     } else {
         for (unsigned count = PICK(g, 1, 1, 2); count > 0; count--)
-            add(g, 20000, "subscribe node=%u topic=0", any_node(g));
-        add(g, 30000, "report topic=0 messages=%u", PICK(g, 1, 1, 3));
+            add(g, 20000, "%u subscribe topic=0", any_node(g));
+        add(g, 30000, "* report topic=0 messages=%u", PICK(g, 1, 1, 3));
     }
 }
 
@@ -591,7 +587,7 @@ static void add_mainline_programs(struct generator *g)
     gn_rng_init_test(&g->rng, g->plan->seed, 6881);
     const unsigned utorrent = PICK(g, 0, 35, 70), transmission = PICK(g, 0, 10, 20), crawlers = PICK(g, 0, 3, 10);
     const unsigned churn = PICK(g, 0, 10, 20), busy = PICK(g, 0, 2, 5);
-    add(g, 0, "programs utorrent=%u transmission=%u crawlers=%u churn=%u busy=%u", utorrent, transmission, crawlers,
+    add(g, 0, "* programs utorrent=%u transmission=%u crawlers=%u churn=%u busy=%u", utorrent, transmission, crawlers,
         churn, busy);
     g->rng = rest;
 }
@@ -605,7 +601,7 @@ static bool add_mainline(struct generator *g)
     const unsigned change_s = PICK(g, 43200, 43200, 43200, 86400 - 900, 86400, 900);
     const unsigned start_s = change_s - 1 - below(g, g->duration_ms / 1000 + 30);
     add_mainline_programs(g);
-    add(g, 0, "mainline server=%s dead=%u old=%u lying=%u common-ip=%s time-of-day-s=%u", server, dead, old, lying,
+    add(g, 0, "* mainline server=%s dead=%u old=%u lying=%u common-ip=%s time-of-day-s=%u", server, dead, old, lying,
         chance(g, 10) ? "v6" : "v4", start_s);
     g->has_no_server = strcmp(server, "none") == 0;
     return strcmp(server, "bootstrap") != 0;
@@ -616,9 +612,9 @@ static void add_meetings(struct generator *g)
 {
     const unsigned space = SPACES_MAX - 1, a = 1 + below(g, g->nodes - 1), b = 1 + a % (g->nodes - 1);
     unsigned at_ms = g->plan->actions[g->plan->len - 1].at_ms + 1000;
-    add(g, at_ms, "create node=%u space=%u", a, space);
-    add(g, at_ms + 1000, "join node=%u space=%u", b, space);
-    add(g, at_ms + 2000, "meet node=%u peer=%u space=%u", a, b, space);
+    add(g, at_ms, "%u create space=%u", a, space);
+    add(g, at_ms + 1000, "%u join space=%u", b, space);
+    add(g, at_ms + 2000, "%u meet peer=%u space=%u", a, b, space);
     for (unsigned count = 1 + below(g, 2); count > 0; count--) {
         const unsigned affected = 1 + below(g, 3), writer = chance(g, 50) ? a : b;
         const enum fault fault = (enum fault)PICK(g, RENUMBER, RENUMBER, MOVE, RESTART, RESTART, OUTAGE);
@@ -627,7 +623,7 @@ static void add_meetings(struct generator *g)
             if (affected >> i & 1U)
                 add_fault(g, fault, at_ms, i ? b : a);
         at_ms = g->plan->actions[g->plan->len - 1].at_ms + 100;
-        add(g, at_ms, "meet node=%u peer=%u space=%u", writer, a + b - writer, space);
+        add(g, at_ms, "%u meet peer=%u space=%u", writer, a + b - writer, space);
     }
 }
 
@@ -639,11 +635,11 @@ static void add_rotation(struct generator *g, unsigned at_ms)
     const unsigned confirm_ms = at_ms + 12000;
     for (unsigned node = 0; node < g->nodes; node++)
         if (chance(g, 95))
-            add(g, at_ms, "introduce node=%u", node);
+            add(g, at_ms, "%u introduce", node);
     for (unsigned count = PICK(g, 1, 1, 2); count > 0; count--) {
         const unsigned sender = any_node(g), without = 1 + below(g, g->nodes - 1);
-        add(g, at_ms + 1000, "plan-rotation node=%u without=%u", sender, without);
-        add(g, confirm_ms + delay(g, 300), "rotate node=%u", sender);
+        add(g, at_ms + 1000, "%u plan-rotation without=%u", sender, without);
+        add(g, confirm_ms + delay(g, 300), "%u rotate", sender);
     }
     for (unsigned count = below(g, 4); count > 0; count--) {
         const enum fault fault = (enum fault)PICK(g, RESTART, RESTART, RESTART, OUTAGE, LOSS, MOVE, RENUMBER, RESTORE);
@@ -673,7 +669,7 @@ static void add_contributions(struct generator *g, unsigned count, unsigned from
 {
     for (; count > 0; count--) {
         const unsigned at_ms = from_ms + below(g, span_ms), node = 1 + below(g, g->nodes - 1);
-        add(g, at_ms, "contribute node=%u contested=%u", node, PICK(g, 0, 0, 1, 2));
+        add(g, at_ms, "%u contribute contested=%u", node, PICK(g, 0, 0, 1, 2));
     }
 }
 
@@ -682,8 +678,8 @@ static void add_rekey_faults(struct generator *g, unsigned at_ms)
 {
     if (chance(g, 50)) {
         const unsigned split_ms = at_ms - below(g, 5000), site = 1 + below(g, g->sites - 2);
-        add(g, split_ms, "split before-site=%u", site);
-        add(g, split_ms + 5000 + below(g, 40000), "split before-site=0");
+        add(g, split_ms, "* split before-site=%u", site);
+        add(g, split_ms + 5000 + below(g, 40000), "* split before-site=0");
     }
     for (unsigned count = below(g, 4); count > 0; count--) {
         const enum fault fault = (enum fault)PICK(g, RESTART, RESTART, OUTAGE, LOSS, MOVE, RESTORE, RESTORE);
@@ -692,8 +688,8 @@ static void add_rekey_faults(struct generator *g, unsigned at_ms)
     }
     if (chance(g, 50)) {
         const unsigned node = 1 + below(g, g->nodes - 1);
-        add(g, at_ms + (node == 1 ? 5000 : 0) - below(g, 4000), "stop node=%u by=crash", node);
-        add(g, at_ms + 20000 + below(g, 60000), "start node=%u", node);
+        add(g, at_ms + (node == 1 ? 5000 : 0) - below(g, 4000), "%u stop by=crash", node);
+        add(g, at_ms + 20000 + below(g, 60000), "%u start", node);
     }
 }
 
@@ -702,34 +698,34 @@ static void add_member_changes(struct generator *g, unsigned at_ms, unsigned los
     for (unsigned count = below(g, 3); count > 0; count--) {
         const unsigned node = chance(g, 70) ? 1 : 1 + below(g, g->nodes - 1);
         const unsigned member = chance(g, 60) ? lost : 1 + below(g, g->nodes - 1);
-        add(g, at_ms - 5000 + below(g, 15000), "forget node=%u member=%u", node, member);
+        add(g, at_ms - 5000 + below(g, 15000), "%u forget member=%u", node, member);
     }
     for (unsigned count = below(g, 3); count > 0; count--) {
         const unsigned issuer = 1 + below(g, g->nodes - 1);
-        add(g, at_ms + 3000 + below(g, 20000), "reinvite node=%u by=%u", lost, issuer);
+        add(g, at_ms + 3000 + below(g, 20000), "%u reinvite by=%u", lost, issuer);
     }
 }
 
 static void add_rekeyed_space(struct generator *g)
 {
-    add(g, 21000, "found node=1 sealed=%s", PICK_WORD(g, "no", "yes"));
+    add(g, 21000, "1 found sealed=%s", PICK_WORD(g, "no", "yes"));
     for (unsigned node = 2; node < g->nodes - 1; node++) {
         const char *role = node == 2 ? "writer" : PICK_WORD(g, "writer", "writer", "reader", "sharer");
-        add(g, 21000 + 500 * node, "enrol node=%u as=%s like=2", node, role);
+        add(g, 21000 + 500 * node, "%u enrol as=%s like=2", node, role);
     }
     add_contributions(g, 8, 25000, 15000);
     const bool has_substitute = chance(g, 40); /* The last node then replaces node 2, and is not a thief. */
     if (has_substitute) {
-        add(g, 30000 + below(g, 10000), "backup node=2");
-        add(g, 40000, "backup node=%u", g->nodes - 1);
-        add(g, 54000 + below(g, 20000), "substitute node=%u for=2", g->nodes - 1);
+        add(g, 30000 + below(g, 10000), "2 backup");
+        add(g, 40000, "%u backup", g->nodes - 1);
+        add(g, 54000 + below(g, 20000), "%u substitute for=2", g->nodes - 1);
     }
     for (unsigned i = 0, count = PICK(g, 1, 1, 2, 3), at_ms = 45000; i < count; i++, at_ms += 10000 + below(g, 30000)) {
         const unsigned lost = i == 0 ? 2 : 2 + below(g, g->nodes - 2 - has_substitute);
-        add(g, at_ms, "rekey without=%u", lost);
+        add(g, at_ms, "* rekey without=%u", lost);
         add_member_changes(g, at_ms, lost);
         if (!has_substitute)
-            add(g, at_ms - 5000 + below(g, 20000), "enrol node=%u as=thief like=%u", g->nodes - 1, lost);
+            add(g, at_ms - 5000 + below(g, 20000), "%u enrol as=thief like=%u", g->nodes - 1, lost);
         add_contributions(g, 20, at_ms - 5000, 30000);
         add_rekey_faults(g, at_ms);
     }
@@ -742,9 +738,9 @@ static void add_team_changes(struct generator *g, unsigned count, unsigned from_
         const unsigned at_ms = from_ms + below(g, span_ms), node = 1 + below(g, g->nodes - 1);
         if (node == reader)
             continue;
-        add(g, at_ms, "review");
+        add(g, at_ms, "* review");
         if (chance(g, 40))
-            add(g, at_ms, "draft node=%u", node);
+            add(g, at_ms, "%u draft", node);
         else
             add_change(g, at_ms, node, below(g, chance(g, 60) ? 2 : TREE_FILES));
     }
@@ -756,7 +752,7 @@ static void add_resumptions(struct generator *g)
     for (size_t i = 0; i < g->plan->len; i++) {
         const struct action a = g->plan->actions[i];
         if (strcmp(a.verb->name, "restore") == 0 && chance(g, 70))
-            add(g, a.at_ms + 1100 + delay(g, 10000), "folder node=%u task=resume", a.args[0]);
+            add(g, a.at_ms + 1100 + delay(g, 10000), "%u folder task=resume", a.args[0]);
     }
 }
 
@@ -764,18 +760,18 @@ static void add_rekeyed_folder(struct generator *g)
 {
     const unsigned reader = chance(g, 30) ? 3 + below(g, g->nodes - 4) : 0;
     add_edit(g, 20999, 1, 0);
-    add(g, 21000, "sync node=1");
+    add(g, 21000, "1 sync");
     for (unsigned node = 2; node < g->nodes - 1; node++) {
         if (node != 2 && node != reader && chance(g, 25))
-            add(g, 21000 + 500 * node, "copy-ticket node=%u like=2 as=sharer", node);
+            add(g, 21000 + 500 * node, "%u copy-ticket like=2 as=sharer", node);
         else
-            add(g, 21000 + 500 * node, "sync node=%u right=%s", node, node == reader ? "read" : "write");
+            add(g, 21000 + 500 * node, "%u sync right=%s", node, node == reader ? "read" : "write");
     }
     add_team_changes(g, 6, 25000, 15000, reader);
     for (unsigned i = 0, count = PICK(g, 1, 1, 2, 3), at_ms = 45000; i < count; i++, at_ms += 10000 + below(g, 30000)) {
         const unsigned lost = i == 0 ? 2 : 2 + below(g, g->nodes - 2);
-        add(g, at_ms, "rekey-folder without=%u", lost);
-        add(g, at_ms - 5000 + below(g, 20000), "copy-ticket node=%u like=%u as=thief", g->nodes - 1, lost);
+        add(g, at_ms, "* rekey-folder without=%u", lost);
+        add(g, at_ms - 5000 + below(g, 20000), "%u copy-ticket like=%u as=thief", g->nodes - 1, lost);
         add_team_changes(g, 4, at_ms - 1500, 2000, reader);
         add_team_changes(g, 12, at_ms - 5000, 30000, reader);
         add_rekey_faults(g, at_ms);
@@ -804,9 +800,9 @@ static void add_key_updates(struct generator *g, unsigned count, unsigned from_m
 {
     for (; count > 0; count--) {
         const unsigned at_ms = from_ms + below(g, span_ms), node = 1 + below(g, g->nodes - 1), key = below(g, 4);
-        add(g, at_ms, "update node=%u key=%u batch=%s task=%s", node, key, at_ms % 3 ? "no" : "yes",
+        add(g, at_ms, "%u update key=%u batch=%s task=%s", node, key, at_ms % 3 ? "no" : "yes",
             PICK_WORD(g, "put", "put", "delete"));
-        add(g, at_ms + 1000, "update node=%u key=%u task=read", 1 + below(g, g->nodes - 1), key);
+        add(g, at_ms + 1000, "%u update key=%u task=read", 1 + below(g, g->nodes - 1), key);
     }
 }
 
@@ -817,7 +813,7 @@ static void add_file_updates(struct generator *g, unsigned count, unsigned from_
     add_team_changes(g, count, from_ms, span_ms, 0);
     for (count /= 3; count > 0; count--) {
         const unsigned at_ms = from_ms + below(g, span_ms);
-        add(g, at_ms, "discard node=%u", 1 + below(g, g->nodes - 1));
+        add(g, at_ms, "%u discard", 1 + below(g, g->nodes - 1));
     }
 }
 
@@ -831,9 +827,9 @@ static void add_wrong_clock(struct generator *g, unsigned at_ms, unsigned first)
         for (unsigned k = 0; k < count; k++) {
             const unsigned node = (first + k) % g->nodes;
             if (reboots)
-                add(g, at_ms, "stop node=%u by=crash", node);
-            add(g, at_ms + 1, "clock node=%u %s-s=%u", node, direction, i == 0 ? error_s : 0);
-            add(g, at_ms + 2, "start node=%u", node);
+                add(g, at_ms, "%u stop by=crash", node);
+            add(g, at_ms + 1, "%u clock %s-s=%u", node, direction, i == 0 ? error_s : 0);
+            add(g, at_ms + 2, "%u start", node);
         }
     }
 }
@@ -846,25 +842,25 @@ static void add_absence(struct generator *g, unsigned at_ms, add_updates_fn *add
     const unsigned stopped = PICK(g, 0, 1, 1, 2);
     const unsigned more_days = stopped > 0 && chance(g, 50) ? 360 : 0;
     if (stopped == 0) {
-        add(g, at_ms, "split before-site=%u", g->nodes > 4 ? 3U : 2U);
-        add(g, at_ms + 20000 * steps + 90000, "split before-site=0");
+        add(g, at_ms, "* split before-site=%u", g->nodes > 4 ? 3U : 2U);
+        add(g, at_ms + 20000 * steps + 90000, "* split before-site=0");
     }
     for (unsigned count = stopped; count > 0; count--) {
         const unsigned node = 1 + below(g, g->nodes - 1);
         if (chance(g, 50))
-            add(g, at_ms, "uplink site=%u state=down", g->site_of[node]);
-        add(g, at_ms + 5000, "stop node=%u by=%s", node, PICK_WORD(g, "signal", "crash"));
-        add(g, at_ms + 10000, "uplink site=%u state=up", g->site_of[node]);
+            add(g, at_ms, "* uplink site=%u state=down", g->site_of[node]);
+        add(g, at_ms + 5000, "%u stop by=%s", node, PICK_WORD(g, "signal", "crash"));
+        add(g, at_ms + 10000, "* uplink site=%u state=up", g->site_of[node]);
         const unsigned back_ms = at_ms + 20000 * steps + 15000 + below(g, 120000);
         if (chance(g, 25)) { /* The machine has no battery for its clock. */
-            add(g, back_ms - 1, "clock node=%u behind-s=%u", node, (40 + more_days) * 86400);
-            add(g, back_ms + delay(g, 60000), "clock node=%u", node);
+            add(g, back_ms - 1, "%u clock behind-s=%u", node, (40 + more_days) * 86400);
+            add(g, back_ms + delay(g, 60000), "%u clock", node);
         }
-        add(g, back_ms, "start node=%u", node);
+        add(g, back_ms, "%u start", node);
     }
     add_writes(g, 12, at_ms, 15000);
     for (unsigned i = 1; i <= steps; i++)
-        add(g, at_ms + 10000 + 20000 * i, "skip days=%u", 40 / steps + (i == 1 ? more_days : 0));
+        add(g, at_ms + 10000 + 20000 * i, "* skip days=%u", 40 / steps + (i == 1 ? more_days : 0));
     add_writes(g, PICK(g, 0, 0, 4), at_ms + 30000, 200000);
 }
 
@@ -874,9 +870,9 @@ static void add_folder_history(struct generator *g)
     const unsigned kind = below(g, KINDS);
     for (unsigned node = 0; node < g->nodes; node++) {
         g->site_of[node] = node;
-        add(g, 1 + 100 * node, "start node=%u", node);
+        add(g, 1 + 100 * node, "%u start", node);
         if (node > 0)
-            add(g, node == 1 ? 6000 : 7000, "sync node=%u", node);
+            add(g, node == 1 ? 6000 : 7000, "%u sync", node);
     }
     add_file_updates(g, 20, 10000, 50000);
     if (kind == ABSENCE)
@@ -888,10 +884,10 @@ static void add_folder_history(struct generator *g)
         if (kind == CLOCKS) {
             add_wrong_clock(g, at_ms, node);
         } else if (kind == DAMAGE) {
-            add(g, at_ms, "flip-index node=%u bits=%u", node, PICK(g, 1, 4, 16));
+            add(g, at_ms, "%u flip-index bits=%u", node, PICK(g, 1, 4, 16));
         } else {
-            add(g, at_ms, "membership node=%u task=leave", node);
-            add(g, at_ms + 100 + delay(g, 30000), "membership node=%u task=rejoin", node);
+            add(g, at_ms, "%u membership task=leave", node);
+            add(g, at_ms + 100 + delay(g, 30000), "%u membership task=rejoin", node);
         }
     }
 }
@@ -909,11 +905,11 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
     }
     for (unsigned node = 0; node < g->nodes; node++) {
         g->site_of[node] = node;
-        add(g, 1 + 100 * node, "start node=%u", node);
+        add(g, 1 + 100 * node, "%u start", node);
         if (node > 1)
-            add(g, 7000, "join node=%u right=%s", node, node > 2 && chance(g, 25) ? "read" : "write");
+            add(g, 7000, "%u join right=%s", node, node > 2 && chance(g, 25) ? "read" : "write");
     }
-    add(g, 6000, "create node=1 sealed=%s", PICK_WORD(g, "no", "no", "yes"));
+    add(g, 6000, "1 create sealed=%s", PICK_WORD(g, "no", "no", "yes"));
     add_key_updates(g, PICK(g, 10, 30, 60), 10000, 50000);
     if (chance(g, 40)) {
         add_absence(g, 60000, add_key_updates);
@@ -924,16 +920,16 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
         if (chance(g, 35)) {
             add_wrong_clock(g, at_ms, node);
         } else if (chance(g, 15)) {
-            add(g, at_ms, "leave node=%u", node);
-            add(g, at_ms + 4000 + delay(g, 20000), "join node=%u", node);
+            add(g, at_ms, "%u leave", node);
+            add(g, at_ms + 4000 + delay(g, 20000), "%u join", node);
         } else {
             add_fault(g, (enum fault)PICK(g, OUTAGE, OUTAGE, RESTART, RESTORE), at_ms, node);
         }
     }
     if (chance(g, 40)) {
-        add(g, 15000, "split before-site=2");
-        add(g, 15000 + below(g, 20000), "revoke node=2 force=yes");
-        add(g, 30000 + below(g, 40000), "split before-site=0");
+        add(g, 15000, "* split before-site=2");
+        add(g, 15000 + below(g, 20000), "2 revoke force=yes");
+        add(g, 30000 + below(g, 40000), "* split before-site=0");
     }
 }
 
@@ -950,27 +946,27 @@ static unsigned add_fleet_change(struct generator *g, unsigned at_ms)
     enum { SEED, PODS, SCALE, ROLLOUT, REINSTALL, SHRINK };
     const unsigned kind = PICK(g, SEED, SEED, PODS, SCALE, SCALE, ROLLOUT, REINSTALL, SHRINK);
     if (kind == REINSTALL) {
-        add(g, at_ms, "reinstall group=%u", 1 + below(g, 5));
+        add(g, at_ms, "* reinstall group=%u", 1 + below(g, 5));
         return g->nodes * 1000;
     }
     if (kind == SHRINK) {
-        add(g, at_ms, "scale pods=%u", 2 + below(g, 8));
-        add(g, at_ms, "audit");
+        add(g, at_ms, "* scale pods=%u", 2 + below(g, 8));
+        add(g, at_ms, "* audit");
     }
     if (kind == ROLLOUT) {
         const unsigned pause_s = PICK(g, 0, 1, 3);
-        add(g, at_ms, "rollout pause-s=%u", pause_s);
+        add(g, at_ms, "* rollout pause-s=%u", pause_s);
         return g->nodes * (pause_s + 1) * 1000;
     }
     if (kind == SEED)
-        add(g, at_ms, "replace node=%u volume=%s", SEED_NODE, PICK_WORD(g, "empty", "reinstalled"));
+        add(g, at_ms, "%u replace volume=%s", SEED_NODE, PICK_WORD(g, "empty", "reinstalled"));
     for (unsigned count = kind == PODS ? 1 + below(g, 6) : 0; count > 0; count--) {
         const unsigned node = below(g, g->nodes);
-        add(g, at_ms, "replace node=%u volume=%s", node, PICK_WORD(g, "kept", "empty"));
+        add(g, at_ms, "%u replace volume=%s", node, PICK_WORD(g, "kept", "empty"));
     }
     if (kind == SCALE || kind == SHRINK || chance(g, 40)) {
         g->nodes = fleet_size(g);
-        add(g, at_ms, "scale pods=%u", g->nodes);
+        add(g, at_ms, "* scale pods=%u", g->nodes);
     }
     return 0;
 }
@@ -984,18 +980,18 @@ void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes)
     g->nodes = nodes > 0 ? nodes : fleet_size(g);
     const char *prefix = PICK_WORD(g, "private", "private", "public", "v6");
     const unsigned subnets = PICK(g, 1, 1, 2, 2, 3);
-    add(g, 0, "network kind=%s", PICK_WORD(g, "key", "key", "open"));
-    add(g, 0, "datacentre prefix=%s subnets=%u name=%s", prefix, subnets,
+    add(g, 0, "* network kind=%s", PICK_WORD(g, "key", "key", "open"));
+    add(g, 0, "* datacentre prefix=%s subnets=%u name=%s", prefix, subnets,
         PICK_WORD(g, "first", "all", "balancer", "partial"));
-    add(g, 1, "scale pods=%u", g->nodes);
-    add(g, 1, "audit");
+    add(g, 1, "* scale pods=%u", g->nodes);
+    add(g, 1, "* audit");
     for (unsigned count = 1 + below(g, 3), at_ms = 0; count > 0; count--) {
         at_ms += PICK(g, 15000, 30000, 90000);
         const unsigned duration_ms = add_fleet_change(g, at_ms);
-        add(g, at_ms, "audit");
+        add(g, at_ms, "* audit");
         at_ms += duration_ms;
         if (count == 1 && chance(g, 30))
-            add(g, at_ms + 1, "depart pods=%u", g->nodes * 2 / 3);
+            add(g, at_ms + 1, "* depart pods=%u", g->nodes * 2 / 3);
     }
 }
 
@@ -1023,10 +1019,10 @@ static void add_losses(struct generator *g)
         const unsigned at_ms = a.at_ms + delay(g, 20000), bits = PICK(g, 1, 4, 16);
         left--;
         if (leaves && is_put) {
-            add(g, at_ms, "leave node=%u space=%u", a.args[0], a.args[1]);
-            add(g, at_ms + 100 + delay(g, 30000), "join node=%u space=%u", a.args[0], a.args[1]);
+            add(g, at_ms, "%u leave space=%u", a.args[0], a.args[1]);
+            add(g, at_ms + 100 + delay(g, 30000), "%u join space=%u", a.args[0], a.args[1]);
         } else {
-            add(g, at_ms, "flip node=%u file=%s bits=%u", a.args[0], PICK_WORD(g, "database", "database", "log"), bits);
+            add(g, at_ms, "%u flip file=%s bits=%u", a.args[0], PICK_WORD(g, "database", "database", "log"), bits);
         }
     }
 }
@@ -1062,8 +1058,7 @@ static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, b
     if (needs_mainline && chance(g, 60))
         add_meetings(g);
     if (chance(g, 3))
-        add(g, g->plan->actions[g->plan->len - 1].at_ms + 1000, "power-cuts node=%u batches=20",
-            1 + below(g, g->nodes - 1));
+        add(g, g->plan->actions[g->plan->len - 1].at_ms + 1000, "%u power-cuts batches=20", 1 + below(g, g->nodes - 1));
     else if (chance(g, 30))
         add_losses(g);
 }

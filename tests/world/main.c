@@ -8,7 +8,6 @@
 #include "sim/world/nodes.h"
 #include "tests/world/generate.h"
 #include "tests/world/run.h"
-#include "tests/world/shrink.h"
 
 #define EXIT_USAGE 2
 #define FAULT_VERBS_MAX 16U
@@ -42,6 +41,8 @@ struct fault_count {
 };
 
 static struct plan plan;
+static struct outcome original; /* The failure that `shrink` preserves. */
+static double shrinking_cpu_s;
 
 /* Returns the text after the number, or NULL if `text` does not start with a number. */
 static const char *parse_number(uint64_t *out, const char *text)
@@ -57,7 +58,7 @@ static bool load_plan(const char *source, const struct options *o)
     uint64_t seed = 0;
     const char *rest = parse_number(&seed, source);
     if (!rest || *rest)
-        return plan_read(&plan, run_verbs(), source);
+        return plan_read(&plan, source);
     o->generate(&plan, seed, o->nodes);
     return true;
 }
@@ -82,7 +83,7 @@ static int replay(const struct options *o)
                                              : o->verbose > 1 ? DEBUG
                                              : o->verbose     ? TRACE
                                                               : QUIET);
-    char line[PLAN_LINE_MAX];
+    char line[GN_PLAN_TEXT_LINE_MAX];
     print_result(r);
     for (const struct action *a = r->plan.actions; a < r->plan.actions + r->plan.len; a++) {
         plan_format_action(line, a);
@@ -92,18 +93,25 @@ static int replay(const struct options *o)
     return has_failed(r);
 }
 
+static bool fails_alike(const struct plan *candidate)
+{
+    const struct result *r = run_plan(candidate, SILENT);
+    shrinking_cpu_s += r->cpu_s;
+    return strcmp(r->outcome.invariant, original.invariant) == 0;
+}
+
 static int shrink(void)
 {
-    const struct outcome original = run_plan(&plan, SILENT)->outcome;
+    original = run_plan(&plan, SILENT)->outcome;
     const size_t len = plan.len;
     if (!original.invariant[0]) {
         fprintf(stderr, "world: cannot shrink the plan, because it violates no invariant\n");
         return EXIT_FAILURE;
     }
-    const double cpu_s = shrink_plan(&plan, original.invariant);
+    plan_shrink(&plan, fails_alike);
     printf("# %s: %s\n", original.invariant, run_plan(&plan, SILENT)->outcome.detail);
     plan_write(&plan, stdout);
-    fprintf(stderr, "world: reduced %zu actions to %zu in %.1f CPU s\n", len, plan.len, cpu_s);
+    fprintf(stderr, "world: reduced %zu actions to %zu in %.1f CPU s\n", len, plan.len, shrinking_cpu_s);
     return EXIT_SUCCESS;
 }
 
@@ -185,6 +193,7 @@ int main(int argc, char **argv)
 {
     struct options o = {0};
     const char *command = parse_options(&o, argc, argv) ? argv[optind] : "";
+    plan_set_verbs(run_verbs());
     if (strcmp(command, "sweep") == 0)
         return sweep(argv[optind + 1], &o);
     if (strcmp(command, "replay") != 0 && strcmp(command, "shrink") != 0 && strcmp(command, "plan") != 0) {

@@ -1,8 +1,7 @@
-/* tests/world/plan.h - a plan: the seed and the timed actions of one run, and their text form.
+/* tests/world/plan.h - the seed and the timed actions of one run, as a plan of `ghostnet sim` with the tests' verbs.
  *
- * The first line is `seed N`. Every other line is `MILLISECONDS VERB NAME=VALUE...`, and `#` starts a comment line. An
- * omitted parameter is 0, or its first choice. An action whose precondition is missing does nothing, so every subset
- * of a plan's actions is a valid plan.
+ * The text format is that of sim/replay/plan_text.h. An action whose precondition is missing does nothing, so every
+ * subset of a plan's actions is a valid plan.
  */
 #ifndef GN_TESTS_WORLD_PLAN_H
 #define GN_TESTS_WORLD_PLAN_H
@@ -11,10 +10,10 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "sim/replay/plan_text.h"
 #include "sim/world/users.h"
 
 #define PLAN_ACTIONS_MAX 2048U
-#define PLAN_LINE_MAX 200U
 
 struct plan {
     uint64_t seed;
@@ -22,10 +21,15 @@ struct plan {
     size_t len;
 };
 
-/* Parses one action and inserts it. `tables` ends with NULL. On failure, prints the reason and returns false. */
-bool plan_add(struct plan *p, const struct verb *const *tables, const char *line);
-bool plan_read(struct plan *p, const struct verb *const *tables, const char *path);
-void plan_format_action(char out[PLAN_LINE_MAX], const struct action *a);
+/* Must be called first. `tables` ends with NULL. */
+void plan_set_verbs(const struct verb *const *tables);
+/* Inserts an action. `text` is a valid entry without its time. */
+void plan_add(struct plan *p, uint32_t at_ms, const char *text);
+/* On failure, prints the reason and returns false. */
+bool plan_read(struct plan *p, const char *path);
+void plan_format_action(char out[GN_PLAN_TEXT_LINE_MAX], const struct action *a);
 void plan_write(const struct plan *p, FILE *out);
+/* Reduces the plan with the shrinker of `ghostnet sim`, for as long as `fails` returns true. */
+void plan_shrink(struct plan *p, bool (*fails)(const struct plan *candidate));
 
 #endif

@@ -97,7 +97,7 @@ static void await_promises(void)
 static void run_child(void *context)
 {
     struct plan *plan = context;
-    char line[PLAN_LINE_MAX];
+    char line[GN_PLAN_TEXT_LINE_MAX];
     setrlimit(RLIMIT_CPU, &(struct rlimit){.rlim_cur = CPU_SECONDS_MAX, .rlim_max = CPU_SECONDS_MAX + 1});
     mainline_dht_init(plan->seed);
     faults_init(users);

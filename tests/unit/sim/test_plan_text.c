@@ -212,6 +212,41 @@ static void a_failing_allocation_is_told(void **state)
     assert_int_equal(fa.live, 0);
 }
 
+static enum gn_err parse_paint(struct gn_plan *p, struct gn_text_error *e, const char *arguments)
+{
+    static const struct gn_action_option options[] = {
+        {"red", 255, NULL}, {"litres", UINT32_MAX, NULL}, {"gloss", 0, "no|yes"}, {"coats", 3, NULL}, {0}};
+    static const struct gn_action actions[] = {{.name = "paint", .options = options}, {0}};
+    char text[200];
+
+    (void)snprintf(text, sizeof text, "ghostnet plan 1\nentries\n1.5 2 paint %s\nend 1\n", arguments);
+    *p =
+        (struct gn_plan){.alloc = gn_alloc_default(), .actions = actions, .head = {.nodes = 3, .end = GN_PLAN_END_MAX}};
+    return gn_plan_parse(p, e, gn_slice_str(text));
+}
+
+static void options_have_any_order_and_are_checked(void **state)
+{
+    static const char *const invalid[][2] = {{"red=256", "from 0 to 255"},
+                                             {"gloss=ye", "expected no|yes"},
+                                             {"gloss=", "expected no|yes"},
+                                             {"blue=1", "unexpected argument"},
+                                             {"red", "name=value"}};
+    char line[GN_PLAN_TEXT_LINE_MAX];
+    struct gn_text_error e;
+    struct gn_plan p;
+
+    (void)state;
+    assert_int_equal(parse_paint(&p, &e, "coats=3 gloss=yes litres=4294967295"), GN_OK);
+    (void)gn_plan_text_action(line, p.actions, &p.entries[0]);
+    assert_string_equal(line, "1.500000 2 paint red=0 litres=4294967295 gloss=yes coats=3\n");
+    gn_plan_fini(&p);
+    for (size_t i = 0; i < GN_ARRAY_LEN(invalid); i++) {
+        assert_int_equal(parse_paint(&p, &e, invalid[i][0]), GN_E_INVALID);
+        assert_non_null(strstr(e.why, invalid[i][1]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -220,6 +255,7 @@ int main(void)
         cmocka_unit_test(everything_else_is_refused_with_its_line_and_a_reason),
         cmocka_unit_test(a_truncated_plan_is_never_taken_for_a_whole_one),
         cmocka_unit_test(a_failing_allocation_is_told),
+        cmocka_unit_test(options_have_any_order_and_are_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
