@@ -65,6 +65,18 @@ static bool get_denominator(const json_t *at, const char *name, double *out)
     return known && *out > 0;
 }
 
+/* Zero usually means that the run did not measure a metric. Whole nodes can be idle, and local operations take no time.
+ */
+static bool is_zero_measured(const json_t *doc, const struct gn_cli_sim_figure *f)
+{
+    const json_t *workload = json_object_get(doc, "workload");
+
+    if (f->object) {
+        return strcmp(f->object, "workload") == 0 && json_integer_value(json_object_get(workload, "ok")) > 0;
+    }
+    return workload && strcmp(f->unit, "B/s") == 0;
+}
+
 static bool get_figure(const json_t *doc, const struct gn_cli_sim_figure *f, double *out)
 {
     const json_t *at = f->object ? json_object_get(doc, f->object) : doc;
@@ -77,7 +89,7 @@ static bool get_figure(const json_t *doc, const struct gn_cli_sim_figure *f, dou
     } else if (strcmp(f->unit, "%") == 0) {
         *out *= 100.0;
     } else if (f->better != GN_CLI_SIM_NONE) {
-        known = known && *out > 0; /* Zero means that the run did not measure this metric. */
+        known = known && (*out > 0 || is_zero_measured(doc, f));
     }
     return known && *out >= 0 && *out <= METRIC_MAX;
 }

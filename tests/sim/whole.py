@@ -72,6 +72,14 @@ def the_built_in_workloads_are_repeatable() -> None:
         check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
 
 
+def the_order_of_a_set_of_tasks_is_not_the_order_of_creation() -> None:
+    sim("run", scenario("""
+        items = list(range(20))
+        machine.check("as-completed", [await f for f in asyncio.as_completed([asyncio.sleep(0, i) for i in items])] != items)
+        done, _ = await asyncio.wait([asyncio.create_task(asyncio.sleep(0, i)) for i in items])
+        machine.check("wait", [task.result() for task in done] != items)"""))
+
+
 def timers_fire_in_order_and_never_early() -> None:
     program = """
         loop = asyncio.get_running_loop()
@@ -91,6 +99,21 @@ def timers_fire_in_order_and_never_early() -> None:
         assert fired == list(range(20)), fired
     """
     check(result("run", scenario(program))["workload"]["checks"]["slept"] == {"count": 200, "ok": 200}, "a sleep was too short")
+
+
+def the_program_sees_only_its_own_tasks_and_can_pickle_a_clock() -> None:
+    program = """
+        import copy, pickle
+        worker = asyncio.create_task(asyncio.sleep(1))
+        machine.check("tasks", asyncio.all_tasks() == {asyncio.current_task(), worker}, "")
+        await asyncio.gather(*(asyncio.all_tasks() - {asyncio.current_task()}))
+        class Bucket:
+            clock = time.monotonic
+        functions = [Bucket().clock, time.time_ns, time.gmtime, time.strftime, time.sleep, os.urandom, asyncio.gather]
+        machine.check("copies", pickle.loads(pickle.dumps(functions)) == copy.deepcopy(functions) == functions, "")
+    """
+    checks = result("run", scenario(program))["workload"]["checks"]
+    check(checks == dict.fromkeys(("tasks", "copies"), {"count": 2, "ok": 2}), checks)
 
 
 def only_the_boot_clock_counts_a_suspend() -> None:
@@ -216,7 +239,7 @@ def clocks_and_random_numbers_follow_the_seed() -> None:
             await task
         print(datetime.datetime.now(), uuid.uuid4(), random.random(), random.Random().random(), set("abcdef"), [t.result() for t in done])""")
     a, b, other = (sim("run", "s.ini", "--seed", seed).stderr for seed in "112")
-    check(a == b != other and f"102.000 machine 0: {' '.join(map(str, range(50)))} 2096-" in a, f"{a}{b}{other}")
+    check(a == b != other and re.search(r"102.000 machine 0: (\d+ ){50}2096-", a), f"{a}{b}{other}")
 
 
 def a_stream_has_the_bandwidth_of_the_scenario() -> None:
@@ -256,6 +279,7 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
         except asyncio.TimeoutError:
             await hang()""", "[churn]\ncrash = 50%\n[pass]\noperations_ok = 100%"), code=1)
     check(run["workload"]["operations"]["hang"] == {"count": 6, "ok": 0}, run["workload"])
+    check(any("'hang' had lasted more than a minute" in warning for warning in run["warnings"]), run["warnings"])
 
 
 def a_stop_excuses_only_a_recent_and_expected_exception() -> None:
@@ -342,6 +366,21 @@ def a_plan_has_only_actions_that_run() -> None:
     for old, new, text in ((f"{max(times):.6f} 1 ", "300 1 ", "after work-end"), (" 1 crash", " 1 nat symmetric", "already started")):
         pathlib.Path("d.plan").write_text(plan.replace(old, new))
         check(text in sim("replay", "d.plan", code=2).stderr, new)
+
+
+def an_interrupted_run_writes_a_valid_plan() -> None:
+    program = "await asyncio.sleep(150); machine.check('x', False); print('failed'); await asyncio.Event().wait()"
+    arguments = ["run", scenario(program, "[churn]\nsession = fixed 10m\noffline = fixed 9s\nwarm_up = 0s"), "--duration", "300h", "--failed-plan", "i.plan"]
+    with subprocess.Popen([PROGRAM, "sim", *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
+        check(sum(1 for _, line in zip(range(3), filter(lambda line: "failed" in line, run.stderr))) == 3, "the program has not run")
+        run.terminate()
+        run.communicate(timeout=100)
+    check("false" in sim("replay", "i.plan", code=1).stderr, "the replay has another result")
+
+
+def a_sweep_counts_a_measured_zero() -> None:
+    summary = sim("sweep", scenario("await asyncio.sleep(machine.begin - machine.now); machine.record('local', 0)"), "--seeds", "1..3").stdout
+    check("operation p50" in summary and "traffic per node" in summary, summary)
 
 
 def a_stored_failure_is_a_failure_whatever_its_name() -> None:
@@ -433,6 +472,20 @@ def an_exception_that_python_discards_in_a_correct_program_only_warns() -> None:
         check("KeyError" in result("run", scenario(helpers + body, "settle = 1s"))["warnings"][0], "the interrupted group is silent")
         body = "with machine.measure('m'):\n  async with asyncio.TaskGroup() as group: group.create_task(fail(1, TimeoutError))"
         check(result("run", scenario(helpers + body, "settle = 1s"))["workload"]["operations"]["m"]["ok"] == 0, "a timeout has succeeded")
+
+
+def a_shield_ignores_a_timeout_and_no_library_or_future_hides_a_mistake() -> None:
+    helpers = "import contextlib\nasync def fail(t, e): await asyncio.sleep(t); raise e\nmachine.check('x', True)\n"
+    shielded = "try: await asyncio.wait_for(asyncio.shield(fail(2, {})), 1)\nexcept asyncio.TimeoutError: await asyncio.sleep(9)"
+    stack = "async with contextlib.AsyncExitStack() as s: s.push_async_callback(fail, 1, TimeoutError); s.callback(lambda: {}['k'])\n"
+    forwarded = "f = asyncio.get_running_loop().create_future()\ntry: {}['k']\nexcept KeyError as error: f.set_exception(error)\n"
+    for body, code, name in ((shielded.format("TimeoutError"), 0, None), (shielded.format("ValueError"), 0, "ValueError"),
+                             (shielded.format("KeyError"), 1, None), (f"try:\n  {stack}except TimeoutError: pass", 0, "KeyError"),
+                             (f"with machine.measure('m'):\n  {stack}", 0, "KeyError"),
+                             ("with contextlib.suppress(Exception): {}['k']", 0, "KeyError"), ("with contextlib.suppress(KeyError): {}['k']", 0, None),
+                             (forwarded, 0, "KeyError"), (forwarded + "del f", 0, "KeyError"), (forwarded + "f.exception()", 0, None)):
+        warnings = [text for text in result("run", scenario(helpers + body, "settle = 1s"), code=code)["warnings"] if "Error" in text]
+        check(name in warnings[0] if name and warnings else not name and not warnings, f"{body}: {warnings}")
 
 
 def a_caught_exception_keeps_no_variable_alive() -> None:
@@ -544,18 +597,21 @@ def faulty_programs_are_reported() -> None:
                             ("await asyncio.sleep(325); t = asyncio.create_task(asyncio.sleep('')); await asyncio.sleep(99)", "at 325.000 s", "TypeError"),
                             ("time.sleep(1)", "p.py:3: time.sleep blocks"),
                             ("import threading; threading.Event().wait(2)", "p.py:3: a wait for a thread"),
-                            ("machine.check('x', [True, False])", "always true"),
+                            ("machine.check('x', [True, False])", "p.py:3: invalid condition: expected True or False, got list"),
+                            ("try: machine.check('x y', False)\nexcept Exception: pass", "invalid name", "exception.ValueError"),
+                            ("try: machine.record('x')\nexcept Exception: pass", "exception.TypeError"),
+                            ("return False", "has returned False"),
                             ("ghostnet.Client().status()", "ghostnet.Client blocks"),
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
                             ("while True: await asyncio.sleep(0)", "p.py:3: the program has "),
-                            ("machine.check('x', 'detail', False)", "not a str"),
-                            ("machine.check('x', node.status())", "always true"),
-                            ("machine.check('x', (False for _ in 'a'))", "always true"),
+                            ("machine.check('x', node.status())", "got coroutine"),
                             ("async def fail(t, e): await asyncio.sleep(t); raise e\n"
                              "with machine.measure('m'): await asyncio.gather(fail(1, asyncio.TimeoutError), fail(2, AssertionError))\n"
                              "await asyncio.sleep(9)", "exception.AssertionError"),
                             ("import signal; signal.alarm(1)", "timer signal"),
                             ("import signal; signal.setitimer(signal.ITIMER_REAL, 1)", "timer signal"),
+                            ("return node.status()", "instead of awaiting it"),
+                            ("machine.measure('m')(main)", "not a decorator"),
                             ("os._exit(0)", "program.died")):
         errors = sim("run", scenario(body), code=1).stderr
         check(all(text in errors for text in expected), f"{body}: {errors}")
@@ -565,6 +621,22 @@ def faulty_programs_are_reported() -> None:
     body = "machine.shared.setdefault('lost', []).append(1)\nmachine.shared['kept'] = []\nmachine.shared['kept'] += [1]"
     warnings = [text for text in result("run", scenario(body))["warnings"] if "machine.shared" in text]
     check(len(warnings) == 1 and "'lost'" in warnings[0], warnings)
+    scenario("""
+        machine.shared['assigned'] = items = []
+        items.append(1)
+        machine.measure('m')
+        import logging; logging.captureWarnings(True); node.status()
+        try: machine.check('x', undefined)
+        except (OSError, Exception): pass""")
+    with open("p.py", "a") as file:
+        file.write("async def finalize(machines): pass\n")
+    warnings = str(result("run", "s.ini")["warnings"])
+    check(all(word in warnings for word in ("'assigned'", "without `with`", "caught a program's NameError", "finalize(machines)", "never awaited")), warnings)
+    scenario("machine.shared['nested'] = {'n': [0]}\nmachine.shared['nested']['n'][0] += 1\nmachine.shared['read'] = {'a', 1.5}\nmachine.shared['read']")
+    with open("p.py", "a") as file:
+        file.write("async def finish(machines):\n    with machines[0].measure('m'): raise asyncio.TimeoutError\n")
+    warnings = result("run", "s.ini")["warnings"]
+    check([word in str(warnings) for word in ("'nested'", "'read'", "in finish")] == [True, False, True], warnings)
     sim("run", scenario("{}[1]"), "--record", "early.plan", code=1)
     scenario("await asyncio.sleep(9); {}[1]")
     check("[pass]" in sim("replay", "early.plan", code=1).stderr, "the replay does not mention the criteria")
@@ -624,6 +696,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     os.chdir(temporary)
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
+         an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
@@ -631,7 +704,8 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
          a_caught_exception_keeps_no_variable_alive, garbage_is_collected_at_the_same_time_whatever_was_allocated, a_module_that_cannot_be_rewritten_is_refused,
          open_generators_close_in_the_order_of_their_start, wrong_clocks_end_with_the_other_faults, datetime_is_the_real_class_with_a_virtual_clock,
-         a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early,
+         a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early, the_order_of_a_set_of_tasks_is_not_the_order_of_creation,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
+         the_program_sees_only_its_own_tasks_and_can_pickle_a_clock, a_shield_ignores_a_timeout_and_no_library_or_future_hides_a_mistake,
          a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

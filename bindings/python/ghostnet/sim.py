@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
+import functools
 import itertools
 import os
 import pathlib
@@ -11,22 +11,40 @@ import re
 import urllib.parse
 from dataclasses import dataclass
 from random import Random
-from typing import Any, Iterator, MutableMapping, Protocol
+from typing import Any, Callable, ContextManager, Iterator, MutableMapping, NoReturn, Protocol, TypeVar, cast
 
 from . import aio, errors
 
 __all__ = ["Machine", "Shared"]
 
 _operation_ids = itertools.count()
+_running: dict[int, tuple[str, float]] = {}  # The name and start time of each measured block that has not ended.
+_Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
 class _Simulator(Protocol):
     now: float
     is_stopping: bool
+    label: str
+
+    def warn(self, text: str) -> None: ...
 
     def send(self, verb: str, name: str, number: int, text: str) -> None: ...
 
     def excuse(self, error: BaseException) -> None: ...
+
+    def refusal(self, text: str, name: str) -> Callable[..., NoReturn]: ...
+
+
+def _strict(method: _Method) -> _Method:
+    """Ends the run if the method fails. An except clause of the program could otherwise hide a check that never counted."""
+    @functools.wraps(method)
+    def call(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        try:
+            return method(self, *arguments, **keywords)
+        except Exception as error:
+            self._simulator.refusal(str(error), f"exception.{type(error).__name__}")()
+    return cast(_Method, call)
 
 
 def _checked(name: str) -> str:
@@ -35,14 +53,23 @@ def _checked(name: str) -> str:
     return name
 
 
+def _has_changed(value: Any, data: bytes) -> bool:
+    """Equal values can have different pickles, and not every class defines equality, so both tests must show a change."""
+    try:
+        original = pickle.loads(data)
+        return pickle.dumps(value) != pickle.dumps(original) and (value == original) is not True
+    except (pickle.PickleError, TypeError, ValueError, AttributeError):
+        return True
+
+
 class Shared(MutableMapping[str, Any]):
     """A dictionary outside the simulation, which all machines share and no fault affects. Reading returns a copy."""
 
     def __init__(self, folder: pathlib.Path) -> None:
         self._folder = folder
         self._awaited: list[str] = []  # The simulator warns about these keys at the end of the run.
-        self._copies: dict[str, tuple[Any, int]] = {}  # The latest copy of each container, and its original length.
-        self._unsaved: dict[str, None] = {}  # The keys whose copies have grown without an assignment.
+        self._copies: dict[str, tuple[Any, bytes]] = {}  # The object that was last read or assigned, and the stored bytes.
+        self._unsaved: dict[str, None] = {}  # The keys whose copies have changed without an assignment.
 
     def _path(self, key: str) -> pathlib.Path:
         if not isinstance(key, str) or len(key.encode()) > 80:
@@ -53,14 +80,13 @@ class Shared(MutableMapping[str, Any]):
         if not self._path(key).exists():
             raise KeyError(key)
         self._retire_copy(key)
-        value = pickle.loads(self._path(key).read_bytes())
-        if isinstance(value, (list, dict, set)):
-            self._copies[key] = value, len(value)
+        data = self._path(key).read_bytes()
+        value = pickle.loads(data)
+        self._copies[key] = value, data
         return value
 
     def _retire_copy(self, key: str) -> None:
-        value, length = self._copies.pop(key, ((), 0))
-        if len(value) > length:
+        if key in self._copies and _has_changed(*self._copies.pop(key)):
             self._unsaved[key] = None
 
     def _lost_changes(self) -> list[str]:
@@ -75,9 +101,9 @@ class Shared(MutableMapping[str, Any]):
 
     def __setitem__(self, key: str, value: Any) -> None:
         data = pickle.dumps(value)
-        self._copies.pop(key, None)
         self._path(key).unlink(missing_ok=True)  # Some file systems write a truncated file to the disk immediately.
         self._path(key).write_bytes(data)
+        self._copies[key] = value, data
 
     def __delitem__(self, key: str) -> None:
         if not self._path(key).exists():
@@ -105,6 +131,48 @@ class Shared(MutableMapping[str, Any]):
         return self[key]
 
 
+class _Measurement:
+    def __init__(self, simulator: _Simulator, name: str) -> None:
+        self._simulator, self._name = simulator, name
+        self._operation: int | None = None
+        self._is_used = False
+
+    def __del__(self) -> None:
+        if not self._is_used:
+            self._simulator.warn(f"measure('{self._name}') has recorded nothing, because it was called without `with`")
+
+    @_strict
+    def __call__(self, function: object) -> NoReturn:
+        raise TypeError("measure is not a decorator: write `with machine.measure(name):` inside the function")
+
+    @_strict
+    def __enter__(self) -> None:
+        if self._operation is not None:
+            raise TypeError("this measurement is already running: call machine.measure(name) for each operation")
+        self._operation, self._is_used = next(_operation_ids), True
+        _running[self._operation] = self._name, self._simulator.now
+        self._simulator.send("begin", self._name, self._operation, "")
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> bool:
+        operation, self._operation = self._operation or 0, None
+        if not isinstance(error, asyncio.CancelledError) or not self._simulator.is_stopping:
+            _running.pop(operation, None)
+        if error is None:
+            self._simulator.send("end", self._name, operation, "ok")
+            return False
+        causes = getattr(error, "exceptions", (error,))  # A TaskGroup raises a group.
+        is_fault = all(isinstance(cause, (errors.Error, asyncio.TimeoutError, TimeoutError)) for cause in causes)
+        result = getattr(causes[0], "code", "TIMEOUT") if is_fault else type(error).__name__
+        is_caught = is_fault and not any(isinstance(cause, errors.Invalid) for cause in causes)  # No fault causes Invalid.
+        if is_caught:
+            self._simulator.excuse(error)
+        if is_caught and self._simulator.label == "finish":
+            self._simulator.warn(f"{result} has ended the operation '{self._name}' in finish, so any later check in its block was skipped")
+        if operation not in _running:  # The simulator treats a shutdown like a crash.
+            self._simulator.send("end", self._name, operation, result)
+        return is_caught
+
+
 @dataclass(eq=False, repr=False)
 class Machine:
     """A simulated machine. All times are virtual seconds since the start of the run."""
@@ -124,38 +192,25 @@ class Machine:
         """The true time, which wrong clocks and suspension do not affect."""
         return self._simulator.now
 
+    @_strict
     def check(self, name: str, condition: object, detail: object = "the condition is false") -> bool:
         """Counts one check of an invariant. If `condition` is false, the run continues, but fails."""
-        if hasattr(condition, "__await__") or hasattr(condition, "__next__") or callable(condition):
-            raise TypeError(f"invalid condition {condition!r}: expected its result, because the object itself is always true")
-        if isinstance(condition, str) or (isinstance(condition, tuple) and [type(item) for item in condition] == [bool, str]):
-            raise TypeError(f"invalid condition {condition!r}: expected a truth value, not a {type(condition).__name__}. The detail is the third argument")
-        if isinstance(condition, (list, tuple, set)) and any(item is False for item in condition):
-            raise TypeError("invalid condition: expected a truth value, not a list of them, which is always true. Use all()")
         holds = bool(condition)
+        if holds and type(condition).__name__ not in ("bool", "bool_"):  # NumPy has its own class.
+            raise TypeError(f"invalid condition: expected True or False, got {type(condition).__name__}. Use a comparison, all() or bool()")
         self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")
         return holds
 
+    @_strict
     def record(self, name: str, seconds: float, result: str = "ok") -> None:
         """Records an operation that has just ended. Any result other than "ok" counts as a failure."""
         if not 0 <= seconds < 1e9:
             raise ValueError(f"invalid duration {seconds!r}: expected 0 to 1e9 seconds")
+        if not isinstance(result, str):
+            raise TypeError(f"invalid result {result!r}: expected 'ok' or the name of a failure")
         self._simulator.send("record", _checked(name), round(seconds * 1e6), _checked(result))
 
-    @contextlib.contextmanager
-    def measure(self, name: str) -> Iterator[None]:
+    @_strict
+    def measure(self, name: str) -> ContextManager[None]:
         """Records the block as an operation. A timeout, or a ghostnet.Error other than Invalid, is caught and becomes the result."""
-        operation, result = next(_operation_ids), "ok"
-        self._simulator.send("begin", _checked(name), operation, "")
-        try:
-            yield
-        except BaseException as error:
-            causes = getattr(error, "exceptions", (error,))  # A TaskGroup raises a group.
-            is_fault = all(isinstance(cause, (errors.Error, asyncio.TimeoutError, TimeoutError)) for cause in causes)
-            result = getattr(causes[0], "code", "TIMEOUT") if is_fault else type(error).__name__
-            if not is_fault or any(isinstance(cause, errors.Invalid) for cause in causes):  # No fault causes Invalid.
-                raise
-            self._simulator.excuse(error)
-        finally:
-            if result != "CancelledError" or not self._simulator.is_stopping:  # The simulator treats a shutdown like a crash.
-                self._simulator.send("end", name, operation, result)
+        return _Measurement(self._simulator, _checked(name))

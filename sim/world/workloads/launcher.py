@@ -28,6 +28,7 @@ from ghostnet import aio, sim
 from virtual_time import SETUP, Loop, Simulator, finalize_modules, isolate
 
 FINISH_SECONDS = 600
+HANG_SECONDS = 60
 UPTIME_US, REBOOT_US = (60_000_000, 86_400_000_000), (5_000_000, 60_000_000)  # The monotonic clock at a first and at a later start.
 
 
@@ -48,6 +49,9 @@ def load(simulator: Simulator, path: pathlib.Path) -> Any:
         simulator.fail(SETUP, f"{path.name}: expected `async def main(node, machine)`")
     if hasattr(module, "finish") and not inspect.iscoroutinefunction(module.finish):
         simulator.fail(SETUP, f"{path.name}: expected `async def finish(machines)`")
+    for name, value in vars(module).items():
+        if not hasattr(module, "finish") and inspect.iscoroutinefunction(value) and [*inspect.signature(value).parameters] == ["machines"]:
+            simulator.warn(f"{name}(machines) does not run at the end, because its name is not finish")
     return module
 
 
@@ -58,9 +62,12 @@ def check_built_in_arguments(simulator: Simulator, name: str, words: list[str]) 
         simulator.fail(SETUP, f"invalid arguments '{shlex.join(words)}' of the workload {name}: expected at most {expected}, positive and without a unit")
 
 
-def warn_of_shared_keys(simulator: Simulator, machine: sim.Machine) -> None:
+def warn_of_unfinished_work(simulator: Simulator, machine: sim.Machine) -> None:
+    for name, began in sim._running.values():
+        if machine.now >= began + HANG_SECONDS:
+            simulator.warn(f"the operation '{name}' had lasted more than a minute when its program stopped")
     for key in machine.shared._lost_changes():
-        simulator.warn(f"a program has added to a copy of machine.shared[{key!r}] without assigning it")
+        simulator.warn(f"a program has changed a copy of machine.shared[{key!r}] without assigning it")
     for key in machine.shared._awaited:
         if machine.now > machine.end and key not in machine.shared:
             simulator.warn(f"a program was still waiting for machine.shared[{key!r}] at the end of the run")
@@ -99,7 +106,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
         return
     enter_home(machines[0].folder, order["finish"])
     loop = Loop(simulator)
-    simulator.exit_checks.append(lambda: warn_of_shared_keys(simulator, machines[0]))
+    simulator.exit_checks.append(lambda: warn_of_unfinished_work(simulator, machines[0]))
     uptime_us = random.Random(f"{seed} uptime").randrange(*(UPTIME_US if machines[0].starts == 1 else REBOOT_US))
     isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines}, root / "sources")
     program = load(simulator, path)

@@ -10,6 +10,7 @@ import contextlib
 import copy
 import importlib.machinery
 import os
+import re
 import sys
 import sysconfig
 import traceback
@@ -20,6 +21,7 @@ from ghostnet import errors
 
 IO_ERRORS = (errors.Error, asyncio.TimeoutError, TimeoutError, ConnectionError, asyncio.IncompleteReadError)
 LIBRARIES = (sysconfig.get_path("stdlib") + os.sep, os.path.dirname(errors.__file__) + os.sep)
+CATCH_ALL = re.compile(r"\b(Base)?Exception\b")
 HOOKS = "__ghostnet_uncaught__"  # The rewritten code finds the Ledger under this built-in name.
 CAUGHT = "__ghostnet_caught__"  # This attribute marks an exception that the program has caught.
 EXPECTED = "__ghostnet_expected__"  # This attribute marks an exception that asyncio.gather will return as a result.
@@ -104,9 +106,11 @@ class Rewriter(ast.NodeTransformer):
         cleanups = [_is_cleanup(clause) for clause in node.handlers]
         self.generic_visit(node)
         for clause, is_cleanup in zip(node.handlers, cleanups):
-            clause.body.insert(0, _parse(f"{HOOKS}.{'note' if is_cleanup else 'catch'}()", clause.body[0]))
+            types = ast.unparse(clause.type) if clause.type else "BaseException"
+            call = "note()" if is_cleanup else f"catch({bool(CATCH_ALL.search(types))})"
+            clause.body.insert(0, _parse(f"{HOOKS}.{call}", clause.body[0]))
             if not is_cleanup and not any(isinstance(part, ast.Call) for part in ast.walk(clause.type or ast.Pass())):
-                self.clauses.append(Clause(lines, self._function, ast.unparse(clause.type) if clause.type else "BaseException"))
+                self.clauses.append(Clause(lines, self._function, types))
         if not node.finalbody:
             return node
         outer = _parse("try: pass\nfinally: pass", node)
@@ -146,9 +150,9 @@ class Note(NamedTuple):
 class Ledger:
     """The exceptions, other than I/O errors, that the program has raised and has not caught yet."""
 
-    def __init__(self, now: Callable[[], float], fail: Callable[[BaseException], NoReturn]) -> None:
+    def __init__(self, now: Callable[[], float], fail: Callable[[BaseException], NoReturn], warn: Callable[[str, BaseException], None]) -> None:
         self.notes: dict[int, Note] = {}
-        self._now, self._fail = now, fail
+        self._now, self._fail, self._warn = now, fail, warn
         self._clauses: dict[str, list[Clause]] = {}  # The keys are the paths of the rewritten modules.
 
     def install(self, read: Callable[[str], bytes]) -> None:
@@ -159,6 +163,19 @@ class Ledger:
             is_library = loader.path.startswith(LIBRARIES) or is_installed(loader.path)
             return real(loader, name) if is_library else self._compile(read(loader.path), loader.path)
 
+        def push_callback(stack: Any, callback: Any, is_sync: bool = True, real: Any = getattr(contextlib.ExitStack, "_push_exit_callback")) -> None:
+            def call(kind: Any, error: BaseException | None, trace: Any) -> Any:
+                self._warn_unless_noted(error)  # ExitStack does not always record this error as the context of a later one.
+                return callback(kind, error, trace)
+            real(stack, call, is_sync)
+
+        def suppress(manager: Any, kind: Any, error: BaseException | None, trace: Any, real: Any = contextlib.suppress.__exit__) -> Any:
+            if error and is_mistake(error) and isinstance(Exception(), manager._exceptions) and self.is_program(sys._getframe(1)):
+                self._warn("a clause for all exceptions has caught", error)
+            return real(manager, kind, error, trace)
+
+        setattr(contextlib.suppress, "__exit__", suppress)
+        setattr(getattr(contextlib, "_BaseExitStack"), "_push_exit_callback", push_callback)
         setattr(builtins, HOOKS, self)
         setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
 
@@ -198,6 +215,17 @@ class Ledger:
         """Returns the uncaught exceptions of the program that `error` has replaced."""
         return [old for old in _chain(error.__context__, "__context__") if _is_followed(old) and CAUGHT not in vars(old) and self._has_passed_program(old)]
 
+    def _warn_unless_noted(self, error: BaseException | None) -> None:
+        """Only warns of a mistake that a library's cleanup holds or has replaced, because the library may handle the mistake."""
+        if error and is_mistake(error) and id(error) not in self.notes and CAUGHT not in vars(error) and self._has_passed_program(error):
+            self._warn("cleanup code in a library may have hidden", error)
+
+    def _check_context(self, error: BaseException) -> None:
+        causes = [id(cause) for cause in _chain(error, "__cause__")]
+        for old in self.replaced_by(error):
+            if id(old) not in causes:
+                self._warn_unless_noted(old)
+
     def expect(self, error: BaseException) -> None:
         vars(error)[EXPECTED] = True
 
@@ -222,6 +250,7 @@ class Ledger:
         """Notes the exception before cleanup code runs."""
         error, frame = sys.exc_info()[1], sys._getframe(1)
         assert error is not None
+        self._check_context(error)
         if isinstance(error, AssertionError):
             for caller, line in list(traceback.walk_stack(frame))[1:]:
                 error.__traceback__ = TracebackType(error.__traceback__, caller, caller.f_lasti, line)
@@ -244,8 +273,13 @@ class Ledger:
     def exit(self, block: int) -> None:
         self.forget([note.error for note in self._notes_of(block)])
 
-    def catch(self) -> None:
-        self.forget([sys.exc_info()[1]])
+    def catch(self, catches_all: bool) -> None:
+        error = sys.exc_info()[1]
+        assert error is not None
+        for member in filter(is_mistake, members(error) if catches_all else ()):
+            self._warn("a clause for all exceptions has caught", member)
+        self._check_context(error)
+        self.forget([error])
 
     def leave(self) -> None:
         """Removes the note of an exception that has survived a function's cleanup, because the caller may be a library that catches it."""

@@ -2,11 +2,13 @@
 import asyncio
 import builtins
 import datetime
+import functools
 import gc
 import hashlib
 import io
 import itertools
 import json
+import logging
 import math
 import os
 import pathlib
@@ -23,8 +25,8 @@ import weakref
 from signal import setitimer  # isolate() refuses the module's function to the program.
 from typing import Any, Callable, Coroutine, NoReturn
 
-from ghostnet import _http, aio
-from uncaught import EXPECTED, HOOKS, Ledger, has_ended_in_package, is_installed, is_io_error, is_mistake, members
+from ghostnet import _http, aio, sim
+from uncaught import CAUGHT, EXPECTED, HOOKS, Ledger, has_ended_in_package, is_installed, is_io_error, is_mistake, members
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
@@ -33,7 +35,7 @@ WRITE_RETRY_SECONDS = 0.002
 FULL_COLLECTION_TURNS = 256
 TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
 AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
-HIDDEN = (__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
+HIDDEN = (__file__, sim.__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 HANDLER_WARNING = "a signal handler never runs, because a graceful shutdown cancels main instead"
 LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
 STANDARD = os.path.dirname(os.__file__) + os.sep
@@ -99,7 +101,7 @@ class Simulator:
         self._busy_turns = self.turn_ticks = 0
         self.loop: asyncio.AbstractEventLoop | None = None
         self.exit_checks: list[Callable[[], None]] = []
-        self.uncaught = Ledger(lambda: self.now, self.fail_with)
+        self.uncaught = Ledger(lambda: self.now, self.fail_with, self._warn_of_hidden)
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
 
@@ -145,6 +147,9 @@ class Simulator:
             self.fail_with(error)
         self.uncaught.forget([error])
         self.warn(f"no except clause of a program has caught {_describe(error)}")
+
+    def _warn_of_hidden(self, cause: str, error: BaseException) -> None:
+        self.warn(f"{cause} a program's {_describe(error)}")
 
     def is_excused_by_stop(self, error: BaseException, raised_at: float, may_be_expected: bool) -> bool:
         """Returns true, and warns, if the machine has stopped while the program could still have handled the exception."""
@@ -201,14 +206,15 @@ class Simulator:
 
 # ---- The event loop ----
 
-_serial_numbers = itertools.count()
+_timer_numbers = itertools.count()
+_addresses = random.Random()  # isolate() seeds this substitute for the addresses of objects.
 
 
-def _serial_hash(self: Any) -> int:
-    """Replaces the hash of an address, so that a set of tasks has the same order in every run."""
-    if not hasattr(self, "_serial_number"):
-        self._serial_number = next(_serial_numbers)
-    return int(self._serial_number)
+def _seeded_hash(self: Any) -> int:
+    """Replaces the hash of an address, so that the order of a set of tasks is arbitrary, but follows the seed."""
+    if not hasattr(self, "_address"):
+        self._address = _addresses.getrandbits(60)
+    return int(self._address)
 
 
 def _exception(self: Any) -> BaseException | None:
@@ -221,7 +227,7 @@ def _exception(self: Any) -> BaseException | None:
 
 
 class Task(asyncio.Task[Any]):
-    __hash__, exception = _serial_hash, _exception
+    __hash__, exception = _seeded_hash, _exception
     was_cancelled = False
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -236,16 +242,20 @@ class Task(asyncio.Task[Any]):
 
 
 class Future(asyncio.Future[Any]):
-    __hash__, exception = _serial_hash, _exception
+    __hash__, exception = _seeded_hash, _exception
+
+    def set_exception(self, exception: Any) -> None:
+        super().set_exception(exception)
+        getattr(self.get_loop(), "failed_futures").add(self)
 
 
 class Timer(asyncio.TimerHandle):
     """Fires after the earlier timers with the same deadline. With a real clock, those deadlines would differ."""
-    __hash__ = _serial_hash
+    __hash__ = _seeded_hash
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self._order = self.when(), hash(self)
+        self._order = self.when(), next(_timer_numbers)
 
     def __lt__(self, other: Any) -> bool:
         return bool(self._order < other._order)
@@ -286,6 +296,7 @@ class Loop(asyncio.SelectorEventLoop):
         super().__init__(self._turns)
         self._clock_resolution, self._asyncgens = 1e-7, Generators()
         self._failed: weakref.WeakSet[Any] = weakref.WeakSet()
+        self.failed_futures: weakref.WeakSet[Any] = weakref.WeakSet()
         simulator.loop = self
         simulator.exit_checks.append(self._check_failed_tasks)
         asyncio.set_event_loop(self)
@@ -322,7 +333,7 @@ class Loop(asyncio.SelectorEventLoop):
     def on_task_done(self, task: Any) -> None:
         if task._exception is not None:
             self._simulator.uncaught.note_task(task._exception, not task._log_traceback)
-        if task._log_traceback:
+        if task._log_traceback and not getattr(task, "is_shielded", False):
             task.failed_at = self._simulator.now
             self._failed.add(task)
 
@@ -330,6 +341,14 @@ class Loop(asyncio.SelectorEventLoop):
         for task in self._failed:
             if task._log_traceback:
                 self.default_exception_handler({"message": "", "future": task, "exception": task.exception()})
+        for future in sorted(self.failed_futures, key=hash):
+            if future._log_traceback:
+                self._warn_of_unretrieved(future._exception)
+
+    def _warn_of_unretrieved(self, error: BaseException) -> None:
+        """Also reports an exception that the program has caught, because the program has passed that exception to a future."""
+        if not is_io_error(error):
+            self._simulator.warn(f"a program has not retrieved a future's {_describe(error)}")
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Applies the simulator's rules first, so that a handler of the program cannot hide an exception."""
@@ -348,6 +367,8 @@ class Loop(asyncio.SelectorEventLoop):
             return
         if task and (not hasattr(task, "failed_at") or context["message"].endswith("in shielded future")):
             simulator.uncaught.add(error)  # asyncio only logs such an exception, which the program may catch elsewhere.
+            if CAUGHT in vars(error) and isinstance(task, Future):
+                self._warn_of_unretrieved(error)
             return
         if task:
             print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
@@ -363,17 +384,26 @@ class Loop(asyncio.SelectorEventLoop):
             return func(*args)
         return self.create_task(call())
 
+    def _run_until_done(self, task: asyncio.Task[Any]) -> None:
+        """Does not retrieve the task's exception, and starts no task that the program could find in asyncio.all_tasks."""
+        done = self.create_future()
+        task.add_done_callback(done.set_result)
+        self.run_until_complete(done)
+
     def run_program(self, coroutine: Coroutine[Any, Any, Any]) -> None:
         """Works like asyncio.run."""
         main = self._turns.main = self.create_task(coroutine)
-        self.run_until_complete(asyncio.wait([main]))
-        if not main.cancelled():
-            main.result()
+        self._run_until_done(main)
+        name = "finish" if self._simulator.label == "finish" else "main"
+        if not main.cancelled() and hasattr(main.result(), "__await__"):
+            self._simulator.refusal(f"{name} has returned a coroutine or task instead of awaiting it", "program.unfinished")()
+        if not main.cancelled() and main.result() is False:
+            self._simulator.refusal(f"{name} has returned False. Use machine.check to report a failure", "program.unfinished")()
         if not self._simulator.is_stopping and not main.cancelled() and any(map(_is_abandoned, asyncio.all_tasks(self))):
-            name = "finish" if self._simulator.label == "finish" else "main"
             self._simulator.refusal(f"{name} has returned before one of its tasks. Await or cancel each task", "program.unfinished")()
-        if others := [task for task in asyncio.all_tasks(self) if task.cancel()]:
-            self.run_until_complete(asyncio.wait(others))
+        others = [task for task in asyncio.all_tasks(self) if task.cancel()]
+        for task in others:
+            self._run_until_done(task)
         for task in others:
             if not task.cancelled():
                 task.result()
@@ -397,6 +427,23 @@ class Output(io.TextIOWrapper):
         return len(text)
 
 
+class Builtin(functools.partial[Any]):
+    """Behaves like a built-in function: it does not bind as a method, and it is copied and pickled by its name."""
+    __name__: str
+
+    def __get__(self, instance: object, owner: object = None) -> "Builtin":
+        return self
+
+    def __reduce__(self) -> Any:
+        return self.__name__
+
+
+def _replace(module: Any, name: str, function: Callable[..., Any]) -> None:
+    builtin = Builtin(function)
+    vars(builtin).update(__module__=module.__name__, __name__=name, __qualname__=name)
+    setattr(module, name, builtin)
+
+
 def _replace_datetime_now() -> None:
     """Changes the built-in class itself. Existing objects, such as datetime.min, would not be instances of a subclass."""
     def now(cls: Any, tz: datetime.tzinfo | None = None) -> Any:
@@ -414,32 +461,35 @@ def _replace_clocks(simulator: Simulator, uptime_us: int) -> None:
     simulator.monotonic_offset_us = uptime_us - simulator.monotonic_us
     simulator.monotonic_us = uptime_us
     for name, field in (("time", "wall_us"), ("monotonic", "monotonic_us"), ("perf_counter", "monotonic_us")):
-        setattr(time, name, staticmethod(lambda field=field: getattr(simulator, field) / 1e6))
-        setattr(time, f"{name}_ns", staticmethod(lambda field=field: getattr(simulator, field) * 1000))
+        _replace(time, name, lambda field=field: getattr(simulator, field) / 1e6)
+        _replace(time, f"{name}_ns", lambda field=field: getattr(simulator, field) * 1000)
     for name in ("gmtime", "localtime", "ctime"):
-        setattr(time, name, staticmethod(lambda at=None, real=getattr(time, name): real(time.time() if at is None else at)))
-    setattr(time, "asctime", staticmethod(lambda at=None, real=time.asctime: real(at or time.localtime())))
-    setattr(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
+        _replace(time, name, lambda at=None, real=getattr(time, name): real(time.time() if at is None else at))
+    _replace(time, "asctime", lambda at=None, real=time.asctime: real(at or time.localtime()))
+    _replace(time, "strftime", lambda form, at=None, real=time.strftime: real(form, at or time.localtime()))
     booted_us = round(simulator.now * 1e6) - simulator.monotonic_us  # CLOCK_BOOTTIME also counts the time of a suspend.
-    clocks = {time.CLOCK_REALTIME: time.time_ns, time.CLOCK_BOOTTIME: lambda: (round(simulator.now * 1e6) - booted_us) * 1000}
-    setattr(time, "clock_gettime_ns", lambda clock: clocks.get(clock, time.monotonic_ns)())
-    setattr(time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9)
+    clocks = {time.CLOCK_REALTIME: time.time_ns, time.CLOCK_TAI: time.time_ns,
+              time.CLOCK_BOOTTIME: lambda: (round(simulator.now * 1e6) - booted_us) * 1000}
+    _replace(time, "clock_gettime_ns", lambda clock: clocks.get(clock, time.monotonic_ns)())
+    _replace(time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9)
     _replace_datetime_now()
 
 
 def _replace_randomness(seed: str) -> None:
     entropy = random.Random(seed).randbytes
-    setattr(os, "urandom", entropy)
+    _replace(os, "urandom", entropy)
     setattr(random, "_urandom", entropy)
     setattr(random.Random, "seed", lambda self, a=None, version=2, real=random.Random.seed: real(self, entropy(16) if a is None else a, version))
     setattr(random, "seed", getattr(random, "_inst").seed)
     random.seed()
+    _addresses.seed(f"{seed} addresses")
     setattr(asyncio.events, "TimerHandle", Timer)
-    setattr(asyncio.Event, "__hash__", _serial_hash)
-    setattr(getattr(asyncio.tasks, "_GatheringFuture"), "__hash__", _serial_hash)
-    setattr(os, "getrandom", lambda size, flags=0: entropy(size))
+    setattr(asyncio.Event, "__hash__", _seeded_hash)
+    setattr(getattr(asyncio.tasks, "_GatheringFuture"), "__hash__", _seeded_hash)
+    _replace(os, "getrandom", lambda size, flags=0: entropy(size))
     # The original starts the coroutines in the order of their addresses.
-    setattr(asyncio, "as_completed", lambda fs, real=asyncio.as_completed, **options: real([*map(asyncio.ensure_future, dict.fromkeys(fs))], **options))
+    _replace(asyncio, "as_completed", lambda fs, real=asyncio.as_completed, **options:
+             real([*map(asyncio.ensure_future, sorted(dict.fromkeys(fs), key=lambda _: _addresses.random()))], **options))
 
 
 def _report_discarded_errors(simulator: Simulator) -> None:
@@ -447,17 +497,25 @@ def _report_discarded_errors(simulator: Simulator) -> None:
     def on_warning(message: Warning | str, category: type[Warning], filename: str, lineno: int, *rest: object) -> None:
         simulator.warn(f"{os.path.basename(filename)}:{lineno}: {category.__name__}: {message}")
 
+    def shield(arg: Any, real: Any = asyncio.shield) -> Any:
+        """A shielded task may outlive its waiter, so its exception counts as unnoticed and not as unretrieved."""
+        inner = asyncio.ensure_future(arg)
+        setattr(inner, "is_shielded", True)
+        return real(inner)
+
     def on_unraisable(event: Any) -> None:
         if isinstance(event.exc_value, AssertionError):
             simulator.fail_with(event.exc_value)
         simulator.warn(f"Python has ignored a finalizer's {_describe(event.exc_value)}")
 
     setattr(warnings, "showwarning", on_warning)
+    _replace(logging, "captureWarnings", lambda capture: None)  # The original would replace on_warning.
     sys.unraisablehook = on_unraisable
     setattr(asyncio, "Task", Task)
+    _replace(asyncio, "shield", shield)
     setattr(getattr(asyncio.tasks, "_GatheringFuture"), "exception", _exception)
-    setattr(asyncio, "gather", lambda *tasks, real=asyncio.gather, return_exceptions=False:
-            getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
+    _replace(asyncio, "gather", lambda *tasks, real=asyncio.gather, return_exceptions=False:
+             getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
 
 
 def _take_over_signals(simulator: Simulator) -> None:
@@ -476,9 +534,9 @@ def _take_over_signals(simulator: Simulator) -> None:
     refuse = simulator.refusal("a timer signal would use real time. Use asyncio.timeout or loop.call_later")
     signal.signal(signal.SIGPROF, simulator.refusal(f"the program has computed for {TURN_CPU_SECONDS} CPU seconds without waiting. asyncio.sleep(0) does not wait"))
     signal.signal(signal.SIGALRM, count_tick)
-    setattr(signal, "signal", install)
-    setattr(signal, "alarm", lambda seconds: refuse() if seconds else 0)
-    setattr(signal, "setitimer", lambda which, seconds, interval=0.0: refuse() if seconds else (0.0, 0.0))
+    _replace(signal, "signal", install)
+    _replace(signal, "alarm", lambda seconds: refuse() if seconds else 0)
+    _replace(signal, "setitimer", lambda which, seconds, interval=0.0: refuse() if seconds else (0.0, 0.0))
 
 
 def _read_once(sources: pathlib.Path, path: str) -> bytes:
@@ -518,10 +576,10 @@ def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], 
     simulator.uncaught.install(lambda path: _read_once(sources, path))
     sys.stdout = sys.stderr = Output(simulator)
     sys.addaudithook(audit)
-    setattr(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))
+    _replace(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))
     setattr(threading.Thread, "start", simulator.refusal("a thread would run in real time. Use an asyncio task"))
     setattr(threading.Condition, "wait", lambda self, timeout=None: timeout != 0 and
             simulator.refusal("a wait for a thread would use real time. Use asyncio.Event or asyncio.Queue")())
     setattr(_http.BlockingWaiter, "wait", simulator.refusal("ghostnet.Client blocks the simulation. Use ghostnet.aio.Client"))
     setattr(aio.Peer, "_start", simulator.refusal("a Peer would use the real network. Use the node that main receives"))
-    setattr(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
+    _replace(asyncio, "run", simulator.refusal('asyncio.run would use real time. Call it under `if __name__ == "__main__"`'))
