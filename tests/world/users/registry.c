@@ -4,10 +4,12 @@
 
 #include "base/check.h"
 #include "sim/world/faults.h"
+#include "sim/world/system/machine.h"
 #include "tests/world/users/spaces.h"
 
 #define BATCH_KEYS 20U
 #define HEARTBEAT_S 2U
+#define CLOCK_SLACK_S 10
 #define SETTLE_TIME GN_SECONDS(30)
 #define COMMIT_TIME GN_SECONDS(1)
 #define SPREAD_TIME GN_SECONDS(5) /* The time in which a deletion reaches the other members. */
@@ -20,6 +22,7 @@ struct holder {
     struct request *request;
     gn_time_us joined_at, requested_at, vanished_at;
     struct event deadline;
+    bool blames_clock; /* The node has ended the request because its clock is slow. */
     /* A program behind a proxy posts heartbeats, and watches the space with heartbeats from the node. */
     enum origin { LOCAL, REMOTE, PROXY } from;
     struct request *watch;
@@ -59,9 +62,22 @@ static void on_heartbeat_due(struct event *e)
     scheduler_add(e, scheduler_now() + GN_SECONDS(h->ttl_s) / 5);
 }
 
+/* Returns true if the manual allows the node to refuse the key's expiry, because another clock is far ahead. */
+static bool has_slow_clock(const struct holder *h)
+{
+    const time_t own = machine_wall_clock(machine_at(h->node)).tv_sec;
+    for (unsigned node = 0; node < MACHINES_MAX; node++) {
+        const time_t lead = machine_wall_clock(machine_at(node)).tv_sec - own;
+        if (spaces_joined_at(h->space, node) != 0 && lead >= CLOCK_SLACK_S && lead >= (time_t)h->ttl_s / 2)
+            return true;
+    }
+    return false;
+}
+
 static void on_hold_line(void *context, json_t *line)
 {
     struct holder *h = context;
+    h->blames_clock = strstr(text_field(json_object_get(line, "error"), "detail"), "clock is behind") != NULL;
     if (!json_object_get(line, "held"))
         return;
     h->state = HOLDING;
@@ -78,7 +94,7 @@ static void on_hold_ended(void *context, const struct response *r)
 {
     struct holder *h = context;
     (void)r;
-    if (h->state == HOLDING && is_undisturbed(h))
+    if (h->state == HOLDING && is_undisturbed(h) && !(h->blames_clock && has_slow_clock(h)))
         world_fail("held-key", "node %u stopped holding key %u for a running program", h->node, index_of(h));
     h->state = ENDED;
 }
