@@ -241,12 +241,14 @@ static void notify_moved_peers(struct gn_traversal_relay_server *s)
                                                        .addr = moved.peer.addr});
 }
 
-/* A client renews its reservation as soon as it has moved, which can be before the connection has its new path. */
+/* A client renews its reservation as soon as it has moved, which can be before the connection has its new path. The
+ * connection of a restarted client's previous process can also take the reservation, and then end. */
 static void follow_client(struct client *v)
 {
     const struct gn_addr addr = gn_traversal_stream_addr(v->stream);
+    const bool is_reserved = gn_relay_user_of(v->server->relay, gn_traversal_stream_peer(v->stream)) != NULL;
 
-    if (gn_addr_is_usable(&addr) && !gn_addr_is_relayed(&addr) && !gn_addr_eq(&addr, &v->addr))
+    if (gn_addr_is_usable(&addr) && !gn_addr_is_relayed(&addr) && (!is_reserved || !gn_addr_eq(&addr, &v->addr)))
         on_reserve(v);
 }
 
