@@ -91,8 +91,9 @@ struct gn_host {
     /* Number of Diffie-Hellman computations that had been done when flush_after_agreement last ran. */
     uint64_t agreements;
     bool stepping;
-    bool is_newcomer; /* See gn_host_set_newcomer. */
-    bool has_left;    /* gn_host_leave has been called. */
+    bool is_newcomer;             /* See gn_host_set_newcomer. */
+    bool has_left;                /* gn_host_leave has been called. */
+    gn_time_us duplicate_warn_at; /* The earliest time of the next warning about a duplicate identity. */
 
     struct gn_replies replies;
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
@@ -820,6 +821,16 @@ static void note_membership(struct gn_host *h, struct gn_slice body)
         h->is_newcomer = reply.from_newcomer;
 }
 
+/* A copy of the data folder, as in a machine image, has the same identity. Peers treat both nodes as one. */
+static void warn_of_duplicate(struct gn_host *h, const struct gn_contact *responder, gn_time_us now)
+{
+    if (now < h->duplicate_warn_at || !gn_seal_is_duplicate(h->seal, responder))
+        return;
+    h->duplicate_warn_at = gn_time_add(now, GN_MINUTES(10));
+    GN_LOG(h->config.log, GN_LOG_WARN, "identity.twice", GN_F_ADDR("addr", &responder->addr),
+           GN_F_STR("what", "another node is using this node's identity"));
+}
+
 static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct gn_udp_packet *packet)
 {
     struct gn_seal_event ev;
@@ -835,6 +846,7 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
         input_query(h, &ev);
         break;
     case GN_SEAL_REPLY: {
+        warn_of_duplicate(h, &ev.from, now);
         if (by == h->udp)
             gn_nat_type_hear(&h->nat_type, &ev.from.addr, &ev.observed, now);
         if (h->paths && h->paths->answered(h->paths->data, ev.cookie, &ev.from))

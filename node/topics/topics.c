@@ -569,11 +569,11 @@ static void topics_end_posts(struct gn_topics *t)
  *
  * If a copy of the data folder runs elsewhere, members treat both nodes as one and messages get lost. Each node
  * announces itself in its topics, including the topics of spaces. A node that finds an announcement with its own id
- * and a foreign address pings that address, and only a node with the same key can reply. Former addresses of this
- * node are skipped, because they may still lead back to it.
+ * and a foreign address pings that address, and the host warns of the reply. Former addresses of this node are
+ * skipped, because they may still lead back to it.
  */
 
-#define DUPLICATE_WARN_INTERVAL GN_MINUTES(10) /* Minimum time between two warnings about a duplicate identity. */
+#define DUPLICATE_PING_INTERVAL GN_MINUTES(10) /* The pause after a duplicate has replied. */
 #define DUPLICATE_PING_TIMEOUT GN_SECONDS(3)
 #define DUPLICATE_ANNOUNCE_DELAY \
     GN_SECONDS(3) /* Delay before announcing again after a duplicate identity was detected. It allows for clock skew, \
@@ -608,8 +608,6 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
     if (!t || event->err || is_known_own_addr(t, &addr))
         return;
     t->duplicate_at = gn_os_clock_now();
-    GN_LOG(t->config.log, GN_LOG_WARN, "identity.twice", GN_F_ADDR("addr", &addr),
-           GN_F_STR("what", "another node is using this node's identity"));
     /* Announce again, so that the other node with this identity finds a record that is newer than its own start and
      * also logs a warning. */
     if (topic)
@@ -623,7 +621,7 @@ static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topi
 {
     const gn_time_us now = gn_os_clock_now();
     topics_note_addrs(t);
-    if ((t->duplicate_at && now - t->duplicate_at < DUPLICATE_WARN_INTERVAL) || own->addrs_len == 0 ||
+    if ((t->duplicate_at && now - t->duplicate_at < DUPLICATE_PING_INTERVAL) || own->addrs_len == 0 ||
         is_known_own_addr(t, &own->addrs[0]) || own->expiry <= topic->joined_wall + GN_TOPICS_ANNOUNCE_FOR_S)
         return;
     const struct gn_command ping = {.type = GN_CMD_PING,

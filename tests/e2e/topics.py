@@ -184,6 +184,17 @@ def two_nodes_with_one_identity_are_told():
         second.end()
 
 
+def a_copy_that_bootstraps_from_its_original_is_warned():
+    with Swarm() as swarm:
+        original, copy = swarm.start(2)
+        copy.stop()
+        shutil.copy(os.path.join(original.dir, "identity.key"), copy.dir)
+        shutil.rmtree(os.path.join(copy.dir, "store"))
+        copy.options[-1] = original.listen
+        copy.start().wait_ready()
+        wait_for("the warning", lambda: b"another node is using this node's identity" in copy.cli("doctor").stdout)
+
+
 def who_is_alone_in_a_topic_hears_himself_at_once():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
@@ -216,5 +227,5 @@ def what_cannot_be_is_told():
 
 main(subscribers_hear_each_other_also_when_one_is_killed_and_one_comes_late, who_does_not_listen_may_publish_too,
      who_was_killed_and_is_back_is_in_the_topic_at_once, who_subscribes_and_reaches_nobody_is_told_why,
-     two_nodes_with_one_identity_are_told, who_is_alone_in_a_topic_hears_himself_at_once,
-     what_cannot_be_is_told)
+     a_copy_that_bootstraps_from_its_original_is_warned, two_nodes_with_one_identity_are_told,
+     who_is_alone_in_a_topic_hears_himself_at_once, what_cannot_be_is_told)

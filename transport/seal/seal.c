@@ -89,6 +89,15 @@ void gn_seal_epoch_key(const struct gn_seal *s, uint8_t epk[32])
     memcpy(epk, s->context.epochs.kept[0].pair.pk, 32);
 }
 
+bool gn_seal_is_duplicate(const struct gn_seal *s, const struct gn_contact *responder)
+{
+    uint8_t tag[4];
+    if (!gn_id_eq(&responder->id, gn_seal_id(s)))
+        return false;
+    gn_seal_keys_dst_tag(tag, responder->epk);
+    return gn_seal_epochs_find(&s->context.epochs, tag) == NULL;
+}
+
 /* ---- Time ------------------------------------------------------------------------------------------------------- */
 
 static void note_time(struct gn_seal *s, gn_time_us now, gn_wall_s wall)

@@ -2,7 +2,7 @@
  *
  * Call sodium_init once before using this module. Only one thread may use a seal at a time. The module does no I/O:
  * the caller supplies the monotonic time (`now`), the machine's wall clock (`wall`) and a random seed. No state is
- * kept for an unauthenticated packet. The format is in docs/reference/protocol.md, "Sealed datagrams".
+ * kept for an unauthenticated packet. The format is in docs/protocol/dht.md, "Sealed datagrams".
  */
 #ifndef GN_TRANSPORT_SEAL_SEAL_H
 #define GN_TRANSPORT_SEAL_SEAL_H
@@ -118,6 +118,8 @@ void gn_seal_set_keyed(struct gn_seal *s, bool has_network_key);
 const struct gn_id *gn_seal_id(const struct gn_seal *s);
 /* Copies this node's current short-lived public key (epoch key) to `epk`. The key may change during gn_seal_timer. */
 void gn_seal_epoch_key(const struct gn_seal *s, uint8_t epk[32]);
+/* Returns true if `responder` has this node's id, but an epoch key that this process has not created. */
+bool gn_seal_is_duplicate(const struct gn_seal *s, const struct gn_contact *responder);
 
 struct gn_seal_request {
     uint64_t cookie; /* The caller's identifier for this query. */
