@@ -708,7 +708,9 @@ static uint64_t fetch_provider_window(const struct gn_fetch *f, const struct gn_
                                   : WINDOW_FIRST + WINDOW_ROUND_TRIPS * recent_burst(p);
     const uint64_t by_rate = p->rate / (GN_SECONDS(1) / WINDOW_US);
     window = window > by_rate ? window : by_rate;
-    window = window > 2U * f->range_bytes ? window : 2U * f->range_bytes;
+    /* At a slow provider in a swarm, a second request would reserve a range that another provider can send sooner. */
+    if (window < 2U * f->range_bytes)
+        return f->in_swarm ? f->range_bytes : 2U * f->range_bytes;
     return window < WINDOW_MAX ? window : WINDOW_MAX;
 }
 
