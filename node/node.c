@@ -73,7 +73,8 @@ static enum gn_err read_net_id(struct gn_node *n, char why[GN_WHY_MAX])
     if (secret)
         sodium_memzero(secret, len);
     gn_alloc_free(gn_alloc_default(), secret);
-    return GN_OK;
+    n->is_hidden = gn_config_bool(c, GN_CONF_NETWORK_HIDDEN);
+    return gn_last_network_pin(n, why, strcmp(file, configured) != 0);
 }
 
 static enum gn_err check_private_network(struct gn_node *n, char why[GN_WHY_MAX])
@@ -253,11 +254,11 @@ static enum gn_err open_host(struct gn_node *n, char why[GN_WHY_MAX], const stru
         err = gn_settings_check_start(why, n->config);
     if (!err)
         err = read_net_id(n, why);
-    if (!err)
+    if (!err && !n->pinned_generation)
         err = check_private_network(n, why);
     if (err)
         return err;
-    config.hidden = gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN);
+    config.hidden = n->is_hidden;
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     err = open_journal(n, why);
     if (err)
@@ -363,7 +364,7 @@ static enum gn_err start_traversal(struct gn_node *n, struct gn_traversal_config
     config->turn = *turn ? turn : NULL;
     enum gn_err err = *turn && *login ? read_login(config, &text, &len, login) : GN_OK;
     if (err) {
-        (void)gn_why_fail(why, err, "cannot read the TURN credentials from", login,
+        (void)gn_why_fail(why, err, "cannot read the TURN credentials from", gn_secret_file_shown_path(login),
                           "expected a file with one line, USER:PASSWORD");
     } else {
         err = gn_traversal_new(&n->reach, config);
@@ -407,7 +408,7 @@ static enum gn_err open_traversal(struct gn_node *n, char why[GN_WHY_MAX])
     for (size_t i = 0; i < config.peers_len; i++)
         peers[i] = gn_config_text_at(n->config, GN_CONF_BOOTSTRAP, i);
     memcpy(config.tunnel.net_id, n->net_id, sizeof n->net_id);
-    config.tunnel.hidden = gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN);
+    config.tunnel.hidden = n->is_hidden;
     const enum gn_err err = read_tunnel_listener(n, &config, cert, key);
     if (err)
         return gn_why_fail(why, err, "cannot listen on", gn_config_text(n->config, GN_CONF_RELAY_LISTEN),
@@ -558,7 +559,7 @@ static enum gn_err open_nat(struct gn_node *n, char why[GN_WHY_MAX])
     const char *stun[GN_CONF_VALUES_MAX];
     const struct gn_config *c = n->config;
     /* A node of a hidden network must not announce itself on the LAN. */
-    const bool hidden = gn_config_bool(c, GN_CONF_NETWORK_HIDDEN);
+    const bool hidden = n->is_hidden;
     struct gn_traversal_nat_config config = {.loop = &n->loop,
                                              .host = n->host,
                                              .alloc = n->alloc,
@@ -825,7 +826,7 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
     if (err)
         return err;
     /* An open lobby responds to nodes without the key, which a hidden network must never do. */
-    if (*gn_config_text(n->config, GN_CONF_NETWORK_KEY) && !gn_config_bool(n->config, GN_CONF_NETWORK_HIDDEN) &&
+    if (*gn_config_text(n->config, GN_CONF_NETWORK_KEY) && !n->is_hidden &&
         relay_mode(n->config) != GN_TRAVERSAL_RELAY_OFF && gn_host_serve_lobbies(n->host))
         return gn_why_fail(why, GN_E_NO_MEMORY, "cannot set up", "pairing", "free some memory");
     err = gn_bootstrap_new(&n->bootstrap, &bootstrap);

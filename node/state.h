@@ -84,8 +84,10 @@ struct gn_node {
     } declared[2U * GN_CONF_VALUES_MAX]; /* The spaces and folders of `join-space` and `join-folder`. */
     size_t declared_len;
     uint8_t net_id[16];
-    struct gn_id key_digest; /* Identifies the network key in use. */
-    struct gn_crypto crypto; /* Signs records with the node's identity key. */
+    bool is_hidden;
+    uint32_t pinned_generation; /* Not 0 if the node ignores its configured network. See gn_last_network_pin. */
+    struct gn_id key_digest;    /* Identifies the network key in use. */
+    struct gn_crypto crypto;    /* Signs records with the node's identity key. */
     struct gn_sodium_identity identity;
     gn_time_us started;
     char api_url[GN_ADDR_TEXT_MAX + 8]; /* The URL of the front end's TCP listener, or an empty string. */

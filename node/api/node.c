@@ -17,6 +17,13 @@ static const char *why_not_ready(struct gn_node *n, char buffer[GN_API_DETAIL_MA
 {
     if (n->draining)
         return "the node is stopping";
+    if (n->pinned_generation) {
+        (void)snprintf(buffer, GN_API_DETAIL_MAX,
+                       "the node stays in its previous network. Undo the change, or stop the nodes without a volume "
+                       "and then set network-generation to %u",
+                       (unsigned)n->pinned_generation + 1U);
+        return buffer;
+    }
     if (!n->bootstrap || !gn_bootstrap_check_ready(n->bootstrap))
         return n->bootstrap && gn_bootstrap_is_separate(n->bootstrap)
                    ? "most bootstrap nodes do not respond. Check the network key, or remove outdated addresses"

@@ -52,6 +52,16 @@ static const struct gn_config_row rows[GN_CONF_KEYS] = {
          .type = GN_CONF_BOOL,
          .default_text = "no",
          .help = "hide membership from eavesdroppers; turns off LAN discovery. Set it on all nodes or none"},
+    [GN_CONF_NETWORK_GENERATION] =
+        {.section = "node",
+         .name = "network-generation",
+         .flag = "network-generation",
+         .metavar = "N",
+         .type = GN_CONF_COUNT,
+         .default_text = "0",
+         .max = 1000000,
+         .help = "stay in the previous network, and be unready, if its name, key or network-hidden "
+                 "changes without an increase of this number; 0 turns this off"},
     [GN_CONF_REQUIRE_KEY] = {.section = "node",
                              .name = "require-key",
                              .flag = "no-network-key",

@@ -24,8 +24,8 @@ const char *gn_secret_file_shown_path(const char *path)
 {
     struct stat st;
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
-    const bool may_be_secret = strstr(path, SPACE_PREFIX) || strstr(path, GN_API_FOLDER_TICKET_PREFIX) ||
-                               strcspn(name, "._-") >= SECRET_LOOK_MIN;
+    /* Tickets and TURN credentials contain a colon. */
+    const bool may_be_secret = strchr(path, ':') || strcspn(name, "._-") >= SECRET_LOOK_MIN;
     return may_be_secret && stat(path, &st) != 0 ? "(a value that looks like the secret itself instead of its path)"
                                                  : path;
 }

@@ -13,7 +13,8 @@
 /* Returns true if every user may access the file. Access for the group is accepted, because Kubernetes and systemd
  * pass secrets in that way. */
 bool gn_secret_file_is_exposed(const char *path);
-/* Returns `path` for a message, or a placeholder if `path` names no file and looks like a key, a token or a ticket. */
+/* Returns `path` for a message, or a placeholder if `path` names no file and looks like a key, a token, a ticket or a
+ * login. */
 const char *gn_secret_file_shown_path(const char *path);
 /* Reads 64 hexadecimal digits. Returns a file error, GN_E_CORRUPT for other content, or GN_E_PERMISSION if
  * `must_be_private` is true and the file is exposed. */

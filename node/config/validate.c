@@ -316,7 +316,8 @@ static enum gn_err check_login(char why[GN_WHY_MAX], const char *path)
     gn_alloc_free(gn_alloc_default(), text);
     if (malformed)
         return reject_value(why, "--turn-login", path, "expected a file with one line, USER:PASSWORD");
-    return err ? gn_why_fail(why, err, "cannot read the TURN credentials from", path, NULL) : GN_OK;
+    return err ? gn_why_fail(why, err, "cannot read the TURN credentials from", gn_secret_file_shown_path(path), NULL)
+               : GN_OK;
 }
 
 static enum gn_err check_key_file(char why[GN_WHY_MAX], const char *path, bool must_be_private)

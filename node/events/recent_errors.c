@@ -43,6 +43,7 @@ static const struct {
     {"udp.receive.failed", "check the network device"},
     {"net.watch.unavailable", "no action needed. Without netlink, the node takes longer to notice network changes"},
     {"network.key.open", "restrict the --network-key file with chmod 600"},
+    {"network.pinned", "undo the change, or stop the nodes without a volume and then raise network-generation"},
     {"service.admits_nobody", "add allow=PEER, ticket or anyone to the service in config.ini, or remove its line"},
     {"identity.twice", "another node is running from a copy of this data folder. Give that node an empty data folder "
                        "and join its spaces again"},

@@ -20,3 +20,10 @@ for i in $(seq "$count"); do
     ssh "host$i" ghostnet --data-dir /var/lib/ghostnet config set -q api 0.0.0.0:4780
 done
 run_fleet systemd /etc/hosts
+
+(cd /run/home && refuses fleet.conf deploy "$count")
+ssh host2 touch /etc/ghostnet/keys/owner.ticket
+refuses "owner's ticket" deploy "$count"
+ssh host2 cat /var/lib/ghostnet/identity.key | ssh host3 'cat >/var/lib/ghostnet/identity.key'
+refuses identity.key deploy "$count"
+passed "the recipe refuses a missing drop-in, and copies of an identity and of the owner's ticket"

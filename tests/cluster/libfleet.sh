@@ -5,6 +5,11 @@
 
 passed() { echo "ok      $* ($SECONDS s)"; }
 
+refuses() { # refuses MESSAGE COMMAND...
+    ! "${@:2}" >refusal 2>&1 || fail "the command has succeeded: ${*:2}"
+    grep -q "$1" refusal || fail "unexpected error: $(cat refusal)"
+}
+
 # recipe HEADING: runs the code blocks under a heading of the recipe, with `count` nodes.
 recipe() {
     local commands

@@ -63,10 +63,35 @@ def secrets_from_files_are_used_and_checked() -> None:
         for option, file in (("--api-token", "api.token"), ("--network-key", "network.key"), ("--join-space", "owner.ticket")):
             result = node.cli("run", "--listen", "127.0.0.1:0", option, contents[keys / file])
             check(b"the secret itself" in result.stderr and contents[keys / file][:30].encode() not in result.stderr, f"{option}: {result}")
+        result = node.cli("run", "--listen", "127.0.0.1:0", "--turn-login", "user:password")
+        check(b"the secret itself" in result.stderr and b"user:password" not in result.stderr, f"--turn-login: {result}")
         start(swarm, 0, join_space=keys / "read.ticket").stop()
         keys.rename(keys.with_name("earlier"))
         result = node.cli("run", "--listen", "127.0.0.1:0", "--join-space", str(create_secrets(swarm) / "read.ticket"))
         check(result.returncode != 0 and b"belongs to another space" in result.stderr, f"new secrets on an old disk: {result}")
+
+
+def another_network_requires_a_higher_generation() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm)
+        old: dict[str, object] = {"network": "old", "network_key": keys / "network.key"}
+        peer = start(swarm, 1, **old)
+
+        def check_network(settings: dict[str, object], generation: int, is_old: bool, advice: bytes = b"") -> None:
+            node = start(swarm, 0, **settings, network_generation=generation)
+            reaches = node.cli("ping", peer.address, "--timeout", "5s" if is_old else "500ms").returncode == 0
+            check(reaches == is_old, f"{settings}, generation {generation}: the old network is reached: {reaches}")
+            check(advice in node.cli("status", "--ready").stderr and is_ready(node) != bool(advice), f"{settings}: the readiness")
+            node.stop()
+
+        check_network(old, 1, True)
+        changes: list[dict[str, object]] = [{"network": "new"}, {"network_key": keys / "api.token"}, {"network_hidden": "yes"}]
+        for change in changes:
+            check_network(old | change, 1, True, b"network-generation to 2")
+        check_network({"network": "old", "require_key": "no"}, 1, True, b"network-generation to 2")
+        check_network(old | changes[0], 2, False)
+        check_network(old, 1, False, b"network-generation to 3")
+        check_network(old, 0, True)
 
 
 def a_setup_script_can_be_repeated() -> None:
@@ -408,4 +433,4 @@ if __name__ == "__main__":
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
          a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_is_not_ready,
          an_ephemeral_node_hands_over_its_conflicts, a_new_ticket_replaces_a_revoked_one_without_a_restart,
-         an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts)
+         an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts, another_network_requires_a_higher_generation)

@@ -19,7 +19,7 @@ TEXT
     helm template ghostnet $chart --set space=false,tokens=false | grep -v '^\(# Source: .*\)\?$'
 }
 
-for values in replica=30 kind=Job ticket=owner.ticket settings.listen=:5000 folder=/data/ghostnet/x; do
+for values in replica=30 kind=Job ticket=owner.ticket settings.listen=:5000 folder=/data/ghostnet/x ownerStorage=; do
     ! helm template $chart --set $values >/dev/null 2>&1 || { echo "the chart accepts $values"; exit 1; }
 done
 for values in replicas=30 kind=DaemonSet,podMonitor=true 'storage=,storageClass=fast,settings.stun={a:1,b:1}'; do

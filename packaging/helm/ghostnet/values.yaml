@@ -5,14 +5,14 @@ imagePullPolicy: ""
 
 kind: StatefulSet # A DaemonSet runs a node without a volume on each machine.
 replicas: 3 # The number of nodes, including the owner. For a DaemonSet, give the number of machines plus one.
-storage: 5Gi # The size of each node's volume. With "", only the owner has a volume.
+storage: 5Gi # The size of each new volume. With "", only the owner has a volume.
 storageClass: ""
 ownerStorage: 5Gi
 
 secret: ghostnet # The existing Secret with the files from `ghostnet secrets`. Each pod mounts only the files that it uses.
 space: true # The pod RELEASE-owner-0 gets owner.ticket and identity.key, and the other pods get `ticket`.
 ticket: write.ticket
-folder: "" # A directory below /data that all nodes sync, with the tickets from `ghostnet secrets DIR folder`.
+folder: "" # A directory below /data that all nodes sync, with the tickets from `ghostnet secrets DIR folder`. The path cannot change later.
 tokens: true # All nodes accept read.token. All but the owner accept api.token, and the Service RELEASE-api leads to the ready ones.
 podMonitor: false # Lets the Prometheus Operator scrape /metrics with read.token.
 
@@ -31,3 +31,4 @@ resources:
   requests: {cpu: 50m, memory: 64Mi}
   limits: {memory: 1Gi}
 podSpec: {} # Further fields of each pod, such as nodeSelector, tolerations, affinity or imagePullSecrets.
+ownerPodSpec: {} # Further fields of the owner. With a DaemonSet, the owner does not inherit nodeSelector, nodeName, affinity or tolerations.

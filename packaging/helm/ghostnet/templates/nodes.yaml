@@ -1,15 +1,18 @@
 {{- $v := .Values }}
-{{- $known := list "image" "imagePullPolicy" "kind" "replicas" "storage" "storageClass" "ownerStorage" "secret" "space" "ticket" "folder" "tokens" "podMonitor" "settings" "podSecurityContext" "resources" "podSpec" "global" "enabled" }}
+{{- $known := list "image" "imagePullPolicy" "kind" "replicas" "storage" "storageClass" "ownerStorage" "secret" "space" "ticket" "folder" "tokens" "podMonitor" "settings" "podSecurityContext" "resources" "podSpec" "ownerPodSpec" "global" "enabled" }}
 {{- range keys $v }}{{ if not (has . $known) }}{{ fail (printf "%s: unknown value. See the chart's values.yaml" .) }}{{ end }}{{ end }}
 {{- if not (has $v.kind (list "StatefulSet" "DaemonSet")) }}{{ fail "kind: expected StatefulSet or DaemonSet" }}{{ end }}
 {{- if lt (int $v.replicas) 1 }}{{ fail "replicas: expected at least 1" }}{{ end }}
 {{- if eq $v.ticket "owner.ticket" }}{{ fail "ticket: expected a write or read ticket, because only one pod may own the space" }}{{ end }}
+{{- if and $v.space (not $v.ownerStorage) }}{{ fail "ownerStorage: expected a size, because a space needs at least one volume" }}{{ end }}
 {{- with $v.settings.listen }}{{ if not (contains "4747" (toJson .)) }}{{ fail "settings.listen: expected port 4747" }}{{ end }}{{ end }}
 {{- /* The owner has its own StatefulSet, because all pods of one workload mount the same files. */}}
 {{- range $isOwner := ternary (list false true) (list false) $v.space }}
 {{- $kind := ternary "StatefulSet" $v.kind $isOwner }}
 {{- $storage := and (eq $kind "StatefulSet") (ternary $v.ownerStorage $v.storage $isOwner) }}
-{{- $labels := printf "{app: %s%s}" $.Release.Name (ternary ", role: owner" "" $isOwner) }}
+{{- /* Kubernetes refuses to change a selector, so no tool can move a running fleet to another network pod by pod. */}}
+{{- $generation := dig "network-generation" 1 $v.settings | int | toString }}
+{{- $labels := printf "{app: %s%s%s}" $.Release.Name (ternary ", role: owner" "" $isOwner) (ternary (print ", generation: " (quote $generation)) "" $v.space) }}
 {{- $settings := dict "bootstrap" (printf "%s:4747" $.Release.Name) }}
 {{- $files := dict "network-key" "network.key" }}
 {{- /* With api.token, every pod and client could request the owner's ticket from the owner. */}}
@@ -27,15 +30,35 @@
 {{- $settings = set $settings "folder-path" . }}
 {{- end }}
 {{- if not $storage }}{{ $settings = set $settings "ephemeral" "yes" }}{{ end }}
+{{- /* The owner stays in its network, so new pods in another network never become ready. */}}
+{{- if $v.space }}{{ $settings = set $settings "network-generation" 1 }}{{ end }}
 {{- $running := and (not $isOwner) (lookup "apps/v1" $kind $.Release.Namespace $.Release.Name) }}
+{{- $advice := "Stop the fleet as the recipe 'Deploy a fleet' shows, and repeat this command" }}
 {{- range list "space" "folder" }}
 {{- if and $running (get $v .) (not (contains (print "GHOSTNET_SET_JOIN_" (upper .)) (toJson $running.spec))) }}
-{{- fail (printf "a rolling update cannot add a %s, because no pod is ready until all pods have joined. Run 'kubectl delete %s %s', which keeps the volumes, and repeat this command" . (lower $kind) $.Release.Name) }}
+{{- fail (printf "a rolling update cannot add a %s, because no pod is ready until all pods have joined. %s" . $advice) }}
 {{- end }}
 {{- end }}
-{{- $network := toJson (dict "name" "GHOSTNET_SET_NETWORK" "value" (toString $v.settings.network)) }}
-{{- if and $running $v.space $v.settings.network (not $storage) (not (contains $network (toJson $running.spec))) }}
-{{- fail (printf "a rolling update cannot change the network, because the old pods could not deliver their writes. Stop the clients, run 'kubectl delete %s %s' while the owner is running, and repeat this command" (lower $kind) $.Release.Name) }}
+{{- if and $running $v.space (ne $generation (dig "generation" "" $running.spec.selector.matchLabels)) }}
+{{- fail (print "a rolling update cannot change network-generation, because the old pods could not deliver their writes. " $advice) }}
+{{- end }}
+{{- /* The pods of a DaemonSet stop together if it moves, so the owner must keep running to receive their last writes. */}}
+{{- $podSpec := deepCopy ($v.podSpec | default dict) }}
+{{- $placement := pick $podSpec "nodeSelector" "nodeName" "affinity" "tolerations" }}
+{{- if and $isOwner (eq $v.kind "DaemonSet") }}{{ range keys $placement }}{{ $podSpec = unset $podSpec . }}{{ end }}{{ end }}
+{{- if $isOwner }}{{ $podSpec = mergeOverwrite $podSpec ($v.ownerPodSpec | default dict) }}{{ end }}
+{{- $placement = toJson $placement | sha256sum }}
+{{- if and $running $v.space (eq $kind "DaemonSet") (ne $placement (dig "metadata" "annotations" "placement" "" $running)) }}
+{{- $owner := lookup "v1" "Pod" $.Release.Namespace (print $.Release.Name "-owner-0") }}
+{{- $container := dig "status" "containerStatuses" (list dict) $owner | first }}
+{{- if or (not $container.started) (ne $v.image (first $owner.spec.containers).image) }}
+{{- fail "podSpec: a DaemonSet can move only while the owner keeps running, because the owner must receive the last writes. Start the owner or change the image first, in an update that keeps the pods on their machines" }}
+{{- end }}
+{{- end }}
+{{- if and $running $v.space (eq $kind "StatefulSet") }}
+{{- if and (le (int $v.replicas) (int $running.spec.replicas)) (ne $v.image (first $running.spec.template.spec.containers).image) }}
+{{- fail "one update cannot both reduce replicas and change the image, because the surplus pods could stop while the others restart, and keep the last writes. Use two updates" }}
+{{- end }}
 {{- end }}
 {{- range $key, $file := $files }}{{ $settings = set $settings $key (print "/secret/" $file) }}{{ end }}
 ---
@@ -43,6 +66,9 @@ apiVersion: apps/v1
 kind: {{ $kind }}
 metadata:
   name: {{ $.Release.Name }}{{ if $isOwner }}-owner{{ end }}
+  {{- if eq $kind "DaemonSet" }}
+  annotations: {placement: {{ quote $placement }}}
+  {{- end }}
 spec:
   {{- if eq $kind "StatefulSet" }}
   serviceName: {{ $.Release.Name }}
@@ -65,7 +91,7 @@ spec:
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60 # A node without a volume needs up to 55 s to deliver its data.
       securityContext: {{- toYaml $v.podSecurityContext | nindent 8 }}
-      {{- with $v.podSpec }}{{ toYaml . | nindent 6 }}{{ end }}
+      {{- with $podSpec }}{{ toYaml . | nindent 6 }}{{ end }}
       containers:
         - name: node
           image: {{ $v.image }}
