@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "base/utf8.h"
@@ -41,9 +42,13 @@ void gn_progress_format(char out[GN_PROGRESS_LINE_MAX], size_t width, const stru
     if (l->eta_us != GN_TIME_NEVER)
         gn_units_show_duration(left, gn_time_max(l->eta_us, GN_SECONDS(1)));
     (void)snprintf(tail, sizeof tail, " %3u%% %s of %s, %s/s, %s left", percent, have, all, speed, left);
-    size_t label_len = gn_utf8_cut((const uint8_t *)l->label, strlen(l->label), width / LABEL_SHARE);
-    size_t used = label_len + strlen(tail) + 3;
-    size_t cells = width > used + 1 ? width - used - 1 : 0;
+    const size_t fixed = strlen(" []") + 1U; /* The last column stays empty, because a terminal may wrap there. */
+    GN_CHECK(width >= fixed);
+    if (strlen(tail) > width - fixed)
+        tail[width - fixed] = '\0';
+    const size_t spare = width - fixed - strlen(tail), share = width / LABEL_SHARE;
+    size_t label_len = gn_utf8_cut((const uint8_t *)l->label, strlen(l->label), share < spare ? share : spare);
+    size_t cells = spare - label_len;
     cells = cells < sizeof bar - 1 ? cells : sizeof bar - 1;
     for (size_t i = 0; i < cells; i++)
         bar[i] = i * 100 < cells * percent ? '#' : '.';

@@ -429,9 +429,8 @@ static void the_bar_fits_the_width_and_tells_the_share(void **state)
     for (size_t width = 20; width <= 200; width += 9) {
         gn_progress_format(line, width, &(struct gn_progress_line){wide, 512, 1024, 100, GN_SECONDS(5)});
         assert_true(gn_utf8_is_valid((const uint8_t *)line, strlen(line)));
-        assert_non_null(strstr(line, " 50% 512 B of 1.0 KiB, 100 B/s, 5.0 s left"));
-        if (width >= 80)
-            assert_true(strlen(line) <= width);
+        assert_non_null(strstr(line, width < 47 ? " 50% 512 B" : " 50% 512 B of 1.0 KiB, 100 B/s, 5.0 s left"));
+        assert_true(strlen(line) < width);
     }
     gn_progress_format(line, 100, &(struct gn_progress_line){"x", 0, 100, 0, GN_TIME_NEVER});
     assert_non_null(strstr(line, "[.."));
