@@ -127,6 +127,13 @@ def listings(node):
     return found
 
 
+def idle_listings(world):
+    """Returns the listings unless the node is still working. A folder scans once more after it has applied a peer's change."""
+    found = listings(world.node)
+    folders = [found[f"/v1/folders/{world.folder}"], *found["/v1/folders"]["folders"]]
+    return all(folder["state"] == "synced" for folder in folders) and found == listings(world.node) and found
+
+
 def tables(path):
     """Returns the number of rows in each table of the closed LMDB database in the directory `path`."""
     lmdb, env, txn, cursor, table = ctypes.CDLL("liblmdb.so.0"), *(ctypes.c_void_p() for _ in range(3)), ctypes.c_uint()
@@ -166,7 +173,7 @@ def check_complete(original, restored):
 def a_moved_node_has_all_of_its_state():
     with Swarm() as swarm:
         w = World(swarm)
-        before = listings(w.node)
+        before = wait_for("a listing of the idle node", lambda: idle_listings(w), 30)
         check("omits" not in w.back_up("moved", "--move"), f"the layout lacks a file: {w.node.said}")
         w.node.wait_end()
         shutil.move(w.home, f"{w.home}-old")  # On another machine, every file has a new inode.
@@ -224,7 +231,7 @@ def an_older_backup_of_a_running_node_undoes_no_change_and_names_every_gap():
 
 def every_name_that_the_code_joins_to_the_data_folder_is_in_the_layout():
     seen = set()
-    for path in [*SOURCE.glob("node/**/*.[ch]"), *SOURCE.glob("cli/code/*.c"), *SOURCE.glob("cli/commands/*.c")]:
+    for path in [*SOURCE.glob("node/**/*.[ch]"), *SOURCE.glob("cli/code/*.c"), *SOURCE.glob("cli/commands/**/*.c")]:
         text = path.read_text()
         folder = r"[\w>.-]*(?:dir\.path|dir->path|d->path|data_dir|data_folder)"
         macros = dict(re.findall(r'#define (\w+) "([^"]+)"', text))
