@@ -82,7 +82,6 @@ void gn_api_topic_subscribe(void *node, struct gn_api_call *call, const struct g
 
 /* ---- Operations that libghostnet.so.1 exports, and that therefore cannot be static ---- */
 
-void gn_api_nat(void *node, struct gn_api_call *call);
 void gn_api_limits(void *node, struct gn_api_call *call);
 void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req);
 void gn_api_history(void *node, struct gn_api_call *call);

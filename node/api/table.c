@@ -1,9 +1,9 @@
 /* node/api/table.c - lists the services of the control API. Each table is defined in the file of the same name. */
 #include "node/api/api.h"
 #include "node/api/folders.h"
+#include "node/doctor/doctor.h"
 
 extern const struct gn_api_ops gn_api_node_ops;
-extern const struct gn_api_ops gn_api_doctor_ops;
 extern const struct gn_api_ops gn_api_limits_ops;
 extern const struct gn_api_ops gn_api_metrics_ops;
 extern const struct gn_api_ops gn_api_events_ops;

@@ -1,10 +1,11 @@
 /* node/doctor/doctor.c - runs the checks of `ghostnet doctor` on a running node. */
+#include "node/doctor/doctor.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "node/api/api.h"
 #include "node/api/folders.h"
 #include "node/api/mainline.h"
 #include "node/api/network.h"

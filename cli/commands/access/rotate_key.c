@@ -97,11 +97,6 @@ static int request_rotation(const struct rotation *r, json_t **result, json_t *r
                                    dry_run, "timeout", timeout, "force", r->force ? json_true() : NULL));
 }
 
-int gn_cli_distrust_peer(struct gn_cli *cli, const char *id)
-{
-    return post_rotation(cli, NULL, json_pack("{s:[s],s:[],s:b}", "without", id, "recipients", "keep_key", 1));
-}
-
 static bool is_lost_server(const json_t *member)
 {
     return json_is_true(json_object_get(member, "server")) && !has_state(member, "ready") &&

@@ -10,7 +10,5 @@
  * rotates the key without the peer `without_id`, and waits until the node has restarted. The array `with` lists the ids
  * of recipients that need no name. Returns an exit code. */
 int gn_cli_rotate_key(struct gn_cli *cli, const char *without_id, json_t *with, bool yes, bool dry_run);
-/* Ends the authority of the peer `id` to rotate this node's key, without changing the key. Returns an exit code. */
-int gn_cli_distrust_peer(struct gn_cli *cli, const char *id);
 
 #endif

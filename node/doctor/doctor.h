@@ -1,0 +1,10 @@
+/* node/doctor/doctor.h - the operations of the control API that run the checks of `ghostnet doctor`. */
+#ifndef GN_NODE_DOCTOR_DOCTOR_H
+#define GN_NODE_DOCTOR_DOCTOR_H
+
+#include "node/api/api.h"
+
+extern const struct gn_api_ops gn_api_doctor_ops;
+void gn_api_nat(void *node, struct gn_api_call *call); /* libghostnet.so.1 exports this operation. */
+
+#endif
