@@ -1,6 +1,6 @@
 /* overlay/overlay.h - the DHT of one node, as a state machine that turns inputs into effects.
  *
- * The algorithm is Kademlia (Maymounkov and Mazieres, 2002) with the parameters of docs/reference/protocol.md. The
+ * The algorithm is Kademlia (Maymounkov and Mazieres, 2002) with the parameters of docs/protocol/dht.md. The
  * overlay performs no I/O and must be used by one thread at a time. The inputs and effects are described in
  * overlay/io.h.
  */
@@ -30,7 +30,7 @@ enum gn_overlay_without {
     GN_WITHOUT_SUBNET_LIMITS = 1U << 6, /* Apply no limits per subnet. A node sets this if its network has a key. */
 };
 
-/* Overrides for the Kademlia parameters. A zero field selects the default of docs/reference/protocol.md, which
+/* Overrides for the Kademlia parameters. A zero field selects the default of docs/protocol/dht.md, which
  * usually adapts to the network. All nodes of a network should use the same values. */
 struct gn_overlay_tuning {
     uint8_t k;           /* A lookup finishes when this many of the closest nodes have replied (1 to 40). */

@@ -1,6 +1,6 @@
 /* node/access/messages.h - the text of an invitation, and the issuer's response to a node that redeems it.
  *
- * docs/reference/protocol.md, "Invitations", specifies both formats. The functions do no I/O and are thread-safe.
+ * docs/protocol/access.md, "Invitations", specifies both formats. The functions do no I/O and are thread-safe.
  */
 #ifndef GN_NODE_ACCESS_MESSAGES_H
 #define GN_NODE_ACCESS_MESSAGES_H

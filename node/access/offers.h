@@ -1,6 +1,6 @@
 /* node/access/offers.h - receives the folder offers of named peers, and keeps them in the node's store.
  *
- * docs/reference/protocol.md, "Folder offers", specifies the message. An offer ends when it expires, or when its sender
+ * docs/protocol/access.md, "Folder offers", specifies the message. An offer ends when it expires, or when its sender
  * loses its name or is removed. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_ACCESS_OFFERS_H

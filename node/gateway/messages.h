@@ -1,6 +1,6 @@
 /* node/gateway/messages.h - the messages with which a sender registers a link at a web gateway.
  *
- * docs/reference/protocol.md, "Web gateways", describes the format. The functions do no I/O.
+ * docs/protocol/codes.md, "Web gateways", describes the format. The functions do no I/O.
  */
 #ifndef GN_NODE_GATEWAY_MESSAGES_H
 #define GN_NODE_GATEWAY_MESSAGES_H

@@ -1,4 +1,4 @@
-/* node/rotation/messages.h - the messages of a key rotation (docs/reference/protocol.md, "Key rotation"). */
+/* node/rotation/messages.h - the messages of a key rotation (docs/protocol/access.md, "Key rotation"). */
 #ifndef GN_NODE_ROTATION_MESSAGES_H
 #define GN_NODE_ROTATION_MESSAGES_H
 

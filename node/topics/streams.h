@@ -1,6 +1,6 @@
 /* node/topics/streams.h - carries gossip frames over QUIC, on one inbound and one outbound stream per peer.
  *
- * Each frame is preceded by its length as a 16-bit big-endian integer. See "Topics" in docs/reference/protocol.md.
+ * Each frame is preceded by its length as a 16-bit big-endian integer. See docs/protocol/topics.md, "Frames".
  */
 #ifndef GN_NODE_TOPICS_STREAMS_H
 #define GN_NODE_TOPICS_STREAMS_H

@@ -2,7 +2,7 @@
  *
  * A server needs such a relay if peers can reach it in only one address family. A client needs one among its relays,
  * because a peer with only the other family cannot reach a single-family relay. Relays with both families announce
- * themselves as providers of a fixed key (docs/reference/protocol.md, "How to reach a node"). The struct must stay
+ * themselves as providers of a fixed key (docs/protocol/connections.md, "How to reach a node"). The struct must stay
  * valid until the host has closed.
  */
 #ifndef GN_NODE_TRAVERSAL_DUAL_STACK_H

@@ -1,4 +1,4 @@
-/* overlay/files/discovery.h - names content to other nodes without revealing its id (docs/reference/protocol.md,
+/* overlay/files/discovery.h - names content to other nodes without revealing its id (docs/protocol/files.md,
  * "Files").
  *
  * The content id is the secret of a link, because any node that knows the id can download the content. The DHT and

@@ -1,4 +1,4 @@
-/* overlay/files/link.h - links to shared content (docs/reference/protocol.md, "Files").
+/* overlay/files/link.h - links to shared content (docs/protocol/files.md, "Links").
  *
  *   ghost:<root>?name=...&size=...&kind=folder&peer=ID@HOST:PORT&peer=...
  *

@@ -1,5 +1,5 @@
-/* overlay/files/manifest.h - the manifest, which lists the files of a shared folder (docs/reference/protocol.md,
- * "Files").
+/* overlay/files/manifest.h - the manifest, which lists the files of a shared folder (docs/protocol/files.md,
+ * "Manifests").
  *
  * The entries are files and empty folders. They are sorted bytewise by path, with '/' before every other byte, so
  * that the contents of a folder are adjacent. Every path satisfies gn_name_path_ok: it is relative, is valid UTF-8,

@@ -1,5 +1,5 @@
-/* overlay/files/wire.h - the requests, reply headers and proofs of the file protocol (docs/reference/protocol.md,
- * "Files").
+/* overlay/files/wire.h - the requests, reply headers and proofs of the file protocol (docs/protocol/files.md,
+ * "File requests").
  *
  * A downloader opens a QUIC stream and sends requests without waiting. The replies arrive in the same order. Numbers
  * are big-endian.

@@ -1,7 +1,7 @@
 /* overlay/gossip/frame.h - encodes and decodes the frames that nodes exchange about topics.
  *
  * A decoded frame points into the bytes that it was decoded from. The format is specified in
- * docs/reference/protocol.md, "Topics". Numbers are big endian. A topic is identified by its tag, which is the first
+ * docs/protocol/topics.md, "Frames". Numbers are big endian. A topic is identified by its tag, which is the first
  * 8 bytes of its target.
  *
  *   PING, PONG       type u8 | nonce u32 | topics u64    XOR of the tags of the topics in which both are neighbours

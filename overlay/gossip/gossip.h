@@ -1,7 +1,7 @@
 /* overlay/gossip/gossip.h - publish/subscribe topics, as a state machine that turns inputs into effects.
  *
  * Membership follows HyParView (Leitao, Pereira and Rodrigues, DSN 2007), and broadcast follows Plumtree (same
- * authors, SRDS 2007). The parameters and frames are specified in docs/reference/protocol.md, "Topics". A topic is
+ * authors, SRDS 2007). The parameters and frames are specified in docs/protocol/topics.md, "Topics". A topic is
  * identified by its target, a hash of the network and the topic name. Members find each other in the DHT under that
  * target.
  *

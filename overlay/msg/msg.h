@@ -1,7 +1,7 @@
 /* overlay/msg/msg.h - encodes and decodes the bodies of DHT queries and replies.
  *
  * These functions allocate nothing. A decoded message points into the bytes that it was decoded from. The format is
- * MessagePack in its shortest form, and is specified in docs/reference/protocol.md, "Messages":
+ * MessagePack in its shortest form, and is specified in docs/protocol/dht.md, "Messages":
  *
  *   query  [txid bin8, method uint, flags uint, target bin32, arguments...]
  *            PING          [nonce bin8 | nil]                      the nonce marks a dial-back

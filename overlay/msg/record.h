@@ -1,7 +1,7 @@
 /* overlay/msg/record.h - the three kinds of DHT records: their encoding, signatures and order.
  *
  * These functions keep no state and may be called from any thread. A decoded record points into the bytes that it
- * was decoded from. The format is canonical MessagePack, and is specified in docs/reference/protocol.md, "Records":
+ * was decoded from. The format is canonical MessagePack, and is specified in docs/protocol/dht.md, "Records":
  *
  *   immutable [1, version 1, expiry uint, value bin]                                    target = BLAKE2b-256(value)
  *   mutable   [2, version 1, owner bin32, salt bin, seq uint, expiry uint, flags uint, value bin, sig bin64]

@@ -4,7 +4,7 @@
  * each author. Each write of an author must descend from that author's earlier writes of the key. A node therefore
  * changes its author in each run, because it may have been restored, and after a write has lost. An item with the
  * author GN_KV_ANY_AUTHOR replaces history that is unknown or does not fit. The rules are specified in
- * docs/reference/protocol.md, "Conflicts".
+ * docs/protocol/spaces.md, "Conflicts".
  */
 #ifndef GN_OVERLAY_SPACES_CONFLICT_H
 #define GN_OVERLAY_SPACES_CONFLICT_H

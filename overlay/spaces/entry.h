@@ -1,7 +1,7 @@
 /* overlay/spaces/entry.h - encoding, signature and ordering of the entries of a replicated space.
  *
  * An entry holds one version of one key. A decoded entry borrows the buffer that it was decoded from. The format is
- * specified in docs/reference/protocol.md, "Spaces":
+ * specified in docs/protocol/spaces.md, "Entries":
  *
  *   format u8 | flags u8 | writer 32 | version u64 | expires u64 | n u8 | key n | m u32 | value m | tail
  *

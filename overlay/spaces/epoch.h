@@ -1,6 +1,6 @@
 /* overlay/spaces/epoch.h - the signed record of a rekey, and the set of such records that a member holds.
  *
- * docs/design/access.md explains the design, and docs/reference/protocol.md, "Rekeying", specifies the format:
+ * docs/design/access.md explains the design, and docs/protocol/spaces.md, "Rekeying", specifies the format:
  *
  *   header:  format u8 | number u32 | time u64 | notice length u32 | body length u32 | hash of the secret 32 |
  *            hash of the notice 32 | hash of the body 32 | sig 64

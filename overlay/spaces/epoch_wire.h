@@ -3,7 +3,7 @@
  *   format 1 u8 | contact proof 32 | current proof 32 | offered proof 32 | fetches u8 | n u8 | 4 record ids of 32 bytes
  *
  * proof = BLAKE2b-256("ghostnet/1 P" | space | sender | receiver), keyed with a read key. The response has the same
- * form. See docs/reference/protocol.md, "Rekeying".
+ * form. See docs/protocol/spaces.md, "Rekeying".
  */
 #ifndef GN_OVERLAY_SPACES_EPOCH_WIRE_H
 #define GN_OVERLAY_SPACES_EPOCH_WIRE_H

@@ -2,7 +2,7 @@
  *
  * The hashes of a group's entries are the leaves of a Merkle tree in the shape of RFC 9162, and the writer signs the
  * root. A proof covers the entries that are present. In place of the other entries, it holds the hashes of the largest
- * subtrees without a present entry, from left to right. See docs/reference/protocol.md, "Groups":
+ * subtrees without a present entry, from left to right. See docs/protocol/spaces.md, "Groups":
  *
  *   proof  size u8 | present u64 | sig 64 | hashes, 32 each
  *   group  3 u8 | proof | for each present entry: length u24, entry of format 2

@@ -3,7 +3,7 @@
  * A session consumes and produces the bytes of one stream, and does no I/O itself. The side that opened the stream
  * is the initiator. A session borrows everything that its config points to.
  *
- * Each frame is `type u8 | length u24 | body`. See docs/reference/protocol.md, "Spaces".
+ * Each frame is `type u8 | length u24 | body`. See docs/protocol/spaces.md, "Conversations".
  *
  *   HELLO    1  version 1 u8 | proof 32 | nonce 16 | milliseconds since 1970 u64 | fingerprint of the grants u64
  *   PUSH    11  same body as HELLO; ENTRIES and GIVEN follow immediately, and the only reply is RESULT

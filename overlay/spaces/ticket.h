@@ -11,7 +11,7 @@
  * - `name` is the issuer's local name for the space. It is only a suggestion, and no signature covers it.
  *
  * Anyone who has the text of a ticket has its permissions, so call gn_kv_ticket_wipe after use. The format is
- * specified in docs/reference/protocol.md, "Spaces".
+ * specified in docs/protocol/spaces.md, "Tickets".
  */
 #ifndef GN_OVERLAY_SPACES_TICKET_H
 #define GN_OVERLAY_SPACES_TICKET_H

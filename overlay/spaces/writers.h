@@ -1,7 +1,7 @@
 /* overlay/spaces/writers.h - the list of keys that may write to a space.
  *
  * The owner can always write. Every other writer needs a grant signed by the owner. The format of a grant is
- * specified in docs/reference/protocol.md, "Spaces":
+ * specified in docs/protocol/spaces.md, "Writers":
  *
  *   format 1 u8 | writer 32 | seq u64 | until u64 | n u8 | name n | sig 64
  *

@@ -1,7 +1,7 @@
 /* overlay/sync/ranges.h - finds the differences between two large sets by comparing sums over ever smaller ranges.
  *
  * The algorithm follows Meyer, "Range-Based Set Reconciliation", SRDS 2023, and splits a range into 16 subranges.
- * The format is specified in docs/reference/protocol.md, "Spaces".
+ * The format is specified in docs/protocol/spaces.md, "Ranges".
  *
  * Each side answers the other side's records until no record is left. No state is kept between records, and each
  * record is compared with the current contents of the set. The set may therefore change during a reconciliation, and

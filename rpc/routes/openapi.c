@@ -147,7 +147,7 @@ static void begin_openapi(struct gn_rpc_task *t, void *request)
     gn_json_set(&j, "openapi", json_string("3.1.0"));
     gn_json_set(&j, "info",
                 json_pack("{s:s, s:s, s:s}", "title", "ghostnet control API", "version", "1", "description",
-                          "docs/reference/api.md explains the meaning of each field."));
+                          "docs/reference/api.md gives the defaults, limits and rules of the fields."));
     gn_json_set(&j, "paths", paths_json(named, t->server));
     gn_json_set(&j, "security", json_pack("[{s:[]}]", "token"));
     gn_json_set(&j, "components",

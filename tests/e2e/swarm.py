@@ -6,7 +6,7 @@ import time
 
 from libswarm import SANITIZED, Swarm, check, main, wait_for
 
-K = 16  # nodes that hold a value (docs/reference/protocol.md)
+K = 16  # nodes that hold a value (docs/protocol/dht.md, "Routing")
 NODES = 12 if SANITIZED else 50
 VALUES = 100 if SANITIZED else 1000
 KILLED = NODES * 2 // 5

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""client.py - a second implementation, written from docs/reference/protocol.md alone, among real nodes on loopback."""
+"""client.py - a second implementation, written from docs/protocol alone, among real nodes on loopback."""
 import os
 import pathlib
 import random

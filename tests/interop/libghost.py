@@ -1,7 +1,7 @@
-"""libghost.py - a client of the ghostnet network, written from docs/reference/protocol.md alone, as a second implementation.
+"""libghost.py - a client of the ghostnet network, written from docs/protocol alone, as a second implementation.
 
 It finds nodes, writes and reads records, and fetches files. It answers nobody, so it introduces itself to nobody (no SELF).
-Python's standard library, libsodium, and libquic.py beside this. The numbers in comments are sections of the page.
+Python's standard library, libsodium, and libquic.py beside this. Comments name the headings of those pages.
 """
 import base64
 import hashlib
@@ -44,7 +44,7 @@ def id_of(text: str) -> bytes:
     return base64.b32decode(text.upper() + "====")
 
 
-# ---- 3.1 MessagePack, shortest forms ----------------------------------------------------------------------------------
+# ---- Encoding: MessagePack, shortest forms ----------------------------------------------------------------------------
 
 def pack(v: Value) -> bytes:
     if v is None:
@@ -75,7 +75,7 @@ def unpack(r: Reader) -> Value:
     raise Refused(f"a byte {head:#x} where a value begins")
 
 
-# ---- 1. Contacts ------------------------------------------------------------------------------------------------------
+# ---- Contacts ---------------------------------------------------------------------------------------------------------
 
 @dataclass
 class Contact:
@@ -95,7 +95,7 @@ def contacts_of(raw: "Value", size: int) -> list[Contact]:
     return out
 
 
-# ---- 2. Sealed datagrams, 3. messages ---------------------------------------------------------------------------------
+# ---- Sealed datagrams, messages ---------------------------------------------------------------------------------------
 
 class Client:
     def __init__(self, network: str = "ghostnet", secret: bytes = b"", hidden: bool = False, patience: float = 1) -> None:
@@ -111,17 +111,17 @@ class Client:
         self.known: dict[bytes, Contact] = {}
 
     def _keys(self, to: Contact) -> list[bytes]:
-        """2.1: of queries, of replies."""
+        """Keys: of queries, of replies."""
         kx = blake(64, call("crypto_scalarmult", 32, self.secret, to.epoch_key) + self.key + to.epoch_key)
         who = self.net_id + to.id
         return [blake(32, b"ghostnet/1 q" + who, kx[32:]), blake(32, b"ghostnet/1 r" + who, kx[:32])]
 
     def _tag_key(self, to: Contact) -> bytes:
-        """2.2; in hidden networks 2.6: a tag for one answerer and one hour."""
+        """Packets; Hidden networks: a tag for one answerer and one hour."""
         return blake(16, b"ghostnet/1 h" + to.id + hour() if self.hidden else b"ghostnet/1 n", self.net_id)
 
     def _packet(self, to: Contact, body: bytes) -> bytes:
-        """2.2: QUERY, a probe when the epoch key is not known."""
+        """Packets: QUERY, a probe when the epoch key is not known."""
         probe = to.epoch_key == bytes(32)
         header = b"\x04\x01" + (bytes(4) if probe else blake(16, to.epoch_key)[:4]) + to.token + self.key + os.urandom(16)
         tag = call("crypto_shorthash", 8, header, len(header), self._tag_key(to))
@@ -132,7 +132,7 @@ class Client:
                                    header[:54], 54, None, (header + tag)[54:], self._keys(to)[0])
 
     def _learn(self, to: Contact, record: bytes, who: bytes) -> None:
-        """2.1: an epoch record, which its signer has to have made for this network."""
+        """Keys: an epoch record, which its signer has to have made for this network."""
         if to.id not in (who, b"") or not verify(who, b"ghostnet/1 e" + self.net_id + who + record[:40], record[40:]):
             raise Refused("an epoch record that is not signed by the node")
         if abs(time.time() - int.from_bytes(record[32:40], "big") - 11.5 * 3600) > 12.5 * 3600:
@@ -160,7 +160,7 @@ class Client:
         return r.take(r.uint(2))
 
     def exchange(self, to: Contact, body: bytes) -> bytes:
-        """2.4: a body there, a body back; whatever else comes in between changes nothing."""
+        """The initiator's states: a body there, a body back; whatever else comes in between changes nothing."""
         for _ in range(6):
             packet = self._packet(to, body)
             self.socket.sendto(packet, to.address)
@@ -183,7 +183,7 @@ class Client:
         raise Refused(f"{to.address} does not answer")
 
     def ask(self, to: Contact, method: int, target: bytes, *arguments: Value, flags: int = 0) -> "list[Value]":
-        """3.2, 3.3: status, write token, contacts, value."""
+        """Queries, Replies: status, write token, contacts, value."""
         txid = os.urandom(8)
         raw = self.exchange(to, pack([txid, method, flags, target, *arguments]))
         return self._heard(to, target, txid, raw)
@@ -197,7 +197,7 @@ class Client:
             to.write_tokens[target[0] >> 4] = reply[2]
         return [reply[1], contacts_of(reply[3], 70), reply[5]]
 
-    # ---- 6. Lookups: the closest that answer, one query at a time
+    # ---- Routing: the closest that answer, one query at a time
 
     def join(self, address: tuple[str, int], node: bytes = b"") -> None:
         """Makes the acquaintance of one node, and through it of the neighbours of our id."""
@@ -222,7 +222,7 @@ class Client:
                 self.known.setdefault(c.id, c)
             yield left[0], value if status == OK else None
 
-    # ---- 4. Records
+    # ---- Records
 
     def put(self, record: list[Value], target: bytes) -> int:
         """Writes it to the closest nodes; how many have acknowledged."""
@@ -248,7 +248,7 @@ class Client:
         raise KeyError(key)
 
     def put_key(self, key: str, value: bytes, seq: int) -> int:
-        """4.6: a key of our own space."""
+        """Salts in use: a key of our own space."""
         salt = b"k" + key.encode()
         record = [MUTABLE, 1, self.id, salt, seq, self.expiry(), 0, value]
         start = pack(record + [bytes(64)])[:-66]
@@ -264,7 +264,7 @@ class Client:
             raise KeyError(key)
         return best
 
-    # ---- 5. QUIC
+    # ---- QUIC connections
 
     def connect(self, to: Contact) -> Connection:
         label = lambda name: blake(32, name, self.net_id)
@@ -274,7 +274,7 @@ class Client:
         return Connection(to.address, "ghostnet/1", self.seed, to.id, cid, mixed, 10 * self.patience)
 
     def ask_on_stream(self, to: Contact, method: int, target: bytes, *arguments: Value, flags: int = 0) -> "list[Value]":
-        """5.1: for what does not fit a datagram."""
+        """Streams: for what does not fit a datagram."""
         txid, connection = os.urandom(8), self.connect(to)
         stream = connection.open()
         connection.write(stream, b"\x01" + pack([txid, method, flags, target, *arguments]), fin=True)
@@ -282,7 +282,7 @@ class Client:
         connection.close()
         return self._heard(to, target, txid, raw)
 
-    # ---- 7. Files
+    # ---- Files
 
     def providers(self, content: bytes) -> list[Contact]:
         found: dict[bytes, Contact] = {}
@@ -326,7 +326,7 @@ class Client:
 
 
 def check_group(raw: bytes, first: int, count: int, leaves: int, root: bytes) -> bytes:
-    """7.1, 7.2: the bytes of a whole group, once its proof leads to the root."""
+    """Files, File requests: the bytes of a whole group, once its proof leads to the root."""
     r = Reader(raw)
     uncles, hashes = r.uint(1), r.uint(2)
     uncle, leaf = [r.take(32) for _ in range(uncles)], [r.take(32) for _ in range(hashes)]

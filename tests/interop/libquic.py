@@ -1,7 +1,7 @@
 """libquic.py - QUIC v1 (RFC 9000, 9001) with TLS 1.3 (RFC 8446), the client's side only, as far as a ghostnet node needs it:
 raw public keys, ChaCha20-Poly1305, one stream after the other, no congestion control. For tests on loopback.
 
-What ghostnet changes in the handshake stands in docs/reference/protocol.md, "QUIC connections"; it comes in as two functions.
+What ghostnet changes in the handshake stands in docs/protocol/connections.md, "QUIC connections"; it comes in as two functions.
 """
 import ctypes
 import ctypes.util

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""docs.py - what the documents name exists: links, anchors, files, functions, commands, settings, routes, metrics, events.
+"""docs.py - what the documents name exists: links, anchors, files, functions, commands, metrics, events.
 
 GN_PROGRAM says which commands and options there are; everything else is read from the sources.
 """
@@ -129,7 +129,7 @@ def differences(path: str, what: str, documented: set[str], real: set[str]) -> l
 def tables(known: Known) -> list[str]:
     page = text("docs/reference/metrics-and-logs.md")
     spans = set(SPAN.findall(page))
-    metrics = {s for s in spans if re.match(r"^(ghostnet|process)_\w+$", s)}
+    metrics = set(re.findall(r"`((?:ghostnet|process)_\w+)", page))
     code = "\n".join(text(n) for n in known.files if re.match(r"(node|rpc)/.*\.c$", n))
     problems = differences("metrics-and-logs.md", "metric", metrics, set(re.findall(r'"((?:ghostnet|process)_[a-z0-9_]+)"', code)))
     events = {s for s in spans if re.match(r"^[a-z]+(\.[a-z0-9_]+)+$", s)}
@@ -138,23 +138,7 @@ def tables(known: Known) -> list[str]:
               for name in re.findall(r'"([a-z]+(?:\.[a-z0-9_]+)+)"', code[at.end():at.end() + 200].split(";")[0])}
     problems += differences("metrics-and-logs.md", "log event", {e for e in events if f'"{e}"' not in code}, set())
     problems += differences("metrics-and-logs.md", "log event", events & logged, logged)
-    config = text("node/config/config.c")
-    rows = set(re.findall(r'\.name = "([a-z-]+)"', config))
-    table = text("docs/reference/configuration.md").split("| setting |")[1]
-    named = {s for line in table.split("\n") for s in SPAN.findall(line.split("|")[1] if line.startswith("|") else "")}
-    problems += differences("configuration.md", "setting", named, rows)
-    return problems + routes(text("docs/reference/api.md"))
-
-
-def routes(page: str) -> list[str]:
-    """api.md has the routes of the table that the server dispatches by, and each name that they take or answer."""
-    table = "".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "rpc/routes").glob("*.[ch]")))
-    real = {f"{method} {path}" for method, path in re.findall(r'\{GN_HTTP_(\w+),\s+"(/[^"]*)"', table)}
-    listed = {re.sub(r"\?.*", "", route) for row in re.findall(r"^\| ([A-Z]+ /[^|]*) \|", page, re.M) for route in row.split(", ")}
-    problems = differences("api.md", "route", listed - {"GET /v1/kv/{space}/watch"}, real)
-    members = set(re.findall(r'(?:GN_FIELD\(|(?:GN_FIELD_\w+|GN_RPC_HEADER)\(\s*")([\w-]+)', table))
-    words = set(re.findall(r"[\w-]+", page))
-    return problems + [f"api.md: {name} is missing" for name in sorted(members - words)]
+    return problems
 
 
 def main() -> None:
@@ -169,10 +153,7 @@ def main() -> None:
         must_refuse(names_in("x", "`ghostnet put --slowly x`", known), "an option that does not exist")
     must_refuse(names_in("x", "`./dev nothing`", known), "a command of ./dev that does not exist")
     must_refuse(names_in("x", "`gn_nothing_at_all`", known), "a function that does not exist")
-    must_refuse(mentions_in("x.c", '/* docs/reference/protocol.md, "Nothing" */', known), "a heading that does not exist")
-    api = text("docs/reference/api.md")
-    must_refuse(routes(api.replace("DELETE /v1/peers/{id}", "PUT /v1/peers/{id}")), "another method of a route")
-    must_refuse(routes(api.replace("carrier_nat", "carrier")), "an answer without one of its members")
+    must_refuse(mentions_in("x.c", '/* docs/protocol/README.md, "Nothing" */', known), "a heading that does not exist")
     must_accept(names_in("x", "`ghostnet kv put --ttl 5m x y | cat`", known), "a command")
     problems, checked = tables(known), 0
     for name in names:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""files_vectors.py - docs/reference/protocol.md, "Files", written down a second time, checks tests/vectors/files.json.
+"""files_vectors.py - docs/protocol/files.md, "Files", written down a second time, checks tests/vectors/files.json.
 
 Only Python's standard library: the tree, content ids, manifests, requests and replies are spelt out here, so that the
 vectors are not merely what our C code happens to write. With --write the file is written anew.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""gossip_vectors.py - docs/reference/protocol.md, "Topics", written down a second time, checks tests/vectors/gossip.json.
+"""gossip_vectors.py - docs/protocol/topics.md, "Topics", written down a second time, checks tests/vectors/gossip.json.
 
 The file is written by tests/unit/overlay/test_gossip_vectors.c; here only Python's standard library is used.
 """
@@ -38,7 +38,7 @@ def main():
     }
     for name, holds in claims.items():
         if not holds:
-            print(f"gossip.json: {name} is not as docs/reference/protocol.md says")
+            print(f"gossip.json: {name} is not as docs/protocol/topics.md says")
     print(f"{len(claims)} claims checked, {sum(not holds for holds in claims.values())} problems")
     sys.exit(0 if all(claims.values()) else 1)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""overlay_vectors.py - docs/reference/protocol.md, "Messages" and "Records", written down a second time, checks overlay.json.
+"""overlay_vectors.py - docs/protocol/dht.md, "Messages" and "Records", written down a second time, checks overlay.json.
 
 Only Python's standard library, and the Ed25519 of seal_vectors.py: MessagePack, records and messages are spelt out here,
 so that the vectors are not merely what our C code happens to write.

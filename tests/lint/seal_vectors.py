@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""seal_vectors.py - docs/reference/protocol.md, "Sealed datagrams", written down a second time, checks tests/vectors/seal.json
+"""seal_vectors.py - docs/protocol/dht.md, "Sealed datagrams", written down a second time, checks tests/vectors/seal.json
 and, for hidden networks, hidden.json.
 
 Only Python's standard library: X25519, Ed25519, XChaCha20-Poly1305 and SipHash are spelt out here, so that the vectors

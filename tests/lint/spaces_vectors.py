@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""spaces_vectors.py - docs/reference/protocol.md, "Spaces", written down a second time, checks tests/vectors/spaces.json.
+"""spaces_vectors.py - docs/protocol/spaces.md, "Spaces", written down a second time, checks tests/vectors/spaces.json.
 
 Only Python's standard library and the arithmetic of seal_vectors.py. With --write the file is written anew.
 """

@@ -81,8 +81,8 @@ link lookup overlay/kad/lookup/lookup.c overlay/kad/op/op.c
 caught lookup "a lookup that never gives up" op.ends
 
 scenario="kv 60 1 120"
-mutate overlay/kad/op/op.c 'op_store_begin(k, op);' 'op->write.stored = 1; op_done(k, op, GN_OK);'
-link put overlay/kad/op/op.c
+mutate overlay/kad/op/op_write.c 'op->write.holders = (uint8_t)n;' 'op->write.stored = 1; gn_op_done(k, op, GN_OK); return;'
+link put overlay/kad/op/op_write.c
 caught put "a put that acknowledges before it stores" put.counted
 
 # The checker of histories: each rule of replicated spaces, broken, is a promise that it sees broken.

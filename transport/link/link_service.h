@@ -1,6 +1,6 @@
 /* transport/link/link_service.h - the request, the response and the frames of a stream to a peer's service.
  *
- * docs/reference/protocol.md, "Services", describes the format. The functions do no I/O and are thread-safe.
+ * docs/protocol/access.md, "Services", describes the format. The functions do no I/O and are thread-safe.
  */
 #ifndef GN_LINK_LINK_SERVICE_H
 #define GN_LINK_LINK_SERVICE_H

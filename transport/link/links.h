@@ -16,7 +16,7 @@
  * connection that no longer responds ends with GN_E_TIMEOUT.
  *
  * A connection that was dialled for a query carries only queries. It uses small packets, which avoids the cost of
- * path MTU discovery (docs/design/simulator.md).
+ * path MTU discovery.
  */
 #ifndef GN_LINK_LINKS_H
 #define GN_LINK_LINKS_H
@@ -35,22 +35,22 @@
 #define GN_LINKS_WAITING_MAX 64U
 
 enum gn_link_kind {
-    /* The stream carries one DHT query and its response. See docs/reference/protocol.md, "Streams". */
+    /* The stream carries one DHT query and its response. See docs/protocol/connections.md, "Streams". */
     GN_LINK_QUERY = 1,
-    GN_LINK_FILE = 2,   /* Requests for ranges of a file. See docs/reference/protocol.md, "Files". */
-    GN_LINK_GOSSIP = 3, /* The stream carries publish/subscribe messages. See docs/reference/protocol.md, "Topics". */
-    /* The stream syncs two replicas of a key-value space. See docs/reference/protocol.md, "Spaces". */
+    GN_LINK_FILE = 2,   /* Requests for ranges of a file. See docs/protocol/files.md, "File requests". */
+    GN_LINK_GOSSIP = 3, /* The stream carries publish/subscribe messages. See docs/protocol/topics.md, "Topics". */
+    /* The stream syncs two replicas of a key-value space. See docs/protocol/spaces.md, "Spaces". */
     GN_LINK_SPACE = 4,
-    GN_LINK_RELAY = 5, /* Relay reservations and circuits. See docs/reference/protocol.md, "Relays". */
-    GN_LINK_PUNCH = 6, /* Coordination of hole punching. See docs/reference/protocol.md, "Opening a direct path". */
+    GN_LINK_RELAY = 5, /* Relay reservations and circuits. See docs/protocol/connections.md, "Relays". */
+    GN_LINK_PUNCH = 6, /* Coordination of hole punching. See docs/protocol/connections.md, "Opening a direct path". */
     GN_LINK_KINDS = 7
 };
 /* The following kinds are outside the enum because the value of GN_LINK_KINDS is part of the library's binary
- * interface. Each comment names a section of docs/reference/protocol.md. */
+ * interface. Each comment names a heading in docs/protocol. */
 #define GN_LINK_SERVICE ((enum gn_link_kind)7)       /* Bytes to and from a named service. See "Services". */
 #define GN_LINK_FOLDER ((enum gn_link_kind)8)        /* The files of a synced folder. See "Folder contents". */
 #define GN_LINK_CODE ((enum gn_link_kind)9)          /* The messages of `send` and `pair`. See "Codes". */
-#define GN_LINK_FOLDER_STATE ((enum gn_link_kind)10) /* A member's report on a synced folder. See section 14.1. */
+#define GN_LINK_FOLDER_STATE ((enum gn_link_kind)10) /* A member's report on a synced folder. See "Folder states". */
 #define GN_LINK_PRESENCE ((enum gn_link_kind)11)     /* Keeps two members connected. See "Meeting through Mainline". */
 #define GN_LINK_ROTATION ((enum gn_link_kind)12)     /* Passes on a new network key. See "Key rotation". */
 #define GN_LINK_INVITATION ((enum gn_link_kind)13)   /* Exchanges an invitation for a ticket. See "Invitations". */

@@ -1,7 +1,7 @@
 /* transport/nat/candidates.h - the candidate addresses and relays at which a node can be reached.
  *
  * The encoding is a version byte (1), followed by entries of the form kind u8 | length u8 | body. Unknown kinds are
- * skipped. See docs/reference/protocol.md, "How to reach a node".
+ * skipped. See docs/protocol/connections.md, "How to reach a node".
  *   1 address  6 or 18 bytes: an address that can be dialled directly
  *   2 relay    id 32 | address 6 or 18: a relay at which the node has a reservation
  *   3 seen     6 or 18 bytes: the node's address as a relay sees it (hole punching only)

@@ -5,7 +5,7 @@
  * the local NAT without reaching the remote one, because some NATs change ports after an unsolicited packet. A
  * response goes to the probe's source address, which may be peer-reflexive (RFC 8445).
  *
- * The format is in docs/reference/protocol.md, "Opening a direct path".
+ * The format is in docs/protocol/connections.md, "Opening a direct path".
  */
 #ifndef GN_NAT_PUNCH_H
 #define GN_NAT_PUNCH_H

@@ -1,6 +1,6 @@
 /* transport/pake/handshake.h - the four messages with which two nodes prove to each other that they know a code.
  *
- * The host has printed the code, and the guest has entered it. docs/reference/protocol.md, "Codes", describes the
+ * The host has printed the code, and the guest has entered it. docs/protocol/codes.md, "Codes", describes the
  * messages. The module does no I/O.
  */
 #ifndef GN_TRANSPORT_PAKE_HANDSHAKE_H

@@ -2,7 +2,7 @@
  *
  * The joining machine has no network key yet, so the node does not respond to it. The inviting member therefore opens a
  * lobby for the channel of its code. While the lobby is open, the node forwards datagrams between the member and the
- * latest guest. docs/reference/protocol.md, "Lobbies", describes the packets. The module does no I/O.
+ * latest guest. docs/protocol/codes.md, "Lobbies", describes the packets. The module does no I/O.
  */
 #ifndef GN_TRANSPORT_PAKE_LOBBY_H
 #define GN_TRANSPORT_PAKE_LOBBY_H

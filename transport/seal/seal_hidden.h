@@ -1,7 +1,7 @@
 /* transport/seal/seal_hidden.h - hidden networks, in which replaying a captured packet reveals no member.
  *
  * A query's tag is bound to one responder and one hour, and REKEY packets are encrypted for members. All nodes of
- * the network must enable this mode. See docs/reference/protocol.md, "Hidden networks".
+ * the network must enable this mode. See docs/protocol/dht.md, "Hidden networks".
  *
  * The hour comes from the initiator's clock. A node that gets no replies therefore tries other hours, and then uses
  * the responding peer's clock for its tags.

@@ -24,7 +24,7 @@
 #define GN_SEAL_PENDING_TAGS 3U
 #define GN_SEAL_PENDING_INLINE 96U /* Bodies up to this size need no separate allocation. */
 
-/* One pending query. docs/reference/protocol.md section 2.4 describes its states. */
+/* One pending query. docs/protocol/dht.md, "The initiator's states", describes its states. */
 struct gn_seal_pending {
     struct gn_heap_node node;
     uint32_t handle;

@@ -1,6 +1,6 @@
 /* transport/seal/seal_wire.h - encodes and parses the four sealed packet types and their plaintexts.
  *
- * The parsers accept untrusted input, and their results point into it. The layout is in docs/reference/protocol.md,
+ * The parsers accept untrusted input, and their results point into it. The layout is in docs/protocol/dht.md,
  * "Sealed datagrams".
  */
 #ifndef GN_TRANSPORT_SEAL_SEAL_WIRE_H

@@ -70,7 +70,7 @@ enum gn_lookup_state {
     GN_LOOKUP_DEAD,
 };
 
-/* The state of a node with respect to the record that an operation reads or writes (op.c). */
+/* The state of a node with respect to the record that an operation reads or writes (op.h). */
 enum gn_lookup_holds {
     GN_LOOKUP_HOLDS_UNKNOWN,
     GN_LOOKUP_HOLDS_NOTHING,

@@ -32,7 +32,8 @@ static void from_hex(ngtcp2_cid *out, const char *hex)
     }
 }
 
-/* The same values as in docs/reference/protocol.md, made with another implementation of BLAKE2b (Python's hashlib). */
+/* The same values as in docs/protocol/connections.md, made with another implementation of BLAKE2b
+ * (Python's hashlib). */
 static void ids_and_mixing_agree_with_the_published_vectors(void **state)
 {
     struct gn_qcid_keys k;

@@ -301,7 +301,7 @@ static bool has_local_edits(const struct member *m)
 
 /* If a user replaces a version that no member has fetched, and the node then loses its index, the path stays
  * unavailable. So does a damaged file whose last good copy a user has overwritten, and a version that only a removed
- * device has. docs/design/folders.md says that saving a file there ends this state. */
+ * device has. docs/reference/folders.md says that saving a file there ends this state. */
 static void replace_unavailable(struct member *m, const json_t *problems)
 {
     const bool has_cause = folder.was_restored || folder.lost_index || lockout.has_rekeyed || trees_has_lost_version();

@@ -1,4 +1,4 @@
-/* transport/nat/relay/relay_wire.h - the wire format of the relay protocol (docs/reference/protocol.md, "Relays").
+/* transport/nat/relay/relay_wire.h - the wire format of the relay protocol (docs/protocol/connections.md, "Relays").
  *
  * A frame on a QUIC stream is type u8 | length u8 | body. Numbers are big-endian. Unknown types and extra bytes
  * after a known body are skipped.

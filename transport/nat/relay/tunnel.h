@@ -1,7 +1,7 @@
 /* transport/nat/relay/tunnel.h - the message format and packet filter of a tunnel for networks that block UDP.
  *
  * Each WebSocket message carries one datagram: address length u8 (6 or 18) | address | datagram. See
- * docs/reference/protocol.md, "Networks without UDP".
+ * docs/protocol/connections.md, "Networks without UDP".
  *
  * The exit node gives each tunnel its own UDP port. Only queries and probes may be sent to a peer until that peer
  * responds, and only peers that were contacted may send. The tunnel therefore behaves like a restrictive NAT and
