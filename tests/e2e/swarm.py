@@ -133,14 +133,13 @@ def what_lost_all_its_holders_comes_back_when_its_owner_publishes_again():
             node.kill()
         copies_left = count_copies(safe)
         check(copies_left < K * len(keys), f"{copies_left} copies are left: this test shows nothing")
-        lost = count_missing(rng, safe, keys)  # This can be 0: a get that outwaits the dead nodes may reach the owner.
-        published, poorest, _ = republish(safe, keys)
+        # A publication does not wait for late nodes, and accepts three quarters of the holders that the node already knew.
+        wait_for(f"{K} copies of every key", lambda: republish(safe, keys)[1] >= K, 60)
         check(count_copies(safe) >= K * len(keys), "the copies were not restored")
-        check(published == len(keys) and poorest >= K, f"{published} of {len(keys)} keys, {poorest} copies")
         still = count_missing(rng, safe, keys)
         check(still == 0, f"{still} values missing after publishing again")
         swarm.drain()
-        return f"{region_len} neighbours killed: {lost} of {len(keys)} values missing; after publishing again: none"
+        return f"{region_len} neighbours killed: {hopeless} of {len(keys)} values lost every holder, and came back"
 
 
 main(everybody_joins_stores_finds_and_survives_kills, what_lost_all_its_holders_comes_back_when_its_owner_publishes_again)
