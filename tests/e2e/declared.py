@@ -77,8 +77,8 @@ def another_network_requires_a_higher_generation() -> None:
         old: dict[str, object] = {"network": "old", "network_key": keys / "network.key"}
         peer = start(swarm, 1, **old)
 
-        def check_network(settings: dict[str, object], generation: int, is_old: bool, advice: bytes = b"") -> None:
-            node = start(swarm, 0, **settings, network_generation=generation)
+        def check_network(settings: dict[str, object], generation: int, is_old: bool, advice: bytes = b"", index: int = 0) -> None:
+            node = start(swarm, index, **settings, network_generation=generation)
             reaches = node.cli("ping", peer.address, "--timeout", "5s" if is_old else "500ms").returncode == 0
             check(reaches == is_old, f"{settings}, generation {generation}: the old network is reached: {reaches}")
             check(advice in node.cli("status", "--ready").stderr and is_ready(node) != bool(advice), f"{settings}: the readiness")
@@ -89,6 +89,10 @@ def another_network_requires_a_higher_generation() -> None:
         for change in changes:
             check_network(old | change, 1, True, b"network-generation to 2")
         check_network({"network": "old", "require_key": "no"}, 1, True, b"network-generation to 2")
+        backup = (f"{swarm.dir}/node.backup", "--passphrase-file", str(keys / "api.token"))
+        output(Node(swarm, 0), "backup", *backup)
+        output(Node(swarm, 2), "restore", *backup)
+        check_network(old | changes[0], 1, True, b"network-generation to 2", index=2)
         check_network(old | changes[0], 2, False)
         check_network(old, 1, False, b"network-generation to 3")
         check_network(old, 0, True)
