@@ -450,6 +450,9 @@ static bool check_values(const struct member *m, struct problem *out)
                 found = &h->writes[i];
         if (r->status == 502)
             return unfulfilled(out, "first-sync", "the replica on node %u is still incomplete", m->node);
+        /* A node with a fast clock refuses the read until the key has also expired for the other members. */
+        if (r->status == 403 && strstr(text_field(r->json, "detail"), "expired only by this node's clock"))
+            return unfulfilled(out, "value", "node %u still refuses to read key k%u", m->node, key);
         if (!found && r->status != 404)
             world_fail("value", "node %u returned status %u or an unknown value for key k%u", m->node, r->status, key);
         if (!history_permits(h, out, key, found))
