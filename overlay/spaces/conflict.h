@@ -40,8 +40,8 @@ enum gn_kv_order gn_kv_conflict_order(const struct gn_kv_entry *loser, const str
 /* Returns true if the two entries have different effects unless their values are equal. The caller compares the values,
  * because they may be encrypted. */
 bool gn_kv_conflict_has_effect(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner, gn_wall_s wall);
-/* Returns true if `e` has the version that a renewal gets (write.h). An ordinary write can have that version too. Does
- * not use the slices of `e`. */
+/* Returns true if `e` has the version that a renewal gets (write.h). An ordinary write of 0.2.0 can have that version
+ * too. Does not use the slices of `e`. */
 bool gn_kv_conflict_may_be_renewal(const struct gn_kv_entry *e);
 /* Returns true if equal values would make the two entries equivalent. */
 bool gn_kv_conflict_depends_on_values(const struct gn_kv_entry *loser, const struct gn_kv_entry *winner);

@@ -47,8 +47,8 @@ void gn_kv_write_stamp(struct gn_kv_entry *e, uint64_t *seen, const struct gn_kv
     e->flags = change->del ? GN_KV_TOMBSTONE : 0;
     e->expires = change->del ? wall : change->ttl_s ? wall + change->ttl_s : change->expires;
     e->version = gn_kv_version_next(seen, wall_ms);
-    if (stored && stored->version >= e->version)
-        e->version = stored->version + 1U;
+    if (stored && stored->version + 2U > e->version)
+        e->version = stored->version + 2U; /* Only a renewal gets the version between. */
     if (!gn_kv_version_is_ahead(e->version, wall_ms))
         *seen = e->version;
     if (stored && change->is_renewal)

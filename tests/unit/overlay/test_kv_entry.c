@@ -129,11 +129,14 @@ static void a_write_wins_over_the_stored_entry_whatever_the_clock_shows(void **s
     uint64_t seen = future.version;
     (void)state;
     assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &stored, wall_ms), GN_OK);
-    assert_int_equal(e.version, stored.version + 1U);
+    assert_int_equal(e.version, stored.version + 2U);
     assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, &future, wall_ms), GN_OK);
-    assert_int_equal(e.version, future.version + 1U);
+    assert_int_equal(e.version, future.version + 2U);
     assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){0}, NULL, wall_ms), GN_OK);
-    assert_int_equal(e.version, stored.version + 3U);
+    assert_int_equal(e.version, stored.version + 4U);
+    assert_int_equal(gn_kv_write_decide(&e, &seen, &(struct gn_kv_change){.is_renewal = true}, &stored, wall_ms),
+                     GN_OK);
+    assert_int_equal(e.version, stored.version + 1U);
 }
 
 static void what_is_refused_has_a_reason(void **state)
