@@ -7,16 +7,10 @@
 #include "base/base32.h"
 #include "base/check.h"
 #include "base/pasted.h"
+#include "base/wipe.h"
 
 #define SCHEME "ghostspace:"
 #define WRITE_MAX (32U + GN_KV_GRANT_MAX)
-
-static void wipe_bytes(void *data, size_t len)
-{
-    volatile uint8_t *p = data; /* volatile stops the compiler from removing the stores. */
-    for (size_t i = 0; i < len; i++)
-        p[i] = 0;
-}
 
 /* ---- Parsing ---- */
 
@@ -115,7 +109,7 @@ enum gn_err gn_kv_ticket_parse(struct gn_kv_ticket *out, const char *text, size_
         const struct gn_slice name = cut_field(&value, '=', '=');
         err = read_parameter(out, &has_read, name, value);
     }
-    wipe_bytes(ticket, sizeof ticket);
+    gn_wipe(ticket, sizeof ticket);
     if (!err && has_read)
         return GN_OK;
     gn_kv_ticket_wipe(out);
@@ -175,5 +169,5 @@ void gn_kv_ticket_print(char out[GN_KV_TICKET_MAX + 1U], const struct gn_kv_tick
 
 void gn_kv_ticket_wipe(struct gn_kv_ticket *t)
 {
-    wipe_bytes(t, sizeof *t);
+    gn_wipe(t, sizeof *t);
 }

@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/slice.h"
+#include "base/wipe.h"
 
 void gn_token_init(struct gn_token *t, struct gn_rng *rng, gn_time_us now)
 {
@@ -15,11 +16,7 @@ void gn_token_init(struct gn_token *t, struct gn_rng *rng, gn_time_us now)
 
 void gn_token_wipe(struct gn_token *t)
 {
-    volatile uint8_t *p = (volatile uint8_t *)t;
-
-    for (size_t i = 0; i < sizeof(*t); i++) {
-        p[i] = 0;
-    }
+    gn_wipe(t, sizeof *t);
 }
 
 static void rotate_token_keys(struct gn_token *t, struct gn_rng *rng, gn_time_us now)
