@@ -11,7 +11,6 @@
 
 #include "base/utf8.h"
 
-#define FORMAT 1U
 #define ENTRY_BYTES_MAX (GN_SERVICE_TICKET_BYTES_MAX + 34U + GN_KV_GRANT_NAME_MAX + GN_SERVICE_TICKET_DEVICES_MAX * 32U)
 
 static const uint8_t reserved_seed[32] = "reserved";
@@ -29,18 +28,9 @@ bool gn_invitation_is_reserved(const struct gn_invitation *invitation)
     return sodium_memcmp(invitation->writer_seeds[0], reserved_seed, sizeof reserved_seed) == 0;
 }
 
-void gn_invitations_fini(struct gn_invitations *list)
+static bool read_invitation(void *item, struct gn_reader *r)
 {
-    if (list->items)
-        sodium_memzero(list->items, list->len * sizeof *list->items);
-    gn_alloc_free(list->alloc, list->items);
-    list->items = NULL;
-    list->len = 0;
-}
-
-static bool read_invitation(struct gn_invitation *out, struct gn_reader *r)
-{
-    memset(out, 0, sizeof *out);
+    struct gn_invitation *out = item;
     if (!gn_service_ticket_read(&out->ticket, r) ||
         gn_id_parse(&out->space, out->ticket.service, strlen(out->ticket.service)))
         return false;
@@ -54,8 +44,9 @@ static bool read_invitation(struct gn_invitation *out, struct gn_reader *r)
     return !r->failed && gn_utf8_is_text((const uint8_t *)out->writer_name, name_len);
 }
 
-static void write_invitation(struct gn_writer *w, const struct gn_invitation *invitation)
+static void write_invitation(struct gn_writer *w, const void *item)
 {
+    const struct gn_invitation *invitation = item;
     gn_service_ticket_write(w, &invitation->ticket);
     gn_writer_bytes(w, invitation->key_hash, sizeof invitation->key_hash);
     gn_writer_u8(w, (uint8_t)invitation->right);
@@ -64,65 +55,11 @@ static void write_invitation(struct gn_writer *w, const struct gn_invitation *in
     gn_writer_bytes(w, invitation->writer_seeds, invitation->ticket.devices_len * sizeof *invitation->writer_seeds);
 }
 
-enum gn_err gn_invitations_load(struct gn_invitations *list)
+enum gn_err gn_invitations_load(struct gn_stored_list *out, const struct gn_alloc *alloc, struct gn_store *store)
 {
-    struct gn_slice value;
-    struct gn_invitation entry;
-    struct gn_reader r;
-    size_t len = 0;
-    const enum gn_err err = gn_store_meta_get(list->store, &value, GN_INVITATIONS_VALUE);
-    if (err)
-        return err == GN_E_NOT_FOUND ? GN_OK : err;
-    gn_reader_init(&r, value);
-    if (gn_reader_u8(&r) != FORMAT)
-        return r.failed ? GN_E_CORRUPT : GN_E_VERSION;
-    bool is_valid = true;
-    for (struct gn_reader counter = r; is_valid && gn_reader_left(&counter) > 0; len++)
-        is_valid = len < GN_INVITATIONS_MAX && read_invitation(&entry, &counter);
-    sodium_memzero(&entry, sizeof entry);
-    if (!is_valid || len == 0)
-        return is_valid ? GN_OK : GN_E_CORRUPT;
-    list->items = gn_alloc_zeroed(list->alloc, len, sizeof *list->items);
-    if (!list->items)
-        return GN_E_NO_MEMORY;
-    while (list->len < len && read_invitation(&list->items[list->len], &r))
-        list->len++;
-    return GN_OK;
-}
-
-static enum gn_err save_invitations(const struct gn_invitations *list)
-{
-    const size_t cap = 1U + list->len * ENTRY_BYTES_MAX;
-    struct gn_writer w;
-    uint8_t *value = gn_alloc_zeroed(list->alloc, cap, 1);
-    if (!value)
-        return GN_E_NO_MEMORY;
-    gn_writer_init(&w, value, cap);
-    gn_writer_u8(&w, FORMAT);
-    for (size_t i = 0; i < list->len; i++)
-        write_invitation(&w, &list->items[i]);
-    const enum gn_err err = gn_store_meta_put(list->store, GN_INVITATIONS_VALUE, gn_slice_of(value, w.len));
-    sodium_memzero(value, cap);
-    gn_alloc_free(list->alloc, value);
-    return err;
-}
-
-enum gn_err gn_invitations_replace(struct gn_invitations *list, const struct gn_invitation *removed,
-                                   const struct gn_invitation *added)
-{
-    struct gn_invitations next = *list;
-    next.len = 0;
-    next.items = gn_alloc_zeroed(list->alloc, list->len + 1U, sizeof *next.items);
-    if (!next.items)
-        return GN_E_NO_MEMORY;
-    for (size_t i = 0; i < list->len; i++)
-        if (&list->items[i] != removed && list->is_open(list->owner, &list->items[i]))
-            next.items[next.len++] = list->items[i];
-    if (added)
-        next.items[next.len++] = *added;
-    const enum gn_err err = next.len > GN_INVITATIONS_MAX ? GN_E_FULL : save_invitations(&next);
-    gn_invitations_fini(err ? &next : list);
-    if (!err)
-        *list = next;
-    return err;
+    static const struct gn_stored_list_type type = {
+        .item_size = sizeof(struct gn_invitation),
+        .len_max = GN_INVITATIONS_MAX,
+        .values = {{GN_INVITATIONS_VALUE, ENTRY_BYTES_MAX, read_invitation, write_invitation, NULL}}};
+    return gn_stored_list_load(out, &type, alloc, store);
 }

@@ -20,7 +20,7 @@
 
 struct gn_issuer {
     struct gn_issuer_config config;
-    struct gn_invitations list;
+    struct gn_stored_list list;
     struct gn_link_admission admission;
 };
 
@@ -38,8 +38,9 @@ static bool hash_current_key(const struct gn_issuer *issuer, uint8_t out[32], co
     return true;
 }
 
-static bool is_invitation_open(const void *issuer, const struct gn_invitation *invitation)
+static bool is_invitation_open(const void *issuer, const void *item)
 {
+    const struct gn_invitation *invitation = item;
     uint8_t hash[sizeof invitation->key_hash];
     return invitation->ticket.expires > gn_os_clock_wall() && hash_current_key(issuer, hash, &invitation->space) &&
            memcmp(hash, invitation->key_hash, sizeof hash) == 0;
@@ -47,8 +48,9 @@ static bool is_invitation_open(const void *issuer, const struct gn_invitation *i
 
 const struct gn_invitation *gn_issuer_next(const struct gn_issuer *issuer, size_t *cursor)
 {
+    const struct gn_invitation *all = issuer->list.items;
     while (*cursor < issuer->list.len) {
-        const struct gn_invitation *invitation = &issuer->list.items[(*cursor)++];
+        const struct gn_invitation *invitation = &all[(*cursor)++];
         if (is_invitation_open(issuer, invitation))
             return invitation;
     }
@@ -59,7 +61,7 @@ static enum gn_err store_change(struct gn_issuer *issuer, char why[GN_API_DETAIL
                                 const struct gn_invitation *removed, const struct gn_invitation *added)
 {
     gn_host_flush(issuer->config.host);
-    const enum gn_err err = gn_invitations_replace(&issuer->list, removed, added);
+    const enum gn_err err = gn_stored_list_replace(&issuer->list, removed, added, is_invitation_open, issuer);
     if (err == GN_E_FULL && !removed)
         (void)snprintf(why, GN_API_DETAIL_MAX, "a node can have at most %u open invitations. Revoke an unused one",
                        GN_INVITATIONS_MAX);
@@ -211,14 +213,14 @@ static void list_as_member(const struct gn_issuer *issuer, const struct gn_kv_ti
 static enum gn_invitation_status redeem_for(struct gn_issuer *issuer, struct gn_kv_ticket *out,
                                             const struct gn_service_request *request, const struct gn_contact *device)
 {
-    const struct gn_invitation *invitation = NULL;
+    const struct gn_invitation *all = issuer->list.items, *invitation = NULL;
     char why[GN_API_DETAIL_MAX];
     struct gn_api_admission admission = {.kind = GN_API_ADMISSION_INVITATION};
     for (size_t i = 0; !invitation && i < issuer->list.len; i++) {
-        const struct gn_service_ticket *t = &issuer->list.items[i].ticket;
+        const struct gn_service_ticket *t = &all[i].ticket;
         if (strcmp(t->service, request->name) == 0 &&
             gn_link_service_verify(request, t->key, &device->id, gn_host_id(issuer->config.host)))
-            invitation = &issuer->list.items[i];
+            invitation = &all[i];
     }
     if (!invitation || !is_invitation_open(issuer, invitation))
         return GN_INVITATION_UNKNOWN;
@@ -283,9 +285,7 @@ enum gn_err gn_issuer_new(struct gn_issuer **out, const struct gn_issuer_config 
     if (!issuer)
         return GN_E_NO_MEMORY;
     issuer->config = *config;
-    issuer->list = (struct gn_invitations){
-        .alloc = config->alloc, .store = config->store, .is_open = is_invitation_open, .owner = issuer};
-    const enum gn_err err = gn_invitations_load(&issuer->list);
+    const enum gn_err err = gn_invitations_load(&issuer->list, config->alloc, config->store);
     if (err) {
         gn_issuer_free(issuer);
         return err;
@@ -300,6 +300,6 @@ void gn_issuer_free(struct gn_issuer *issuer)
     if (!issuer)
         return;
     gn_link_admission_stop(&issuer->admission);
-    gn_invitations_fini(&issuer->list);
+    gn_stored_list_fini(&issuer->list);
     gn_alloc_free(issuer->config.alloc, issuer);
 }

@@ -27,7 +27,7 @@ GN_MUST_CHECK enum gn_err gn_issuer_new(struct gn_issuer **out, const struct gn_
 void gn_issuer_free(struct gn_issuer *issuer); /* `issuer` may be NULL. */
 
 /* Creates and stores an invitation, and copies it to `out`. Returns the errors of gn_spaces_export and
- * gn_invitations_replace. */
+ * gn_stored_list_replace. */
 GN_MUST_CHECK enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out,
                                            char why[GN_API_DETAIL_MAX], const struct gn_api_invitation_new *req);
 /* Deletes an invitation. Returns GN_E_NOT_FOUND if no open invitation has this id, or a database error. */

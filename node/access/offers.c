@@ -5,7 +5,6 @@
  */
 #include "node/access/offers.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/base32.h"
@@ -16,9 +15,7 @@
 #include "node/host/host.h"
 #include "rpc/api/access.h"
 #include "rpc/api/folders.h"
-#include "storage/store/store.h"
 
-#define FORMAT 1U
 #define ID_BYTES 5U
 
 /* ---- The message ---- */
@@ -67,82 +64,77 @@ static bool may_offer(const struct gn_offers *offers, const struct gn_id *peer)
            !gn_names_is_removed(offers->names, peer);
 }
 
-enum gn_err gn_offers_load(const struct gn_offers *offers, struct gn_offer_list **out)
+static bool read_offer(void *item, struct gn_reader *r)
 {
-    struct gn_slice value;
-    struct gn_reader r;
-    struct gn_offer_list *list = *out = calloc(1, sizeof *list);
-    const enum gn_err err = list ? gn_store_meta_get(offers->store, &value, GN_OFFERS_VALUE) : GN_E_NO_MEMORY;
-    if (err)
-        return err == GN_E_NOT_FOUND ? GN_OK : err;
-    gn_reader_init(&r, value);
-    if (gn_reader_u8(&r) != FORMAT)
-        return r.failed ? GN_E_CORRUPT : GN_E_VERSION;
-    while (gn_reader_left(&r) > 0) {
-        struct gn_folder_offer *offer = &list->items[list->len];
-        const gn_wall_s expires = gn_reader_u64(&r);
-        if (list->len == GN_OFFERS_MAX || !gn_folder_offer_decode(offer, gn_reader_take(&r, gn_reader_u16(&r))))
-            return GN_E_CORRUPT;
-        offer->expires = expires;
-        list->len += expires > gn_os_clock_wall() && may_offer(offers, &offer->sender);
-    }
-    return GN_OK;
+    struct gn_folder_offer *offer = item;
+    const gn_wall_s expires = gn_reader_u64(r);
+    const bool is_valid = gn_folder_offer_decode(offer, gn_reader_take(r, gn_reader_u16(r)));
+    offer->expires = expires;
+    return is_valid;
 }
 
-static enum gn_err save_offers(const struct gn_offers *offers, const struct gn_offer_list *list)
+static void write_offer(struct gn_writer *w, const void *item)
 {
-    const size_t cap = 1U + list->len * (10U + GN_OFFER_MESSAGE_MAX);
-    uint8_t buffer[GN_OFFER_MESSAGE_MAX], *value = malloc(cap);
-    struct gn_writer w;
-    if (!value)
-        return GN_E_NO_MEMORY;
-    gn_writer_init(&w, value, cap);
-    gn_writer_u8(&w, FORMAT);
-    for (size_t i = 0; i < list->len; i++) {
-        const struct gn_slice message = gn_folder_offer_encode(buffer, &list->items[i]);
-        gn_writer_u64(&w, list->items[i].expires);
-        gn_writer_u16(&w, (uint16_t)message.len);
-        gn_writer_bytes(&w, message.data, message.len);
-    }
-    GN_CHECK(!w.overflow);
+    const struct gn_folder_offer *offer = item;
+    uint8_t buffer[GN_OFFER_MESSAGE_MAX];
+    const struct gn_slice message = gn_folder_offer_encode(buffer, offer);
+    gn_writer_u64(w, offer->expires);
+    gn_writer_u16(w, (uint16_t)message.len);
+    gn_writer_bytes(w, message.data, message.len);
+}
+
+static bool is_offer_open(const void *offers, const void *item)
+{
+    const struct gn_folder_offer *offer = item;
+    return offer->expires > gn_os_clock_wall() && may_offer(offers, &offer->sender);
+}
+
+enum gn_err gn_offers_load(const struct gn_offers *offers, struct gn_stored_list *out)
+{
+    static const struct gn_stored_list_type type = {
+        .item_size = sizeof(struct gn_folder_offer),
+        .len_max = GN_OFFERS_MAX,
+        .values = {{GN_OFFERS_VALUE, 10U + GN_OFFER_MESSAGE_MAX, read_offer, write_offer, NULL}}};
+    const enum gn_err err = gn_stored_list_load(out, &type, gn_alloc_default(), offers->store);
+    gn_stored_list_prune(out, is_offer_open, offers);
+    return err;
+}
+
+static enum gn_err replace_offer(const struct gn_offers *offers, struct gn_stored_list *list,
+                                 const struct gn_folder_offer *removed, const struct gn_folder_offer *added)
+{
     if (offers->host)
         gn_host_flush(offers->host);
-    const enum gn_err err = gn_store_meta_put(offers->store, GN_OFFERS_VALUE, gn_slice_of(value, w.len));
-    free(value);
-    return err;
+    return gn_stored_list_replace(list, removed, added, NULL, NULL);
 }
 
 enum gn_err gn_offers_delete(const struct gn_offers *offers, const char *text)
 {
-    struct gn_offer_list *list = NULL;
+    struct gn_stored_list list;
     enum gn_err err = gn_offers_load(offers, &list);
-    for (size_t i = 0; !err && i < list->len; i++) {
-        if (strcmp(list->items[i].id, text) != 0 && strcmp(list->items[i].invitation, text) != 0)
-            continue;
-        list->items[i] = list->items[--list->len];
-        err = save_offers(offers, list);
+    for (size_t i = list.len; !err && i > 0; i--) {
+        const struct gn_folder_offer *offer = (const struct gn_folder_offer *)list.items + i - 1U;
+        if (strcmp(offer->id, text) == 0 || strcmp(offer->invitation, text) == 0)
+            err = replace_offer(offers, &list, offer, NULL);
     }
-    free(list);
+    gn_stored_list_fini(&list);
     return err;
 }
 
-/* Returns false if a limit is reached. */
-static bool insert_offer(struct gn_offer_list *list, const struct gn_folder_offer *offer)
+/* Returns GN_E_FULL if a limit is reached. */
+static enum gn_err insert_offer(const struct gn_offers *offers, struct gn_stored_list *list,
+                                const struct gn_folder_offer *offer)
 {
+    const struct gn_folder_offer *all = list->items;
     size_t of_sender = 0;
-    for (struct gn_folder_offer *old = list->items; old < list->items + list->len; old++) {
-        if (!gn_id_eq(&old->sender, &offer->sender))
+    for (size_t i = 0; i < list->len; i++) {
+        if (!gn_id_eq(&all[i].sender, &offer->sender))
             continue;
-        if (gn_id_eq(&old->folder, &offer->folder)) {
-            *old = *offer;
-            return true;
-        }
+        if (gn_id_eq(&all[i].folder, &offer->folder))
+            return replace_offer(offers, list, &all[i], offer);
         of_sender++;
     }
-    if (of_sender >= GN_OFFERS_PER_PEER || list->len == GN_OFFERS_MAX)
-        return false;
-    list->items[list->len++] = *offer;
-    return true;
+    return of_sender < GN_OFFERS_PER_PEER ? replace_offer(offers, list, NULL, offer) : GN_E_FULL;
 }
 
 /* ---- Receiving ---- */
@@ -150,7 +142,7 @@ static bool insert_offer(struct gn_offer_list *list, const struct gn_folder_offe
 enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const struct gn_id *sender,
                                        struct gn_slice message)
 {
-    struct gn_offer_list *list = NULL;
+    struct gn_stored_list list = {.items = NULL};
     struct gn_folder_offer offer;
     if (!may_offer(offers, sender))
         return GN_OFFER_UNNAMED;
@@ -158,11 +150,11 @@ enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const str
     offer.expires = gn_os_clock_wall() + (gn_wall_s)GN_API_INVITATION_TTL_S;
     enum gn_err err = is_valid ? gn_offers_load(offers, &list) : GN_E_MALFORMED;
     if (!err || err == GN_E_CORRUPT) /* Senders can repeat lost offers, so damage must not block new ones. */
-        err = insert_offer(list, &offer) ? save_offers(offers, list) : GN_E_LIMIT;
-    free(list);
+        err = insert_offer(offers, &list, &offer);
+    gn_stored_list_fini(&list);
     GN_LOG(offers->log, err ? GN_LOG_WARN : GN_LOG_INFO, "offer.received", GN_F_ID("peer", sender),
            GN_F_ERR("err", err));
-    return err == GN_E_LIMIT ? GN_OFFER_FULL : err ? GN_OFFER_FAILED : GN_OFFER_STORED;
+    return err == GN_E_FULL ? GN_OFFER_FULL : err ? GN_OFFER_FAILED : GN_OFFER_STORED;
 }
 
 static void on_offer_message(void *offers, struct gn_link_stream *link, struct gn_slice message)

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "node/access/messages.h"
 #include "node/names/names.h"
+#include "storage/store/stored_list.h"
 #include "transport/link/link_admission.h"
 
 #define GN_OFFERS_VALUE "folder-offers" /* The name of the value in the store. */
@@ -43,16 +44,10 @@ struct gn_offers {
     struct gn_link_admission admission;
 };
 
-struct gn_offer_list {
-    struct gn_folder_offer items[GN_OFFERS_MAX];
-    size_t len;
-};
-
 void gn_offers_start(struct gn_offers *offers);
 void gn_offers_stop(struct gn_offers *offers); /* Also accepts a zeroed struct. */
-/* Gives the open offers. The caller frees `*out`, even after an error. Returns GN_E_VERSION if the saved format is too
- * new, GN_E_CORRUPT if the data is damaged, or a database error. */
-GN_MUST_CHECK enum gn_err gn_offers_load(const struct gn_offers *offers, struct gn_offer_list **out);
+/* Loads the open offers, as gn_stored_list_load does. The items are of the type struct gn_folder_offer. */
+GN_MUST_CHECK enum gn_err gn_offers_load(const struct gn_offers *offers, struct gn_stored_list *out);
 /* Stores the offer in `message`, which replaces the sender's previous offer of the same folder. */
 enum gn_offer_status gn_offers_receive(const struct gn_offers *offers, const struct gn_id *sender,
                                        struct gn_slice message);

@@ -272,7 +272,7 @@ static void collect_streams(const struct collector *c)
     GN_LIST_FOR (at, &s->services.list)
         collect_service(c, GN_CONTAINER_OF(at, struct gn_service, node));
     for (size_t i = 0; i < s->services.tickets.len; i++)
-        collect_service_ticket(c, &s->services.tickets.items[i]);
+        collect_service_ticket(c, gn_service_tickets_at(&s->services.tickets, i));
     GN_LIST_FOR (at, &s->forwards.list) {
         const struct gn_forward *f = GN_CONTAINER_OF(at, struct gn_forward, node);
         gn_addr_print(address, &f->bound);

@@ -130,7 +130,6 @@ static void revoke_ticket(struct removal *r, struct gn_api_removal_step *step)
     }
     step->holders = gn_permissions_copy(&r->permissions, holders, len * sizeof *holders);
     step->holders_len = step->holders ? len : 0;
-    gn_host_flush(r->node->host);
     end_step(r, step, r->dry_run || !ticket ? GN_OK : gn_services_revoke_ticket(all, why, service, name),
              "revoke the ticket for all of its holders", why);
 }

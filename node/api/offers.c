@@ -178,29 +178,29 @@ static void send_offer(void *node, struct gn_api_call *call, const struct gn_api
 
 /* ---- Received offers ---- */
 
-/* Fails the call and returns NULL after an error. The caller frees the result. */
-static struct gn_offer_list *load_offers(const struct gn_node *n, struct gn_api_call *call)
+/* Fails the call and returns false after an error. Otherwise the caller frees the list. */
+static bool load_offers(const struct gn_node *n, struct gn_api_call *call, struct gn_stored_list *out)
 {
-    struct gn_offer_list *list = NULL;
     char why[GN_API_DETAIL_MAX];
-    const enum gn_err err = n->closing ? GN_E_CLOSED : gn_offers_load(&n->offers, &list);
+    *out = (struct gn_stored_list){.items = NULL};
+    const enum gn_err err = n->closing ? GN_E_CLOSED : gn_offers_load(&n->offers, out);
     if (!err)
-        return list;
-    free(list);
+        return true;
+    gn_stored_list_fini(out);
     (void)snprintf(why, sizeof why, "cannot read the folder offers: %s", gn_err_text(err));
     gn_api_fail(call, err, why);
-    return NULL;
+    return false;
 }
 
 static void list_offers(void *node, struct gn_api_call *call)
 {
     const struct gn_node *n = node;
     struct gn_api_offer items[GN_OFFERS_MAX];
-    struct gn_offer_list *list = load_offers(n, call);
-    if (!list)
+    struct gn_stored_list list;
+    if (!load_offers(n, call, &list))
         return;
-    for (size_t i = 0; i < list->len; i++) {
-        const struct gn_folder_offer *o = &list->items[i];
+    for (size_t i = 0; i < list.len; i++) {
+        const struct gn_folder_offer *o = (const struct gn_folder_offer *)list.items + i;
         items[i] = (struct gn_api_offer){.id = o->id,
                                          .folder = o->folder,
                                          .device = o->sender,
@@ -209,8 +209,8 @@ static void list_offers(void *node, struct gn_api_call *call)
                                          .write = o->write,
                                          .expires = o->expires};
     }
-    gn_api_done(call, &(struct gn_api_offers){.items = items, .len = list->len});
-    free(list);
+    gn_api_done(call, &(struct gn_api_offers){.items = items, .len = list.len});
+    gn_stored_list_fini(&list);
 }
 
 /* Fails the call and returns false unless exactly one offer has `text` as its id or name. */
@@ -218,16 +218,17 @@ static bool find_offer(const struct gn_node *n, struct gn_api_call *call, struct
                        struct gn_slice text)
 {
     size_t matches = 0;
-    struct gn_offer_list *list = load_offers(n, call);
-    if (!list)
+    struct gn_stored_list list;
+    if (!load_offers(n, call, &list))
         return false;
-    for (const struct gn_folder_offer *o = list->items; o < list->items + list->len; o++) {
+    for (size_t i = 0; i < list.len; i++) {
+        const struct gn_folder_offer *o = (const struct gn_folder_offer *)list.items + i;
         if (gn_slice_eq(text, gn_slice_str(o->id)) || gn_slice_eq(text, gn_slice_str(o->name))) {
             *out = *o;
             matches++;
         }
     }
-    free(list);
+    gn_stored_list_fini(&list);
     if (matches == 0)
         gn_api_fail(call, GN_E_NOT_FOUND, "no open offer has this id or name. See 'ghostnet folder offers'");
     else if (matches > 1)

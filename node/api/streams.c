@@ -200,7 +200,6 @@ static bool parse_ticket_names(struct gn_node *n, struct gn_api_call *call, stru
         gn_api_fail(call, GN_E_INVALID, why);
         return false;
     }
-    gn_host_flush(n->host);
     return true;
 }
 
@@ -453,7 +452,7 @@ static void fill_lists(const struct gn_node *n, struct gn_api_streams *out)
         list_ticket(out, &service->single_use, true);
     }
     for (size_t i = 0; i < s->services.tickets.len; i++)
-        list_ticket(out, &s->services.tickets.items[i], false);
+        list_ticket(out, gn_service_tickets_at(&s->services.tickets, i), false);
     GN_LIST_FOR (at, &s->forwards.list) {
         const struct gn_forward *f = GN_CONTAINER_OF(at, struct gn_forward, node);
         out->forwards[out->forwards_len++] =

@@ -151,7 +151,7 @@ static enum gn_err report_transfer(void *data, const struct gn_files_saved *save
 /* The backup does not know which invitations and tickets for one device have since been used or revoked. */
 static enum gn_err end_invitations(const struct settling *s)
 {
-    struct gn_service_tickets tickets = {.alloc = s->env.alloc, .store = s->env.store};
+    struct gn_stored_list tickets = {.items = NULL};
     struct gn_slice stored;
     const gn_wall_s now = gn_os_clock_wall();
     enum gn_err err = GN_OK;
@@ -159,9 +159,9 @@ static enum gn_err end_invitations(const struct settling *s)
         gn_backup_notice(s->notices, "the restore has ended all invitations to spaces and folders. Issue new ones");
         err = gn_store_meta_del(s->env.store, GN_INVITATIONS_VALUE);
     }
-    err = err ? err : gn_service_tickets_load(&tickets);
+    err = err ? err : gn_service_tickets_load(&tickets, s->env.alloc, s->env.store);
     for (size_t i = 0; !err && i < tickets.len;) {
-        const struct gn_service_ticket *ticket = &tickets.items[i++];
+        const struct gn_service_ticket *ticket = gn_service_tickets_at(&tickets, i++);
         if (!ticket->once || ticket->expires <= now)
             continue;
         gn_backup_notice(s->notices, "the restore has ended the one-device ticket '%s' of the service '%s'",
@@ -169,7 +169,7 @@ static enum gn_err end_invitations(const struct settling *s)
         err = gn_service_tickets_delete(&tickets, ticket->service, ticket->name, now);
         i = 0;
     }
-    gn_service_tickets_fini(&tickets);
+    gn_stored_list_fini(&tickets);
     return err;
 }
 

@@ -60,7 +60,7 @@ static const struct gn_service_ticket *find_presented(const struct gn_services *
                                                       const struct gn_service_request *request)
 {
     for (size_t i = 0; service->spec.tickets && request->has_proof && i < all->tickets.len; i++) {
-        const struct gn_service_ticket *ticket = &all->tickets.items[i];
+        const struct gn_service_ticket *ticket = gn_service_tickets_at(&all->tickets, i);
         if (!is_single_use(service, ticket->name) && has_ticket(all, ticket, peer, request))
             return ticket;
     }
@@ -287,6 +287,7 @@ enum gn_err gn_services_issue(struct gn_services *all, struct gn_service_ticket 
     if (ttl > 0)
         out->expires = now + (ttl - 1U) / GN_SECONDS(1) + 1U;
     enum gn_err err = GN_OK;
+    gn_host_flush(all->host);
     if (is_single_use(exposed, name))
         exposed->single_use = *out;
     else
@@ -303,6 +304,7 @@ enum gn_err gn_services_revoke_ticket(struct gn_services *all, char why[GN_SPEC_
                                       const char *name)
 {
     struct gn_service *exposed = gn_services_find(all, service);
+    gn_host_flush(all->host);
     enum gn_err err = gn_service_tickets_delete(&all->tickets, service, name, gn_os_clock_wall());
     if (is_single_use(exposed, name) && exposed->single_use.expires > 0) {
         sodium_memzero(&exposed->single_use, sizeof exposed->single_use);
@@ -346,5 +348,5 @@ void gn_services_close(struct gn_services *all)
     gn_link_admission_stop(&all->admission);
     for (struct gn_list_node *n; (n = gn_list_first(&all->list));)
         gn_services_remove(all, GN_CONTAINER_OF(n, struct gn_service, node));
-    gn_service_tickets_fini(&all->tickets);
+    gn_stored_list_fini(&all->tickets);
 }

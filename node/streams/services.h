@@ -44,7 +44,7 @@ struct gn_services {
     struct gn_host *host;
     const struct gn_names *names; /* No service admits a peer that is recorded here as removed. */
     const char *data_dir;
-    struct gn_service_tickets tickets;
+    struct gn_stored_list tickets;
     struct gn_list list;
     size_t len;
     struct gn_link_admission admission;

@@ -173,13 +173,11 @@ enum gn_err gn_node_streams_new(struct gn_node_streams **out, const struct gn_no
                                      .self = *gn_host_id(config->host),
                                      .on_capacity = on_capacity,
                                      .data = &s->forwards};
-    s->services = (struct gn_services){.bridges = &s->bridges,
-                                       .host = config->host,
-                                       .names = config->names,
-                                       .data_dir = config->data_dir,
-                                       .tickets = {.alloc = config->alloc, .store = config->store}};
-    const enum gn_err err = gn_service_tickets_load(&s->services.tickets);
+    s->services = (struct gn_services){
+        .bridges = &s->bridges, .host = config->host, .names = config->names, .data_dir = config->data_dir};
+    const enum gn_err err = gn_service_tickets_load(&s->services.tickets, config->alloc, config->store);
     if (err) {
+        gn_stored_list_fini(&s->services.tickets);
         gn_alloc_free(config->alloc, s);
         return err;
     }

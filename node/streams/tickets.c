@@ -12,9 +12,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#define TICKETS_VALUE "service-tickets"
-#define DEVICES_VALUE "service-ticket-devices"
-#define FORMAT 1U
+#include "base/check.h"
+
 #define NAME_BYTES ((size_t)GN_SERVICE_NAME_MAX + 1U)
 
 /* ---- One ticket ---- */
@@ -85,153 +84,89 @@ bool gn_service_ticket_read(struct gn_service_ticket *out, struct gn_reader *r)
 
 /* ---- The list ---- */
 
-static void free_wiped(const struct gn_alloc *alloc, void *data, size_t len)
+static bool read_first_entry(void *ticket, struct gn_reader *r)
 {
-    if (data)
-        sodium_memzero(data, len);
-    gn_alloc_free(alloc, data);
+    return read_without_devices(ticket, r);
 }
 
-void gn_service_tickets_fini(struct gn_service_tickets *t)
+static void write_first_entry(struct gn_writer *w, const void *item)
 {
-    free_wiped(t->alloc, t->items, t->len * sizeof *t->items);
-    t->items = NULL;
-    t->len = 0;
+    const struct gn_service_ticket *ticket = item;
+    if (!ticket->once)
+        write_without_devices(w, ticket);
 }
 
-/* Points `r` to the entries of a value. A missing value has no entries. */
-static enum gn_err open_entries(const struct gn_service_tickets *t, struct gn_reader *r, const char *name)
+static bool read_devices_entry(void *ticket, struct gn_reader *r)
 {
-    struct gn_slice value = gn_slice_of(NULL, 0);
-    const enum gn_err err = gn_store_meta_get(t->store, &value, name);
-    gn_reader_init(r, err ? gn_slice_of(NULL, 0) : value);
-    if (err)
-        return err == GN_E_NOT_FOUND ? GN_OK : err;
-    return value.len == 0 ? GN_E_CORRUPT : gn_reader_u8(r) == FORMAT ? GN_OK : GN_E_VERSION;
+    return gn_service_ticket_read(ticket, r);
 }
 
-static enum gn_err append_loaded(struct gn_service_tickets *t, const struct gn_service_ticket *ticket)
+static void write_devices_entry(struct gn_writer *w, const void *item)
 {
-    struct gn_service_ticket *items = gn_alloc_zeroed(t->alloc, t->len + 1U, sizeof *items);
-    if (!items)
-        return GN_E_NO_MEMORY;
-    if (t->len > 0)
-        memcpy(items, t->items, t->len * sizeof *items);
-    free_wiped(t->alloc, t->items, t->len * sizeof *items);
-    t->items = items;
-    t->items[t->len++] = *ticket;
-    return GN_OK;
+    const struct gn_service_ticket *ticket = item;
+    if (ticket->once || ticket->devices_len > 0)
+        gn_service_ticket_write(w, ticket);
 }
 
 /* An earlier release may have changed the first value since the second was written, so the first value prevails. */
-static enum gn_err merge_loaded(struct gn_service_tickets *t, const struct gn_service_ticket *ticket)
+static bool merge_devices_entry(struct gn_stored_list *t, const void *item)
 {
-    for (size_t i = 0; i < t->len; i++) {
-        struct gn_service_ticket *known = &t->items[i];
+    const struct gn_service_ticket *ticket = item;
+    struct gn_service_ticket *loaded = t->items;
+    for (struct gn_service_ticket *known = loaded; known < loaded + t->len; known++) {
         if (strcmp(known->service, ticket->service) != 0 || strcmp(known->name, ticket->name) != 0)
             continue;
         if (!known->once && sodium_memcmp(known->key, ticket->key, sizeof known->key) == 0) {
             memcpy(known->devices, ticket->devices, sizeof known->devices);
             known->devices_len = ticket->devices_len;
         }
-        return GN_OK;
+        return false;
     }
-    return ticket->once && t->len < GN_SERVICE_TICKETS_MAX ? append_loaded(t, ticket) : GN_OK;
+    return ticket->once && t->len < GN_SERVICE_TICKETS_MAX;
 }
 
-enum gn_err gn_service_tickets_load(struct gn_service_tickets *t)
+enum gn_err gn_service_tickets_load(struct gn_stored_list *out, const struct gn_alloc *alloc, struct gn_store *store)
 {
-    struct gn_service_ticket ticket;
-    struct gn_reader r;
-    enum gn_err err = open_entries(t, &r, TICKETS_VALUE);
-    while (!err && gn_reader_left(&r) > 0)
-        err = t->len < GN_SERVICE_TICKETS_MAX && read_without_devices(&ticket, &r) ? append_loaded(t, &ticket)
-                                                                                   : GN_E_CORRUPT;
-    if (!err)
-        err = open_entries(t, &r, DEVICES_VALUE);
-    while (!err && gn_reader_left(&r) > 0)
-        err = gn_service_ticket_read(&ticket, &r) ? merge_loaded(t, &ticket) : GN_E_CORRUPT;
-    sodium_memzero(&ticket, sizeof ticket);
-    if (err)
-        gn_service_tickets_fini(t);
-    return err;
+    static const struct gn_stored_list_type type = {
+        .item_size = sizeof(struct gn_service_ticket),
+        .len_max = GN_SERVICE_TICKETS_MAX,
+        .values = {{"service-tickets", GN_SERVICE_TICKET_BYTES_MAX, read_first_entry, write_first_entry, NULL},
+                   {"service-ticket-devices", GN_SERVICE_TICKET_BYTES_MAX, read_devices_entry, write_devices_entry,
+                    merge_devices_entry}}};
+    return gn_stored_list_load(out, &type, alloc, store);
 }
 
-static enum gn_err put_entries(const struct gn_service_tickets *t, bool has_devices)
+const struct gn_service_ticket *gn_service_tickets_at(const struct gn_stored_list *t, size_t index)
 {
-    const size_t cap = 1U + t->len * GN_SERVICE_TICKET_BYTES_MAX;
-    struct gn_writer w;
-    uint8_t *value = gn_alloc_zeroed(t->alloc, cap, 1);
-    if (!value)
-        return GN_E_NO_MEMORY;
-    gn_writer_init(&w, value, cap);
-    gn_writer_u8(&w, FORMAT);
-    for (size_t i = 0; i < t->len; i++) {
-        const struct gn_service_ticket *ticket = &t->items[i];
-        if (has_devices && (ticket->once || ticket->devices_len > 0))
-            gn_service_ticket_write(&w, ticket);
-        else if (!has_devices && !ticket->once)
-            write_without_devices(&w, ticket);
-    }
-    const enum gn_err err =
-        gn_store_meta_put(t->store, has_devices ? DEVICES_VALUE : TICKETS_VALUE, gn_slice_of(value, w.len));
-    free_wiped(t->alloc, value, cap);
-    return err;
+    GN_CHECK(index < t->len);
+    return (const struct gn_service_ticket *)t->items + index;
 }
 
-static enum gn_err save(const struct gn_service_tickets *t)
+static bool is_unexpired(const void *now, const void *item)
 {
-    enum gn_err err = gn_store_begin(t->store);
-    if (err)
-        return err;
-    err = put_entries(t, false);
-    if (!err)
-        err = put_entries(t, true);
-    if (!err)
-        return gn_store_commit(t->store);
-    gn_store_rollback(t->store);
-    return err;
+    const struct gn_service_ticket *ticket = item;
+    return ticket->expires > *(const gn_wall_s *)now;
 }
 
-const struct gn_service_ticket *gn_service_tickets_find(const struct gn_service_tickets *t, const char *service,
+const struct gn_service_ticket *gn_service_tickets_find(const struct gn_stored_list *t, const char *service,
                                                         const char *name, gn_wall_s now)
 {
-    for (size_t i = 0; i < t->len; i++)
-        if (t->items[i].expires > now && strcmp(t->items[i].service, service) == 0 &&
-            strcmp(t->items[i].name, name) == 0)
-            return &t->items[i];
+    for (size_t i = 0; i < t->len; i++) {
+        const struct gn_service_ticket *ticket = gn_service_tickets_at(t, i);
+        if (is_unexpired(&now, ticket) && strcmp(ticket->service, service) == 0 && strcmp(ticket->name, name) == 0)
+            return ticket;
+    }
     return NULL;
 }
 
-/* Removes the ticket `removed` and all expired tickets, adds the ticket `added`, and saves the list. `removed` and
- * `added` may be NULL. */
-static enum gn_err replace(struct gn_service_tickets *t, const struct gn_service_ticket *removed,
-                           const struct gn_service_ticket *added, gn_wall_s now)
+enum gn_err gn_service_tickets_put(struct gn_stored_list *t, const struct gn_service_ticket *ticket, gn_wall_s now)
 {
-    struct gn_service_tickets next = {.alloc = t->alloc, .store = t->store};
-    next.items = gn_alloc_zeroed(t->alloc, t->len + 1U, sizeof *next.items);
-    if (!next.items)
-        return GN_E_NO_MEMORY;
-    for (size_t i = 0; i < t->len; i++)
-        if (&t->items[i] != removed && t->items[i].expires > now)
-            next.items[next.len++] = t->items[i];
-    if (added)
-        next.items[next.len++] = *added;
-    const enum gn_err err = next.len > GN_SERVICE_TICKETS_MAX ? GN_E_FULL : save(&next);
-    gn_service_tickets_fini(err ? &next : t);
-    if (!err)
-        *t = next;
-    return err;
+    const struct gn_service_ticket *old = gn_service_tickets_find(t, ticket->service, ticket->name, now);
+    return gn_stored_list_replace(t, old, ticket, is_unexpired, &now);
 }
 
-enum gn_err gn_service_tickets_put(struct gn_service_tickets *t, const struct gn_service_ticket *ticket, gn_wall_s now)
-{
-    return replace(t, gn_service_tickets_find(t, ticket->service, ticket->name, now), ticket, now);
-}
-
-enum gn_err gn_service_tickets_delete(struct gn_service_tickets *t, const char *service, const char *name,
-                                      gn_wall_s now)
+enum gn_err gn_service_tickets_delete(struct gn_stored_list *t, const char *service, const char *name, gn_wall_s now)
 {
     const struct gn_service_ticket *ticket = gn_service_tickets_find(t, service, name, now);
-    return ticket ? replace(t, ticket, NULL, now) : GN_E_NOT_FOUND;
+    return ticket ? gn_stored_list_replace(t, ticket, NULL, is_unexpired, &now) : GN_E_NOT_FOUND;
 }

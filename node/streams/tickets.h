@@ -1,13 +1,8 @@
-/* node/streams/tickets.h - the tickets that a node has issued for its services, which persist in the node's store.
- *
- * A change is written to the store before it takes effect. After an error, the tickets are unchanged. No batch may be
- * open in the store during a change.
- */
+/* node/streams/tickets.h - the tickets that a node has issued for its services, as a list in the node's store. */
 #ifndef GN_NODE_STREAMS_TICKETS_H
 #define GN_NODE_STREAMS_TICKETS_H
 
-#include "base/alloc.h"
-#include "storage/store/store.h"
+#include "storage/store/stored_list.h"
 #include "transport/link/link_service.h"
 
 #define GN_SERVICE_TICKETS_MAX 256U
@@ -33,29 +28,20 @@ bool gn_service_ticket_is_full(const struct gn_service_ticket *ticket);
 void gn_service_ticket_write(struct gn_writer *w, const struct gn_service_ticket *ticket);
 bool gn_service_ticket_read(struct gn_service_ticket *out, struct gn_reader *r);
 
-/* The list of access tickets that the node has issued. Set `alloc` and `store` before use. The other fields are
- * read-only for other modules. */
-struct gn_service_tickets {
-    const struct gn_alloc *alloc;
-    struct gn_store *store;
-    struct gn_service_ticket *items;
-    size_t len;
-};
-
-/* Loads the tickets from the store. Returns GN_E_VERSION if the saved format is too new, or GN_E_CORRUPT if the data
- * is damaged. Can also return a database error. */
-GN_MUST_CHECK enum gn_err gn_service_tickets_load(struct gn_service_tickets *t);
-void gn_service_tickets_fini(struct gn_service_tickets *t);
+/* Loads the list of tickets, as gn_stored_list_load does. */
+GN_MUST_CHECK enum gn_err gn_service_tickets_load(struct gn_stored_list *out, const struct gn_alloc *alloc,
+                                                  struct gn_store *store);
+const struct gn_service_ticket *gn_service_tickets_at(const struct gn_stored_list *t, size_t index);
 /* Returns the ticket `name` of `service`, or NULL if it does not exist or has expired. The pointer is valid until
  * the list of tickets changes. */
-const struct gn_service_ticket *gn_service_tickets_find(const struct gn_service_tickets *t, const char *service,
+const struct gn_service_ticket *gn_service_tickets_find(const struct gn_stored_list *t, const char *service,
                                                         const char *name, gn_wall_s now);
 /* Stores a copy of `ticket`, which replaces any ticket with the same service and name. Also deletes the expired
  * tickets. Returns GN_E_FULL if there would be more than GN_SERVICE_TICKETS_MAX tickets. */
-GN_MUST_CHECK enum gn_err gn_service_tickets_put(struct gn_service_tickets *t, const struct gn_service_ticket *ticket,
+GN_MUST_CHECK enum gn_err gn_service_tickets_put(struct gn_stored_list *t, const struct gn_service_ticket *ticket,
                                                  gn_wall_s now);
 /* Deletes a ticket. Returns GN_E_NOT_FOUND if it does not exist or has expired. */
-GN_MUST_CHECK enum gn_err gn_service_tickets_delete(struct gn_service_tickets *t, const char *service, const char *name,
+GN_MUST_CHECK enum gn_err gn_service_tickets_delete(struct gn_stored_list *t, const char *service, const char *name,
                                                     gn_wall_s now);
 
 #endif

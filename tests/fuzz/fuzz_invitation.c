@@ -40,8 +40,9 @@ static void check_response(struct gn_slice input)
     gn_kv_ticket_print(printed, &ticket);
 }
 
-static bool is_open(const void *owner, const struct gn_invitation *invitation)
+static bool is_open(const void *owner, const void *item)
 {
+    const struct gn_invitation *invitation = item;
     (void)owner;
     GN_CHECK(invitation->ticket.devices_len <= (invitation->ticket.once ? 1U : GN_SERVICE_TICKET_DEVICES_MAX));
     return true;
@@ -49,22 +50,24 @@ static bool is_open(const void *owner, const struct gn_invitation *invitation)
 
 static void check_stored(struct gn_slice input)
 {
-    struct gn_invitations list = {.alloc = gn_alloc_default(), .is_open = is_open};
-    GN_CHECK(gn_mem_store_new(&list.store, list.alloc, 1U << 24U) == GN_OK);
-    struct gn_service_tickets tickets = {.alloc = list.alloc, .store = list.store};
-    if (gn_store_meta_put(list.store, GN_INVITATIONS_VALUE, input) == GN_OK && gn_invitations_load(&list) == GN_OK) {
+    const struct gn_alloc *alloc = gn_alloc_default();
+    struct gn_stored_list list = {.items = NULL}, tickets = {.items = NULL};
+    struct gn_store *store = NULL;
+    GN_CHECK(gn_mem_store_new(&store, alloc, 1U << 24U) == GN_OK);
+    if (gn_store_meta_put(store, GN_INVITATIONS_VALUE, input) == GN_OK &&
+        gn_invitations_load(&list, alloc, store) == GN_OK) {
         const size_t len = list.len;
-        GN_CHECK(gn_invitations_replace(&list, NULL, NULL) == GN_OK);
-        gn_invitations_fini(&list);
-        GN_CHECK(gn_invitations_load(&list) == GN_OK && list.len == len);
+        GN_CHECK(gn_stored_list_replace(&list, NULL, NULL, is_open, NULL) == GN_OK);
+        gn_stored_list_fini(&list);
+        GN_CHECK(gn_invitations_load(&list, alloc, store) == GN_OK && list.len == len);
     }
-    if (gn_store_meta_put(list.store, "service-ticket-devices", input) == GN_OK &&
-        gn_service_tickets_load(&tickets) == GN_OK)
+    if (gn_store_meta_put(store, "service-ticket-devices", input) == GN_OK &&
+        gn_service_tickets_load(&tickets, alloc, store) == GN_OK)
         for (size_t i = 0; i < tickets.len; i++)
-            GN_CHECK(tickets.items[i].once && tickets.items[i].devices_len <= 1U);
-    gn_service_tickets_fini(&tickets);
-    gn_invitations_fini(&list);
-    gn_store_close(list.store);
+            GN_CHECK(gn_service_tickets_at(&tickets, i)->once && gn_service_tickets_at(&tickets, i)->devices_len <= 1U);
+    gn_stored_list_fini(&tickets);
+    gn_stored_list_fini(&list);
+    gn_store_close(store);
 }
 
 static void check_offers(struct gn_slice input)
@@ -72,7 +75,7 @@ static void check_offers(struct gn_slice input)
     uint8_t buffer[GN_OFFER_MESSAGE_MAX];
     struct gn_folder_offer offer;
     struct gn_offers offers = {.host = NULL};
-    struct gn_offer_list *list = NULL;
+    struct gn_stored_list list = {.items = NULL};
     struct gn_names *names = NULL;
     if (gn_folder_offer_decode(&offer, input))
         GN_CHECK(gn_slice_eq(input, gn_folder_offer_encode(buffer, &offer)));
@@ -80,8 +83,8 @@ static void check_offers(struct gn_slice input)
     GN_CHECK(gn_names_new(&names, NULL, offers.store) == GN_OK);
     offers.names = names;
     if (gn_store_meta_put(offers.store, GN_OFFERS_VALUE, input) == GN_OK && gn_offers_load(&offers, &list) == GN_OK)
-        GN_CHECK(list->len == 0); /* No sender has a name. */
-    free(list);
+        GN_CHECK(list.len == 0); /* No sender has a name. */
+    gn_stored_list_fini(&list);
     gn_names_free(names);
     gn_store_close(offers.store);
 }

@@ -51,10 +51,10 @@ static enum gn_offer_status receive(uint8_t sender, uint8_t folder, const char *
 
 static size_t count_offers(enum gn_err expected)
 {
-    struct gn_offer_list *list = NULL;
+    struct gn_stored_list list;
     assert_int_equal(gn_offers_load(&offers, &list), expected);
-    const size_t len = list->len;
-    free(list);
+    const size_t len = list.len;
+    gn_stored_list_fini(&list);
     return len;
 }
 
@@ -110,19 +110,21 @@ static void offers_of_format_1_load_until_they_expire(void **state)
 
 static void a_stored_reservation_leaves_no_room_for_another_device(void **state)
 {
-    struct gn_invitations list = {.alloc = gn_alloc_default(), .store = offers.store};
+    struct gn_stored_list list;
     struct gn_invitation invitation = {.ticket.name = "offer"};
     const struct gn_id device = {{1}};
     (void)state;
     gn_id_print(invitation.ticket.service, &invitation.space);
     gn_invitation_reserve(&invitation, &device);
-    assert_int_equal(gn_invitations_replace(&list, NULL, &invitation), GN_OK);
-    gn_invitations_fini(&list);
-    assert_int_equal(gn_invitations_load(&list), GN_OK);
-    assert_true(gn_invitation_is_reserved(list.items));
-    assert_true(gn_service_ticket_is_full(&list.items->ticket));
-    assert_true(gn_service_ticket_has_device(&list.items->ticket, &device));
-    gn_invitations_fini(&list);
+    assert_int_equal(gn_invitations_load(&list, gn_alloc_default(), offers.store), GN_OK);
+    assert_int_equal(gn_stored_list_replace(&list, NULL, &invitation, NULL, NULL), GN_OK);
+    gn_stored_list_fini(&list);
+    assert_int_equal(gn_invitations_load(&list, gn_alloc_default(), offers.store), GN_OK);
+    const struct gn_invitation *loaded = list.items;
+    assert_true(gn_invitation_is_reserved(loaded));
+    assert_true(gn_service_ticket_is_full(&loaded->ticket));
+    assert_true(gn_service_ticket_has_device(&loaded->ticket, &device));
+    gn_stored_list_fini(&list);
 }
 
 int main(void)
