@@ -245,6 +245,19 @@ static bool has_expired_only_here(const struct space *sp, const struct gn_kv_ent
     return gn_members_vote_ahead(sp->members, -ago_ms) < -1 || gn_members_clock_off(sp->members) < -ago_ms;
 }
 
+/* Other members may have a key that this replica cannot receive. */
+static const char *explain_missing_key(const struct space *sp)
+{
+    const struct gn_api_replica_state state = replica_state_of(sp);
+    if (gn_rekeying_is_removed(sp->rekeying))
+        return "no such key here, but the space was rekeyed without this node";
+    if (state.is_full)
+        return "no such key here, but this node has refused entries, because the disk is full or spaces-max is reached";
+    if (state.is_slow)
+        return "no such key here, but this node has refused entries, because its clock is more than 5 minutes slow";
+    return "no such key";
+}
+
 void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
 {
     struct gn_kv_entry e;
@@ -255,8 +268,7 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
     enum gn_err err = gn_replica_get(sp->replica, &e, req->key);
     const bool is_removed = gn_rekeying_is_removed(sp->rekeying);
     if (err == GN_E_NOT_FOUND)
-        gn_api_fail(call, err,
-                    is_removed ? "no such key here, but the space was rekeyed without this node" : "no such key");
+        gn_api_fail(call, err, explain_missing_key(sp));
     else if (err && err != GN_E_AUTH)
         fail_call(s, call, err);
     else if (has_expired_only_here(sp, &e))

@@ -53,6 +53,31 @@ def joining_a_space_that_does_not_fit_fails():
         check(state["equal_ago_ms"] is None and "incomplete" in state["trouble"], f"{state}")
 
 
+def a_full_member_replaces_no_key_that_it_has_refused():
+    with Swarm() as swarm:
+        settings = os.path.join(swarm.dir, "small.ini")
+        with open(settings, "w") as f:
+            f.write("[storage]\nspaces-max = 4MiB\n")
+        large, = swarm.start(1)
+        small, = swarm.start(1, ["--config", settings])
+        space = large.json("POST", "/v1/spaces", {})["id"]
+        join(large, space, small)
+        wait_equal([large, small], space)
+        for i in range(90):
+            put(large, space, f"k{i}", "x" * 60000)
+        wait_for("the warning", lambda: b"it is full" in small.cli("kv", "list", "--space", space).stderr, 30)
+        key = next(f"k{i}" for i in range(90) if small.ask("GET", f"/v1/kv/{space}/k{i}")[0] == 404)
+        missing = small.cli("kv", "get", f"{space}/{key}")
+        check(missing.returncode == 3 and b"spaces-max" in missing.stderr, f"{missing}")
+        batch = b'{"operations": [{"key": "%s", "value": "new", "if_version": 0}]}' % key.encode()
+        for request in (("PUT", f"/v1/kv/{space}/{key}", b"new", {"If-None-Match": "*"}),
+                        ("PUT", f"/v1/kv/{space}/{key}?hold=1", b"new", {"If-None-Match": "*"}),
+                        ("POST", f"/v1/kv/{space}", batch, {"Content-Type": "application/json"})):
+            status, _, answer = small.ask(*request)
+            check(status == 507 and b"cannot check the condition" in answer, f"{request}: {status} {answer!r}")
+        check(get(large, space, key) == "x" * 60000, "the value was replaced")
+
+
 def members_that_both_return_on_new_ports_sync():
     with Swarm() as swarm:
         (a, b), space, _ = team(swarm, 2)
@@ -97,5 +122,6 @@ def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
 
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
+         a_full_member_replaces_no_key_that_it_has_refused,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)
