@@ -279,7 +279,7 @@ static void handle_response(struct gn_bridge *b, uint8_t status)
     else if (status == GN_SERVICE_UNREACHABLE)
         end_bridge(b, GN_E_UNREACHABLE, "the peer cannot connect to the target of the service");
     else if (status == GN_SERVICE_BUSY)
-        end_bridge(b, GN_E_FULL, "the peer has too many open streams");
+        end_bridge(b, GN_E_FULL, "the peer has too many open streams, or cannot store the use of the ticket");
     else if (status == GN_SERVICE_REPEATED)
         end_bridge(b, GN_E_IO, "the connection to the peer was lost while the stream was opening");
     else
