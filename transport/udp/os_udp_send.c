@@ -1,3 +1,4 @@
+/* transport/udp/os_udp_send.c - sends datagrams, in batches and with segmentation offload. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
