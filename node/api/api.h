@@ -29,24 +29,6 @@ void *gn_api_files_of(void *node);
 void gn_api_record_get_value(struct gn_node *n, struct gn_api_call *call, struct gn_record *r,
                              struct gn_space_reader *reader);
 
-/* ---- Reachability ---- */
-
-/* Storage for the data that a struct gn_api_nat points to. */
-struct gn_api_nat_storage {
-    struct gn_traversal_status reach;
-    struct gn_traversal_nat_report nat;
-    struct gn_addr observed;
-};
-/* Returns "public", "relayed", "private", "unproved", "behind-nat" or "unknown". */
-const char *gn_api_reachability(struct gn_node *n);
-/* Returns the result of gn_api_reachability, and adds the evidence for that result to the report `r`. */
-const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r);
-/* Returns a static string that tells the user how to make this node directly reachable. */
-const char *gn_api_reach_advice(const struct gn_node *n);
-/* Fills every field of `out` except `checks`, and adds the NAT checks to the report `r`. `out` points into `w`. */
-void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_api_nat_storage *w,
-                         struct gn_machine_report *r);
-
 /* ---- Peers ---- */
 
 /* Returns the peers in the routing table as an array that the caller frees. If the result is NULL and `*len` is not 0,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/api/api.h"
+#include "node/doctor/nat.h"
 #include "node/host/advice.h"
 #include "node/loop/loop.h"
 #include "node/mainline/mainline.h"

@@ -2,6 +2,7 @@
 #include "node/events/events.h"
 
 #include "node/api/api.h"
+#include "node/doctor/nat.h"
 
 static struct gn_api_peer *list_peers(void *node, size_t *len)
 {

@@ -7,6 +7,7 @@
 #include "node/api/api.h"
 #include "node/api/declared.h"
 #include "node/backup/backup.h"
+#include "node/doctor/nat.h"
 #include "node/folders/folders.h"
 #include "node/observe/health.h"
 #include "node/traversal/traversal.h"

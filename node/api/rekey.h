@@ -1,4 +1,4 @@
-/* node/api/rekey.h - the state of the rekeys of all spaces and folders, and its check in `ghostnet doctor`. */
+/* node/api/rekey.h - the state of the rekeys of all spaces and folders. */
 #ifndef GN_NODE_API_REKEY_H
 #define GN_NODE_API_REKEY_H
 
@@ -10,8 +10,6 @@ typedef void (*gn_api_rekey_visit_fn)(void *data, const char *kind, const struct
 /* Passes the report of each space and folder to `visit`. Returns an error if a report was skipped. */
 enum gn_err gn_api_rekey_visit(const struct gn_node *n, gn_api_rekey_visit_fn visit, void *data);
 
-/* Adds a warning for each space or folder that has left this node out, or whose rekey is not complete. */
-void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report);
 /* Returns true unless the member is locked out. A removed id counts if it has proved the key of a later ticket. */
 bool gn_api_rekey_has_access(const struct gn_node *n, const struct gn_id *space, const struct gn_api_rekey_member *m);
 

@@ -4,11 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/units.h"
 #include "node/spaces/service.h"
-
-#define LAG_WARNING GN_MINUTES(5) /* A healthy member is confirmed by a sync about once a minute. */
-#define CHECKS_MAX 6U
 
 static void copy_local_name(const struct gn_node *n, char out[GN_API_MEMBER_NAME_MAX], const struct gn_id *id)
 {
@@ -17,8 +13,7 @@ static void copy_local_name(const struct gn_node *n, char out[GN_API_MEMBER_NAME
         (void)snprintf(out, GN_API_MEMBER_NAME_MAX, "%.*s", (int)name.len, (const char *)name.data);
 }
 
-/* Works like gn_spaces_replicas, and adds the local names. */
-static struct gn_api_replica *list_replicas(const struct gn_node *n, size_t *len)
+struct gn_api_replica *gn_api_list_replicas(const struct gn_node *n, size_t *len)
 {
     *len = 0;
     struct gn_api_replica *items = n->spaces ? gn_spaces_replicas(n->spaces, len) : NULL;
@@ -32,7 +27,7 @@ static struct gn_api_replica *list_replicas(const struct gn_node *n, size_t *len
     return items;
 }
 
-static bool is_down(const struct gn_api_member *m)
+bool gn_api_member_is_down(const struct gn_api_member *m)
 {
     return m->state == GN_API_MEMBER_UNREACHABLE || m->state == GN_API_MEMBER_REFUSING;
 }
@@ -53,7 +48,7 @@ static double gauge_value(enum gauge gauge, const struct gn_api_replica *r, cons
     case CONFLICTS_TOTAL:
         return (double)r->conflicts_total;
     case MEMBER_UP:
-        return !is_down(m);
+        return !gn_api_member_is_down(m);
     case MEMBER_LAG:
         return (double)m->lag_us / 1e6;
     case MEMBER_CONTACT:
@@ -97,97 +92,10 @@ static void emit_replica_gauge(enum gauge gauge, const struct gn_api_replica *r,
 void gn_api_replicas_emit(struct gn_node *n, gn_api_metric_fn emit, void *data)
 {
     size_t len = 0;
-    struct gn_api_replica *items = list_replicas(n, &len);
+    struct gn_api_replica *items = gn_api_list_replicas(n, &len);
     for (unsigned gauge = 0; items && gauge < GAUGES; gauge++)
         for (size_t i = 0; i < len; i++)
             emit_replica_gauge((enum gauge)gauge, &items[i], emit, data);
-    free(items);
-}
-
-/* ---- The checks of `ghostnet doctor` ---- */
-
-/* Returns the name, or else the start of the id. */
-static const char *label_of(char out[GN_ID_TEXT_LEN + 1U], const char *name, const struct gn_id *id)
-{
-    gn_id_print(out, id);
-    out[8] = '\0';
-    return *name ? name : out;
-}
-
-static void report_member(struct gn_machine_report *report, const char *space, const struct gn_api_member *m,
-                          size_t others)
-{
-    char id[GN_ID_TEXT_LEN + 1U], ago[GN_UNITS_TEXT_MAX], lag[GN_UNITS_TEXT_MAX];
-    char contact[GN_UNITS_TEXT_MAX + 32U] = "no contact since this node started", more[64] = "";
-    gn_units_show_duration(lag, m->lag_us);
-    if (m->contact_ago_us != GN_TIME_NEVER) {
-        gn_units_show_duration(ago, m->contact_ago_us);
-        (void)snprintf(contact, sizeof contact, "last contact %s ago", ago);
-    }
-    if (others > 0)
-        (void)snprintf(more, sizeof more, ". %zu more member%s affected", others, others > 1 ? "s are" : " is");
-    gn_machine_say(report, "spaces", "warn",
-                   is_down(m)
-                       ? "check that member's node. If it was shut down permanently, run 'ghostnet kv space forget'"
-                       : "run 'ghostnet doctor' on that member",
-                   "member %s of the space %s %s (id %.8s, %s, lag %s)%s", label_of(id, m->name, &m->id), space,
-                   m->state == GN_API_MEMBER_UNREACHABLE ? "is unreachable"
-                   : m->state == GN_API_MEMBER_REFUSING  ? "refuses to sync"
-                                                         : "is behind",
-                   id, contact, lag, more);
-}
-
-/* Reports the worst problem of a replica, and returns false if it has none. */
-static bool check_replica(struct gn_machine_report *report, const struct gn_api_replica *r)
-{
-    char id[GN_ID_TEXT_LEN + 1U];
-    const char *space = label_of(id, r->name, &r->id);
-    const struct gn_api_member *first = NULL;
-    size_t affected = 0;
-    for (size_t i = 0; i < r->members_len; i++)
-        if ((is_down(&r->members[i]) || r->members[i].lag_us > LAG_WARNING) && affected++ == 0)
-            first = &r->members[i];
-    if (r->is_full)
-        gn_machine_say(report, "spaces", "fail", "free disk space, or raise spaces-max and restart the node",
-                       "the space %s lacks entries that this node could not store", space);
-    else if (r->state.incomplete && !r->state.offline)
-        gn_machine_say(report, "spaces", "warn", "start a member that has the keys, or run 'ghostnet kv space offline'",
-                       "the space %s is incomplete, because it has never synced", space);
-    else if (first)
-        report_member(report, space, first, affected - 1U);
-    else
-        return false;
-    return true;
-}
-
-/* Reports the conflicts of all spaces in one line, which names the first affected space. */
-static void check_conflicts(struct gn_machine_report *report, const struct gn_api_replica *items, size_t len)
-{
-    char id[GN_ID_TEXT_LEN + 1U], more[64] = "";
-    const struct gn_api_replica *first = NULL;
-    size_t affected = 0;
-    for (size_t i = 0; i < len; i++)
-        if (items[i].conflicts > 0 && affected++ == 0)
-            first = &items[i];
-    if (affected > 1)
-        (void)snprintf(more, sizeof more, ". %zu more space%s affected", affected - 1U, affected > 2 ? "s are" : " is");
-    if (first)
-        gn_machine_say(report, "spaces", "warn", "review the losing writes with 'ghostnet kv conflicts SPACE'",
-                       "the space %s has %llu conflict%s%s", label_of(id, first->name, &first->id),
-                       (unsigned long long)first->conflicts, first->conflicts == 1 ? "" : "s", more);
-}
-
-void gn_api_replicas_check(struct gn_node *n, struct gn_machine_report *r)
-{
-    size_t len = 0, reported = 0;
-    struct gn_api_replica *items = list_replicas(n, &len);
-    for (size_t i = 0; items && i < len && reported < CHECKS_MAX; i++)
-        reported += check_replica(r, &items[i]);
-    if (len > 0 && reported == 0)
-        gn_machine_say(r, "spaces", "ok", NULL, "%zu space%s, and no member is unreachable or behind", len,
-                       len == 1 ? "" : "s");
-    if (items)
-        check_conflicts(r, items, len);
     free(items);
 }
 
@@ -196,7 +104,7 @@ void gn_api_replicas_check(struct gn_node *n, struct gn_machine_report *r)
 static void replicas(void *node, struct gn_api_call *call)
 {
     size_t len = 0;
-    struct gn_api_replica *items = list_replicas(node, &len);
+    struct gn_api_replica *items = gn_api_list_replicas(node, &len);
     if (items)
         gn_api_done(call, &(struct gn_api_replicas){.items = items, .len = len});
     else

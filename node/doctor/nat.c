@@ -1,10 +1,11 @@
-/* node/api/nat.c - determines how peers can reach this node, and gives advice on NAT and firewall problems. */
+/* node/doctor/nat.c - determines how peers can reach this node, and gives advice on NAT and firewall problems. */
+#include "node/doctor/nat.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "base/units.h"
-#include "node/api/api.h"
 #include "node/doctor/relay.h"
 #include "node/host/advice.h"
 #include "node/mainline/mainline.h"

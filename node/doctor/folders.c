@@ -1,0 +1,42 @@
+/* node/doctor/folders.c - the check of synced folders. */
+#include "node/doctor/subjects.h"
+
+#include "node/folders/folders.h"
+
+#define CHECKS_MAX 4U /* Maximum number of folders that `doctor` names. */
+
+struct checking {
+    struct gn_machine_report *report;
+    size_t folders, reported;
+};
+
+/* The text omits the folder's path, because read-only tokens may read the report. */
+static void check_folder(void *data, const struct gn_api_folder *folder, enum gn_folders_state state)
+{
+    struct checking *c = data;
+    char id[GN_ID_TEXT_LEN + 1];
+    const bool fails = state == GN_FOLDERS_HELD || state == GN_FOLDERS_BLOCKED || state == GN_FOLDERS_MISSING;
+    const bool warns = state == GN_FOLDERS_PAUSED || (state == GN_FOLDERS_ALONE && folder->members_len > 0);
+    c->folders++;
+    gn_id_print(id, &folder->id);
+    if (!fails && !warns && folder->conflicts > 0 && c->reported++ < CHECKS_MAX)
+        gn_machine_say(c->report, "folders", "warn", "run 'ghostnet folder conflicts' with this id",
+                       "the synced folder %.8s has conflict copies", id);
+    if (!(fails || warns) || c->reported++ >= CHECKS_MAX)
+        return;
+    if (gn_id_is_zero(&folder->blocked_by))
+        gn_machine_say(c->report, "folders", fails ? "fail" : "warn", "run 'ghostnet folder status' with this id",
+                       "the synced folder %.8s is %s", id, folder->state);
+    else
+        gn_machine_say(c->report, "folders", "warn", "run 'ghostnet folder status' with this id on that member",
+                       "the synced folder %.8s is blocked: %s", id, folder->detail);
+}
+
+void gn_api_folders_check(struct gn_node *n, struct gn_machine_report *r)
+{
+    struct checking c = {.report = r};
+    gn_folders_visit(n->folders, check_folder, &c);
+    if (c.folders > 0 && c.reported == 0)
+        gn_machine_say(r, "folders", "ok", NULL, "%zu synced folder%s, no problem", c.folders,
+                       c.folders == 1 ? "" : "s");
+}

@@ -1,0 +1,20 @@
+/* node/doctor/subjects.h - the checks of single subjects. Each function adds its findings to a report. */
+#ifndef GN_NODE_DOCTOR_SUBJECTS_H
+#define GN_NODE_DOCTOR_SUBJECTS_H
+
+#include "node/api/api.h"
+#include "node/mainline/selftest.h"
+
+void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r);
+/* Adds the steps of a test that has ended. The steps after a failed step are omitted. */
+void gn_api_mainline_report_test(const struct gn_selftest *t, struct gn_machine_report *r);
+/* Reports a saved key that is not in use yet, silence that a missed rotation could explain, the file of the current
+ * key, and the latest removals. */
+void gn_api_network_check(struct gn_node *n, struct gn_machine_report *r);
+/* Adds a warning for each space or folder that has left this node out, or whose rekey is not complete. */
+void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report);
+/* Adds a line for each of the first folders that need attention, or one line if none does. */
+void gn_api_folders_check(struct gn_node *n, struct gn_machine_report *r);
+void gn_api_replicas_check(struct gn_node *n, struct gn_machine_report *r);
+
+#endif
