@@ -2,7 +2,7 @@
  *
  * Each function returns false, and does nothing, if the request can run now. Otherwise the function takes over `call`,
  * copies the request, and passes both to `resume` after the first sync. If that sync does not happen soon, the call
- * fails with GN_E_UNREACHABLE. On a full replica, a conditional write fails immediately with GN_E_NO_SPACE.
+ * fails with GN_E_UNREACHABLE. On a full replica, such a write fails immediately with GN_E_NO_SPACE.
  */
 #ifndef GN_NODE_API_FIRST_SYNC_H
 #define GN_NODE_API_FIRST_SYNC_H

@@ -1,6 +1,7 @@
 /* node/api/kv_prefix.c - the operation kv_del_prefix, which lists the keys with a prefix and deletes them page by page.
  *
- * A page of a replicated space is one batch. The node's own keys are separate DHT records, and are deleted one by one.
+ * A page of a replicated space is one batch, unless the store is full. The node's own keys are separate DHT records,
+ * and are deleted one by one.
  */
 #include "rpc/api/kv_prefix.h"
 
@@ -23,7 +24,9 @@ struct deletion {
     struct gn_api_kv_prefix req;
     struct gn_api_kv_operation *page; /* The listed keys, followed by their text. */
     size_t page_len, page_done, writing;
+    size_t batch_max;
     bool more;
+    bool was_full;     /* True if the replica had refused entries, which the deletion then misses. */
     bool must_confirm; /* True if the caller waits for other replicas, and no step has done so yet. */
     uint64_t deleted;
     enum { RUNNING, STARTING, FINISHED_EARLY } phase; /* Says whether a step has finished inside its own start. */
@@ -84,6 +87,11 @@ static void on_keys_deleted(struct gn_api_call *step, enum gn_err err, const cha
 {
     struct deletion *d = step->asker;
     (void)result;
+    if (err == GN_E_NO_SPACE && d->writing > 1U) { /* A smaller batch may fit into the reserve of a full store. */
+        d->batch_max = d->writing / 2U;
+        end_step(d, GN_OK, NULL);
+        return;
+    }
     d->page_done += d->writing;
     d->deleted += err ? 0 : d->writing;
     end_step(d, err, detail);
@@ -106,7 +114,7 @@ static void delete_listed_keys(struct deletion *d)
     d->must_confirm = false;
     d->step = (struct gn_api_call){.finish = on_keys_deleted, .asker = d};
     if (gn_spaces_has(d->node->spaces, &req->space)) {
-        d->writing = d->page_len - d->page_done;
+        d->writing = d->page_len - d->page_done < d->batch_max ? d->page_len - d->page_done : d->batch_max;
         const struct gn_api_kv_batch batch = {
             .space = req->space, .items = first, .len = d->writing, .wait = req->wait, .timeout_s = req->timeout_s};
         gn_api_kv_batch_ops.kv_batch(d->node, &d->step, &batch);
@@ -133,6 +141,10 @@ static void confirm_earlier_deletion(struct deletion *d)
 static void finish_deletion(struct deletion *d)
 {
     char why[GN_API_DETAIL_MAX];
+    if (!d->err && d->was_full)
+        set_error(d, GN_E_NO_SPACE,
+                  GN_API_SPACE_INCOMPLETE
+                  ", because it was full. Other members may have further keys with this prefix");
     (void)snprintf(why, sizeof why, "%.160s. %llu keys were deleted before this error", d->detail,
                    (unsigned long long)d->deleted);
     d->call->cancel = NULL;
@@ -188,7 +200,13 @@ static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    *d = (struct deletion){.node = node, .call = call, .req = *req, .more = true, .must_confirm = req->wait > 1U};
+    *d = (struct deletion){.node = node,
+                           .call = call,
+                           .req = *req,
+                           .batch_max = PAGE_MAX,
+                           .more = true,
+                           .was_full = gn_spaces_state(((struct gn_node *)node)->spaces, &req->space).is_full,
+                           .must_confirm = req->wait > 1U};
     d->req.prefix.data = memcpy(d->prefix, req->prefix.data, req->prefix.len);
     call->work = d;
     call->cancel = on_deletion_cancel;

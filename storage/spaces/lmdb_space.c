@@ -1076,18 +1076,18 @@ static enum gn_err first_to_drop(struct gn_space_store *s, struct gn_space_entry
     return gn_lmdb_space_next(s, out, space, first);
 }
 
-enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space)
+enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space, size_t limit)
 {
     struct gn_space_entry e = {0};
     *done = false;
-    for (size_t i = 0; i < GN_SPACE_DROP; i++) {
+    for (size_t i = 0; i < limit; i++) {
         uint8_t place[GN_SPACE_PLACE];
         enum gn_err err = first_to_drop(s, &e, space | GN_SPACE_REMOVALS);
         if (err == GN_E_NOT_FOUND)
             err = first_to_drop(s, &e, space);
         if (err == GN_E_NOT_FOUND) {
-            err = gn_lmdb_aux_drop(&s->db, &i, space, GN_SPACE_DROP);
-            *done = !err && i < GN_SPACE_DROP;
+            err = gn_lmdb_aux_drop(&s->db, &i, space, limit);
+            *done = !err && i < limit;
             return *done ? drop_info(s, space) : err;
         }
         if (err)

@@ -32,7 +32,7 @@
 #define GN_SPACE_KEY_MAX 255U
 #define GN_SPACE_BYTES_MAX 66048U /* Maximum size of an encoded entry. */
 #define GN_SPACE_BATCH 4096U      /* Maximum number of writes in one batch. */
-#define GN_SPACE_DROP 1024U       /* Number of entries that one call of gn_lmdb_space_drop removes. */
+#define GN_SPACE_DROP 1024U       /* Maximum number of removals in a batch that uses the reserve. */
 #define GN_SPACE_INFO_MAX 65536U
 
 struct gn_space_entry {
@@ -198,9 +198,9 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_set_info(struct gn_space_store *s, uint3
                                                  struct gn_slice value);
 /* Finds the lowest space number above `after` that has metadata. Returns GN_E_NOT_FOUND if there is none. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_number(struct gn_space_store *s, uint32_t *out, uint32_t after);
-/* Removes up to GN_SPACE_DROP entries and auxiliary records of a space. When none is left, also removes the space's
+/* Removes up to `limit` entries and auxiliary records of a space. When none is left, also removes the space's
  * metadata and sets `*done`. */
-GN_MUST_CHECK enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space);
+GN_MUST_CHECK enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t space, size_t limit);
 
 /* ---- Operations for lmdb_repair.c ---- */
 

@@ -71,11 +71,48 @@ def a_full_member_replaces_no_key_that_it_has_refused():
         check(missing.returncode == 3 and b"spaces-max" in missing.stderr, f"{missing}")
         batch = b'{"operations": [{"key": "%s", "value": "new", "if_version": 0}]}' % key.encode()
         for request in (("PUT", f"/v1/kv/{space}/{key}", b"new", {"If-None-Match": "*"}),
-                        ("PUT", f"/v1/kv/{space}/{key}?hold=1", b"new", {"If-None-Match": "*"}),
+                        ("PUT", f"/v1/kv/{space}/{key}?hold=1", b"new"), ("DELETE", f"/v1/kv/{space}/{key}"),
                         ("POST", f"/v1/kv/{space}", batch, {"Content-Type": "application/json"})):
             status, _, answer = small.ask(*request)
-            check(status == 507 and b"cannot check the condition" in answer, f"{request}: {status} {answer!r}")
+            check(status == 507 and b"may lack the key" in answer, f"{request}: {status} {answer!r}")
         check(get(large, space, key) == "x" * 60000, "the value was replaced")
+        deleted = small.cli("kv", "del", f"{space}/k", "--prefix")
+        check(deleted.returncode == 1 and b"further keys" in deleted.stderr and b"were deleted" in deleted.stderr, f"{deleted}")
+
+
+def start_full_node(swarm, limit, value):
+    """Returns the node, the space that fills it, and the number of keys."""
+    settings = os.path.join(swarm.dir, "small.ini")
+    with open(settings, "w") as f:
+        f.write(f"[storage]\nspaces-max = {limit}\n")
+    node, = swarm.start(1, ["--config", settings])
+    space, stored = node.json("POST", "/v1/spaces", {})["id"], 0
+    for size in 500, 20, 1:
+        while True:
+            batch = json.dumps({"operations": [{"key": f"k{stored + i}", "value": value} for i in range(size)]})
+            if node.ask("POST", f"/v1/kv/{space}", batch, {"Content-Type": "application/json"})[0] != 200:
+                break
+            stored += size
+    check(stored > 4096, f"{stored} keys do not fill one batch")
+    node.stop()
+    restart(node)
+    return node, space, stored
+
+
+def a_full_node_frees_space_by_deleting_keys():
+    with Swarm() as swarm:
+        node, space, stored = start_full_node(swarm, "16MiB", "x" * 1000)
+        node.json("DELETE", f"/v1/kv/{space}/k0")
+        deleted = node.json("DELETE", f"/v1/kv/{space}?prefix=k")["deleted"]
+        check(deleted == stored - 1, f"{deleted} of {stored} keys were deleted")
+        put(node, space, "room", "x" * 60000)
+
+
+def a_node_that_is_full_of_small_keys_can_leave_the_space():
+    with Swarm() as swarm:
+        node, space, _ = start_full_node(swarm, "4MiB", "")
+        node.json("DELETE", f"/v1/spaces/{space}?force=1", expect=(204,))
+        put(node, node.json("POST", "/v1/spaces", {})["id"], "room", "x" * 60000)
 
 
 def members_that_both_return_on_new_ports_sync():
@@ -122,6 +159,7 @@ def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
 
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
-         a_full_member_replaces_no_key_that_it_has_refused,
+         a_full_member_replaces_no_key_that_it_has_refused, a_full_node_frees_space_by_deleting_keys,
+         a_node_that_is_full_of_small_keys_can_leave_the_space,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)

@@ -117,7 +117,7 @@ enum gn_err gn_conflicts_keep(struct gn_replica *replica, const struct gn_kv_ent
     struct gn_spaces_store *store = gn_replica_store(replica);
     struct gn_space_entry winner;
     uint8_t place[GN_KV_PLACE];
-    enum gn_err err = gn_replica_reserve(replica, 1, false);
+    enum gn_err err = gn_replica_reserve(replica, 1, 0);
     if (err)
         return err;
     err = gn_conflict_store_add(losers, loser);

@@ -153,7 +153,7 @@ static enum gn_err reindex_entry(struct gn_replica *r, struct gn_kv_entry *e)
     memcpy(copy, e->bytes.data, e->bytes.len);
     enum gn_err err = gn_kv_entry_decode(e, gn_slice_of(copy, e->bytes.len));
     if (!err)
-        err = gn_replica_reserve(r, 1, false);
+        err = gn_replica_reserve(r, 1, 0);
     if (!err)
         err = gn_replica_lookup(r, &slot, e->key);
     /* The entry may be gone, because opening the batch can roll back an earlier batch. */

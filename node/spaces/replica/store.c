@@ -22,6 +22,8 @@
  */
 #define QUICK_COMMIT GN_MS(5)
 #define PAUSE_MAX GN_MS(50)
+/* A deletion adds about this many bytes. Deleting smaller values would use up the reserve, which leaving needs. */
+#define DELETION_COST 256U
 #define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
@@ -418,32 +420,32 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
 
 /* ---- Writing ---- */
 
-void gn_replica_make_room(struct gn_replica *r, size_t len)
+size_t gn_replica_deletion_gain(struct gn_replica *r, struct gn_slice key)
 {
-    if (!fits_batch(r->store, len, false))
+    struct gn_kv_entry e;
+    return gn_spaces_store_needs_room(r->store) && gn_replica_find(r, &e, key) == GN_OK ? e.value.len : 0;
+}
+
+unsigned gn_replica_make_room(struct gn_replica *r, size_t len, size_t gain)
+{
+    const bool use_reserve = len <= GN_SPACE_DROP && gain > 0 && gain >= len * DELETION_COST;
+    if (!fits_batch(r->store, len, use_reserve))
         (void)gn_spaces_store_commit(r->store);
+    return use_reserve ? GN_REPLICA_FREES_SPACE : 0U;
 }
 
-enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, bool is_atomic)
+enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags)
 {
-    GN_CHECK(len > 0 && len <= GN_SPACE_BATCH);
-    const enum gn_err err = open_batch(r->store);
-    if (err)
-        return err;
-    r->store->batch_len += len - 1U;
-    r->store->batch_is_atomic |= is_atomic;
-    return GN_OK;
-}
-
-enum gn_err gn_replica_reserve_deletions(struct gn_replica *r, size_t len)
-{
-    const bool use_reserve = gn_spaces_store_is_full(r->store);
-    GN_CHECK(len > 0 && len <= GN_SPACE_DROP);
+    const bool use_reserve = flags & GN_REPLICA_FREES_SPACE;
+    GN_CHECK(len > 0 && len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_BATCH));
     if (!fits_batch(r->store, len, use_reserve))
         (void)gn_spaces_store_commit(r->store);
     const enum gn_err err = join_batch(r->store, use_reserve);
-    r->store->batch_len += err ? 0 : len - 1U;
-    return err;
+    if (err)
+        return err;
+    r->store->batch_len += len - 1U;
+    r->store->batch_is_atomic |= (flags & GN_REPLICA_ATOMIC) != 0;
+    return GN_OK;
 }
 
 enum gn_err gn_replica_reserve_urgent(struct gn_replica *r)
@@ -948,16 +950,20 @@ enum gn_err gn_replica_leave(struct gn_replica *r)
     return err ? err : gn_spaces_store_commit(r->store);
 }
 
+/* Each removal can copy several pages, so a full store may have room for only a few removals in one commit. */
 static enum gn_err drop_entries_of_space(struct gn_spaces_store *s, bool *done, uint32_t number)
 {
+    enum gn_err err = GN_E_NO_SPACE;
     *done = false;
     (void)gn_spaces_store_commit(s);
-    enum gn_err err = gn_lmdb_space_begin(s->db, true);
-    if (!err)
-        err = gn_lmdb_space_drop(s->db, done, number);
-    if (!err)
-        err = gn_lmdb_space_commit(s->db);
-    gn_lmdb_space_rollback(s->db);
+    for (size_t limit = GN_SPACE_DROP; err == GN_E_NO_SPACE && limit > 0; limit /= 4U) {
+        err = gn_lmdb_space_begin(s->db, true);
+        if (!err)
+            err = gn_lmdb_space_drop(s->db, done, number, limit);
+        if (!err)
+            err = gn_lmdb_space_commit(s->db);
+        gn_lmdb_space_rollback(s->db);
+    }
     gn_spaces_store_notify(s);
     return err;
 }

@@ -200,9 +200,18 @@ GN_MUST_CHECK enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_ent
 GN_MUST_CHECK enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct gn_slice name);
 /* The following functions are the steps of a write, in order, for a caller that stores several entries together. */
 
+/* The entries are not sent to other members before they are on disk. */
+#define GN_REPLICA_ATOMIC 1U
+/* The entries are tombstones in a full store. They may use the store's reserve, and share no batch with values, because
+ * a value that does not fit would roll them back. */
+#define GN_REPLICA_FREES_SPACE 2U
+
+/* Returns the size of the value of the stored key `key`, or 0 unless the store is nearly full. */
+size_t gn_replica_deletion_gain(struct gn_replica *r, struct gn_slice key);
 /* Commits the open batch unless `len` more entries fit into it. Call this before conditions are checked, so that no
- * condition depends on a write that is rolled back afterwards. */
-void gn_replica_make_room(struct gn_replica *r, size_t len);
+ * condition depends on a write that is rolled back afterwards. `gain` is the sum of gn_replica_deletion_gain if all
+ * entries are deletions, and otherwise 0. Returns the flags for gn_replica_reserve. */
+unsigned gn_replica_make_room(struct gn_replica *r, size_t len, size_t gain);
 /* The stored state of one key. */
 struct gn_replica_slot {
     uint8_t place[GN_KV_PLACE];
@@ -217,11 +226,8 @@ GN_MUST_CHECK enum gn_err gn_replica_lookup(struct gn_replica *r, struct gn_repl
 /* Works like gn_replica_lookup, but reads only the entry. Returns GN_E_NOT_FOUND if there is no entry. */
 GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key);
 /* Opens a batch if necessary, and reserves it for the next `len` entries, which then reach the disk together or not at
- * all. If `is_atomic` is true, they are not sent to other members before they are on disk. */
-GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, bool is_atomic);
-/* Works like gn_replica_reserve, for tombstones that free space. In a full store, they may use the reserve, and share
- * no batch with values, because a value that does not fit would roll them back. */
-GN_MUST_CHECK enum gn_err gn_replica_reserve_deletions(struct gn_replica *r, size_t len);
+ * all. */
+GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags);
 /* Returns true if a batch has recently failed for lack of space. */
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
 /* Returns true if the store is full or nearly full. */

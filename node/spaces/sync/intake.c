@@ -94,7 +94,7 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
                                    unsigned index, const struct gn_id *leaves)
 {
     if (in->adopts_until) {
-        enum gn_err err = gn_replica_reserve(r, 1, false);
+        enum gn_err err = gn_replica_reserve(r, 1, 0);
         err = err ? err : gn_replica_lookup(r, &c->slot, c->entry.key);
         err = err ? err : gn_undo_store_keep(r, &c->slot, &c->entry);
         err = err ? err : gn_replica_inherit(r, &c->entry);
@@ -103,8 +103,9 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
     /* The first entry reserves room for all, so that no commit separates the entries from their record. */
     enum gn_err err = GN_OK;
     if (in->stored == 0)
-        err = frees_space(in, c) ? gn_replica_reserve_deletions(r, in->item.len)
-                                 : gn_replica_reserve(r, in->item.len, false);
+        err = gn_replica_reserve(
+            r, in->item.len,
+            gn_spaces_store_is_full(gn_replica_store(r)) && frees_space(in, c) ? GN_REPLICA_FREES_SPACE : 0U);
     if (!err && in->stored == 0 && in->item.is_group)
         err = gn_spaces_store_fail_on(gn_replica_store(r),
                                       gn_groups_receive(gn_replica_groups(r), &in->item.proof, leaves));
@@ -135,7 +136,7 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
     uint64_t losers = 0, latest = 0;
     in->stored = 0;
     gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
-    gn_replica_make_room(r, in->item.len);
+    (void)gn_replica_make_room(r, in->item.len, 0);
     for (unsigned i = 0; i < in->item.proof.size && gn_kv_refusal_of(result) != GN_KV_REFUSED_SPACE; i++) {
         struct candidate c;
         if (in->item.entries[i].len == 0)

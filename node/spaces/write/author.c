@@ -85,7 +85,7 @@ enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e, const s
     e->is_grouped = e->is_grouped && gn_replica_writes_groups(r);
     enum gn_err err = encode_entry(r, e, signer);
     if (!err)
-        err = gn_replica_reserve(r, 1, false);
+        err = gn_replica_reserve(r, 1, 0);
     if (!err)
         err = gn_replica_lookup(r, &slot, e->key);
     return err ? err : put_encoded(r, &slot, e, signer);
@@ -94,7 +94,7 @@ enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e, const s
 enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_change *change)
 {
     struct gn_replica_slot slot;
-    gn_replica_make_room(r, 1);
+    const unsigned flags = gn_replica_make_room(r, 1, change->del ? gn_replica_deletion_gain(r, e->key) : 0);
     enum gn_err err = gn_replica_lookup(r, &slot, e->key);
     const struct gn_kv_entry *stored = slot.found ? &slot.entry : NULL;
     if (!err)
@@ -105,6 +105,6 @@ enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const 
     gn_replica_stamp(r, e, change, stored);
     err = encode_entry(r, e, gn_replica_identity(r));
     if (!err)
-        err = gn_replica_reserve(r, 1, false);
+        err = gn_replica_reserve(r, 1, flags);
     return err ? err : put_encoded(r, &slot, e, gn_replica_identity(r));
 }

@@ -311,6 +311,17 @@ static enum gn_err store_operation(struct item *item, struct gn_replica *replica
     return gn_replica_put_own(replica, &slot, e);
 }
 
+static size_t deletion_gain(const struct gn_batch *b, struct gn_replica *replica)
+{
+    size_t gain = 0;
+    for (size_t i = 0; i < b->len; i++) {
+        if (!b->items[i].change.del)
+            return 0;
+        gain += gn_replica_deletion_gain(replica, b->items[i].entry.key);
+    }
+    return gain;
+}
+
 enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written, char why[GN_API_DETAIL_MAX],
                            struct gn_replica *replica)
 {
@@ -321,13 +332,13 @@ enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *writt
         (void)snprintf(why, GN_API_DETAIL_MAX, "this node's ticket for the space changed during the batch. Try again");
         return GN_E_AGAIN;
     }
-    gn_replica_make_room(replica, b->len);
+    const unsigned flags = gn_replica_make_room(replica, b->len, deletion_gain(b, replica));
     for (size_t i = 0; i < b->len && !err; i++) {
         err = check_condition(b, &b->items[i].writes, why, replica, i);
         *written += b->items[i].writes;
     }
     if (!err && *written > 0)
-        err = gn_replica_reserve(replica, *written, *written > 1U);
+        err = gn_replica_reserve(replica, *written, flags | (*written > 1U ? GN_REPLICA_ATOMIC : 0U));
     for (size_t i = 0; i < b->len && !err; i++) {
         err = b->items[i].writes ? store_operation(&b->items[i], replica) : GN_OK;
         versions[i] = b->items[i].writes ? b->items[i].entry.version : 0;

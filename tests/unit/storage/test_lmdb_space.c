@@ -357,7 +357,7 @@ static void spaces_are_known_by_number_until_they_are_dropped(void **state)
     assert_int_equal(gn_lmdb_space_info(s, &info, 9, "ticket"), GN_OK);
     assert_true(gn_slice_eq(info, gn_slice_str("b")));
     assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
-    assert_int_equal(gn_lmdb_space_drop(s, &done, 9), GN_OK);
+    assert_int_equal(gn_lmdb_space_drop(s, &done, 9, GN_SPACE_DROP), GN_OK);
     assert_true(done);
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
     assert_int_equal(gn_lmdb_space_number(s, &number, 3), GN_E_NOT_FOUND);
@@ -390,7 +390,7 @@ static void a_full_store_refuses_writes_and_can_be_emptied(void **state)
     assert_int_equal(listed(7, "", ""), written);
     while (!done) {
         assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
-        assert_int_equal(gn_lmdb_space_drop(s, &done, 7), GN_OK);
+        assert_int_equal(gn_lmdb_space_drop(s, &done, 7, GN_SPACE_DROP), GN_OK);
         assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
     }
     assert_int_equal(listed(7, "", ""), 0);
@@ -555,7 +555,7 @@ static void check_upgrade_from(unsigned number)
     assert_int_equal(stored_format(), 3);
     check_all(&m);
     assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
-    assert_int_equal(gn_lmdb_space_drop(s, &done, 7), GN_OK);
+    assert_int_equal(gn_lmdb_space_drop(s, &done, 7, GN_SPACE_DROP), GN_OK);
     assert_true(done);
     check_all(&(struct model){{0}, {0}});
 }
@@ -675,7 +675,7 @@ static void auxiliary_records_are_listed_until_they_expire_or_their_space_is_dro
     assert_int_equal(expire_rows(s, &removed, 200, 10), GN_OK);
     assert_int_equal(removed, 1);
     assert_aux(7, "", "", "a b1 ");
-    assert_int_equal(gn_lmdb_space_drop(s, &done, 7), GN_OK);
+    assert_int_equal(gn_lmdb_space_drop(s, &done, 7, GN_SPACE_DROP), GN_OK);
     assert_true(done);
     assert_int_equal(expire_rows(s, &removed, 400, 10), GN_OK);
     assert_int_equal(removed, 0);
