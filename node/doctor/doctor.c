@@ -126,7 +126,9 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
     else if (spaces.failure)
         gn_machine_say(r, "store", "fail",
                        spaces.failure == GN_E_NO_SPACE ? "free some disk space, or raise spaces-max" : "check the disk",
-                       "the last write to a space failed: %s", gn_err_text(spaces.failure));
+                       "the last write to a space failed: %s",
+                       spaces.failure == GN_E_NO_SPACE ? "no space left on the disk, or within spaces-max"
+                                                       : gn_err_text(spaces.failure));
     if (spaces.locked > 0)
         gn_machine_say(r, "store", "fail", "join each missing space or folder with a new ticket, or restore a backup",
                        "damage has destroyed the permissions of %zu replica%s, which the node no longer serves",

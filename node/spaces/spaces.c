@@ -186,7 +186,7 @@ static struct gn_api_replica_state replica_state_of(const struct space *sp)
 {
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
     state.is_member = true;
-    state.is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
+    state.is_full = gn_first_sync_is_full(sp->first_sync);
     state.is_slow =
         gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_AHEAD && gn_members_clock_off(sp->members) > 0;
     state.is_fast = gn_members_clock_off(sp->members) < 0;
@@ -439,6 +439,8 @@ static const char *describe_problem(struct space *sp)
         return GN_REPAIR_DAMAGED;
     if (why == GN_KV_REFUSED_SPACE)
         return gn_sync_store_error(sp->sync);
+    if (gn_first_sync_is_full(sp->first_sync))
+        return GN_API_SPACE_INCOMPLETE ": it was full, and has not yet received the entries that it refused";
     if (why != GN_KV_REFUSALS && !*sync_error)
         return incomplete[why];
     if (*sync_error)
@@ -477,8 +479,8 @@ static struct gn_api_space describe_space(struct space *sp)
         if (m->equal_at && !m->failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
     }
-    if (gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE ||
-        gn_revocations_has_uncollected(sp->revocations) || (!sp->reserved && gn_members_is_incomplete(sp->members)))
+    if (gn_first_sync_is_full(sp->first_sync) || gn_revocations_has_uncollected(sp->revocations) ||
+        (!sp->reserved && gn_members_is_incomplete(sp->members)))
         out.equal_ago_us = GN_TIME_NEVER;
     return out;
 }
@@ -510,7 +512,7 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
         out->entries = gn_replica_count(sp->replica, &mark);
         out->conflicts = gn_conflict_store_count(gn_replica_losers(sp->replica));
         out->conflicts_total = gn_replica_losers(sp->replica)->total;
-        out->is_full = gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_SPACE;
+        out->is_full = out->state.is_full;
         gn_old_releases_list(out, sp->members);
         gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
     }

@@ -67,6 +67,9 @@ def a_full_member_replaces_no_key_that_it_has_refused():
             put(large, space, f"k{i}", "x" * 60000)
         wait_for("the warning", lambda: b"it is full" in small.cli("kv", "list", "--space", space).stderr, 30)
         key = next(f"k{i}" for i in range(90) if small.ask("GET", f"/v1/kv/{space}/k{i}")[0] == 404)
+        large.stop()
+        small.stop()
+        restart(small)
         missing = small.cli("kv", "get", f"{space}/{key}")
         check(missing.returncode == 3 and b"spaces-max" in missing.stderr, f"{missing}")
         batch = b'{"operations": [{"key": "%s", "value": "new", "if_version": 0}]}' % key.encode()
@@ -75,9 +78,12 @@ def a_full_member_replaces_no_key_that_it_has_refused():
                         ("POST", f"/v1/kv/{space}", batch, {"Content-Type": "application/json"})):
             status, _, answer = small.ask(*request)
             check(status == 507 and b"may lack the key" in answer, f"{request}: {status} {answer!r}")
-        check(get(large, space, key) == "x" * 60000, "the value was replaced")
         deleted = small.cli("kv", "del", f"{space}/k", "--prefix")
         check(deleted.returncode == 1 and b"further keys" in deleted.stderr and b"were deleted" in deleted.stderr, f"{deleted}")
+        restart(large)
+        small.json("POST", "/v1/peers", {"address": large.address})
+        wait_for("the refused key, for which there is room now", lambda: get(small, space, key) == "x" * 60000, 90)
+        wait_for("the end of the refusal", lambda: small.ask("PUT", f"/v1/kv/{space}/new", b"", {"If-None-Match": "*"})[0] == 200, 90)
 
 
 def start_full_node(swarm, limit, value):

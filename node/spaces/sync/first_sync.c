@@ -7,8 +7,9 @@
 #include "base/os_clock.h"
 #include "node/spaces/replica/repair.h"
 
-#define NOTE "first-sync"      /* The note has one byte, an enum phase. A replica without the note is complete. */
-#define NOTE_REFUSED "refused" /* The id of a member whose entries this replica lacks, or an empty value. */
+#define NOTE "first-sync" /* The note has one byte, an enum phase. A replica without the note is complete. */
+/* The id of a member whose entries this replica lacks, or an empty value. The byte 1 follows if the store was full. */
+#define NOTE_REFUSED "refused"
 #define SILENCE GN_SECONDS(4)
 #define SEARCH GN_SECONDS(10) /* A restarted node looks this long for a member with a complete replica. */
 #define RECOUNT GN_SECONDS(15)
@@ -30,7 +31,8 @@ struct gn_first_sync {
     bool may_be_new, is_declared;
     size_t counted_len; /* The number of members that seemed to be running at `counted_at`. */
     gn_time_us counted_at;
-    struct gn_id refused;  /* The value of NOTE_REFUSED, or zero. */
+    struct gn_id refused;  /* The member in NOTE_REFUSED, or zero. */
+    bool was_full;         /* True if that note names a full store as the cause. */
     gn_time_us tracked_at; /* The time of the last sync that has shown or ended a refusal. */
     struct gn_list waiters;
     size_t waiters_len;
@@ -81,15 +83,25 @@ static bool has_refused_entries(const struct gn_members *members)
     return why == GN_KV_REFUSED_SPACE;
 }
 
+bool gn_first_sync_is_full(const struct gn_first_sync *f)
+{
+    return f->was_full || gn_members_why_incomplete(f->members) == GN_KV_REFUSED_SPACE;
+}
+
 /* `member` is NULL to clear the note. */
 static enum gn_err save_refusal(struct gn_first_sync *f, const struct gn_id *member)
 {
-    enum gn_err err = gn_replica_set_urgent_note(f->replica, NOTE_REFUSED,
-                                                 member ? gn_slice_of(member->b, GN_ID_BYTES) : gn_slice_of(NULL, 0));
+    uint8_t note[GN_ID_BYTES + 1U] = {[GN_ID_BYTES] = 1};
+    const bool was_full = member && gn_first_sync_is_full(f);
+    if (member)
+        memcpy(note, member->b, GN_ID_BYTES);
+    enum gn_err err =
+        gn_replica_set_urgent_note(f->replica, NOTE_REFUSED, gn_slice_of(note, member ? GN_ID_BYTES + was_full : 0));
     if (!err)
         err = gn_spaces_store_commit(f->store);
     if (err)
         return err;
+    f->was_full = was_full;
     f->refused = member ? *member : (struct gn_id){{0}};
     if (!member)
         gn_replica_request_sync(f->replica); /* Other members may be waiting for a complete replica. */
@@ -109,7 +121,7 @@ static void track_refusal(struct gn_first_sync *f)
         if (!is_decisive || m->synced_at <= f->tracked_at)
             continue;
         f->tracked_at = m->synced_at;
-        if (is_refusing != is_saved)
+        if (is_refusing != is_saved || gn_first_sync_is_full(f) != f->was_full)
             (void)!save_refusal(f, is_refusing ? &m->id : NULL);
         return;
     }
@@ -127,8 +139,10 @@ struct gn_first_sync *gn_first_sync_new(const struct gn_spaces_env *env, struct 
     gn_list_init(&f->waiters);
     if (gn_replica_note(replica, &note, NOTE) == GN_OK && note.len == 1)
         enter_phase(f, note.data[0] <= OFFLINE ? (enum phase)note.data[0] : AWAITED);
-    if (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len == GN_ID_BYTES)
+    if (gn_replica_note(replica, &note, NOTE_REFUSED) == GN_OK && note.len >= GN_ID_BYTES) {
         memcpy(f->refused.b, note.data, GN_ID_BYTES);
+        f->was_full = note.len > GN_ID_BYTES;
+    }
     f->was_complete = f->phase == COMPLETE;
     return f;
 }
