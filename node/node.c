@@ -430,7 +430,7 @@ static enum gn_err open_limits(struct gn_node *n, char why[GN_WHY_MAX])
                                       .relay = gn_traversal_relay_book(n->reach),
                                       .slots = slots};
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
-        config.values[i] = gn_config_number(c, gn_limits_setting((enum gn_query_limit)i));
+        config.values[i] = gn_config_number(c, gn_limits_setting((enum gn_limit_kind)i));
     config.slots_len = gn_limits_read_schedule(slots, c);
     const enum gn_err err = gn_limits_new(&n->limits, &config);
     return err ? gn_why_fail(why, err, "cannot set up", "limits", "free some memory") : GN_OK;

@@ -7,7 +7,7 @@
 #include "node/api/api.h"
 #include "node/config/edit.h"
 
-static const char *unit_of(enum gn_query_limit which)
+static const char *unit_of(enum gn_limit_kind which)
 {
     switch (which) {
     case GN_LIMIT_UP:
@@ -30,7 +30,7 @@ static const char *unit_of(enum gn_query_limit which)
     return "bytes";
 }
 
-static uint64_t used_of(struct gn_node *n, const struct gn_limit_state *state, enum gn_query_limit which)
+static uint64_t used_of(struct gn_node *n, const struct gn_limit_state *state, enum gn_limit_kind which)
 {
     if (which == GN_LIMIT_CONNECTIONS)
         return gn_links_len(gn_host_links(n->host));
@@ -44,8 +44,8 @@ static struct gn_api_limits list_limits(struct gn_node *n, struct gn_api_limit i
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++)
         items[i] = (struct gn_api_limit){.name = states[i].name,
                                          .value = states[i].value,
-                                         .unit = unit_of((enum gn_query_limit)i),
-                                         .used = used_of(n, &states[i], (enum gn_query_limit)i),
+                                         .unit = unit_of((enum gn_limit_kind)i),
+                                         .used = used_of(n, &states[i], (enum gn_limit_kind)i),
                                          .binds = states[i].binds,
                                          .scheduled = states[i].scheduled,
                                          .help = gn_config_row(gn_limits_setting(i))->help};
@@ -87,7 +87,7 @@ static const char *similar_limit(const char *word)
     if (strcmp(word, "upload") == 0)
         return gn_limits_name(GN_LIMIT_UP);
     for (unsigned i = 0; i < GN_LIMIT_KINDS; i++) {
-        const char *name = gn_limits_name((enum gn_query_limit)i);
+        const char *name = gn_limits_name((enum gn_limit_kind)i);
         gn_similar_try(&similar, name);
         if (strncmp(word, name, strlen(name)) == 0 && (!prefix || strlen(name) > strlen(prefix)))
             prefix = name;
@@ -96,12 +96,12 @@ static const char *similar_limit(const char *word)
 }
 
 /* Returns the limit that `req` names, and sets *value. Fails the call and returns GN_LIMIT_KINDS after an error. */
-static enum gn_query_limit parse_request(const struct gn_node *n, struct gn_api_call *call, uint64_t *value,
-                                         const struct gn_api_limit_set *req)
+static enum gn_limit_kind parse_request(const struct gn_node *n, struct gn_api_call *call, uint64_t *value,
+                                        const struct gn_api_limit_set *req)
 {
     char why[GN_CONF_WHY_MAX];
     unsigned which = 0;
-    while (which < GN_LIMIT_KINDS && strcmp(gn_limits_name((enum gn_query_limit)which), req->name) != 0)
+    while (which < GN_LIMIT_KINDS && strcmp(gn_limits_name((enum gn_limit_kind)which), req->name) != 0)
         which++;
     if (which == GN_LIMIT_KINDS || !n->limits) {
         char detail[GN_API_DETAIL_MAX];
@@ -119,14 +119,14 @@ static enum gn_query_limit parse_request(const struct gn_node *n, struct gn_api_
         gn_api_fail(call, err == GN_E_LIMIT ? GN_E_INVALID : err, why[0] ? why : NULL);
         return GN_LIMIT_KINDS;
     }
-    return (enum gn_query_limit)which;
+    return (enum gn_limit_kind)which;
 }
 
 void gn_api_limit_set(void *node, struct gn_api_call *call, const struct gn_api_limit_set *req)
 {
     struct gn_node *n = node;
     uint64_t value = 0;
-    const enum gn_query_limit which = parse_request(n, call, &value, req);
+    const enum gn_limit_kind which = parse_request(n, call, &value, req);
     if (which == GN_LIMIT_KINDS)
         return;
     if (!gn_limits_may_set(n->limits, which, value)) {
@@ -151,7 +151,7 @@ static void save_limit(void *node, struct gn_api_call *call, const struct gn_api
     struct gn_api_limit items[GN_LIMIT_KINDS];
     char why[GN_CONF_EDIT_WHY_MAX] = "this node is embedded in a program and has no configuration file";
     uint64_t value = 0;
-    const enum gn_query_limit which = parse_request(n, call, &value, req);
+    const enum gn_limit_kind which = parse_request(n, call, &value, req);
     if (which == GN_LIMIT_KINDS)
         return;
     if (n->config->values[gn_limits_setting(which)].source == GN_CONF_FROM_ENVIRONMENT) {

@@ -49,12 +49,12 @@ static void apply_mainline(struct gn_node *n, enum gn_config_key key)
 }
 
 /* Returns the limit that `key` configures, or GN_LIMIT_KINDS if `key` is not a limit. */
-static enum gn_query_limit limit_of(enum gn_config_key key)
+static enum gn_limit_kind limit_of(enum gn_config_key key)
 {
     unsigned i = 0;
-    while (i < GN_LIMIT_KINDS && gn_limits_setting((enum gn_query_limit)i) != key)
+    while (i < GN_LIMIT_KINDS && gn_limits_setting((enum gn_limit_kind)i) != key)
         i++;
-    return (enum gn_query_limit)i;
+    return (enum gn_limit_kind)i;
 }
 
 static void apply_limit(struct gn_node *n, enum gn_config_key key)
@@ -124,7 +124,7 @@ static void (*applier_of(enum gn_config_key key))(struct gn_node *n, enum gn_con
 /* Returns true if the running node can switch to the value of `key` in `next`. */
 static bool can_apply(const struct gn_node *n, const struct gn_config *next, enum gn_config_key key)
 {
-    const enum gn_query_limit limit = limit_of(key);
+    const enum gn_limit_kind limit = limit_of(key);
     return applier_of(key) &&
            (limit == GN_LIMIT_KINDS || !n->limits || gn_limits_may_set(n->limits, limit, gn_config_number(next, key)));
 }

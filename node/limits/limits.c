@@ -60,7 +60,7 @@ static const char *const names[GN_LIMIT_KINDS] = {
     [GN_LIMIT_STORE] = "store-max",
 };
 
-const char *gn_limits_name(enum gn_query_limit which)
+const char *gn_limits_name(enum gn_limit_kind which)
 {
     return names[which];
 }
@@ -119,7 +119,7 @@ static void apply_month(struct gn_limits *l, gn_wall_s wall)
 
 /* ---- Reporting limits that were reached ---- */
 
-void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which)
+void gn_limits_bind(struct gn_limits *l, enum gn_limit_kind which)
 {
     const gn_time_us now = gn_os_clock_now();
     l->bound_at[which] = now;
@@ -139,8 +139,8 @@ bool gn_limits_is_store_full(const struct gn_limits *l)
 
 static void detect_binding_limits(struct gn_limits *l)
 {
-    static const enum gn_query_limit own[] = {GN_LIMIT_PEER_UP, GN_LIMIT_PEER_DOWN},
-                                     all[] = {GN_LIMIT_UP, GN_LIMIT_DOWN};
+    static const enum gn_limit_kind own[] = {GN_LIMIT_PEER_UP, GN_LIMIT_PEER_DOWN},
+                                    all[] = {GN_LIMIT_UP, GN_LIMIT_DOWN};
     const struct gn_budget_limits *limits = gn_budget_limits(l->config.budget);
     struct gn_budget_counters now;
     gn_budget_counters(l->config.budget, &now);
@@ -258,12 +258,12 @@ static void set_limits_timer(struct gn_limits *l)
 
 /* ---- Reading and changing limits ---- */
 
-uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which)
+uint64_t gn_limits_value(const struct gn_limits *l, enum gn_limit_kind which)
 {
     return l->config.values[which];
 }
 
-bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uint64_t value)
+bool gn_limits_may_set(const struct gn_limits *l, enum gn_limit_kind which, uint64_t value)
 {
     if (which == GN_LIMIT_CONNECTIONS)
         return value <= l->connections_max;
@@ -279,7 +279,7 @@ static void apply_all(struct gn_limits *l)
     set_limits_timer(l);
 }
 
-void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t value)
+void gn_limits_set(struct gn_limits *l, enum gn_limit_kind which, uint64_t value)
 {
     GN_CHECK(gn_limits_may_set(l, which, value));
     if (which == GN_LIMIT_MEMORY)
@@ -290,7 +290,7 @@ void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t valu
     GN_LOG(l->config.log, GN_LOG_INFO, "limit.set", GN_F_STR("limit", names[which]), GN_F_U64("value", value));
 }
 
-void gn_limits_override(struct gn_limits *l, enum gn_query_limit which, uint64_t value)
+void gn_limits_override(struct gn_limits *l, enum gn_limit_kind which, uint64_t value)
 {
     if (which == GN_LIMIT_UP || which == GN_LIMIT_DOWN)
         l->overridden[which == GN_LIMIT_UP ? GN_BUDGET_UP : GN_BUDGET_DOWN] = true;
@@ -336,7 +336,7 @@ void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KIN
 }
 
 /* Returns the limit that is holding downloads back, or GN_LIMIT_KINDS if there is none. */
-static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconnected)
+static enum gn_limit_kind find_stalling_limit(struct gn_limits *l, bool unconnected)
 {
     const gn_time_us now = gn_os_clock_now();
     const struct gn_budget_limits *rates = gn_budget_limits(l->config.budget);
@@ -359,7 +359,7 @@ static enum gn_query_limit find_stalling_limit(struct gn_limits *l, bool unconne
 
 bool gn_limits_explain_stall(struct gn_limits *l, char *out, size_t cap, bool unconnected)
 {
-    const enum gn_query_limit which = l ? find_stalling_limit(l, unconnected) : GN_LIMIT_KINDS;
+    const enum gn_limit_kind which = l ? find_stalling_limit(l, unconnected) : GN_LIMIT_KINDS;
     if (which == GN_LIMIT_KINDS)
         return false;
     (void)snprintf(out, cap,
@@ -435,7 +435,7 @@ static const enum gn_config_key keys[GN_LIMIT_KINDS] = {
     [GN_LIMIT_STORE] = GN_CONF_STORE_MAX,
 };
 
-enum gn_config_key gn_limits_setting(enum gn_query_limit which)
+enum gn_config_key gn_limits_setting(enum gn_limit_kind which)
 {
     return keys[which];
 }

@@ -17,7 +17,7 @@
 #include "storage/store/store.h"
 #include "transport/budget/budget.h"
 
-enum gn_query_limit {
+enum gn_limit_kind {
     GN_LIMIT_UP,
     GN_LIMIT_DOWN,
     GN_LIMIT_PEER_UP,
@@ -60,20 +60,20 @@ GN_MUST_CHECK enum gn_err gn_limits_new(struct gn_limits **out, const struct gn_
 void gn_limits_close(struct gn_limits *l);
 
 /* Returns the configured value of a limit. 0 means unlimited. */
-uint64_t gn_limits_value(const struct gn_limits *l, enum gn_query_limit which);
+uint64_t gn_limits_value(const struct gn_limits *l, enum gn_limit_kind which);
 /* Returns false if the change needs a restart. A restart is needed to change `store-max`, to set a memory limit on a
  * node that started without one, and to raise the connection limit above its value at startup. */
-bool gn_limits_may_set(const struct gn_limits *l, enum gn_query_limit which, uint64_t value);
+bool gn_limits_may_set(const struct gn_limits *l, enum gn_limit_kind which, uint64_t value);
 /* Changes a limit immediately. The new value is not saved. gn_limits_may_set must allow the change. */
-void gn_limits_set(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
+void gn_limits_set(struct gn_limits *l, enum gn_limit_kind which, uint64_t value);
 /* Works like gn_limits_set, but a value for `up` or `down` also takes precedence over the schedule. */
-void gn_limits_override(struct gn_limits *l, enum gn_query_limit which, uint64_t value);
+void gn_limits_override(struct gn_limits *l, enum gn_limit_kind which, uint64_t value);
 /* Gives the schedule precedence again. Returns true if there is a schedule and it had been overridden. */
 bool gn_limits_resume_schedule(struct gn_limits *l);
 /* Replaces the schedule of rate limits with a copy of at most GN_LIMITS_SLOTS_MAX entries. */
 void gn_limits_set_schedule(struct gn_limits *l, const struct gn_schedule_slot *slots, size_t len);
 /* Records that the limit `which` has refused or delayed something. Logs this at most once in ten minutes per limit. */
-void gn_limits_bind(struct gn_limits *l, enum gn_query_limit which);
+void gn_limits_bind(struct gn_limits *l, enum gn_limit_kind which);
 /* Updates the traffic statistics. Call this periodically. `transferred` is the total of file bytes served and
  * fetched, which is used to recognize idle periods. */
 void gn_limits_count(struct gn_limits *l, uint64_t transferred);
@@ -94,13 +94,13 @@ void gn_limits_state(struct gn_limits *l, struct gn_limit_state out[GN_LIMIT_KIN
 /* Returns true if the records of other nodes leave no space for a record of the largest size. A further record is then
  * refused, or evicts others. */
 bool gn_limits_is_store_full(const struct gn_limits *l);
-const char *gn_limits_name(enum gn_query_limit which);
+const char *gn_limits_name(enum gn_limit_kind which);
 /* Returns the estimated number of bytes that the node would transfer in 30 days while idle, or 0 if that is not
  * known yet. */
 uint64_t gn_limits_idle_month(const struct gn_limits *l);
 
 /* Returns the setting that configures the limit `which`. */
-enum gn_config_key gn_limits_setting(enum gn_query_limit which);
+enum gn_config_key gn_limits_setting(enum gn_limit_kind which);
 /* Parses the `schedule` setting into `out` and returns the number of time slots. */
 size_t gn_limits_read_schedule(struct gn_schedule_slot out[GN_LIMITS_SLOTS_MAX], const struct gn_config *c);
 
