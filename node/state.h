@@ -1,7 +1,7 @@
 /* node/state.h - the fields of struct gn_node.
  *
- * Only node/node.c, node/api/ and the front ends include this header. A service receives its dependencies in its own
- * config struct.
+ * Only code that combines several services includes this header, such as node/api/ and the front ends. A service
+ * receives its dependencies in its own config struct.
  */
 #ifndef GN_NODE_STATE_H
 #define GN_NODE_STATE_H
