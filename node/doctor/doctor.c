@@ -118,7 +118,9 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
     gn_id_print(id, &spaces.damaged);
     if (c.store_last_error)
         gn_machine_say(r, "store", "fail", c.store_last_error == GN_E_NO_SPACE ? "free some space" : "check the disk",
-                       "the last write failed: %s", gn_store_error_text(n->store));
+                       "the last write failed: %s",
+                       *gn_store_error_text(n->store) ? gn_store_error_text(n->store)
+                                                      : gn_err_text(c.store_last_error));
     if (spaces.failure == GN_E_CORRUPT)
         gn_machine_say(r, "store", "fail",
                        "the node tries a repair every minute, which needs room for a copy of spaces/",
