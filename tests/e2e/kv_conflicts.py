@@ -111,7 +111,9 @@ def only_writes_with_a_lost_effect_are_conflicts():
         a.start().wait_ready()
         check(metric(a, "ghostnet_space_conflicts") == 5, "a restart has lost conflicts")
         if env:
-            for day in 10, 20, 29:  # A node that has not synced for 15 days would keep its conflicts for another 30 days.
+            # A node that has not synced for 15 days would keep its conflicts for another 30 days. A sync that began before
+            # a step has the previous date, so two steps together must be shorter than 15 days.
+            for day in 6, 12, 18, 24, 29:
                 keeper.kill()
                 move(day * 86400)
                 wait_for_new_sync(a, keeper, space)
