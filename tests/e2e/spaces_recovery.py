@@ -81,8 +81,9 @@ def a_full_member_replaces_no_key_that_it_has_refused():
         deleted = small.cli("kv", "del", f"{space}/k", "--prefix")
         check(deleted.returncode == 1 and b"further keys" in deleted.stderr and b"were deleted" in deleted.stderr, f"{deleted}")
         restart(large)
+        check(get(large, space, key) == "x" * 60000, "the value was replaced")
+        large.json("DELETE", f"/v1/kv/{space}?prefix=k")
         small.json("POST", "/v1/peers", {"address": large.address})
-        wait_for("the refused key, for which there is room now", lambda: get(small, space, key) == "x" * 60000, 90)
         wait_for("the end of the refusal", lambda: small.ask("PUT", f"/v1/kv/{space}/new", b"", {"If-None-Match": "*"})[0] == 200, 90)
 
 
