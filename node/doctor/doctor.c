@@ -202,16 +202,16 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
     }
     check_sockets(node, r);
     check_peers(node, r);
-    gn_api_network_check(node, r);
+    gn_doctor_check_network_key(node, r);
     (void)gn_api_check_reachability(node, r);
-    gn_api_mainline_check(node, r);
+    gn_doctor_check_mainline(node, r);
     if (test)
-        gn_api_mainline_report_test(test, r);
+        gn_doctor_report_mainline_test(test, r);
     check_packets(node, r);
     check_machine(node, r);
-    gn_api_folders_check(node, r);
-    gn_api_replicas_check(node, r);
-    gn_api_rekey_check(node, r);
+    gn_doctor_check_folders(node, r);
+    gn_doctor_check_replicas(node, r);
+    gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);
     finish_with_report(node, call, r);
     free(r);

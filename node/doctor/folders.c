@@ -32,7 +32,7 @@ static void check_folder(void *data, const struct gn_api_folder *folder, enum gn
                        "the synced folder %.8s is blocked: %s", id, folder->detail);
 }
 
-void gn_api_folders_check(struct gn_node *n, struct gn_machine_report *r)
+void gn_doctor_check_folders(struct gn_node *n, struct gn_machine_report *r)
 {
     struct checking c = {.report = r};
     gn_folders_visit(n->folders, check_folder, &c);

@@ -69,7 +69,7 @@ static void check_public_address(const struct gn_selftest *t, struct gn_machine_
                        "fewer than four networks have reported the same public address");
 }
 
-void gn_api_mainline_report_test(const struct gn_selftest *t, struct gn_machine_report *r)
+void gn_doctor_report_mainline_test(const struct gn_selftest *t, struct gn_machine_report *r)
 {
     const struct gn_mainline_stats *s = &t->stats;
     const struct gn_selftest_result *lookup = &t->results[GN_SELFTEST_LOOKUP], *put = &t->results[GN_SELFTEST_PUT],
@@ -103,7 +103,7 @@ void gn_api_mainline_report_test(const struct gn_selftest *t, struct gn_machine_
                    (double)get->duration / 1e6, get->err ? "did not find" : "found");
 }
 
-void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r)
+void gn_doctor_check_mainline(const struct gn_node *n, struct gn_machine_report *r)
 {
     struct gn_api_mainline m;
     gn_api_mainline_describe(n, &m);

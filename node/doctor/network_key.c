@@ -68,7 +68,7 @@ static void report_history(const struct gn_node *n, struct gn_machine_report *r)
     }
 }
 
-void gn_api_network_check(struct gn_node *n, struct gn_machine_report *r)
+void gn_doctor_check_network_key(struct gn_node *n, struct gn_machine_report *r)
 {
     if (!n->rotation)
         return;

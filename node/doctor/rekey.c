@@ -85,7 +85,7 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
                        members);
 }
 
-void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report)
+void gn_doctor_check_rekeys(struct gn_node *n, struct gn_machine_report *report)
 {
     struct rekey_check c = {.report = report, .node = n};
     (void)gn_api_rekey_visit(n, warn_about_rekey, &c);

@@ -81,7 +81,7 @@ static void check_conflicts(struct gn_machine_report *report, const struct gn_ap
                        (unsigned long long)first->conflicts, first->conflicts == 1 ? "" : "s", more);
 }
 
-void gn_api_replicas_check(struct gn_node *n, struct gn_machine_report *r)
+void gn_doctor_check_replicas(struct gn_node *n, struct gn_machine_report *r)
 {
     size_t len = 0, reported = 0;
     struct gn_api_replica *items = gn_api_list_replicas(n, &len);

@@ -5,16 +5,16 @@
 #include "node/api/api.h"
 #include "node/mainline/selftest.h"
 
-void gn_api_mainline_check(const struct gn_node *n, struct gn_machine_report *r);
+void gn_doctor_check_mainline(const struct gn_node *n, struct gn_machine_report *r);
 /* Adds the steps of a test that has ended. The steps after a failed step are omitted. */
-void gn_api_mainline_report_test(const struct gn_selftest *t, struct gn_machine_report *r);
+void gn_doctor_report_mainline_test(const struct gn_selftest *t, struct gn_machine_report *r);
 /* Reports a saved key that is not in use yet, silence that a missed rotation could explain, the file of the current
  * key, and the latest removals. */
-void gn_api_network_check(struct gn_node *n, struct gn_machine_report *r);
+void gn_doctor_check_network_key(struct gn_node *n, struct gn_machine_report *r);
 /* Adds a warning for each space or folder that has left this node out, or whose rekey is not complete. */
-void gn_api_rekey_check(struct gn_node *n, struct gn_machine_report *report);
+void gn_doctor_check_rekeys(struct gn_node *n, struct gn_machine_report *report);
 /* Adds a line for each of the first folders that need attention, or one line if none does. */
-void gn_api_folders_check(struct gn_node *n, struct gn_machine_report *r);
-void gn_api_replicas_check(struct gn_node *n, struct gn_machine_report *r);
+void gn_doctor_check_folders(struct gn_node *n, struct gn_machine_report *r);
+void gn_doctor_check_replicas(struct gn_node *n, struct gn_machine_report *r);
 
 #endif
