@@ -14,7 +14,7 @@ struct gn_api_nat_storage {
 const char *gn_api_reachability(struct gn_node *n);
 /* Returns the result of gn_api_reachability, and adds the evidence for that result to the report `r`. */
 const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r);
-/* Returns a static string that tells the user how to make this node directly reachable. */
+/* Returns a static string with advice on making this node directly reachable. */
 const char *gn_api_reach_advice(const struct gn_node *n);
 /* Fills every field of `out` except `checks`, and adds the NAT checks to the report `r`. `out` points into `w`. */
 void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_api_nat_storage *w,

@@ -835,7 +835,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     m->reach = GN_MEMBER_REACHED;
     m->silent = m->must_sync = false;
     if (sync->refused_here != m->last.refused_here)
-        gn_alarm_soon(ms->env->tick); /* The refusal must be saved before a crash can erase it. */
+        gn_alarm_soon(ms->env->tick); /* The tick saves the refusal, which a crash would otherwise erase. */
     m->last = *sync;
     m->synced_at = now;
     if (!sync->cut && !sync->refused_there && sync->refused_here == GN_KV_REFUSALS) {

@@ -22,7 +22,8 @@
  */
 #define QUICK_COMMIT GN_MS(5)
 #define PAUSE_MAX GN_MS(50)
-/* A deletion adds about this many bytes. Deleting smaller values would use up the reserve, which leaving needs. */
+/* An estimate of the bytes that a deletion adds. Deleting smaller values would use up the reserve, and the node could
+ * then no longer leave the space. */
 #define DELETION_COST 256U
 #define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */

@@ -44,7 +44,7 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f);
 /* Returns true if the replica lacks entries that it has refused, because it was full or because of their dates. */
 bool gn_first_sync_has_refused(const struct gn_first_sync *f);
-/* Returns true if the cause of that refusal was a full store, even if the node has restarted since. */
+/* Returns true if the replica lacks entries because the store was full, even if the node has restarted since. */
 bool gn_first_sync_is_full(const struct gn_first_sync *f);
 /* Returns true if this node's replica is known to lack entries, so that it must not complete another replica. */
 bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members);
