@@ -1,12 +1,11 @@
 /* base/backoff.c - exponential backoff. */
 #include "base/backoff.h"
 
-#include "base/check.h"
 #include "base/delay.h"
 
 void gn_backoff_init(struct gn_backoff *b, gn_time_us first_us, gn_time_us cap_us)
 {
-    GN_CHECK(first_us > 0 && cap_us > 0);
+    first_us = gn_time_max(first_us, 1);
     *b = (struct gn_backoff){.first_us = first_us, .cap_us = gn_time_max(first_us, cap_us)};
 }
 

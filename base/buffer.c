@@ -11,6 +11,8 @@
 uint8_t *gn_buffer_room(struct gn_buffer *b, const struct gn_alloc *alloc, size_t len)
 {
     if (b->cap - b->at - b->len < len) {
+        if (len > SIZE_MAX / 2 || b->len > SIZE_MAX / 2 - len) /* Doubling the capacity would overflow. */
+            return NULL;
         size_t cap = b->cap ? b->cap : FIRST;
         while (cap - b->len < len)
             cap *= 2;
@@ -48,7 +50,8 @@ bool gn_buffer_append(struct gn_buffer *b, const struct gn_alloc *alloc, const v
 
 void gn_buffer_consume(struct gn_buffer *b, size_t len)
 {
-    GN_CHECK(len <= b->len);
+    if (len > b->len)
+        len = b->len;
     b->at += len;
     b->len -= len;
     if (b->len == 0)

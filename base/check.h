@@ -9,11 +9,7 @@
 
 #include <stddef.h>
 
-#ifdef __cplusplus
-#define GN_NORETURN [[noreturn]]
-#else
-#define GN_NORETURN _Noreturn
-#endif
+#define GN_NORETURN __attribute__((__noreturn__)) /* This header is installed, so it must compile as C99 and C++. */
 
 /* Prints the location and the expression of a failed check to stderr, and aborts the program. */
 GN_NORETURN void gn_check_failed(const char *file, int line, const char *expression);

@@ -5,12 +5,11 @@
  */
 #include "base/ratelimit.h"
 
-#include "base/check.h"
-
 #define MILLION UINT64_C(1000000)
 /* The table is set-associative, with this many entries per set. A client group can occupy any entry of its set. */
 #define WAYS 8U
 #define PLACES_FIRST 1U /* Initial table size. Most tables track only one client group. */
+#define PLACES_MAX (UINT32_C(1) << 30U)
 
 void gn_ratelimit_init(struct gn_ratelimit *r, uint64_t rate_per_s, uint64_t burst, gn_time_us now)
 {
@@ -80,16 +79,16 @@ struct gn_ratelimit_place {
 void gn_ratelimit_table_init(struct gn_ratelimit_table *t, const struct gn_alloc *alloc, uint64_t rate_per_s,
                              uint64_t burst, uint32_t limit)
 {
-    GN_CHECK(limit >= 1 && limit <= UINT32_C(1) << 30U);
+    limit = limit > 0 ? limit : 1;
     *t = (struct gn_ratelimit_table){.alloc = alloc,
                                      .rate = rate_per_s < GN_RATELIMIT_MAX ? rate_per_s : GN_RATELIMIT_MAX,
                                      .burst = burst < GN_RATELIMIT_MAX ? burst : GN_RATELIMIT_MAX,
-                                     .limit = limit};
+                                     .limit = limit < PLACES_MAX ? limit : PLACES_MAX};
 }
 
 void gn_ratelimit_table_salt(struct gn_ratelimit_table *t, uint64_t salt)
 {
-    GN_CHECK(!t->places);
+    gn_ratelimit_table_fini(t);
     t->salt = salt;
 }
 

@@ -15,8 +15,8 @@ extern "C" {
 
 /* ---- Time ---- */
 
-typedef uint64_t gn_time_us;
-typedef uint64_t gn_wall_s;
+typedef uint64_t gn_time_us; /* A duration, or a time of the monotonic clock, in microseconds. */
+typedef uint64_t gn_wall_s;  /* A time in seconds since 1970. */
 
 #define GN_TIME_NEVER UINT64_MAX
 #define GN_MS(n) ((gn_time_us)(n)*UINT64_C(1000))
@@ -40,7 +40,7 @@ static inline struct gn_slice gn_slice_of(const void *data, size_t len)
     s.len = len;
     return s;
 }
-/* Returns a slice that points to the characters of the string `s`, excluding the NUL. */
+/* Returns a slice that points to the characters of the string `s`, excluding the NUL. NULL gives an empty slice. */
 GN_EXPORT struct gn_slice gn_slice_str(const char *s);
 /* Returns true if the two slices have the same length and contents. */
 GN_EXPORT bool gn_slice_eq(struct gn_slice a, struct gn_slice b);
@@ -63,6 +63,7 @@ GN_EXPORT const struct gn_alloc *gn_alloc_default(void);
 
 enum gn_addr_family { GN_ADDR_NONE = 0, GN_ADDR_V4 = 4, GN_ADDR_V6 = 6 };
 
+/* An IP address with a port. */
 struct gn_addr {
     uint8_t ip[16]; /* IP address in network byte order. IPv4 uses the first 4 bytes, and the rest are zero. */
     uint16_t port;  /* Port in host byte order. */
@@ -111,6 +112,7 @@ enum gn_field_type {
     GN_FIELD_ERR
 };
 
+/* A named value in a log event. `type` selects the member of `v`. */
 struct gn_field {
     const char *name; /* Name of the field, normally a string literal. It is not copied. */
     enum gn_field_type type;
@@ -129,6 +131,7 @@ struct gn_field {
 typedef void (*gn_log_sink_fn)(void *sink, enum gn_log_level level, const char *event, const struct gn_field *fields,
                                size_t fields_len);
 
+/* The destination of log events. */
 struct gn_log {
     enum gn_log_level level; /* The most verbose level that is logged. */
     gn_log_sink_fn sink;     /* Function that receives the events, or NULL to disable logging. */

@@ -38,6 +38,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_units_parse_size(uint64_t *out, const cha
 
 /* ---- A growing byte buffer ---- */
 
+/* A byte queue that grows as needed. A zeroed struct is an empty buffer. */
 struct gn_buffer {
     uint8_t *data;
     size_t at;  /* Offset of the first unconsumed byte. */
@@ -48,7 +49,7 @@ struct gn_buffer {
 /* Appends a copy of `data`. Returns false and appends nothing if there is no memory. The buffer has no size limit,
  * so the caller must enforce one. */
 GN_EXPORT bool gn_buffer_append(struct gn_buffer *b, const struct gn_alloc *alloc, const void *data, size_t len);
-/* Removes `len` bytes from the front. `len` must not exceed b->len. */
+/* Removes `len` bytes from the front, or all bytes if the buffer has fewer. */
 GN_EXPORT void gn_buffer_consume(struct gn_buffer *b, size_t len);
 /* Empties the buffer, and frees its memory if the capacity exceeds 4 KiB. */
 GN_EXPORT void gn_buffer_clear(struct gn_buffer *b, const struct gn_alloc *alloc);
@@ -59,6 +60,7 @@ GN_EXPORT struct gn_slice gn_buffer_slice(const struct gn_buffer *b);
 
 /* ---- Random numbers ---- */
 
+/* A random number generator. Initialize it with gn_os_random_seed. */
 struct gn_rng {
     uint8_t seed[32];
     uint64_t block; /* Number of the next keystream block. */
@@ -74,6 +76,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_os_random_seed(struct gn_rng *r);
 
 /* ---- Exponential back-off ---- */
 
+/* Computes random, growing delays between the attempts of an operation. */
 struct gn_backoff {
     gn_time_us first_us; /* Upper bound of the first random delay. */
     gn_time_us cap_us;
@@ -81,7 +84,7 @@ struct gn_backoff {
 };
 
 /* Initializes `b`. `first_us` is the upper bound of the first delay, and `cap_us` is the upper bound of all delays.
- * Both must be at least 1. If `cap_us` is less than `first_us`, it is raised to `first_us`. */
+ * A bound of 0 is raised to 1. If `cap_us` is less than `first_us`, it is raised to `first_us`. */
 GN_EXPORT void gn_backoff_init(struct gn_backoff *b, gn_time_us first_us, gn_time_us cap_us);
 /* Returns a random delay before the next attempt, and doubles the upper bound for the following delay. */
 GN_EXPORT gn_time_us gn_backoff_next(struct gn_backoff *b, struct gn_rng *rng);
@@ -90,7 +93,7 @@ GN_EXPORT void gn_backoff_reset(struct gn_backoff *b);
 
 /* ---- Rate limits for each client ---- */
 
-/* A table of token buckets with a common rate and burst, keyed by a group number such as gn_addr_group(). A bucket
+/* A table of token buckets with a common rate and burst, with one bucket for each group of clients. A bucket
  * that has refilled completely frees its slot, so the table holds only recently active groups. When the table has
  * reached its limit, a new group evicts the least used of eight candidate buckets, so the busiest groups stay
  * limited. */
@@ -105,11 +108,11 @@ struct gn_ratelimit_table {
 };
 
 /* Initializes an empty table that borrows `alloc` and allocates memory on first use. `limit` is the maximum number
- * of tracked groups. It must be between 1 and 2^30, and is rounded up to a power of two. */
+ * of tracked groups. It is clamped to the range from 1 to 2^30, and rounded up to a power of two. */
 GN_EXPORT void gn_ratelimit_table_init(struct gn_ratelimit_table *t, const struct gn_alloc *alloc, uint64_t rate_per_s,
                                        uint64_t burst, uint32_t limit);
-/* Sets a secret salt for hashing group numbers, so that an attacker cannot choose groups that evict each other. Call
- * this before the first gn_ratelimit_table_take. */
+/* Sets a secret salt for hashing group numbers, so that an attacker cannot choose groups that evict each other.
+ * The table forgets all buckets, so call this function directly after gn_ratelimit_table_init. */
 GN_EXPORT void gn_ratelimit_table_salt(struct gn_ratelimit_table *t, uint64_t salt);
 /* Frees the table's memory and forgets all buckets. */
 GN_EXPORT void gn_ratelimit_table_fini(struct gn_ratelimit_table *t);
