@@ -12,7 +12,7 @@
 #include <time.h>
 #include <uv.h>
 
-#include "examples/chat/page.h"
+#include "page.h"
 #include <ghostnet/web.h>
 
 #define ROOMS_MAX 100U
