@@ -44,7 +44,7 @@ static void put_str(struct line *l, const char *s)
 void gn_log_event(const struct gn_log *log, enum gn_log_level level, const char *event, const struct gn_field *fields,
                   size_t fields_len)
 {
-    if (log && log->sink && level <= log->level && level > GN_LOG_OFF) {
+    if (log && log->sink && event && level <= log->level && level > GN_LOG_OFF) {
         log->sink(log->sink_data, level, event, fields, fields_len);
     }
 }
@@ -58,7 +58,7 @@ const char *gn_log_level_name(enum gn_log_level level)
 
 enum gn_err gn_log_level_parse(enum gn_log_level *out, const char *text)
 {
-    for (int level = GN_LOG_OFF; level <= GN_LOG_DEBUG; level++) {
+    for (int level = GN_LOG_OFF; text && level <= GN_LOG_DEBUG; level++) {
         if (strcmp(text, gn_log_level_name((enum gn_log_level)level)) == 0) {
             *out = (enum gn_log_level)level;
             return GN_OK;
@@ -179,7 +179,7 @@ size_t gn_log_format_text(char out[GN_LOG_LINE_MAX], const char *stamp, enum gn_
     struct line l = {.out = out, .cap = GN_LOG_LINE_MAX - sizeof TEXT_END};
     const char *end = "\n";
 
-    if (stamp[0]) {
+    if (stamp && stamp[0]) {
         put_str(&l, stamp);
         put_to_line(&l, " ", 1);
     }
@@ -291,7 +291,7 @@ size_t gn_log_format_json(char out[GN_LOG_LINE_MAX], const char *stamp, enum gn_
     const char *end = "}\n";
 
     put_to_line(&l, "{", 1);
-    json_field(&l, "ts", NULL, stamp);
+    json_field(&l, "ts", NULL, stamp ? stamp : "");
     json_field(&l, "level", NULL, gn_log_level_name(level));
     json_field(&l, "event", NULL, event);
     for (size_t i = 0; i < fields_len; i++) {

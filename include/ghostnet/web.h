@@ -7,6 +7,7 @@
  *   http_proxy.h   a reverse proxy
  *   websocket.h    WebSocket servers and clients
  *   tls.h          certificates and TLS credentials
+ *   log_event.h    the call that logs an event
  *   log_sink.h     a log sink that writes to a file descriptor
  *   util.h         clocks, units, buffers, back-off and rate limits
  *
@@ -20,6 +21,7 @@
 #include <ghostnet/http_client.h>
 #include <ghostnet/http_proxy.h>
 #include <ghostnet/http_server.h>
+#include <ghostnet/log_event.h>
 #include <ghostnet/log_sink.h>
 #include <ghostnet/tls.h>
 #include <ghostnet/util.h>
