@@ -214,12 +214,15 @@ GN_EXPORT void gn_http_client_free(struct gn_http_client *c);
 
 /* ---- Requests in progress ---- */
 
-/* Copies a piece of a streamed request body, or tunnel data, into the send queue. Returns GN_E_FULL if `data` does
- * not fit, and calls on_room later. Returns GN_E_CLOSED if the server accepts no more data or the connection is
- * lost, in which case on_done reports the outcome. Returns GN_E_LIMIT if `data` exceeds the declared length. Returns
- * GN_E_NO_MEMORY if allocation fails. */
+/* Copies a piece of a streamed request body, or tunnel data, into the send queue. An empty queue accepts any size.
+ *
+ * Returns GN_E_FULL if the request has no connection yet or `data` does not fit, and on_room or on_done follows.
+ * Returns GN_E_CLOSED if the body has ended, the server accepts no more data or the connection is lost, in which case
+ * on_done reports the outcome. Returns GN_E_LIMIT if `data` exceeds the declared length, GN_E_INVALID if the request
+ * has neither `streams` nor `upgrade` set, or GN_E_NO_MEMORY.
+ */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data);
-/* Returns the number of bytes that gn_http_transfer_write accepts now. */
+/* Returns the free space of the send queue in bytes. A write of up to this size is never rejected with GN_E_FULL. */
 GN_EXPORT size_t gn_http_transfer_room(const struct gn_http_transfer *transfer);
 /* Ends a streamed request body. If the body is shorter than its declared length, on_done reports GN_E_INVALID. */
 GN_EXPORT void gn_http_transfer_end(struct gn_http_transfer *transfer);

@@ -215,16 +215,17 @@ static bool step_zlib(struct gn_encode *e, uint8_t *place, size_t *len, struct g
 {
     static const int modes[] = {Z_NO_FLUSH, Z_SYNC_FLUSH, Z_FINISH};
     z_stream *z = &e->u.zlib;
-    GN_CHECK(in->len <= UINT32_MAX);
+    const uInt offered = in->len < UINT32_MAX ? (uInt)in->len : UINT32_MAX;
     /* Copy the pointer with memcpy to drop const, because zlib's input pointer is not const. */
     memcpy(&z->next_in, &in->data, sizeof z->next_in);
-    z->avail_in = (uInt)in->len;
+    z->avail_in = offered;
     z->next_out = place;
     z->avail_out = (uInt)PIECE;
-    int rc = deflate(z, modes[flush]); /* Z_BUF_ERROR only means that there was nothing to do. */
-    skip_input(in, in->len - z->avail_in);
+    /* Z_BUF_ERROR only means that there was nothing to do. */
+    int rc = deflate(z, offered == in->len ? modes[flush] : Z_NO_FLUSH);
+    skip_input(in, offered - z->avail_in);
     *len = PIECE - z->avail_out;
-    *more = z->avail_out == 0;
+    *more = z->avail_out == 0 || in->len > 0;
     return rc != Z_STREAM_ERROR;
 }
 

@@ -375,7 +375,7 @@ void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char
 static size_t queue_max(const struct gn_http_stream *s)
 {
     size_t max = s->all->config.queue_max;
-    max = s->all->waiting < QUEUES_FULL * max ? max : max / QUEUE_PARTS;
+    max = s->all->waiting / QUEUES_FULL < max ? max : max / QUEUE_PARTS;
     return s->queue_limit && s->queue_limit < max ? s->queue_limit : max;
 }
 
@@ -585,15 +585,20 @@ static size_t carrier_room(const struct gn_exchange *x)
     return s->waiting < max ? max - s->waiting : 0;
 }
 
+bool gn_http_stream_admit(struct gn_exchange *x, size_t len)
+{
+    struct gn_http_stream *s = stream_of(x);
+    if (s->waiting == 0 || len <= carrier_room(x))
+        return true;
+    s->low = true;
+    return false;
+}
+
 static enum gn_err carrier_write(struct gn_exchange *x, struct gn_slice data, bool bounded)
 {
     struct gn_http_stream *s = stream_of(x);
-    bool fits = data.len <= carrier_room(x) || (s->waiting == 0 && data.len <= s->all->config.queue_max);
-    if (bounded && !fits) {
-        /* An empty queue accepts up to queue_max bytes, so a writer of fixed-size pieces always makes progress. */
-        s->low = true;
+    if (bounded && !gn_http_stream_admit(x, data.len))
         return GN_E_FULL;
-    }
     if (!s->all->wire->write(s, data))
         return GN_E_NO_MEMORY;
     if (s->waiting == 0)

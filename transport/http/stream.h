@@ -173,7 +173,9 @@ bool gn_http_stream_wants_body(const struct gn_http_stream *s);
 /* Exempts the response of `x` from the write timeout, because it lasts for as long as the client likes. */
 void gn_http_stream_set_lasting(struct gn_exchange *x);
 bool gn_http_stream_is_lasting(const struct gn_http_stream *s);
-/* Lowers the size of the send queue of `x`. An empty queue still accepts one piece of the usual size. */
+/* Returns true if the send queue of `x` is empty or has space for `len` bytes. Otherwise, on_room is called later. */
+bool gn_http_stream_admit(struct gn_exchange *x, size_t len);
+/* Lowers the size of the send queue of `x`. */
 void gn_http_stream_limit_queue(struct gn_exchange *x, size_t bytes);
 /* Applies gn_uv_http_socket_probe to the connection of `x`, if that is a TCP connection. */
 void gn_http_stream_probe(struct gn_exchange *x, unsigned seconds, bool strict);

@@ -21,7 +21,7 @@ struct gn_uv_ws {
     bool over;            /* The engine has reported GN_WS_CLOSED or GN_WS_FAILED. */
     bool paused;          /* The exchange is paused. */
     bool app_pause;       /* The application has paused message delivery. */
-    bool full;            /* True if the send queue is full, so on_room must be called when it has space again. */
+    bool full;            /* The send queue has been full, so on_room must be called when it has space again. */
     /* True on the client side. A client keeps reading when its send queue is full, because both sides could
      * otherwise deadlock. */
     bool client;
@@ -75,8 +75,9 @@ static void flush_ws(struct gn_uv_ws *ws)
 
 static void pause_if_full(struct gn_uv_ws *ws)
 {
-    ws->full = !gn_ws_has_room(ws->engine);
-    bool paused = ws->client ? ws->app_pause && !ws->over : ws->app_pause || ws->full;
+    const bool is_full = !gn_ws_has_room(ws->engine);
+    ws->full = ws->full || is_full;
+    bool paused = ws->client ? ws->app_pause && !ws->over : ws->app_pause || is_full;
     if (paused != ws->paused)
         gn_exchange_pause(ws->x, paused);
     ws->paused = paused;
@@ -215,9 +216,11 @@ void gn_uv_ws_close(struct gn_uv_ws *ws, unsigned code, const char *reason)
 /* Calls settle_ws, and then on_room if the send queue has space again. */
 static void settle_and_notify(struct gn_uv_ws *ws)
 {
-    bool was_full = ws->full;
     settle_ws(ws);
-    if (!ws->ended && was_full && !ws->full && ws->handler->on_room)
+    if (ws->ended || !ws->full || !gn_ws_has_room(ws->engine))
+        return;
+    ws->full = false;
+    if (ws->handler->on_room)
         ws->handler->on_room(ws);
 }
 

@@ -268,7 +268,8 @@ static void on_write(uv_write_t *req, int status)
 /* Starts a libuv write of c->flight. Returns false if that fails. */
 static bool write_flight(struct conn *c)
 {
-    uv_buf_t buf = uv_buf_init((char *)c->flight.data + c->flight.at, (unsigned)c->flight.len);
+    /* uv_buf_init would truncate a length of 4 GiB or more. */
+    const uv_buf_t buf = {.base = (char *)c->flight.data + c->flight.at, .len = c->flight.len};
     c->out.flight = c->flight.len;
     c->flight_left = c->flight.len;
     return uv_write(&c->write, &c->u.stream, &buf, 1, on_write) == 0;

@@ -65,8 +65,8 @@ struct gn_session_type {
     /* Starts a request and copies its method, target and header fields. Returns GN_E_FULL if the session has no
      * capacity, or GN_E_INVALID if a field cannot be sent. Returns GN_E_NO_MEMORY if allocation fails. */
     enum gn_err (*request)(struct gn_session *s, struct gn_session_stream *stream, const struct gn_session_request *q);
-    /* Queues a piece of the request body. Returns GN_E_FULL if it does not fit, and calls on_room later. Returns
-     * GN_E_CLOSED if the server accepts no more. */
+    /* Queues a piece of the request body. Returns GN_E_FULL if the queue is neither empty nor has space, and calls
+     * on_room later. Returns GN_E_CLOSED if the server accepts no more. */
     enum gn_err (*write)(struct gn_session_stream *stream, struct gn_slice data);
     size_t (*room_of)(const struct gn_session_stream *stream);
     /* Ends the request body. For a tunnel, on_end is called after the queued bytes are sent. */

@@ -17,6 +17,7 @@ struct h1_session {
     size_t queue_max;
     struct gn_h1 h1;
     struct gn_buffer out;
+    size_t head_left;                 /* Number of bytes at the start of `out` that belong to the request head. */
     struct gn_session_stream *stream; /* The active request, or NULL if the session is idle. */
     uint64_t left;                    /* Remaining bytes of a request body with a declared length. */
     bool chunked;
@@ -108,6 +109,7 @@ static enum gn_err send_request(struct gn_session *base, struct gn_session_strea
     if (q->tunnel)
         gn_h1_expect_tunnel(&s->h1, 101);
     s->stream = stream;
+    s->head_left = s->out.len;
     s->chunked = q->length == GN_SESSION_STREAMED;
     s->left = q->length == GN_SESSION_NO_BODY ? 0 : q->length;
     s->sent_all = !s->chunked && s->left == 0;
@@ -118,10 +120,15 @@ static enum gn_err send_request(struct gn_session *base, struct gn_session_strea
     return GN_OK;
 }
 
+static size_t queued_body_len(const struct h1_session *s)
+{
+    return s->out.len - s->head_left;
+}
+
 static size_t room_of(const struct gn_session_stream *stream)
 {
     const struct h1_session *s = h1_session_of_stream(stream);
-    size_t used = s->out.len + GN_H1_CHUNK_HEAD_MAX + 2;
+    size_t used = queued_body_len(s);
     return used < s->queue_max ? s->queue_max - used : 0;
 }
 
@@ -142,7 +149,7 @@ static enum gn_err write_data(struct gn_session_stream *stream, struct gn_slice 
     GN_CHECK(!s->sent_all || s->tunnel);
     if (data.len == 0)
         return GN_OK;
-    if (data.len > room_of(stream)) {
+    if (queued_body_len(s) > 0 && data.len > room_of(stream)) {
         s->low = true;
         return GN_E_FULL;
     }
@@ -154,7 +161,7 @@ static enum gn_err write_data(struct gn_session_stream *stream, struct gn_slice 
         s->left -= data.len;
         s->sent_all = s->left == 0;
     }
-    if (room_of(stream) < s->queue_max / 2)
+    if (queued_body_len(s) > s->queue_max / 2)
         s->low = true;
     s->base.kick(s->base.ctx);
     return GN_OK;
@@ -191,6 +198,7 @@ static enum gn_err take_h1_output(struct gn_session *base, struct gn_buffer *out
     size_t len = s->out.len < max ? s->out.len : max;
     if (len == 0)
         return GN_OK;
+    s->head_left -= len < s->head_left ? len : s->head_left;
     if (out->len == 0 && len == s->out.len) { /* In the common case, swap the buffers instead of copying. */
         struct gn_buffer spare = *out;
         *out = s->out;
@@ -214,7 +222,7 @@ static void handle_h1_room(struct gn_session *base)
         end_h1_stream(s, GN_OK, false);
         return;
     }
-    if (!s->stream || !s->low || (s->sent_all && !s->tunnel) || room_of(s->stream) < s->queue_max / 2)
+    if (!s->stream || !s->low || (s->sent_all && !s->tunnel) || queued_body_len(s) > s->queue_max / 2)
         return;
     s->low = false;
     if (s->stream->handler->on_room)

@@ -193,13 +193,13 @@ enum gn_err gn_session_mux_write(struct gn_session_stream *stream, struct gn_sli
     struct gn_session_mux_stream *s = stream->inner;
     const struct gn_session_config *config = &s->mux->config;
     GN_CHECK(!s->body_ended);
-    if (data.len > gn_session_mux_room_of(stream)) {
+    if (s->out.len > 0 && data.len > gn_session_mux_room_of(stream)) {
         s->low = true;
         return GN_E_FULL;
     }
     if (!gn_buffer_append(&s->out, config->alloc, data.data, data.len))
         return GN_E_NO_MEMORY;
-    if (gn_session_mux_room_of(stream) < config->queue_max / 2)
+    if (s->out.len > config->queue_max / 2)
         s->low = true;
     resume_session_request(s);
     return GN_OK;
@@ -236,7 +236,7 @@ void gn_session_mux_room(struct gn_session *base)
     while ((node = gn_list_pop_front(&waiting)) != NULL) {
         struct gn_session_mux_stream *s = GN_CONTAINER_OF(node, struct gn_session_mux_stream, node);
         gn_list_push_back(&m->streams, node);
-        if (!s->low || s->body_ended || gn_session_mux_room_of(s->stream) < m->config.queue_max / 2)
+        if (!s->low || s->body_ended || s->out.len > m->config.queue_max / 2)
             continue;
         s->low = false;
         if (s->stream->handler->on_room)
