@@ -62,7 +62,7 @@ GN_EXPORT bool gn_http_list_has(struct gn_slice value, const char *token);
 
 /* Returns true if `a` contains exactly the bytes of `text`. */
 GN_EXPORT bool gn_http_slice_is(struct gn_slice a, const char *text);
-/* Returns the name of a method, such as "GET". The name of GN_HTTP_OTHER is "". */
+/* Returns the name of a method, such as "GET". The name of GN_HTTP_OTHER or of an unknown value is "". */
 GN_EXPORT const char *gn_http_method_name(enum gn_http_method m);
 /* Returns the reason phrase of `status` (RFC 9110 section 15), or "Unknown". Never returns NULL. */
 GN_EXPORT const char *gn_http_reason(unsigned status);

@@ -117,7 +117,7 @@ struct gn_http_client_config {
 struct gn_http_request {
     const char *method; /* The request method. NULL means GET, or POST if the request has a body. */
     /* An absolute URL, such as "https://example.org/a?b". A Unix socket is written as
-     * "unix:/run/node.sock:/v1/status". transport/http/url.h has the details. */
+     * "unix:/run/node.sock:/v1/status". */
     const char *url;
     /* The request's header fields. A Host field overrides the URL's host. Fields that control message framing, such
      * as Content-Length, are not allowed. */
@@ -182,16 +182,16 @@ struct gn_http_transfer {
     void *app;
 };
 
-/* Creates a client. Returns GN_E_INVALID if user_agent or a proxy setting is invalid, or GN_E_MALFORMED if `trust`
- * is not valid PEM. Returns GN_E_NO_MEMORY if allocation fails. */
+/* Creates a client. Returns GN_E_INVALID if `loop` is NULL or if user_agent or a proxy setting is invalid, or
+ * GN_E_MALFORMED if `trust` is not valid PEM. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **out,
                                                        const struct gn_http_client_config *config);
 /* Starts a request and copies everything in `request`. Callbacks run from the event loop, never inside a function of
  * this file. If `out` is not NULL, *out receives the transfer, which is valid until on_done returns.
  *
- * Returns GN_E_INVALID if the URL, method or a field is invalid, GN_E_FULL if asks_max is reached, GN_E_UNSUPPORTED
- * if this build lacks the HTTP version, GN_E_CLOSED if the client is closing, or GN_E_NO_MEMORY. After an error, no
- * callback is called.
+ * Returns GN_E_INVALID if the URL, method or a field is invalid, if on_done is NULL, or if `body` is combined with
+ * `streams` or `upgrade`. Returns GN_E_FULL if asks_max is reached, GN_E_UNSUPPORTED if this build lacks the HTTP
+ * version, GN_E_CLOSED if the client is closing, or GN_E_NO_MEMORY. After an error, no callback is called.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
                                                            const struct gn_http_request *request);
@@ -207,7 +207,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client
                                                            const struct gn_addr *addrs, size_t len);
 /* Returns the client's configuration with its defaults filled in. The client owns the result. */
 GN_EXPORT const struct gn_http_client_config *gn_http_client_config(const struct gn_http_client *c);
-/* Cancels all requests and closes all connections. Calls done(data) from the event loop when that has finished. */
+/* Cancels all requests and closes all connections. Calls done(data) from the event loop when that has finished,
+ * without waiting for pending name lookups. `done` may be NULL. Further calls do nothing. */
 GN_EXPORT void gn_http_client_close(struct gn_http_client *c, void (*done)(void *data), void *data);
 /* Frees the client. Call it only after the callback of gn_http_client_close. `c` may be NULL. */
 GN_EXPORT void gn_http_client_free(struct gn_http_client *c);
@@ -224,12 +225,13 @@ GN_EXPORT void gn_http_client_free(struct gn_http_client *c);
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data);
 /* Returns the free space of the send queue in bytes. A write of up to this size is never rejected with GN_E_FULL. */
 GN_EXPORT size_t gn_http_transfer_room(const struct gn_http_transfer *transfer);
-/* Ends a streamed request body. If the body is shorter than its declared length, on_done reports GN_E_INVALID. */
+/* Ends a streamed request body. If the body is shorter than its declared length, on_done reports GN_E_INVALID.
+ * Does nothing if the body is not streamed or has already ended. */
 GN_EXPORT void gn_http_transfer_end(struct gn_http_transfer *transfer);
 /* Pauses or resumes the response. While paused, on_data and on_done are not called and flow control slows the server
  * down. */
 GN_EXPORT void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused);
-/* Cancels the request. on_done is called from the event loop with `err`, which must not be GN_OK. */
+/* Cancels the request. on_done is called from the event loop with `err`, or with GN_E_CANCELLED if `err` is GN_OK. */
 GN_EXPORT void gn_http_transfer_cancel(struct gn_http_transfer *transfer, enum gn_err err);
 
 struct gn_http_client_counters {

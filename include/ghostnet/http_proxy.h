@@ -70,13 +70,14 @@ struct gn_uv_proxy_config {
     gn_time_us health_every_us; /* Interval between health checks. 0 means 5 s. */
 };
 
-/* Creates a proxy. Returns GN_E_INVALID if the number of servers is out of range, or if an origin, the name or the
- * health path is invalid. Also returns the errors of gn_http_client_new. */
+/* Creates a proxy. Returns GN_E_INVALID if the number of servers is out of range, or if an origin, a version, the name
+ * or the health path is invalid. Also returns the errors of gn_http_client_new. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_config *config);
 /* Takes over `x` and forwards the request. Call it inside on_request. Failures are reported to the client as error
  * responses. */
 GN_EXPORT void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x);
-/* Cancels the remaining requests. Calls done(data) from the event loop when that has finished. */
+/* Cancels the remaining requests. Calls done(data) from the event loop when that has finished. `done` may be NULL.
+ * Further calls do nothing. */
 GN_EXPORT void gn_uv_proxy_close(struct gn_uv_proxy *p, void (*done)(void *data), void *data);
 /* Frees the proxy. Call it only after the callback of gn_uv_proxy_close. `p` may be NULL. */
 GN_EXPORT void gn_uv_proxy_free(struct gn_uv_proxy *p);

@@ -95,10 +95,10 @@ struct gn_tls_cred_config {
     struct gn_slice ticket_key;
 };
 
-/* Creates credentials with one reference. Returns GN_E_INVALID if a server has no certificate or if the ALPN list or
- * ticket key is invalid. Returns GN_E_MALFORMED if `trust` is not valid PEM or a staple does not match its
- * certificate. Returns GN_E_NOT_FOUND if the system has no trusted authorities. Other errors are GN_E_NO_MEMORY and
- * GN_E_CRYPTO. */
+/* Creates credentials with one reference. Returns GN_E_INVALID if a server has no certificate or requires client
+ * certificates without `trust`, or if `clients`, the ALPN list or ticket key is invalid. Returns GN_E_MALFORMED if
+ * `trust` is not valid PEM or a staple does not match its certificate. Returns GN_E_NOT_FOUND if the system has no
+ * trusted authorities. Other errors are GN_E_NO_MEMORY and GN_E_CRYPTO. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_tls_cred_new(struct gn_tls_cred **out, const struct gn_tls_cred_config *config);
 /* Adds a reference and returns `c`. */
 GN_EXPORT struct gn_tls_cred *gn_tls_cred_share(struct gn_tls_cred *c);

@@ -102,9 +102,9 @@ struct gn_uv_ws_config {
     const struct gn_alloc *alloc; /* Borrowed. It must outlive the object that uses it. */
     struct uv_loop_s *loop;       /* Borrowed. It must outlive the object that uses it. */
     struct gn_ws_terms terms;     /* Subprotocols and compression to negotiate. The strings are borrowed. */
-    size_t message_max;           /* message_max, out_max and pieces are described in struct gn_ws_config. */
-    size_t out_max;
-    bool pieces;
+    size_t message_max;           /* Maximum size of a received message after decompression. 0 means 1 MiB. */
+    size_t out_max;          /* The send queue is full while it holds more than this many bytes. 0 means 256 KiB. */
+    bool pieces;             /* Deliver each message in pieces as they arrive. */
     gn_time_us heartbeat_us; /* Send a ping after this much silence. 0 means 30 s. */
     /* Time limit for the closing handshake, including the server's TCP close. 0 means 5 s. */
     gn_time_us close_timeout_us;
@@ -113,13 +113,15 @@ struct gn_uv_ws_config {
 /* Accepts a WebSocket request and takes over `x`. It may be called inside on_request or later. No message is
  * delivered before it returns. `handler` is borrowed, and gn_uv_ws_app returns `app`.
  *
- * Returns the errors of gn_ws_handshake_accept (GN_E_UNSUPPORTED, GN_E_VERSION and GN_E_MALFORMED), or
- * GN_E_NO_MEMORY. After an error, `x` is unchanged and gn_uv_ws_refuse can send the response.
+ * Returns GN_E_UNSUPPORTED if the request does not ask for a WebSocket, GN_E_VERSION if its WebSocket version is not
+ * 13, and GN_E_MALFORMED if its handshake is invalid. Returns GN_E_INVALID if `loop` or on_close is NULL or a window
+ * size is out of range. Also returns the errors of gn_exchange_tunnel. After an error, `x` is unchanged and
+ * gn_uv_ws_refuse can send the response.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x,
                                                     const struct gn_uv_ws_config *config,
                                                     const struct gn_uv_ws_handler *handler, void *app);
-/* Responds with 426, 400 or 503, depending on the error `err` from gn_uv_ws_accept. x->handler must be set. */
+/* Responds with 426, 400 or 503, depending on the error `err` from gn_uv_ws_accept. */
 GN_EXPORT void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err);
 
 /* Returns the application pointer of the WebSocket. */
@@ -128,8 +130,14 @@ GN_EXPORT void *gn_uv_ws_app(const struct gn_uv_ws *ws);
 GN_EXPORT struct gn_slice gn_uv_ws_protocol(const struct gn_uv_ws *ws);
 /* Returns the request that opened the WebSocket. Its slices stay valid until on_close. */
 GN_EXPORT const struct gn_exchange_request *gn_uv_ws_request(const struct gn_uv_ws *ws);
-/* Sends a message or a fragment, with the parameters and errors of gn_ws_send. After GN_E_NO_MEMORY, the connection
- * is aborted and on_close is called from the event loop. */
+/* Copies a message or a fragment into the send queue, which accepts any size unless it is full. `first` starts a
+ * message and `last` ends it, so both are true for a complete message. Fragments of different messages must not be
+ * interleaved. Never invokes a callback.
+ *
+ * Returns GN_E_FULL if the queue is full, and on_room or on_close follows. Returns GN_E_CLOSED if the WebSocket is
+ * closing, and GN_E_INVALID if a complete text message is not valid UTF-8. After GN_E_NO_MEMORY, the connection is
+ * aborted and on_close is called from the event loop.
+ */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_ws_send(struct gn_uv_ws *ws, bool text, struct gn_slice data, bool first,
                                                   bool last);
 /* Returns true if gn_uv_ws_send would accept a message now. After the queue has filled, on_room is called when there
@@ -143,8 +151,12 @@ GN_EXPORT bool gn_uv_ws_has_room(const struct gn_uv_ws *ws);
 /* Pauses or resumes message delivery. While paused, flow control slows the peer down. */
 GN_EXPORT void gn_uv_ws_pause(struct gn_uv_ws *ws, bool paused);
 /* Starts the closing handshake. on_close is called within close_timeout_us. Until then, messages that the peer had
- * already sent are still delivered (RFC 6455 section 5.5.1). Does nothing if a Close frame was already sent. `code`
- * and `reason` must be valid for gn_ws_close. */
+ * already sent are still delivered (RFC 6455 section 5.5.1). Does nothing if a Close frame was already sent.
+ *
+ * The codes 1000 to 1003, 1007 to 1014 and 3000 to 4999 are sent unchanged. GN_WS_CODE_NONE sends neither a code nor a
+ * reason. Any other code, such as GN_WS_CODE_ABNORMAL, is sent as GN_WS_CODE_GOING_AWAY. `reason` may be NULL, and is
+ * truncated to at most GN_WS_REASON_MAX bytes of valid UTF-8.
+ */
 GN_EXPORT void gn_uv_ws_close(struct gn_uv_ws *ws, unsigned code, const char *reason);
 
 /* ---- The client ---- */
@@ -179,12 +191,14 @@ struct gn_uv_ws_client_config {
 /* Starts to open a WebSocket. Copies `config`, except for the handler and the strings in ws.terms. `out` may be
  * NULL. Callbacks run from the event loop.
  *
- * Returns GN_E_LIMIT if the subprotocol list is too long, or an error of gn_http_client_request, such as
- * GN_E_INVALID for an invalid URL or field. After an error, no callback is called.
+ * Returns GN_E_INVALID if the URL, a field or a window size is invalid, or if on_open, on_fail or on_close is NULL.
+ * Returns GN_E_LIMIT if the subprotocol list is too long. Also returns the errors of gn_http_client_request. After an
+ * error, no callback is called.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_ws_client_open(struct gn_uv_ws_client **out, struct gn_http_client *http,
                                                          const struct gn_uv_ws_client_config *config);
-/* Cancels the attempt, so that on_fail is called with GN_E_CANCELLED. Call it only before on_open or on_fail. */
+/* Cancels the attempt, so that on_fail is called with GN_E_CANCELLED. After on_open, the call aborts the
+ * WebSocket instead. `c` is valid until on_fail or on_close returns. */
 GN_EXPORT void gn_uv_ws_client_cancel(struct gn_uv_ws_client *c);
 
 #ifdef __cplusplus

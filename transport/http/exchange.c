@@ -11,6 +11,7 @@
 
 void gn_exchange_closed(struct gn_exchange *x, bool complete)
 {
+    x->ended = true;
     if (x->handler->on_close)
         x->handler->on_close(x, complete);
     if (x->on_closed)
@@ -21,8 +22,11 @@ void gn_exchange_take(struct gn_exchange *x)
 {
     static const struct gn_exchange_handler no_handler = {.on_close = NULL};
     const struct gn_exchange_handler *handler = x->handler;
+    const bool had_ended = x->ended;
+    x->ended = true; /* The handler must not respond from on_close. */
     if (handler->on_close)
         handler->on_close(x, false);
+    x->ended = had_ended;
     x->handler = &no_handler;
 }
 
@@ -42,7 +46,7 @@ void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *deta
 {
     char escaped[2U * DETAIL_MAX + 1U], body[sizeof escaped + 200U];
     const struct gn_http_header type = gn_http_header_of("Content-Type", "application/problem+json");
-    escape_detail(escaped, detail);
+    escape_detail(escaped, detail ? detail : "");
     int len =
         snprintf(body, sizeof body, "{\"type\":\"about:blank\",\"title\":\"%s\",\"status\":%u,\"detail\":\"%s\"}\n",
                  gn_http_reason(status), status, escaped);
@@ -52,13 +56,15 @@ void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *deta
 
 enum gn_err gn_exchange_collect(struct gn_exchange *x, uint64_t max)
 {
-    GN_CHECK(x->handler && x->handler->on_body);
+    if (!x->handler || !x->handler->on_body)
+        return GN_E_INVALID;
     return x->carrier->want_body(x, true, max);
 }
 
 enum gn_err gn_exchange_stream(struct gn_exchange *x, uint64_t max)
 {
-    GN_CHECK(x->handler && x->handler->on_data && x->handler->on_end);
+    if (!x->handler || !x->handler->on_data)
+        return GN_E_INVALID;
     return x->carrier->want_body(x, false, max);
 }
 
@@ -69,26 +75,37 @@ void gn_exchange_pause(struct gn_exchange *x, bool paused)
 
 enum gn_err gn_exchange_inform(struct gn_exchange *x, unsigned status, struct gn_http_headers headers)
 {
-    GN_CHECK(!x->started && status >= 100 && status < 200 && status != 101);
+    if (x->ended)
+        return GN_E_CLOSED;
+    if (x->started || status < 100 || status >= 200 || status == 101)
+        return GN_E_INVALID;
     return x->carrier->inform ? x->carrier->inform(x, status, headers) : GN_OK;
 }
 
 enum gn_err gn_exchange_start(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, uint64_t length)
 {
-    GN_CHECK(!x->started);
+    if (x->ended)
+        return GN_E_CLOSED;
+    if (x->started || status < 200 || (length > INT64_MAX && length != GN_EXCHANGE_UNKNOWN))
+        return GN_E_INVALID;
     /* These responses have no content (RFC 9110 section 6.4.1). */
     x->bodyless = x->request.method == GN_HTTP_HEAD || status == 204 || status == 304;
     enum gn_err err = x->carrier->start(x, status, headers, length);
     if (err)
         return err;
     x->started = true;
-    x->left = length;
+    x->left = x->bodyless ? x->carrier->room(x) : length;
+    if (x->request.method == GN_HTTP_HEAD)
+        gn_exchange_end(x); /* An endless stream would otherwise block the client's next request. */
     return GN_OK;
 }
 
 enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers headers)
 {
-    GN_CHECK(!x->started && x->handler && x->handler->on_data);
+    if (x->ended)
+        return GN_E_CLOSED;
+    if (x->started || !x->handler || !x->handler->on_data)
+        return GN_E_INVALID;
     if (x->request.tunnel.len == 0)
         return GN_E_UNSUPPORTED;
     enum gn_err err = x->carrier->tunnel(x, headers);
@@ -100,21 +117,31 @@ enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers hea
     return GN_OK;
 }
 
+/* Ends a response that has no body, and imitates a send queue that never drains, with x->left as its free space. A
+ * handler that writes until the queue is full therefore stops, and then gets on_close. */
+static enum gn_err discard_body(struct gn_exchange *x, size_t len)
+{
+    gn_exchange_end(x);
+    if (x->left == 0 && len > 0)
+        return GN_E_FULL;
+    x->left -= len < x->left ? len : x->left;
+    return GN_OK;
+}
+
 static enum gn_err write_counted(struct gn_exchange *x, struct gn_slice data, bool bounded)
 {
-    GN_CHECK(x->started && !x->ended);
+    if (x->started && x->bodyless)
+        return discard_body(x, data.len);
+    if (x->ended || !x->started)
+        return x->ended ? GN_E_CLOSED : GN_E_INVALID;
     if (data.len == 0)
         return GN_OK;
     if (x->left != GN_EXCHANGE_UNKNOWN && data.len > x->left)
         return GN_E_LIMIT;
-    if (!x->bodyless) {
-        enum gn_err err = x->carrier->write(x, data, bounded);
-        if (err)
-            return err;
-    }
-    if (x->left != GN_EXCHANGE_UNKNOWN)
+    enum gn_err err = x->carrier->write(x, data, bounded);
+    if (!err && x->left != GN_EXCHANGE_UNKNOWN)
         x->left -= data.len;
-    return GN_OK;
+    return err;
 }
 
 enum gn_err gn_exchange_write(struct gn_exchange *x, struct gn_slice data)
@@ -124,10 +151,11 @@ enum gn_err gn_exchange_write(struct gn_exchange *x, struct gn_slice data)
 
 static enum gn_err send_from_file(struct gn_exchange *x, int fd, uint64_t at, uint64_t len, bool is_len_valid)
 {
-    GN_CHECK(x->started && !x->ended);
     if (!x->carrier->file || x->bodyless || len == 0)
         return GN_E_UNSUPPORTED;
-    if (!is_len_valid)
+    if (x->ended || !x->started)
+        return x->ended ? GN_E_CLOSED : GN_E_INVALID;
+    if (!is_len_valid || x->left == GN_EXCHANGE_UNKNOWN)
         return GN_E_LIMIT;
     enum gn_err err = x->carrier->file(x, fd, at, len);
     if (!err)
@@ -142,19 +170,22 @@ enum gn_err gn_exchange_file(struct gn_exchange *x, int fd, uint64_t at, uint64_
 
 enum gn_err gn_exchange_file_part(struct gn_exchange *x, int fd, uint64_t at, uint64_t len)
 {
-    return send_from_file(x, fd, at, len, len < x->left && x->left != GN_EXCHANGE_UNKNOWN);
+    return send_from_file(x, fd, at, len, len < x->left);
 }
 
 size_t gn_exchange_room(const struct gn_exchange *x)
 {
-    return x->bodyless ? SIZE_MAX : x->carrier->room(x);
+    if (x->started && x->bodyless)
+        return (size_t)x->left;
+    return x->ended ? 0 : x->carrier->room(x);
 }
 
 void gn_exchange_end(struct gn_exchange *x)
 {
-    GN_CHECK(x->started && !x->ended);
+    if (x->ended)
+        return;
     bool short_of = x->left != GN_EXCHANGE_UNKNOWN && x->left > 0 && !x->bodyless;
-    if (short_of) {
+    if (short_of || !x->started) {
         gn_exchange_abort(x);
         return;
     }
@@ -164,12 +195,16 @@ void gn_exchange_end(struct gn_exchange *x)
 
 void gn_exchange_abort(struct gn_exchange *x)
 {
+    if (x->started && x->bodyless && x->ended)
+        return; /* The header fields are the complete response. */
     x->ended = true;
     x->carrier->abort(x);
 }
 
 void gn_exchange_respond(struct gn_exchange *x, unsigned status, struct gn_http_headers headers, struct gn_slice body)
 {
+    if (x->ended)
+        return;
     enum gn_err err = gn_exchange_start(x, status, headers, body.len);
     if (err == GN_E_INVALID) {
         const struct gn_http_headers none = {NULL, 0};

@@ -147,8 +147,7 @@ enum gn_http_method gn_http_method_parse(struct gn_slice s)
 
 const char *gn_http_method_name(enum gn_http_method m)
 {
-    GN_CHECK((unsigned)m < GN_HTTP_METHODS);
-    return method_names[m];
+    return (unsigned)m < GN_HTTP_METHODS ? method_names[m] : "";
 }
 
 const char *gn_http_reason(unsigned status)

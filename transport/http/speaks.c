@@ -4,7 +4,9 @@
 
 bool gn_http_speaks(enum gn_http_version version)
 {
-    return version == GN_HTTP_2 ? GN_HTTP2 : version == GN_HTTP_3 ? GN_HTTP3 : true;
+    return version == GN_HTTP_2   ? GN_HTTP2
+           : version == GN_HTTP_3 ? GN_HTTP3
+                                  : version == GN_HTTP_ANY || version == GN_HTTP_1;
 }
 
 size_t gn_http_alpn(const char *const **names)

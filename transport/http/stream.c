@@ -160,6 +160,7 @@ static void consume_body(struct gn_http_stream *s, size_t len)
 void gn_http_stream_free(struct gn_http_stream *s, bool complete)
 {
     struct gn_http_streams *m = s->all;
+    advance_response(s, GN_RESPONSE_RESET); /* An abort from on_close must not reach the wire. */
     end_exchange(s, complete);
     gn_list_remove(&s->node);
     gn_list_remove(&s->turn);
@@ -249,6 +250,7 @@ bool gn_http_stream_wants_body(const struct gn_http_stream *s)
 /* ---- Request ---- */
 
 static const struct gn_exchange_carrier carrier;
+static const struct gn_exchange_handler no_handler = {.on_close = NULL};
 
 void gn_http_stream_begin(struct gn_http_stream *s, bool awaits_continue)
 {
@@ -266,7 +268,16 @@ void gn_http_stream_begin(struct gn_http_stream *s, bool awaits_continue)
     s->awaits_continue = awaits_continue;
     restart_clock(s);
     config->on_request(config->ctx, &s->x);
-    GN_CHECK(s->x.handler);
+    if (!s->x.handler)
+        s->x.handler = &no_handler;
+}
+
+/* The handler that requested the body may have been replaced, for example by gn_uv_http_files_answer. */
+static void deliver_piece(struct gn_http_stream *s, struct gn_slice data)
+{
+    if (s->x.handler->on_data)
+        s->x.handler->on_data(&s->x, data);
+    consume_body(s, data.len);
 }
 
 /* Delivers buffered body bytes to the handler until it pauses. */
@@ -275,8 +286,7 @@ static void deliver_body(struct gn_http_stream *s)
     while (gn_http_stream_wants_body(s) && s->use != COLLECT && !s->paused && s->in.len > 0) {
         struct gn_buffer data = s->in;
         memset(&s->in, 0, sizeof s->in);
-        s->x.handler->on_data(&s->x, gn_buffer_slice(&data));
-        consume_body(s, data.len);
+        deliver_piece(s, gn_buffer_slice(&data));
         gn_buffer_fini(&data, s->all->config.alloc);
     }
 }
@@ -290,9 +300,9 @@ static void deliver_body_end(struct gn_http_stream *s)
     if (s->use == TUNNEL)
         /* A client that ends its side of a tunnel counts as disconnected, as in HTTP/1.1. */
         reset_stream(s, GN_HTTP_CANCEL);
-    else if (s->use == STREAM)
+    else if (s->use == STREAM && s->x.handler->on_end)
         s->x.handler->on_end(&s->x);
-    else
+    else if (s->use == COLLECT && s->x.handler->on_body)
         s->x.handler->on_body(&s->x, gn_buffer_slice(&s->in));
 }
 
@@ -337,8 +347,7 @@ void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
     } else if (!gn_http_stream_wants_body(s)) {
         consume_body(s, data.len);
     } else if (s->use != COLLECT && !s->paused && s->in.len == 0) {
-        s->x.handler->on_data(&s->x, data);
-        consume_body(s, data.len);
+        deliver_piece(s, data);
     } else if (!gn_buffer_append(&s->in, s->all->config.alloc, data.data, data.len)) {
         reset_stream(s, GN_HTTP_INTERNAL);
     } else if (s->use == COLLECT) {
@@ -356,7 +365,6 @@ void gn_http_stream_end(struct gn_http_stream *s)
 
 void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char *why)
 {
-    static const struct gn_exchange_handler no_handler = {.on_close = NULL};
     count_event(s->all, GN_HTTP_REFUSED);
     if (gn_http_stream_is_live(s)) {
         gn_exchange_take(&s->x);
@@ -514,6 +522,8 @@ static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t
 {
     struct gn_http_stream *s = stream_of(x);
     bool fits = x->request.body_len == GN_EXCHANGE_UNKNOWN || x->request.body_len <= max;
+    if (s->use == TUNNEL)
+        return GN_E_INVALID;
     s->use = whole ? COLLECT : STREAM;
     s->body_max = max;
     if (s->all->wire->want)
@@ -625,7 +635,9 @@ static enum gn_err carrier_file(struct gn_exchange *x, int fd, uint64_t at, uint
 
 static void carrier_abort(struct gn_exchange *x)
 {
-    reset_stream(stream_of(x), GN_HTTP_INTERNAL);
+    struct gn_http_stream *s = stream_of(x);
+    if (s->response < GN_RESPONSE_SENT)
+        reset_stream(s, GN_HTTP_INTERNAL);
 }
 
 static void carrier_end(struct gn_exchange *x)

@@ -578,7 +578,8 @@ static enum gn_err read_config(struct gn_uv_proxy *p)
         return GN_E_INVALID;
     for (size_t i = 0; i < c->servers_len; i++) {
         p->links[i] = (struct gn_uv_proxy_link){.proxy = p, .version = c->servers[i].version, .works = true};
-        if (!read_origin(p->links[i].origin, c->servers[i].origin))
+        if (!c->servers[i].origin || !read_origin(p->links[i].origin, c->servers[i].origin) ||
+            !gn_http_speaks(c->servers[i].version))
             return GN_E_INVALID;
     }
     gn_rng_bytes(&p->rng, random, sizeof random);
@@ -625,7 +626,7 @@ enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_c
     (void)uv_timer_init(config->loop, &p->timer); /* This call cannot fail. */
     p->timer.data = p;
     if (p->health[0])
-        (void)uv_timer_start(&p->timer, on_timer, 0, p->config.health_every_us / 1000);
+        (void)uv_timer_start(&p->timer, on_timer, 0, gn_time_add(p->config.health_every_us, 999) / 1000);
     uv_unref((uv_handle_t *)&p->timer);
     *out = p;
     return GN_OK;
@@ -638,7 +639,7 @@ void gn_uv_proxy_set_failure_handler(struct gn_uv_proxy *p, void (*respond)(stru
 
 static void one_closed(struct gn_uv_proxy *p)
 {
-    if (--p->open == 0)
+    if (--p->open == 0 && p->closed)
         p->closed(p->closed_data);
 }
 
@@ -654,6 +655,8 @@ static void on_timer_closed(uv_handle_t *handle)
 
 void gn_uv_proxy_close(struct gn_uv_proxy *p, void (*done)(void *data), void *data)
 {
+    if (uv_is_closing((uv_handle_t *)&p->timer))
+        return;
     p->closed = done;
     p->closed_data = data;
     p->open = 2;

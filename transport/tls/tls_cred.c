@@ -127,7 +127,9 @@ static enum gn_err add_alpn(struct gn_tls_cred *c, const char *const *names, siz
 
 static enum gn_err fill_tls_cred(struct gn_tls_cred *c, const struct gn_tls_cred_config *config)
 {
-    if (config->server && config->certs_len == 0)
+    const bool admits_nobody = config->clients == GN_TLS_CRED_CLIENTS_PROVEN && config->trust.len == 0;
+    if (config->server &&
+        (config->certs_len == 0 || admits_nobody || (unsigned)config->clients > GN_TLS_CRED_CLIENTS_PROVEN))
         return GN_E_INVALID;
     if (gnutls_certificate_allocate_credentials(&c->x509) < 0)
         return GN_E_NO_MEMORY;

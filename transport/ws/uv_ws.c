@@ -6,6 +6,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
+#include "base/utf8.h"
 
 #define HEARTBEAT GN_SECONDS(30)
 #define CLOSE_TIMEOUT GN_SECONDS(5)
@@ -46,7 +47,7 @@ struct gn_uv_ws {
 
 static uint64_t to_ms(gn_time_us us)
 {
-    return (us + 999) / 1000;
+    return gn_time_add(us, 999) / 1000;
 }
 
 /* ---- Sending ---- */
@@ -172,14 +173,11 @@ enum gn_err gn_uv_ws_send(struct gn_uv_ws *ws, bool text, struct gn_slice data, 
     if (ws->ended || ws->broken)
         return GN_E_CLOSED;
     enum gn_err err = gn_ws_send(ws->engine, text, data, first, last);
-    if (err == GN_E_NO_MEMORY) {
-        ws->broken = true;
-        /* The callback must run from the event loop, not from inside the caller. */
-        (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, 0, 0);
-        return err;
-    }
+    ws->broken = err == GN_E_NO_MEMORY;
     if (!err && !ws->reading)
         flush_ws(ws);
+    if (ws->broken) /* on_close must run from the event loop, not from inside the caller. */
+        (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, 0, 0);
     if (!gn_ws_has_room(ws->engine))
         ws->full = true; /* The queue is now full, so on_room must be called when it has space again. */
     return err;
@@ -200,12 +198,23 @@ void gn_uv_ws_pause(struct gn_uv_ws *ws, bool paused)
         (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, 0, ws->heartbeat_ms);
 }
 
+/* Returns the longest prefix of `reason` that is valid UTF-8 and fits into a Close frame. */
+static struct gn_slice sendable_reason(const char *reason)
+{
+    struct gn_slice text = gn_slice_of(reason, reason ? strnlen(reason, GN_WS_REASON_MAX) : 0);
+    while (!gn_utf8_is_valid(text.data, text.len))
+        text.len--;
+    return text;
+}
+
 void gn_uv_ws_close(struct gn_uv_ws *ws, unsigned code, const char *reason)
 {
     if (ws->ended || gn_ws_close_sent(ws->engine))
         return;
-    enum gn_err err = gn_ws_close(ws->engine, code, gn_slice_str(reason));
-    GN_CHECK(err != GN_E_INVALID);
+    const struct gn_slice text = sendable_reason(reason);
+    enum gn_err err = gn_ws_close(ws->engine, code, text);
+    if (err == GN_E_INVALID)
+        err = gn_ws_close(ws->engine, GN_WS_CODE_GOING_AWAY, text);
     if (err)
         ws->broken = true;
     else if (!ws->reading)
@@ -235,11 +244,6 @@ static void on_data(struct gn_exchange *x, struct gn_slice data)
     if (data.len > 0 && !ws->over && !gn_buffer_append(&ws->rest, ws->alloc, data.data, data.len))
         ws->broken = true;
     settle_and_notify(ws);
-}
-
-static void on_end(struct gn_exchange *x)
-{
-    (void)x; /* The end of a tunnel is reported through on_close. */
 }
 
 static void on_room(struct gn_exchange *x)
@@ -273,7 +277,7 @@ static void on_close(struct gn_exchange *x, bool complete)
 }
 
 static const struct gn_exchange_handler tunnel_handler = {
-    .on_data = on_data, .on_end = on_end, .on_room = on_room, .on_drain = on_drain, .on_close = on_close};
+    .on_data = on_data, .on_room = on_room, .on_drain = on_drain, .on_close = on_close};
 
 /* Handles the heartbeat and the close timeout. A pause by the application, a stalled loop or a suspended machine
  * must not count as peer silence. A Ping is therefore always sent first, and the loop polls once more before the
@@ -358,6 +362,8 @@ enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const 
     const struct gn_exchange_handler *before = x->handler;
     void *app_before = x->app;
     *out = NULL;
+    if (!config->loop || !handler || !handler->on_close)
+        return GN_E_INVALID;
     enum gn_err err = gn_ws_handshake_accept(&agreement, &x->request, &config->terms);
     if (!err)
         err = gn_uv_ws_begin(out, x, config, &agreement, NULL);

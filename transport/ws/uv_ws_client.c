@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/os_random.h"
 #include "transport/ws/uv_ws.h"
 #include "transport/ws/ws_handshake.h"
@@ -149,9 +148,10 @@ enum gn_err gn_uv_ws_client_open(struct gn_uv_ws_client **out, struct gn_http_cl
                                  const struct gn_uv_ws_client_config *config)
 {
     const struct gn_http_client_config *base = gn_http_client_config(http);
-    GN_CHECK(config->on_open && config->on_fail && config->handler && config->handler->on_close);
     if (out)
         *out = NULL;
+    if (!config->on_open || !config->on_fail || !config->handler || !config->handler->on_close)
+        return GN_E_INVALID;
     struct gn_uv_ws_client *c = gn_alloc_zeroed(base->alloc, 1, sizeof *c);
     if (!c)
         return GN_E_NO_MEMORY;
@@ -173,6 +173,5 @@ enum gn_err gn_uv_ws_client_open(struct gn_uv_ws_client **out, struct gn_http_cl
 
 void gn_uv_ws_client_cancel(struct gn_uv_ws_client *c)
 {
-    GN_CHECK(!c->open);
     gn_http_transfer_cancel(c->transfer, GN_E_CANCELLED);
 }

@@ -96,7 +96,7 @@ static void feed_zlib(z_stream *z, struct gn_slice in)
 static enum gn_err expand_step(struct gn_ws_deflate *d, struct gn_buffer *out, size_t max, bool *more)
 {
     /* Allow one byte beyond the limit, to detect an oversized message. */
-    size_t left = max - out->len + 1, step = left < STEP ? left : STEP;
+    size_t left = max - out->len, step = left < STEP ? left + 1 : STEP;
     uint8_t *room = gn_buffer_room(out, d->alloc, step);
     if (!room)
         return GN_E_NO_MEMORY;

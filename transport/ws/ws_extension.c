@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define NAME "permessage-deflate"
+#define BITS_MIN 8U
 #define BITS_MAX 15U
 /* Smallest compression window, in bits, that this side can use. zlib cannot compress raw deflate data with an 8-bit
  * window. */
@@ -86,6 +87,18 @@ static enum gn_err parse_offer(struct offer *o, struct gn_slice element)
         if (!parse_parameter(o, cut_extension_part(&element, ';')))
             return GN_E_MALFORMED;
     return GN_OK;
+}
+
+static bool is_window_valid(uint8_t bits, unsigned min)
+{
+    return bits == 0 || (bits >= min && bits <= BITS_MAX);
+}
+
+bool gn_ws_extension_is_valid(const struct gn_ws_deflate_params *want, bool is_server)
+{
+    /* A server declines compression if its own window is too small, but a client cannot withdraw its offer. */
+    return !want->on || (is_window_valid(want->server_bits, BITS_MIN) &&
+                         is_window_valid(want->client_bits, is_server ? BITS_MIN : BITS_OURS_MIN));
 }
 
 static uint8_t at_most(uint8_t asked, uint8_t ours)

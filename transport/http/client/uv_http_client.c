@@ -123,6 +123,8 @@ enum gn_err gn_http_client_new(struct gn_http_client **out, const struct gn_http
     struct gn_http_client_config full = *config;
     fill_defaults(&full);
     *out = NULL;
+    if (!full.loop)
+        return GN_E_INVALID;
     struct gn_http_client *c = gn_alloc_zeroed(full.alloc, 1, sizeof *c);
     if (!c)
         return GN_E_NO_MEMORY;
@@ -150,15 +152,16 @@ const struct gn_http_client_config *gn_http_client_config(const struct gn_http_c
 static void on_turns_closed(struct gn_http_turns *turns)
 {
     struct gn_http_client *c = GN_CONTAINER_OF(turns, struct gn_http_client, turns);
-    c->turns_closed = true;
     gn_http_transfer_drop_all(c); /* The callback must run from the event loop, not from inside the caller. */
     gn_http_link_free_all(c);
+    c->turns_closed = true; /* From now on, finish_close may call the application, which may free the client. */
     finish_close(c);
 }
 
 void gn_http_client_close(struct gn_http_client *c, void (*done)(void *data), void *data)
 {
-    GN_CHECK(!c->closing);
+    if (c->closing)
+        return;
     c->closing = true;
     c->closed = done;
     c->closed_data = data;
@@ -187,7 +190,6 @@ void gn_http_client_counters(struct gn_http_client_counters *out, const struct g
 enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
                                    const struct gn_http_request *request)
 {
-    GN_CHECK(request->on_done && request->url && !((request->streams || request->upgrade) && request->body.len > 0));
     if (out)
         *out = NULL;
     if (c->closing)

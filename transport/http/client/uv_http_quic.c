@@ -51,10 +51,11 @@ static void on_pump(void *owner)
 static enum gn_err make_client_quic(struct gn_http_quic *q)
 {
     const struct gn_http_client_config *c = &q->client->config;
+    const uint64_t conns = (uint64_t)c->links_max * GN_EYEBALLS_MAX;
     struct gn_quic_config config = {.alloc = c->alloc,
-                                    .conns_max = c->links_max * GN_EYEBALLS_MAX,
-                                    .idle_timeout = c->idle_timeout_us,
-                                    .handshake_timeout = c->connect_timeout_us,
+                                    .conns_max = conns < GN_H3_QUIC_CONNS_MAX ? (uint32_t)conns : GN_H3_QUIC_CONNS_MAX,
+                                    .idle_timeout = gn_time_min(c->idle_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
+                                    .handshake_timeout = gn_time_min(c->connect_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
                                     .no_inbound = true,
                                     .alpn = "h3"};
     enum gn_err err = gn_http_link_cred(&config.foreign, q->client, GN_HTTP_3);

@@ -208,6 +208,8 @@ static void fill_defaults(struct gn_http_request *r)
         r->version = GN_HTTP_1;
         r->no_redirects = true;
     }
+    if (!r->streams || r->length > INT64_MAX) /* A handler may pass on GN_EXCHANGE_UNKNOWN. */
+        r->length = 0;
     r->timeout_us = r->timeout_us ? r->timeout_us : TIMEOUT;
     r->body_max = r->body_max ? r->body_max : BODY_MAX;
     r->redirects_max = r->redirects_max ? r->redirects_max : REDIRECTS_MAX;
@@ -218,6 +220,8 @@ enum gn_err gn_http_request_copy(struct gn_http_transfer_state *a, const struct 
 {
     const char *method = r->method ? r->method : r->body.len > 0 || r->streams ? "POST" : "GET";
     if (strlen(method) >= sizeof a->method || !gn_http_is_token(gn_slice_str(method)) || strcmp(method, "CONNECT") == 0)
+        return GN_E_INVALID;
+    if (!r->on_done || !r->url || ((r->streams || r->upgrade) && r->body.len > 0))
         return GN_E_INVALID;
     memcpy(a->method, method, strlen(method) + 1);
     a->request = *r;

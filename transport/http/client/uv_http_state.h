@@ -341,7 +341,7 @@ bool gn_http_quic_is_wanted(const struct gn_http_origin *o);
 /* ---- uv_http_origin.c ---- */
 
 /* Finds or creates the origin for `url`. Returns GN_E_FULL if too many origins are in use, or GN_E_UNSUPPORTED for
- * HTTP/3 through a proxy. Returns GN_E_NO_MEMORY if allocation fails. */
+ * HTTP/3 without TLS or through a proxy. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_client *c,
                                              const struct gn_url *url, enum gn_http_version version, bool upgrade);
 void gn_http_origin_wait(struct gn_http_origin *o, struct gn_http_waiter *w);

@@ -113,6 +113,7 @@ static void finish_transfer(struct gn_http_transfer_state *a, enum gn_err err)
 {
     leave_link(a);
     leave_origin(a);
+    a->ended = true;
     a->pub.body = gn_buffer_slice(&a->collected);
     a->pub.why = err && !a->why[0] ? gn_err_text(err) : a->why;
     a->request.on_done(&a->pub, err);
@@ -155,7 +156,7 @@ static void unpause_transfer(struct gn_http_transfer_state *a)
 void gn_http_transfer_cancel(struct gn_http_transfer *transfer, enum gn_err err)
 {
     struct gn_http_transfer_state *a = state_of(transfer);
-    GN_CHECK(err != GN_OK);
+    err = err ? err : GN_E_CANCELLED;
     if (a->ended && !a->err) { /* The response is complete but not delivered, so it can still be cancelled. */
         a->ended = false;
     }
@@ -317,21 +318,31 @@ static void keep_for_replay(struct gn_http_transfer_state *a, struct gn_slice da
         forget_body(a);
 }
 
+static bool is_writable(const struct gn_http_transfer_state *a)
+{
+    return (gn_http_request_streams(a) || a->tunnel) && a->stream.session && !is_replaying(a);
+}
+
 size_t gn_http_transfer_room(const struct gn_http_transfer *transfer)
 {
     const struct gn_http_transfer_state *a = state_of(transfer);
-    return a->stream.session && !a->ended && !is_replaying(a) ? a->stream.session->type->room_of(&a->stream) : 0;
+    return is_writable(a) && !a->ended && !a->body_ended ? a->stream.session->type->room_of(&a->stream) : 0;
 }
 
 enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data)
 {
     struct gn_http_transfer_state *a = state_of(transfer);
-    GN_CHECK((a->request.streams || a->tunnel) && !a->body_ended);
+    if (!a->request.streams && !a->request.upgrade)
+        return GN_E_INVALID;
+    if (a->body_ended)
+        return GN_E_CLOSED;
+    if (data.len == 0)
+        return GN_OK;
     if (a->ended || a->bodyless || (a->link && (a->link->send_broken || !a->stream.session))) {
         a->refused = true;
         return GN_E_CLOSED;
     }
-    if (!a->stream.session || is_replaying(a))
+    if (!is_writable(a))
         return GN_E_FULL; /* The request cannot accept body data yet. on_room is called when it can. */
     if (a->request.length > 0 && data.len > a->request.length - a->written)
         return GN_E_LIMIT;
@@ -345,7 +356,7 @@ enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_
 void gn_http_transfer_end(struct gn_http_transfer *transfer)
 {
     struct gn_http_transfer_state *a = state_of(transfer);
-    if (a->body_ended)
+    if (a->body_ended || (!a->request.streams && !a->request.upgrade))
         return;
     a->body_ended = true;
     if (a->ended || a->bodyless)
@@ -376,6 +387,8 @@ static void on_room(struct gn_session_stream *s)
 void gn_http_transfer_pause(struct gn_http_transfer *transfer, bool paused)
 {
     struct gn_http_transfer_state *a = state_of(transfer);
+    if (paused && a->err)
+        return; /* A pause after a cancellation or timeout would delay on_done indefinitely. */
     a->paused = paused;
     a->moved_at = gn_http_turns_now(&a->client->turns);
     if (!paused) /* Deliver buffered data later, because this call must not invoke callbacks. */
@@ -434,7 +447,9 @@ static void on_data(struct gn_session_stream *s, struct gn_slice data)
         }
         return;
     }
-    if (!a->paused && !is_response_held(a))
+    if (a->paused) /* The pause may have started before the request had this connection. */
+        s->session->type->pause(s, true);
+    else if (!is_response_held(a))
         deliver_decoded_body(a, &data);
     if (data.len > 0 && !a->ended && !gn_buffer_append(&a->held, alloc_of(a), data.data, data.len))
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));

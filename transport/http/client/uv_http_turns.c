@@ -19,7 +19,7 @@ static void rearm_clock(struct gn_http_turns *t)
     if (next == GN_TIME_NEVER)
         (void)uv_timer_stop(&t->clock);
     else
-        (void)uv_timer_start(&t->clock, on_clock, (gn_time_sub(next, now) + 999) / 1000, 0);
+        (void)uv_timer_start(&t->clock, on_clock, gn_time_add(gn_time_sub(next, now), 999) / 1000, 0);
 }
 
 void gn_http_turns_later(struct gn_http_turns *t, struct gn_http_turn *turn)

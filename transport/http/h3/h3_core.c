@@ -72,7 +72,7 @@ static enum gn_err create_nghttp3_conn(struct gn_h3_core *c, const struct gn_h3_
     callbacks.reset_stream = on_reset_stream;
     callbacks.deferred_consume = on_deferred_consume;
     nghttp3_settings_default(&settings);
-    settings.max_field_section_size = config->head_max;
+    settings.max_field_section_size = config->head_max < INT32_MAX ? config->head_max : INT32_MAX;
     settings.qpack_max_dtable_capacity = TABLE_MAX;
     settings.qpack_encoder_max_dtable_capacity = TABLE_MAX;
     settings.qpack_blocked_streams = BLOCKED_MAX;

@@ -8,6 +8,10 @@
 
 #include "transport/quic/quic.h"
 
+/* Larger settings of a server or client, such as GN_TIME_NEVER, are reduced to these values for QUIC. */
+#define GN_H3_QUIC_TIMEOUT_MAX GN_HOURS(24 * 365)
+#define GN_H3_QUIC_CONNS_MAX 1000000U
+
 struct gn_h3_quic {
     void *ctx;
     /* These operations behave like the similarly named functions in quic.h. */

@@ -101,7 +101,7 @@ static uint64_t now_ms(const struct conn *c)
 
 static uint64_t to_ms(gn_time_us t)
 {
-    return (t + 999) / 1000;
+    return gn_time_add(t, 999) / 1000;
 }
 
 static bool is_all_sent(const struct conn *c)

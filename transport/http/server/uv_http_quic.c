@@ -245,7 +245,7 @@ static enum gn_err make_server_quic(struct gn_uv_http_quic *q, const struct gn_a
     struct gn_quic_config config = {
         .alloc = s->alloc,
         .log = s->log,
-        .conns_max = (uint32_t)s->connections_max,
+        .conns_max = s->connections_max < GN_H3_QUIC_CONNS_MAX ? (uint32_t)s->connections_max : GN_H3_QUIC_CONNS_MAX,
         .initials_per_second = INITIALS_PER_SECOND,
         .streams_max = STREAMS_MAX,
         .conn_window = CONN_WINDOW,
@@ -254,8 +254,8 @@ static enum gn_err make_server_quic(struct gn_uv_http_quic *q, const struct gn_a
         .stream_window_first = STREAM_WINDOW_FIRST,
         .send_buffer = SEND_BUFFER,
         .conn_send_buffer = 4 * SEND_BUFFER,
-        .idle_timeout = s->idle_timeout_us,
-        .handshake_timeout = s->head_timeout_us,
+        .idle_timeout = gn_time_min(s->idle_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
+        .handshake_timeout = gn_time_min(s->head_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
         .alpn = "h3",
         .foreign = q->base->cred,
     };
