@@ -52,13 +52,17 @@ GN_EXPORT unsigned gn_tls_cert_days_left(const struct gn_tls_cert *c, gn_wall_s 
  * After a successful call, release *out with gn_tls_cert_fini. The functions may be called from any thread.
  */
 
-/* Loads a certificate chain and its private key from PEM files of up to 1 MiB. Returns the errors of gn_os_file_read
- * and gn_tls_cert_read. */
+/* Loads a certificate chain and its private key from PEM files of up to 1 MiB. Returns the errors of
+ * gn_tls_cert_read, GN_E_LIMIT if a file is too long, or a file error such as GN_E_NOT_FOUND or GN_E_PERMISSION. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_os_cert_read(struct gn_tls_cert *out, const struct gn_alloc *alloc,
                                                     const char *chain_path, const char *key_path);
-/* Works like gn_os_cert_read, but creates a self-signed certificate for `names` if the files are missing, do not
- * match each other, or expire within 30 days. The new certificate is valid for 13 months. Writes both files, the key
- * with mode 0600. */
+/* Works like gn_os_cert_read, but creates a self-signed certificate for `names` if the certificate file is missing.
+ * That certificate is valid for 13 months, and is renewed if it expires within 30 days or does not match the key. A
+ * missing key is generated and saved with mode 0600. The two paths must differ for files to be created.
+ *
+ * An existing key is never replaced. A certificate that the library did not generate is only read, even if it has
+ * expired. Use gn_tls_cert_days_left to warn about such a certificate.
+ */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_os_cert_keep(struct gn_tls_cert *out, const struct gn_alloc *alloc,
                                                     const char *chain_path, const char *key_path,
                                                     const char *const *names, size_t names_len);

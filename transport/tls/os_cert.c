@@ -2,9 +2,12 @@
 #include <ghostnet/tls.h>
 
 #include <sodium.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "transport/tls/tls_state.h"
 
 #define PEM_MAX ((size_t)1 << 20)
 /* Validity of a generated certificate in days. This is the longest that browsers accept from a certificate
@@ -29,15 +32,43 @@ enum gn_err gn_os_cert_read(struct gn_tls_cert *out, const struct gn_alloc *allo
     return err;
 }
 
-/* Generates a certificate and writes both files. The key is written first, so that a new certificate never exists
- * without its key. */
+/* A dangling symbolic link counts as a file, because its target may only be unavailable for a while. */
+static bool is_missing(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) != 0;
+}
+
+static bool may_write_chain(const struct gn_alloc *alloc, const char *path)
+{
+    uint8_t *pem = NULL;
+    size_t len = 0;
+    const enum gn_err err = gn_os_file_read_text(alloc, &pem, &len, path, PEM_MAX);
+    const bool may_write =
+        err ? err == GN_E_NOT_FOUND && is_missing(path) : gn_tls_cert_is_generated((const char *)pem);
+    gn_alloc_free(alloc, pem);
+    return may_write;
+}
+
+/* Writes a self-signed certificate for the key in `key_path`. A missing key is generated and written first, so that
+ * the next call can continue after a crash. */
 static enum gn_err make_cert_files(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
                                    const char *key_path, const char *const *names, size_t names_len)
 {
-    enum gn_err err = gn_tls_cert_make(out, alloc, names, names_len, gn_os_clock_wall(), DAYS);
+    struct gn_tls_cert_template t = {.names = names, .names_len = names_len, .now = gn_os_clock_wall(), .days = DAYS};
+    uint8_t *key = NULL;
+    enum gn_err err = gn_os_file_read_text(alloc, &key, &t.key.len, key_path, PEM_MAX);
+    const bool needs_key = err == GN_E_NOT_FOUND && is_missing(key_path);
+    t.key.data = key;
+    if (!err || needs_key)
+        err = gn_tls_cert_sign(out, alloc, &t);
+    if (key)
+        sodium_memzero(key, t.key.len);
+    gn_alloc_free(alloc, key);
     if (err)
         return err;
-    err = gn_os_file_write(key_path, out->key.data, out->key.len, 0600);
+    if (needs_key)
+        err = gn_os_file_write(key_path, out->key.data, out->key.len, 0600);
     if (!err)
         err = gn_os_file_write(chain_path, out->chain.data, out->chain.len, 0644);
     if (err)
@@ -48,14 +79,12 @@ static enum gn_err make_cert_files(struct gn_tls_cert *out, const struct gn_allo
 enum gn_err gn_os_cert_keep(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *chain_path,
                             const char *key_path, const char *const *names, size_t names_len)
 {
-    enum gn_err err = gn_os_cert_read(out, alloc, chain_path, key_path);
-    if (err == GN_OK && gn_tls_cert_days_left(out, gn_os_clock_wall()) >= DAYS_LEFT)
-        return GN_OK;
-    if (err == GN_OK)
-        gn_tls_cert_fini(out);
-    /* GN_E_CONFLICT means that the key and the certificate do not match, which a crash between writing the two files
-     * can cause. */
-    else if (err != GN_E_NOT_FOUND && err != GN_E_CONFLICT)
+    const enum gn_err err = gn_os_cert_read(out, alloc, chain_path, key_path);
+    const bool is_due = err ? err == GN_E_NOT_FOUND || err == GN_E_CONFLICT
+                            : gn_tls_cert_days_left(out, gn_os_clock_wall()) < DAYS_LEFT;
+    if (!is_due || strcmp(chain_path, key_path) == 0 || !may_write_chain(alloc, chain_path))
         return err;
+    if (!err)
+        gn_tls_cert_fini(out);
     return make_cert_files(out, alloc, chain_path, key_path, names, names_len);
 }

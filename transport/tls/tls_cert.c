@@ -10,6 +10,8 @@
 
 #define DAY_S UINT64_C(86400)
 #define SERIAL_LEN 16U
+#define KEY_ID_LEN 20U
+#define COMMON_NAME "ghostnet"
 #define CHAIN_MAX 16U
 
 static bool copy_pem(struct gn_slice *out, const struct gn_alloc *alloc, const void *data, size_t len)
@@ -81,17 +83,26 @@ static enum gn_err add_name(gnutls_x509_crt_t crt, const char *name)
     return rc < 0 ? GN_E_CRYPTO : GN_OK;
 }
 
-/* Fills in the certificate's fields. The serial number is derived from the key, because browsers reject two
- * certificates with the same name and serial number. */
+/* Turns the SHA-256 hash of a public key into the subject key identifier of a generated certificate. The identifier
+ * also serves as the base of the serial number, which must be positive and of fixed length. */
+static void mark_key_id(uint8_t *id)
+{
+    id[0] = (uint8_t)((id[0] & 0x3f) | 0x40);
+}
+
+/* Fills in the certificate's fields. The serial number is derived from the key and the time, because browsers reject
+ * two certificates with the same name and serial number. */
 static bool describe_cert(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, gn_wall_s now, unsigned days)
 {
-    uint8_t id[64];
+    uint8_t id[64], serial[SERIAL_LEN];
     size_t id_len = sizeof id;
-    static const char name[] = "ghostnet";
-    if (gnutls_x509_privkey_get_key_id(key, GNUTLS_KEYID_USE_SHA256, id, &id_len) < 0 || id_len < SERIAL_LEN)
+    static const char name[] = COMMON_NAME;
+    if (gnutls_x509_privkey_get_key_id(key, GNUTLS_KEYID_USE_SHA256, id, &id_len) < 0 || id_len < KEY_ID_LEN)
         return false;
-    id[0] = (uint8_t)((id[0] & 0x3f) | 0x40); /* Make the serial number positive and of fixed length. */
-    return gnutls_x509_crt_set_version(crt, 3) >= 0 && gnutls_x509_crt_set_serial(crt, id, SERIAL_LEN) >= 0 &&
+    mark_key_id(id);
+    memcpy(serial, id, SERIAL_LEN);
+    gn_store_u64(serial + SERIAL_LEN - sizeof(uint64_t), now);
+    return gnutls_x509_crt_set_version(crt, 3) >= 0 && gnutls_x509_crt_set_serial(crt, serial, SERIAL_LEN) >= 0 &&
            gnutls_x509_crt_set_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, name, sizeof name - 1) >= 0 &&
            gnutls_x509_crt_set_activation_time(crt, (time_t)(now > DAY_S ? now - DAY_S : 0)) >= 0 &&
            gnutls_x509_crt_set_expiration_time(crt, (time_t)(now + days * DAY_S)) >= 0 &&
@@ -99,7 +110,7 @@ static bool describe_cert(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, gn_w
            gnutls_x509_crt_set_key_usage(crt, GNUTLS_KEY_DIGITAL_SIGNATURE) >= 0 &&
            gnutls_x509_crt_set_key_purpose_oid(crt, GNUTLS_KP_TLS_WWW_SERVER, 0) >= 0 &&
            gnutls_x509_crt_set_key_purpose_oid(crt, GNUTLS_KP_TLS_WWW_CLIENT, 0) >= 0 &&
-           gnutls_x509_crt_set_subject_key_id(crt, id, 20) >= 0 && gnutls_x509_crt_set_key(crt, key) >= 0;
+           gnutls_x509_crt_set_subject_key_id(crt, id, KEY_ID_LEN) >= 0 && gnutls_x509_crt_set_key(crt, key) >= 0;
 }
 
 static enum gn_err to_pem(struct gn_tls_cert *out, const struct gn_alloc *alloc, gnutls_x509_crt_t crt,
@@ -119,33 +130,73 @@ static enum gn_err to_pem(struct gn_tls_cert *out, const struct gn_alloc *alloc,
     return err;
 }
 
-enum gn_err gn_tls_cert_make(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *const *names,
-                             size_t names_len, gn_wall_s now, unsigned days)
+static enum gn_err import_or_generate_key(gnutls_x509_privkey_t key, struct gn_slice pem)
+{
+    const gnutls_datum_t datum = gn_tls_datum(pem);
+    const unsigned bits = GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1);
+    if (pem.data)
+        return gnutls_x509_privkey_import2(key, &datum, GNUTLS_X509_FMT_PEM, NULL, 0) < 0 ? GN_E_MALFORMED : GN_OK;
+    return gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, bits, 0) < 0 ? GN_E_CRYPTO : GN_OK;
+}
+
+enum gn_err gn_tls_cert_sign(struct gn_tls_cert *out, const struct gn_alloc *alloc,
+                             const struct gn_tls_cert_template *t)
 {
     gnutls_x509_crt_t crt = NULL;
     gnutls_x509_privkey_t key = NULL;
     enum gn_err err = GN_E_CRYPTO;
     memset(out, 0, sizeof *out);
-    if (names_len == 0 || names_len > GN_TLS_CERT_NAMES_MAX)
+    if (t->names_len == 0 || t->names_len > GN_TLS_CERT_NAMES_MAX)
         return GN_E_INVALID;
     if (gnutls_x509_crt_init(&crt) < 0)
         return GN_E_NO_MEMORY;
     if (gnutls_x509_privkey_init(&key) < 0)
         goto free_crt;
-    if (gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0) < 0 ||
-        !describe_cert(crt, key, now, days))
-        goto free_key;
-    for (size_t i = 0; i < names_len; i++) {
-        err = add_name(crt, names[i]);
-        if (err)
-            goto free_key;
-    }
-    err = gnutls_x509_crt_sign2(crt, crt, key, GNUTLS_DIG_SHA256, 0) < 0 ? GN_E_CRYPTO : to_pem(out, alloc, crt, key);
-free_key:
+    err = import_or_generate_key(key, t->key);
+    if (!err && !describe_cert(crt, key, t->now, t->days))
+        err = GN_E_CRYPTO;
+    for (size_t i = 0; !err && i < t->names_len; i++)
+        err = add_name(crt, t->names[i]);
+    if (!err) /* GnuTLS selects the hash function that suits the key. */
+        err = gnutls_x509_crt_sign2(crt, crt, key, GNUTLS_DIG_UNKNOWN, 0) < 0 ? GN_E_CRYPTO
+                                                                              : to_pem(out, alloc, crt, key);
     gnutls_x509_privkey_deinit(key);
 free_crt:
     gnutls_x509_crt_deinit(crt);
     return err;
+}
+
+enum gn_err gn_tls_cert_make(struct gn_tls_cert *out, const struct gn_alloc *alloc, const char *const *names,
+                             size_t names_len, gn_wall_s now, unsigned days)
+{
+    const struct gn_tls_cert_template t = {.names = names, .names_len = names_len, .now = now, .days = days};
+    return gn_tls_cert_sign(out, alloc, &t);
+}
+
+static bool has_generated_fields(gnutls_x509_crt_t crt)
+{
+    uint8_t expected[64], id[KEY_ID_LEN];
+    char issuer[64];
+    size_t expected_len = sizeof expected, id_len = sizeof id, issuer_len = sizeof issuer;
+    if (gnutls_x509_crt_get_key_id(crt, GNUTLS_KEYID_USE_SHA256, expected, &expected_len) < 0 ||
+        gnutls_x509_crt_get_subject_key_id(crt, id, &id_len, NULL) < 0 || id_len != KEY_ID_LEN ||
+        gnutls_x509_crt_get_issuer_dn(crt, issuer, &issuer_len) < 0)
+        return false;
+    mark_key_id(expected);
+    return memcmp(id, expected, KEY_ID_LEN) == 0 && strcmp(issuer, "CN=" COMMON_NAME) == 0;
+}
+
+bool gn_tls_cert_is_generated(const char *pem)
+{
+    const gnutls_datum_t datum = gn_tls_datum(gn_slice_str(pem));
+    const char *first = strstr(pem, "-----BEGIN");
+    gnutls_x509_crt_t crt;
+    if (!first || strstr(first + 1, "-----BEGIN") || gnutls_x509_crt_init(&crt) < 0)
+        return false;
+    const bool is_generated =
+        gnutls_x509_crt_import(crt, &datum, GNUTLS_X509_FMT_PEM) >= 0 && has_generated_fields(crt);
+    gnutls_x509_crt_deinit(crt);
+    return is_generated;
 }
 
 /* ---- Reading ---- */

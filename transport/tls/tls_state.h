@@ -43,6 +43,20 @@ struct gn_tls {
     char reason[GN_TLS_REASON_MAX];
 };
 
+struct gn_tls_cert_template {
+    const char *const *names;
+    size_t names_len;
+    gn_wall_s now;
+    unsigned days;
+    struct gn_slice key; /* The private key as PEM. If key.data is NULL, a key is generated. */
+};
+
+/* Works like gn_tls_cert_make, but can use an existing key. Returns GN_E_MALFORMED if that key is invalid. */
+GN_MUST_CHECK enum gn_err gn_tls_cert_sign(struct gn_tls_cert *out, const struct gn_alloc *alloc,
+                                           const struct gn_tls_cert_template *t);
+/* Returns true if `pem` contains a certificate from gn_tls_cert_sign, and no other certificate or key. */
+bool gn_tls_cert_is_generated(const char *pem);
+
 /* Wraps `s` as a datum without copying. The cast drops const, but GnuTLS does not modify the data. */
 static inline gnutls_datum_t gn_tls_datum(struct gn_slice s)
 {
