@@ -9,6 +9,7 @@
 
 #include <ghostnet/errors.h>
 #include <ghostnet/http.h>
+#include <ghostnet/tls.h>
 #include <ghostnet/types.h>
 
 #ifdef __cplusplus
@@ -153,7 +154,7 @@ struct gn_http_request {
     /* Required. Called exactly once, as the last callback. `a` is freed when it returns. GN_OK means that a complete
      * response arrived, with any status. For these errors, a->why has the details:
      *   GN_E_UNREACHABLE  The host is unknown or unreachable, or requests to it are suspended.
-     *   GN_E_AUTH         The TLS handshake or certificate verification failed.
+     *   GN_E_AUTH         The TLS handshake failed, for example because a certificate is missing or not trusted.
      *   GN_E_PERMISSION   The system or a proxy denied access.
      *   GN_E_CLOSED       The connection closed before the response was complete.
      *   GN_E_MALFORMED    The response is not valid HTTP.
@@ -205,6 +206,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_get(struct gn_http_client *c,
  * if allocation fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host,
                                                            const struct gn_addr *addrs, size_t len);
+/* Copies `cert` and presents it to every server that requests a client certificate, in any HTTP version and after
+ * redirects too. Call the function again to replace the certificate. Connections that are already open are not
+ * affected. Returns the errors of gn_tls_cert_read, after which the previous certificate stays in use. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_set_cert(struct gn_http_client *c, const struct gn_tls_cert *cert);
 /* Returns the client's configuration with its defaults filled in. The client owns the result. */
 GN_EXPORT const struct gn_http_client_config *gn_http_client_config(const struct gn_http_client *c);
 /* Cancels all requests and closes all connections. Calls done(data) from the event loop when that has finished,

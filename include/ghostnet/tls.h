@@ -14,6 +14,7 @@
 extern "C" {
 #endif
 
+struct gn_exchange;
 struct gn_tls_cred;
 
 /* ---- Certificates ---- */
@@ -108,6 +109,22 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_tls_cred_new(struct gn_tls_cred **out, co
 GN_EXPORT struct gn_tls_cred *gn_tls_cred_share(struct gn_tls_cred *c);
 /* Drops a reference, and frees the credentials with the last one. `c` may be NULL. */
 GN_EXPORT void gn_tls_cred_free(struct gn_tls_cred *c);
+
+/* ---- Client certificates ---- */
+
+/* The owner of a verified certificate. A name is empty if it is absent, does not fit or contains a NUL byte. */
+struct gn_tls_identity {
+    struct gn_slice der;   /* The certificate in DER. It is valid for as long as the exchange. */
+    char subject[1024];    /* The distinguished name (RFC 4514), such as "CN=alice,O=Example". */
+    char common_name[256]; /* The subject's first common name, such as "alice". */
+    char alt_name[256];    /* The first subject alternative name that is a DNS name, an email address or a URI. */
+    char fingerprint[65];  /* The SHA-256 hash of `der` in lower-case hexadecimal. */
+};
+
+/* Fills *out from the certificate that the client of `x` presented, in any HTTP version. The server requests and
+ * verifies client certificates if `clients` and `trust` are set in its gn_tls_cred_config. Returns GN_E_NOT_FOUND if
+ * the client presented no certificate, or GN_E_NO_MEMORY. After an error, all fields of *out are empty. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_client_cert(const struct gn_exchange *x, struct gn_tls_identity *out);
 
 #ifdef __cplusplus
 }

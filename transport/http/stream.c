@@ -7,6 +7,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "transport/tls/tls_identity.h"
 
 #define HEAD_MAX 16384U
 #define TARGET_MAX 8192U
@@ -374,6 +375,12 @@ void gn_http_stream_refuse(struct gn_http_stream *s, unsigned status, const char
     }
     /* Use the normal response path, so that middleware sees this response too. */
     gn_exchange_refuse(&s->x, status, why);
+}
+
+enum gn_err gn_exchange_client_cert(const struct gn_exchange *x, struct gn_tls_identity *out)
+{
+    const struct gn_http_streams_config *config = &stream_of(x)->all->config;
+    return gn_tls_identity_read(out, config->client_cert ? config->client_cert(config->conn) : gn_slice_of(NULL, 0));
 }
 
 /* ---- Response ---- */

@@ -133,9 +133,22 @@ void gn_tls_free(struct gn_tls *t)
 
 /* ---- Reading ---- */
 
+/* Records the peer's fatal alert (RFC 8446 section 6.2). */
+static void record_alert(struct gn_tls *t)
+{
+    const gnutls_alert_description_t alert = gnutls_alert_get(t->session);
+    const char *name = gnutls_alert_get_name(alert);
+    t->is_rejected = (alert >= GNUTLS_A_HANDSHAKE_FAILURE && alert <= GNUTLS_A_DECRYPT_ERROR) ||
+                     alert == GNUTLS_A_CERTIFICATE_REQUIRED;
+    (void)snprintf(t->reason, sizeof t->reason, "the %s sent the TLS alert '%s'", t->cred->server ? "client" : "server",
+                   name ? name : "unknown");
+}
+
 static void fail_tls(struct gn_tls *t, int rc)
 {
     t->phase = GN_TLS_BROKEN;
+    if (rc == GNUTLS_E_FATAL_ALERT_RECEIVED)
+        record_alert(t);
     if (t->reason[0] == '\0')
         (void)snprintf(t->reason, sizeof t->reason, "%s", t->no_memory ? "out of memory" : gnutls_strerror(rc));
     if (!t->no_memory)
@@ -191,6 +204,7 @@ static void emit_tls_end(const struct gn_tls *t, struct gn_tls_event *ev)
     } else if (t->phase == GN_TLS_BROKEN) {
         ev->type = GN_TLS_FAILED;
         ev->reason = t->reason;
+        ev->is_rejected = t->is_rejected;
     }
 }
 

@@ -37,6 +37,8 @@ struct gn_tls_event {
     enum gn_tls_event_type type;
     struct gn_slice data; /* Non-empty plaintext, valid until the next gn_tls_read. */
     const char *reason;   /* Human-readable message, owned by the session. */
+    /* The peer rejected the handshake. A TLS 1.3 client learns this only after GN_TLS_OPENED. */
+    bool is_rejected;
 };
 
 struct gn_tls_info {

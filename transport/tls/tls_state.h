@@ -39,6 +39,7 @@ struct gn_tls {
     size_t handshake_bytes; /* Bytes consumed by the handshake so far. */
     bool close_sent;
     bool no_memory;
+    bool is_rejected;           /* See struct gn_tls_event. */
     char host[GN_TLS_HOST_MAX]; /* Client only: the name that the server's certificate must match. */
     char reason[GN_TLS_REASON_MAX];
 };

@@ -51,6 +51,28 @@ enum gn_err gn_http_client_resolve(struct gn_http_client *c, const char *host, c
     return GN_OK;
 }
 
+/* ---- Client certificate ---- */
+
+static void free_credentials(struct gn_http_client *c)
+{
+    for (size_t i = 0; i < GN_ARRAY_LEN(c->creds); i++) {
+        gn_tls_cred_free(c->creds[i]);
+        c->creds[i] = NULL;
+    }
+    gn_tls_cert_fini(&c->cert);
+}
+
+enum gn_err gn_http_client_set_cert(struct gn_http_client *c, const struct gn_tls_cert *cert)
+{
+    struct gn_tls_cert copy;
+    const enum gn_err err = gn_tls_cert_read(&copy, c->config.alloc, cert->chain, cert->key);
+    if (err)
+        return err;
+    free_credentials(c);
+    c->cert = copy;
+    return GN_OK;
+}
+
 /* ---- Creation and destruction ---- */
 
 static void fill_defaults(struct gn_http_client_config *c)
@@ -90,8 +112,7 @@ static enum gn_err copy_config(struct gn_http_client *c, const struct gn_http_cl
 
 static void free_client(struct gn_http_client *c)
 {
-    for (size_t i = 0; i < GN_ARRAY_LEN(c->creds); i++)
-        gn_tls_cred_free(c->creds[i]);
+    free_credentials(c);
     GN_LIST_FOR_SAFE (node, after, &c->names)
         drop_name(c, GN_CONTAINER_OF(node, struct gn_http_name, node));
     gn_rng_wipe(&c->rng);

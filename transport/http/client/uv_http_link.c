@@ -31,6 +31,8 @@ enum gn_err gn_http_link_cred(struct gn_tls_cred **out, struct gn_http_client *c
     size_t len = gn_http_alpn(&names);
     const struct gn_tls_cred_config config = {
         .alloc = c->config.alloc,
+        .certs = &c->cert,
+        .certs_len = c->cert.chain.len > 0,
         .trust = c->config.trust,
         .insecure = c->config.insecure,
         .alpn = version == GN_HTTP_1 ? names + len - 1 : names,
@@ -113,8 +115,10 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
         l->ops->hang_up(l);
     /* Hold a reference, so that the origin (the server's connection pool) is not freed during the callbacks. */
     o->transfers++;
+    l->close_reason = why;
     if (l->session)
         l->session->type->eof(l->session, err, l->clean);
+    l->close_reason = NULL;
     l->on_link(l, was_ready ? GN_HTTP_LINK_LOST : GN_HTTP_LINK_FAILED, err, why);
     o->transfers--;
     l->origin = NULL;
@@ -249,11 +253,11 @@ static void on_opened(struct gn_http_link *l)
         become_ready(l, two ? GN_HTTP_2 : GN_HTTP_1);
 }
 
-static void tls_failed(struct gn_http_link *l, const char *reason)
+static void tls_failed(struct gn_http_link *l, const struct gn_tls_event *ev)
 {
     char why[GN_HTTP_WHY_MAX];
-    bool handshaking = l->state == GN_HTTP_LINK_HANDSHAKING;
-    (void)snprintf(why, sizeof why, "%.80s: %.100s", l->origin->name, reason);
+    bool handshaking = l->state == GN_HTTP_LINK_HANDSHAKING || ev->is_rejected;
+    (void)snprintf(why, sizeof why, "%.80s: %.100s", l->origin->name, ev->reason);
     l->send_broken = false;
     flush_link(l); /* Send the TLS alert. libuv writes immediately if the socket has space. */
     gn_http_link_close(l, handshaking ? GN_E_AUTH : GN_E_MALFORMED, why);
@@ -278,7 +282,7 @@ static void read_tls(struct gn_http_link *l, struct gn_slice in)
             gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
             return;
         case GN_TLS_FAILED:
-            tls_failed(l, ev.reason);
+            tls_failed(l, &ev);
             return;
         }
     } while (is_open(l));
@@ -296,8 +300,10 @@ static void open_link(struct gn_http_link *l)
     }
     gn_http_turns_set(&l->client->turns, &l->timer, l->give_up_at);
     enum gn_err err = gn_http_link_cred(&cred, l->client, o->version);
+    /* A resumed session would keep the identity of a client certificate that has been replaced since. */
+    const size_t ticket_len = l->client->cert.chain.len > 0 ? 0 : o->ticket_len;
     if (!err)
-        err = gn_tls_new(&l->tls, cred, o->host, gn_slice_of(o->ticket, o->ticket_len));
+        err = gn_tls_new(&l->tls, cred, o->host, gn_slice_of(o->ticket, ticket_len));
     if (err) {
         gn_http_link_close(l, err, gn_err_text(err));
         return;

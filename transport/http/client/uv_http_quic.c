@@ -218,11 +218,15 @@ static void dial_due_quic_addrs(struct gn_http_link *l)
 
 static void dial_quic(struct gn_http_link *l)
 {
-    const enum gn_err err = get_port(l->client);
+    struct gn_tls_cred *cred = NULL;
+    enum gn_err err = gn_http_link_cred(&cred, l->client, GN_HTTP_3);
+    if (!err)
+        err = get_port(l->client);
     if (err) {
         gn_http_link_close(l, err, gn_err_text(err));
         return;
     }
+    gn_quic_set_foreign(l->client->quic->quic, cred); /* The client certificate may have changed. */
     l->handles++;
     set_busy(l, true);
     l->origin->quic_raced = false;
@@ -266,7 +270,11 @@ static void on_closed(struct gn_http_link *l, const struct gn_quic_event *e)
     if (l->state == GN_HTTP_LINK_READY) {
         if (e->err == GN_E_TIMEOUT && l->busy > 0)
             gn_http_quic_failed(l->origin); /* QUIC packets are being lost, so fall back to TCP. */
-        gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
+        if (e->err == GN_E_REFUSED) /* The server checks the certificate after the client's handshake has ended. */
+            gn_http_link_close(l, GN_E_AUTH,
+                               "the server rejected the TLS handshake. It may require a valid client certificate");
+        else
+            gn_http_link_close(l, GN_E_CLOSED, "the server closed the connection");
         return;
     }
     l->last_err = e->err == GN_E_AUTH ? GN_E_AUTH : GN_E_UNREACHABLE;

@@ -44,6 +44,7 @@ struct gn_http_client {
     struct gn_http_client_config config;
     char user_agent[128];
     uint8_t *trust;
+    struct gn_tls_cert cert;         /* The client certificate. Its chain is empty if there is none. */
     struct gn_proxy_rule proxies[2]; /* The proxies for http ([0]) and https ([1]). */
     char no_proxy[1024];
     struct gn_tls_cred *creds[GN_HTTP_VERSIONS]; /* TLS credentials for each HTTP version, created on first use. */
@@ -192,8 +193,9 @@ struct gn_http_link {
     bool reading;
     bool used; /* True if at least one request has ended on this connection. */
     bool probed;
-    bool send_broken; /* Writing failed, but a response may still be readable. */
-    bool clean;       /* The server closed cleanly, with close_notify or a plaintext EOF. */
+    bool send_broken;         /* Writing failed, but a response may still be readable. */
+    bool clean;               /* The server closed cleanly, with close_notify or a plaintext EOF. */
+    const char *close_reason; /* The message of gn_http_link_close while it ends the requests, or NULL. */
     /* The following fields are for a QUIC connection, which has no socket or TLS session of its own. */
     bool is_quic;
     bool quic_busy;

@@ -619,6 +619,8 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
             gn_http_origin_bad(a->origin, gn_err_text(err));
         a->breaker_pending = a->breaker_pending && (kept || untouched);
         try_again(a, false);
+    } else if (err != GN_E_CLOSED && a->link->close_reason) {
+        end_soon(a, err, a->link->close_reason);
     } else {
         a->pub.unseen = untouched;
         end_soon(a, err,

@@ -420,12 +420,19 @@ static void on_probe(void *conn, unsigned seconds, bool strict)
     gn_uv_http_socket_probe(c->fd, seconds, strict);
 }
 
+static struct gn_slice tls_client_cert(void *conn)
+{
+    const struct conn *c = conn;
+    return gn_tls_peer(c->tls);
+}
+
 static struct gn_http_streams_config streams_of(struct conn *c)
 {
     struct gn_http_streams_config config = gn_uv_http_base_streams(c->base, c->tls != NULL, c->extra);
     config.kick = on_kick;
     config.probe = on_probe;
     config.request_receipt = on_receipt_requested;
+    config.client_cert = c->tls ? tls_client_cert : NULL;
     config.conn = c;
     config.from_unix = c->is_unix;
     config.peer = c->peer;

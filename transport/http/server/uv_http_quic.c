@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/buffer.h"
 #include "base/check.h"
 #include "base/os_random.h"
 #include "transport/http/h3/h3.h"
 #include "transport/http/server/uv_http_base.h"
+#include "transport/quic/peer_cert.h"
 #include "transport/quic/uv_quic.h"
 #include "transport/tls/tls_cred.h"
 #include "transport/udp/demux.h"
@@ -29,6 +31,7 @@ struct conn {
     struct gn_uv_http_quic *q;
     struct gn_h3_quic_conn at;
     struct gn_h3 *h3;
+    struct gn_buffer client_cert; /* This is a copy, because QUIC frees its TLS session before the exchanges close. */
 };
 
 struct gn_uv_http_quic {
@@ -82,6 +85,12 @@ static void on_kick(void *ctx)
     (void)uv_idle_start(&c->q->kick, on_idle); /* This call fails only if the callback is NULL. */
 }
 
+static struct gn_slice quic_client_cert(void *conn)
+{
+    const struct conn *c = conn;
+    return gn_buffer_slice(&c->client_cert);
+}
+
 static bool begin_h3_conn(struct conn *c, const struct gn_quic_event *e)
 {
     struct gn_uv_http_base *b = c->q->base;
@@ -96,7 +105,12 @@ static bool begin_h3_conn(struct conn *c, const struct gn_quic_event *e)
     h3.http.conn = c;
     h3.http.peer = e->addr;
     h3.http.local = info.local;
-    return gn_h3_new(&c->h3, &h3) == GN_OK;
+    h3.http.client_cert = quic_client_cert;
+    const struct gn_slice cert = gn_quic_peer_cert(c->q->quic, e->conn);
+    if (gn_buffer_append(&c->client_cert, b->config.alloc, cert.data, cert.len) && gn_h3_new(&c->h3, &h3) == GN_OK)
+        return true;
+    gn_buffer_fini(&c->client_cert, b->config.alloc);
+    return false;
 }
 
 static void on_connected(struct gn_uv_http_quic *q, const struct gn_quic_event *e)
@@ -124,6 +138,7 @@ static void end_h3_conn(struct conn *c)
 {
     struct gn_uv_http_quic *q = c->q;
     gn_h3_free(c->h3);
+    gn_buffer_fini(&c->client_cert, q->base->config.alloc);
     gn_list_remove(&c->kicked);
     gn_list_remove(&c->node);
     q->conns_len--;
