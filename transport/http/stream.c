@@ -49,7 +49,7 @@ struct gn_http_stream {
     bool awaits_continue;
     bool low;     /* True if the handler is waiting for the on_room callback. */
     bool lasting; /* The response is exempt from the write timeout. */
-    bool drained; /* The tunnel's handler has received on_drain. */
+    bool drained; /* The handler has received on_drain. */
 };
 
 static struct gn_http_stream *stream_of(const struct gn_exchange *x)
@@ -278,7 +278,7 @@ static void deliver_piece(struct gn_http_stream *s, struct gn_slice data)
 {
     if (s->x.handler->on_data)
         s->x.handler->on_data(&s->x, data);
-    consume_body(s, data.len);
+    consume_body(s, data.len < s->unconsumed ? data.len : s->unconsumed); /* on_data may have called collect. */
 }
 
 /* Delivers buffered body bytes to the handler until it pauses. */
@@ -292,10 +292,22 @@ static void deliver_body(struct gn_http_stream *s)
     }
 }
 
+/* Returns true if the body is buffered for a handler that paused before it chose how to receive the body. Flow control
+ * limits the amount. */
+static bool is_body_held(const struct gn_http_stream *s)
+{
+    return s->use == DROP && s->paused && s->response == GN_RESPONSE_AWAITED;
+}
+
+static bool is_too_long(const struct gn_http_stream *s)
+{
+    return s->body_got > s->body_max && s->use != TUNNEL && !is_body_held(s);
+}
+
 static void deliver_body_end(struct gn_http_stream *s)
 {
     bool held_up = s->use != COLLECT && (s->paused || s->in.len > 0);
-    if (s->request != GN_REQUEST_COMPLETE || !gn_http_stream_wants_body(s) || held_up)
+    if (s->request != GN_REQUEST_COMPLETE || !gn_http_stream_wants_body(s) || held_up || is_too_long(s))
         return;
     s->request = GN_REQUEST_DELIVERED;
     if (s->use == TUNNEL)
@@ -315,11 +327,6 @@ void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *
         gn_http_stream_refuse(s, status, why);
     else if (wanted)
         reset_stream(s, GN_HTTP_CANCEL); /* The response cannot be correct without the rest of the body. */
-}
-
-static bool is_too_long(const struct gn_http_stream *s)
-{
-    return s->body_got > s->body_max && s->use != TUNNEL;
 }
 
 /* Discards request body bytes that arrive after the response. The flow control window is still replenished, because
@@ -345,7 +352,7 @@ void gn_http_stream_body(struct gn_http_stream *s, struct gn_slice data)
     if (is_too_long(s)) {
         /* The flow control window is not replenished, so the client stops sending. */
         gn_http_stream_fail(s, 413, "the body is too long");
-    } else if (!gn_http_stream_wants_body(s)) {
+    } else if (!gn_http_stream_wants_body(s) && !is_body_held(s)) {
         consume_body(s, data.len);
     } else if (s->use != COLLECT && !s->paused && s->in.len == 0) {
         deliver_piece(s, data);
@@ -467,8 +474,12 @@ static void run_stream_turn(struct gn_http_stream *s)
         end_exchange(s, true);
         return;
     }
-    if (is_too_long(s) && s->response == GN_RESPONSE_AWAITED)
+    if (is_too_long(s))
         gn_http_stream_fail(s, 413, "the body is too long");
+    if (s->use == DROP && !is_body_held(s) && s->in.len > 0) {
+        consume_body(s, s->in.len);
+        gn_buffer_clear(&s->in, s->all->config.alloc);
+    }
     deliver_body(s);
     deliver_body_end(s);
     if (gn_http_stream_is_live(s) && has_regained_room(s)) {
@@ -488,11 +499,10 @@ void gn_http_streams_drain(struct gn_http_streams *m)
 {
     GN_LIST_FOR_SAFE (node, after, &m->all) {
         struct gn_http_stream *s = GN_CONTAINER_OF(node, struct gn_http_stream, node);
-        if (s->use != TUNNEL || !gn_http_stream_wants_body(s) || s->drained)
+        if (!gn_http_stream_is_live(s) || s->response >= GN_RESPONSE_ENDED || s->drained || !s->x.handler->on_drain)
             continue;
         s->drained = true;
-        if (s->x.handler->on_drain)
-            s->x.handler->on_drain(&s->x);
+        s->x.handler->on_drain(&s->x);
     }
 }
 
@@ -528,7 +538,7 @@ void gn_http_streams_sweep(struct gn_http_streams *m, uint64_t now_ms, uint64_t 
 static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t max)
 {
     struct gn_http_stream *s = stream_of(x);
-    bool fits = x->request.body_len == GN_EXCHANGE_UNKNOWN || x->request.body_len <= max;
+    bool fits = s->body_got <= max && (x->request.body_len == GN_EXCHANGE_UNKNOWN || x->request.body_len <= max);
     if (s->use == TUNNEL)
         return GN_E_INVALID;
     s->use = whole ? COLLECT : STREAM;
@@ -545,6 +555,8 @@ static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t
             return err;
     }
     s->awaits_continue = false;
+    if (whole && fits)
+        consume_body(s, s->unconsumed);
     deliver_body_end(s);
     return GN_OK;
 }

@@ -122,7 +122,7 @@ static inline void gn_http_streams_turn(struct gn_http_streams *m)
     if (gn_http_streams_want_turn(m))
         gn_http_streams_take_turns(m);
 }
-/* Calls on_drain once for each open tunnel. */
+/* Calls on_drain once for each exchange whose response has not ended. */
 void gn_http_streams_drain(struct gn_http_streams *m);
 /* Enforces the stream timeouts. A stream times out if its request headers, or a body that the handler waits for,
  * make no progress for `body_ms`. It also times out if its response makes no progress for `write_ms`. Streams that

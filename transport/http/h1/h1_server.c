@@ -384,6 +384,8 @@ void gn_h1_server_sweep(struct gn_h1_server *h, uint64_t now_ms, uint64_t idle_m
     const struct gn_http_streams_config *config = &h->streams.config;
     bool idle = gn_h1_is_idle(&h->h1);
     if (gn_http_stream_is_live(h->s)) {
+        if (h->draining) /* The application may have set its handler after the shutdown started. */
+            gn_http_streams_drain(&h->streams);
         gn_http_streams_sweep(&h->streams, now_ms, body_ms, UINT64_MAX);
         return;
     }

@@ -59,7 +59,7 @@ bool gn_h1_server_read(struct gn_h1_server *h, struct gn_slice *in, uint64_t now
 bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms);
 /* Queues a 101 response that switches to `protocol`. Returns GN_E_NO_MEMORY if allocation fails. */
 GN_MUST_CHECK enum gn_err gn_h1_server_switch(struct gn_h1_server *h, const char *protocol);
-/* Stops accepting requests and calls on_drain for an open tunnel. May be called repeatedly. */
+/* Stops accepting requests and calls on_drain for an unfinished exchange. May be called repeatedly. */
 void gn_h1_server_drain(struct gn_h1_server *h);
 /* Returns what the caller must do with the connection now. `eof` means that the client has closed its side. */
 enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bool eof);

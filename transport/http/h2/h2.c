@@ -572,7 +572,7 @@ size_t gn_h2_streams(const struct gn_h2 *h)
 
 void gn_h2_drain(struct gn_h2 *h)
 {
-    gn_http_streams_drain(&h->streams); /* Repeat this on every call, because new tunnels may have opened. */
+    gn_http_streams_drain(&h->streams); /* Repeat this on every call, because handlers may have changed. */
     if (h->draining)
         return;
     h->draining = true;

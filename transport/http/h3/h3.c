@@ -328,7 +328,7 @@ void gn_h3_sweep(struct gn_h3 *h, uint64_t now_ms, uint64_t body_ms, uint64_t wr
 {
     gn_http_streams_sweep(&h->streams, now_ms, body_ms, write_ms);
     if (h->draining)
-        /* Call on_drain for the tunnels that opened after the graceful shutdown started. */
+        /* Call on_drain for the handlers that were set after the graceful shutdown started. */
         gn_http_streams_drain(&h->streams);
     if (h->draining && h->streams.len == 0 && now_ms - h->drain_ms >= GOAWAY_MS)
         gn_h3_core_close(&h->core, NGHTTP3_H3_NO_ERROR);
