@@ -153,6 +153,7 @@ enum gn_err gn_http_client_new(struct gn_http_client **out, const struct gn_http
     gn_list_init(&c->transfers);
     gn_list_init(&c->origins);
     gn_list_init(&c->names);
+    gn_list_init(&c->resolving);
     enum gn_err err = copy_config(c, config);
     if (err) {
         free_client(c);
@@ -175,6 +176,7 @@ static void on_turns_closed(struct gn_http_turns *turns)
     struct gn_http_client *c = GN_CONTAINER_OF(turns, struct gn_http_client, turns);
     gn_http_transfer_drop_all(c); /* The callback must run from the event loop, not from inside the caller. */
     gn_http_link_free_all(c);
+    gn_http_dial_abandon_lookups(c);
     c->turns_closed = true; /* From now on, finish_close may call the application, which may free the client. */
     finish_close(c);
 }

@@ -29,9 +29,8 @@ void gn_http_dial_close_tries(struct gn_http_link *l)
 {
     GN_LIST_FOR_SAFE (node, after, &l->tries)
         gn_http_dial_close_socket(GN_CONTAINER_OF(node, struct gn_http_socket, node));
-    if (l->resolving)
-        /* If it is too late to cancel, on_lookup still runs and ignores the result. */
-        (void)uv_cancel((uv_req_t *)&l->lookup);
+    if (l->lookup)
+        gn_http_lookup_unref(l->lookup); /* on_lookup still runs, and ignores the result. */
 }
 
 static enum gn_err dial_error_of(int status)
@@ -173,25 +172,24 @@ static void dial_addrs(struct gn_http_link *l, struct gn_addr *addrs, size_t len
         dial_due_addrs(l);
 }
 
-static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *info)
+static void on_lookup(void *data, const struct addrinfo *info, const char *failure)
 {
-    struct gn_http_link *l = GN_CONTAINER_OF(req, struct gn_http_link, lookup);
+    struct gn_http_link *l = data;
     struct gn_addr addrs[ADDRS_MAX];
     char why[GN_HTTP_WHY_MAX];
     size_t len = 0;
-    l->resolving = false;
+    l->lookup = NULL;
+    gn_list_remove(&l->resolving);
     for (const struct addrinfo *i = info; i && len < ADDRS_MAX; i = i->ai_next) {
         struct sockaddr_storage sys = {0};
         memcpy(&sys, i->ai_addr, i->ai_addrlen);
         gn_uv_http_socket_from_sys(&addrs[len], &sys);
         len += addrs[len].family != GN_ADDR_NONE;
     }
-    uv_freeaddrinfo(info);
     if (l->state == GN_HTTP_LINK_DIALING && len > 0) {
         dial_addrs(l, addrs, len);
     } else if (l->state == GN_HTTP_LINK_DIALING) {
-        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l),
-                       status ? uv_strerror(status) : "the host name has no address");
+        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l), info ? "the host name has no address" : failure);
         l->last_err = GN_E_UNREACHABLE;
         l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
     }
@@ -200,14 +198,19 @@ static void on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *info)
 
 static enum gn_err look_up_host(struct gn_http_link *l)
 {
-    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = AI_ADDRCONFIG};
-    int rc = uv_getaddrinfo(l->client->config.loop, &l->lookup, on_lookup, host_of(l), NULL, &hints);
-    if (rc != 0)
-        return gn_uv_http_socket_err(rc);
-    l->resolving = true;
+    const enum gn_err err = gn_http_lookup_start(&l->lookup, l->client->config.loop, host_of(l), on_lookup, l);
+    if (err)
+        return err;
+    gn_list_push_back(&l->client->resolving, &l->resolving);
     l->handles++;
     gn_http_turns_set(&l->client->turns, &l->timer, l->give_up_at);
     return GN_OK;
+}
+
+void gn_http_dial_abandon_lookups(struct gn_http_client *c)
+{
+    GN_LIST_FOR (node, &c->resolving)
+        gn_http_lookup_abandon(GN_CONTAINER_OF(node, struct gn_http_link, resolving)->lookup);
 }
 
 static enum gn_err dial_unix(struct gn_http_link *l)
