@@ -251,7 +251,7 @@ enum gn_err gn_tls_cert_read(struct gn_tls_cert *out, const struct gn_alloc *all
     enum gn_err err = check_cert_pair(out, chain, key);
     if (err)
         return err;
-    out->alloc = alloc;
+    out->alloc = alloc ? alloc : gn_alloc_default();
     if (!copy_pem(&out->chain, alloc, chain.data, chain.len) || !copy_pem(&out->key, alloc, key.data, key.len)) {
         gn_tls_cert_fini(out);
         return GN_E_NO_MEMORY;
