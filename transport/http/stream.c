@@ -564,7 +564,7 @@ static enum gn_err carrier_want_body(struct gn_exchange *x, bool whole, uint64_t
 static void carrier_pause(struct gn_exchange *x, bool paused)
 {
     struct gn_http_stream *s = stream_of(x);
-    s->paused = paused;
+    s->paused = paused && s->response < GN_RESPONSE_ENDED; /* A late pause would prevent on_close. */
     restart_clock(s);
     if (!paused)
         schedule_turn(s); /* Deliver buffered data later, because this call must not invoke callbacks. */

@@ -355,7 +355,9 @@ enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bo
         /* A graceful shutdown does not wait for a handler that still needs the rest of the request body from the
          * client. */
         bool half = response == GN_RESPONSE_AWAITED && !has_read_request(h) && gn_http_stream_wants_body(h->s);
-        return (eof && response < GN_RESPONSE_ENDED) || (h->draining && half) ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
+        /* After the end of the input, the rest of a request body can no longer arrive. */
+        bool is_lost = eof && (response < GN_RESPONSE_ENDED || (is_all_sent(h) && !has_read_request(h)));
+        return is_lost || (h->draining && half) ? GN_H1_ABORT : GN_H1_KEEP_OPEN;
     }
     if (!is_all_sent(h))
         return GN_H1_KEEP_OPEN;

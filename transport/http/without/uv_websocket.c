@@ -22,6 +22,18 @@ void gn_uv_ws_refuse(struct gn_exchange *x, enum gn_err err)
     gn_middle_refuse(x, 501, "this build does not support WebSocket");
 }
 
+const struct gn_exchange_request *gn_uv_ws_request(const struct gn_uv_ws *ws)
+{
+    GN_CHECK(!ws);
+    return NULL;
+}
+
+struct gn_slice gn_uv_ws_protocol(const struct gn_uv_ws *ws)
+{
+    GN_CHECK(!ws);
+    return gn_slice_of(NULL, 0);
+}
+
 void *gn_uv_ws_app(const struct gn_uv_ws *ws)
 {
     GN_CHECK(!ws);
