@@ -7,7 +7,7 @@
 
 struct gn_slice gn_slice_str(const char *s)
 {
-    return gn_slice_of(s, s ? strlen(s) : 0);
+    return s ? gn_slice_of(s, strlen(s)) : gn_slice_of("", 0);
 }
 
 bool gn_slice_eq(struct gn_slice a, struct gn_slice b)

@@ -19,6 +19,7 @@
  * the user. On success, it receives an empty string. `why` may be NULL. Besides the errors that are listed for each
  * function, a call can return GN_E_NO_MEMORY, GN_E_FULL if GN_PEER_OPS_MAX operations are running, and GN_E_CLOSED
  * or GN_E_CANCELLED if another thread closes the peer. The library prints nothing and installs no signal handlers.
+ * A required string that is NULL is treated as an empty string.
  *
  * Ownership. The library copies all arguments before a function returns. A result that is returned through a pointer
  * to a pointer belongs to the caller, and is set to NULL on failure. Unless a function says otherwise, one call of
@@ -476,7 +477,11 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_topic_neighbours(struct gn_peer *pee
 /* Opens a stream to `service` of the node `remote`, which is an id, a local name or ID@HOST:PORT. `remote` can also be
  * a service ticket, and `service` may then be NULL. Waits until the service has accepted the stream, for at most 60
  * seconds. Returns GN_E_REFUSED if access is denied or the service does not exist, and GN_E_UNSUPPORTED if the other
- * node is too old. Other errors include GN_E_UNREACHABLE, GN_E_TIMEOUT and GN_E_INVALID. On failure, `*fd` is -1. */
+ * node is too old. Other errors include GN_E_UNREACHABLE, GN_E_TIMEOUT and GN_E_INVALID. On failure, `*fd` is -1.
+ *
+ * The peer keeps about 192 streams open to one node, and 768 to all nodes. Further dials wait for a free stream within
+ * their 60 seconds. If 2,048 dials are already waiting, the function returns GN_E_FULL. Each stream or waiting dial
+ * uses two file descriptors. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_dial(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                  struct gn_peer_op **stream, int *fd, const char *remote,
                                                  const char *service);
@@ -586,9 +591,11 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_op_wait(struct gn_peer_op *op, char 
 /* Stores the bytes that a share or fetch has processed in `*done`, and the total in `*total`. The total is 0 while it
  * is unknown. Both numbers are 0 for other operations. */
 GN_EXPORT void gn_peer_op_progress(struct gn_peer_op *op, uint64_t *done, uint64_t *total);
-/* Return the result of an operation that has succeeded, or NULL if there is no result of that type. The result is valid
- * until gn_peer_op_free. */
+/* Returns the key, link or path that an operation has produced, or NULL if the operation has not succeeded or has no
+ * such result. The text is valid until gn_peer_op_free. */
 GN_EXPORT const char *gn_peer_op_text(struct gn_peer_op *op);
+/* Returns the entry that an operation has read or written, or NULL if the operation has not succeeded or has no such
+ * result. The entry is valid until gn_peer_op_free. */
 GN_EXPORT const struct gn_peer_entry *gn_peer_op_entry(struct gn_peer_op *op);
 /* Attaches a pointer to `op`, so that you can find your own state after gn_peer_next_ready. */
 GN_EXPORT void gn_peer_op_set_data(struct gn_peer_op *op, void *data);

@@ -333,7 +333,8 @@ static enum gn_err parse_open(const struct gn_node *n, struct gn_service_remote 
     return other || gn_id_eq(&peer, gn_host_id(n->host)) ? GN_E_INVALID : GN_OK;
 }
 
-struct gn_bridge *gn_api_stream_dial(struct gn_node *n, struct gn_api_call *call, const struct gn_api_stream_open *req)
+struct gn_bridge *gn_api_stream_dial(struct gn_node *n, struct gn_api_call *call, const struct gn_api_stream_open *req,
+                                     bool waits)
 {
     struct gn_service_remote remote;
     struct gn_bridge *b = NULL;
@@ -345,7 +346,8 @@ struct gn_bridge *gn_api_stream_dial(struct gn_node *n, struct gn_api_call *call
         gn_api_fail(call, err, why);
         return NULL;
     }
-    err = gn_bridge_dial(&n->streams->bridges, &b, &remote, NULL);
+    err = waits ? gn_bridge_dial_or_wait(&n->streams->bridges, &b, &remote)
+                : gn_bridge_dial(&n->streams->bridges, &b, &remote, NULL);
     if (err) {
         gn_api_fail(call, err, err == GN_E_FULL ? "this node has too many open streams" : NULL);
         return NULL;
@@ -387,7 +389,7 @@ static void attach_call(struct gn_bridge *b, struct gn_api_call *call)
 
 static void stream_open(void *node, struct gn_api_call *call, const struct gn_api_stream_open *req)
 {
-    struct gn_bridge *b = gn_api_stream_dial(node, call, req);
+    struct gn_bridge *b = gn_api_stream_dial(node, call, req, false);
     if (b)
         attach_call(b, call);
 }

@@ -13,8 +13,10 @@
 
 extern const struct gn_api_ops gn_api_streams_ops;
 
-/* Opens a stream to the service req->service of req->peer. */
-struct gn_bridge *gn_api_stream_dial(struct gn_node *n, struct gn_api_call *call, const struct gn_api_stream_open *req);
+/* Opens a stream to the service req->service of req->peer. If too many streams are open, the dial waits if `waits`
+ * is true, and otherwise fails. */
+struct gn_bridge *gn_api_stream_dial(struct gn_node *n, struct gn_api_call *call, const struct gn_api_stream_open *req,
+                                     bool waits);
 /* Returns the waiting stream req->number of the service req->service. Call gn_bridge_respond after attaching. */
 struct gn_bridge *gn_api_stream_claim(struct gn_node *n, struct gn_api_call *call,
                                       const struct gn_api_stream_open *req);

@@ -15,9 +15,9 @@ static enum gn_err make_absolute(char out[PATH_MAX], char why[GN_PEER_WHY_MAX], 
 {
     char folder[PATH_MAX] = "";
     int len = -1;
-    if (path[0] == '/' || getcwd(folder, sizeof folder))
+    if (path && *path && (path[0] == '/' || getcwd(folder, sizeof folder)))
         len = snprintf(out, PATH_MAX, "%s%s%s", folder, *folder ? "/" : "", path);
-    return gn_peer_explain(why, *path && len > 0 && len < PATH_MAX ? GN_OK : GN_E_INVALID, type->failure, subject,
+    return gn_peer_explain(why, len > 0 && len < PATH_MAX ? GN_OK : GN_E_INVALID, type->failure, subject,
                            "invalid path: it is empty or too long, or the current directory is inaccessible");
 }
 

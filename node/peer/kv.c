@@ -18,11 +18,6 @@ _Static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSIO
                    (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
                "the public conditions must have the values of the node's conditions");
 
-static struct gn_slice optional_text(const char *text)
-{
-    return gn_slice_str(text ? text : "");
-}
-
 /* Fails the operation and returns false if `key` is invalid. Some spaces have a lower limit on key length, which the
  * node checks later. */
 static bool check_key(struct gn_peer_op *op, struct gn_slice key)
@@ -40,7 +35,7 @@ static bool check_key(struct gn_peer_op *op, struct gn_slice key)
 
 static void begin_get(struct gn_peer_op *op)
 {
-    struct gn_api_kv_key request = {.key = optional_text(op->args.subject)};
+    struct gn_api_kv_key request = {.key = gn_slice_str(op->args.subject)};
     if (check_key(op, request.key) && gn_peer_resolve_space(op, &request.space))
         gn_api_kv_ops.kv_get(op->peer->node, &op->call, &request);
 }
@@ -76,7 +71,7 @@ enum gn_err gn_peer_start_kv_get(struct gn_peer *peer, char why[GN_PEER_WHY_MAX]
 static bool check_write(struct gn_peer_op *op, const struct gn_peer_write *w)
 {
     if ((unsigned)w->condition <= GN_PEER_IF_ABSENT)
-        return check_key(op, optional_text(w->key));
+        return check_key(op, gn_slice_str(w->key));
     gn_api_fail(&op->call, GN_E_INVALID, "unknown condition: expected a value of enum gn_peer_condition");
     return false;
 }
@@ -86,7 +81,7 @@ static bool check_write(struct gn_peer_op *op, const struct gn_peer_write *w)
 static bool read_write(struct gn_peer_op *op, struct gn_api_kv_write *out)
 {
     const struct gn_peer_write *w = op->args.writes;
-    *out = (struct gn_api_kv_write){.key = optional_text(w->key),
+    *out = (struct gn_api_kv_write){.key = gn_slice_str(w->key),
                                     .value = gn_slice_of(w->value, w->len),
                                     .ttl_s = w->ttl_s,
                                     .cond = (enum gn_api_kv_if)w->condition,
@@ -150,7 +145,7 @@ enum gn_err gn_peer_kv_delete(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
 
 static void begin_delete_prefix(struct gn_peer_op *op)
 {
-    struct gn_api_kv_prefix request = {.prefix = optional_text(op->args.subject), .wait = op->args.number};
+    struct gn_api_kv_prefix request = {.prefix = gn_slice_str(op->args.subject), .wait = op->args.number};
     if (gn_peer_resolve_space(op, &request.space))
         gn_api_kv_prefix_ops.kv_del_prefix(op->peer->node, &op->call, &request);
 }
@@ -247,7 +242,7 @@ enum gn_err gn_peer_kv_batch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], co
 static void begin_list(struct gn_peer_op *op)
 {
     struct gn_api_kv_list request = {
-        .prefix = optional_text(op->args.subject), .after = optional_text(op->args.text), .limit = LIST_MAX};
+        .prefix = gn_slice_str(op->args.subject), .after = gn_slice_str(op->args.text), .limit = LIST_MAX};
     if (request.prefix.len > GN_API_KV_KEY_MAX || request.after.len > GN_API_KV_KEY_MAX) {
         gn_api_fail(&op->call, GN_E_LIMIT, "the prefix or the starting key is longer than any key");
         return;
@@ -302,7 +297,7 @@ enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], str
 
 static void start_watch(struct gn_peer_op *op, bool marks)
 {
-    struct gn_api_kv_watch request = {.prefix = optional_text(op->args.subject),
+    struct gn_api_kv_watch request = {.prefix = gn_slice_str(op->args.subject),
                                       .resume = op->args.number != GN_PEER_WATCH_NEW,
                                       .after = op->args.number};
     if (gn_peer_resolve_space(op, &request.space))

@@ -266,6 +266,8 @@ enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
                               void *data)
 {
     static const struct gn_peer_op_type type = {.failure = "cannot subscribe to", .begin = begin_subscribe};
+    if (!fn)
+        return gn_peer_explain(why, GN_E_INVALID, type.failure, topic, "expected a callback, got NULL");
     struct gn_peer_subscription *s = malloc(sizeof *s);
     if (!s)
         return gn_peer_explain(why, GN_E_NO_MEMORY, type.failure, topic, gn_err_text(GN_E_NO_MEMORY));

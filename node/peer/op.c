@@ -103,6 +103,7 @@ static void release_op(struct gn_peer_op *op)
 struct arena {
     char *base;
     size_t used;
+    bool has_null_data; /* True if a value has a length, but its pointer is NULL. */
 };
 
 static void *reserve(struct arena *a, size_t size)
@@ -116,7 +117,9 @@ static void *reserve(struct arena *a, size_t size)
 static void *copy_bytes(struct arena *a, const void *bytes, size_t len)
 {
     void *copy = reserve(a, len);
-    if (copy && len > 0)
+    if (!bytes && len > 0)
+        a->has_null_data = true;
+    else if (copy && len > 0)
         memcpy(copy, bytes, len);
     return copy;
 }
@@ -133,7 +136,7 @@ static struct gn_peer_op *lay_out_op(struct arena *a, const struct gn_peer_op_ty
     struct gn_peer_op *op = reserve(a, sizeof *op);
     void *state = reserve(a, type->state_size);
     struct gn_peer_args args = *from;
-    args.subject = copy_text(a, from->subject);
+    args.subject = copy_text(a, from->subject ? from->subject : "");
     args.space = copy_text(a, from->space);
     args.text = copy_text(a, from->text);
     args.data.data = copy_bytes(a, from->data.data, from->data.len);
@@ -256,9 +259,10 @@ void gn_peer_op_complete_input(struct gn_peer_op *op)
 
 enum gn_err gn_peer_op_push_change(struct gn_peer_op *op, struct gn_peer_entry *change)
 {
+    const size_t max = op->type->changes_max ? op->type->changes_max : CHANGES_MAX;
     struct change *c = change ? calloc(1, sizeof *c) : NULL;
     gn_peer_lock(op->peer);
-    const enum gn_err err = !c ? GN_E_NO_MEMORY : op->changes_len == CHANGES_MAX ? GN_E_FULL : GN_OK;
+    const enum gn_err err = !c ? GN_E_NO_MEMORY : op->changes_len == max ? GN_E_FULL : GN_OK;
     if (!err) {
         c->entry = change;
         gn_list_push_back(&op->changes, &c->node);
@@ -389,6 +393,9 @@ enum gn_err gn_peer_op_start_private(struct gn_peer *p, char why[GN_PEER_WHY_MAX
     (void)lay_out_op(&size, type, args);
     if (size.used > ARGS_MAX)
         return gn_peer_explain(why, GN_E_LIMIT, type->failure, args->subject, "the data is too large");
+    if (size.has_null_data)
+        return gn_peer_explain(why, GN_E_INVALID, type->failure, args->subject,
+                               "the data is NULL, but its length is not 0");
     struct arena memory = {.base = calloc(1, size.used)};
     if (!memory.base)
         return gn_peer_explain(why, GN_E_NO_MEMORY, type->failure, args->subject, gn_err_text(GN_E_NO_MEMORY));

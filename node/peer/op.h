@@ -11,7 +11,8 @@
 
 /* The arguments of an operation. Unused fields are zero. */
 struct gn_peer_args {
-    const char *subject; /* The operation's main input, such as a key, address or link. Error messages quote it. */
+    /* The operation's main input, such as a key, address or link. Error messages quote it. NULL is copied as "". */
+    const char *subject;
     const char *space;
     /* An additional string argument, such as a path or a ticket, depending on the type of the operation. */
     const char *text;
@@ -39,7 +40,8 @@ struct gn_peer_op_type {
      * gn_peer_close. */
     void (*stop)(struct gn_peer_op *op, bool cancelled);
     enum gn_peer_result_kind result_kind;
-    size_t state_size; /* Size of `op->state`. */
+    size_t state_size;  /* Size of `op->state`. */
+    size_t changes_max; /* Maximum number of unread changes. 0 selects the limit of a watch. */
 };
 
 struct gn_peer_op {

@@ -88,7 +88,8 @@ enum gn_err gn_peer_space_join(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], 
      * secret. */
     static const struct gn_peer_op_type type = {
         .failure = "cannot join the space", .begin = begin_join, .copy_result = copy_space_id};
-    return gn_peer_op_run_text(peer, why, id, GN_PEER_KEY_MAX, &type, &(struct gn_peer_args){.text = ticket});
+    return gn_peer_op_run_text(peer, why, id, GN_PEER_KEY_MAX, &type,
+                               &(struct gn_peer_args){.text = ticket ? ticket : ""});
 }
 
 static void begin_wait(struct gn_peer_op *op)

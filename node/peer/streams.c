@@ -68,7 +68,7 @@ static void begin_dial(struct gn_peer_op *op)
 {
     const struct gn_api_stream_open request = {.peer = gn_slice_str(op->args.text),
                                                .service = gn_slice_str(op->args.subject)};
-    (void)attach_socket(op, gn_api_stream_dial(op->peer->node, &op->call, &request));
+    (void)attach_socket(op, gn_api_stream_dial(op->peer->node, &op->call, &request, true));
 }
 
 static void begin_accept(struct gn_peer_op *op)
@@ -121,7 +121,7 @@ static enum gn_err await_stream(char why[GN_PEER_WHY_MAX], struct gn_peer_op **s
 /* Error messages quote the service instead of `remote`, because `remote` can be a secret ticket. */
 static struct gn_peer_args dial_args(const char *remote, const char *service)
 {
-    return (struct gn_peer_args){.subject = service ? service : "", .text = remote ? remote : ""};
+    return (struct gn_peer_args){.subject = service, .text = remote};
 }
 
 enum gn_err gn_peer_dial(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **stream, int *fd,
@@ -177,13 +177,15 @@ static void begin_listen(struct gn_peer_op *op)
         gn_api_streams_ops.expose(op->peer->node, &op->call, &request);
 }
 
-static const struct gn_peer_op_type listen_op = {
-    .failure = "cannot offer the service", .begin = begin_listen, .part = on_service_event};
+static const struct gn_peer_op_type listen_op = {.failure = "cannot offer the service",
+                                                 .begin = begin_listen,
+                                                 .part = on_service_event,
+                                                 .changes_max = GN_BRIDGES_MAX};
 
 enum gn_err gn_peer_listen(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **listener,
                            const char *service, const char *const *allow, unsigned flags)
 {
-    const struct gn_peer_args args = {.subject = service ? service : "", .number = flags, .pointer = &allow};
+    const struct gn_peer_args args = {.subject = service, .number = flags, .pointer = &allow};
     return gn_peer_op_open(peer, why, listener, &listen_op, &args);
 }
 

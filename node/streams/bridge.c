@@ -124,6 +124,7 @@ static void free_bridge(struct gn_bridge *b)
     GN_CHECK(b->ended && !b->link && all->len > 0);
     gn_list_remove(&b->node);
     all->len--;
+    all->inbound_len -= b->inbound;
     if (all->batched == b || all->len == 0) {
         all->batched = NULL;
         gn_buffer_fini(&all->batch, all->alloc);
@@ -516,30 +517,33 @@ static bool is_ending(const struct gn_bridge *b)
                           (b->link && b->incoming == GN_BRIDGE_FLOWING && gn_link_is_over(b->link)));
 }
 
+/* Neither inbound nor outbound streams may use more than three quarters of the total limit, so that neither kind can
+ * starve the other. */
+static bool node_has_capacity(const struct gn_bridges *all, bool inbound)
+{
+    const size_t same_direction = inbound ? all->inbound_len : all->len - all->inbound_len;
+    return all->len < all->max && same_direction < all->max - all->max / 4;
+}
+
 bool gn_bridges_has_capacity(const struct gn_bridges *all, const struct gn_id *peer, const char *service, bool inbound)
 {
     const size_t per_peer = GN_BRIDGES_PER_PEER + (inbound ? INBOUND_SLACK : 0);
-    size_t same_direction = 0, same_peer = 0, same_service = 0, opening = 0;
+    size_t same_peer = 0, same_service = 0, opening = 0;
+    if (!node_has_capacity(all, inbound))
+        return false;
     GN_LIST_FOR (n, &all->list) {
         const struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
         const bool same = b->inbound == inbound && gn_id_eq(&b->peer, peer);
-        same_direction += b->inbound == inbound;
         same_peer += same && !is_ending(b);
         same_service += same && !is_ending(b) && strcmp(b->request.name, service) == 0;
         opening += same && !b->open && !inbound;
     }
     const size_t reserve = same_service < FEW_STREAMS ? GN_BRIDGES_RESERVE : 0;
-    /* Neither inbound nor outbound streams may use more than three quarters of the total limit, so that neither kind
-     * can starve the other. */
-    return all->len < all->max && same_direction < all->max - all->max / 4 && same_peer < per_peer + reserve &&
-           opening < GN_BRIDGES_OPENING_MAX + reserve;
+    return same_peer < per_peer + reserve && opening < GN_BRIDGES_OPENING_MAX + reserve;
 }
 
-static enum gn_err new_bridge(struct gn_bridges *all, struct gn_bridge **out, const struct gn_id *peer,
-                              const char *service, bool inbound)
+static enum gn_err new_bridge(struct gn_bridges *all, struct gn_bridge **out, const struct gn_id *peer, bool inbound)
 {
-    if (!gn_bridges_has_capacity(all, peer, service, inbound))
-        return GN_E_FULL;
     *out = gn_alloc_zeroed(all->alloc, 1, sizeof **out);
     if (!*out)
         return GN_E_NO_MEMORY;
@@ -553,6 +557,7 @@ static void register_bridge(struct gn_bridge *b, const struct gn_bridge_observer
     b->owner = owner;
     b->number = ++b->all->last_number;
     gn_list_push_back(&b->all->list, &b->node);
+    b->all->inbound_len += b->inbound;
     if (b->all->len++ == 0)
         schedule_tick(b->all);
 }
@@ -561,6 +566,9 @@ static void register_bridge(struct gn_bridge *b, const struct gn_bridge_observer
 static enum gn_err send_request(struct gn_bridge *b)
 {
     uint8_t request[GN_SERVICE_REQUEST_MAX];
+    for (size_t i = 0; i < b->hints_len; i++)
+        gn_links_hint(b->all->links, &(struct gn_contact){.id = b->peer, .addr = b->hints[i]});
+    b->hints_len = 0;
     const enum gn_err err =
         gn_links_open(b->all->links, &b->link, &(struct gn_contact){.id = b->peer}, GN_LINK_SERVICE, &link_ops, b);
     if (err)
@@ -573,10 +581,10 @@ static enum gn_err send_request(struct gn_bridge *b)
     return GN_OK;
 }
 
-static void redial(struct gn_bridge *b)
+/* Sends the request of a bridge whose endpoint may already be attached. */
+static void resume_dial(struct gn_bridge *b)
 {
     GN_CHECK(!b->inbound && !b->open);
-    b->redials++;
     const enum gn_err err = send_request(b);
     if (err)
         end_bridge(b, err, err == GN_E_CLOSED ? "the node is stopping" : gn_err_text(err));
@@ -584,21 +592,37 @@ static void redial(struct gn_bridge *b)
         b->ops->resume(b->end);
 }
 
+static void redial(struct gn_bridge *b)
+{
+    b->redials++;
+    resume_dial(b);
+}
+
+static enum gn_err new_dial(struct gn_bridges *all, struct gn_bridge **out, const struct gn_service_remote *remote)
+{
+    const enum gn_err err = new_bridge(all, out, &remote->peer, false);
+    if (err)
+        return err;
+    struct gn_service_request *request = &(*out)->request;
+    memcpy((*out)->hints, remote->hints, sizeof remote->hints);
+    (*out)->hints_len = remote->hints_len;
+    (void)snprintf(request->name, sizeof request->name, "%s", remote->name);
+    request->framed = true;
+    randombytes_buf(request->nonce, sizeof request->nonce);
+    if (remote->has_key)
+        gn_link_service_prove(request, remote->key, &all->self, &remote->peer);
+    return GN_OK;
+}
+
 enum gn_err gn_bridge_dial(struct gn_bridges *all, struct gn_bridge **out, const struct gn_service_remote *remote,
                            const struct gn_bridge_observer *owner)
 {
     struct gn_bridge *b = NULL;
-    enum gn_err err = new_bridge(all, &b, &remote->peer, remote->name, false);
-    if (err)
-        return err;
-    for (size_t i = 0; i < remote->hints_len; i++)
-        gn_links_hint(all->links, &(struct gn_contact){.id = remote->peer, .addr = remote->hints[i]});
-    (void)snprintf(b->request.name, sizeof b->request.name, "%s", remote->name);
-    b->request.framed = true;
-    randombytes_buf(b->request.nonce, sizeof b->request.nonce);
-    if (remote->has_key)
-        gn_link_service_prove(&b->request, remote->key, &all->self, &remote->peer);
-    err = send_request(b);
+    if (!gn_bridges_has_capacity(all, &remote->peer, remote->name, false))
+        return GN_E_FULL;
+    enum gn_err err = new_dial(all, &b, remote);
+    if (!err)
+        err = send_request(b);
     if (err) {
         gn_alloc_free(all->alloc, b);
         return err;
@@ -626,7 +650,9 @@ enum gn_err gn_bridge_accept(struct gn_bridges *all, struct gn_bridge **out, str
 {
     if (request->framed && was_admitted(all, request->nonce))
         return GN_E_EXISTS;
-    const enum gn_err err = new_bridge(all, out, &gn_link_peer(link)->id, request->name, true);
+    if (!gn_bridges_has_capacity(all, &gn_link_peer(link)->id, request->name, true))
+        return GN_E_FULL;
+    const enum gn_err err = new_bridge(all, out, &gn_link_peer(link)->id, true);
     if (err)
         return err;
     (*out)->link = link;
@@ -641,6 +667,66 @@ void gn_bridge_attach(struct gn_bridge *b, const struct gn_bridge_end *ops, void
     GN_CHECK(!ops || !b->ops); /* An endpoint must be detached before another is attached. */
     b->ops = ops;
     b->end = end;
+}
+
+/* ---- Dials that wait for capacity ---- */
+
+enum gn_err gn_bridge_dial_or_wait(struct gn_bridges *all, struct gn_bridge **out,
+                                   const struct gn_service_remote *remote)
+{
+    /* A full queue must not block the dials to other peers. */
+    if (all->waiting_len == GN_BRIDGES_WAITING_MAX ||
+        (all->waiting_len == 0 && gn_bridges_has_capacity(all, &remote->peer, remote->name, false)))
+        return gn_bridge_dial(all, out, remote, NULL);
+    const enum gn_err err = new_dial(all, out, remote);
+    if (err)
+        return err;
+    gn_list_push_back(&all->waiting, &(*out)->node);
+    all->waiting_len++;
+    schedule_tick(all);
+    return GN_OK;
+}
+
+static void stop_waiting(struct gn_bridge *b)
+{
+    gn_list_remove(&b->node);
+    b->all->waiting_len--;
+    register_bridge(b, NULL);
+}
+
+/* Some destinations that have no capacity, so that their streams are not counted again for each waiting dial. */
+struct busy_services {
+    const struct gn_bridge *dials[16];
+    size_t len;
+};
+
+static bool must_wait(struct busy_services *busy, const struct gn_bridge *b)
+{
+    for (size_t i = 0; i < busy->len; i++)
+        if (gn_id_eq(&busy->dials[i]->peer, &b->peer) && strcmp(busy->dials[i]->request.name, b->request.name) == 0)
+            return true;
+    if (gn_bridges_has_capacity(b->all, &b->peer, b->request.name, false))
+        return false;
+    if (busy->len < GN_ARRAY_LEN(busy->dials))
+        busy->dials[busy->len++] = b;
+    return true;
+}
+
+static void check_waiting(struct gn_bridges *all, gn_time_us now)
+{
+    struct busy_services busy = {0};
+    GN_LIST_FOR_SAFE (n, after, &all->waiting) {
+        struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
+        if (gn_time_sub(now, b->started) > OPEN_TIMEOUT)
+            end_bridge(b, GN_E_TIMEOUT, "this node has too many open streams, and the dial has waited for 60 s");
+        if (!b->ended && must_wait(&busy, b))
+            continue;
+        stop_waiting(b);
+        if (b->ended)
+            free_bridge(b);
+        else
+            resume_dial(b);
+    }
 }
 
 /* ---- The timer ---- */
@@ -692,6 +778,7 @@ static void on_tick(void *data)
         if (b->ended)
             free_bridge(b);
     }
+    check_waiting(all, now);
     if (all->len == 0)
         gn_alarm_stop(&all->timer);
     else if (soon)
@@ -705,6 +792,7 @@ void gn_bridges_init(struct gn_bridges *all)
     const bool low = getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur / 2 < GN_BRIDGES_MAX;
     all->max = low ? (size_t)files.rlim_cur / 2 : GN_BRIDGES_MAX;
     gn_list_init(&all->list);
+    gn_list_init(&all->waiting);
     gn_group_init(&all->group, all->loop, NULL, NULL, NULL);
     gn_alarm_init(&all->timer, &all->group, on_tick, all);
     (void)uv_idle_init(all->loop, &all->flusher);
@@ -713,6 +801,8 @@ void gn_bridges_init(struct gn_bridges *all)
 
 void gn_bridges_close(struct gn_bridges *all, void (*closed)(void *data), void *data)
 {
+    for (struct gn_list_node *n; (n = gn_list_first(&all->waiting));)
+        stop_waiting(GN_CONTAINER_OF(n, struct gn_bridge, node));
     for (struct gn_list_node *n; (n = gn_list_first(&all->list));) {
         struct gn_bridge *b = GN_CONTAINER_OF(n, struct gn_bridge, node);
         end_bridge(b, GN_E_CLOSED, "the node is stopping");

@@ -32,6 +32,8 @@
 /* Beyond each of the two limits above, this many streams are reserved for services that have few streams. A hung
  * service therefore cannot lock out the other services of its peer. */
 #define GN_BRIDGES_RESERVE 16U
+/* Maximum number of dials that wait until the limits above allow another stream. */
+#define GN_BRIDGES_WAITING_MAX 2048U
 /* Number of failed inbound streams whose nonces are remembered. A new nonce replaces the oldest. */
 #define GN_BRIDGES_NONCES 256U
 /* Buffer size for the message that explains why a stream ended. The message must fit into a WebSocket Close frame. */
@@ -86,6 +88,8 @@ struct gn_bridge {
     uint64_t number;
     struct gn_id peer;
     struct gn_service_request request;
+    struct gn_addr hints[GN_SPEC_HINTS_MAX]; /* The peer's addresses, until a dial sends its first request. */
+    size_t hints_len;
     bool inbound;
     bool open; /* The response GN_SERVICE_OPEN has been sent or received. */
     /* True if connecting to the service's local socket failed. The stream stays open only until the error response
@@ -136,7 +140,9 @@ struct gn_bridges {
     void (*on_capacity)(void *data); /* Called when gn_bridges_has_capacity may have become true. */
     void *data;
     struct gn_list list;
-    size_t len, max;
+    size_t len, inbound_len, max;
+    struct gn_list waiting; /* Dials that have no stream yet, oldest first. They are not in `list`. */
+    size_t waiting_len;
     uint64_t last_number;
     struct gn_bridge_counters counters;
     uint8_t nonces[GN_BRIDGES_NONCES][GN_SERVICE_NONCE_BYTES];
@@ -165,6 +171,10 @@ void gn_bridges_abort_owned(struct gn_bridges *all, const struct gn_bridge_obser
 GN_MUST_CHECK enum gn_err gn_bridge_dial(struct gn_bridges *all, struct gn_bridge **out,
                                          const struct gn_service_remote *remote,
                                          const struct gn_bridge_observer *owner);
+/* Works like gn_bridge_dial, but the bridge waits while too many streams are open. The wait counts towards the time
+ * limit for opening. Returns GN_E_FULL if GN_BRIDGES_WAITING_MAX dials are waiting. */
+GN_MUST_CHECK enum gn_err gn_bridge_dial_or_wait(struct gn_bridges *all, struct gn_bridge **out,
+                                                 const struct gn_service_remote *remote);
 /* Creates a bridge for an inbound stream whose request has passed the access check. Call gn_bridge_attach next.
  * Returns GN_E_FULL if too many streams are open, and GN_E_EXISTS if the request was admitted before. Can also return
  * GN_E_NO_MEMORY. */

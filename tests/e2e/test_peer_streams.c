@@ -231,6 +231,72 @@ static void a_forked_child_keeps_only_the_applications_descriptors(void **state)
     expect_text(&r->accepted, "child");
 }
 
+#define MANY 250 /* This is more than the limits on opening and on open streams. */
+
+static void start_many(struct rig *r, struct end dials[MANY])
+{
+    listen_for_client(r);
+    for (size_t i = 0; i < MANY; i++) {
+        ASSERT_OK(gn_peer_start_dial(r->client, r->why, &dials[i].op, &dials[i].fd, r->address, "app"));
+        assert_int_equal(send(dials[i].fd, "request", 7, MSG_NOSIGNAL), 7);
+        assert_int_equal(shutdown(dials[i].fd, SHUT_WR), 0);
+    }
+}
+
+static void dials_beyond_the_limits_wait_for_a_free_stream(void **state)
+{
+    struct rig *r = *state;
+    struct end dials[MANY], accepted[MANY];
+    size_t answered = 0;
+    start_many(r, dials);
+    for (size_t i = 0; i < MANY; i++) {
+        ASSERT_OK(gn_peer_accept(r->listener, r->why, &accepted[i].op, &accepted[i].fd, NULL, PATIENCE_MS));
+        for (; i >= 191 && answered <= i; answered++) { /* No stream ends before 192 are open. */
+            expect_text(&accepted[answered], "request");
+            assert_int_equal(send(accepted[answered].fd, "response", 8, MSG_NOSIGNAL), 8);
+            assert_int_equal(close(accepted[answered].fd), 0);
+        }
+    }
+    for (size_t i = 0; i < MANY; i++) {
+        expect_text(&dials[i], "response");
+        expect_end(&dials[i], GN_OK);
+        release(&dials[i]);
+    }
+    for (size_t i = 0; i < MANY; i++)
+        gn_peer_op_free(accepted[i].op);
+}
+
+static void waiting_dials_block_no_other_service_and_can_be_cancelled(void **state)
+{
+    struct rig *r = *state;
+    struct end dials[MANY];
+    start_many(r, dials);
+    assert_int_equal(gn_peer_dial(r->client, r->why, &r->dialled.op, &r->dialled.fd, r->address, "other"),
+                     GN_E_REFUSED);
+    gn_peer_op_cancel(dials[MANY - 1].op);
+    assert_int_equal(gn_peer_op_wait(dials[MANY - 1].op, NULL, PATIENCE_MS), GN_E_CANCELLED);
+    ASSERT_OK(gn_peer_close(r->client));
+    r->client = NULL;
+    assert_int_equal(gn_peer_op_wait(dials[MANY - 2].op, NULL, 0), GN_E_CANCELLED);
+    for (size_t i = 0; i < MANY; i++)
+        release(&dials[i]);
+}
+
+static void one_write_can_be_larger_than_all_buffers(void **state)
+{
+    static char data[8 << 20];
+    struct rig *r = *state;
+    int status = -1;
+    listen_for_client(r);
+    connect_to(r, r->address);
+    const pid_t child = fork();
+    if (child == 0)
+        _exit(write(r->dialled.fd, data, sizeof data) != (ssize_t)sizeof data);
+    assert_int_equal(recv(r->accepted.fd, data, sizeof data, MSG_WAITALL), sizeof data);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -240,6 +306,9 @@ int main(void)
         TEST(a_truncated_stream_never_looks_complete),
         TEST(only_admitted_callers_are_accepted),
         TEST(a_forked_child_keeps_only_the_applications_descriptors),
+        TEST(dials_beyond_the_limits_wait_for_a_free_stream),
+        TEST(waiting_dials_block_no_other_service_and_can_be_cancelled),
+        TEST(one_write_can_be_larger_than_all_buffers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
