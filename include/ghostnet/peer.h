@@ -19,7 +19,7 @@
  * the user. On success, it receives an empty string. `why` may be NULL. Besides the errors that are listed for each
  * function, a call can return GN_E_NO_MEMORY, GN_E_FULL if GN_PEER_OPS_MAX operations are running, and GN_E_CLOSED
  * or GN_E_CANCELLED if another thread closes the peer. The library prints nothing and installs no signal handlers.
- * A required string that is NULL is treated as an empty string.
+ * A required string that is NULL causes an error.
  *
  * Ownership. The library copies all arguments before a function returns. A result that is returned through a pointer
  * to a pointer belongs to the caller, and is set to NULL on failure. Unless a function says otherwise, one call of

@@ -174,6 +174,8 @@ enum gn_err gn_peer_space_revoke(struct gn_peer *peer, char why[GN_PEER_WHY_MAX]
                                  unsigned flags)
 {
     static const struct gn_peer_op_type type = {.failure = "cannot revoke the writer", .begin = begin_revoke};
+    if (!writer) /* An empty name would select a writer that has no name. */
+        return gn_peer_explain(why, GN_E_INVALID, type.failure, NULL, "expected a name or an id, got NULL");
     return gn_peer_op_run(peer, why, NULL, &type,
                           &(struct gn_peer_args){.subject = writer, .space = space, .number = flags});
 }

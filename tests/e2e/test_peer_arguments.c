@@ -82,9 +82,8 @@ static void invalid_strings_are_errors(void **state)
         FAILS(gn_peer_listen, &op, bad, NULL, GN_PEER_LISTEN_ANYONE);
         FAILS(gn_peer_listen, &op, "other", (const char *[]){bad, NULL}, 0);
         FAILS(gn_peer_service_ticket, &text, bad, "name", 0);
-        RETURNS(gn_peer_service_ticket, &text, "app", bad, UINT32_MAX);
-        free(text);
-        RETURNS(gn_peer_service_revoke_ticket, "app", bad);
+        FAILS(gn_peer_service_ticket, &text, "app", bad, UINT32_MAX);
+        FAILS(gn_peer_service_revoke_ticket, "app", bad);
         FAILS(gn_peer_service_revoke_ticket, bad, "name");
         FAILS(gn_peer_service_revoke_peer, "app", bad);
         FAILS(gn_peer_service_revoke_peer, bad, team);
@@ -104,7 +103,6 @@ static void use_text_in_space(const char *space, const char *bad)
     FAILS(gn_peer_kv_batch, space, &(struct gn_peer_write){.key = bad}, 1, 0);
     FAILS(gn_peer_kv_hold, &op, space, &(struct gn_peer_write){.key = bad});
     FAILS(gn_peer_kv_dismiss, space, bad, UINT64_MAX);
-    FAILS(gn_peer_space_revoke, space, bad, 0);
     RETURNS(gn_peer_kv_delete_prefix, NULL, space, bad, 0);
     RETURNS(gn_peer_kv_list, &entries, space, bad, bad);
     free(entries);
@@ -116,6 +114,8 @@ static void use_text_in_space(const char *space, const char *bad)
     gn_peer_op_free(op);
     RETURNS(gn_peer_space_ticket, &ticket, space, GN_PEER_WRITE, bad);
     free(ticket);
+    FAILS(gn_peer_space_revoke, space, NULL, 0);
+    RETURNS(gn_peer_space_revoke, space, bad, 0);
     RETURNS(gn_peer_space_rekey, &members, space,
             &(struct gn_peer_rekey){.without = (const char *[]){bad, NULL}, .flags = GN_PEER_REKEY_DRY_RUN});
     free(members);
