@@ -1,6 +1,7 @@
 # CMakeLists.txt - builds one static library per folder, and then the program, libghostnet and the tests.
 #
 # The rules are in these files:
+#   cmake/GnMinimal.cmake   the option that builds only the web library
 #   cmake/GnParts.cmake     options that disable HTTP/2, HTTP/3 and WebSocket
 #   cmake/GnFlags.cmake     compiler flags for warnings, sanitizers and hardening
 #   cmake/GnThird.cmake     one target for each third-party library
@@ -12,6 +13,7 @@
 #   cmake/GnFingerprint.cmake  a hash of the simulated code, which simulation plans record
 #   cmake/GnWorld.cmake     ghostnet-world, which simulates whole nodes
 #   cmake/GnManual.cmake    man pages and shell completions, which the program generates
+#   cmake/GnReference.cmake the library's man pages, which are generated from the headers
 #   cmake/GnPackaging.cmake systemd units
 #   cmake/GnTests.cmake     unit, step, e2e, lint and fuzz tests, benchmarks
 cmake_minimum_required(VERSION 3.25)
@@ -33,6 +35,8 @@ option(GN_DASHBOARD "Embed the web dashboard in the program" ON)
 set(GN_SANITIZE "" CACHE STRING "Value of -fsanitize, for example address,undefined")
 set(GN_PRESET "none" CACHE STRING "Name of the preset, shown by `ghostnet version`")
 
+list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
+include(GnMinimal)
 if(GN_TESTS AND NOT GN_PROGRAM)
     message(FATAL_ERROR "The tests require GN_PROGRAM. Add -DGN_TESTS=OFF to build without the program.")
 endif()
@@ -40,7 +44,6 @@ if(NOT GN_PROGRAM AND NOT GN_INSTALL)
     set_property(DIRECTORY PROPERTY EXCLUDE_FROM_ALL ON)
 endif()
 
-list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
 include(GnParts)
 include(GnFlags)
@@ -50,14 +53,18 @@ include(GnFolder)
 # The allowed dependencies. Each folder links only the libraries that are listed here, so a forbidden dependency causes a
 # link error in the folder's unit tests. `tests/lint` checks the #include lines against the same rules.
 gn_folder(base      THIRD gn_sodium)
-gn_folder(overlay   BELOW base                                THIRD gn_msgpack gn_sodium)
-gn_folder(storage   BELOW base                                THIRD gn_lmdb gn_nettle)
 gn_folder(transport BELOW base                                THIRD gn_quic gn_sodium gn_nettle gn_uv gn_nghttp2 gn_nghttp3 gn_zlib
                                                               gn_brotli gn_zstd gn_psl)
-gn_folder(rpc       BELOW base transport                      THIRD gn_jansson gn_qrencode)
-include(GnDashboard)
-gn_folder(node      BELOW base overlay storage transport rpc  THIRD gn_uv gn_sodium gn_jansson gn_zlib)
-gn_embed_assets(gn_node gn_web_assets web_page.c ${PROJECT_SOURCE_DIR}/node/web/page/*)
+if(GN_NODE)
+    gn_folder(overlay   BELOW base                                THIRD gn_msgpack gn_sodium)
+    gn_folder(storage   BELOW base                                THIRD gn_lmdb gn_nettle)
+    gn_folder(rpc       BELOW base transport                      THIRD gn_jansson gn_qrencode)
+    include(GnDashboard)
+    gn_folder(node      BELOW base overlay storage transport rpc  THIRD gn_uv gn_sodium gn_jansson gn_zlib)
+    gn_embed_assets(gn_node gn_web_assets web_page.c ${PROJECT_SOURCE_DIR}/node/web/page/*)
+else()
+    target_sources(gn_base PRIVATE node/peer/version.c)
+endif()
 
 if(GN_PROGRAM)
     gn_folder(sim   BELOW base overlay storage transport)
@@ -76,6 +83,7 @@ endif()
 
 include(GnLibrary)
 include(GnManual)
+include(GnReference)
 include(GnDocuments)
 include(GnPackaging)
 if(GN_TESTS)

@@ -33,7 +33,11 @@ function(gn_offer target name)
     target_compile_definitions(${target} INTERFACE _DEFAULT_SOURCE=)
     if(GN_INSTALL)
         install(TARGETS ${target} EXPORT ${target} DESTINATION ${CMAKE_INSTALL_LIBDIR}
-            INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} ${CMAKE_INSTALL_INCLUDEDIR}/ghostnet)
+            INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+        # This folder is searched last, because its util.h and types.h would hide other headers with those names.
+        set(last "$<INSTALL_PREFIX>")
+        cmake_path(APPEND last ${CMAKE_INSTALL_INCLUDEDIR} ghostnet)
+        target_compile_options(${target} INTERFACE "$<INSTALL_INTERFACE:$<$<COMPILE_LANGUAGE:C,CXX>:-idirafter${last}>>")
         install(EXPORT ${target} NAMESPACE ghostnet:: FILE ${target}.cmake DESTINATION ${package})
     endif()
 endfunction()
@@ -71,6 +75,9 @@ if(GN_SHARED)
         message(WARNING "The linker does not support version scripts, so libghostnet also exports its internal functions.")
     endif()
     gn_link_options_if_supported(ghostnet_shared PRIVATE -Wl,-z,defs -Wl,--exclude-libs,ALL)
+    if(NOT GN_NODE) # The version script also lists the node's functions.
+        gn_link_options_if_supported(ghostnet_shared PRIVATE -Wl,--undefined-version)
+    endif()
     set_target_properties(ghostnet_shared PROPERTIES
         VERSION ${PROJECT_VERSION} SOVERSION 1 LINK_DEPENDS ${map})
     gn_offer(ghostnet_shared ghostnet)

@@ -5,11 +5,11 @@
 #   -DGN_HTTP3=OFF      builds without nghttp3; nodes still use QUIC between each other
 #   -DGN_WEBSOCKET=OFF  also disables the dashboard, which needs WebSocket
 
-option(GN_HTTP2 "Build the HTTP/2 server and client" ON)
+option(GN_HTTP2 "Build the HTTP/2 server and client" ${GN_NODE})
 option(GN_HTTP3 "Build the HTTP/3 server and client" ON)
 option(GN_WEBSOCKET "Build the WebSocket server and client" ON)
 
-set(GN_LEFT_OUT "") # Regular expressions that match the source files to exclude.
+set(GN_LEFT_OUT ${GN_NODE_SOURCES}) # Regular expressions that match the source files to exclude.
 if(GN_HTTP2)
     list(APPEND GN_LEFT_OUT "/without/uv_http2\\.c$")
 else()

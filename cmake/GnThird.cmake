@@ -26,16 +26,18 @@ function(gn_third target)
 endfunction()
 
 gn_third(gn_sodium libsodium>=1.0.18)
-gn_third(gn_lmdb lmdb>=0.9.24)
 gn_third(gn_nettle nettle>=3.8)
-gn_third(gn_quic libngtcp2>=0.12.1 libngtcp2_crypto_gnutls>=0.12.1 gnutls>=3.7.9)
+if(GN_NODE)
+    gn_third(gn_quic libngtcp2>=0.12.1 libngtcp2_crypto_gnutls>=0.12.1 gnutls>=3.7.9)
+else()
+    gn_third(gn_quic gnutls>=3.7.9)
+endif()
 # The condition matches GN_LINUX in base/os_compat.h. The POSIX fallbacks do not use io_uring.
 if(CMAKE_SYSTEM_NAME MATCHES "^(Linux|Android)$" AND NOT GN_PORTABLE)
     gn_third(gn_uv libuv>=1.44 liburing>=2.3)
 else()
     gn_third(gn_uv libuv>=1.44)
 endif()
-gn_third(gn_jansson jansson>=2.14)
 # The target of a disabled protocol is empty (see GnParts.cmake).
 if(GN_HTTP2)
     gn_third(gn_nghttp2 libnghttp2>=1.52)
@@ -51,6 +53,16 @@ gn_third(gn_zlib zlib>=1.2.13)
 gn_third(gn_brotli libbrotlidec>=1.0.9 libbrotlienc>=1.0.9)
 gn_third(gn_zstd libzstd>=1.5.4)
 gn_third(gn_psl libpsl>=0.21)
+
+# Only the node needs the remaining libraries.
+if(NOT GN_NODE)
+    foreach(target gn_lmdb gn_jansson gn_qrencode gn_portmap gn_msgpack)
+        gn_third(${target})
+    endforeach()
+    return()
+endif()
+gn_third(gn_lmdb lmdb>=0.9.24)
+gn_third(gn_jansson jansson>=2.14)
 gn_third(gn_qrencode libqrencode>=4.1)
 
 # Port mapping: Debian's libnatpmp has no pkg-config file.

@@ -7,7 +7,7 @@ tmp=$(mktemp -d)
 trap 'jobs -p | xargs -r kill || :; rm -rf "$tmp"' EXIT
 
 cmake --install "$build" --prefix "$tmp/usr" >"$tmp/install.log" || { cat "$tmp/install.log"; exit 1; }
-for file in man/man1/ghostnet.1 man/man1/ghostnet-kv-put.1 man/man5/ghostnet-config.5 bash-completion/completions/ghostnet; do
+for file in man/man1/ghostnet.1 man/man1/ghostnet-kv-put.1 man/man3/gn_peer_new.3 man/man5/ghostnet-config.5 bash-completion/completions/ghostnet; do
     [ -s "$tmp/usr/share/$file" ] || { echo "share/$file is not installed"; exit 1; }
 done
 cat >"$tmp/user.c" <<'C'
