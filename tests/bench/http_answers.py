@@ -8,10 +8,6 @@ import sys
 
 from libserve import AS_JSON, CLIENT_CORE, HELLO, Server, ghostnet, idle_kb, show
 
-args = [a for a in sys.argv[1:] if a != "--json"]
-REQUESTS = int(args[0]) if args else 200000
-ROUNDS = int(args[1]) if len(args) > 1 else 3
-
 NGINX = """daemon off; worker_processes 1; pid {folder}/pid; error_log /dev/null; events { worker_connections 4096; }
 http { access_log off; keepalive_requests 1000000000; client_body_temp_path {folder}; proxy_temp_path {folder};
 fastcgi_temp_path {folder}; uwsgi_temp_path {folder}; scgi_temp_path {folder};
@@ -62,15 +58,18 @@ def load(server, connections, flags, requests):
 
 
 def main():
+    args = [a for a in sys.argv[1:] if a != "--json"]
+    requests = int(args[0]) if args else 200000
+    rounds = int(args[1]) if len(args) > 1 else 3
     for version, counts, flags, ask, kinds in CASES:
         for connections in counts:
             servers = [kind() for kind in kinds]
             figures = {s: [] for s in servers}
             try:
                 idle = {s: idle_kb(s, [(ask, HELLO.encode())]) for s in servers if connections == counts[-1]}
-                for turn in range(ROUNDS + 1):
+                for turn in range(rounds + 1):
                     for s in servers:
-                        took = load(s, connections, flags, REQUESTS if turn else REQUESTS // 10)
+                        took = load(s, connections, flags, requests if turn else requests // 10)
                         if turn:  # the first is a warm-up
                             figures[s].append(took)
                 for s in servers:
@@ -84,7 +83,8 @@ def main():
                 for s in servers:
                     s.close()
     if not AS_JSON:
-        print(f"{REQUESTS} requests, median of {ROUNDS} rounds after a warm-up; h2 with 10 streams a connection")
+        print(f"{requests} requests, median of {rounds} rounds after a warm-up; h2 with 10 streams a connection")
 
 
-main()
+if __name__ == "__main__":
+    main()
