@@ -6,8 +6,7 @@
 
 #include <ghostnet/web.h>
 
-/* Responds with the requested file. This is the last middleware instead of a route, because a route cannot match
- * paths of arbitrary depth. */
+/* Responds with the requested file. The last middleware receives every request, so this program needs no routes. */
 static bool serve_file(struct gn_exchange *x, const void *config)
 {
     gn_uv_http_files_answer(config, x, x->request.path);

@@ -24,6 +24,8 @@ struct gn_tls_cred;
 struct gn_uv_app;
 struct gn_uv_http_server;
 struct gn_uv_http_threads;
+struct gn_uv_remote;
+struct gn_uv_ws;
 struct uv_loop_s;
 
 /* ---- Requests and responses ---- */
@@ -77,8 +79,8 @@ struct gn_exchange_handler {
     void (*on_end)(struct gn_exchange *x);
     /* Called when the send queue has space again, after a write was rejected or filled more than half of the queue. */
     void (*on_room)(struct gn_exchange *x);
-    /* Called on tunnels when the server starts to drain. The handler should close the tunnel soon, because the
-     * server aborts it at the drain deadline. */
+    /* Called once when the server drains, if the response has not ended. An event stream, a long poll or a tunnel
+     * should end soon, because the server aborts it at the drain deadline. */
     void (*on_drain)(struct gn_exchange *x);
     /* Called last, when the exchange ends. `complete` is true if the entire response was passed to the operating
      * system. */
@@ -103,7 +105,8 @@ struct gn_exchange {
  * bytes. May call on_close before returning. */
 GN_EXPORT void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
-/* Requests the complete body, which is delivered to on_body. Call this function only inside on_request.
+/* Requests the complete body, which is delivered to on_body. Call this function inside on_request, or inside a route's
+ * handler.
  *
  * If the body is longer than `max` bytes, on_close is called with complete = false and the server responds with 413,
  * including any fields added by middleware. To apply one limit to many handlers before they start work, use
@@ -176,10 +179,14 @@ GN_EXPORT void gn_exchange_abort(struct gn_exchange *x);
  * which is then percent-decoded. "%2F" is therefore a slash inside a segment and never a separator. Literal segments
  * are compared with the undecoded path. If several routes match, the first one in the table wins.
  *
+ * A last segment {name...} matches a subtree, which is the rest of the path and may be empty. "/files/{path...}"
+ * matches "/files/" and "/files/a/b", but not "/files". The request gets status 400 if the decoded rest starts with a
+ * slash, or contains a ".." segment or a NUL byte.
+ *
  * The caller owns the route table and the match. The functions may be called from any thread.
  */
 
-#define GN_ROUTER_PARAMS_MAX 4U
+#define GN_ROUTER_PARAMS_MAX 4U  /* Size of the array `params`. gn_router_param also returns further parameters. */
 #define GN_ROUTER_TEXT_MAX 2048U /* Maximum total size of a path's decoded parameters in bytes. */
 #define GN_ROUTER_ALLOW_MAX 64U
 
@@ -190,10 +197,10 @@ struct gn_route {
 };
 
 struct gn_router_match {
-    /* 200 for a match. Otherwise 400 (invalid escape), 404, 405, 414 (parameters too long) or 501 (unknown method). */
+    /* 200 for a match. Otherwise 400 (invalid path), 404, 405, 414 (parameters too long) or 501 (unknown method). */
     unsigned status;
     const struct gn_route *route;                 /* The matching route, if `status` is 200. */
-    struct gn_slice params[GN_ROUTER_PARAMS_MAX]; /* Decoded parameters in pattern order. They point into `text`. */
+    struct gn_slice params[GN_ROUTER_PARAMS_MAX]; /* The first decoded parameters. They point into `text`. */
     size_t params_len;
     char allow[GN_ROUTER_ALLOW_MAX]; /* Value for the Allow field if `status` is 405, such as "GET, HEAD, PUT". */
     uint8_t text[GN_ROUTER_TEXT_MAX];
@@ -204,6 +211,14 @@ struct gn_router_match {
  * `allow` filled, so the caller can respond with 204 instead. */
 GN_EXPORT void gn_router_find(struct gn_router_match *out, const struct gn_route *routes, size_t routes_len,
                               enum gn_http_method method, struct gn_slice path);
+
+/* Returns the decoded path parameter {name} or {name...}, which points into `match` and has no terminating NUL. A
+ * pattern may have any number of parameters. If it has none of this name, the slice's `data` is NULL. */
+GN_EXPORT struct gn_slice gn_router_param(const struct gn_router_match *match, const char *name);
+/* Returns the end of the matched `path` that corresponds to the pattern's last segment. The result is percent-encoded
+ * and starts with a slash, as gn_uv_http_files_answer requires. For "/files/{path...}" and "/files/a/b", it is "/a/b".
+ */
+GN_EXPORT struct gn_slice gn_router_subpath(const struct gn_router_match *match, struct gn_slice path);
 
 /* Decodes the value of the query parameter `name` into `out` and stores its length in *len. Returns GN_E_NOT_FOUND
  * if the parameter is absent, GN_E_INVALID if it occurs twice, or GN_E_LIMIT if the value is longer than `cap`
@@ -294,14 +309,13 @@ GN_EXPORT enum gn_range_result gn_conditional_part(struct gn_range *out, enum gn
  * Handlers work the same with or without middleware. The built-in middleware is declared below, and
  * gn_uv_app_serve combines chains with routes.
  *
- * The caller owns the chains. A gn_middle_exchange exists from gn_middle_run until after the handler's on_close. All
- * functions must be called on the event loop's thread.
+ * The caller owns the chains. All functions must be called on the event loop's thread.
  */
 
 #define GN_MIDDLE_FIELDS_MAX 16U /* Maximum number of fields that middleware can add to one response. */
 #define GN_MIDDLE_TEXT_MAX 1024U /* Maximum total size of the added fields' names and values in bytes. */
 
-/* A middleware function. Returns true to pass the request on, or false if it has responded or will respond itself. */
+/* A middleware function. Returns true to pass the request on, or false if it responds itself or waits. */
 typedef bool (*gn_middle_fn)(struct gn_exchange *x, const void *config);
 struct gn_middle {
     gn_middle_fn run;
@@ -311,10 +325,29 @@ struct gn_middle {
 /* ---- Functions for middleware ---- */
 
 /* Adds a field to the eventual response, whether middleware or the handler sends it. Copies `name` and `value`.
- * Returns GN_E_LIMIT if GN_MIDDLE_FIELDS_MAX or GN_MIDDLE_TEXT_MAX would be exceeded. */
+ * Returns GN_E_LIMIT if GN_MIDDLE_FIELDS_MAX or GN_MIDDLE_TEXT_MAX would be exceeded. Returns GN_E_INVALID if `name` is
+ * not a field name, `value` is NULL or contains a line break, or no application handles `x`. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_middle_add(struct gn_exchange *x, const char *name, const char *value);
 /* Responds with a problem document (RFC 9457), like gn_exchange_refuse. */
 GN_EXPORT void gn_middle_refuse(struct gn_exchange *x, unsigned status, const char *detail);
+/* Suspends the chain, for example during a database query, and holds back the request body. Always returns false, so a
+ * middleware can end with `return gn_middle_wait(x)`. Later, call gn_middle_continue or send a response.
+ *
+ * The client may disconnect in the meantime. gn_uv_app_work and gn_uv_remote_new handle that case. A middleware that
+ * waits in another way sets x->handler, and forgets the exchange in on_close.
+ */
+GN_EXPORT bool gn_middle_wait(struct gn_exchange *x);
+/* Runs the remaining middleware and the route's handler after gn_middle_wait. A handler that the waiting middleware has
+ * set is removed, and its on_close is not called. Does nothing if `x` is NULL, is not waiting or has a response. Do not
+ * use `x` afterwards. */
+GN_EXPORT void gn_middle_continue(struct gn_exchange *x);
+/* Attaches a value, such as the authenticated user, to the request. Borrows `name`. After the handler's on_close,
+ * release(value) is called, unless `release` is NULL. Returns GN_E_EXISTS if the name is in use, GN_E_INVALID if
+ * `value` is NULL or no application handles `x`, or GN_E_NO_MEMORY. After an error, the caller still owns `value`. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_middle_attach(struct gn_exchange *x, const char *name, void *value,
+                                                     void (*release)(void *value));
+/* Returns the value that gn_middle_attach has stored under `name`, or NULL if there is none. */
+GN_EXPORT void *gn_middle_attached(const struct gn_exchange *x, const char *name);
 
 /* ---- Built-in middleware ---- */
 
@@ -350,10 +383,11 @@ GN_EXPORT bool gn_middle_body(struct gn_exchange *x, const void *config);
 /* Configuration of gn_middle_rate. `table` holds one token bucket per key. */
 struct gn_middle_rate {
     struct gn_ratelimit_table *table;
-    /* Returns the bucket key of a request. If NULL, the key is gn_addr_client of the peer. */
+    /* Returns the bucket key of a request. If NULL, the key is derived from the client's address. */
     uint64_t (*key)(const struct gn_exchange *x);
 };
-/* Limits the request rate. Responds with 429 and Retry-After if the client's token bucket is empty. */
+/* Limits the request rate. Responds with 429 and Retry-After if the client's token bucket is empty. The threads of one
+ * application share the table safely. */
 GN_EXPORT bool gn_middle_rate(struct gn_exchange *x, const void *config);
 
 /* Configuration of gn_middle_bearer. */
@@ -369,7 +403,8 @@ struct gn_middle_basic {
 };
 /* Responds with 401 unless the request has the Basic credentials of a configured user. */
 GN_EXPORT bool gn_middle_basic(struct gn_exchange *x, const void *config);
-/* Configuration of gn_middle_auth. `challenge` is the WWW-Authenticate value of the 401 response. */
+/* Configuration of gn_middle_auth. `challenge` is the WWW-Authenticate value of the 401 response. NULL means "Bearer".
+ */
 struct gn_middle_auth {
     bool (*allows)(const struct gn_exchange *x, void *data);
     void *data;
@@ -382,7 +417,7 @@ GN_EXPORT bool gn_middle_auth(struct gn_exchange *x, const void *config);
 struct gn_middle_cors {
     /* NULL-terminated list of allowed origins. "*" allows every origin, but without credentials. */
     const char *const *origins;
-    const char *methods; /* Allowed methods, such as "GET, POST". */
+    const char *methods; /* Allowed methods, such as "GET, POST". NULL means "GET, HEAD, POST". */
     /* Allowed request fields, such as "Content-Type, Authorization". NULL allows only the CORS-safelisted fields. */
     const char *headers;
     const char *expose; /* Response fields that scripts may read. NULL exposes only the CORS-safelisted fields. */
@@ -405,8 +440,9 @@ GN_EXPORT bool gn_middle_compress(struct gn_exchange *x, const void *config);
 
 /* A web application built from routes and middleware chains.
  *
- * Create the application with gn_uv_app_new and pass gn_uv_app_on_request to one or more servers. Close the
- * application after the servers have drained. All functions must be called on the event loop's thread.
+ * gn_uv_app_run is the usual way to serve an application. To manage the servers yourself, create the application with
+ * gn_uv_app_new, pass gn_uv_app_on_request to them, and close the application after they have drained. All functions
+ * must be called on the event loop's thread.
  *
  *       static const struct gn_uv_app_route routes[] = {
  *           {GN_HTTP_GET, "/notes/{id}", read_note, NULL},
@@ -437,32 +473,97 @@ struct gn_uv_app_config {
     const struct gn_uv_app_route *routes;
     size_t routes_len;
     void *data; /* Application pointer, returned by gn_uv_app_data. */
-    /* Paths of the PEM certificate chain and private key for gn_uv_app_serve, or NULL for plain HTTP. With a
+    /* Paths of the PEM certificate chain and private key for gn_uv_app_run, or NULL for plain HTTP. With a
      * certificate, the server offers only HTTPS: HTTP/1.1 and HTTP/2 on the TCP port, and HTTP/3 on the UDP port
      * with the same number. SIGHUP reloads both files. If they are invalid, the old certificate stays in use. */
     const char *tls_cert, *tls_key;
 };
 
 /* Creates an application. Copies `config`, but not the objects that it points to. Returns GN_E_LIMIT if there are
- * more than GN_UV_APP_ROUTES_MAX routes, GN_E_SYSTEM if no random seed is available, or GN_E_NO_MEMORY. */
+ * more than GN_UV_APP_ROUTES_MAX routes, GN_E_SYSTEM if no random seed is available, or GN_E_NO_MEMORY. Returns
+ * GN_E_INVALID and logs the cause if the loop is NULL, a route is invalid, or a built-in middleware lacks its
+ * configuration. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_app_new(struct gn_uv_app **out, const struct gn_uv_app_config *config);
 /* The on_request callback for a server whose `app` is the application. Unknown paths and methods get a problem
  * document. An OPTIONS request without its own route gets the list of allowed methods. */
 GN_EXPORT void gn_uv_app_on_request(struct gn_exchange *x);
-/* Runs a complete server on `addr` until SIGTERM or SIGINT. Port 0 selects a free port. `ready`, if not NULL,
- * receives the bound address. On shutdown, responses in progress and WebSockets get up to five seconds to finish.
- * Runs config->loop until it has no more work.
- *
- * Returns the errors of gn_uv_app_new, gn_os_cert_read and gn_uv_http_server_listen_tcp, such as GN_E_IN_USE and
- * GN_E_PERMISSION.
- */
+/* Works like gn_uv_app_run with the default options: serves on `addr` until SIGTERM or SIGINT, and then stops within
+ * five seconds. `ready`, if not NULL, receives the bound address. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_app_serve(const struct gn_uv_app_config *config, const struct gn_addr *addr,
                                                     void (*ready)(const struct gn_addr *bound));
 /* Returns the `data` pointer from the configuration of the application that handles `x`. */
 GN_EXPORT void *gn_uv_app_data(const struct gn_exchange *x);
-/* Closes the application. No exchange may still be open. The event loop must run once more to free the memory. `a`
- * may be NULL. */
+/* Returns the event loop that runs `x`, or NULL if no application handles `x`. A handler must create its timers and
+ * WebSockets on this loop, because each thread of an application has its own loop. */
+GN_EXPORT struct uv_loop_s *gn_uv_app_loop(const struct gn_exchange *x);
+/* A route handler that responds with the metrics of all threads in the Prometheus text format.
+ *
+ * The counter http_requests_total has the labels method, route and status. The status is "1xx" to "5xx", or "none" if
+ * the client left before the response. The histogram http_response_seconds has the labels method and route, and
+ * measures the time until the response starts. A request is counted when it ends. If it has reached no route, its
+ * method and route are empty.
+ */
+GN_EXPORT void gn_uv_app_metrics(struct gn_exchange *x, const struct gn_router_match *match);
+/* Responds like gn_uv_app_metrics, and appends `own`, which holds complete lines with the program's own metrics. */
+GN_EXPORT void gn_uv_app_metrics_with(struct gn_exchange *x, struct gn_slice own);
+/* Closes the application. No server may pass it further requests. The event loop frees the memory after the open
+ * exchanges and jobs have ended. `a` may be NULL. */
 GN_EXPORT void gn_uv_app_close(struct gn_uv_app *a);
+
+/* ---- Blocking work ---- */
+
+#define GN_UV_APP_JOBS_MAX 1024U /* Maximum number of waiting and running jobs of one server thread. */
+
+/* Runs work(data) on a worker thread, and then done(x, data) on the thread of `x`. `work` may block, but must not use
+ * `x` or its request, so copy the input into `data`. `done` is called exactly once. Its `x` is NULL if the response has
+ * ended, for example because the client disconnected or gn_middle_timeout expired.
+ *
+ * The workers are libuv's thread pool, which has four threads unless the variable UV_THREADPOOL_SIZE is set. A job runs
+ * even if its client has left. At the drain deadline, `work` is skipped for the jobs that have not started. A shutdown
+ * always waits for a running job, so give each blocking call a timeout.
+ *
+ * Returns GN_E_FULL if GN_UV_APP_JOBS_MAX jobs are pending, GN_E_INVALID if a function is NULL or no application
+ * handles `x`, or GN_E_NO_MEMORY. After an error, neither function is called.
+ */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_app_work(struct gn_exchange *x, void (*work)(void *data),
+                                                   void (*done)(struct gn_exchange *x, void *data), void *data);
+
+/* ---- Responding from another thread ---- */
+
+/* A remote is a thread-safe handle for one response or WebSocket of an application.
+ *
+ * Create the remote on the event loop's thread. Any thread may then use it until gn_uv_remote_free, even after the
+ * client has left or the server has stopped. The application's allocator must be thread-safe, as the default one is.
+ *
+ * Each call copies its data into a queue, which the event loop processes in order. GN_OK means that the data is queued,
+ * and the data is discarded if the response ends first. Each call returns GN_E_CLOSED after the response has ended,
+ * GN_E_INVALID if it does not suit the type of the remote, or GN_E_NO_MEMORY.
+ */
+
+#define GN_UV_REMOTE_QUEUE_MAX 1048576U /* Size of a remote's queue in bytes. An empty queue accepts any size. */
+
+/* Creates a remote for the response of `x`. Returns GN_E_INVALID if no application handles `x`, or GN_E_NO_MEMORY. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_new(struct gn_uv_remote **out, struct gn_exchange *x);
+/* Creates a remote for a WebSocket that an application's handler has accepted. Returns GN_E_INVALID for any other
+ * WebSocket, or GN_E_NO_MEMORY. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_new_ws(struct gn_uv_remote **out, struct gn_uv_ws *ws);
+/* Queues a complete response for gn_exchange_respond. It is discarded if another response starts first. */
+GN_EXPORT enum gn_err gn_uv_remote_respond(struct gn_uv_remote *r, unsigned status, struct gn_http_headers headers,
+                                           struct gn_slice body);
+/* Queues a piece of a response that the handler has started with gn_exchange_start. Returns GN_E_FULL if the client
+ * reads too slowly. In that case, try again later or end the response. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_write(struct gn_uv_remote *r, struct gn_slice data);
+/* Queues a complete WebSocket message. Returns GN_E_FULL if the client reads too slowly, or GN_E_INVALID if a text
+ * message is not valid UTF-8. The event loop's thread must not send a fragmented message at the same time. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_send(struct gn_uv_remote *r, bool text, struct gn_slice data);
+/* Ends a started response, or closes a WebSocket with code 1000, after the queued data. A full queue accepts this call.
+ */
+GN_EXPORT enum gn_err gn_uv_remote_end(struct gn_uv_remote *r);
+/* Queues a call of gn_middle_continue for a request whose middleware waits. */
+GN_EXPORT enum gn_err gn_uv_remote_continue(struct gn_uv_remote *r);
+/* Frees the remote, which no other thread may still use. Queued data is still sent, and an unfinished response stays
+ * open. `r` may be NULL. */
+GN_EXPORT void gn_uv_remote_free(struct gn_uv_remote *r);
 
 /* ---- Request size limits ---- */
 
@@ -470,7 +571,7 @@ struct gn_h1_limits {
     /* Maximum size in bytes of the start line plus headers, and of a trailer section. 0 means 16 KiB. */
     size_t head_max;
     size_t target_max; /* Maximum length of the request target in bytes. 0 means 8 KiB. */
-    uint64_t body_max; /* Maximum body size in bytes. 0 means no limit. gn_h1_body_max overrides it for one message. */
+    uint64_t body_max; /* Servers ignore this field. gn_exchange_collect and gn_middle_body limit a body. */
 };
 
 /* ---- The server ---- */
@@ -532,16 +633,17 @@ struct gn_uv_http_server_counters {
     uint64_t bytes_out;
 };
 
-/* Creates a server without listeners. Copies `config`. Returns GN_E_NO_MEMORY if allocation fails. */
+/* Creates a server without listeners. Copies `config`. Returns GN_E_INVALID if `loop` or `on_request` is NULL, or
+ * GN_E_NO_MEMORY. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out,
                                                           const struct gn_uv_http_server_config *config);
-/* Listens on a Unix socket (see gn_uv_http_socket_unix) with mode 0600, replacing a stale socket file. Returns
+/* Listens on a Unix socket with mode 0600, replacing a stale socket file. Returns
  * GN_E_IN_USE if another process listens there, and GN_E_INVALID if `path` is empty, too long or an existing file of
  * another type. Other errors include GN_E_PERMISSION and GN_E_NOT_FOUND. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_unix(struct gn_uv_http_server *s, const char *path);
 /* Listens on a TCP address and stores the bound address in *bound. Port 0 selects a free port. Returns GN_E_IN_USE
- * if the port is taken, GN_E_PERMISSION if it is privileged, GN_E_INVALID if the address is not local, or another
- * system error. */
+ * if the port is taken, GN_E_PERMISSION if it is privileged, GN_E_INVALID if the address is not local, GN_E_CLOSED if
+ * the server drains, or another system error. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_tcp(struct gn_uv_http_server *s, struct gn_addr *bound,
                                                                  const struct gn_addr *addr);
 /* Works like gn_uv_http_server_listen_tcp, but with TLS. ALPN offers HTTP/2 and HTTP/1.1 unless the credentials have
@@ -559,7 +661,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_quic(struct gn_uv_h
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_listen_https(struct gn_uv_http_server *s, struct gn_addr *bound,
                                                                    const struct gn_addr *addr);
 /* Sets the TLS credentials for future connections. Call it again to replace the certificates. The server takes its
- * own reference to `cred`. */
+ * own reference to `cred`. Does nothing if `cred` is NULL. */
 GN_EXPORT void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *cred);
 /* Enables batched I/O with io_uring, which reads or writes up to 32 ready connections per system call. This saves
  * about 25% of CPU time for small messages on many connections. Batching is off by default because a system call
@@ -567,18 +669,64 @@ GN_EXPORT void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_
  * errors are GN_E_DESCRIPTORS and GN_E_NO_MEMORY. After an error, the server works as before. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_server_batch(struct gn_uv_http_server *s);
 /* Shuts the server down gracefully. The server stops accepting and closes connections that are idle or have an
- * incomplete request. Responses in progress may finish, and WebSockets are closed with code 1001. Connections that
- * remain after `timeout_us` are aborted.
+ * incomplete request. Responses in progress may finish, their handlers get on_drain, and WebSockets are closed with
+ * code 1001. Connections that remain after `timeout_us` are aborted.
  *
  * done(data) is called once, when every handle is closed. If the server never listened, that happens before this
- * function returns. Calling the function again replaces the deadline and the callback.
+ * function returns. Calling the function again replaces the deadline and the callback. `done` may be NULL.
  */
 GN_EXPORT void gn_uv_http_server_drain(struct gn_uv_http_server *s, gn_time_us timeout_us, void (*done)(void *data),
                                        void *data);
-/* Frees the server. Call it only after the drain callback, or if no listen call ever succeeded. `s` may be NULL. */
+/* Frees the server. If it has not drained, the event loop aborts its connections and frees it later, and a pending
+ * drain callback is not called. `s` may be NULL. */
 GN_EXPORT void gn_uv_http_server_free(struct gn_uv_http_server *s);
 /* Returns the server's live counters. The pointer is valid until the server is freed. */
 GN_EXPORT const struct gn_uv_http_server_counters *gn_uv_http_server_counters(const struct gn_uv_http_server *s);
+
+/* ---- Running an application ---- */
+
+#define GN_UV_APP_ALL_CORES (~0U) /* A value of `threads` that selects one thread for each usable core. */
+
+/* The options of gn_uv_app_run. Zero is the default of every field except `addr`. The callbacks receive the `data`
+ * pointer of the application. */
+struct gn_uv_app_options {
+    struct gn_addr addr; /* The address to listen on. Port 0 selects a free port. */
+    /* The number of threads that run handlers. With 0 or 1, the calling thread runs them. Otherwise each thread has its
+     * own loop, and the handlers, the allocator and the log must be thread-safe. The calling thread then runs only the
+     * program's own handles. */
+    unsigned threads;
+    gn_time_us drain_us; /* The time limit of the shutdown. 0 means 5 s. */
+    /* The limits and timeouts of each thread's server. `alloc`, `log`, `loop`, `on_request` and `app` are ignored. */
+    struct gn_uv_http_server_config server;
+    /* The path of a PEM file of up to 1 MiB with certificate authorities. Each client must then present a certificate
+     * that one of them has issued. SIGHUP reloads the file. */
+    const char *tls_client_ca;
+    bool tls_client_optional; /* With tls_client_ca, clients without a certificate are admitted too. */
+    /* Called on the calling thread when the port is open, before any handler runs. Start your timers here. */
+    void (*on_ready)(const struct gn_addr *bound, void *data);
+    /* Called on the calling thread after all exchanges and jobs have ended. Close your handles here. If the start fails
+     * before on_ready, this function is not called. */
+    void (*on_stop)(void *data);
+    /* Called on each thread that runs handlers, before its first request. Create objects that belong to one loop here,
+     * such as an HTTP client. The library does not use loop->data. */
+    void (*on_thread_start)(struct uv_loop_s *loop, void *data);
+    /* Called on each thread that runs handlers, after its exchanges and jobs have ended, and before on_stop. */
+    void (*on_thread_stop)(struct uv_loop_s *loop, void *data);
+    void *reserved[8]; /* Space for future options. It must be zero. */
+};
+
+/* Serves an application and runs config->loop until SIGTERM, SIGINT or a call of uv_stop on that loop.
+ *
+ * The server then drains as with gn_uv_http_server_drain, waits for the jobs of gn_uv_app_work, and calls on_stop. The
+ * function returns as soon as the loop has no more work. If the program leaves a handle active, the function returns
+ * when the drain time has passed and the loop has run for at least 100 ms after on_stop. A signal during the shutdown
+ * has its default action, which ends the process.
+ *
+ * Returns the errors of gn_uv_app_new, gn_os_cert_read, gn_uv_http_threads_start and gn_uv_http_server_listen_tcp, such
+ * as GN_E_IN_USE and GN_E_PERMISSION.
+ */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_app_run(const struct gn_uv_app_config *config,
+                                                  const struct gn_uv_app_options *options);
 
 /* ---- One server per thread ---- */
 
@@ -586,7 +734,10 @@ GN_EXPORT const struct gn_uv_http_server_counters *gn_uv_http_server_counters(co
  *
  * The kernel distributes the connections (SO_REUSEPORT), and the threads share no mutable state. A handler runs on
  * the thread of its connection, and x->server_app points to that thread's struct gn_uv_http_thread. Do not call the
- * functions in this file from a server thread.
+ * functions in this section from a server thread.
+ *
+ * If on_request is gn_uv_app_on_request, each thread serves the application in `app`, and handlers use gn_uv_app_data
+ * and gn_uv_app_loop instead of x->server_app. Close the application after the threads have stopped.
  */
 
 #define GN_UV_HTTP_THREADS_MAX 256U
@@ -632,7 +783,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_threads_set_tls(struct gn_uv_http
 /* Asks each thread to call gn_uv_http_server_batch, and returns that function's errors. A thread that later lacks
  * memory or a descriptor continues without batching. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_http_threads_batch(struct gn_uv_http_threads *t);
-/* Drains every server as gn_uv_http_server_drain does, waits for the threads and frees `t`. `t` may be NULL. */
+/* Drains every server as gn_uv_http_server_drain does, waits for the threads and frees `t`. `t` may be NULL. Handles
+ * that the program leaves on a thread's loop do not extend the timeout, but the loops are then never freed. */
 GN_EXPORT void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us timeout_us);
 
 /* ---- Static files ---- */

@@ -6,6 +6,7 @@
  *   http_client.h  the client and its cookie jar
  *   http_proxy.h   a reverse proxy
  *   websocket.h    WebSocket servers and clients
+ *   multipart.h    a parser for forms and file uploads
  *   tls.h          certificates and TLS credentials
  *   log_event.h    the call that logs an event
  *   log_sink.h     a log sink that writes to a file descriptor
@@ -23,6 +24,7 @@
 #include <ghostnet/http_server.h>
 #include <ghostnet/log_event.h>
 #include <ghostnet/log_sink.h>
+#include <ghostnet/multipart.h>
 #include <ghostnet/tls.h>
 #include <ghostnet/util.h>
 #include <ghostnet/websocket.h>

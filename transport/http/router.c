@@ -29,9 +29,58 @@ static bool is_param(struct gn_slice segment)
     return segment.len > 2 && segment.data[0] == '{';
 }
 
-/* Returns true if `path` matches `pattern`, and stores the undecoded parameters in raw[]. */
-static bool shape_fits(struct gn_slice raw[GN_ROUTER_PARAMS_MAX], size_t *raw_len, const char *pattern,
-                       struct gn_slice path)
+static bool is_subtree(struct gn_slice segment)
+{
+    return segment.len >= 5 && is_param(segment) && memcmp(segment.data + segment.len - 4, "...}", 4) == 0;
+}
+
+/* Returns true if a decoded subtree could name a file outside the folder to which a handler appends it. */
+static bool is_unsafe_subtree(struct gn_slice rest)
+{
+    struct gn_slice segment;
+    bool more = true;
+    if (rest.len > 0 && (rest.data[0] == '/' || memchr(rest.data, '\0', rest.len)))
+        return true;
+    while (next_segment(&segment, &rest, &more))
+        if (gn_http_slice_is(segment, ".."))
+            return true;
+    return false;
+}
+
+/* Decodes a parameter into out->text at the offset *used. The size of out->params is frozen, so each further parameter
+ * is stored in the text after its length, which is a uint16_t. */
+static void store_param(struct gn_router_match *out, size_t *used, struct gn_slice raw, bool subtree)
+{
+    const bool has_slot = out->params_len < GN_ROUTER_PARAMS_MAX;
+    const size_t at = *used + (has_slot ? 0 : sizeof(uint16_t));
+    size_t len = 0;
+    const enum gn_err err =
+        at > sizeof out->text ? GN_E_LIMIT : gn_uri_decode(out->text + at, &len, sizeof out->text - at, raw, false);
+    if (err || (subtree && is_unsafe_subtree(gn_slice_of(out->text + at, len)))) {
+        out->status = err == GN_E_LIMIT ? 414 : 400;
+        out->params_len = 0;
+        return;
+    }
+    if (has_slot)
+        out->params[out->params_len++] = gn_slice_of(out->text + at, len);
+    else
+        memcpy(out->text + *used, &(uint16_t){(uint16_t)len}, sizeof(uint16_t));
+    *used = at + len;
+}
+
+static struct gn_slice load_param(const struct gn_router_match *match, size_t index)
+{
+    struct gn_slice param = match->params[index < GN_ROUTER_PARAMS_MAX ? index : GN_ROUTER_PARAMS_MAX - 1];
+    for (size_t i = GN_ROUTER_PARAMS_MAX; i <= index; i++) {
+        uint16_t len;
+        memcpy(&len, param.data + param.len, sizeof len);
+        param = gn_slice_of(param.data + param.len + sizeof len, len);
+    }
+    return param;
+}
+
+/* Returns true if `path` matches `pattern`. Stores the parameters in *out, unless `out` is NULL. */
+static bool match_pattern(struct gn_router_match *out, const char *pattern, struct gn_slice path)
 {
     /* Most routes of a large table differ from the path within a few bytes. */
     for (size_t i = 0; pattern[i] && pattern[i] != '{'; i++)
@@ -42,36 +91,20 @@ static bool shape_fits(struct gn_slice raw[GN_ROUTER_PARAMS_MAX], size_t *raw_le
     struct gn_slice have;
     bool more_p = true;
     bool more_path = true;
-    *raw_len = 0;
+    size_t used = 0;
     while (next_segment(&want, &p, &more_p)) {
+        const struct gn_slice rest = path;
+        const bool subtree = !more_p && is_subtree(want);
         if (!next_segment(&have, &path, &more_path))
             return false;
-        if (is_param(want)) {
-            if (have.len == 0)
-                return false;
-            GN_CHECK(*raw_len < GN_ROUTER_PARAMS_MAX);
-            raw[(*raw_len)++] = have;
-        } else if (!gn_slice_eq(want, have)) {
+        if (!subtree && (is_param(want) ? have.len == 0 : !gn_slice_eq(want, have)))
             return false;
-        }
+        if (out && out->status == 200 && is_param(want))
+            store_param(out, &used, subtree ? rest : have, subtree);
+        if (subtree)
+            return true;
     }
     return !more_path;
-}
-
-static void decode_params(struct gn_router_match *out, const struct gn_slice *raw, size_t raw_len)
-{
-    size_t used = 0;
-    for (size_t i = 0; i < raw_len; i++) {
-        size_t len;
-        enum gn_err err = gn_uri_decode(out->text + used, &len, sizeof out->text - used, raw[i], false);
-        if (err) {
-            out->status = err == GN_E_LIMIT ? 414 : 400;
-            return;
-        }
-        out->params[i] = gn_slice_of(out->text + used, len);
-        used += len;
-    }
-    out->params_len = raw_len;
 }
 
 static void write_allow(struct gn_router_match *out, const bool have[GN_HTTP_METHODS])
@@ -101,14 +134,13 @@ void gn_router_find(struct gn_router_match *out, const struct gn_route *routes, 
     out->allow[0] = '\0';
     for (size_t i = 0; i < routes_len; i++) {
         const struct gn_route *r = &routes[i];
-        struct gn_slice raw[GN_ROUTER_PARAMS_MAX];
-        size_t raw_len;
-        if (!shape_fits(raw, &raw_len, r->pattern, path))
+        if (!r->pattern || (unsigned)r->method >= GN_HTTP_METHODS || !match_pattern(NULL, r->pattern, path))
             continue;
         if (r->method == method || (r->method == GN_HTTP_GET && method == GN_HTTP_HEAD)) {
             out->status = 200;
             out->route = r;
-            decode_params(out, raw, raw_len);
+            if (strchr(r->pattern, '{'))
+                (void)match_pattern(out, r->pattern, path);
             return;
         }
         any = true;
@@ -124,6 +156,31 @@ void gn_router_find(struct gn_router_match *out, const struct gn_route *routes, 
         out->status = 405;
         write_allow(out, have);
     }
+}
+
+struct gn_slice gn_router_param(const struct gn_router_match *match, const char *name)
+{
+    bool more = match->status == 200 && name;
+    struct gn_slice segment, pattern = gn_slice_str(more ? match->route->pattern : "");
+    for (size_t index = 0; next_segment(&segment, &pattern, &more);) {
+        if (!is_param(segment))
+            continue;
+        if (gn_http_slice_is(gn_slice_of(segment.data + 1, segment.len - (is_subtree(segment) ? 5 : 2)), name))
+            return load_param(match, index);
+        index++;
+    }
+    return gn_slice_of(NULL, 0);
+}
+
+struct gn_slice gn_router_subpath(const struct gn_router_match *match, struct gn_slice path)
+{
+    size_t slashes = 0;
+    for (const char *c = match->route ? match->route->pattern : ""; *c; c++)
+        slashes += *c == '/';
+    for (size_t i = 0; i < path.len && slashes > 0; i++)
+        if (path.data[i] == '/' && --slashes == 0)
+            return gn_slice_of(path.data + i, path.len - i);
+    return gn_slice_of(NULL, 0);
 }
 
 enum gn_err gn_router_query(uint8_t *out, size_t *len, size_t cap, struct gn_slice query, const char *name)

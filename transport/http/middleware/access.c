@@ -34,7 +34,7 @@ static bool is_secret(struct gn_slice presented, struct gn_slice secret)
 static bool demand_login(struct gn_exchange *x, const char *challenge)
 {
     if (gn_middle_add(x, "WWW-Authenticate", challenge))
-        gn_middle_refuse(x, 500, "the configured WWW-Authenticate challenge is too long");
+        gn_middle_refuse(x, 500, "the configured WWW-Authenticate challenge is invalid or too long");
     else
         gn_middle_refuse(x, 401, "authentication is required: the credentials are missing or wrong");
     return false;
@@ -68,14 +68,14 @@ bool gn_middle_basic(struct gn_exchange *x, const void *config)
                                     sodium_base64_VARIANT_ORIGINAL);
             good |= is_secret(presented, gn_slice_str(text));
         }
-    (void)snprintf(challenge, sizeof challenge, "Basic realm=\"%s\", charset=\"UTF-8\"", c->realm);
+    (void)snprintf(challenge, sizeof challenge, "Basic realm=\"%s\", charset=\"UTF-8\"", c->realm ? c->realm : "");
     return good || demand_login(x, challenge);
 }
 
 bool gn_middle_auth(struct gn_exchange *x, const void *config)
 {
     const struct gn_middle_auth *c = config;
-    return c->allows(x, c->data) || demand_login(x, c->challenge);
+    return c->allows(x, c->data) || demand_login(x, c->challenge ? c->challenge : "Bearer");
 }
 
 /* ---- CORS ---- */
@@ -115,7 +115,7 @@ static enum gn_err add_response(struct gn_exchange *x, const struct gn_middle_co
 
 static enum gn_err add_preflight_response(struct gn_exchange *x, const struct gn_middle_cors *c)
 {
-    enum gn_err err = gn_middle_add(x, "Access-Control-Allow-Methods", c->methods);
+    enum gn_err err = gn_middle_add(x, "Access-Control-Allow-Methods", c->methods ? c->methods : "GET, HEAD, POST");
     if (!err && c->headers)
         err = gn_middle_add(x, "Access-Control-Allow-Headers", c->headers);
     return err ? err : gn_middle_add(x, "Access-Control-Max-Age", "600");
@@ -135,7 +135,7 @@ bool gn_middle_cors(struct gn_exchange *x, const void *config)
     if (!err && preflight)
         err = add_preflight_response(x, c);
     if (err)
-        gn_middle_refuse(x, 500, "the CORS response fields are too long");
+        gn_middle_refuse(x, 500, "the CORS response fields are invalid or too long");
     else if (preflight)
         gn_exchange_respond(x, 204, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
     return !err && !preflight;

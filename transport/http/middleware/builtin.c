@@ -10,12 +10,14 @@
 #include "base/rng.h"
 #include "base/time.h"
 #include "transport/http/http.h"
-#include "transport/http/middleware/middleware.h"
+#include "transport/http/middleware/request.h"
 
 #define ID_MAX 64U
 
 bool gn_middle_request_id(struct gn_exchange *x, const void *config)
 {
+    if (!gn_middle_require_chain(x))
+        return false;
     struct gn_middle_exchange *m = gn_middle_of(x);
     char id[ID_MAX + 1];
     uint8_t fresh[10];
@@ -35,6 +37,8 @@ bool gn_middle_request_id(struct gn_exchange *x, const void *config)
 
 bool gn_middle_log(struct gn_exchange *x, const void *config)
 {
+    if (!gn_middle_require_chain(x))
+        return false;
     (void)config;
     gn_middle_of(x)->wants_log = true;
     return true;
@@ -42,9 +46,11 @@ bool gn_middle_log(struct gn_exchange *x, const void *config)
 
 bool gn_middle_timeout(struct gn_exchange *x, const void *config)
 {
+    if (!gn_middle_require_chain(x))
+        return false;
     const struct gn_middle_timeout *c = config;
     struct gn_middle_exchange *m = gn_middle_of(x);
-    m->deadline = gn_time_add(m->host->now, c->after_us);
+    m->deadline = gn_time_add(m->began, c->after_us);
     if (!gn_list_is_linked(&m->node))
         gn_list_push_back(&m->host->live, &m->node);
     if (m->host->wake)
@@ -54,6 +60,8 @@ bool gn_middle_timeout(struct gn_exchange *x, const void *config)
 
 bool gn_middle_body(struct gn_exchange *x, const void *config)
 {
+    if (!gn_middle_require_chain(x))
+        return false;
     const struct gn_middle_body *c = config;
     struct gn_middle_exchange *m = gn_middle_of(x);
     if (c->max < m->body_max)
@@ -66,9 +74,12 @@ bool gn_middle_body(struct gn_exchange *x, const void *config)
 
 bool gn_middle_rate(struct gn_exchange *x, const void *config)
 {
+    if (!gn_middle_require_chain(x))
+        return false;
     const struct gn_middle_rate *c = config;
     uint64_t key = c->key ? c->key(x) : gn_addr_client(&x->request.peer);
-    if (gn_ratelimit_table_take(c->table, key, 1, gn_middle_of(x)->host->now))
+    struct gn_middle_request *r = gn_middle_request_of(x);
+    if (r->owner ? r->owner->take_token(r, c->table, key) : gn_ratelimit_table_take(c->table, key, 1, r->m.host->now))
         return true;
     gn_middle_refuse(x, gn_middle_add(x, "Retry-After", "1") ? 503 : 429, "too many requests");
     return false;

@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
+#include "transport/http/middleware/request.h"
 #include <ghostnet/http_server.h>
 
 /* ---- Response compression ---- */
@@ -153,6 +154,8 @@ static void mark_known_tag(struct gn_middle_exchange *m, struct gn_slice *value)
 bool gn_middle_compress(struct gn_exchange *x, const void *config)
 {
     const struct gn_middle_compress *c = config;
+    if (!gn_middle_require_chain(x))
+        return false;
     struct gn_middle_exchange *m = gn_middle_of(x);
     m->coding = gn_encode_choose(x->request.headers);
     if (m->coding != GN_ENCODE_NONE)
@@ -191,9 +194,9 @@ bool gn_middle_deflate_begin(struct gn_middle_exchange *m, struct gn_http_header
 enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slice data, bool bounded, bool last)
 {
     struct gn_middle_deflate *d = m->deflate;
-    if (bounded && data.len > m->carrier->room(m->x))
-        /* The data does not fit into the send queue. Write anyway, because a write that fails with GN_E_FULL causes
-         * on_room to be called later. */
+    /* The compressed size is not known in advance, so any free space admits the data. A full queue rejects this write,
+     * which causes on_room to be called later. */
+    if (bounded && m->carrier->room(m->x) == 0)
         return m->carrier->write(m->x, data, true);
     enum gn_err err = gn_encode_write(d->encode, &d->out, data,
                                       last       ? GN_ENCODE_END
@@ -222,6 +225,19 @@ void gn_middle_deflate_end(struct gn_middle_exchange *m)
 }
 
 /* ---- The wrapping carrier ---- */
+
+static gn_time_us update_time(struct gn_middle_host *host)
+{
+    if (host->clock)
+        host->now = host->clock();
+    return host->now;
+}
+
+static void record_response(struct gn_exchange *x, unsigned status)
+{
+    x->middle->status = status;
+    gn_middle_request_of(x)->responded = update_time(x->middle->host);
+}
 
 static enum gn_err want_body(struct gn_exchange *x, bool whole, uint64_t max)
 {
@@ -281,7 +297,7 @@ static enum gn_err start_response(struct gn_exchange *x, unsigned status, struct
     if (err)
         gn_middle_deflate_end(m);
     else
-        m->status = status;
+        record_response(x, status);
     return err;
 }
 
@@ -295,7 +311,7 @@ static enum gn_err start_tunnel(struct gn_exchange *x, struct gn_http_headers he
 {
     enum gn_err err = x->middle->carrier->tunnel(x, headers);
     if (!err) {
-        x->middle->status = 101;
+        record_response(x, 101);
         x->middle->deadline = GN_TIME_NEVER; /* Tunnels are long-lived, so they have no deadline. */
         gn_list_remove(&x->middle->node);    /* Stop checking this exchange for timeouts. */
     }
@@ -369,15 +385,22 @@ static void log_exchange(const struct gn_middle_exchange *m, bool complete)
     (void)snprintf(id, sizeof id, "%.*s", (int)m->id.len, m->id.len ? (const char *)m->id.data : "");
     GN_LOG(m->host->log, GN_LOG_INFO, "http.request", GN_F_STR("method", method), GN_F_STR("path", path),
            GN_F_U64("status", m->status), GN_F_U64("bytes", m->sent),
-           GN_F_U64("took_us", gn_time_sub(m->host->now, m->began)), GN_F_ADDR("from", &req->peer), GN_F_STR("id", id),
-           GN_F_BOOL("complete", complete));
+           GN_F_U64("took_us", gn_time_sub(update_time(m->host), m->began)), GN_F_ADDR("from", &req->peer),
+           GN_F_STR("id", id), GN_F_BOOL("complete", complete));
 }
 
 static void on_closed(struct gn_exchange *x, bool complete)
 {
     struct gn_middle_exchange *m = x->middle;
-    if (m->host->clock)
-        m->host->now = m->host->clock();
+    struct gn_middle_request *r = gn_middle_request_of(x);
+    for (struct gn_list_node *node; (node = gn_list_pop_front(&r->watches)) != NULL;) {
+        struct gn_middle_watch *watch = GN_CONTAINER_OF(node, struct gn_middle_watch, node);
+        watch->on_closed(watch);
+    }
+    if (m->status == 0)
+        record_response(x, 0);
+    if (r->owner)
+        r->owner->on_closed(r);
     if (m->wants_log)
         log_exchange(m, complete);
     gn_list_remove(&m->node);
@@ -388,14 +411,16 @@ static void on_closed(struct gn_exchange *x, bool complete)
     if (m->restored)
         x->request.headers = m->asked;
     gn_alloc_free(m->host->alloc, m->restored);
-    gn_alloc_free(m->host->alloc, m);
+    gn_alloc_free(m->host->alloc, r);
 }
 
 static struct gn_middle_exchange *wrap_exchange(struct gn_middle_host *host, struct gn_exchange *x)
 {
-    struct gn_middle_exchange *m = gn_alloc_zeroed(host->alloc, 1, sizeof *m);
-    if (!m)
+    struct gn_middle_request *r = gn_alloc_zeroed(host->alloc, 1, sizeof *r);
+    if (!r)
         return NULL;
+    struct gn_middle_exchange *m = &r->m;
+    gn_list_init(&r->watches);
     *m = (struct gn_middle_exchange){.host = host,
                                      .x = x,
                                      .carrier = x->carrier,
@@ -415,10 +440,44 @@ bool gn_middle_run(struct gn_middle_host *host, struct gn_exchange *x, const str
         gn_exchange_respond(x, 503, (struct gn_http_headers){NULL, 0}, gn_slice_of(NULL, 0));
         return false;
     }
-    for (const struct gn_middle *link = chain; link && link->run; link++)
+    struct gn_middle_request *r = gn_middle_request_of(x);
+    for (const struct gn_middle *link = chain; link && link->run; link++) {
+        r->next = link + 1;
+        r->handler = x->handler;
         if (!link->run(x, link->config))
             return false;
+    }
     return true;
+}
+
+bool gn_middle_require_chain(struct gn_exchange *x)
+{
+    if (x->middle)
+        return true;
+    gn_exchange_refuse(x, 500, "middleware was called outside an application");
+    return false;
+}
+
+bool gn_middle_wait(struct gn_exchange *x)
+{
+    if (gn_middle_require_chain(x)) {
+        gn_middle_request_of(x)->is_waiting = true;
+        gn_exchange_pause(x, true);
+    }
+    return false;
+}
+
+void gn_middle_continue(struct gn_exchange *x)
+{
+    struct gn_middle_request *r = x ? gn_middle_request_of(x) : NULL;
+    if (!r || !r->is_waiting || x->started || x->ended)
+        return;
+    r->is_waiting = false;
+    if (r->handler)
+        x->handler = r->handler;
+    gn_exchange_pause(x, false);
+    if (gn_middle_run(r->m.host, x, r->next) && r->owner)
+        r->owner->on_passed(r);
 }
 
 static void time_out_response(struct gn_exchange *x)
@@ -473,6 +532,8 @@ static struct gn_slice store_field_value(struct gn_middle_exchange *m, const cha
 enum gn_err gn_middle_add(struct gn_exchange *x, const char *name, const char *value)
 {
     struct gn_middle_exchange *m = x->middle;
+    if (!m || !name || !value || !gn_http_is_token(gn_slice_str(name)) || strpbrk(value, "\r\n"))
+        return GN_E_INVALID;
     if (m->fields_len == GN_MIDDLE_FIELDS_MAX || strlen(name) + strlen(value) > sizeof m->text - m->text_len)
         return GN_E_LIMIT;
     struct gn_slice kept = store_field_value(m, name);

@@ -20,6 +20,9 @@
 #define SWEEP_MAX_MS 1000U
 /* Number of connections that can wait to be accepted while the loop is busy. The kernel may allow fewer. */
 #define BACKLOG 4096
+/* The streams divide and multiply the size of the send queue, and the results must not be 0 or overflow. */
+#define WRITE_QUEUE_MIN 16U
+#define WRITE_QUEUE_MAX (SIZE_MAX / 16U)
 
 struct gn_uv_http_server {
     struct gn_uv_http_base base;
@@ -62,6 +65,8 @@ static void set_default(uint64_t *value, uint64_t fallback)
 {
     if (*value == 0)
         *value = fallback;
+    if (*value > INT64_MAX) /* A larger value, such as GN_TIME_NEVER, would overflow when it is rounded up. */
+        *value = INT64_MAX;
 }
 
 static void fill_defaults(struct gn_uv_http_server_config *c)
@@ -70,6 +75,10 @@ static void fill_defaults(struct gn_uv_http_server_config *c)
         c->connections_max = 10000;
     if (c->write_queue_max == 0)
         c->write_queue_max = (size_t)256 * 1024;
+    if (c->write_queue_max < WRITE_QUEUE_MIN)
+        c->write_queue_max = WRITE_QUEUE_MIN;
+    if (c->write_queue_max > WRITE_QUEUE_MAX)
+        c->write_queue_max = WRITE_QUEUE_MAX;
     set_default(&c->drop_max, UINT64_C(64) * 1024);
     set_default(&c->head_timeout_us, GN_SECONDS(10));
     set_default(&c->idle_timeout_us, GN_SECONDS(60));
@@ -171,7 +180,8 @@ void gn_uv_http_server_drain(struct gn_uv_http_server *s, gn_time_us timeout_us,
     s->done_data = data;
     if (s->base.handles == 0) { /* The server never listened, so there is nothing to wait for. */
         s->done = NULL;
-        done(data);
+        if (done)
+            done(data);
         return;
     }
     s->drain_until_ms = uv_now(s->base.config.loop) + timeout_us / 1000;
@@ -242,8 +252,9 @@ static void on_connection(uv_stream_t *stream, int status)
 
 enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out, const struct gn_uv_http_server_config *config)
 {
-    GN_CHECK(config->loop && config->on_request);
     *out = NULL;
+    if (!config->loop || !config->on_request)
+        return GN_E_INVALID;
     struct gn_uv_http_server *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
     if (!s)
         return GN_E_NO_MEMORY;
@@ -265,17 +276,21 @@ enum gn_err gn_uv_http_server_new(struct gn_uv_http_server **out, const struct g
     return GN_OK;
 }
 
-void gn_uv_http_server_free(struct gn_uv_http_server *s)
+static void free_server(void *data)
 {
-    if (!s)
-        return;
-    GN_CHECK(s->base.handles == 0);
+    struct gn_uv_http_server *s = data;
     gn_uv_http_conn_end_batches(&s->base);
     gn_tls_cred_free(s->base.cred);
     gn_http_pool_fini(&s->base.pool);
     gn_http_pool_fini(&s->base.library_pool);
     gn_os_blocks_fini(&s->base.h2_arenas);
     gn_alloc_free(s->base.config.alloc, s);
+}
+
+void gn_uv_http_server_free(struct gn_uv_http_server *s)
+{
+    if (s)
+        gn_uv_http_server_drain(s, 0, free_server, s);
 }
 
 enum gn_err gn_uv_http_server_batch(struct gn_uv_http_server *s)
@@ -328,7 +343,10 @@ static enum gn_err listen_on(struct gn_uv_http_server *s, struct listener *l, in
 
 enum gn_err gn_uv_http_server_listen_unix(struct gn_uv_http_server *s, const char *path)
 {
-    GN_CHECK(!s->base.draining);
+    if (!path)
+        return GN_E_INVALID;
+    if (s->base.draining)
+        return GN_E_CLOSED;
     const struct gn_alloc *alloc = s->base.config.alloc;
     struct listener *l = gn_alloc_zeroed(alloc, 1, sizeof *l);
     char *copy = gn_alloc_zeroed(alloc, 1, strlen(path) + 1);
@@ -371,6 +389,8 @@ void gn_uv_http_server_set_exempt(struct gn_uv_http_server *s, bool is_unix, siz
 
 void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *cred)
 {
+    if (!cred)
+        return;
     struct gn_tls_cred *old = s->base.cred;
     const char *const *alpn;
     size_t alpn_len = gn_http_alpn(&alpn);
@@ -384,7 +404,8 @@ void gn_uv_http_server_set_tls(struct gn_uv_http_server *s, struct gn_tls_cred *
 static enum gn_err listen_ip(struct gn_uv_http_server *s, struct gn_addr *bound, const struct gn_addr *addr,
                              enum gn_uv_http_kind kind)
 {
-    GN_CHECK(!s->base.draining);
+    if (s->base.draining)
+        return GN_E_CLOSED;
     struct listener *l = gn_alloc_zeroed(s->base.config.alloc, 1, sizeof *l);
     int fd = -1;
     if (!l)
@@ -411,7 +432,8 @@ enum gn_err gn_uv_http_server_listen_tls(struct gn_uv_http_server *s, struct gn_
 enum gn_err gn_uv_http_server_listen_quic(struct gn_uv_http_server *s, struct gn_addr *bound,
                                           const struct gn_addr *addr)
 {
-    GN_CHECK(!s->base.draining);
+    if (s->base.draining)
+        return GN_E_CLOSED;
     enum gn_err err = s->base.cred ? gn_uv_http_quic_open(&s->base, bound, addr) : GN_E_INVALID;
     if (err)
         return err;

@@ -6,13 +6,19 @@
 #include <uv.h>
 
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "base/os_compat.h"
+#include "base/time.h"
+#include "transport/http/middleware/app.h"
 #include "transport/http/server/os_ring.h"
+#include "transport/http/server/threads.h"
 #include "transport/http/server/uv_http_base.h"
+#include "transport/http/server/uv_http_stop.h"
 
 struct worker {
     struct gn_uv_http_thread thread; /* The context that handlers receive as x->server_app. */
     struct gn_uv_http_threads *all;
+    struct gn_uv_app *app; /* This thread's copy of the application, or NULL. */
     uv_loop_t loop;
     uv_async_t wake;
     uv_thread_t id;
@@ -26,21 +32,17 @@ struct gn_uv_http_threads {
     unsigned count;
     atomic_bool batching;
     atomic_bool stopping;
-    gn_time_us timeout_us;
+    atomic_uint running; /* The number of threads that have not finished their shutdown. */
+    gn_time_us deadline;
+    const struct gn_log *log;
+    struct gn_uv_http_threads_hooks hooks;
     struct worker workers[];
 };
 
 static unsigned count_usable_cores(void)
 {
     const int n = gn_os_processor_count();
-    return n > 0 ? (unsigned)n : 1;
-}
-
-static void on_drained(void *data)
-{
-    struct worker *w = data;
-    gn_uv_http_server_free(w->thread.server);
-    w->thread.server = NULL;
+    return n < 1 ? 1 : (unsigned)n < GN_UV_HTTP_THREADS_MAX ? (unsigned)n : GN_UV_HTTP_THREADS_MAX;
 }
 
 static void on_wake(uv_async_t *handle)
@@ -53,17 +55,33 @@ static void on_wake(uv_async_t *handle)
     }
     const enum gn_err err = atomic_load(&w->all->batching) ? gn_uv_http_server_batch(w->thread.server) : GN_OK;
     (void)err; /* If batching fails, the server continues without it. */
-    if (atomic_load(&w->all->stopping) && !uv_is_closing((const uv_handle_t *)&w->wake)) {
-        /* Close the wake handle so that the loop ends once the server has drained. */
+    if (atomic_load(&w->all->stopping))
+        uv_stop(&w->loop);
+}
+
+static void close_worker(struct worker *w, void (*on_stop)(uv_loop_t *loop, void *data))
+{
+    const struct gn_uv_http_threads *t = w->all;
+    if (w->wake.data)
         uv_close((uv_handle_t *)&w->wake, NULL);
-        gn_uv_http_server_drain(w->thread.server, w->all->timeout_us, on_drained, w);
-    }
+    gn_uv_http_stop_server(&w->loop, w->thread.server, w->app, t->deadline);
+    w->thread.server = NULL;
+    if (on_stop)
+        on_stop(&w->loop, t->hooks.data);
+    gn_uv_http_stop_loop(&w->loop, t->log, t->deadline);
 }
 
 static void run_server_worker(void *data)
 {
     struct worker *w = data;
-    (void)uv_run(&w->loop, UV_RUN_DEFAULT);
+    struct gn_uv_http_threads *t = w->all;
+    if (t->hooks.on_start)
+        t->hooks.on_start(&w->loop, t->hooks.data);
+    do
+        (void)uv_run(&w->loop, UV_RUN_DEFAULT);
+    while (!atomic_load(&t->stopping));
+    close_worker(w, t->hooks.on_stop);
+    atomic_fetch_sub(&t->running, 1U);
 }
 
 /* Creates a worker's loop and listening server. The thread is started later. */
@@ -82,7 +100,13 @@ static enum gn_err prepare_worker(struct worker *w, const struct gn_uv_http_thre
     if (uv_async_init(&w->loop, &w->wake, on_wake) != 0)
         return GN_E_DESCRIPTORS;
     w->wake.data = w;
-    enum gn_err err = gn_uv_http_server_new(&w->thread.server, &server);
+    enum gn_err err = GN_OK;
+    if (server.on_request == gn_uv_app_on_request) {
+        err = config->server.app ? gn_uv_app_copy(&w->app, config->server.app, &w->loop) : GN_E_INVALID;
+        server.app = w->app;
+    }
+    if (!err)
+        err = gn_uv_http_server_new(&w->thread.server, &server);
     if (!err)
         gn_uv_http_server_set_thread(w->thread.server, w->thread.index);
     if (!err && config->tls) {
@@ -102,8 +126,8 @@ static enum gn_err prepare_worker(struct worker *w, const struct gn_uv_http_thre
     return err;
 }
 
-enum gn_err gn_uv_http_threads_start(struct gn_uv_http_threads **out, const struct gn_uv_http_threads_config *config,
-                                     struct gn_uv_http_listen *listen, size_t listen_len)
+enum gn_err gn_uv_http_threads_new(struct gn_uv_http_threads **out, const struct gn_uv_http_threads_config *config,
+                                   struct gn_uv_http_listen *listen, size_t listen_len)
 {
     const struct gn_alloc *alloc = config->server.alloc;
     unsigned count = config->threads ? config->threads : count_usable_cores();
@@ -114,6 +138,7 @@ enum gn_err gn_uv_http_threads_start(struct gn_uv_http_threads **out, const stru
     if (!t)
         return GN_E_NO_MEMORY;
     t->alloc = alloc;
+    t->log = config->server.log;
     t->count = count;
     enum gn_err err = GN_OK;
     for (unsigned i = 0; i < count && !err; i++) {
@@ -121,16 +146,37 @@ enum gn_err gn_uv_http_threads_start(struct gn_uv_http_threads **out, const stru
         t->workers[i].thread.index = i;
         err = prepare_worker(&t->workers[i], config, listen, listen_len);
     }
-    for (unsigned i = 0; i < count && !err; i++) {
-        t->workers[i].runs = uv_thread_create(&t->workers[i].id, run_server_worker, &t->workers[i]) == 0;
-        err = t->workers[i].runs ? GN_OK : GN_E_NO_MEMORY;
-    }
     if (err) {
         gn_uv_http_threads_stop(t, 0);
         return err;
     }
     *out = t;
     return GN_OK;
+}
+
+enum gn_err gn_uv_http_threads_run(struct gn_uv_http_threads *t, struct gn_uv_http_threads_hooks hooks)
+{
+    t->hooks = hooks;
+    for (unsigned i = 0; i < t->count; i++) {
+        if (uv_thread_create(&t->workers[i].id, run_server_worker, &t->workers[i]) != 0)
+            return GN_E_NO_MEMORY;
+        t->workers[i].runs = true;
+        atomic_fetch_add(&t->running, 1U);
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_uv_http_threads_start(struct gn_uv_http_threads **out, const struct gn_uv_http_threads_config *config,
+                                     struct gn_uv_http_listen *listen, size_t listen_len)
+{
+    enum gn_err err = gn_uv_http_threads_new(out, config, listen, listen_len);
+    if (!err)
+        err = gn_uv_http_threads_run(*out, (struct gn_uv_http_threads_hooks){NULL, NULL, NULL});
+    if (err) {
+        gn_uv_http_threads_stop(*out, 0);
+        *out = NULL;
+    }
+    return err;
 }
 
 unsigned gn_uv_http_threads_count(const struct gn_uv_http_threads *t)
@@ -166,33 +212,42 @@ enum gn_err gn_uv_http_threads_batch(struct gn_uv_http_threads *t)
     return GN_OK;
 }
 
-static void stop_worker(struct worker *w)
+/* Returns false if the program still has a handle or a request on the worker's loop. */
+static bool join_worker(struct worker *w)
 {
-    if (w->runs) {
+    if (w->runs)
         (void)uv_thread_join(&w->id);
-    } else if (w->wake.data) {
-        if (w->thread.server)
-            on_wake(&w->wake);
-        else
-            uv_close((uv_handle_t *)&w->wake, NULL);
-    }
-    if (w->has_loop) {
-        (void)uv_run(&w->loop, UV_RUN_DEFAULT); /* If the thread never started, this closes the loop's handles. */
-        GN_CHECK(uv_loop_close(&w->loop) == 0);
-    }
+    else if (w->has_loop)
+        close_worker(w, NULL);
     gn_tls_cred_free(atomic_exchange(&w->next, NULL));
+    return !w->has_loop || uv_loop_close(&w->loop) == 0;
 }
 
-void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us timeout_us)
+static bool have_threads_ended(void *data)
+{
+    struct gn_uv_http_threads *t = data;
+    return atomic_load(&t->running) == 0;
+}
+
+void gn_uv_http_threads_finish(struct gn_uv_http_threads *t, struct uv_loop_s *loop, gn_time_us deadline)
 {
     if (!t)
         return;
-    t->timeout_us = timeout_us;
+    t->deadline = deadline;
     atomic_store(&t->stopping, true);
     for (unsigned i = 0; i < t->count; i++)
         if (t->workers[i].runs)
             (void)uv_async_send(&t->workers[i].wake);
+    if (loop)
+        gn_uv_http_stop_wait(loop, GN_TIME_NEVER, have_threads_ended, t);
+    bool are_loops_closed = true;
     for (unsigned i = 0; i < t->count; i++)
-        stop_worker(&t->workers[i]);
-    gn_alloc_free(t->alloc, t);
+        are_loops_closed &= join_worker(&t->workers[i]);
+    if (are_loops_closed) /* Otherwise, the program's handles still point into this memory. */
+        gn_alloc_free(t->alloc, t);
+}
+
+void gn_uv_http_threads_stop(struct gn_uv_http_threads *t, gn_time_us timeout_us)
+{
+    gn_uv_http_threads_finish(t, NULL, gn_time_add(gn_os_clock_now(), timeout_us));
 }
