@@ -245,6 +245,20 @@ static void begin_page(struct gn_exchange *x)
     gn_exchange_respond(x, 200, (struct gn_http_headers){&type, 1}, gn_slice_str(page));
 }
 
+/* ---- /events ---- */
+
+static void begin_events(struct gn_exchange *x)
+{
+    static const struct gn_exchange_handler handler = {.on_drain = gn_exchange_end};
+    const struct gn_http_header type = gn_http_header_of("Content-Type", "text/event-stream");
+    x->handler = &handler;
+    enum gn_err err = gn_exchange_start(x, 200, (struct gn_http_headers){&type, 1}, GN_EXCHANGE_UNKNOWN);
+    if (!err)
+        err = gn_exchange_write(x, gn_slice_str("data: hello\n\n"));
+    if (err && err != GN_E_CLOSED)
+        gn_exchange_abort(x);
+}
+
 /* ---- Routing ---- */
 
 void handlers_on_request(struct gn_exchange *x)
@@ -252,8 +266,8 @@ void handlers_on_request(struct gn_exchange *x)
     static const struct {
         const char *path;
         void (*begin)(struct gn_exchange *x);
-    } routes[] = {{"/hello", begin_hello}, {"/echo", begin_echo}, {"/ws", begin_ws},
-                  {"/page", begin_page},   {"/wait", begin_wait}, {"/", begin_hello}};
+    } routes[] = {{"/hello", begin_hello}, {"/echo", begin_echo}, {"/ws", begin_ws},        {"/page", begin_page},
+                  {"/wait", begin_wait},   {"/", begin_hello},    {"/events", begin_events}};
     x->handler = &plain;
     if (x->request.method == GN_HTTP_OTHER) {
         answer_text(x, 501, "unknown method");
