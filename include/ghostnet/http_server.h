@@ -44,6 +44,8 @@ struct uv_loop_s;
  * To receive the request body, call gn_exchange_collect or gn_exchange_stream inside on_request. Otherwise the
  * server discards the body, or closes the connection if the body is long. If the client disconnects first, on_close
  * is called with complete = false, and the handler must drop every reference to the exchange.
+ *
+ * After the response has ended, and inside on_close, the functions that send return GN_E_CLOSED or do nothing.
  */
 
 #define GN_EXCHANGE_UNKNOWN UINT64_MAX /* Length value for a body whose size is not known in advance. */
@@ -101,7 +103,7 @@ struct gn_exchange {
     struct gn_middle_exchange *middle; /* Middleware state, or NULL if no middleware has run. */
     void (*on_closed)(struct gn_exchange *x, bool complete);
 };
-/* Responds with a problem document (RFC 9457). `detail` is UTF-8 text, and is truncated to 400
+/* Responds with a problem document (RFC 9457). `detail` is UTF-8 text or NULL, and is truncated to 400
  * bytes. May call on_close before returning. */
 GN_EXPORT void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const char *detail);
 
@@ -111,7 +113,8 @@ GN_EXPORT void gn_exchange_refuse(struct gn_exchange *x, unsigned status, const 
  * If the body is longer than `max` bytes, on_close is called with complete = false and the server responds with 413,
  * including any fields added by middleware. To apply one limit to many handlers before they start work, use
  * gn_middle_body. If the request has no body, on_body receives an empty slice. on_body may be called before this
- * function returns. Returns GN_E_NO_MEMORY if 100 Continue cannot be queued.
+ * function returns. Returns GN_E_INVALID if x->handler lacks the callbacks that receive the body, or GN_E_NO_MEMORY if
+ * 100 Continue cannot be queued.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_collect(struct gn_exchange *x, uint64_t max);
 /* Works like gn_exchange_collect, but delivers the body in pieces to on_data and then calls on_end. If the request
@@ -122,24 +125,28 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_stream(struct gn_exchange *x, ui
 GN_EXPORT void gn_exchange_pause(struct gn_exchange *x, bool paused);
 
 /* Sends an interim (1xx) response, such as 103 with Link fields (RFC 8297). The response is silently dropped for
- * HTTP/1.0 clients and after 16 interim responses. Never invokes a callback. Returns GN_E_INVALID if a field cannot
- * be sent. Returns GN_E_NO_MEMORY if allocation fails. */
+ * HTTP/1.0 clients and after 16 interim responses. Never invokes a callback. Returns GN_E_INVALID if `status` is 101 or
+ * not between 100 and 199, a field cannot be sent, or the response has started. Returns GN_E_NO_MEMORY if allocation
+ * fails. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_inform(struct gn_exchange *x, unsigned status,
                                                        struct gn_http_headers headers);
 
-/* Sends a complete response and ends the exchange. Copies `headers` and `body`. Each exchange gets exactly one
- * response, and starting a second one aborts the program.
+/* Sends a complete response and ends the exchange. Copies `headers` and `body`. Does nothing if the response has
+ * already ended, and aborts a streamed response that is in progress.
  *
- * The body is omitted for status 204 and 304, and for HEAD requests, which still get its length. If a header field
- * cannot be sent, the client gets status 500 instead. on_close may be called before this function returns, so do not
- * use `x` afterwards.
+ * The body is omitted for status 204 and 304, and for HEAD requests, which still get its length. If `status` is not
+ * between 200 and 599, or a header field cannot be sent, the client gets status 500 instead. on_close may be called
+ * before this function returns, so do not use `x` afterwards.
  */
 GN_EXPORT void gn_exchange_respond(struct gn_exchange *x, unsigned status, struct gn_http_headers headers,
                                    struct gn_slice body);
 
 /* Starts a streamed response by sending its status and header fields. Date and Server fields in `headers` override
- * the server's own. `length` is the body length, or GN_EXCHANGE_UNKNOWN. Never invokes a callback. Returns
- * GN_E_INVALID if a field cannot be sent, or GN_E_NO_MEMORY. After an error, the response has not started. */
+ * the server's own. `length` is the body length, or GN_EXCHANGE_UNKNOWN. Never invokes a callback. Returns GN_E_INVALID
+ * if `status` is not between 200 and 599, `length` exceeds INT64_MAX, a field cannot be sent, or the response has
+ * already started. Returns GN_E_NO_MEMORY if allocation fails. After an error, nothing was sent.
+ *
+ * The response to a HEAD request is complete with its header fields, so on_close follows from the event loop. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_start(struct gn_exchange *x, unsigned status,
                                                       struct gn_http_headers headers, uint64_t length);
 /* Accepts the protocol switch in request.tunnel and sends `headers` with the acceptance. Never invokes a callback.
@@ -148,13 +155,16 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_start(struct gn_exchange *x, uns
  * on_room work as they do for a body. gn_exchange_end closes the tunnel after the queued bytes are sent. If the
  * client closes its side, on_close is called.
  *
- * Returns GN_E_UNSUPPORTED if the client did not request a tunnel, GN_E_INVALID if a field cannot be sent, or
- * GN_E_NO_MEMORY. After an error, the response has not started.
+ * Returns GN_E_UNSUPPORTED if the client did not request a tunnel, GN_E_INVALID if a field cannot be sent or x->handler
+ * has no on_data, or GN_E_NO_MEMORY. After an error, the response has not started.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers headers);
-/* Copies `data` into the send queue. Never invokes a callback. Returns GN_E_FULL if `data` does not fit (see
- * gn_exchange_room), and calls on_room later. Returns GN_E_LIMIT if `data` exceeds the declared length. Returns
- * GN_E_NO_MEMORY if allocation fails. After an error, nothing was queued. */
+/* Copies `data` into the send queue. Never invokes a callback. An empty queue accepts any size. Otherwise, the call
+ * returns GN_E_FULL if `data` exceeds gn_exchange_room, and on_room or on_close follows. A response without a body
+ * (HEAD, 204 or 304) discards the data and ends.
+ *
+ * Returns GN_E_INVALID before the response has started. Returns GN_E_LIMIT if `data` exceeds the declared length.
+ * Returns GN_E_NO_MEMORY if allocation fails. After an error, nothing was queued. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_write(struct gn_exchange *x, struct gn_slice data);
 /* Sends the rest of a response of known length directly from a file: `len` bytes of `fd`, starting at offset `at`.
  * On success, the exchange owns and closes `fd`, and the next call must be gn_exchange_end.
@@ -163,10 +173,11 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_write(struct gn_exchange *x, str
  * and use gn_exchange_write. Returns GN_E_LIMIT if `len` differs from the remaining length.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_file(struct gn_exchange *x, int fd, uint64_t at, uint64_t len);
-/* Returns the number of bytes that gn_exchange_write accepts now. */
+/* Returns the free space of the send queue in bytes. A write of up to this size never returns GN_E_FULL. */
 GN_EXPORT size_t gn_exchange_room(const struct gn_exchange *x);
-/* Ends the response. If fewer bytes were written than declared, aborts the response so that the client notices. May
- * call on_close before returning. */
+/* Ends the response. If fewer bytes were written than declared, aborts the response so that the client notices. Does
+ * nothing if the response has already ended, and aborts a response that has not started. May call on_close before
+ * returning. */
 GN_EXPORT void gn_exchange_end(struct gn_exchange *x);
 /* Aborts the response, so that the client sees that it is incomplete. May call on_close before returning. */
 GN_EXPORT void gn_exchange_abort(struct gn_exchange *x);
@@ -612,8 +623,8 @@ struct gn_uv_http_server_config {
     gn_time_us body_timeout_us;  /* Maximum time without receiving a byte of the request body. 0 means 30 s. */
     gn_time_us write_timeout_us; /* Maximum time without the client reading a byte of the response. 0 means 60 s. */
     gn_time_us linger_us;        /* Time to wait for the client to close after the last response. 0 means 1 s. */
-    /* Called when a request's header section has arrived. The callback must set x->handler, and may respond
-     * immediately or later. */
+    /* Called when a request's header section has arrived. The callback responds immediately, or sets x->handler and
+     * responds later. */
     void (*on_request)(struct gn_exchange *x);
     void *app; /* Application pointer that handlers receive as x->server_app. */
     /* Returns true for requests, such as health checks, that are served even when connections_max is reached. May be

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "transport/http/middleware/request.h"
+#include "transport/http/stream.h"
 #include <ghostnet/http_server.h>
 
 /* ---- Response compression ---- */
@@ -194,10 +195,8 @@ bool gn_middle_deflate_begin(struct gn_middle_exchange *m, struct gn_http_header
 enum gn_err gn_middle_deflate_write(struct gn_middle_exchange *m, struct gn_slice data, bool bounded, bool last)
 {
     struct gn_middle_deflate *d = m->deflate;
-    /* The compressed size is not known in advance, so any free space admits the data. A full queue rejects this write,
-     * which causes on_room to be called later. */
-    if (bounded && m->carrier->room(m->x) == 0)
-        return m->carrier->write(m->x, data, true);
+    if (bounded && !gn_http_stream_admit(m->x, data.len))
+        return GN_E_FULL;
     enum gn_err err = gn_encode_write(d->encode, &d->out, data,
                                       last       ? GN_ENCODE_END
                                       : d->whole ? GN_ENCODE_GO_ON

@@ -205,6 +205,10 @@ void gn_uv_app_on_request(struct gn_exchange *x)
         .on_passed = dispatch_request, .on_closed = on_request_closed, .take_token = take_token};
     struct gn_uv_app *a = x->server_app;
     x->handler = &quiet;
+    if (!a) {
+        gn_exchange_refuse(x, 500, "the server's configuration has no application");
+        return;
+    }
     a->host.now = gn_os_clock_now();
     if (!gn_middle_run(&a->host, x, NULL))
         return;

@@ -20,8 +20,7 @@
 #define SWEEP_MAX_MS 1000U
 /* Number of connections that can wait to be accepted while the loop is busy. The kernel may allow fewer. */
 #define BACKLOG 4096
-/* The streams divide and multiply the size of the send queue, and the results must not be 0 or overflow. */
-#define WRITE_QUEUE_MIN 16U
+/* The streams multiply the size of the send queue, and the result must not overflow. */
 #define WRITE_QUEUE_MAX (SIZE_MAX / 16U)
 
 struct gn_uv_http_server {
@@ -75,8 +74,6 @@ static void fill_defaults(struct gn_uv_http_server_config *c)
         c->connections_max = 10000;
     if (c->write_queue_max == 0)
         c->write_queue_max = (size_t)256 * 1024;
-    if (c->write_queue_max < WRITE_QUEUE_MIN)
-        c->write_queue_max = WRITE_QUEUE_MIN;
     if (c->write_queue_max > WRITE_QUEUE_MAX)
         c->write_queue_max = WRITE_QUEUE_MAX;
     set_default(&c->drop_max, UINT64_C(64) * 1024);
