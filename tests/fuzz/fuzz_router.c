@@ -16,6 +16,8 @@ static const struct gn_route routes[] = {
     {GN_HTTP_GET, "/v1/kv/{space}/{key}", 1},
     {GN_HTTP_PUT, "/v1/kv/{space}/{key}", 2},
     {GN_HTTP_POST, "/{a}/{b}/{c}/{d}", 3},
+    {GN_HTTP_POST, "/{a}/{b}/{c}/{d}/{e}/{rest...}", 4},
+    {GN_HTTP_GET, "/v1/{rest...}", 5},
 };
 
 static void check_route(enum gn_http_method method, struct gn_slice path)
@@ -25,6 +27,9 @@ static void check_route(enum gn_http_method method, struct gn_slice path)
     GN_CHECK(m.status == 200 || m.status == 400 || m.status == 404 || m.status == 405 || m.status == 414 ||
              m.status == 501);
     GN_CHECK(m.status != 200 || m.route);
+    const struct gn_slice rest = gn_router_param(&m, "rest");
+    GN_CHECK(!rest.data ||
+             (rest.data + rest.len <= m.text + sizeof m.text && gn_router_subpath(&m, path).len > rest.len));
     for (size_t i = 0; i < m.params_len; i++) {
         uint8_t again[3 * GN_ROUTER_TEXT_MAX];
         uint8_t back[GN_ROUTER_TEXT_MAX];

@@ -15,6 +15,8 @@ static const struct gn_route table[] = {
     {GN_HTTP_POST, "/v1/kv/{space}/watch", 5},
     {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", 6},
     {GN_HTTP_OPTIONS, "/v1/opt", 7},
+    {GN_HTTP_GET, "/tree/{user}/{path...}", 8},
+    {GN_HTTP_GET, "/many/{a}/{b}/{c}/{d}/{e}/x/{f}/{g...}", 9},
 };
 
 static void find(struct gn_router_match *m, enum gn_http_method method, const char *path)
@@ -58,6 +60,14 @@ static void paths_find_their_routes(void **state)
         {GN_HTTP_OTHER, "/v1/node", 501, 0, ""},
         {GN_HTTP_OTHER, "/nowhere", 501, 0, ""},
         {GN_HTTP_OPTIONS, "/v1/opt", 200, 7, ""},
+        {GN_HTTP_GET, "/tree/u", 404, 0, ""},
+        {GN_HTTP_GET, "/tree/u/", 200, 8, "u|"},
+        {GN_HTTP_GET, "/tree/u/a/b%20c/", 200, 8, "u|a/b c/"},
+        {GN_HTTP_GET, "/tree/u/..a", 200, 8, "u|..a"},
+        {GN_HTTP_GET, "/tree/u/a/../b", 400, 0, ""},
+        {GN_HTTP_GET, "/tree/u/%2e%2e%2Fb", 400, 0, ""},
+        {GN_HTTP_GET, "/tree/u//a", 400, 0, ""},
+        {GN_HTTP_GET, "/tree/u/a%00", 400, 0, ""},
     };
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(rows); i++) {
@@ -142,12 +152,34 @@ static void query_parameters_are_decoded_and_unique(void **state)
     }
 }
 
+static void any_number_of_parameters_is_found_by_name(void **state)
+{
+    static const char *const rows[][2] = {{"a", "1"}, {"d", "4"}, {"e", "5 5"}, {"f", "66"}, {"g", "7/%"}};
+    char path[GN_ROUTER_TEXT_MAX + 64] = "/many/1/2/3/4/5%205/x/66/7/%25";
+    struct gn_router_match m;
+    (void)state;
+    find(&m, GN_HTTP_GET, path);
+    assert_int_equal(m.params_len, GN_ROUTER_PARAMS_MAX);
+    for (size_t i = 0; i < GN_ARRAY_LEN(rows); i++)
+        assert_true(gn_http_slice_is(gn_router_param(&m, rows[i][0]), rows[i][1]));
+    assert_null(gn_router_param(&m, "x").data);
+    assert_true(gn_http_slice_is(gn_router_subpath(&m, gn_slice_str(path)), "/7/%25"));
+    /* The other parameters need six bytes, and the lengths of the last three need another six. */
+    for (unsigned spare = 0; spare < 16; spare++) {
+        (void)snprintf(path, sizeof path, "/many/%0*d/2/3/4/5/x/6/7", (int)(GN_ROUTER_TEXT_MAX - spare), 1);
+        find(&m, GN_HTTP_GET, path);
+        assert_int_equal(m.status, spare < 12 ? 414 : 200);
+        assert_int_equal(gn_router_param(&m, "g").len, spare >= 12);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(paths_find_their_routes),
         cmocka_unit_test(a_wrong_method_is_told_the_right_ones),
         cmocka_unit_test(parameters_have_a_limit),
+        cmocka_unit_test(any_number_of_parameters_is_found_by_name),
         cmocka_unit_test(query_parameters_are_decoded_and_unique),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

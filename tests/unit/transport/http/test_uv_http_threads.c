@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
@@ -113,11 +114,46 @@ static void without_memory_nothing_starts_and_nothing_stays(void **state)
     }
 }
 
+static uv_timer_t forgotten;
+
+static void ignore_tick(uv_timer_t *timer)
+{
+    (void)timer;
+}
+
+static void start_timer(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    (void)match;
+    (void)uv_timer_init(gn_uv_app_loop(x), &forgotten);
+    (void)uv_timer_start(&forgotten, ignore_tick, 3600000, 3600000);
+    gn_exchange_respond(x, 200, (struct gn_http_headers){NULL, 0}, gn_slice_str("hello"));
+}
+
+static void threads_serve_an_application_and_stop_despite_its_timer(void **state)
+{
+    static const struct gn_uv_app_route route = {GN_HTTP_GET, "/", start_timer, NULL};
+    const struct gn_uv_app_config routes = {.loop = uv_default_loop(), .routes = &route, .routes_len = 1};
+    struct gn_uv_http_listen listen = loopback(0);
+    struct gn_uv_http_threads *t;
+    struct gn_uv_app *app;
+    (void)state;
+    assert_int_equal(gn_uv_app_new(&app, &routes), GN_OK);
+    const struct gn_uv_http_threads_config config = {.server = {.on_request = gn_uv_app_on_request, .app = app},
+                                                     .threads = 2};
+    assert_int_equal(gn_uv_http_threads_start(&t, &config, &listen, 1), GN_OK);
+    ask(listen.addr.port);
+    gn_uv_http_threads_stop(t, GN_MS(20));
+    assert_true(uv_is_active((uv_handle_t *)&forgotten));
+    gn_uv_app_close(app);
+    assert_int_equal(uv_run(routes.loop, UV_RUN_DEFAULT), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(connections_are_dealt_out_to_all_threads),
         cmocka_unit_test(a_port_that_is_taken_is_an_error_and_nothing_stays),
+        cmocka_unit_test(threads_serve_an_application_and_stop_despite_its_timer),
         cmocka_unit_test(without_memory_nothing_starts_and_nothing_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

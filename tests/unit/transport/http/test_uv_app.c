@@ -1,0 +1,602 @@
+/* tests/unit/transport/http/test_uv_app.c - gn_uv_app_run on its own thread, with real clients on the test's thread. */
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/check.h"
+#include "tests/support/gn_cmocka.h"
+#include "tests/support/http_peer.h"
+#include <ghostnet/web.h>
+
+#define BODY_LEN 600000U
+
+struct rig {
+    uv_loop_t server_loop, loop;
+    uv_thread_t thread;
+    uv_timer_t timer; /* The program's own handle on the server's loop. */
+    uv_sem_t gate;    /* Blocks the jobs. */
+    struct gn_uv_app_config config;
+    struct gn_uv_app_options options;
+    struct gn_addr addr;
+    struct gn_http_client *client;
+    struct gn_tls_cert cert;
+    char folder[32], cert_path[64], key_path[64];
+    enum gn_err result;
+    _Atomic(struct gn_uv_remote *) remote;
+    atomic_uint ready, returned, stops, thread_starts, thread_stops, parked, started, worked, orphans;
+};
+
+struct response {
+    atomic_uint done;
+    enum gn_err err;
+    unsigned status;
+    size_t len;
+    char text[8192];
+};
+
+static const struct gn_http_headers no_fields = {NULL, 0};
+static const struct gn_addr loopback = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}};
+static const enum gn_http_version versions[] = {GN_HTTP_1, GN_HTTP_2, GN_HTTP_3};
+static uint8_t body[BODY_LEN];
+
+/* ---- The application. Its threads use GN_CHECK, because cmocka is not thread-safe. ---- */
+
+static void say_bye(struct gn_exchange *x)
+{
+    gn_exchange_respond(x, 200, no_fields, gn_slice_str("bye"));
+}
+
+static void say_hello(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    const struct rig *r = gn_uv_app_data(x);
+    (void)match;
+    gn_exchange_respond(x, 200, no_fields, gn_slice_str(gn_uv_app_loop(x) == &r->server_loop ? "main" : "thread"));
+}
+
+static void hold_open(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    static const struct gn_exchange_handler poll = {.on_drain = say_bye}, events = {.on_drain = gn_exchange_end};
+    struct rig *r = gn_uv_app_data(x);
+    x->handler = gn_http_slice_is(match->params[0], "poll") ? &poll : &events;
+    if (x->handler == &events)
+        GN_CHECK(gn_exchange_start(x, 200, no_fields, GN_EXCHANGE_UNKNOWN) == GN_OK);
+    r->parked++;
+}
+
+static void on_ws_closed(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
+{
+    (void)ws;
+    (void)code;
+    (void)reason;
+}
+
+static void publish_remote(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    static const struct gn_uv_ws_handler handler = {.on_close = on_ws_closed};
+    struct rig *r = gn_uv_app_data(x);
+    struct gn_uv_remote *remote;
+    struct gn_uv_ws *ws = NULL;
+    const struct gn_http_header type = gn_http_header_of("Content-Type", "text/plain");
+    if (x->request.tunnel.len > 0)
+        GN_CHECK(gn_uv_ws_accept(&ws, x, &(struct gn_uv_ws_config){.loop = gn_uv_app_loop(x)}, &handler, NULL) ==
+                 GN_OK);
+    if (match && gn_http_slice_is(match->params[0], "stream"))
+        GN_CHECK(gn_exchange_start(x, 200, (struct gn_http_headers){&type, 1}, GN_EXCHANGE_UNKNOWN) == GN_OK);
+    GN_CHECK((ws ? gn_uv_remote_new_ws(&remote, ws) : gn_uv_remote_new(&remote, x)) == GN_OK);
+    r->remote = remote;
+    r->parked++;
+}
+
+static bool wait_for_test(struct gn_exchange *x, const void *config)
+{
+    (void)config;
+    GN_CHECK(gn_middle_attach(x, "user", strdup("ada"), free) == GN_OK);
+    GN_CHECK(gn_middle_attach(x, "user", x, NULL) == GN_E_EXISTS);
+    publish_remote(x, NULL);
+    return gn_middle_wait(x);
+}
+
+static void pass_gate(void *data)
+{
+    struct rig *r = data;
+    r->started++;
+    uv_sem_wait(&r->gate);
+    r->worked++;
+    uv_sem_post(&r->gate);
+}
+
+static void continue_request(struct gn_exchange *x, void *data)
+{
+    struct rig *r = data;
+    r->orphans += x == NULL;
+    gn_middle_continue(x);
+}
+
+static bool wait_for_job(struct gn_exchange *x, const void *config)
+{
+    (void)config;
+    GN_CHECK(gn_uv_app_work(x, pass_gate, continue_request, gn_uv_app_data(x)) == GN_OK);
+    return gn_middle_wait(x);
+}
+
+static void fill_job_queue(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    (void)match;
+    for (unsigned i = 0; i <= GN_UV_APP_JOBS_MAX; i++)
+        GN_CHECK(gn_uv_app_work(x, pass_gate, continue_request, gn_uv_app_data(x)) ==
+                 (i < GN_UV_APP_JOBS_MAX ? GN_OK : GN_E_FULL));
+    say_bye(x);
+}
+
+static void check_body(struct gn_exchange *x, struct gn_slice got)
+{
+    const bool is_intact = gn_slice_eq(got, gn_slice_of(body, x->request.has_body ? (size_t)x->request.body_len : 0));
+    gn_exchange_respond(x, is_intact ? 200 : 500, no_fields, gn_slice_str(gn_middle_attached(x, "user")));
+}
+
+static void collect_body(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    static const struct gn_exchange_handler handler = {.on_body = check_body};
+    uint64_t max;
+    x->handler = &handler;
+    GN_CHECK(gn_http_number(&max, gn_router_param(match, "max")) == GN_OK);
+    GN_CHECK(gn_exchange_collect(x, max) == GN_OK);
+}
+
+static struct gn_ratelimit_table buckets;
+static const struct gn_middle_rate rate = {.table = &buckets};
+static const struct gn_middle_timeout soon = {GN_MS(2)};
+static const struct gn_middle limited[] = {{gn_middle_rate, &rate}, {NULL, NULL}};
+static const struct gn_middle compressed[] = {{gn_middle_compress, NULL}, {NULL, NULL}};
+static const struct gn_middle after_job[] = {{wait_for_job, NULL}, {NULL, NULL}};
+static const struct gn_middle after_test[] = {{wait_for_test, NULL}, {wait_for_job, NULL}, {NULL, NULL}};
+static const struct gn_middle too_slow[] = {{gn_middle_timeout, &soon}, {wait_for_job, NULL}, {NULL, NULL}};
+static const struct gn_uv_app_route routes[] = {
+    {GN_HTTP_GET, "/hello", say_hello, NULL},
+    {GN_HTTP_GET, "/limited", say_hello, limited},
+    {GN_HTTP_GET, "/slow", say_hello, too_slow},
+    {GN_HTTP_GET, "/jobs", fill_job_queue, NULL},
+    {GN_HTTP_GET, "/hold/{type}", hold_open, NULL},
+    {GN_HTTP_GET, "/remote/{type}", publish_remote, compressed},
+    {GN_HTTP_POST, "/upload/{max}", collect_body, after_test},
+    {GN_HTTP_GET, "/metrics", gn_uv_app_metrics, NULL},
+};
+
+static void ignore_tick(uv_timer_t *timer)
+{
+    (void)timer;
+}
+
+static void on_ready(const struct gn_addr *bound, void *data)
+{
+    struct rig *r = data;
+    GN_CHECK(uv_timer_init(&r->server_loop, &r->timer) == 0);
+    GN_CHECK(uv_timer_start(&r->timer, ignore_tick, 3600000, 3600000) == 0);
+    r->addr = *bound;
+    r->ready++;
+}
+
+static void on_stop(void *data)
+{
+    struct rig *r = data;
+    GN_CHECK(r->thread_starts == r->thread_stops);
+    uv_close((uv_handle_t *)&r->timer, NULL);
+    r->stops++;
+}
+
+static void on_thread_start(uv_loop_t *loop, void *data)
+{
+    loop->data = data;
+    ((struct rig *)data)->thread_starts++;
+}
+
+static void on_thread_stop(uv_loop_t *loop, void *data)
+{
+    GN_CHECK(loop->data == data);
+    ((struct rig *)data)->thread_stops++;
+}
+
+static void run_server(void *data)
+{
+    struct rig *r = data;
+    r->result = gn_uv_app_run(&r->config, &r->options);
+    r->returned++;
+}
+
+/* ---- The rig ---- */
+
+static void await_count(struct rig *r, const atomic_uint *counter, unsigned count)
+{
+    const gn_time_us deadline = gn_os_clock_now() + GN_SECONDS(60);
+    while (*counter < count) {
+        GN_CHECK(gn_os_clock_now() < deadline);
+        (void)uv_run(&r->loop, UV_RUN_NOWAIT);
+        uv_sleep(1);
+    }
+}
+
+/* The drain time is unlimited, so a test fails if anything holds up the shutdown. */
+static int create_rig(void **state)
+{
+    static const char *const names[] = {"127.0.0.1"};
+    struct rig *r = calloc(1, sizeof *r);
+    GN_CHECK(r && uv_loop_init(&r->loop) == 0 && uv_loop_init(&r->server_loop) == 0 && uv_sem_init(&r->gate, 0) == 0);
+    (void)snprintf(r->folder, sizeof r->folder, "/tmp/gn-app-XXXXXX");
+    assert_non_null(mkdtemp(r->folder));
+    (void)snprintf(r->cert_path, sizeof r->cert_path, "%s/cert", r->folder);
+    (void)snprintf(r->key_path, sizeof r->key_path, "%s/key", r->folder);
+    assert_int_equal(gn_os_cert_keep(&r->cert, NULL, r->cert_path, r->key_path, names, 1), GN_OK);
+    r->config = (struct gn_uv_app_config){
+        .loop = &r->server_loop, .routes = routes, .routes_len = GN_ARRAY_LEN(routes), .data = r};
+    r->options = (struct gn_uv_app_options){.addr = loopback,
+                                            .drain_us = GN_TIME_NEVER,
+                                            .on_ready = on_ready,
+                                            .on_stop = on_stop,
+                                            .on_thread_start = on_thread_start,
+                                            .on_thread_stop = on_thread_stop};
+    assert_int_equal(
+        gn_http_client_new(&r->client, &(struct gn_http_client_config){.loop = &r->loop, .trust = r->cert.chain}),
+        GN_OK);
+    *state = r;
+    return 0;
+}
+
+static void start_server(struct rig *r, unsigned threads, bool tls)
+{
+    r->options.threads = threads;
+    r->config.tls_cert = tls ? r->cert_path : NULL;
+    r->config.tls_key = tls ? r->key_path : NULL;
+    assert_int_equal(uv_thread_create(&r->thread, run_server, r), 0);
+    await_count(r, &r->ready, 1);
+}
+
+static void join_server(struct rig *r)
+{
+    await_count(r, &r->returned, 1);
+    assert_int_equal(uv_thread_join(&r->thread), 0);
+    assert_int_equal(r->result, GN_OK);
+}
+
+static void stop_server(struct rig *r)
+{
+    assert_int_equal(raise(SIGTERM), 0);
+    join_server(r);
+}
+
+static void free_client(void *client)
+{
+    gn_http_client_free(client);
+}
+
+static int free_rig(void **state)
+{
+    struct rig *r = *state;
+    if (r->ready && !r->returned)
+        stop_server(r);
+    gn_http_client_close(r->client, free_client, r->client);
+    (void)uv_run(&r->loop, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&r->loop), 0);
+    assert_int_equal(uv_loop_close(&r->server_loop), 0);
+    assert_true(unlink(r->cert_path) == 0 && unlink(r->key_path) == 0 && rmdir(r->folder) == 0);
+    gn_tls_cert_fini(&r->cert);
+    uv_sem_destroy(&r->gate);
+    free(r);
+    return 0;
+}
+
+static void on_response(struct gn_http_transfer *t, enum gn_err err)
+{
+    struct response *out = t->app;
+    out->err = err;
+    out->status = t->status;
+    out->len = t->body.len;
+    if (t->body.len > 0 && t->body.len < sizeof out->text)
+        memcpy(out->text, t->body.data, t->body.len);
+    out->done++;
+}
+
+static void send_request(struct rig *r, struct response *out, const char *path, struct gn_http_request request)
+{
+    char url[128];
+    (void)snprintf(url, sizeof url, "http%s://127.0.0.1:%u%s", r->config.tls_cert ? "s" : "", r->addr.port, path);
+    memset(out, 0, sizeof *out);
+    request.url = url;
+    request.tries_max = 1;
+    request.on_done = on_response;
+    request.app = out;
+    assert_int_equal(gn_http_client_request(NULL, r->client, &request), GN_OK);
+}
+
+static void expect_response(struct rig *r, struct response *got, unsigned status, const char *text)
+{
+    await_count(r, &got->done, 1);
+    assert_int_equal(got->err, GN_OK);
+    assert_int_equal(got->status, status);
+    if (!strstr(got->text, text))
+        fail_msg("expected '%s' in '%s'", text, got->text);
+}
+
+static void expect_get(struct rig *r, const char *path, unsigned status, const char *text)
+{
+    struct response got;
+    send_request(r, &got, path, (struct gn_http_request){0});
+    expect_response(r, &got, status, text);
+}
+
+static struct gn_uv_remote *await_remote(struct rig *r)
+{
+    await_count(r, &r->parked, 1);
+    r->parked = 0;
+    return r->remote;
+}
+
+/* ---- The tests ---- */
+
+static void a_forgotten_timer_does_not_outlast_the_drain_time(void **state)
+{
+    struct rig *r = *state;
+    r->options.on_stop = NULL;
+    r->options.drain_us = GN_MS(20);
+    start_server(r, 0, false);
+    expect_get(r, "/hello", 200, "main");
+    stop_server(r);
+    assert_true(uv_is_active((uv_handle_t *)&r->timer));
+    on_stop(r);
+    (void)uv_run(&r->server_loop, UV_RUN_DEFAULT);
+}
+
+static void event_streams_and_long_polls_end_in_every_version(void **state)
+{
+    struct rig *r = *state;
+    struct response got[6];
+    start_server(r, 2, true);
+    assert_int_equal(raise(SIGHUP), 0);
+    for (size_t i = 0; i < 6; i++)
+        send_request(r, &got[i], i < 3 ? "/hold/poll" : "/hold/events",
+                     (struct gn_http_request){.version = versions[i % 3]});
+    await_count(r, &r->parked, 6);
+    stop_server(r);
+    for (size_t i = 0; i < 6; i++)
+        expect_response(r, &got[i], 200, i < 3 ? "bye" : "");
+    assert_int_equal(r->stops, 1);
+    assert_int_equal(r->thread_stops, 2);
+}
+
+static void threads_share_routes_rate_limits_and_metrics(void **state)
+{
+    struct rig *r = *state;
+    static struct gn_http_peer peers[24];
+    gn_ratelimit_table_init(&buckets, NULL, 0, 10, 16);
+    start_server(r, 3, false);
+    for (size_t i = 0; i < GN_ARRAY_LEN(peers); i++) {
+        assert_true(gn_http_peer_tcp(&peers[i], &r->loop, &r->addr));
+        assert_true(gn_http_peer_say(&peers[i], "GET /limited HTTP/1.0\r\n\r\n"));
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(peers); i++) {
+        assert_true(gn_http_peer_expect_eof(&peers[i]));
+        gn_http_peer_close(&peers[i]);
+    }
+    expect_get(r, "/hello", 200, "thread");
+    expect_get(r, "/nowhere", 404, "");
+    expect_get(r, "/metrics", 200, "http_requests_total{method=\"GET\",route=\"/limited\",status=\"2xx\"} 10\n");
+    expect_get(r, "/metrics", 200, "route=\"/limited\",status=\"4xx\"} 14\n");
+    expect_get(r, "/metrics", 200, "route=\"/limited\",le=\"+Inf\"} 24\n");
+    expect_get(r, "/metrics", 200, "{method=\"\",route=\"\",status=\"4xx\"} 1\n");
+    const struct gn_uv_app_options second = {.addr = r->addr, .threads = 2};
+    assert_int_equal(gn_uv_app_run(&(struct gn_uv_app_config){.loop = &r->loop}, &second), GN_E_IN_USE);
+    stop_server(r);
+    gn_ratelimit_table_fini(&buckets);
+}
+
+static void waiting_middleware_keeps_the_body_in_every_version(void **state)
+{
+    static const struct {
+        const char *path;
+        size_t len;
+        unsigned status;
+    } rows[] = {
+        {"/upload/0", 0, 200}, {"/upload/100", 100, 200}, {"/upload/600000", BODY_LEN, 200}, {"/upload/99", 100, 413}};
+    struct rig *r = *state;
+    struct response got, other;
+    r->config.chain = after_job;
+    uv_sem_post(&r->gate);
+    start_server(r, 0, true);
+    for (size_t i = 0; i < 3 * GN_ARRAY_LEN(rows); i++) {
+        const struct gn_http_request post = {
+            .method = "POST", .body = {body, rows[i / 3].len}, .version = versions[i % 3]};
+        send_request(r, &got, rows[i / 3].path, post);
+        struct gn_uv_remote *remote = await_remote(r);
+        /* The body arrives during this round trip. */
+        send_request(r, &other, "/hello", (struct gn_http_request){.version = post.version});
+        expect_response(r, &other, 200, "main");
+        assert_int_equal(got.done, 0);
+        assert_int_equal(gn_uv_remote_continue(remote), GN_OK);
+        gn_uv_remote_free(remote);
+        expect_response(r, &got, rows[i / 3].status, rows[i / 3].status == 200 ? "ada" : "");
+    }
+}
+
+static void a_job_that_outlives_its_request_gets_no_exchange(void **state)
+{
+    struct rig *r = *state;
+    start_server(r, 0, false);
+    expect_get(r, "/slow", 504, "");
+    expect_get(r, "/metrics", 200, "route=\"/slow\",le=\"0.001\"} 0\n");
+    uv_sem_post(&r->gate);
+    stop_server(r);
+    assert_int_equal(r->worked, 1);
+    assert_int_equal(r->orphans, 1);
+}
+
+static void the_drain_deadline_skips_waiting_jobs_but_awaits_running_jobs(void **state)
+{
+    struct rig *r = *state;
+    r->options.drain_us = 1;
+    start_server(r, 0, false);
+    expect_get(r, "/jobs", 200, "bye");
+    await_count(r, &r->started, 1);
+    assert_int_equal(raise(SIGTERM), 0);
+    await_count(r, &r->orphans, 1);
+    assert_int_equal(r->stops, 0);
+    uv_sem_post(&r->gate);
+    join_server(r);
+    assert_in_range(r->worked, 1, GN_UV_APP_JOBS_MAX - 1);
+    assert_int_equal(r->orphans, GN_UV_APP_JOBS_MAX);
+}
+
+static void another_thread_completes_a_response_or_finds_it_closed(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    const struct gn_http_header field = gn_http_header_of("Location", "/hello");
+    r->options.drain_us = 1;
+    start_server(r, 2, false);
+    send_request(r, &got, "/remote/plain", (struct gn_http_request){0});
+    struct gn_uv_remote *remote = await_remote(r);
+    assert_int_equal(gn_uv_remote_send(remote, true, gn_slice_str("a")), GN_E_INVALID);
+    assert_int_equal(gn_uv_remote_respond(remote, 303, (struct gn_http_headers){&field, 1}, gn_slice_str("a")), GN_OK);
+    assert_int_equal(gn_uv_remote_respond(remote, 200, no_fields, gn_slice_str("b")), GN_E_CLOSED);
+    gn_uv_remote_free(remote);
+    expect_response(r, &got, 200, "thread");
+
+    send_request(r, &got, "/remote/plain", (struct gn_http_request){0});
+    remote = await_remote(r);
+    stop_server(r);
+    assert_int_equal(gn_uv_remote_respond(remote, 200, no_fields, gn_slice_str("late")), GN_E_CLOSED);
+    gn_uv_remote_free(remote);
+    await_count(r, &got.done, 1);
+    assert_int_not_equal(got.err, GN_OK);
+}
+
+static void a_full_remote_refuses_data_and_delivers_the_accepted_data(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    start_server(r, 0, false);
+    for (unsigned compress = 0; compress < 2; compress++) {
+        send_request(r, &got, "/remote/stream",
+                     (struct gn_http_request){.version = GN_HTTP_2, .decompress = compress, .body_max = SIZE_MAX});
+        struct gn_uv_remote *remote = await_remote(r);
+        size_t pieces = 0;
+        /* The client does not read meanwhile, so the send queue fills up too. */
+        for (unsigned refusals = 0; refusals < 50 && pieces < (compress ? 3U : 100U);) {
+            const enum gn_err err = gn_uv_remote_write(remote, gn_slice_of(body, BODY_LEN));
+            assert_true(err == GN_OK || err == GN_E_FULL);
+            pieces += err == GN_OK;
+            refusals += err == GN_E_FULL;
+            uv_sleep(1);
+        }
+        assert_in_range(pieces, 1, 99);
+        assert_int_equal(gn_uv_remote_end(remote), GN_OK);
+        gn_uv_remote_free(remote);
+        expect_response(r, &got, 200, "");
+        assert_int_equal(got.len, pieces * BODY_LEN);
+    }
+}
+
+static void another_thread_sends_websocket_messages_in_order(void **state)
+{
+    struct rig *r = *state;
+    struct gn_http_peer peer;
+    r->config.chain = after_job;
+    uv_sem_post(&r->gate);
+    start_server(r, 2, false);
+    assert_true(gn_http_peer_tcp(&peer, &r->loop, &r->addr));
+    assert_true(gn_http_peer_say(&peer,
+                                 "GET /remote/ws HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                                 "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"));
+    struct gn_uv_remote *remote = await_remote(r);
+    assert_int_equal(gn_uv_remote_write(remote, gn_slice_str("raw")), GN_E_INVALID);
+    assert_int_equal(gn_uv_remote_send(remote, true, gn_slice_str("\xff")), GN_E_INVALID);
+    assert_int_equal(gn_uv_remote_send(remote, true, gn_slice_str("one")), GN_OK);
+    assert_int_equal(gn_uv_remote_send(remote, false, gn_slice_str("two")), GN_OK);
+    assert_int_equal(gn_uv_remote_end(remote), GN_OK);
+    gn_uv_remote_free(remote);
+    assert_true(gn_http_peer_expect(&peer, "\x81\x03one\x82\x03two\x88\x02\x03\xe8"));
+    gn_http_peer_close(&peer);
+}
+
+static void a_client_authority_makes_certificates_mandatory(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    r->options.tls_client_ca = r->cert_path;
+    start_server(r, 2, true);
+    send_request(r, &got, "/hello", (struct gn_http_request){0});
+    await_count(r, &got.done, 1);
+    assert_int_not_equal(got.err, GN_OK);
+    assert_int_equal(gn_http_client_set_cert(r->client, &r->cert), GN_OK);
+    expect_get(r, "/hello", 200, "thread");
+}
+
+static void wrong_configurations_are_refused_at_the_start(void **state)
+{
+    static const struct gn_middle_bearer no_tokens = {NULL};
+    static const struct gn_middle chains[][2] = {{{gn_middle_timeout, NULL}}, {{gn_middle_bearer, &no_tokens}}};
+    static const struct gn_uv_app_route wrong[] = {{GN_HTTP_GET, NULL, say_hello, NULL},
+                                                   {GN_HTTP_GET, "/", NULL, NULL},
+                                                   {GN_HTTP_GET, "/{a...}/b", say_hello, NULL},
+                                                   {GN_HTTP_GET, "/", say_hello, chains[0]},
+                                                   {GN_HTTP_GET, "/", say_hello, chains[1]}};
+    struct rig *r = *state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(wrong); i++) {
+        const struct gn_uv_app_config config = {.loop = &r->server_loop, .routes = &wrong[i], .routes_len = 1};
+        assert_int_equal(gn_uv_app_run(&config, &r->options), GN_E_INVALID);
+    }
+    assert_int_equal(gn_uv_app_run(&(struct gn_uv_app_config){0}, &r->options), GN_E_INVALID);
+    r->options.threads = GN_UV_HTTP_THREADS_MAX + 1;
+    assert_int_equal(gn_uv_app_run(&r->config, &r->options), GN_E_LIMIT);
+    r->options.tls_client_ca = r->cert_path;
+    assert_int_equal(gn_uv_app_run(&r->config, &r->options), GN_E_INVALID);
+    assert_int_equal(r->ready + r->stops, 0);
+}
+
+static void a_server_and_its_application_can_be_freed_during_a_request(void **state)
+{
+    struct rig *r = *state;
+    struct gn_uv_app *app;
+    struct gn_uv_http_server *server;
+    struct response got;
+    r->config.loop = &r->loop;
+    assert_int_equal(gn_uv_app_new(&app, &r->config), GN_OK);
+    struct gn_uv_http_server_config config = {.loop = &r->loop, .app = app};
+    assert_int_equal(gn_uv_http_server_new(&server, &config), GN_E_INVALID);
+    config.on_request = gn_uv_app_on_request;
+    assert_int_equal(gn_uv_http_server_new(&server, &config), GN_OK);
+    assert_int_equal(gn_uv_http_server_listen_tcp(server, &r->addr, &loopback), GN_OK);
+    send_request(r, &got, "/remote/plain", (struct gn_http_request){0});
+    gn_uv_remote_free(await_remote(r));
+    gn_uv_http_server_drain(server, GN_TIME_NEVER, NULL, NULL);
+    assert_int_equal(gn_uv_http_server_listen_tcp(server, &r->addr, &loopback), GN_E_CLOSED);
+    gn_uv_http_server_free(server);
+    gn_uv_app_close(app);
+    await_count(r, &got.done, 1);
+    assert_int_not_equal(got.err, GN_OK);
+}
+
+#define WITH_RIG(test) cmocka_unit_test_setup_teardown(test, create_rig, free_rig)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_RIG(a_forgotten_timer_does_not_outlast_the_drain_time),
+        WITH_RIG(event_streams_and_long_polls_end_in_every_version),
+        WITH_RIG(threads_share_routes_rate_limits_and_metrics),
+        WITH_RIG(waiting_middleware_keeps_the_body_in_every_version),
+        WITH_RIG(a_job_that_outlives_its_request_gets_no_exchange),
+        WITH_RIG(the_drain_deadline_skips_waiting_jobs_but_awaits_running_jobs),
+        WITH_RIG(another_thread_completes_a_response_or_finds_it_closed),
+        WITH_RIG(a_full_remote_refuses_data_and_delivers_the_accepted_data),
+        WITH_RIG(another_thread_sends_websocket_messages_in_order),
+        WITH_RIG(a_client_authority_makes_certificates_mandatory),
+        WITH_RIG(wrong_configurations_are_refused_at_the_start),
+        WITH_RIG(a_server_and_its_application_can_be_freed_during_a_request),
+    };
+    for (size_t i = 0; i < BODY_LEN; i++)
+        body[i] = (uint8_t)(i % 251);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
