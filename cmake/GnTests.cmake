@@ -267,12 +267,14 @@ foreach(source IN LISTS sources)
 endforeach()
 
 # Each folder in examples/ that contains C files is built as one program with the folder's name.
+add_custom_target(examples)
 file(GLOB folders CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*)
 foreach(folder IN LISTS folders)
     file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)
     if(sources)
         cmake_path(GET folder FILENAME name)
         gn_development_program(${name} ${sources})
+        add_dependencies(examples ${name})
         target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_NO_DEPRECATED)
         target_link_libraries(${name} PRIVATE gn_flags ${all_folders} gn_uv gn_jansson)
         if(GN_LTO AND NOT name STREQUAL "conformance-server") # The HTTP benchmarks measure that program.
