@@ -1,151 +1,94 @@
-"""web.py - measures the web library on loopback, with the server on one core and the clients on another."""
+#!/usr/bin/env python3
+"""web.py - downloads one large file with curl from `ghostnet send --web` and from nginx, in alternating rounds on loopback.
+
+The file is in the page cache, and nginx has one worker and uses sendfile. A first download from each server is compared with the file."""
 import argparse
-import contextlib
+import json
 import os
+import pathlib
 import re
 import socket
 import statistics
 import subprocess
-import sys
+import tempfile
 import time
-from collections.abc import Iterator
-from typing import NamedTuple
 
-import http_answers
-import ws
-from libserve import CLIENT_CORE, Server, free_port, ghostnet, show
-
-SOCKETS, EVENT_STREAMS, CONNECTS = 1000, 100, 21
-EVENTS = b"GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n"
-CLOSE = b"\x88\x82\0\0\0\0\x03\xe9"  # A masked Close frame with the code 1001.
+PROGRAM = os.path.abspath(os.environ.get("GN_PROGRAM", "build/release/ghostnet"))
+CURL = ["curl", "--silent", "--show-error", "--fail", "--noproxy", "*"]
+NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
+http {{ access_log off; sendfile on; tcp_nopush on; client_body_temp_path .; proxy_temp_path .; fastcgi_temp_path .; uwsgi_temp_path .;
+       scgi_temp_path .; server {{ listen 127.0.0.1:{port}; root .; }} }}
+"""
 
 
-class Row(NamedTuple):
-    name: str
-    unit: str
-    goal: str
-    ours: list[float]
-    nginx: list[float] = []
+def start_nginx(folder: pathlib.Path) -> tuple["subprocess.Popen[str]", str]:
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    (folder / "nginx.conf").write_text(NGINX.format(port=port))
+    process = subprocess.Popen(["nginx", "-p", str(folder), "-c", "nginx.conf", "-e", "stderr"], text=True)
+    while process.poll() is None and not (folder / "nginx.pid").exists():
+        time.sleep(0.05)
+    return process, f"http://127.0.0.1:{port}/data"
 
 
-def request_rates(requests: int, rounds: int) -> Iterator[Row]:
-    for version, flags, goal in (("1.1", ["--h1"], "above nginx"), ("2", ["-m10"], "")):
-        with contextlib.closing(ghostnet()) as ours, contextlib.closing(http_answers.nginx(version == "2")) as theirs:
-            counts = [max(requests // 10, 64)] + [requests] * rounds  # The first round is a warm-up.
-            rates = [[http_answers.load(server, 64, flags, count)[1] for server in (ours, theirs)] for count in counts][1:]
-        yield Row(f"HTTP/{version}, 64 connections", "requests/CPU-s", goal, [r[0] for r in rates], [r[1] for r in rates])
+def start_ghostnet(folder: pathlib.Path) -> tuple["subprocess.Popen[str]", str]:
+    process = subprocess.Popen([PROGRAM, "send", "--web", "data", "--many", "--listen", "127.0.0.1:0", "--data-dir", "none"], cwd=folder,
+                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    assert process.stdout
+    return process, process.stdout.readline().strip() + "file/1"
 
 
-def read_until(client: socket.socket, expected: bytes) -> None:
-    received = b""
-    while expected not in received:
-        if not (more := client.recv(4096)):
-            sys.exit(f"the server closed a connection: expected {expected!r}, got {received!r}")
-        received += more
+def verify(url: str, path: pathlib.Path) -> None:
+    with subprocess.Popen([*CURL, url], stdout=subprocess.PIPE) as curl:
+        subprocess.run(["cmp", "-", str(path)], stdin=curl.stdout, check=True)
 
 
-def open_stream(port: int, *steps: tuple[bytes, bytes]) -> socket.socket:
-    client = socket.create_connection(("127.0.0.1", port), 10)
-    for request, response in steps:
-        client.sendall(request)
-        read_until(client, response)
-    return client
+def megabytes_per_second(url: str) -> float:
+    return float(subprocess.check_output([*CURL, "--output", os.devnull, "--write-out", "%{speed_download}", url])) / 1e6
 
 
-def open_websocket(port: int) -> socket.socket:
-    return open_stream(port, (ws.ASK, b"\r\n\r\n"), (ws.MESSAGE, b"x" * 64))
-
-
-def output_with(expected: str, *command: str) -> str:
-    output = subprocess.check_output(command, stderr=subprocess.STDOUT, text=True, timeout=10)
-    if expected not in output:
-        sys.exit(f"{command[0]} did not report '{expected}':\n{output}")
-    return output
-
-
-def connect_tcp(url: str, *flags: str) -> float:
-    number, unit = re.findall(r"finished in ([\d.]+)(\w+)", output_with(" 1 2xx", "h2load", "-n1", *flags, url))[0]
-    return float(number) * {"us": 0.001, "ms": 1, "s": 1000}[unit]
-
-
-def connect_quic(port: int) -> float:
-    started = time.monotonic()
-    output_with("[:status: 200]", "gtlsclient", "--no-quic-dump", "--exit-on-all-streams-close", "127.0.0.1", str(port),
-                f"https://127.0.0.1:{port}/hello")
-    return (time.monotonic() - started) * 1000
-
-
-def connect_websocket(port: int) -> float:
-    started = time.monotonic()
-    open_websocket(port).close()
-    return (time.monotonic() - started) * 1000
-
-
-def new_connections(port: int, tls_port: int) -> Iterator[Row]:
-    secure = f"https://127.0.0.1:{tls_port}/hello"
-    for name, connect in (("HTTP/1.1", lambda: connect_tcp(f"http://127.0.0.1:{port}/hello", "--h1")),
-                          ("HTTP/1.1 with TLS", lambda: connect_tcp(secure, "--h1")),
-                          ("HTTP/2 with TLS", lambda: connect_tcp(secure)),
-                          ("HTTP/3", lambda: connect_quic(tls_port)),
-                          ("WebSocket", lambda: connect_websocket(port))):
-        yield Row(f"new connection and first response, {name}", "ms", "under 100", [connect() for _ in range(CONNECTS)])
-
-
-def open_streams(server: Server) -> Iterator[Row]:
-    """Stops the server. Each stream must end normally, and the clients respond to a Close frame as browsers do."""
-    sockets = [open_websocket(server.port) for _ in range(SOCKETS)]
-    streams = [open_stream(server.port, (EVENTS, b"data:")) for _ in range(EVENT_STREAMS)]
-    subject = f"{SOCKETS:,} WebSockets and {EVENT_STREAMS} event streams"
-    yield Row(f"resident memory with {subject}", "MB", "under 50", [server.memory()])
-    started = time.monotonic()
-    server.process.terminate()
-    for client in sockets:
-        with client:
-            read_until(client, b"\x88")
-            client.sendall(CLOSE)
-    for client in streams:
-        with client:
-            read_until(client, b"0\r\n\r\n")
-    if server.process.wait(30):
-        sys.exit(f"the server exited with {server.process.returncode}")
-    yield Row(f"shutdown with {subject}", "ms", "under 5,000", [(time.monotonic() - started) * 1000])
-
-
-def measure(requests: int, rounds: int) -> Iterator[Row]:
-    yield from request_rates(requests, rounds)
-    tls_port = free_port()
-    with contextlib.closing(ghostnet("--https", f"127.0.0.1:{tls_port}")) as server:
-        yield Row(f"p99 of an echo, {SOCKETS:,} WebSockets, {ws.PACE:,} messages/s", "ms", "under 10",
-                  [ws.load(server, ws.PACE, SOCKETS, 3)[4] for _ in range(rounds)])
-        yield from new_connections(server.port, tls_port)
-        yield from open_streams(server)
-
-
-def cell(values: list[float]) -> str:
-    if not values:
-        return ""
-    median = statistics.median(values)
-    return f"{median:,.0f}" if median >= 10 else f"{median:.2f}"
+def measure(folder: pathlib.Path, rounds: int) -> tuple[dict[str, list[float]], float]:
+    """Returns the speeds of each server, and the peak memory of ghostnet in MB."""
+    servers = {"ghostnet": start_ghostnet(folder), "nginx": start_nginx(folder)}
+    speeds: dict[str, list[float]] = {name: [] for name in servers}
+    try:
+        for _, url in servers.values():
+            verify(url, folder / "data")
+        for number in range(rounds):
+            for name in sorted(servers, reverse=number % 2 == 1):
+                speeds[name].append(megabytes_per_second(servers[name][1]))
+        status = pathlib.Path(f"/proc/{servers['ghostnet'][0].pid}/status").read_text()
+        return speeds, int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) * 1024 / 1e6
+    finally:
+        for process, _ in servers.values():
+            process.terminate()
+            process.wait()
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--json", action="store_true")
-    parser.add_argument("--requests", type=int, default=100000, help="the number of requests in one round")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=9)
+    parser.add_argument("--mib", type=int, default=2048, help="the size of the file")
     args = parser.parse_args()
-    os.sched_setaffinity(0, {int(CLIENT_CORE)})
-    rows = measure(args.requests, args.rounds)
+    with tempfile.TemporaryDirectory(prefix="gn-bench-") as name:
+        folder = pathlib.Path(name)
+        with open(folder / "data", "wb") as file:
+            block = os.urandom((1 << 20) + 1)
+            for _ in range(args.mib):
+                file.write(block)
+            os.fsync(file.fileno())
+        speeds, memory = measure(folder, args.rounds)
     if args.json:
-        for row in rows:
-            show("web", "ghostnet", row.name, row.ours, row.unit)
-            show("web", "nginx", row.name, row.nginx, row.unit)
+        for system, values in speeds.items():
+            for value in values:
+                print(json.dumps({"bench": "web", "system": system, "metric": "download", "value": round(value), "unit": "MB/s"}))
+        print(json.dumps({"bench": "web", "system": "ghostnet", "metric": "peak memory", "value": round(memory, 1), "unit": "MB"}))
         return
-    print("| measurement | unit | ghostnet | nginx | goal |\n| --- | --- | --- | --- | --- |")
-    for row in rows:
-        print(f"| {row.name} | {row.unit} | {cell(row.ours)} | {cell(row.nginx)} | {row.goal} |", flush=True)
-    print(f"\nThe figures are medians of {args.rounds} rounds or {CONNECTS} connections. Memory and shutdown are measured once. "
-          "The time for HTTP/3 includes the start of the client process.")
+    for system, values in speeds.items():
+        print(f"{system:9} median {statistics.median(values):6.0f} MB/s, from {min(values):.0f} to {max(values):.0f}")
+    ratio = statistics.median(speeds["ghostnet"]) / statistics.median(speeds["nginx"])
+    print(f"ghostnet reaches {ratio:.2f} of nginx's speed, with a peak memory of {memory:.1f} MB")
 
 
 if __name__ == "__main__":

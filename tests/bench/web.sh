@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
-# tests/bench/web.sh - one table for the web library: requests beside nginx, WebSockets, new connections, memory and shutdown.
-# ./dev bench web [--json] [--requests N] [--rounds N]
-# apt: nghttp2-client ngtcp2-client python3 util-linux
+# tests/bench/web.sh - a large download from `send --web` beside nginx, on loopback. ./dev bench web [--json] [--rounds N] [--mib N]
+# apt: python3 curl
 # unpack: nginx usr/sbin/nginx
 # all: never
 set -euo pipefail
-ulimit -n "$(ulimit -Hn)"
 PATH=$PATH:$PWD/build/tools/usr/sbin exec python3 tests/bench/web.py "$@"

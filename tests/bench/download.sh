@@ -1,7 +1,0 @@
-#!/usr/bin/env bash
-# tests/bench/download.sh - a large download from `send --web` beside nginx, on loopback. ./dev bench download [--json] [--rounds N] [--mib N]
-# apt: python3 curl
-# unpack: nginx usr/sbin/nginx
-# all: never
-set -euo pipefail
-PATH=$PATH:$PWD/build/tools/usr/sbin exec python3 tests/bench/download.py "$@"
