@@ -50,8 +50,8 @@ function(gn_test_program name source)
     if(GN_HAS_LLD AND NOT GN_LTO)
         target_link_options(${name} PRIVATE -fuse-ld=lld)
     endif()
-    # With sanitizers, optimising a test's own code takes longer than running that code.
-    if(GN_SANITIZE AND name MATCHES "^(unit|e2e|conformance|bench)_")
+    # Optimising a test's own code takes longer than running that code.
+    if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND name MATCHES "^(unit|e2e|conformance|bench)_")
         target_compile_options(${name} PRIVATE -O0)
     endif()
     # The tests use small 64-bit values as sizes. A property of the source takes precedence over gn_flags.

@@ -5,10 +5,12 @@ tests/lint/abi/libghostnet.so.N.xml.xz says how functions, structures and consta
 N began. abidiff holds the library against it; more functions are no difference. Whoever has to change what is there
 counts SOVERSION up (cmake/GnLibrary.cmake) and runs `tests/lint/abi.py --write`, which replaces the file.
 """
+import json
 import lzma
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -28,6 +30,22 @@ def soname() -> str:
     return re.search(r"SONAME\s+(\S+)", output_of("objdump", "-p", LIBRARY)).group(1)
 
 
+def library_with_types(folder: pathlib.Path) -> pathlib.Path:
+    """The build has only line tables, so the files that define the library's exports are compiled again with their types."""
+    exports = set(output_of("nm", "-D", "--defined-only", "--without-symbol-versions", "-j", LIBRARY).split())
+    link = shlex.split(output_of("ninja", "-C", BUILD, "-t", "commands", "-s", LIBRARY.resolve().name).split("&&")[1])
+    for entry in json.loads((BUILD / "compile_commands.json").read_text()):
+        command = shlex.split(entry["command"])
+        at = command.index("-o") + 1
+        if command[at] in link and exports & set(output_of("nm", "-g", "--defined-only", "-j", BUILD / command[at]).split()):
+            index = link.index(command[at])
+            link[index] = command[at] = str(folder / f"{index}.o")
+            subprocess.run([*command, "-O0", "-g2", "-w"], cwd=BUILD, check=True)
+    link[link.index("-o") + 1] = str(folder / LIBRARY.name)
+    subprocess.run(link, cwd=BUILD, check=True)
+    return folder / LIBRARY.name
+
+
 def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
     """Fills `out` with what the installed headers promise."""
     subprocess.run(["cmake", f"-DSOURCE={ROOT}", f"-DHEADERS={headers}", "-P", ROOT / "cmake" / "write_deprecated_headers.cmake"],
@@ -36,7 +54,7 @@ def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
     subprocess.run(["abidw", "--headers-dir", headers, "--drop-private-types", "--exported-interfaces-only",
                     "--no-show-locs", "--no-comp-dir-path", "--no-corpus-path", "--no-elf-needed", "--no-architecture",
                     "--no-parameter-names", "--no-write-default-sizes", "--type-id-style", "hash", "--out-file", out,
-                    LIBRARY], check=True)
+                    library_with_types(out.parent)], check=True)
 
 
 def differences(old: pathlib.Path, new: pathlib.Path) -> list[str]:
