@@ -7,9 +7,9 @@ import textwrap
 from collections.abc import Iterator
 
 COMMENT = re.compile(r"/\*.*?\*/", re.S)
-# Include guards, includes, the C++ wrapper and forward declarations tell the reader nothing.
-SCAFFOLDING = re.compile(r"^#ifdef __cplusplus\n(?:extern \"C\" \{|\})\n#endif$|^#(?:if|else|endif|include|define GN_GHOSTNET_).*|^struct \w+;$",
-                         re.M)
+# Include guards, includes, the C++ wrapper, linter directives and forward declarations tell the reader nothing.
+SCAFFOLDING = re.compile(r"^#ifdef __cplusplus\n(?:extern \"C\" \{|\})\n#endif$|^#(?:if|else|endif|include|define GN_GHOSTNET_).*|^struct \w+;$"
+                         r"|^/\* NOLINT.*\*/$", re.M)
 
 
 @dataclasses.dataclass

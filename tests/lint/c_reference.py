@@ -27,6 +27,7 @@ def problems_after(comment):
 must_accept(problems_after("/* Runs. */"), "a function with a description")
 must_refuse(problems_after(""), "a function without a description")
 must_refuse(problems_after("/* ---- Running ---- */"), "a heading as a description")
+must_refuse(problems_after("/* NOLINTBEGIN(misc) */"), "a linter directive as a description")
 must_refuse(problems_after("/* Stops. */\nGN_EXPORT void gn_stop(void);"), "one description for two functions")
 must_refuse(problems_after("/* Works like gn_private. */"), "a private name")
 
