@@ -114,8 +114,8 @@ struct gn_uv_ws_config {
  * delivered before it returns. `handler` is borrowed, and gn_uv_ws_app returns `app`.
  *
  * Returns GN_E_UNSUPPORTED if the request does not ask for a WebSocket, GN_E_VERSION if its WebSocket version is not
- * 13, and GN_E_MALFORMED if its handshake is invalid. Returns GN_E_INVALID if `loop` or on_close is NULL or a window
- * size is out of range. Also returns the errors of gn_exchange_tunnel. After an error, `x` is unchanged and
+ * 13, and GN_E_MALFORMED if its handshake is invalid. Returns GN_E_INVALID if `loop` or on_close is NULL.
+ * Also returns the errors of gn_exchange_tunnel. After an error, `x` is unchanged and
  * gn_uv_ws_refuse can send the response.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x,
@@ -191,7 +191,7 @@ struct gn_uv_ws_client_config {
 /* Starts to open a WebSocket. Copies `config`, except for the handler and the strings in ws.terms. `out` may be
  * NULL. Callbacks run from the event loop.
  *
- * Returns GN_E_INVALID if the URL, a field or a window size is invalid, or if on_open, on_fail or on_close is NULL.
+ * Returns GN_E_INVALID if the URL or a field is invalid, or if on_open, on_fail or on_close is NULL.
  * Returns GN_E_LIMIT if the subprotocol list is too long. Also returns the errors of gn_http_client_request. After an
  * error, no callback is called.
  */

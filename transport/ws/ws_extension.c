@@ -89,21 +89,17 @@ static enum gn_err parse_offer(struct offer *o, struct gn_slice element)
     return GN_OK;
 }
 
-static bool is_window_valid(uint8_t bits, unsigned min)
+/* Returns the usable window size that is nearest to the configured size `bits`. */
+static uint8_t clamp_window(uint8_t bits, uint8_t min)
 {
-    return bits == 0 || (bits >= min && bits <= BITS_MAX);
-}
-
-bool gn_ws_extension_is_valid(const struct gn_ws_deflate_params *want, bool is_server)
-{
-    /* A server declines compression if its own window is too small, but a client cannot withdraw its offer. */
-    return !want->on || (is_window_valid(want->server_bits, BITS_MIN) &&
-                         is_window_valid(want->client_bits, is_server ? BITS_MIN : BITS_OURS_MIN));
+    if (bits == 0 || bits > BITS_MAX)
+        return BITS_MAX;
+    return bits < min ? min : bits;
 }
 
 static uint8_t at_most(uint8_t asked, uint8_t ours)
 {
-    uint8_t most = ours ? ours : BITS_MAX;
+    uint8_t most = clamp_window(ours, BITS_MIN);
     return asked && asked < most ? asked : most;
 }
 
@@ -170,8 +166,9 @@ void gn_ws_extension_offer(char text[GN_WS_EXTENSIONS_MAX], const struct gn_ws_d
     if (want->client_no_takeover)
         put_extension_parameter(text, "client_no_context_takeover", 0);
     if (want->server_bits && want->server_bits < BITS_MAX)
-        put_extension_parameter(text, "server_max_window_bits", want->server_bits);
-    put_extension_parameter(text, "client_max_window_bits", want->client_bits < BITS_MAX ? want->client_bits : 0);
+        put_extension_parameter(text, "server_max_window_bits", clamp_window(want->server_bits, BITS_MIN));
+    const uint8_t client_bits = clamp_window(want->client_bits, BITS_OURS_MIN);
+    put_extension_parameter(text, "client_max_window_bits", client_bits < BITS_MAX ? client_bits : 0);
 }
 
 /* Returns true if the server's response respects the limits in the client's offer (RFC 7692 section 7.1). */
@@ -200,7 +197,7 @@ enum gn_err gn_ws_extension_check(struct gn_ws_deflate_params *out, struct gn_ht
             *out = (struct gn_ws_deflate_params){
                 .on = true,
                 .server_bits = o.server_bits ? o.server_bits : BITS_MAX,
-                .client_bits = at_most(o.client_bits, want->client_bits),
+                .client_bits = at_most(o.client_bits, clamp_window(want->client_bits, BITS_OURS_MIN)),
                 .server_no_takeover = o.server_no_takeover,
                 .client_no_takeover = o.client_no_takeover || want->client_no_takeover,
             };

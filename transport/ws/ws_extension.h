@@ -16,7 +16,5 @@ void gn_ws_extension_offer(char text[GN_WS_EXTENSIONS_MAX], const struct gn_ws_d
 /* Parses the server's response to the offer. Returns GN_E_MALFORMED if it selects anything that was not offered. */
 GN_MUST_CHECK enum gn_err gn_ws_extension_check(struct gn_ws_deflate_params *out, struct gn_http_headers headers,
                                                 const struct gn_ws_deflate_params *want);
-/* Returns false if `want` enables compression with a window size that cannot be negotiated. */
-bool gn_ws_extension_is_valid(const struct gn_ws_deflate_params *want, bool is_server);
 
 #endif

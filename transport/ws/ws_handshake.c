@@ -75,8 +75,6 @@ enum gn_err gn_ws_handshake_accept(struct gn_ws_agreement *out, const struct gn_
 {
     struct gn_slice version, key;
     memset(out, 0, sizeof *out);
-    if (!gn_ws_extension_is_valid(&terms->deflate, true))
-        return GN_E_INVALID;
     if (!gn_http_list_has(request->tunnel, "websocket"))
         return GN_E_UNSUPPORTED;
     enum gn_err err = gn_http_headers_one(&version, request->headers, "sec-websocket-version");
@@ -129,8 +127,6 @@ enum gn_err gn_ws_handshake_ask(struct gn_ws_question *out, struct gn_rng *rng, 
 {
     uint8_t bytes[16];
     memset(out, 0, sizeof *out);
-    if (!gn_ws_extension_is_valid(&terms->deflate, false))
-        return GN_E_INVALID;
     if (!join_protocols(out->protocols, sizeof out->protocols, terms->protocols))
         return GN_E_LIMIT;
     gn_rng_bytes(rng, bytes, sizeof bytes);

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/rng.h"
 #include "tests/support/gn_cmocka.h"
+#include "transport/ws/ws_extension.h"
 #include "transport/ws/ws_handshake.h"
 
 #define KEY "dGhlIHNhbXBsZSBub25jZQ=="
@@ -46,6 +47,26 @@ static void the_example_of_the_rfc_is_accepted(void **state)
     assert_string_equal(g.accept, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="); /* section 1.3 */
     assert_false(g.deflate.on);
     assert_int_equal(gn_ws_handshake_fields(fields, &g), 1);
+}
+
+static void any_configured_window_size_gives_a_usable_agreement(void **state)
+{
+    (void)state;
+    for (uint8_t bits = 0; bits <= 17; bits++) {
+        const struct gn_ws_terms terms = {.deflate = {.on = true, .server_bits = bits, .client_bits = bits}};
+        char offer[GN_WS_EXTENSIONS_MAX];
+        struct ask a;
+        struct gn_ws_agreement g;
+        struct gn_ws_deflate_params client;
+        gn_ws_extension_offer(offer, &terms.deflate);
+        ask(&a, "Sec-WebSocket-Extensions", offer);
+        assert_int_equal(gn_ws_handshake_accept(&g, &a.request, &terms), GN_OK);
+        assert_int_equal(g.deflate.on, bits == 0 || bits >= 9);
+        assert_true(g.deflate.server_bits <= 15 && g.deflate.client_bits <= 15);
+        ask(&a, "Sec-WebSocket-Extensions", "permessage-deflate; server_max_window_bits=8");
+        assert_int_equal(gn_ws_extension_check(&client, a.request.headers, &terms.deflate), GN_OK);
+        assert_in_range(client.client_bits, 9, 15);
+    }
 }
 
 static void requests_that_are_no_websocket_handshake_are_told_apart(void **state)
@@ -256,6 +277,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_example_of_the_rfc_is_accepted),
+        cmocka_unit_test(any_configured_window_size_gives_a_usable_agreement),
         cmocka_unit_test(requests_that_are_no_websocket_handshake_are_told_apart),
         cmocka_unit_test(an_extended_connect_needs_no_key),
         cmocka_unit_test(our_best_subprotocol_is_chosen),
