@@ -84,8 +84,8 @@ struct gn_exchange_handler {
     /* Called once when the server drains, if the response has not ended. An event stream, a long poll or a tunnel
      * should end soon, because the server aborts it at the drain deadline. */
     void (*on_drain)(struct gn_exchange *x);
-    /* Called last, when the exchange ends. `complete` is true if the entire response was passed to the operating
-     * system. */
+    /* Called last, when the exchange ends. `complete` is true if the handler has ended the response and all of it was
+     * passed to the operating system. */
     void (*on_close)(struct gn_exchange *x, bool complete);
 };
 
@@ -146,7 +146,8 @@ GN_EXPORT void gn_exchange_respond(struct gn_exchange *x, unsigned status, struc
  * if `status` is not between 200 and 599, `length` exceeds INT64_MAX, a field cannot be sent, or the response has
  * already started. Returns GN_E_NO_MEMORY if allocation fails. After an error, nothing was sent.
  *
- * The response to a HEAD request is complete with its header fields, so on_close follows from the event loop. */
+ * The response to a HEAD request is complete with its header fields, so on_close follows from the event loop. A
+ * handler that has not called gn_exchange_end by then gets complete = false, as after a disconnect. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_exchange_start(struct gn_exchange *x, unsigned status,
                                                       struct gn_http_headers headers, uint64_t length);
 /* Accepts the protocol switch in request.tunnel and sends `headers` with the acceptance. Never invokes a callback.
@@ -562,7 +563,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_new_ws(struct gn_uv_remote **ou
 GN_EXPORT enum gn_err gn_uv_remote_respond(struct gn_uv_remote *r, unsigned status, struct gn_http_headers headers,
                                            struct gn_slice body);
 /* Queues a piece of a response that the handler has started with gn_exchange_start. Returns GN_E_FULL if the client
- * reads too slowly. In that case, try again later or end the response. */
+ * reads too slowly. In that case, try again later or call gn_uv_remote_abort. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_write(struct gn_uv_remote *r, struct gn_slice data);
 /* Queues a complete WebSocket message. Returns GN_E_FULL if the client reads too slowly, or GN_E_INVALID if a text
  * message is not valid UTF-8. The event loop's thread must not send a fragmented message at the same time. */
@@ -570,6 +571,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_send(struct gn_uv_remote *r, bo
 /* Ends a started response, or closes a WebSocket with code 1000, after the queued data. A full queue accepts this call.
  */
 GN_EXPORT enum gn_err gn_uv_remote_end(struct gn_uv_remote *r);
+/* Discards the queued data and aborts the response, so that the client sees that it is incomplete. A WebSocket is
+ * closed with code 1011. */
+GN_EXPORT enum gn_err gn_uv_remote_abort(struct gn_uv_remote *r);
 /* Queues a call of gn_middle_continue for a request whose middleware waits. */
 GN_EXPORT enum gn_err gn_uv_remote_continue(struct gn_uv_remote *r);
 /* Frees the remote, which no other thread may still use. Queued data is still sent, and an unfinished response stays
@@ -734,7 +738,7 @@ struct gn_uv_app_options {
  * has its default action, which ends the process.
  *
  * Returns the errors of gn_uv_app_new, gn_os_cert_read, gn_uv_http_threads_start and gn_uv_http_server_listen_tcp, such
- * as GN_E_IN_USE and GN_E_PERMISSION.
+ * as GN_E_IN_USE and GN_E_PERMISSION. If a TLS file cannot be loaded, the log names it.
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_app_run(const struct gn_uv_app_config *config,
                                                   const struct gn_uv_app_options *options);

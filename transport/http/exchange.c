@@ -9,11 +9,27 @@
 
 #define DETAIL_MAX 400U
 
+/* Returns true if the response has no body and the handler has not called gn_exchange_end yet. The layout of struct
+ * gn_exchange is frozen, so that call is recorded in x->left. */
+static bool is_discarding(const struct gn_exchange *x)
+{
+    return x->started && x->bodyless && x->left != GN_EXCHANGE_UNKNOWN;
+}
+
+static void finish_response(struct gn_exchange *x)
+{
+    if (x->ended)
+        return;
+    x->ended = true;
+    x->carrier->end(x);
+}
+
 void gn_exchange_closed(struct gn_exchange *x, bool complete)
 {
     x->ended = true;
+    /* A handler may stop its producer only if `complete` is false, so an early end must look like a disconnect. */
     if (x->handler->on_close)
-        x->handler->on_close(x, complete);
+        x->handler->on_close(x, complete && !is_discarding(x));
     if (x->on_closed)
         x->on_closed(x, complete);
 }
@@ -96,7 +112,7 @@ enum gn_err gn_exchange_start(struct gn_exchange *x, unsigned status, struct gn_
     x->started = true;
     x->left = x->bodyless ? x->carrier->room(x) : length;
     if (x->request.method == GN_HTTP_HEAD)
-        gn_exchange_end(x); /* An endless stream would otherwise block the client's next request. */
+        finish_response(x); /* An endless stream would otherwise block the client's next request. */
     return GN_OK;
 }
 
@@ -121,7 +137,7 @@ enum gn_err gn_exchange_tunnel(struct gn_exchange *x, struct gn_http_headers hea
  * handler that writes until the queue is full therefore stops, and then gets on_close. */
 static enum gn_err discard_body(struct gn_exchange *x, size_t len)
 {
-    gn_exchange_end(x);
+    finish_response(x);
     if (x->left == 0 && len > 0)
         return GN_E_FULL;
     x->left -= len < x->left ? len : x->left;
@@ -130,7 +146,7 @@ static enum gn_err discard_body(struct gn_exchange *x, size_t len)
 
 static enum gn_err write_counted(struct gn_exchange *x, struct gn_slice data, bool bounded)
 {
-    if (x->started && x->bodyless)
+    if (is_discarding(x))
         return discard_body(x, data.len);
     if (x->ended || !x->started)
         return x->ended ? GN_E_CLOSED : GN_E_INVALID;
@@ -175,22 +191,22 @@ enum gn_err gn_exchange_file_part(struct gn_exchange *x, int fd, uint64_t at, ui
 
 size_t gn_exchange_room(const struct gn_exchange *x)
 {
-    if (x->started && x->bodyless)
+    if (is_discarding(x))
         return (size_t)x->left;
     return x->ended ? 0 : x->carrier->room(x);
 }
 
 void gn_exchange_end(struct gn_exchange *x)
 {
+    if (is_discarding(x))
+        x->left = GN_EXCHANGE_UNKNOWN;
     if (x->ended)
         return;
-    bool short_of = x->left != GN_EXCHANGE_UNKNOWN && x->left > 0 && !x->bodyless;
-    if (short_of || !x->started) {
+    bool short_of = x->left != GN_EXCHANGE_UNKNOWN && x->left > 0;
+    if (short_of || !x->started)
         gn_exchange_abort(x);
-        return;
-    }
-    x->ended = true;
-    x->carrier->end(x);
+    else
+        finish_response(x);
 }
 
 void gn_exchange_abort(struct gn_exchange *x)

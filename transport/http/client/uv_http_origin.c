@@ -73,7 +73,7 @@ enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_clien
     char name[GN_URL_ORIGIN_MAX];
     struct gn_http_origin route = {.client = c};
     gn_http_proxy_choose(&route, url, upgrade);
-    if (version == GN_HTTP_3 && (route.proxy || !gn_url_is_secure(url)))
+    if (version == GN_HTTP_3 && (route.proxy || url->scheme == GN_URL_UNIX))
         return GN_E_UNSUPPORTED;
     gn_url_origin(name, url);
     *out = NULL;

@@ -34,6 +34,21 @@ struct serving {
 
 typedef enum gn_err (*use_tls_fn)(struct serving *s, const struct gn_tls_cred_config *tls);
 
+/* Reads and validates the authorities of client certificates. The caller frees *pem, even after an error. */
+static enum gn_err read_client_ca(const struct gn_uv_app_config *c, uint8_t **pem, size_t *len, const char *path)
+{
+    struct gn_tls_cred *parsed = NULL;
+    enum gn_err err = gn_os_file_read(c->alloc, pem, len, path, TRUST_MAX);
+    if (!err) {
+        const struct gn_tls_cred_config tls = {.alloc = c->alloc, .trust = gn_slice_of(*pem, *len)};
+        err = *len > 0 ? gn_tls_cred_new(&parsed, &tls) : GN_E_MALFORMED;
+    }
+    gn_tls_cred_free(parsed);
+    if (err)
+        GN_LOG(c->log, GN_LOG_ERROR, "app.cert.unusable", GN_F_STR("tls_client_ca", path), GN_F_ERR("err", err));
+    return err;
+}
+
 /* Reads the TLS files, and passes their contents to `use`. */
 static enum gn_err with_tls(struct serving *s, use_tls_fn use)
 {
@@ -44,13 +59,14 @@ static enum gn_err with_tls(struct serving *s, use_tls_fn use)
     size_t trust_len = 0;
     enum gn_err err =
         c->tls_cert && c->tls_key ? gn_os_cert_read(&cert, c->alloc, c->tls_cert, c->tls_key) : GN_E_INVALID;
-    if (err)
+    if (err) {
+        GN_LOG(c->log, GN_LOG_ERROR, "app.cert.unusable", GN_F_STR("tls_cert", c->tls_cert),
+               GN_F_STR("tls_key", c->tls_key), GN_F_ERR("err", err));
         return err;
+    }
     err = gn_os_random_fill(ticket_key, sizeof ticket_key);
     if (!err && o->tls_client_ca)
-        err = gn_os_file_read(c->alloc, &trust, &trust_len, o->tls_client_ca, TRUST_MAX);
-    if (!err && o->tls_client_ca && trust_len == 0)
-        err = GN_E_MALFORMED;
+        err = read_client_ca(c, &trust, &trust_len, o->tls_client_ca);
     const enum gn_tls_cred_clients clients =
         o->tls_client_optional ? GN_TLS_CRED_CLIENTS_ASKED : GN_TLS_CRED_CLIENTS_PROVEN;
     const struct gn_tls_cred_config tls = {.alloc = c->alloc,

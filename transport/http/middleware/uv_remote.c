@@ -40,6 +40,7 @@ struct gn_uv_remote {
     size_t queued; /* The total size of the commands. */
     unsigned references;
     bool is_ended; /* The last command has been queued. */
+    bool is_aborted;
     bool is_freed;
     bool is_detached; /* Only the loop's thread writes this field. */
 };
@@ -109,6 +110,15 @@ static bool run_http_command(struct gn_exchange *x, const struct command *c)
     return err != GN_E_FULL;
 }
 
+static void abort_remote(struct gn_uv_remote *r)
+{
+    detach_remote(&r->watch);
+    if (r->ws)
+        gn_uv_ws_close(r->ws, GN_WS_CODE_INTERNAL, "");
+    else if (!r->x->ended)
+        gn_exchange_abort(r->x);
+}
+
 static void on_retry(uv_timer_t *timer)
 {
     struct gn_uv_remote *r = timer->data;
@@ -120,8 +130,12 @@ static bool run_next_command(struct gn_uv_remote *r)
 {
     uv_mutex_lock(&r->mutex);
     struct gn_list_node *node = gn_list_first(&r->queue);
-    const bool is_freed = r->is_freed;
+    const bool is_freed = r->is_freed, is_aborted = r->is_aborted;
     uv_mutex_unlock(&r->mutex);
+    if (is_aborted) {
+        abort_remote(r);
+        return false;
+    }
     if (!node) {
         if (is_freed)
             detach_remote(&r->watch);
@@ -267,6 +281,19 @@ enum gn_err gn_uv_remote_send(struct gn_uv_remote *r, bool text, struct gn_slice
 enum gn_err gn_uv_remote_end(struct gn_uv_remote *r)
 {
     return queue_command(r, END, 0, no_fields, gn_slice_of(NULL, 0));
+}
+
+enum gn_err gn_uv_remote_abort(struct gn_uv_remote *r)
+{
+    uv_mutex_lock(&r->mutex);
+    const bool is_open = !r->is_detached && !r->is_ended;
+    if (is_open) {
+        r->is_ended = true;
+        r->is_aborted = true;
+        (void)uv_async_send(&r->wake);
+    }
+    uv_mutex_unlock(&r->mutex);
+    return is_open ? GN_OK : GN_E_CLOSED;
 }
 
 enum gn_err gn_uv_remote_continue(struct gn_uv_remote *r)

@@ -43,8 +43,6 @@ static const char *check_route(const struct gn_uv_app_route *route)
         return "the route has no handler";
     if ((unsigned)route->method >= GN_HTTP_METHODS)
         return "the method is not a value of enum gn_http_method";
-    if (strstr(route->pattern, "...}/"))
-        return "{name...} must be the last segment of the pattern";
     return check_chain(route->chain);
 }
 
@@ -57,6 +55,8 @@ enum gn_err gn_middle_validate(const struct gn_uv_app_config *config)
     for (size_t i = 0; i < config->routes_len && !problem; i++) {
         pattern = config->routes[i].pattern;
         problem = check_route(&config->routes[i]);
+        if (pattern && strstr(pattern, "...}/"))
+            GN_LOG(config->log, GN_LOG_WARN, "app.route.not_subtree", GN_F_STR("route", pattern));
     }
     if (!problem)
         return GN_OK;

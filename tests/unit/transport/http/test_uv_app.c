@@ -27,7 +27,8 @@ struct rig {
     char folder[32], cert_path[64], key_path[64];
     enum gn_err result;
     _Atomic(struct gn_uv_remote *) remote;
-    atomic_uint ready, returned, stops, thread_starts, thread_stops, parked, started, worked, orphans;
+    atomic_uint ready, returned, stops, thread_starts, thread_stops, parked, started, worked, orphans, closed,
+        completed;
 };
 
 struct response {
@@ -65,6 +66,23 @@ static void hold_open(struct gn_exchange *x, const struct gn_router_match *match
     if (x->handler == &events)
         GN_CHECK(gn_exchange_start(x, 200, no_fields, GN_EXCHANGE_UNKNOWN) == GN_OK);
     r->parked++;
+}
+
+static void count_close(struct gn_exchange *x, bool complete)
+{
+    struct rig *r = gn_uv_app_data(x);
+    r->completed += complete;
+    r->closed++;
+}
+
+static void stream_line(struct gn_exchange *x, const struct gn_router_match *match)
+{
+    static const struct gn_exchange_handler handler = {.on_close = count_close};
+    x->handler = &handler;
+    GN_CHECK(gn_exchange_start(x, 200, no_fields, GN_EXCHANGE_UNKNOWN) == GN_OK);
+    GN_CHECK(gn_exchange_write(x, gn_slice_str("line")) == GN_OK);
+    if (gn_http_slice_is(match->params[0], "last"))
+        gn_exchange_end(x);
 }
 
 static void on_ws_closed(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
@@ -157,6 +175,8 @@ static const struct gn_middle after_test[] = {{wait_for_test, NULL}, {wait_for_j
 static const struct gn_middle too_slow[] = {{gn_middle_timeout, &soon}, {wait_for_job, NULL}, {NULL, NULL}};
 static const struct gn_uv_app_route routes[] = {
     {GN_HTTP_GET, "/hello", say_hello, NULL},
+    {GN_HTTP_GET, "/line/{type}", stream_line, NULL},
+    {GN_HTTP_GET, "/inner/{a...}/b", say_hello, NULL},
     {GN_HTTP_GET, "/limited", say_hello, limited},
     {GN_HTTP_GET, "/slow", say_hello, too_slow},
     {GN_HTTP_GET, "/jobs", fill_job_queue, NULL},
@@ -381,6 +401,7 @@ static void threads_share_routes_rate_limits_and_metrics(void **state)
         gn_http_peer_close(&peers[i]);
     }
     expect_get(r, "/hello", 200, "thread");
+    expect_get(r, "/inner/a/b", 200, "thread");
     expect_get(r, "/nowhere", 404, "");
     expect_get(r, "/metrics", 200, "http_requests_total{method=\"GET\",route=\"/limited\",status=\"2xx\"} 10\n");
     expect_get(r, "/metrics", 200, "route=\"/limited\",status=\"4xx\"} 14\n");
@@ -539,7 +560,6 @@ static void wrong_configurations_are_refused_at_the_start(void **state)
     static const struct gn_middle chains[][2] = {{{gn_middle_timeout, NULL}}, {{gn_middle_bearer, &no_tokens}}};
     static const struct gn_uv_app_route wrong[] = {{GN_HTTP_GET, NULL, say_hello, NULL},
                                                    {GN_HTTP_GET, "/", NULL, NULL},
-                                                   {GN_HTTP_GET, "/{a...}/b", say_hello, NULL},
                                                    {GN_HTTP_GET, "/", say_hello, chains[0]},
                                                    {GN_HTTP_GET, "/", say_hello, chains[1]}};
     struct rig *r = *state;
@@ -578,6 +598,71 @@ static void a_server_and_its_application_can_be_freed_during_a_request(void **st
     assert_int_not_equal(got.err, GN_OK);
 }
 
+static void an_early_end_after_head_looks_like_a_disconnect(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    start_server(r, 0, true);
+    for (unsigned i = 0; i < 6; i++) {
+        send_request(r, &got, i < 3 ? "/line/first" : "/line/last",
+                     (struct gn_http_request){.method = "HEAD", .version = versions[i % 3]});
+        expect_response(r, &got, 200, "");
+        await_count(r, &r->closed, i + 1);
+        assert_int_equal(r->completed, i < 3 ? 0 : i - 2);
+    }
+}
+
+static void another_thread_aborts_a_response(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    start_server(r, 2, true);
+    for (size_t i = 0; i < 3; i++) {
+        send_request(r, &got, "/remote/stream", (struct gn_http_request){.version = versions[i]});
+        struct gn_uv_remote *remote = await_remote(r);
+        assert_int_equal(gn_uv_remote_write(remote, gn_slice_str("half")), GN_OK);
+        assert_int_equal(gn_uv_remote_abort(remote), GN_OK);
+        assert_int_equal(gn_uv_remote_end(remote), GN_E_CLOSED);
+        gn_uv_remote_free(remote);
+        await_count(r, &got.done, 1);
+        assert_int_equal(got.err, GN_E_CLOSED);
+    }
+}
+
+static void http3_accepts_an_http_url(void **state)
+{
+    struct rig *r = *state;
+    struct response got = {0};
+    char url[64];
+    start_server(r, 0, true);
+    (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/hello", r->addr.port);
+    const struct gn_http_request request = {.url = url, .version = GN_HTTP_3, .on_done = on_response, .app = &got};
+    assert_int_equal(gn_http_client_request(NULL, r->client, &request), GN_OK);
+    expect_response(r, &got, 200, "main");
+}
+
+static void keep_first_field(void *data, enum gn_log_level level, const char *event, const struct gn_field *fields,
+                             size_t len)
+{
+    if (level == GN_LOG_ERROR && strcmp(event, "app.cert.unusable") == 0 && len > 0)
+        *(const char **)data = fields[0].v.str;
+}
+
+static void the_log_names_an_unusable_tls_file(void **state)
+{
+    struct rig *r = *state;
+    const char *path = "";
+    const struct gn_log log = {.level = GN_LOG_ERROR, .sink = keep_first_field, .sink_data = (void *)&path};
+    struct gn_uv_app_config config = {
+        .loop = &r->server_loop, .log = &log, .tls_cert = r->cert_path, .tls_key = r->cert_path};
+    assert_int_equal(gn_uv_app_run(&config, &r->options), GN_E_MALFORMED);
+    assert_string_equal(path, r->cert_path);
+    config.tls_key = r->key_path;
+    r->options.tls_client_ca = r->key_path;
+    assert_int_equal(gn_uv_app_run(&config, &r->options), GN_E_MALFORMED);
+    assert_string_equal(path, r->key_path);
+}
+
 #define WITH_RIG(test) cmocka_unit_test_setup_teardown(test, create_rig, free_rig)
 
 int main(void)
@@ -595,6 +680,10 @@ int main(void)
         WITH_RIG(a_client_authority_makes_certificates_mandatory),
         WITH_RIG(wrong_configurations_are_refused_at_the_start),
         WITH_RIG(a_server_and_its_application_can_be_freed_during_a_request),
+        WITH_RIG(an_early_end_after_head_looks_like_a_disconnect),
+        WITH_RIG(another_thread_aborts_a_response),
+        WITH_RIG(http3_accepts_an_http_url),
+        WITH_RIG(the_log_names_an_unusable_tls_file),
     };
     for (size_t i = 0; i < BODY_LEN; i++)
         body[i] = (uint8_t)(i % 251);

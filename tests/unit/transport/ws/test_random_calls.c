@@ -370,7 +370,9 @@ static void on_server_room(struct gn_exchange *x)
 
 static void on_server_close(struct gn_exchange *x, bool complete)
 {
-    close_endpoint(x->app, complete);
+    struct endpoint *e = x->app;
+    const bool has_ended_early = x->request.method == GN_HTTP_HEAD && !e->has_ended;
+    close_endpoint(e, has_ended_early ? !complete : complete);
 }
 
 static void on_request(struct gn_exchange *x)
