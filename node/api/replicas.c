@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/spaces/members/health.h"
 #include "node/spaces/service.h"
 
 static void copy_local_name(const struct gn_node *n, char out[GN_API_MEMBER_NAME_MAX], const struct gn_id *id)
@@ -112,6 +113,28 @@ static void replicas(void *node, struct gn_api_call *call)
     free(items);
 }
 
+static void space_members(void *node, struct gn_api_call *call, const struct gn_api_space_members *req)
+{
+    const struct gn_node *n = node;
+    struct gn_spaces_parts parts;
+    if (!gn_spaces_state(n->spaces, &req->space).is_member || !gn_spaces_parts(n->spaces, &req->space, &parts)) {
+        gn_api_fail(call, GN_E_NOT_FOUND, "this node is not a member of that space");
+        return;
+    }
+    struct gn_api_members list = {.items = calloc(gn_members_known_len(parts.members) + 1U, sizeof *list.items)};
+    if (!list.items) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    if (req->ask)
+        gn_members_poll(parts.members);
+    gn_health_list_members(&list, parts.members, gn_replica_writers(parts.replica));
+    for (size_t i = 0; i < list.len; i++)
+        copy_local_name(n, list.items[i].name, &list.items[i].id);
+    gn_api_done(call, &list);
+    free(list.items);
+}
+
 static void space_forget(void *node, struct gn_api_call *call, const struct gn_api_space_member *req)
 {
     gn_spaces_forget_member(((struct gn_node *)node)->spaces, call, req);
@@ -154,4 +177,5 @@ const struct gn_api_ops gn_api_replicas_ops = {.space_wait = space_wait,
                                                .kv_conflicts = kv_conflicts,
                                                .kv_dismiss = kv_dismiss,
                                                .replicas = replicas,
+                                               .space_members = space_members,
                                                .space_forget = space_forget};

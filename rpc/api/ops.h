@@ -209,7 +209,8 @@
     REQUEST(kv_count_replicas, struct gn_api_kv_count_replicas, struct gn_api_kv_value) \
     /* Reports each key as a struct gn_slice. The result is the next cursor, or 0 after the last key. */ \
     REQUEST(kv_scan, struct gn_api_kv_scan, uint64_t) \
-    PLAIN(nat_test, struct gn_api_nat)
+    PLAIN(nat_test, struct gn_api_nat) \
+    REQUEST(space_members, struct gn_api_space_members, struct gn_api_members)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

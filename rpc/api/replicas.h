@@ -79,4 +79,14 @@ struct gn_api_space_member {
     struct gn_id space, peer;
 };
 
+struct gn_api_space_members {
+    struct gn_id space;
+    bool ask; /* Starts a sync with each member, and does not wait for the results. */
+};
+struct gn_api_members {
+    struct gn_api_member *items;
+    size_t len;
+    uint32_t pending; /* Number of members that were asked, and may still respond. */
+};
+
 #endif

@@ -87,13 +87,13 @@ function members(space) {
     } },
   ], (m) => m.id);
   const element = h("div", { hidden: true }, h("h3", {}, "Other members"), table.element);
-  async function load() {
-    const found = (await api.get("/v1/replicas")).replicas.find((r) => r.id === space.id)?.members ?? [];
+  async function load(query = "") {
+    const found = (await api.get(`/v1/spaces/${space.id}/members${query}`)).members;
     table.show(found);
     attribute(element, "hidden", found.length === 0);
   }
-  load().catch(() => {});
-  return { element, stop: repeat(load, 5000) };
+  load("?ask=1").catch(() => {});
+  return { element, stop: repeat(() => load(), 2000) };
 }
 
 class View {

@@ -123,6 +123,7 @@ def ask_about_spaces(api):
     check(api.ask("DELETE", "/v1/spaces/{space}/conflicts/{key}", space=space, key="a")["status"] == 404, "a conflict was dismissed")
     api.node.json("POST", "/v1/spaces", {"ticket": api.node.json("POST", f"/v1/spaces/{space}/tickets", {})["ticket"].replace(api.node.id, "a" * 52)})
     check(api.ask("GET", "/v1/replicas")["replicas"][0]["members"], "the member of the ticket is missing")
+    check(api.ask("GET", "/v1/spaces/{space}/members", space=space)["members"], "the recorded member is missing")
     api.ask("DELETE", "/v1/spaces/{space}/members/{peer}", space=space, peer="a" * 52)
     api.ask("DELETE", "/v1/kv/{space}", space=space, query="?prefix=unused/")
     held, _ = hold(api.node, space, "held", "60&holder=7")

@@ -36,5 +36,29 @@ def a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten():
         check(owner.start().wait_ready().cli("kv", "space", "members", "team").stdout == b"", "a forgotten member has returned")
 
 
+def members_that_are_not_neighbours_notice_a_stop_and_the_command_finds_a_crash():
+    with Swarm() as swarm:
+        nodes = swarm.start(10)  # A node has at most six neighbours.
+        space = nodes[0].json("POST", "/v1/spaces", {})["id"]
+        ticket = nodes[0].json("POST", f"/v1/spaces/{space}/tickets", {"right": "read"})["ticket"]
+        for node in nodes[1:]:
+            node.json("POST", "/v1/spaces", {"ticket": ticket})
+            node.json("GET", f"/v1/spaces/{space}/synced?timeout=60", expect=(204,))
+
+        def reached_by(node):
+            return {m["id"] for m in node.json("GET", "/v1/replicas")["replicas"][0]["members"] if m["state"] == "reached"}
+        wait_for("all members", lambda: all(len(reached_by(node)) == 9 for node in nodes), 90)
+        stopped, crashed = nodes.pop(), nodes[-1]
+        stopped.stop()
+        wait_for("the stop", lambda: not any(stopped.id in reached_by(node) for node in nodes), 90)
+        crashed.kill()
+        wait_for("a second of silence", lambda: all(m["contact_ago_ms"] > 1000 for m in
+                 nodes[0].json("GET", f"/v1/spaces/{space}/members")["members"] if m["id"] == crashed.id))
+        listed = [json.loads(line) for line in nodes[0].cli("kv", "space", "members", space, "--json").stdout.splitlines()]
+        states = {member["id"]: member["state"] for member in listed}
+        check(len(states) == 9 and states[stopped.id] == states[crashed.id] == "unreachable" and "reached" in states.values(), states)
+
+
 if __name__ == "__main__":
-    main(a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten)
+    main(a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten,
+         members_that_are_not_neighbours_notice_a_stop_and_the_command_finds_a_crash)

@@ -346,8 +346,15 @@ class Space:
         request = Request("POST", "/v1/spaces/{space}/tickets", self.id, body={"right": right, "name": name})
         return str((await self._http.call(request))["ticket"])
 
-    async def members(self) -> list[Member]:
-        """Returns the other members that this node knows, with their lag and last contact."""
+    async def members(self, *, ask: bool = False) -> list[Member]:
+        """Returns up to 32 other members, with their lag and last contact. `ask` contacts and returns all recorded members."""
+        query = {"ask": 1}
+        while ask:
+            found = await self._http.call(Request("GET", "/v1/spaces/{space}/members", self.id, query=query))
+            if not found["pending"]:
+                return [decode(Member, member) for member in found["members"]]
+            query = {}
+            await asyncio.sleep(0.2)
         for replica in (await self._http.call(Request("GET", "/v1/replicas")))["replicas"]:
             if self.id in (replica["id"], replica["name"]):
                 return [decode(Member, member) for member in replica["members"]]

@@ -2,7 +2,9 @@
 #include "cli/commands/kv/replicas.h"
 
 #include <string.h>
+#include <unistd.h>
 
+#include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/access/access.h"
 #include "cli/commands/access/members.h"
@@ -11,6 +13,7 @@
 
 #define WAIT_DEFAULT GN_SECONDS(60)
 #define RESPONSE_TIMEOUT GN_SECONDS(15)
+#define MEMBERS_POLL_US 200000U
 #define HEALTHY_SHOWN 8U /* In a space with more members, `status` lists only those that have a problem. */
 #define LAG_SHOWN_MS 300000
 #define CONFLICTS_TEXT_MAX 160U
@@ -83,23 +86,28 @@ static void print_member(const char *indent, int id_len, const json_t *member)
                  has_contact ? " ago" : "");
 }
 
-/* In a large space, this node syncs with only some of the members that it knows. */
-static void mention_unlisted_members(struct gn_cli *cli, size_t listed)
+/* Makes the node contact the members, and waits for the results. Leaves *list NULL if the node lacks the route. */
+static int ask_members(struct gn_cli *cli, json_t **list)
 {
-    json_t *state = gn_cli_rekey_state(cli, "spaces", cli->args[1]);
-    const json_t *members = json_object_get(state, "members");
-    size_t known = 0;
-    for (size_t i = 0; i < json_array_size(members); i++)
-        known += strcmp(gn_cli_text(json_array_get(members, i), "state"), "removed") != 0;
-    if (known > listed && fflush(stdout) == 0)
-        gn_cli_say(cli, "this node syncs with %zu of %zu known members. 'ghostnet access' lists all members", listed,
-                   known);
-    json_decref(state);
+    const gn_time_us deadline = gn_os_clock_now() + (cli->timeout_us ? cli->timeout_us : WAIT_DEFAULT);
+    for (const char *path = "/members?ask=1";; path = "/members") {
+        struct gn_rpc_target target;
+        init_target(&target, cli->args[1], path);
+        cli->allow_not_found = true;
+        const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
+                                        RESPONSE_TIMEOUT, NULL, list);
+        cli->allow_not_found = false;
+        if (code || gn_cli_number(*list, "pending") == 0 || gn_os_clock_now() >= deadline)
+            return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
+        json_decref(*list);
+        *list = NULL;
+        (void)usleep(MEMBERS_POLL_US);
+    }
 }
 
 int gn_cli_replica_members(struct gn_cli *cli)
 {
-    json_t *replicas = NULL;
+    json_t *replicas = NULL, *list = NULL;
     const json_t *members = NULL;
     int code = request_replicas(cli, &replicas);
     for (size_t i = 0; i < json_array_size(replicas); i++)
@@ -107,7 +115,11 @@ int gn_cli_replica_members(struct gn_cli *cli)
             members = json_object_get(json_array_get(replicas, i), "members");
     if (!code && !members)
         code = gn_cli_fail(GN_EXIT_NOT_FOUND, "kv space: this node is not a member of that space");
-    else if (!code && json_array_size(members) == 0)
+    if (!code)
+        code = ask_members(cli, &list);
+    if (code || list)
+        members = json_object_get(list, "members");
+    if (!code && json_array_size(members) == 0)
         gn_cli_say(cli, "the space has no other members");
     for (size_t i = 0; i < json_array_size(members); i++) {
         if (cli->json)
@@ -115,8 +127,7 @@ int gn_cli_replica_members(struct gn_cli *cli)
         else
             print_member("", GN_ID_TEXT_LEN, json_array_get(members, i));
     }
-    if (!code && !cli->json)
-        mention_unlisted_members(cli, json_array_size(members));
+    json_decref(list);
     json_decref(replicas);
     return code ? code : gn_cli_members_print_writers(cli, "spaces", cli->args[1]);
 }

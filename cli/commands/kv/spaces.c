@@ -611,7 +611,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
             "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
             "  offline ID         allow conditional writes and reads of missing keys before the first sync,\n"
             "                     or accept that damage on the disk has removed keys\n"
-            "  members ID         list the other members, with their state, lag and last contact\n"
+            "  members ID         contact the other members, and list their state, lag and last contact\n"
             "  forget ID PEER     stop reporting a retired member; this does not revoke it\n"
             "  invite ID          print a ticket that lets another node join; read-only unless you pass --write\n"
             "  writers ID         list only the invited writers; WRITER is an id or a name from this list\n"

@@ -33,6 +33,7 @@
 #define REPORT_AGE_MAX GN_HOURS(1)       /* A member is reported to other members for this long after a sync. */
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
 #define JOIN_REPORT_DELAY GN_SECONDS(2)
+#define POLL_FRESH GN_SECONDS(1) /* A poll skips a member that has sent data within this time. */
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
@@ -55,7 +56,9 @@ struct gn_members {
     gn_time_us wide_until; /* See gn_members_widen. */
     gn_time_us turn_at;    /* When the last of the dials that take turns began, or 0. */
     gn_time_us owner_sync_at;
-    size_t scan_left; /* Number of records that the current pass of the ticks has not visited yet. */
+    size_t scan_left;    /* Number of records that the current pass of the ticks has not visited yet. */
+    size_t hurried_left; /* The ticks follow each other quickly until they have visited this many records. */
+    size_t neighbours;   /* Number of gossip neighbours that were reachable at the last tick. */
     bool is_large, is_left_out, is_owner;
     void (*probe_free)(struct gn_probe *probe);
     bool unsaved, writers_unsaved;
@@ -307,11 +310,12 @@ static bool is_unresponsive(const struct gn_member *m)
            (m->meeting && m->heard_at < m->begun_at && gn_os_clock_now() - m->begun_at >= GN_MEMBERS_OVERDUE);
 }
 
-/* An owner syncs once with every reported member, which then reports its own new members to that owner. */
+/* Returns true if one attempt to sync is pending. An owner syncs once with every reported member, which then reports
+ * its own new members to that owner. */
 static bool is_unmet(const struct gn_members *ms, const struct gn_member *m)
 {
-    return ms->is_owner && ms->is_large && !m->candidate && m->reach == GN_MEMBER_REPORTED && !m->meeting &&
-           !(m->flags & GN_ROSTER_SYNCED);
+    return !m->meeting && (m->polled_at || (ms->is_owner && ms->is_large && !m->candidate &&
+                                            m->reach == GN_MEMBER_REPORTED && !(m->flags & GN_ROSTER_SYNCED)));
 }
 
 /* Returns true if the member may become inactive. */
@@ -440,6 +444,7 @@ bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
     m->reach = GN_MEMBER_DORMANT;
     m->listed_at = gn_os_clock_now();
     m->failures = 0;
+    m->polled_at = 0;
     m->is_neighbour = m->must_sync = m->is_awaited = false;
     if (!m->is_active)
         return false;
@@ -520,10 +525,18 @@ void gn_members_tick(struct gn_members *ms, bool is_owner)
         live += seems_live(ms->records[i]);
     ms->is_large = live > GN_MEMBERS_MAX;
     ms->is_owner = is_owner;
+    ms->neighbours = 0;
+    for (size_t i = 0; i < ms->len; i++)
+        ms->neighbours += ms->active[i]->is_neighbour && ms->active[i]->reach == GN_MEMBER_REACHED;
     if (ms->scan_left == 0 || ms->scan_left > ms->records_len)
         ms->scan_left = ms->records_len;
     for (unsigned i = 0; i < GN_MEMBERS_SCAN_MAX && ms->scan_left > 0; i++) {
         struct gn_member *m = ms->records[--ms->scan_left];
+        ms->hurried_left -= ms->hurried_left > 0;
+        if (m->polled_at && !m->meeting) {
+            m->behind = true;
+            ms->hurried_left = ms->records_len;
+        }
         if (m->is_neighbour || m->must_sync)
             activate(ms, m);
         else if (is_unmet(ms, m))
@@ -531,6 +544,8 @@ void gn_members_tick(struct gn_members *ms, bool is_owner)
         else if (m->candidate && !m->is_active && !m->release_at)
             free_record(ms, m);
     }
+    if (ms->hurried_left > 0)
+        gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
     balance_active(ms, !ms->is_large || now < ms->wide_until ? GN_MEMBERS_MAX : GN_MEMBERS_MIN);
 }
 
@@ -605,13 +620,19 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes)
 
 /* ---- Scheduling syncs ---- */
 
+bool gn_members_is_partner(const struct gn_members *ms, const struct gn_member *m)
+{
+    const bool has_problem = m->reach != GN_MEMBER_REACHED || m->equal_at != m->synced_at || m->last.is_incomplete;
+    return m->is_neighbour || has_problem || ms->neighbours < GN_MEMBERS_MIN;
+}
+
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->len; i++) {
         struct gn_member *m = ms->active[i];
         m->active_at = now;
-        if (by && gn_id_eq(&m->id, by))
+        if (by && (gn_id_eq(&m->id, by) || !gn_members_is_partner(ms, m)))
             continue;
         if (!by || !m->behind) {
             m->forward_by = by ? now + FORWARD_DELAY_MAX : 0;
@@ -641,7 +662,7 @@ void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
         struct gn_member *m = ms->active[i];
         if (m->differs_at || (m->equal_at && m->mark == mark))
             continue;
-        m->differs_at = m->active_at = now; /* A sync then follows within the shortest interval, and ends the lag. */
+        m->differs_at = m->active_at = now; /* A partner is then synced within the shortest interval. */
     }
 }
 
@@ -754,9 +775,11 @@ static bool is_sync_wanted(const struct gn_members *ms, const struct gn_member *
     return now >= m->after && (m->behind || now - m->synced_at >= gn_members_sync_interval(m));
 }
 
-/* Returns true if the next sync with the member is a retry or a periodic check, and needs a new connection. */
+/* Returns true if the next sync with the member is a spot check, or is not urgent and needs a new connection. */
 static bool needs_turn(const struct gn_members *ms, const struct gn_member *m, gn_time_us now)
 {
+    if (!gn_members_is_partner(ms, m))
+        return !m->behind;
     const bool is_urgent = m->failures == 0 ? m->behind || m->differs_at || !m->synced_at
                                             : m->after == 0 || (now - m->lost_at < FRESH_OUTAGE && is_isolated(ms));
     return !is_urgent && !gn_links_connected(gn_host_links(ms->env->host), &m->id);
@@ -834,6 +857,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     m->failures = 0;
     m->reach = GN_MEMBER_REACHED;
     m->silent = m->must_sync = false;
+    m->polled_at = 0;
     if (sync->refused_here != m->last.refused_here)
         gn_alarm_soon(ms->env->tick); /* The tick saves the refusal, which a crash would otherwise erase. */
     m->last = *sync;
@@ -860,6 +884,7 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     if (!m)
         return;
     m->behind = true;
+    m->polled_at = 0;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
     m->reach = err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE;
     if (m->failures == 0) {
@@ -924,6 +949,47 @@ bool gn_members_have_completed(const struct gn_members *ms)
 }
 
 /* ---- Unreachable members ---- */
+
+bool gn_members_is_listed(const struct gn_member *m)
+{
+    return m->is_active || !(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN));
+}
+
+void gn_members_poll(struct gn_members *ms)
+{
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = 0; i < ms->known_len; i++) {
+        struct gn_member *m = ms->records[i];
+        const bool is_known = m->failures > 0 ? m->is_active : m->heard_at && now - m->heard_at < POLL_FRESH;
+        if (gn_members_is_listed(m) && !is_known && !m->polled_at)
+            m->polled_at = now;
+    }
+    ms->hurried_left = ms->known_len > 0 ? ms->records_len : 0;
+    gn_alarm_soon(ms->env->tick);
+}
+
+/* In a large space, hardly any recipient of a notice would be tracking the member. */
+const struct gn_member *gn_members_take_suspect(struct gn_members *ms)
+{
+    for (size_t i = 0; !ms->is_large && i < ms->len; i++) {
+        struct gn_member *m = ms->active[i];
+        if (m->silent && m->suspected_at < m->synced_at) {
+            m->suspected_at = gn_os_clock_now();
+            return m;
+        }
+    }
+    return NULL;
+}
+
+void gn_members_suspect(struct gn_members *ms, const struct gn_id *id)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct gn_member *m = gn_members_record(ms, id);
+    if (!m || !m->is_active || (m->suspected_at && now - m->suspected_at < SYNC_INTERVAL))
+        return;
+    m->suspected_at = now;
+    gn_members_want(ms, id, false);
+}
 
 bool gn_members_is_lost(const struct gn_member *m, bool silent)
 {

@@ -1,10 +1,11 @@
 /* node/spaces/members/members.h - the table of a space's other members, with one record for each member.
  *
- * The node syncs only with the active members. In a space of up to GN_MEMBERS_MAX live members, all of them are active.
- * In a larger space, the active members are the gossip neighbours and the members with pending work.
+ * The node tracks the state of up to GN_MEMBERS_MAX active members. If more members are running, only the gossip
+ * neighbours and the members with pending work are active.
  *
- * A change that gossip cannot carry marks the active members as `behind`, and each of them is synced soon. A member
- * that receives the change then marks its own active members in the same way.
+ * At every size, the node syncs periodically with its partners, which are normally its gossip neighbours, and forwards
+ * received changes to them. Any other member is synced for a reason, which sets `behind`, or in a rare spot check that
+ * finds a split of the gossip topic.
  *
  * All functions must be called on the event loop's thread.
  */
@@ -128,6 +129,8 @@ struct gn_member {
     unsigned failures;        /* Number of consecutive failed syncs. */
     gn_time_us refused_at;    /* When the member last refused a session, or 0 if it never has. */
     gn_time_us begun_at;      /* When this node last started a session with the member, or 0 if it never has. */
+    gn_time_us polled_at;     /* When gn_members_poll requested a sync, or 0 if that sync has ended. */
+    gn_time_us suspected_at;  /* When this node last sent or accepted a notice that the member is silent, or 0. */
     gn_time_us lost_at;       /* When the current series of failed syncs began. */
     gn_time_us ping_at;       /* Earliest time for the next ping that checks whether the member is back. */
     bool silent;              /* True if the member did not respond to the last ping. */
@@ -220,8 +223,11 @@ void gn_members_load_writers(struct gn_members *ms, struct gn_slice bytes);
 
 /* ---- Scheduling syncs ---- */
 
-/* Schedules a sync with all members after the replica has changed. `by` is the member that sent the change and is
- * skipped. It is NULL for a local change. */
+/* Returns true if the node syncs with this active member periodically. The partners are the gossip neighbours and the
+ * members whose last sync has left a problem. A node with fewer than GN_MEMBERS_MIN neighbours uses all members. */
+bool gn_members_is_partner(const struct gn_members *ms, const struct gn_member *m);
+/* Forwards a change from the member `by` to the other partners. If `by` is NULL, the change is local and gossip cannot
+ * carry it, so all active members are synced. */
 void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
 /* Works like gn_members_changed, for many entries from `by`. These postpone the forwarding for longer. */
 void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by);
@@ -247,7 +253,7 @@ bool gn_members_were_offline(const struct gn_members *ms);
 
 /* Returns the time from the last sync to the next periodic sync, which is 1 to 30 minutes. */
 gn_time_us gn_members_sync_interval(const struct gn_member *m);
-/* Returns true if a sync should start now. Retries and periodic checks that need a new connection take turns, so their
+/* Returns true if a sync should start now. Spot checks, and retries that need a new connection, take turns, so their
  * traffic does not depend on the number of members. */
 bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m);
 /* Records that this node is starting a sync with the member. A change after this call schedules another sync. */
@@ -278,6 +284,14 @@ bool gn_members_have_completed(const struct gn_members *ms);
 
 /* ---- Unreachable members ---- */
 
+/* Returns false for an inactive member that was removed or forgotten. */
+bool gn_members_is_listed(const struct gn_member *m);
+/* Requests one sync with every listed member, except those that have just responded or are being retried anyway. */
+void gn_members_poll(struct gn_members *ms);
+/* Returns a member that has become silent and that the other members should check, or NULL. Each is returned once. */
+const struct gn_member *gn_members_take_suspect(struct gn_members *ms);
+/* Checks a member that another member has found silent. At most one notice a minute has an effect on each member. */
+void gn_members_suspect(struct gn_members *ms, const struct gn_id *id);
 /* Sets whether a rekey has left this node out. Such a node cannot sync, so it rarely dials unreachable members. */
 void gn_members_set_left_out(struct gn_members *ms, bool is_left_out);
 /* Returns true if the member is unreachable and a ping is due. `silent` says that a running session with the member

@@ -67,6 +67,7 @@ struct gn_announce_space {
 #define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
 #define RESCUE_PAUSE_MAX GN_MINUTES(2)
 #define PAD_TO 256U
+#define SUSPICION 2U /* This byte and a node id report a silent member. Earlier releases ignore that message. */
 _Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
                "a group must fit into a message");
 #define PUBLISH_TURN 16U /* Maximum number of messages published for a space in one loop iteration. */
@@ -111,6 +112,17 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
         gn_members_want(sp->members, publisher, false);
 }
 
+static void read_message(struct gn_announce_space *sp, const struct gn_id *publisher, struct gn_slice plain)
+{
+    struct gn_id suspect;
+    if (plain.len == 1U + GN_ID_BYTES && plain.data[0] == SUSPICION) {
+        memcpy(suspect.b, plain.data + 1, GN_ID_BYTES);
+        gn_members_suspect(sp->members, &suspect);
+    } else {
+        store_gossiped_entries(sp, publisher, plain);
+    }
+}
+
 static void on_topic_message(void *data, const struct gn_gossip_message *message)
 {
     struct gn_announce_space *sp = data;
@@ -127,7 +139,7 @@ static void on_topic_message(void *data, const struct gn_gossip_message *message
     if (is_valid && gn_slice_eq(gn_slice_of(plain, (size_t)len), gn_slice_str(GN_PUSHES_DEPARTURE)))
         (void)gn_rekeying_forget(sp->rekeying, &message->publisher);
     else if (is_valid && !gn_replica_refuses(sp->replica, &message->publisher))
-        store_gossiped_entries(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
+        read_message(sp, &message->publisher, gn_slice_of(plain, (size_t)len));
     sodium_memzero(&key, sizeof key);
 }
 
@@ -168,6 +180,17 @@ static enum gn_err publish_message(struct gn_announce_space *sp, struct gn_slice
 void gn_announce_departure(struct gn_announce_space *sp)
 {
     (void)!publish_message(sp, gn_slice_str(GN_PUSHES_DEPARTURE));
+}
+
+/* Only the neighbours of a member notice that it has stopped. */
+static void report_suspects(struct gn_announce_space *sp)
+{
+    uint8_t notice[1U + GN_ID_BYTES] = {SUSPICION};
+    for (const struct gn_member *m; sp->subscription && (m = gn_members_take_suspect(sp->members));) {
+        memcpy(notice + 1, m->id.b, GN_ID_BYTES);
+        if (gn_gossip_neighbours(gn_topics_gossip(sp->announce->env->topics), &sp->topic, NULL, 0) > 0)
+            (void)!publish_message(sp, gn_slice_of(notice, sizeof notice));
+    }
 }
 
 struct gossip_batch {
@@ -633,6 +656,7 @@ void gn_announce_tick(struct gn_announce *a)
         struct gn_announce_space *sp = GN_CONTAINER_OF(n, struct gn_announce_space, node);
         guide_topic(sp);
         rescue_topic(sp);
+        report_suspects(sp);
         if (sp->dht_cursor_unsaved && !sp->leaving)
             (void)!save_dht_cursor(sp);
     }

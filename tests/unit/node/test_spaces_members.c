@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/members/health.h"
 #include "node/spaces/members/old_releases.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/service.h"
@@ -282,9 +283,79 @@ static void a_needed_member_replaces_an_idle_member_but_no_busy_one(void **state
     assert_true(gn_members_activate_now(members, needed) && !is_active(7));
 }
 
+/* Completes every sync that is due after the minimum pause, and returns their number. */
+static unsigned run_due_syncs(unsigned count)
+{
+    unsigned syncs = 0;
+    for (unsigned i = 0; i < count; i++) {
+        struct gn_member *m = gn_members_record(members, &peer(i)->id);
+        m->after = 0;
+        if (!m->is_active || !gn_members_is_due(members, m))
+            continue;
+        gn_members_begin(members, &m->id);
+        gn_members_set_meeting(members, &m->id, false);
+        sync_with(i);
+        syncs++;
+    }
+    gn_members_tick(members, false);
+    return syncs;
+}
+
+static void changes_cause_syncs_only_with_neighbours_unless_there_are_too_few(void **state)
+{
+    const unsigned count = 20, neighbours = 4;
+    struct gn_api_replica replica;
+    (void)state;
+    report(0, count);
+    for (unsigned i = 0; i < neighbours; i++)
+        gn_members_set_neighbour(members, peer(i), true);
+    assert_int_equal(run_due_syncs(count), count);
+    gn_members_changed(members, &peer(0)->id);
+    assert_int_equal(run_due_syncs(count), neighbours - 1U);
+    gn_members_note_mark(members, 1);
+    for (unsigned i = 0; i < count; i++) {
+        struct gn_member *m = gn_members_record(members, &peer(i)->id);
+        m->equal_at = m->synced_at -= GN_SECONDS(60);
+    }
+    assert_int_equal(run_due_syncs(count), neighbours + 1U); /* One member gets a spot check. */
+    gn_health_describe_members(&replica, members, gn_replica_writers(spaces_parts(&sw, 0, &space).replica));
+    assert_int_equal(replica.members_len, count);
+    for (unsigned i = 0; i < count; i++)
+        assert_true(replica.members[i].state == GN_API_MEMBER_REACHED && replica.members[i].lag_us == 0);
+    for (unsigned notices = 0; notices < 2; notices++) {
+        gn_members_suspect(members, &peer(10)->id);
+        assert_int_equal(run_due_syncs(count), notices == 0);
+    }
+    gn_members_clear_neighbours(members);
+    gn_members_tick(members, false);
+    gn_members_changed(members, &peer(0)->id);
+    assert_int_equal(run_due_syncs(count), count - 1U);
+}
+
+static void a_poll_syncs_once_with_every_member_that_was_not_forgotten(void **state)
+{
+    struct gn_api_member items[200];
+    struct gn_api_members list = {.items = items};
+    const struct gn_kv_writers *writers = gn_replica_writers(spaces_parts(&sw, 0, &space).replica);
+    unsigned syncs = 0;
+    (void)state;
+    report(0, 200);
+    assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[0].spaces, &space), &peer(0)->id));
+    gn_members_poll(members);
+    gn_health_list_members(&list, members, writers);
+    assert_int_equal(list.pending, 199);
+    for (unsigned tick = 0; tick < 20; tick++)
+        syncs += run_due_syncs(200);
+    gn_health_list_members(&list, members, writers);
+    assert_int_equal(syncs, 199);
+    assert_true(list.len == 199 && list.pending == 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(changes_cause_syncs_only_with_neighbours_unless_there_are_too_few, start, end),
+        cmocka_unit_test_setup_teardown(a_poll_syncs_once_with_every_member_that_was_not_forgotten, start, end),
         cmocka_unit_test_setup_teardown(a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_is_widened,
                                         start, end),
         cmocka_unit_test_setup_teardown(an_owner_syncs_once_with_every_reported_member, start, end),
