@@ -15,6 +15,8 @@
 #include "node/config/service_spec.h"
 #include "node/system/layout.h"
 #include "node/system/os_datadir.h"
+#include "storage/spaces/wal_record.h"
+#include "storage/store/lmdb_check.h"
 
 #define SECRETS_LIST "secrets.path"
 #define SECRETS_LIST_FORMAT "1" /* The first entry of the list. */
@@ -253,34 +255,66 @@ bool gn_own_files_belongs_to_node(const char *root, const char *path)
 #define PEM_KEY "-----BEGIN PRIVATE KEY*"
 #define ANY_ID "????????????????????????????????????????????????????"
 
-/* The fields are patterns for fnmatch. `content` distinguishes a secret from a user's file of the same name. */
+#define START_MAX 256U
+
+/* `start` holds the first bytes of the file `fd`, and is padded with at least one zero. */
+typedef bool (*recognize_fn)(int fd, const char start[START_MAX]);
+
+static bool is_network_key(int fd, const char start[START_MAX])
+{
+    struct gn_id key;
+    (void)fd;
+    return gn_id_parse(&key, start, strcspn(start, "\r\n")) == GN_OK;
+}
+
+static bool is_node_database(int fd, const char start[START_MAX])
+{
+    static const char *const tables[] = {"system", "expiry"}; /* Both the store and the spaces have these tables. */
+    (void)start;
+    return gn_lmdb_check_may_have_tables(gn_alloc_default(), fd, tables, GN_ARRAY_LEN(tables));
+}
+
+/* Format 4 has no magic text, and starts with the record number 0. */
+static bool is_log_of_spaces(int fd, const char start[START_MAX])
+{
+    const uint8_t *record = (const uint8_t *)start, action = record[GN_WAL_RECORD_HEAD];
+    (void)fd;
+    return strncmp(start, GN_WAL_MAGIC, strlen(GN_WAL_MAGIC)) == 0 ||
+           (gn_load_u32(record + 8) == 0 && action >= GN_WAL_PUT && action <= GN_WAL_REMOVE_HASH);
+}
+
+/* The strings are patterns for fnmatch. `content` or `recognize` distinguishes a secret from another program's file of
+ * the same name. A path that contains an id needs neither. */
 static const struct secret_form {
     const char *name, *path, *content;
+    recognize_fn recognize;
 } secret_forms[] = {
     {"identity.key", .content = HEX_KEY},
     {"api.token", .content = HEX_KEY},
     {"api.key", .content = PEM_KEY},
     {"relay.key", .content = PEM_KEY},
     {"tokens.json", .content = "{*\"tokens\":*\"hash\":*"},
-    {.name = "network.key"},
-    {.name = "network-[0-9]*.key"},
-    {.name = "rotated-????????????????.key"},
-    {.name = "unsent-*-[0-9]*.jsonl"},
-    {"data.mdb", .path = "*/store/data.mdb"},
-    {"data.mdb", .path = "*/spaces/data.mdb"},
+    {"network.key", .recognize = is_network_key},
+    {"network-[0-9]*.key", .recognize = is_network_key},
+    {"rotated-????????????????.key", .recognize = is_network_key},
+    {"unsent-*-[0-9]*.jsonl", .content = "{\"key[\"_]*"},
+    {"unsent-*-[0-9]*.jsonl", .content = "{\"sealed_key\"*"},
+    {"data.mdb", .path = "*/store/data.mdb", .recognize = is_node_database},
+    {"data.mdb", .path = "*/spaces/data.mdb", .recognize = is_node_database},
     {"data.mdb", .path = "*/folders/" ANY_ID "/data.mdb"},
-    {"log", .path = "*/spaces/log"},
+    {"log", .path = "*/spaces/log", .recognize = is_log_of_spaces},
     {ANY_ID ".*", .path = "*/blobs/" ANY_ID ".*"},
 };
 
 /* An unreadable file matches, so that an error cannot publish a secret. */
-static bool matches_content(const char *pattern, const char *root, const char *path)
+static bool matches_content(const struct secret_form *f, const char *root, const char *path)
 {
-    char full[PATH_MAX], start[256] = "";
+    char full[PATH_MAX], start[START_MAX] = "";
     const int fd = gn_datadir_join(full, root, path) ? -1 : open(full, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
         return true;
-    const bool matches = read(fd, start, sizeof start - 1U) < 0 || fnmatch(pattern, start, 0) == 0;
+    const bool matches = read(fd, start, sizeof start - 1U) < 0 ||
+                         (f->content ? fnmatch(f->content, start, 0) == 0 : f->recognize(fd, start));
     (void)close(fd);
     return matches;
 }
@@ -296,7 +330,8 @@ bool gn_own_files_looks_secret(const char *root, const char *path)
         memmove(name, name + 1, strlen(name));
     }
     for (const struct secret_form *f = secret_forms; f < secret_forms + GN_ARRAY_LEN(secret_forms); f++)
-        if (fnmatch(f->name, name, 0) == 0 && (!f->path || fnmatch(f->path, final, 0) == 0))
-            return !f->content || matches_content(f->content, root, path);
+        if (fnmatch(f->name, name, 0) == 0 && (!f->path || fnmatch(f->path, final, 0) == 0) &&
+            ((!f->content && !f->recognize) || matches_content(f, root, path)))
+            return true;
     return false;
 }

@@ -632,3 +632,36 @@ enum gn_err gn_lmdb_check_visit(const struct gn_alloc *alloc, int fd, const stru
     struct check c = {.alloc = alloc, .fd = fd, .why = "", .visitor = visitor};
     return walk_file(&c);
 }
+
+/* ---- Recognizing a file ---- */
+
+static bool lists_table(const struct check *c, const uint8_t *page, size_t keys, const char *name)
+{
+    struct node_head node;
+    for (size_t i = 0; i < keys; i++)
+        if (load_node(c, &node, page, i, true) && (node.flags & NODE_SUBTREE) &&
+            gn_slice_eq(gn_slice_of(page + node_at(c, page, i) + sizeof node, node.key_len), gn_slice_str(name)))
+            return true;
+    return false;
+}
+
+bool gn_lmdb_check_may_have_tables(const struct gn_alloc *alloc, int fd, const char *const *names, size_t len)
+{
+    struct check c = {.alloc = alloc, .fd = fd};
+    struct meta_head meta = {0};
+    struct stat st;
+    size_t keys = 0, found = 0;
+    enum gn_err e = fstat(fd, &st) == 0 ? read_meta(&c, &meta, (uint64_t)st.st_size) : GN_E_IO;
+    if (e != GN_OK)
+        return e != GN_E_CORRUPT || c.page_size > 0; /* A valid first header sets the page size. */
+    if (meta.trees[1].depth != 1 || meta.trees[1].entries < len)
+        return false;
+    uint8_t *page = page_buffer(&c, 0);
+    c.seen = gn_alloc_zeroed(alloc, 1, (size_t)(c.file_pages / 8U + 1U));
+    e = page && c.seen ? read_page(&c, page, &keys, meta.trees[1].root, true) : GN_E_NO_MEMORY;
+    for (size_t i = 0; e == GN_OK && i < len; i++)
+        found += lists_table(&c, page, keys, names[i]);
+    gn_alloc_free(alloc, page);
+    gn_alloc_free(alloc, c.seen);
+    return e != GN_OK || keys != meta.trees[1].entries || found == len;
+}

@@ -47,4 +47,8 @@ struct gn_lmdb_visitor {
 GN_MUST_CHECK enum gn_err gn_lmdb_check_visit(const struct gn_alloc *alloc, int fd,
                                               const struct gn_lmdb_visitor *visitor);
 
+/* Returns false if `fd` is not an LMDB file, or lacks one of the `len` named tables. Reads only three pages, and
+ * returns true if they cannot decide the question, as in an incomplete copy. The tables must fit into one page. */
+bool gn_lmdb_check_may_have_tables(const struct gn_alloc *alloc, int fd, const char *const *names, size_t len);
+
 #endif

@@ -37,12 +37,22 @@ def secret_files_are_left_out_and_named():
             write(work / name, b"private")
         check(node.cli("dashboard", "--allow", peer.dir).returncode != 0, "another node's data folder was allowed")
         say(peer, "token", "new", "reader", "--read-only")
-        for number, name in enumerate(("identity.key", "api.token", "tokens.json", "store/data.mdb")):  # A copy can start with any file.
+        say(peer, "network", "new-key", f"{peer.dir}/network.key")
+        say(peer, "kv", "put", "k", "v", "--space", say(peer, "kv", "space", "new"))
+        names = "identity.key", "api.token", "tokens.json", "network.key", "store/data.mdb", "spaces/data.mdb", "spaces/log"
+        for number, name in enumerate(names):  # A copy can start with any file.
             folder, base = os.path.split(f"second/{number}/{name}")
             for first in f"{folder}/{base}", f"{folder}/.{base}.a1B2c3":
                 write(work / first, pathlib.Path(peer.dir, name).read_bytes())
                 foreign += (first,)
-        write(work / "second/other/api.token", b"the file of another program")
+        for name in names[1:]:
+            write(work / "second/other" / name, b"the file of another program" * 100)
+        idle, = swarm.start(1, ["--network-key", str(key)])
+        idle.stop()
+        database = pathlib.Path(idle.dir, "store/data.mdb").read_bytes()
+        write(work / "second/lmdb/store/data.mdb", database.replace(b"system", b"topics"))  # Another program has other tables.
+        foreign += ("second/partial/store/data.mdb",)
+        write(work / foreign[-1], database[:9000])
         folder = say(node, "folder", "add", work)
         check("secret file" in node.said, node.said)
         copy = pathlib.Path(swarm.dir, "copy")
@@ -50,7 +60,7 @@ def secret_files_are_left_out_and_named():
         wait_for("the notes", (copy / "notes").exists, 30)
         settle(node, folder)
         check(set(os.listdir(copy)) <= {".ghostnet", "notes", "second"} and not any((copy / name).exists() for name in foreign), os.listdir(copy))
-        check(node.json("GET", f"/v1/folders/{folder}")["files"] == 2, "expected only the two ordinary files")
+        check(node.json("GET", f"/v1/folders/{folder}")["files"] == 8, "expected only the eight ordinary files")
         check({p["path"] for p in node.json("GET", f"/v1/folders/{folder}")["problems"]} == {*secrets, *foreign}, "the status omits a file")
 
         node.stop()  # The key was given only on the command line of the stopped node.
