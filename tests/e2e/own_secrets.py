@@ -5,7 +5,7 @@ import pathlib
 
 from backup import say, settle, write
 from libsend import Machine
-from libswarm import Swarm, check, main, wait_for
+from libswarm import Swarm, check, main, run, wait_for
 
 
 def secret_files_are_left_out_and_named():
@@ -114,4 +114,21 @@ def habits_of_earlier_releases_still_work():
         check(node.ask("GET", "/v1/files/" + "a" * 52 + "?timeout=1")[0] == 504, "an explicit timeout is ignored")
 
 
-main(secret_files_are_left_out_and_named, an_overlap_with_a_restricted_share_causes_a_warning, habits_of_earlier_releases_still_work)
+def a_forced_fetch_fails_if_it_cannot_update_a_hidden_file():
+    with Swarm() as swarm:
+        home = pathlib.Path(swarm.dir, "home")
+        env = dict(os.environ, HOME=str(home))
+        old = write(home / ".vimrc", b"old")
+        sender, node = swarm.start(2, env=env)
+        link = say(sender, "share", write(home / "source/.vimrc", b"new"))
+
+        def fetch(*options):
+            return run("--data-dir", node.dir, "fetch", link, "--force", *options, env=env, cwd=home).returncode
+        check(fetch() == 6 and old.read_bytes() == b"old" and not (home / "_vimrc").exists(), "the fetch was not refused")
+        check(fetch("-o", ".vimrc") == 0 and old.read_bytes() == b"new", "an explicit name was refused")
+        old.unlink()
+        check(fetch() == 0 and (home / "_vimrc").exists() and not old.exists(), "the sender has chosen a hidden name")
+
+
+main(secret_files_are_left_out_and_named, an_overlap_with_a_restricted_share_causes_a_warning, habits_of_earlier_releases_still_work,
+     a_forced_fetch_fails_if_it_cannot_update_a_hidden_file)

@@ -18,6 +18,7 @@
 #include "cli/commands/files/transfer.h"
 #include "cli/commands/network/reach.h"
 #include "cli/term/table.h"
+#include "node/files/target.h"
 #include "overlay/files/link.h"
 #include "rpc/api/files.h"
 
@@ -219,6 +220,24 @@ static int fetch_in_place(struct gn_cli *cli, json_t **done, const char *link, c
     return code ? code : check_visible(gn_cli_text(*done, "path"));
 }
 
+/* A user who passes --force expects a hidden file to be updated, so saving it under another name is not a success. */
+static int check_hidden_target(struct gn_file_link link, const char *path)
+{
+    char target[GN_BLOB_PATH_MAX + 1U], shown[NAME_SHOWN];
+    struct stat st;
+    const char *name = link.file_name[0] ? link.file_name : link.name;
+    if (link.folder || name[0] != '.' || gn_files_target_choose(target, &link, path) || name[0] == '.')
+        return GN_EXIT_DONE;
+    target[strlen(target) - strlen(name)] = '.';
+    if (lstat(target, &st) != 0)
+        return GN_EXIT_DONE;
+    gn_cli_sanitize(shown, sizeof shown, target);
+    return gn_cli_fail(GN_EXIT_REFUSED,
+                       "fetch: refusing to replace %s, because the sender has chosen this hidden name. To replace the "
+                       "file, pass its path with -o",
+                       shown);
+}
+
 static int cmd_fetch(struct gn_cli *cli)
 {
     char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
@@ -233,6 +252,8 @@ static int cmd_fetch(struct gn_cli *cli)
     if (output && strcmp(output, "-") == 0)
         return gn_cli_fetch_stdout(cli, &link, text);
     code = target_path(cli, path);
+    if (!code && gn_cli_value(cli, "force"))
+        code = check_hidden_target(link, path);
     if (!code)
         code = gn_cli_service_is_other_user(cli) ? gn_cli_fetch_copy(cli, &done, &link, text, path)
                                                  : fetch_in_place(cli, &done, text, path);
