@@ -126,7 +126,21 @@ struct naming {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_api_name entry;
+    struct gn_id displaced; /* The space that loses the name, or zero. */
 };
+
+/* Returns the read-only space that has adopted `name`, or zero. Giving such a name to a new space redirects no writes.
+ */
+static struct gn_id find_displaced_space(const struct gn_node *n, struct gn_slice name)
+{
+    struct gn_api_name holder;
+    struct gn_spaces_parts parts;
+    if (!gn_names_find(n->names, &holder, name) || !gn_names_is_adopted(n->names, &holder.id) ||
+        !gn_spaces_parts(n->spaces, &holder.id, &parts))
+        return (struct gn_id){{0}};
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(parts.replica);
+    return ticket->is_owner || ticket->can_write ? (struct gn_id){{0}} : holder.id;
+}
 
 static void on_space_added(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
 {
@@ -137,7 +151,10 @@ static void on_space_added(struct gn_api_call *inner, enum gn_err err, const cha
         return;
     }
     naming->entry.id = ((const struct gn_api_space *)result)->id;
-    err = gn_names_set(naming->node->names, &naming->entry);
+    if (!gn_id_is_zero(&naming->displaced))
+        err = gn_names_remove(naming->node->names, &naming->displaced);
+    if (!err)
+        err = gn_names_set(naming->node->names, &naming->entry);
     if (!err) {
         gn_api_done(naming->call, result);
         return;
@@ -156,6 +173,8 @@ static void add_named_space(void *node, struct gn_api_call *call, const struct g
         /* Set the id, so that the name check allows rejoining a space under its current name. */
         naming.entry.id = ticket.space;
     gn_kv_ticket_wipe(&ticket);
+    if (!req->ticket)
+        naming.entry.id = naming.displaced = find_displaced_space(node, req->name);
     const enum gn_err err = gn_names_check(naming.node->names, &naming.entry);
     if (err)
         fail_change(node, call, err, req->name);

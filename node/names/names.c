@@ -234,11 +234,17 @@ static enum gn_err replace_entry(struct gn_names *names, const struct gn_id *id,
     return err ? err : replace_in(names, &names->current, id, added);
 }
 
+bool gn_names_is_adopted(const struct gn_names *names, const struct gn_id *id)
+{
+    const struct gn_slice name = gn_names_of(names, id);
+    return name.len > 0 && is_same_name(name_in(&names->adopted, id), name);
+}
+
 /* An adopted name does not pass to another space, because that would redirect writes. */
 static bool yields_to(const struct gn_names *names, const struct gn_api_name *holder, const struct gn_api_name *entry)
 {
     return entry->kind == GN_API_NAME_PEER && is_same_name(holder->name, entry->name) &&
-           is_same_name(name_in(&names->adopted, &holder->id), entry->name);
+           gn_names_is_adopted(names, &holder->id);
 }
 
 enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry)

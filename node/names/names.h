@@ -42,6 +42,8 @@ bool gn_names_is_valid(struct gn_slice name);
 GN_MUST_CHECK enum gn_err gn_names_set(struct gn_names *names, const struct gn_api_name *entry);
 /* Works like gn_names_set for a name that a ticket has suggested. Such a name is removed when a peer gets it. */
 GN_MUST_CHECK enum gn_err gn_names_adopt(struct gn_names *names, const struct gn_api_name *entry);
+/* Returns true if the current name of `id` comes from gn_names_adopt. */
+bool gn_names_is_adopted(const struct gn_names *names, const struct gn_id *id);
 /* Checks whether gn_names_set would accept `entry`, without changing anything. Returns GN_E_INVALID, GN_E_EXISTS or
  * GN_E_LIMIT if it would not. */
 GN_MUST_CHECK enum gn_err gn_names_check(const struct gn_names *names, const struct gn_api_name *entry);

@@ -157,6 +157,11 @@ def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
         for index, unusable in enumerate(("taken", "Bob Smith")):
             space, said = ok(member, "kv", "space", "join", ticket(f"space{index}"), "--name", unusable, "-q")
             check(name_of(space) == f"space{index}" and "is ignored" in said, said)
+        theirs = ok(member, "kv", "space", "join", ok(owner, "kv", "space", "export", ok(owner, "kv", "space", "new", "--name", "config")[0])[0])[0]
+        space, said = ok(member, "kv", "space", "new", "--name", "config")
+        check((name_of(space), name_of(theirs)) == ("config", None) and theirs in said, said)
+        for name in "config", "vault":
+            check(member.cli("kv", "space", "new", "--name", name).returncode == 1, f"the writes to {name} were redirected")
         check(member.cli("peers", "name", "mine", owner.id).returncode == 1, "a peer has taken a name that the user chose")
         ok(member, "peers", "name", "vault", owner.id)
         check(member.cli("kv", "put", "vault/password", "v").returncode != 0, "the lost name has published a key")

@@ -207,10 +207,16 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
 
 static int space_new(struct gn_cli *cli)
 {
+    char holder[GN_ID_TEXT_LEN + 1];
+    const char *name = gn_cli_value(cli, "name");
     int code = GN_EXIT_DONE;
-    if (gn_cli_skips_existing(cli, &code, "/v1/spaces", "spaces", gn_cli_value(cli, "name")))
+    if (gn_cli_skips_existing(cli, &code, "/v1/spaces", "spaces", name))
         return code;
-    return create_or_join_space(cli, NULL, gn_cli_value(cli, "name"), "");
+    const int lookup = name ? gn_cli_find_name(cli, holder, gn_slice_str(name), NULL) : GN_EXIT_NOT_FOUND;
+    code = lookup && lookup != GN_EXIT_NOT_FOUND ? lookup : create_or_join_space(cli, NULL, name, "");
+    if (!code && !lookup)
+        gn_cli_warn("the name '%s' now means the new space, and no longer the joined space %s", name, holder);
+    return code;
 }
 
 /* Sets *name to NULL and prints a warning if `space` cannot have that name. --name once had no effect on `join`, so
