@@ -174,24 +174,39 @@ static const char *skip_conflict_facts(const char *p)
     return stamp_len > 4U && (*p == '\0' || *p == '.') ? p : NULL;
 }
 
-const char *gn_folder_path_conflict_facts(const char *copy)
+static const char *find_facts(const char *copy, const char *tag_text)
 {
     const char *facts = NULL;
-    for (const char *p = gn_folder_path_name(copy); (p = strstr(p, GN_FOLDER_CONFLICT_TAG)); p++)
-        facts = p + strlen(GN_FOLDER_CONFLICT_TAG);
+    for (const char *p = gn_folder_path_name(copy); (p = strstr(p, tag_text)); p++)
+        facts = p + strlen(tag_text);
     return facts;
 }
 
-bool gn_folder_path_original(char *out, const char *copy)
+const char *gn_folder_path_conflict_facts(const char *copy)
 {
-    const char *facts = gn_folder_path_conflict_facts(copy);
-    const char *tag = facts ? facts - strlen(GN_FOLDER_CONFLICT_TAG) : NULL;
+    return find_facts(copy, GN_FOLDER_CONFLICT_TAG);
+}
+
+static bool find_original(char *out, const char *copy, const char *tag_text)
+{
+    const char *facts = find_facts(copy, tag_text);
+    const char *tag = facts ? facts - strlen(tag_text) : NULL;
     const char *extension = tag && tag != gn_folder_path_name(copy) ? skip_conflict_facts(facts) : NULL;
     if (extension && out) {
         memcpy(out, copy, (size_t)(tag - copy));
         memcpy(out + (tag - copy), extension, strlen(extension) + 1U);
     }
     return extension && (!out || gn_folder_path_ok(gn_slice_str(out)));
+}
+
+bool gn_folder_path_original(char *out, const char *copy)
+{
+    return find_original(out, copy, GN_FOLDER_CONFLICT_TAG);
+}
+
+bool gn_folder_path_restored_original(char *out, const char *copy)
+{
+    return find_original(out, copy, GN_FOLDER_RESTORED_TAG);
 }
 
 bool gn_folder_path_is_rules(const char *path)

@@ -45,6 +45,8 @@ bool gn_folder_path_is_conflict(const char *path);
 /* Reverses gn_folder_path_conflict, except that a shortened name stays short. Returns false if `copy` does not have
  * exactly the form of a conflict name. `out` may be NULL. */
 bool gn_folder_path_original(char *out, const char *copy);
+/* Works like gn_folder_path_original for the name of a restored copy. */
+bool gn_folder_path_restored_original(char *out, const char *copy);
 /* Returns the text after the last GN_FOLDER_CONFLICT_TAG in the name of `copy`, or NULL. The member is first. */
 const char *gn_folder_path_conflict_facts(const char *copy);
 /* Returns true for the shared ignore rules and for their conflict copies. */

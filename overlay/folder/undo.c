@@ -50,8 +50,11 @@ enum gn_err gn_folder_undo_resolve(struct gn_folder_trash *t, const char *copy, 
     struct gn_folder_row copy_row, row;
     uint64_t restored = 0;
     gn_folder_index_load(t->local.index, &copy_row, copy);
-    if (!gn_folder_problems_has(t->local.store, GN_FOLDER_T_CONFLICTS, copy) || copy_row.base.missing ||
-        !gn_folder_path_original(original, copy))
+    const bool is_file = copy_row.base.content.kind != GN_FOLDER_ABSENT && copy_row.base.content.kind != GN_FOLDER_DIR;
+    const bool is_copy = gn_folder_problems_has(t->local.store, GN_FOLDER_T_CONFLICTS, copy)
+                             ? gn_folder_path_original(original, copy)
+                             : is_file && gn_folder_path_restored_original(original, copy);
+    if (!is_copy || copy_row.base.missing)
         return GN_E_NOT_FOUND;
     if (!keep_copy)
         return discard(t, &copy_row);

@@ -229,6 +229,11 @@ def conflicts_are_shown_and_either_side_can_be_kept():
         a.folder("restore", "one.txt", "--trash-version", two, code=3)
         a.folder("restore", "one.txt", "--trash-version", one)
         check([p.read_bytes() for p in a.root.glob("one.restored-*.txt")] == [files["one.txt"][0]], "the restored version")
+        restored, = (name for name in settle(a, b) if ".restored-" in name)
+        a.folder("conflicts", restored, "--choose", "copy")
+        after = settle(a, b)
+        check(after["one.txt"][0] == files["one.txt"][0] and restored not in after, f"{after}")
+        a.folder("conflicts", restored, "--choose", "copy", code=3)
         swarm.drain()
 
 
