@@ -232,7 +232,17 @@ def the_dashboard_restores_and_dismisses_losing_writes():
         check([get(a, space, key) for key in keys] == ["<b>lost</b>", "won"] and losers(a, space) == [], "the buttons had no effect")
 
 
+def show_prints_the_latest_of_several_losing_writes():
+    with Swarm() as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        for day in "monday", "tuesday":
+            write_apart([a, b], (a, lambda n, day=day: put(n, space, "plan", day)), (b, lambda n: put(n, space, "plan", "won")))
+            restart([a, b], space)
+        shown = a.cli("kv", "conflicts", "plan", "--show", "--space", space)
+        check(shown.returncode == 0 and shown.stdout == b"tuesday" and b"latest of 2" in shown.stderr, shown)
+
+
 if __name__ == "__main__":
     main(only_writes_with_a_lost_effect_are_conflicts, a_conflict_stays_until_it_is_dismissed,
-         a_restored_node_does_not_silently_overwrite_its_own_later_write,
+         a_restored_node_does_not_silently_overwrite_its_own_later_write, show_prints_the_latest_of_several_losing_writes,
          the_counter_and_the_set_of_the_guide_merge_concurrent_changes, the_dashboard_restores_and_dismisses_losing_writes)

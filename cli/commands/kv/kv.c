@@ -658,7 +658,7 @@ static int cmd_kv_conflicts(struct gn_cli *cli)
 
 static const struct gn_cli_option kv_conflicts_options[] = {
     {"space", 0, "SPACE", "use this replicated space"},
-    {"show", 0, NULL, "write the losing value of the key PREFIX to stdout, unchanged"},
+    {"show", 0, NULL, "write the latest losing value of the key PREFIX to stdout, unchanged"},
     {"dismiss", 0, NULL, "discard the losing writes of the key PREFIX on this node"},
     {"dismiss-all", 0, NULL, "discard the losing writes of all keys that start with PREFIX on this node"},
     {"loser", 0, "VERSION", "with --show or --dismiss, select one of several losing writes"},

@@ -182,16 +182,16 @@ static int show_conflict(struct conflict_run *run)
     const json_t *conflicts = json_object_get(page, "conflicts");
     for (size_t i = 0; i < json_array_size(conflicts); i++) {
         json_t *conflict = json_array_get(conflicts, i);
-        if (run->version == 0 || run->version == json_integer_value(json_object_get(conflict, "version"))) {
+        const json_int_t version = json_integer_value(json_object_get(conflict, "version"));
+        if (run->version != 0 && run->version != version)
+            continue;
+        if (matches++ == 0 || version >= json_integer_value(json_object_get(found, "version")))
             found = conflict;
-            matches++;
-        }
     }
+    if (matches > 1 && run->version == 0)
+        gn_cli_warn("this is the latest of %zu losing writes of the key. Select another with --loser VERSION", matches);
     if (!code && matches == 0)
         code = gn_cli_fail(GN_EXIT_NOT_FOUND, "kv conflicts: this node lists no such conflict");
-    else if (!code && matches > 1 && run->version == 0)
-        code = gn_cli_fail(GN_EXIT_USAGE,
-                           "kv conflicts: the key has %zu losing writes. Select one with --loser VERSION", matches);
     else if (!code)
         code = write_losing_value(run, found);
     json_decref(page);
