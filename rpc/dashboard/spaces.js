@@ -113,7 +113,7 @@ class View {
       const owned = space.role === "owner" ? " This node owns the space. Without another owner, nobody can add or revoke writers. To regain ownership later, create and save an Owner ticket first." : "";
       if (!confirm(`Leave this space? This node's replica will be deleted. Writes that no other member has are saved in a file.${owned}`)) return;
       const { file } = await api.ask("DELETE", `/v1/spaces/${space.id}?report=1`);
-      if (file) showDialog("Unsent writes", "", h("p", {}, "The writes and conflicts that may exist on no other member were saved in ", h("code", {}, file), " on the node's machine."));
+      if (file) showDialog("Unsent writes", "", h("p", {}, "The writes and conflicts that may exist on no other member were saved in ", h("code", {}, file), " on the node's machine.", closed ? "" : " That file is not encrypted."));
       this.onLeft();
     }));
     const who = writers(space);

@@ -309,6 +309,15 @@ def export_and_import_copy_a_space_of_several_batches():
         check(node.cli("kv", "export", "--space", one, "--format", "env").returncode == 1, "binary data is printed as text")
 
 
+def a_large_file_is_imported_and_leaving_a_sealed_space_warns_of_clear_text():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        space = node.json("POST", "/v1/spaces", {"sealed": True})["id"]
+        done = node.cli("kv", "import", "--space", space, stdin=(b"#" * 65535 + b"\n") * 4100 + b"last=value\n")
+        check(done.returncode == 0 and get(node, space, "last") == "value", done.stderr)
+        check(b"not encrypted" in node.cli("kv", "space", "leave", space).stderr, "the warning is missing")
+
+
 if __name__ == "__main__":
     main(a_batch_is_applied_entirely_or_not_at_all, concurrent_batches_leave_equal_replicas_and_one_winner,
          killing_the_node_never_leaves_half_a_batch, import_reads_files_as_people_write_them,
@@ -316,4 +325,5 @@ if __name__ == "__main__":
          a_space_that_has_lost_all_rows_is_reported_until_the_copy_is_deleted,
          a_replica_without_its_ticket_is_locked_until_the_node_joins_again,
          large_batches_reach_the_members_in_several_pushes, the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write,
-         deleting_a_prefix_removes_exactly_its_keys_on_all_members, export_and_import_copy_a_space_of_several_batches)
+         deleting_a_prefix_removes_exactly_its_keys_on_all_members, export_and_import_copy_a_space_of_several_batches,
+         a_large_file_is_imported_and_leaving_a_sealed_space_warns_of_clear_text)

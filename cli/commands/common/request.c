@@ -29,7 +29,7 @@
                      START_GRACE, because scripts often call `id` right after starting a node. */
 #define READY_TIMEOUT GN_SECONDS(10) /* How long to wait for a starting node to open its socket. */
 #define JOIN_TIMEOUT GN_SECONDS(5)   /* How long after its start a node may still be looking for its first peers. */
-#define TEXT_MAX ((size_t)256 << 20)
+#define TEXT_STEP ((size_t)64 << 20)
 #define START_POLL_US 20000U /* The interval between attempts to reach a starting node. */
 
 static enum gn_err new_client(struct gn_rpc_client **out, const struct gn_cli *cli)
@@ -405,30 +405,41 @@ void gn_cli_warn_if_file_name(const struct gn_cli *cli, const char *value, const
                    value, command, value, value);
 }
 
+/* Reads all of `in`, and leaves room for one more byte. Returns 0 or an errno value. An endless input fails when it has
+ * filled half of the machine's memory. */
+static int read_stream(uint8_t **data, size_t *len, FILE *in)
+{
+    const uint64_t memory = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    do {
+        uint8_t *grown = *len < memory / 2U && *len < SIZE_MAX / 2U ? realloc(*data, *len + TEXT_STEP + 1U) : NULL;
+        if (!grown)
+            return ENOMEM;
+        *data = grown;
+        *len += fread(grown + *len, 1, TEXT_STEP, in);
+        if (ferror(in))
+            return errno;
+    } while (!feof(in));
+    return 0;
+}
+
 int gn_cli_read_text(uint8_t **text, size_t *len, const char *path)
 {
     *text = NULL;
     *len = 0;
     FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
-    uint8_t *data = in ? malloc(TEXT_MAX + 1U) : NULL;
-    const size_t got = data ? fread(data, 1, TEXT_MAX + 1U, in) : 0;
-    const bool failed = !data || ferror(in);
-    const int why = errno;
+    const int why = in ? read_stream(text, len, in) : errno;
     if (in && in != stdin)
         (void)fclose(in);
-    if (!failed && got <= TEXT_MAX) {
-        *text = data;
-        *len = got;
-        if (gn_plain_lines(gn_alloc_default(), text, len) == GN_OK)
-            return GN_EXIT_DONE;
-        *text = NULL;
-        *len = 0;
-    }
-    free(data);
-    return failed ? gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why))
-                  : gn_cli_fail(GN_EXIT_USAGE, "cannot read %s: %s", path,
-                                got > TEXT_MAX ? "the file is larger than 256 MiB. Split it into smaller files"
-                                               : "the file contains invalid UTF-16. Save it as UTF-8");
+    if (!why && gn_plain_lines(gn_alloc_default(), text, len) == GN_OK)
+        return GN_EXIT_DONE;
+    free(*text);
+    *text = NULL;
+    *len = 0;
+    if (why && why != ENOMEM)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(why));
+    return gn_cli_fail(GN_EXIT_USAGE, "cannot read %s: %s", path,
+                       why ? "the file is too large for this machine's memory. Split it into smaller files"
+                           : "the file contains invalid UTF-16. Save it as UTF-8");
 }
 
 unsigned long long gn_cli_whole_seconds(gn_time_us us)

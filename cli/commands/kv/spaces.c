@@ -412,7 +412,7 @@ static int space_revoke(struct gn_cli *cli)
 }
 
 /* The response of an earlier release has no body. */
-static void report_unsent(const struct gn_cli *cli, struct gn_slice body)
+static void report_unsent(const struct gn_cli *cli, struct gn_slice body, bool is_decrypted)
 {
     char path[PATH_MAX];
     json_t *left = json_loadb((const char *)body.data, body.len, 0, NULL);
@@ -423,6 +423,8 @@ static void report_unsent(const struct gn_cli *cli, struct gn_slice body)
     if (*path)
         gn_cli_warn("%.0f write%s and %.0f conflict%s may exist on no other member, and were saved in %s", writes,
                     gn_cli_plural(writes), conflicts, gn_cli_plural(conflicts), path);
+    if (*path && is_decrypted)
+        gn_cli_warn("the space is sealed, but that file is not encrypted. Delete it when you no longer need it");
     json_decref(left);
 }
 
@@ -436,6 +438,7 @@ static int space_leave(struct gn_cli *cli)
     int code = get_space(cli, cli->args[1], &space);
     if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
         code = request_ticket(cli, cli->args[1], "owner", NULL, &answer);
+    const bool is_decrypted = json_is_true(json_object_get(space, "sealed")) && !is_storage_only(space);
     json_decref(space);
     gn_rpc_target_init(&target, "/v1/spaces/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
@@ -444,7 +447,7 @@ static int space_leave(struct gn_cli *cli)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_TIMEOUT,
                               &response, NULL);
     if (!code)
-        report_unsent(cli, response.body);
+        report_unsent(cli, response.body, is_decrypted);
     if (!code && answer)
         gn_cli_say(
             cli,
