@@ -9,6 +9,7 @@
 
 #define FORMAT 1U
 #define FORMAT_LARGE 2U
+#define FORMAT_LONG 3U
 #define SMALL_BOXES_MAX (GN_KV_EPOCH_SMALL_MAX + 1U)
 #define SMALL_SUPERSEDED_MAX 1023U
 #define SIG 64U
@@ -24,7 +25,7 @@ static const struct {
     [GN_KV_EPOCH_OLD_KEYS] = {32, 16},
     [GN_KV_EPOCH_RETIRED] = {GN_ID_BYTES, 256},
     [GN_KV_EPOCH_SUCCESSORS] = {GN_ID_BYTES + GN_KV_EPOCH_SEALED + GN_KV_EPOCH_GRANT, 256},
-    [GN_KV_EPOCH_DIGESTS] = {GN_KV_EPOCH_DIGEST, 1000000},
+    [GN_KV_EPOCH_DIGESTS] = {GN_KV_EPOCH_DIGEST, 16000000},
 };
 
 size_t gn_kv_epoch_item_size(enum gn_kv_epoch_list list)
@@ -39,10 +40,14 @@ size_t gn_kv_epoch_items_max(enum gn_kv_epoch_list list)
 
 /* ---- One record ---- */
 
-bool gn_kv_epoch_is_large(const struct gn_slice lists[GN_KV_EPOCH_LISTS])
+uint8_t gn_kv_epoch_format(const struct gn_slice lists[GN_KV_EPOCH_LISTS])
 {
-    return lists[GN_KV_EPOCH_BOXES].len > SMALL_BOXES_MAX * shapes[GN_KV_EPOCH_BOXES].size ||
-           lists[GN_KV_EPOCH_SUPERSEDED].len > SMALL_SUPERSEDED_MAX * shapes[GN_KV_EPOCH_SUPERSEDED].size;
+    if (lists[GN_KV_EPOCH_DIGESTS].len / GN_KV_EPOCH_DIGEST > GN_KV_EPOCH_SHORT_MAX)
+        return FORMAT_LONG;
+    const bool is_large =
+        lists[GN_KV_EPOCH_BOXES].len > SMALL_BOXES_MAX * shapes[GN_KV_EPOCH_BOXES].size ||
+        lists[GN_KV_EPOCH_SUPERSEDED].len > SMALL_SUPERSEDED_MAX * shapes[GN_KV_EPOCH_SUPERSEDED].size;
+    return is_large ? FORMAT_LARGE : FORMAT;
 }
 
 static void encode_epoch_message(uint8_t out[MESSAGE], const struct gn_id *space, const struct gn_id *id)
@@ -63,7 +68,7 @@ enum gn_err gn_kv_epoch_decode_header(struct gn_kv_epoch *out, const uint8_t hea
     memset(out, 0, sizeof *out);
     gn_reader_init(&r, gn_slice_of(header, UNSIGNED_HEADER));
     const uint8_t format = gn_reader_u8(&r);
-    if (format != FORMAT && format != FORMAT_LARGE)
+    if (format < FORMAT || format > FORMAT_LONG)
         return GN_E_VERSION;
     out->number = gn_reader_u32(&r);
     out->time = gn_reader_u64(&r);
@@ -123,7 +128,7 @@ void gn_kv_epoch_encode(uint8_t *out, const struct gn_kv_epoch *e, const struct 
         gn_writer_bytes(&body, e->lists[i].data, e->lists[i].len);
     }
     gn_writer_init(&w, out, UNSIGNED_HEADER);
-    gn_writer_u8(&w, gn_kv_epoch_is_large(e->lists) ? FORMAT_LARGE : FORMAT);
+    gn_writer_u8(&w, gn_kv_epoch_format(e->lists));
     gn_writer_u32(&w, e->number);
     gn_writer_u64(&w, e->time);
     const size_t notice_len = 4U + e->lists[GN_KV_EPOCH_TAGS].len;

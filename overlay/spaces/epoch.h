@@ -8,7 +8,7 @@
  *
  * sig = Ed25519(owner, "ghostnet/1 E" | space | BLAKE2b-256(the header before the signature)). That hash is the id of
  * the record. The notice is the first list of the body, and shows a node whether the record leaves it out.
- * Format 2 only allows longer lists, and is used only if a record does not fit format 1.
+ * Formats 2 and 3 only allow longer lists. A record has the lowest format that it fits.
  */
 #ifndef GN_OVERLAY_SPACES_EPOCH_H
 #define GN_OVERLAY_SPACES_EPOCH_H
@@ -19,9 +19,10 @@
 #define GN_KV_EPOCH_SEALED 80U /* Size of a 32-byte secret in a sealed box. */
 #define GN_KV_EPOCH_GRANT 146U /* Size of a padded grant. */
 #define GN_KV_EPOCH_DIGEST 12U
-#define GN_KV_EPOCHS_MAX 4U           /* Maximum number of concurrent records. */
-#define GN_KV_EPOCH_MEMBERS_MAX 4096U /* Maximum number of recipients, excluding the signer. */
-#define GN_KV_EPOCH_SMALL_MAX 512U    /* The same limit in format 1. */
+#define GN_KV_EPOCHS_MAX 4U            /* Maximum number of concurrent records. */
+#define GN_KV_EPOCH_MEMBERS_MAX 4096U  /* Maximum number of recipients, excluding the signer. */
+#define GN_KV_EPOCH_SMALL_MAX 512U     /* The same limit in format 1. */
+#define GN_KV_EPOCH_SHORT_MAX 1000000U /* Maximum number of digests in formats 1 and 2. */
 
 enum gn_kv_epoch_list {
     GN_KV_EPOCH_TAGS,       /* For each box, a salted hash of the node id. */
@@ -61,8 +62,8 @@ GN_MUST_CHECK enum gn_err gn_kv_epoch_decode_header(struct gn_kv_epoch *out, con
 GN_MUST_CHECK enum gn_err gn_kv_epoch_decode_body(struct gn_kv_epoch *e, uint8_t *bytes);
 /* Returns the size of a record with these lists. */
 size_t gn_kv_epoch_size(const struct gn_slice lists[GN_KV_EPOCH_LISTS]);
-/* Returns true if lists of these lengths need format 2. */
-bool gn_kv_epoch_is_large(const struct gn_slice lists[GN_KV_EPOCH_LISTS]);
+/* Returns the format that lists of these lengths need. */
+uint8_t gn_kv_epoch_format(const struct gn_slice lists[GN_KV_EPOCH_LISTS]);
 /* Writes a signed record of gn_kv_epoch_size bytes from the `number`, `time`, `secret` and `lists` of `e`. */
 void gn_kv_epoch_encode(uint8_t *out, const struct gn_kv_epoch *e, const struct gn_id *space,
                         const struct gn_crypto *owner);

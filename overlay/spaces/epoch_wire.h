@@ -27,6 +27,8 @@ struct gn_kv_epoch_status {
      * cannot read format 2 of a record, sends zeros instead of repeating. */
     struct gn_id offered;
     bool fetches; /* True if `ids` are requested records. Otherwise they are the sender's records. */
+    /* True if the sender cannot read format 3 of a record. Other senders end an unused last id with the byte 3. */
+    bool lacks_format_3;
     size_t len;
     struct gn_id ids[GN_KV_EPOCHS_MAX];
 };

@@ -71,6 +71,7 @@ enum gn_roster_flag {
     GN_ROSTER_REMOVED = 16U,    /* A rekey has left the member out, and it has not proved the current key since. */
     GN_ROSTER_FORGOTTEN = 512U, /* The user has forgotten the member, and it has not proved the current key since. */
     GN_ROSTER_SMALL_REKEYS = 1024U, /* The member's release cannot read format 2 of a rekey's record. */
+    GN_ROSTER_SHORT_REKEYS = 8192U, /* The member's release cannot read format 3 of that record. */
     /* The remaining flags are never cleared, because a device can keep a key that it no longer uses. */
     GN_ROSTER_OWNER = 32U,    /* The member has proved the owner's key. */
     GN_ROSTER_SWITCHED = 64U, /* The member has proved two writer keys, and neither is the successor of the other. */

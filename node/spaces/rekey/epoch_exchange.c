@@ -101,6 +101,7 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
     if (m)
         gn_roster_note_answered(x->roster, m);
     gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_SMALL_REKEYS, gn_id_is_zero(&theirs->offered));
+    gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_SHORT_REKEYS, theirs->lacks_format_3);
     for (size_t i = 0; i < theirs->len; i++)
         if (!gn_kv_epochs_covers(records_of(x), &theirs->ids[i]))
             wanted.ids[wanted.len++] = theirs->ids[i];

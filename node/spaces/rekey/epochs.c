@@ -30,6 +30,7 @@
 #define NOTE_FORMAT 1U
 #define NOTE_NAME_MAX 32U
 #define PART ((size_t)GN_SPACE_INFO_MAX)
+#define BATCH_BYTES (256U * PART) /* A longer record is written in several batches. */
 
 _Static_assert(GN_KV_EPOCH_GRANT == GN_KV_GRANT_MAX, "every grant must fit into a record");
 
@@ -70,6 +71,8 @@ static enum gn_err write_bank(struct gn_epochs *ep, const struct gn_kv_epochs *s
             const size_t len = e->len - at < PART ? e->len - at : PART;
             name_part(name, bank, i, at);
             err = gn_replica_set_urgent_note(ep->replica, name, gn_slice_of(e->bytes + at, erases ? 0 : len));
+            if (!err && (at + PART) % BATCH_BYTES == 0)
+                err = gn_spaces_store_commit(gn_replica_store(ep->replica));
         }
     }
     return err;

@@ -101,8 +101,9 @@ static struct gn_slice local_name(const struct gn_rekey_plan *p, const struct gn
 
 bool gn_rekey_plan_needs_upgrade(const struct gn_kv_epochs *set, const struct gn_member *m)
 {
+    const unsigned readable = m->flags & GN_ROSTER_SMALL_REKEYS ? 1U : m->flags & GN_ROSTER_SHORT_REKEYS ? 2U : 3U;
     for (size_t i = 0; i < set->len; i++)
-        if ((m->flags & GN_ROSTER_SMALL_REKEYS) && gn_kv_epoch_is_large(set->items[i].lists))
+        if (gn_kv_epoch_format(set->items[i].lists) > readable)
             return true;
     return m->release == GN_KV_RELEASE_OLDER;
 }
@@ -659,7 +660,13 @@ static enum gn_err add_retired_keys(struct gn_rekey_plan *p, struct draft *d)
         return fail_plan(p, GN_E_CORRUPT, "cannot rekey, because the replica contains corrupt data. Restore a backup");
     if (!err && digests->overflow)
         return fail_plan(p, GN_E_LIMIT,
-                         "the retired writers have more than 1000000 entries. Revoke those writers first, then rekey");
+                         "the retired writers have more than 16000000 entries. Revoke those writers first, then rekey");
+    const bool needs_consent = !err && !p->req->force && digests->len / GN_KV_EPOCH_DIGEST > GN_KV_EPOCH_SHORT_MAX;
+    for (size_t i = 0; needs_consent && i < gn_roster_len(p->roster); i++)
+        if (p->members[i].state == GN_API_REKEY_MEMBER && (gn_roster_at(p->roster, i)->flags & GN_ROSTER_SHORT_REKEYS))
+            return fail_for_peer(p, GN_E_LIMIT, &p->members[i].id,
+                                 "runs a release that cannot follow a rekey of more than 1000000 entries. Upgrade that "
+                                 "member, or pass --force to cut it off until its upgrade");
     qsort(digests->data, digests->len / GN_KV_EPOCH_DIGEST, GN_KV_EPOCH_DIGEST, order_digests);
     return err;
 }

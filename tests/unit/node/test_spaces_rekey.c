@@ -14,7 +14,7 @@
 #include "node/spaces/service.h"
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/write/author.h"
-#include "overlay/spaces/epoch.h"
+#include "overlay/spaces/epoch_wire.h"
 #include "storage/store/mem_store.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -579,6 +579,32 @@ static void only_a_rekey_of_more_than_512_members_needs_an_upgrade(void **state)
     assert_int_equal(gn_replica_ticket(parts(1).replica)->epoch, 2);
 }
 
+static void a_record_with_more_than_a_million_digests_has_format_3_and_needs_an_upgrade(void **state)
+{
+    static uint8_t digests[(GN_KV_EPOCH_SHORT_MAX + 1U) * GN_KV_EPOCH_DIGEST], bytes[sizeof digests + 1024U];
+    const struct gn_crypto *owner = gn_replica_crypto(parts(0).replica);
+    struct gn_kv_epoch e = {.number = 1, .lists[GN_KV_EPOCH_OLD_KEYS] = gn_slice_of(digests, 32)};
+    struct gn_kv_epochs set = {.len = 1};
+    struct gn_kv_epoch_status status;
+    (void)state;
+    for (size_t extra = 0; extra < 2; extra++) {
+        e.lists[GN_KV_EPOCH_DIGESTS] = gn_slice_of(digests, (GN_KV_EPOCH_SHORT_MAX + extra) * GN_KV_EPOCH_DIGEST);
+        gn_kv_epoch_encode(bytes, &e, &space, owner);
+        assert_int_equal(bytes[0], extra ? 3 : 1);
+        assert_int_equal(gn_kv_epoch_decode_header(&set.items[0], bytes, &space, owner), GN_OK);
+        assert_int_equal(gn_kv_epoch_decode_body(&set.items[0], bytes), GN_OK);
+        assert_int_equal(gn_rekey_plan_needs_upgrade(&set, &(struct gn_member){.flags = GN_ROSTER_SHORT_REKEYS}),
+                         extra);
+        assert_false(gn_rekey_plan_needs_upgrade(&set, &(struct gn_member){.flags = 0}));
+    }
+    gn_kv_epoch_wire_encode(bytes, &(struct gn_kv_epoch_status){.len = 1});
+    for (unsigned is_older = 0; is_older < 2; is_older++) {
+        assert_int_equal(gn_kv_epoch_wire_decode(&status, gn_slice_of(bytes, GN_KV_EPOCH_STATUS)), GN_OK);
+        assert_int_equal(status.lacks_format_3, is_older);
+        bytes[GN_KV_EPOCH_STATUS - 1U] = 0;
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, end)
 
 static void concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody(void **state)
@@ -958,6 +984,7 @@ int main(void)
         TEST(a_clock_change_does_not_reorder_the_members),
         TEST(a_slow_clock_does_not_backdate_a_new_member),
         TEST(a_running_member_is_left_out_only_with_consent_and_then_drops_its_key),
+        TEST(a_record_with_more_than_a_million_digests_has_format_3_and_needs_an_upgrade),
         TEST(only_a_rekey_of_more_than_512_members_needs_an_upgrade),
         TEST(concurrent_removals_run_in_turn_and_an_outdated_plan_readmits_nobody),
         TEST(a_running_member_needs_consent_even_if_it_is_inactive),
