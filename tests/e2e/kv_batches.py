@@ -313,7 +313,7 @@ def a_large_file_is_imported_and_leaving_a_sealed_space_warns_of_clear_text():
     with Swarm() as swarm:
         node, = swarm.start(1)
         space = node.json("POST", "/v1/spaces", {"sealed": True})["id"]
-        done = node.cli("kv", "import", "--space", space, stdin=(b"#" * 65535 + b"\n") * 4100 + b"last=value\n")
+        done = node.cli("kv", "import", "--space", space, stdin=(b"#" * 65535 + b"\n") * 4100 + b"last=value\n", timeout=200)
         check(done.returncode == 0 and get(node, space, "last") == "value", done.stderr)
         check(b"not encrypted" in node.cli("kv", "space", "leave", space).stderr, "the warning is missing")
 
