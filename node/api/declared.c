@@ -180,15 +180,15 @@ static void explain_wait(struct gn_node *n, char out[GN_API_DETAIL_MAX], const s
     const struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, id);
     const size_t missing = first_sync ? gn_first_sync_missing_founders(first_sync) : 0;
     const size_t majority = first_sync ? gn_first_sync_awaited_majority(first_sync) : 0;
+    const char *behind = first_sync ? gn_first_sync_state(first_sync).behind : NULL;
     gn_id_print(text, id);
     if (is_left_out(n, id))
         (void)snprintf(out, GN_API_DETAIL_MAX, "%.8s was rekeyed without this node, which needs a new ticket", text);
-    else if (first_sync && gn_first_sync_has_refused(first_sync))
-        (void)snprintf(out, GN_API_DETAIL_MAX,
-                       "the node has refused entries of %.8s, because it is full or a clock is wrong", text);
     else if (first_sync && gn_first_sync_is_catching_up(first_sync))
         (void)snprintf(out, GN_API_DETAIL_MAX,
                        "the node is asking the members of %.8s for the writes that it has missed", text);
+    else if (behind)
+        (void)snprintf(out, GN_API_DETAIL_MAX, "the node has refused entries of %.8s, because %s", text, behind);
     else if (missing > 0)
         (void)snprintf(out, GN_API_DETAIL_MAX,
                        "the node waits for a member that has a copy of %.8s, or for %zu more of its founders", text,
@@ -210,8 +210,7 @@ const char *gn_api_declared_why_not_ready(struct gn_node *n, char buffer[GN_API_
     const char *why = NULL;
     for (struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++) {
         const struct gn_first_sync *first_sync = gn_spaces_first_sync(n->spaces, &d->id);
-        d->was_complete = first_sync && !gn_first_sync_has_refused(first_sync) && !is_left_out(n, &d->id) &&
-                          (d->was_complete || is_replica_ready(n, &d->id));
+        d->was_complete = first_sync && !is_left_out(n, &d->id) && (d->was_complete || is_replica_ready(n, &d->id));
         if (!d->was_complete) {
             explain_wait(n, buffer, &d->id);
             why = buffer;

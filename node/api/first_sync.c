@@ -150,28 +150,9 @@ bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct 
     return true;
 }
 
-/* A full replica may have refused the current version of any key. */
-static bool lacks_entries(const struct gn_node *n, const struct gn_id *space)
-{
-    return gn_api_awaits_first_sync(n, space) || gn_spaces_state(n->spaces, space).is_full;
-}
-
-/* Fails the call and returns true if the replica is full, because waiting would not help. */
-static bool refuse_if_full(const struct gn_node *n, struct gn_api_call *call, const struct gn_id *space)
-{
-    if (!gn_spaces_state(n->spaces, space).is_full)
-        return false;
-    gn_api_fail(call, GN_E_NO_SPACE,
-                GN_API_SPACE_INCOMPLETE ", because the disk is full or spaces-max is reached. The node may lack the "
-                                        "key's current version, so nothing was changed");
-    return true;
-}
-
 static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                         gn_api_write_fn resume)
 {
-    if (refuse_if_full(n, call, &req->space))
-        return true;
     struct delayed *d = new_delayed(n, call, 0, req->key.len + (del ? 0 : req->value.len));
     if (!d)
         return true;
@@ -188,7 +169,7 @@ static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struc
 bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                         gn_api_write_fn resume)
 {
-    return lacks_entries(n, &req->space) &&
+    return gn_api_awaits_first_sync(n, &req->space) &&
            (req->cond != GN_API_KV_ALWAYS || (del && is_missing(n, &req->space, req->key))) &&
            delay_write(n, call, req, del, resume);
 }
@@ -196,7 +177,7 @@ bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struc
 bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
                        gn_api_write_fn resume)
 {
-    return lacks_entries(n, &req->space) && delay_write(n, call, req, false, resume);
+    return gn_api_awaits_first_sync(n, &req->space) && delay_write(n, call, req, false, resume);
 }
 
 bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch *req,
@@ -204,15 +185,14 @@ bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struc
 {
     bool must_wait = false;
     size_t bytes = 0;
-    if (!lacks_entries(n, &req->space))
+    if (!gn_api_awaits_first_sync(n, &req->space))
         return false;
     for (size_t i = 0; i < req->len; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
         must_wait = must_wait || op->cond != GN_API_KV_ALWAYS || (op->del && is_missing(n, &req->space, op->key));
         bytes += op->key.len + (op->del ? 0 : op->value.len);
     }
-    struct delayed *d =
-        must_wait && !refuse_if_full(n, call, &req->space) ? new_delayed(n, call, req->len, bytes) : NULL;
+    struct delayed *d = must_wait ? new_delayed(n, call, req->len, bytes) : NULL;
     if (!d)
         return must_wait;
     d->kind = BATCH;

@@ -26,8 +26,8 @@ struct deletion {
     size_t page_len, page_done, writing;
     size_t batch_max;
     bool more;
-    bool was_full;     /* True if the replica had refused entries, which the deletion then misses. */
-    bool must_confirm; /* True if the caller waits for other replicas, and no step has done so yet. */
+    struct gn_api_replica_state state; /* The state at the start. The deletion misses refused entries. */
+    bool must_confirm;                 /* True if the caller waits for other replicas, and no step has done so yet. */
     uint64_t deleted;
     enum { RUNNING, STARTING, FINISHED_EARLY } phase; /* Says whether a step has finished inside its own start. */
     enum gn_err err;
@@ -141,10 +141,10 @@ static void confirm_earlier_deletion(struct deletion *d)
 static void finish_deletion(struct deletion *d)
 {
     char why[GN_API_DETAIL_MAX];
-    if (!d->err && d->was_full)
-        set_error(d, GN_E_NO_SPACE,
+    if (!d->err && d->state.behind)
+        set_error(d, d->state.is_full ? GN_E_NO_SPACE : GN_E_UNREACHABLE,
                   GN_API_SPACE_INCOMPLETE
-                  ", because it was full. Other members may have further keys with this prefix");
+                  ", because it has refused entries. Other members may have further keys with this prefix");
     (void)snprintf(why, sizeof why, "%.160s. %llu keys were deleted before this error", d->detail,
                    (unsigned long long)d->deleted);
     d->call->cancel = NULL;
@@ -205,7 +205,7 @@ static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_
                            .req = *req,
                            .batch_max = PAGE_MAX,
                            .more = true,
-                           .was_full = gn_spaces_state(((struct gn_node *)node)->spaces, &req->space).is_full,
+                           .state = gn_spaces_state(((struct gn_node *)node)->spaces, &req->space),
                            .must_confirm = req->wait > 1U};
     d->req.prefix.data = memcpy(d->prefix, req->prefix.data, req->prefix.len);
     call->work = d;

@@ -35,7 +35,7 @@ bool gn_api_member_is_down(const struct gn_api_member *m)
 
 /* ---- Metrics ---- */
 
-enum gauge { ENTRIES, INCOMPLETE, CONFLICTS, CONFLICTS_TOTAL, MEMBER_UP, MEMBER_LAG, MEMBER_CONTACT, GAUGES };
+enum gauge { ENTRIES, INCOMPLETE, BEHIND, CONFLICTS, CONFLICTS_TOTAL, MEMBER_UP, MEMBER_LAG, MEMBER_CONTACT, GAUGES };
 
 static double gauge_value(enum gauge gauge, const struct gn_api_replica *r, const struct gn_api_member *m)
 {
@@ -44,6 +44,8 @@ static double gauge_value(enum gauge gauge, const struct gn_api_replica *r, cons
         return (double)r->entries;
     case INCOMPLETE:
         return r->is_full || r->state.damaged || (r->state.incomplete && !r->state.offline);
+    case BEHIND:
+        return r->state.behind != NULL;
     case CONFLICTS:
         return (double)r->conflicts;
     case CONFLICTS_TOTAL:
@@ -65,6 +67,7 @@ static void emit_replica_gauge(enum gauge gauge, const struct gn_api_replica *r,
         {"ghostnet_space_entries", "Entries in the replica of a space, including tombstones."},
         {"ghostnet_space_incomplete",
          "1 if the replica has never synced, is damaged, or lacks entries that it could not store."},
+        {"ghostnet_space_behind", "1 if the replica has refused entries for lack of space or for their dates."},
         {"ghostnet_space_conflicts", "Losing writes that this node lists for a space, counted up to 10,000."},
         {"ghostnet_space_conflicts_total", "Losing writes that this node has found in a space."},
         {"ghostnet_space_member_up", "0 if the last sync with a member of a space failed."},

@@ -51,9 +51,11 @@ static bool check_replica(struct gn_machine_report *report, const struct gn_api_
     for (size_t i = 0; i < r->members_len; i++)
         if ((gn_api_member_is_down(&r->members[i]) || r->members[i].lag_us > LAG_WARNING) && affected++ == 0)
             first = &r->members[i];
-    if (r->is_full)
-        gn_machine_say(report, "spaces", "fail", "free disk space, or raise spaces-max and restart the node",
-                       "the space %s lacks entries that this node could not store", space);
+    if (r->state.behind)
+        gn_machine_say(report, "spaces", r->is_full ? "fail" : "warn",
+                       r->is_full ? "delete keys, free disk space, or raise spaces-max and restart the node"
+                                  : "correct the clocks",
+                       "the space %s lacks entries that this node could not store, because %s", space, r->state.behind);
     else if (r->state.incomplete && !r->state.offline)
         gn_machine_say(report, "spaces", "warn", "start a member that has the keys, or run 'ghostnet kv space offline'",
                        "the space %s is incomplete, because it has never synced", space);

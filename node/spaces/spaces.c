@@ -16,6 +16,7 @@
 #include "base/os_random.h"
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/conflicts.h"
+#include "node/spaces/conflicts/purge.h"
 #include "node/spaces/members/health.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/members/old_releases.h"
@@ -81,6 +82,7 @@ struct gn_spaces {
     char *path; /* Folder of the store. */
     struct gn_spaces_store *store;
     struct gn_spaces_expiry expiry;
+    struct gn_pages pages;
     gn_time_us repair_at; /* The earliest time of the next repair of the store. */
     struct gn_sync *sync;
     struct gn_announce *announce;
@@ -186,10 +188,7 @@ static struct gn_api_replica_state replica_state_of(const struct space *sp)
 {
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
     state.is_member = true;
-    state.is_full = gn_first_sync_is_full(sp->first_sync);
-    state.is_slow =
-        gn_members_why_incomplete(sp->members) == GN_KV_REFUSED_AHEAD && gn_members_clock_off(sp->members) > 0;
-    state.is_fast = gn_members_clock_off(sp->members) < 0;
+    state.cursor = gn_time_min(state.cursor, sp->spaces->pages.cursor);
     state.is_removed = gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
     state.damaged = gn_repair_is_damaged(&sp->repair);
     if (state.damaged) {
@@ -224,6 +223,16 @@ void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, cons
     struct space *sp = need_any_space(s, call, space);
     if (!sp || (!gn_repair_is_damaged(&sp->repair) && refuse_reserved(sp, call)))
         return;
+    const struct gn_api_replica_state state = replica_state_of(sp);
+    if (!state.incomplete && gn_first_sync_is_refusing(sp->first_sync)) {
+        char why[GN_API_DETAIL_MAX];
+        (void)snprintf(why, sizeof why,
+                       "the replica is usable, but stays behind another member, because %s. If that member will "
+                       "not return, first run 'kv space forget'",
+                       state.behind);
+        gn_api_fail(call, GN_E_REFUSED, why);
+        return;
+    }
     enum gn_err err = gn_repair_accept(&sp->repair);
     if (!err && !sp->reserved)
         err = gn_first_sync_allow_offline(sp->first_sync);
@@ -246,20 +255,21 @@ static bool has_expired_only_here(const struct space *sp, const struct gn_kv_ent
 }
 
 /* Other members may have a key that this replica cannot receive. */
-static const char *explain_missing_key(const struct space *sp)
+static const char *explain_missing_key(const struct space *sp, char why[GN_API_DETAIL_MAX])
 {
     const struct gn_api_replica_state state = replica_state_of(sp);
     if (gn_rekeying_is_removed(sp->rekeying))
         return "no such key here, but the space was rekeyed without this node";
-    if (state.is_full)
-        return "no such key here, but this node has refused entries, because the disk is full or spaces-max is reached";
-    if (state.is_slow)
-        return "no such key here, but this node has refused entries, because its clock is more than 5 minutes slow";
-    return "no such key";
+    if (!state.behind)
+        return "no such key";
+    (void)snprintf(why, GN_API_DETAIL_MAX, "no such key here, but this node has refused entries, because %s",
+                   state.behind);
+    return why;
 }
 
 void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
 {
+    char why[GN_API_DETAIL_MAX];
     struct gn_kv_entry e;
     struct space *sp = need_usable_space(s, call, &req->space);
     if (!sp)
@@ -268,7 +278,7 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
     enum gn_err err = gn_replica_get(sp->replica, &e, req->key);
     const bool is_removed = gn_rekeying_is_removed(sp->rekeying);
     if (err == GN_E_NOT_FOUND)
-        gn_api_fail(call, err, explain_missing_key(sp));
+        gn_api_fail(call, err, explain_missing_key(sp, why));
     else if (err && err != GN_E_AUTH)
         fail_call(s, call, err);
     else if (has_expired_only_here(sp, &e))
@@ -287,23 +297,15 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
-    if (!sp)
-        return;
-    (void)gn_spaces_store_commit(s->store);
-    const enum gn_err err = gn_page_report_keys(call, sp->replica, req);
-    if (err)
-        fail_call(s, call, err);
+    if (sp)
+        gn_page_list(&s->pages, call, sp->replica, req, false);
 }
 
 void gn_spaces_read_page(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
-    if (!sp)
-        return;
-    (void)gn_spaces_store_commit(s->store);
-    const enum gn_err err = gn_page_report(call, s->env.alloc, sp->replica, req);
-    if (err)
-        fail_call(s, call, err);
+    if (sp)
+        gn_page_list(&s->pages, call, sp->replica, req, true);
 }
 
 void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_scan *req)
@@ -439,7 +441,7 @@ static const char *describe_problem(struct space *sp)
         return GN_REPAIR_DAMAGED;
     if (why == GN_KV_REFUSED_SPACE)
         return gn_sync_store_error(sp->sync);
-    if (gn_first_sync_is_full(sp->first_sync))
+    if (gn_first_sync_state(sp->first_sync).is_full)
         return GN_API_SPACE_INCOMPLETE ": it was full, and has not yet received the entries that it refused";
     if (why != GN_KV_REFUSALS && !*sync_error)
         return incomplete[why];
@@ -479,7 +481,7 @@ static struct gn_api_space describe_space(struct space *sp)
         if (m->equal_at && !m->failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
     }
-    if (gn_first_sync_is_full(sp->first_sync) || gn_revocations_has_uncollected(sp->revocations) ||
+    if (gn_first_sync_state(sp->first_sync).is_full || gn_revocations_has_uncollected(sp->revocations) ||
         (!sp->reserved && gn_members_is_incomplete(sp->members)))
         out.equal_ago_us = GN_TIME_NEVER;
     return out;
@@ -644,6 +646,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
         gn_members_load_writers(sp->members, members);
     gn_old_releases_load(replica, sp->members);
     gn_dates_load(replica);
+    gn_purge_load(replica);
     gn_absence_load(replica, sp->members);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
@@ -963,6 +966,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
 
 static void end_contacts(struct space *sp)
 {
+    gn_page_cancel(&sp->spaces->pages, sp->replica);
     gn_announce_leave(sp->announce);
     gn_writes_leave(sp->writes);
     gn_first_sync_close(sp->first_sync);
@@ -1156,6 +1160,7 @@ static void note_mark(struct space *sp)
 static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
 {
     gn_absence_tick(sp->replica, sp->members);
+    gn_purge_tick(sp->replica, sp->members, gn_announce_published(sp->announce));
     check_space(sp);
     revoke_successors(sp);
     gn_revocations_tick(sp->revocations);
@@ -1305,6 +1310,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                     .rng = &s->rng,
                                     .group = &s->group,
                                     .tick = &s->tick};
+    gn_page_init(&s->pages, &s->env);
     s->path = path;
     gn_list_init(&s->spaces);
     *out = s;
@@ -1329,6 +1335,7 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
         return;
     }
     gn_group_close(&s->group, closed, data);
+    gn_page_cancel(&s->pages, NULL);
     if (s->announce)
         gn_announce_close(s->announce);
     if (s->epoch_server)

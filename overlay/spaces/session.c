@@ -19,6 +19,8 @@
 static const uint8_t release_marker[GN_KV_MARKER] = {'g', 'n', '/', '2'};
 static const uint8_t history_marker[GN_KV_MARKER] = {'g', 'n', '/', '3'};
 #define HISTORY_MARKER_AT (GN_KV_NONCE - 2U * GN_KV_MARKER)
+static const uint8_t purge_marker[] = {'g', 'n', '4'};
+#define PURGE_MARKER_AT (HISTORY_MARKER_AT - sizeof purge_marker)
 
 enum gn_kv_frame {
     GN_KV_HELLO_FRAME = 1,
@@ -34,6 +36,8 @@ enum gn_kv_frame {
     GN_KV_PUSH_FRAME,
     GN_KV_RELEASES_FRAME,
     GN_KV_HISTORY_FRAME,
+    GN_KV_PURGE_FRAME,
+    GN_KV_CONFIRM_FRAME,
 };
 
 /* The frame that this side sends next. RANGES, ANSWERED, ASKED and ENTRIES follow the opening frames on demand. A side
@@ -65,6 +69,8 @@ struct gn_kv_session {
     struct gn_map sent_groups; /* The set of groups with several entries that have been sent. */
     uint64_t peer_writers_mark, peer_wall_ms;
     struct gn_kv_history peer_history;
+    struct gn_kv_purge peer_purge;
+    bool confirms, is_confirmed;
     uint8_t peer_nonce[GN_KV_NONCE];
     uint32_t unanswered; /* Number of RANGES frames that the initiator has sent and the peer has not answered yet. */
     uint32_t records;    /* Number of reconciliation records received. */
@@ -164,6 +170,21 @@ static void write_releases(const struct gn_kv_session *s, struct gn_writer *w)
     end_kv_frame(w, at);
 }
 
+static void write_purge(const struct gn_kv_session *s, struct gn_writer *w)
+{
+    const struct gn_kv_purge *p = &s->config.purge;
+    if ((p->purged | p->confirmed_to | p->proposed) == 0 ||
+        memcmp(s->peer_nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker) != 0)
+        return;
+    const size_t at = begin_kv_frame(w, GN_KV_PURGE_FRAME);
+    gn_writer_u64(w, p->purged);
+    gn_writer_u64(w, p->confirmed_from);
+    gn_writer_u64(w, p->confirmed_to);
+    gn_writer_u64(w, p->proposed);
+    gn_writer_u8(w, p->is_final);
+    end_kv_frame(w, at);
+}
+
 static void write_history(const struct gn_kv_session *s, struct gn_writer *w)
 {
     if (!s->config.screen || s->is_peer_older ||
@@ -175,6 +196,7 @@ static void write_history(const struct gn_kv_session *s, struct gn_writer *w)
     gn_writer_u64(w, s->config.history.shared);
     gn_writer_u64(w, s->config.history.grace_ends);
     end_kv_frame(w, at);
+    write_purge(s, w);
 }
 
 static void write_members(const struct gn_kv_session *s, struct gn_writer *w)
@@ -263,10 +285,14 @@ static enum gn_err next_entry(struct gn_kv_session *s, struct gn_slice *entry, u
     return GN_E_NOT_FOUND;
 }
 
+static bool has_peer_forgotten(const struct gn_kv_session *s)
+{
+    return s->peer_history.forgotten > 0 || s->peer_purge.purged > 0;
+}
+
 static enum gn_err screen_for_peer(const struct gn_kv_session *s, struct gn_slice entry)
 {
-    return s->peer_history.forgotten > 0 ? s->config.screen(s->config.screen_data, entry, s->peer_history.forgotten)
-                                         : GN_OK;
+    return has_peer_forgotten(s) ? s->config.screen(s->config.screen_data, entry, s->peer_history.forgotten) : GN_OK;
 }
 
 /* Returns GN_E_STALE if the screen may have removed entries from the encoded `group`. */
@@ -294,7 +320,7 @@ static enum gn_err item_for_group(struct gn_kv_session *s, struct gn_slice *item
         return GN_OK;
     const struct gn_kv_source *source = s->config.source;
     enum gn_err err = source->group(source->ctx, item, group);
-    if (!err && s->peer_history.forgotten > 0)
+    if (!err && has_peer_forgotten(s))
         err = screen_group(s, *item);
     return err == GN_E_STALE ? source->group(source->ctx, item, group) : err;
 }
@@ -347,6 +373,8 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
 
 static void write_result(struct gn_kv_session *s, struct gn_writer *w)
 {
+    if (s->confirms && !s->cut)
+        write_empty(w, GN_KV_CONFIRM_FRAME);
     const size_t at = begin_kv_frame(w, GN_KV_RESULT_FRAME);
     GN_CHECK(gn_kv_session_is_ending(s) && s->sending == (s->is_push ? SEND_HELLO : SEND_RESULT));
     gn_writer_u32(w, s->result.taken);
@@ -520,8 +548,10 @@ enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_ses
         return GN_E_NO_MEMORY;
     memset(s, 0, offsetof(struct gn_kv_session, in)); /* A push uses only a small part of the buffer. */
     s->config = *config;
-    if (config->screen)
+    if (config->screen) {
         memcpy(s->config.nonce + HISTORY_MARKER_AT, history_marker, GN_KV_MARKER);
+        memcpy(s->config.nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker);
+    }
     gn_map_init(&s->sent_groups, config->alloc, sizeof(uint64_t), 0, GN_KV_GROUPS_MAX);
     s->ranges.set = &config->source->set;
     *out = s;
@@ -573,6 +603,21 @@ bool gn_kv_session_has_yielded(const struct gn_kv_session *s)
 struct gn_kv_history gn_kv_session_peer_history(const struct gn_kv_session *s)
 {
     return s->peer_history;
+}
+
+struct gn_kv_purge gn_kv_session_peer_purge(const struct gn_kv_session *s)
+{
+    return s->peer_purge;
+}
+
+void gn_kv_session_confirm(struct gn_kv_session *s, bool confirms)
+{
+    s->confirms = confirms;
+}
+
+bool gn_kv_session_is_confirmed(const struct gn_kv_session *s)
+{
+    return s->is_confirmed;
 }
 
 bool gn_kv_session_clocks_agree(const struct gn_kv_session *s)
@@ -655,6 +700,24 @@ static enum gn_err handle_history(struct gn_kv_session *s, struct gn_reader *bod
     const gn_wall_s shared = gn_reader_u64(body);
     s->peer_history.shared = gn_kv_session_clocks_agree(s) ? shared : 0;
     s->peer_history.grace_ends = gn_reader_u64(body);
+    return GN_OK;
+}
+
+static uint64_t read_past_version(const struct gn_kv_session *s, struct gn_reader *body)
+{
+    const uint64_t version = gn_reader_u64(body);
+    return gn_kv_version_is_ahead(version, s->config.wall_ms) ? 0 : version;
+}
+
+static enum gn_err handle_purge(struct gn_kv_session *s, struct gn_reader *body)
+{
+    if (!s->config.screen || s->records > 0 || gn_reader_left(body) != 4U * sizeof(uint64_t) + 1U)
+        return GN_E_MALFORMED;
+    s->peer_purge.purged = read_past_version(s, body);
+    s->peer_purge.confirmed_from = gn_reader_u64(body);
+    s->peer_purge.confirmed_to = gn_reader_u64(body);
+    s->peer_purge.proposed = read_past_version(s, body);
+    s->peer_purge.is_final = gn_reader_u8(body) != 0;
     return GN_OK;
 }
 
@@ -741,6 +804,11 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
         return handle_clock(s, event, &body);
     case GN_KV_HISTORY_FRAME:
         return handle_history(s, &body);
+    case GN_KV_PURGE_FRAME:
+        return handle_purge(s, &body);
+    case GN_KV_CONFIRM_FRAME:
+        s->is_confirmed = s->config.purge.proposed > 0 && gn_reader_left(&body) == 0;
+        return s->is_confirmed ? GN_OK : GN_E_MALFORMED;
     case GN_KV_RANGES_FRAME:
         return handle_ranges(s, &body);
     case GN_KV_ANSWERED_FRAME:

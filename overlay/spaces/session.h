@@ -13,11 +13,13 @@
  *               An empty MEMBERS frame says that the sender's replica is incomplete.
  *   RELEASES 12  concatenated records (releases.h); never sent to a peer of an older release
  *   HISTORY 13  the fields of struct gn_kv_history, u64 each; sent only if the peer's nonce ends with "gn/3gn/2"
+ *   PURGE   14  the fields of struct gn_kv_purge; sent only if the peer's nonce ends with "gn4gn/3gn/2"
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
  *   ENTRIES  5  repeated: length u24 | item (group.h)
  *   ASKED    6  the initiator will send no more RANGES frames
  *   GIVEN    7  the sender has sent every entry that the receiver lacked
+ *   CONFIRM 15  the sender confirms the receiver's proposed purge
  *   RESULT   8  accepted items u32 | refused items u32 for each enum gn_kv_refusal; the last frame
  *
  * proof = BLAKE2b-256("ghostnet/1 s" | role u8 | space | initiator id | responder id), keyed with the read key. Only
@@ -85,6 +87,14 @@ struct gn_kv_history {
     gn_wall_s grace_ends; /* Until this time, the replica keeps old tombstones for absent members. */
 };
 
+/* The dates of the purges, in which replicas forget deletions early. Each date is a version, or 0. */
+struct gn_kv_purge {
+    uint64_t purged;                       /* The replica may have forgotten the deletions up to this date. */
+    uint64_t confirmed_from, confirmed_to; /* The range of the last purges that the replica has confirmed. */
+    uint64_t proposed;                     /* The replica asks for a confirmation of the deletions up to this date. */
+    bool is_final;                         /* All members have confirmed the proposal once. */
+};
+
 struct gn_kv_session_config {
     const struct gn_alloc *alloc;
     const struct gn_crypto *crypto;
@@ -92,6 +102,7 @@ struct gn_kv_session_config {
     const struct gn_kv_writers *writers;
     struct gn_slice releases; /* The encoded records for the RELEASES frame. */
     struct gn_kv_history history;
+    struct gn_kv_purge purge;
     /* Called before an entry is sent to a peer that has forgotten deletions. Returns GN_E_STALE to skip the
      * entry, and may then remove it. Any other error ends the session. If this is NULL, HISTORY is not exchanged. */
     enum gn_err (*screen)(void *data, struct gn_slice entry, gn_wall_s forgotten);
@@ -196,6 +207,11 @@ bool gn_kv_session_is_ending(const struct gn_kv_session *s);
 /* Returns true if both sides have sent their last frame. */
 bool gn_kv_session_is_over(const struct gn_kv_session *s);
 struct gn_kv_history gn_kv_session_peer_history(const struct gn_kv_session *s);
+/* Returns the peer's dates. `purged` and `proposed` are 0 if they are in the future. */
+struct gn_kv_purge gn_kv_session_peer_purge(const struct gn_kv_session *s);
+/* Sets whether CONFIRM precedes this side's RESULT. Only a peer that has proposed a purge accepts that frame. */
+void gn_kv_session_confirm(struct gn_kv_session *s, bool confirms);
+bool gn_kv_session_is_confirmed(const struct gn_kv_session *s);
 /* These two functions compare the clocks in the HELLO frames. The second returns the time of the slower clock. */
 bool gn_kv_session_clocks_agree(const struct gn_kv_session *s);
 gn_wall_s gn_kv_session_time(const struct gn_kv_session *s);

@@ -12,10 +12,10 @@ struct gn_api_replica_state {
     bool incomplete;
     bool offline;    /* The replica is incomplete, and the user has chosen to use it anyway. */
     bool damaged;    /* The replica is incomplete, because damage on the disk may have removed entries. */
-    bool is_full;    /* The replica has refused entries for lack of space. */
-    bool is_slow;    /* The replica has refused entries, because this node's clock is slow. */
-    bool is_fast;    /* This node's clock is so far ahead that the node refuses to write. */
+    bool is_full;    /* The replica is behind for lack of space. */
     bool is_removed; /* A rekey has left this node out, so the replica receives no changes. */
+    /* The reason why the replica has refused entries, or NULL. Such a replica works as if it were cut off. */
+    const char *behind;
     uint64_t cursor; /* A watch that resumes after this cursor reports every later change. */
 };
 

@@ -48,15 +48,6 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b)
         gn_redis_batch_fail(b, GN_E_REFUSED, "this node has left the space");
     else if (state.damaged || (state.incomplete && !state.offline))
         gn_redis_batch_fail(b, GN_E_UNREACHABLE, GN_API_SPACE_INCOMPLETE " until it has synced with another member");
-    else if (state.is_full)
-        gn_redis_batch_fail(b, GN_E_NO_SPACE,
-                            GN_API_SPACE_INCOMPLETE ", because the disk is full or spaces-max is reached");
-    else if (state.is_slow)
-        gn_redis_batch_fail(b, GN_E_REFUSED,
-                            GN_API_SPACE_INCOMPLETE ", because this node's clock is more than 5 minutes slow");
-    else if (state.is_fast)
-        gn_redis_batch_fail(b, GN_E_REFUSED,
-                            "this node's clock is more than 5 minutes fast, so keys would seem expired");
     return !b->error[0];
 }
 

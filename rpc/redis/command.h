@@ -35,6 +35,7 @@ struct gn_redis_context {
     struct gn_redis_batch batch;
     struct gn_redis_backend *backend;
     struct gn_redis_login login;
+    struct gn_redis_listing *listing; /* The unfinished KEYS or DBSIZE, or NULL. */
     enum gn_redis_caching caching;
     int64_t id;
     char name[GN_REDIS_NAME_MAX + 1U]; /* The name from CLIENT SETNAME. */
@@ -51,6 +52,8 @@ extern const struct gn_redis_command gn_redis_string_commands[];
 extern const struct gn_redis_command gn_redis_listing_commands[];
 extern const struct gn_redis_command gn_redis_handshake_commands[];
 
+/* Reads the next page of c->listing, and finishes `call`. Ends the listing after its last page, or after a failure. */
+void gn_redis_continue_listing(struct gn_redis_context *c, struct gn_api_call *call);
 /* Replies with an error if it returns false. */
 bool gn_redis_parse_integer(struct gn_redis_context *c, int64_t *out, struct gn_slice text);
 /* Replies to a command that is in no table, and gives the reason if Redis has that command. */

@@ -8,17 +8,15 @@
 
 #define SCAN_MIN 100U /* COUNT is only a hint, and deleted keys would leave smaller pages almost empty. */
 #define PAGE_MAX 1000U
-#define PAGES_MAX 100U /* KEYS and DBSIZE block the event loop, so they examine a limited number of keys. */
+#define PAGES_MAX 100U /* KEYS and DBSIZE collect their keys in memory. */
 
 struct matches {
     struct gn_redis_context *context;
     struct gn_slice pattern;
     struct gn_resp_writer keys;
     size_t len;
-    bool is_finished, more;
+    bool is_finished;
     uint64_t cursor;
-    uint8_t last[GN_API_KV_KEY_MAX];
-    size_t last_len;
 };
 
 static void on_key(struct gn_api_call *call, const void *part)
@@ -49,51 +47,66 @@ static void reply_matches(struct matches *m)
 
 /* ---- KEYS and DBSIZE ---- */
 
+struct gn_redis_listing {
+    struct matches matches;
+    struct gn_api_call page, *call;
+    bool only_counts;
+    size_t pages, last_len;
+    uint8_t last[GN_API_KV_KEY_MAX], pattern[GN_REDIS_PATTERN_MAX];
+};
+
 static void on_page_listed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
-    struct matches *m = call->asker;
+    struct gn_redis_listing *l = GN_CONTAINER_OF(call, struct gn_redis_listing, page);
+    struct gn_redis_context *c = l->matches.context;
+    struct gn_api_call *outer = l->call;
     const struct gn_api_kv_entries *page = result;
-    m->is_finished = true;
-    m->more = !err && page->more;
-    if (err)
-        gn_redis_batch_fail(&m->context->batch, err, detail);
     for (size_t i = 0; !err && i < page->len; i++)
         on_key(call, &page->items[i].key);
-    if (m->more) {
-        m->last_len = page->items[page->len - 1U].key.len;
-        memcpy(m->last, page->items[page->len - 1U].key.data, m->last_len);
+    if (!err && page->more) {
+        l->last_len = page->items[page->len - 1U].key.len;
+        memcpy(l->last, page->items[page->len - 1U].key.data, l->last_len);
+    } else {
+        if (l->only_counts)
+            gn_resp_integer(&c->reply, (int64_t)l->matches.len);
+        else
+            reply_matches(&l->matches);
+        if (c->reply.overflow)
+            gn_redis_batch_fail(&c->batch, GN_E_LIMIT, "the reply is too large: the limit is 16 MiB. Use SCAN");
+        gn_buffer_fini(&l->matches.keys.bytes, NULL);
+        gn_alloc_free(NULL, l);
+        c->listing = NULL;
     }
+    outer->finish(outer, err, detail, NULL);
 }
 
-static void list_matches(struct matches *m)
+void gn_redis_continue_listing(struct gn_redis_context *c, struct gn_api_call *call)
 {
-    struct gn_redis_context *c = m->context;
-    struct gn_api_kv_list req = {
-        .space = c->login.space, .prefix = gn_redis_pattern_prefix(m->pattern), .limit = PAGE_MAX};
-    m->more = true;
-    for (size_t i = 0; m->more && i < PAGES_MAX && may_list(m); i++) {
-        req.after = gn_slice_of(m->last, m->last_len);
-        m->is_finished = false;
-        c->backend->ops.kv_list(c->backend->node, &(struct gn_api_call){.finish = on_page_listed, .asker = m}, &req);
-        GN_CHECK(m->is_finished);
+    struct gn_redis_listing *l = c->listing;
+    const struct gn_api_kv_list req = {.space = c->login.space,
+                                       .prefix = gn_redis_pattern_prefix(l->matches.pattern),
+                                       .after = gn_slice_of(l->last, l->last_len),
+                                       .limit = PAGE_MAX};
+    l->call = call;
+    l->page = (struct gn_api_call){.finish = on_page_listed, .asker = &l->matches};
+    if (l->pages++ == PAGES_MAX)
+        gn_api_fail(&l->page, GN_E_LIMIT, "this command examines at most 100000 keys. Use SCAN");
+    else if (!may_list(&l->matches))
+        gn_api_fail(&l->page, GN_E_REFUSED, NULL); /* The batch has the reason. */
+    else
+        c->backend->ops.kv_list(c->backend->node, &l->page, &req);
+}
+
+static void start_listing(struct gn_redis_context *c)
+{
+    const struct matches m = {.context = c, .pattern = c->len > 1U ? c->args[1] : gn_slice_str("*")};
+    c->listing = may_list(&m) ? gn_alloc_zeroed(NULL, 1, sizeof *c->listing) : NULL;
+    if (!c->listing) {
+        gn_redis_batch_fail(&c->batch, GN_E_NO_MEMORY, NULL);
+        return;
     }
-    if (m->more)
-        gn_redis_batch_fail(&c->batch, GN_E_LIMIT, "this command examines at most 100000 keys. Use SCAN");
-}
-
-static void run_keys(struct gn_redis_context *c)
-{
-    struct matches m = {.context = c, .pattern = c->args[1]};
-    list_matches(&m);
-    reply_matches(&m);
-}
-
-static void run_dbsize(struct gn_redis_context *c)
-{
-    struct matches m = {.context = c, .pattern = gn_slice_str("*")};
-    list_matches(&m);
-    gn_resp_integer(&c->reply, (int64_t)m.len);
-    gn_buffer_fini(&m.keys.bytes, NULL);
+    *c->listing = (struct gn_redis_listing){.matches = m, .only_counts = c->len == 1U};
+    c->listing->matches.pattern.data = memcpy(c->listing->pattern, m.pattern.data, m.pattern.len);
 }
 
 /* ---- SCAN ---- */
@@ -153,7 +166,7 @@ static void run_scan(struct gn_redis_context *c)
 
 const struct gn_redis_command gn_redis_listing_commands[] = {
     {"scan", run_scan, 2, 0, 0},
-    {"keys", run_keys, 2, 2, 0},
-    {"dbsize", run_dbsize, 1, 1, 0},
+    {"keys", start_listing, 2, 2, 0},
+    {"dbsize", start_listing, 1, 1, 0},
     {.name = NULL},
 };

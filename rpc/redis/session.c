@@ -402,6 +402,14 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
     }
     const gn_time_us turn_end = gn_os_clock_now() + TURN_TIME;
     while (s->state == GN_REDIS_READY) {
+        if (c->listing) {
+            if (s->is_ending)
+                gn_redis_batch_fail(&s->context.batch, GN_E_CLOSED, NULL);
+            gn_redis_continue_listing(&s->context, begin_call(s, GN_REDIS_COMMITTING));
+            if (c->listing && gn_os_clock_now() > turn_end)
+                break; /* The end of the page wakes the owner. */
+            continue;
+        }
         if (s->group_len > 0)
             finish_group(s);
         if (is_revoked && s->input.len > 0) /* A reply without a command crashes some clients. */

@@ -11,9 +11,9 @@ struct gn_redis_session;
 
 enum gn_redis_state {
     GN_REDIS_READY,
-    GN_REDIS_COMMITTING,
-    GN_REDIS_WAITING, /* WAIT is counting replicas. */
-    GN_REDIS_ENDED,   /* No more commands run. The owner sends the remaining output, and closes the connection. */
+    GN_REDIS_COMMITTING, /* A commit or a page of a listing is pending. */
+    GN_REDIS_WAITING,    /* WAIT is counting replicas. */
+    GN_REDIS_ENDED,      /* No more commands run. The owner sends the remaining output, and closes the connection. */
 };
 
 /* Borrows `backend`. After `wake`, the owner must call gn_redis_session_run from the event loop. Returns NULL if

@@ -47,7 +47,8 @@ struct gn_api_replica_state gn_rpc_replica_state(const struct gn_rpc_task *t);
 #define GN_RPC_REPLICA_FIELDS(member) \
     GN_FIELD_AS("cursor", member.cursor), GN_FIELD_AS("incomplete", member.incomplete), \
         GN_FIELD_AS("offline", member.offline), GN_FIELD_AS("damaged", member.damaged), \
-        GN_FIELD_AS("full", member.is_full), GN_FIELD_AS("removed", member.is_removed)
+        GN_FIELD_AS("full", member.is_full), GN_FIELD_AS("behind", member.behind, GN_NULLABLE), \
+        GN_FIELD_AS("removed", member.is_removed)
 
 /* Streams the changes of a space. GET /v1/kv/{space}/{key} calls this function for the key "watch". */
 void gn_rpc_watch_begin(struct gn_rpc_task *t);

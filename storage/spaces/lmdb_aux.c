@@ -209,13 +209,15 @@ enum gn_err gn_lmdb_aux_expire(struct gn_space_tables *t, size_t *removed, gn_wa
     return GN_OK;
 }
 
-enum gn_err gn_lmdb_aux_drop(struct gn_space_tables *t, size_t *removed, uint32_t space, size_t limit)
+enum gn_err gn_lmdb_aux_drop(struct gn_space_tables *t, size_t *removed, uint32_t space, enum gn_space_aux_kind kind,
+                             size_t limit)
 {
-    uint8_t prefix[5] = {GN_SPACE_AUX_RECORD};
+    uint8_t prefix[RECORD_HEAD] = {GN_SPACE_AUX_RECORD, [RECORD_HEAD - 1U] = (uint8_t)kind};
     gn_store_u32(prefix + 1, space);
     for (; *removed < limit; ++*removed) {
         struct aux_key k = {0};
-        enum gn_err err = first_aux_key(t, &k, DUE_HEAD, gn_lmdb_env_val(prefix, sizeof prefix));
+        enum gn_err err =
+            first_aux_key(t, &k, DUE_HEAD, gn_lmdb_env_val(prefix, sizeof prefix - (kind == GN_SPACE_AUX_ANY)));
         if (!err)
             err = remove_aux(t, &k);
         if (err)

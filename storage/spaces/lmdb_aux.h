@@ -22,6 +22,7 @@ struct gn_space_tables;
 
 /* These numbers are stored on disk. */
 enum gn_space_aux_kind {
+    GN_SPACE_AUX_ANY = 0,       /* Selects all kinds in gn_lmdb_aux_drop. */
     GN_SPACE_AUX_GROUP = 1,     /* The signature and the missing hashes of a group of entries. */
     GN_SPACE_AUX_CONFLICT = 2,  /* An entry that has lost against a concurrent write. */
     GN_SPACE_AUX_DISPLACED = 3, /* An entry of this node that another writer has replaced. */
@@ -61,10 +62,11 @@ GN_MUST_CHECK enum gn_err gn_lmdb_aux_list(struct gn_space_tables *t, const stru
 GN_MUST_CHECK enum gn_err gn_lmdb_aux_list_nested(struct gn_space_tables *t, const struct gn_space_aux_id *prefix,
                                                   struct gn_slice after, gn_space_aux_visit_fn visit, void *data);
 
-/* The following functions are for lmdb_space.c. Each adds the number of removed records to `*removed`, and stops when
+/* Each of the following two functions adds the number of removed records to `*removed`, and stops when
  * `*removed` reaches `limit`. The first removes expired records, and the second removes the records of a space. */
 GN_MUST_CHECK enum gn_err gn_lmdb_aux_expire(struct gn_space_tables *t, size_t *removed, gn_wall_s now, size_t limit);
-GN_MUST_CHECK enum gn_err gn_lmdb_aux_drop(struct gn_space_tables *t, size_t *removed, uint32_t space, size_t limit);
+GN_MUST_CHECK enum gn_err gn_lmdb_aux_drop(struct gn_space_tables *t, size_t *removed, uint32_t space,
+                                           enum gn_space_aux_kind kind, size_t limit);
 /* Writes the key of the index row for a record's row to `out`, which needs GN_SPACE_ROW_KEY_MAX bytes. `row` is the
  * value without its checksum. Returns the length of the key, or 0 if the record has no index row. */
 size_t gn_lmdb_aux_index_key(uint8_t *out, struct gn_slice key, struct gn_slice row);

@@ -18,6 +18,8 @@
  * the last number in the range (u64). */
 #define GAP_BYTES 16U
 #define HORIZON_KEY 11U
+#define MARGIN_MIN (UINT64_C(2) << 20U)
+#define COUNTED_MAX 500000U /* Counting more names would block the event loop. */
 
 _Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_SCRATCH, "a row must fit into the scratch buffer");
 
@@ -391,7 +393,7 @@ static enum gn_err check_name_count(const struct walk *w, uint32_t space)
         err = gn_lmdb_sums_read(&w->s->db.sums, w->txn, sums, space, 0, 0);
     for (size_t i = 0; i < GN_ARRAY_LEN(sums); i++)
         entries += sums[i].count;
-    if (err || count_names(w, 4) == entries)
+    if (err || entries > COUNTED_MAX || count_names(w, 4) == entries)
         return err;
     return mdb_stat(w->txn, w->s->db.env.tables[GN_SPACE_KEYS], &st) == 0 && count_names(w, 0) == st.ms_entries
                ? GN_OK
@@ -662,6 +664,20 @@ struct gn_space_tables *gn_lmdb_space_tables(struct gn_space_store *s)
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s)
 {
     return gn_lmdb_tables_is_tight(&s->db);
+}
+
+bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s)
+{
+    return s->db.env.disk_full;
+}
+
+bool gn_lmdb_space_is_crowded(struct gn_space_store *s)
+{
+    const struct gn_lmdb_env *env = &s->db.env;
+    const uint64_t most = env->limit - gn_time_max(env->limit / 8U, gn_time_min(MARGIN_MIN, env->limit / 2U));
+    MDB_txn *txn = NULL;
+    return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_tables_read(&s->db, &txn) == GN_OK &&
+                              gn_lmdb_env_occupied(env, txn) > most);
 }
 
 enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing)
@@ -1086,7 +1102,7 @@ enum gn_err gn_lmdb_space_drop(struct gn_space_store *s, bool *done, uint32_t sp
         if (err == GN_E_NOT_FOUND)
             err = first_to_drop(s, &e, space);
         if (err == GN_E_NOT_FOUND) {
-            err = gn_lmdb_aux_drop(&s->db, &i, space, limit);
+            err = gn_lmdb_aux_drop(&s->db, &i, space, GN_SPACE_AUX_ANY, limit);
             *done = !err && i < limit;
             return *done ? drop_info(s, space) : err;
         }

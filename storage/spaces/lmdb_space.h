@@ -77,6 +77,10 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool rem
 /* Returns true if the store is so full that a batch with `removing` set would use the disk space that is reserved
  * for deletions. */
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
+/* Returns true if the disk was full when the last batch began. */
+bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s);
+/* Returns true if the disk is full, or if the rows leave less than an eighth of the limit, or less than 2 MiB. */
+bool gn_lmdb_space_is_crowded(struct gn_space_store *s);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
 /* Makes the open batch commit directly to the database, so that the loss of the log cannot undo the batch. */

@@ -648,6 +648,11 @@ enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
     if (!err && !t->env.write)
         err = gn_lmdb_env_begin(&t->env, t->uses_reserve);
     t->in_batch = err == GN_OK;
+    /* Removals can extend the file beyond the limit. Other batches must not fill that part, or it would keep growing.
+     */
+    t->occupied_max = 0;
+    if (!err && !removing && gn_lmdb_env_used(&t->env) > t->env.limit)
+        t->occupied_max = gn_time_max(t->env.limit, gn_lmdb_env_occupied(&t->env, t->env.write));
     return err;
 }
 
@@ -660,6 +665,8 @@ static bool can_log_batch(struct gn_space_tables *t)
 
 static enum gn_err commit_batch(struct gn_space_tables *t)
 {
+    if (t->occupied_max > 0 && gn_lmdb_env_occupied(&t->env, t->env.write) > t->occupied_max)
+        return gn_lmdb_env_error(&t->env, MDB_MAP_FULL, "writing");
     if (!can_log_batch(t)) {
         const enum gn_err err = gn_lmdb_tables_join(t); /* A finished checkpoint may make room for the batch. */
         if (err || !can_log_batch(t))

@@ -86,6 +86,7 @@ struct gn_space_tables {
     /* The cursors of the write transaction, or NULL. LMDB skips the search from the root if a key is on the cursor's
      * page, as it is for consecutive keys and for a key that has just been looked up. */
     MDB_cursor *cursors[GN_SPACE_TABLES];
+    uint64_t occupied_max;   /* The limit on gn_lmdb_env_occupied for the open batch, or 0. */
     bool uses_reserve;       /* The open batch removes rows from a nearly full store. */
     bool needs_both_headers; /* True if the open batch must survive the loss of either of LMDB's headers. */
     bool in_batch;

@@ -595,6 +595,16 @@ bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env)
     return disk_is_full(env) || gn_lmdb_env_used(env) + reserve_of(env) > env->limit;
 }
 
+uint64_t gn_lmdb_env_occupied(const struct gn_lmdb_env *env, MDB_txn *txn)
+{
+    uint64_t pages = 0;
+    MDB_stat st;
+    for (unsigned i = 0; i < env->schema->tables_len; i++)
+        if (mdb_stat(txn, env->tables[i], &st) == 0)
+            pages += st.ms_branch_pages + st.ms_leaf_pages + st.ms_overflow_pages;
+    return pages * env->page_bytes;
+}
+
 static uint64_t smaller_of(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;

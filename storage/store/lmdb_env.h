@@ -94,6 +94,8 @@ int gn_lmdb_env_set_version(struct gn_lmdb_env *env, uint32_t version);
 /* Returns true if the store or the disk is so full that even a deletion might fail without the space that is
  * reserved for deletions. */
 bool gn_lmdb_env_is_tight(const struct gn_lmdb_env *env);
+/* Returns the size of the pages that hold rows. Unlike gn_lmdb_env_used, the result falls when rows are removed. */
+uint64_t gn_lmdb_env_occupied(const struct gn_lmdb_env *env, MDB_txn *txn);
 /* Returns GN_E_CORRUPT if the list of tables lacks a table, which LMDB would treat as an empty table. */
 GN_MUST_CHECK enum gn_err gn_lmdb_env_check_tables(struct gn_lmdb_env *env, MDB_txn *txn);
 /* Commits the write transaction. The data is on disk if the result is GN_OK. */

@@ -333,16 +333,16 @@ def a_returning_node_is_ready_only_with_the_writes_that_it_missed() -> None:
 
 
 @extended
-def a_full_replica_is_not_ready() -> None:
+def a_full_replica_stays_ready() -> None:
     with Swarm() as swarm:
         keys = create_secrets(swarm, "space")
         owner = start(swarm, 0, join_space=keys / "owner.ticket", founders=2)
         guest = start(swarm, 1, join_space=keys / "write.ticket", bootstrap=owner.address, storage_spaces_max="4MiB")
         wait_for("the new fleet", lambda: is_ready(guest), 100)
         import_keys(owner, 6000)
-        wait_for("the refusal", lambda: not is_ready(guest), 30)
+        wait_for("the refusal", lambda: "the replica is behind" in output(guest, "status"), 30)
         check(guest.cli("kv", "export", "--space", "fleet").returncode == 1, "a partial export has succeeded")
-        check(is_ready(owner), "the complete replica is not ready")
+        check(is_ready(owner) and is_ready(guest), "a member is not ready")
 
 
 @extended
@@ -435,6 +435,6 @@ if __name__ == "__main__":
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
-         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_is_not_ready,
+         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_stays_ready,
          an_ephemeral_node_hands_over_its_conflicts, a_new_ticket_replaces_a_revoked_one_without_a_restart,
          an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts, another_network_requires_a_higher_generation)

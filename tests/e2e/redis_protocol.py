@@ -165,7 +165,8 @@ def overfill(swarm: Swarm, *options: Any) -> tuple[Client, Client]:
     writer, reader = (Client(node.redis, space, token_of(node)) for node in (a, b))
     for key in range(100):
         writer.pipeline(["SET", key, "x" * 60000, *options], "WAIT 1 20")
-    wait_for("the refusal", lambda: "spaces-max" in str(reader.call("GET missing")), 60)
+    wait_for("the refusal", lambda: b.json("GET", "/v1/replicas")["replicas"][0]["behind"], 60)
+    reader.expect("GET missing", None)
     return writer, reader
 
 
@@ -175,12 +176,12 @@ def wait_for_recovery(writer: Client, reader: Client) -> None:
 
 
 @extended
-def a_full_replica_refuses_reads_until_keys_are_deleted() -> None:
+def a_full_replica_serves_reads_and_catches_up_after_deletions() -> None:
     with Swarm(LISTEN) as swarm:
         writer, reader = overfill(swarm)
         writer.expect(["DEL", *range(80)], 80)
         wait_for_recovery(writer, reader)
-        reader.expect("DBSIZE", 22)
+        wait_for("the refused keys", lambda: reader.call("DBSIZE") == 22, 90)
 
 
 @extended
@@ -189,6 +190,20 @@ def a_replica_that_is_full_of_expired_values_recovers() -> None:
         writer, reader = overfill(swarm, "EX", 15)
         wait_for_recovery(writer, reader)
         wait_for("room for a large value", lambda: reader.call(["SET", "large", "x" * 60000]) == OK, 60)
+
+
+def listings_continue_after_many_deleted_keys() -> None:
+    with Swarm() as swarm:
+        node = serve(swarm)
+        client = Client(node.redis, token_of(node))
+        keys = [f"k{i:04}" for i in range(4000)]
+        kept = keys[::1999]
+        client.expect(["MSET", *(word for key in keys for word in (key, key))], OK)
+        client.expect(["DEL", *set(keys) - set(kept)], 3997)
+        replies = client.pipeline("KEYS k*", "DBSIZE", "GET k0000")
+        check(replies == [[key.encode() for key in kept], 3, b"k0000"], f"{replies}")
+        page = node.json("GET", f"/v1/spaces/{node.space}/entries?limit=2")
+        check([entry["key"] for entry in page["entries"]] == kept[:2] and page["more"], f"{page}")
 
 
 def bad_commands_fail_alone_and_give_the_reason() -> None:
@@ -269,7 +284,7 @@ def a_pipeline_that_is_too_large_gets_an_error() -> None:
 
 
 @extended
-def a_member_with_a_slow_clock_refuses_reads_and_short_expiries() -> str:
+def a_member_with_a_slow_clock_serves_reads_and_refuses_short_expiries() -> str:
     library = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
     if SANITIZED or not library:
         return "SKIPPED: this case needs the plain build and libfaketime"
@@ -292,7 +307,8 @@ def a_member_with_a_slow_clock_refuses_reads_and_short_expiries() -> str:
         Client(a.redis, space, token_of(a)).expect("SET later 1", OK)
         b.start().wait_ready()
         reader = Client(b.redis, space, token_of(b))
-        wait_for("the refusal", lambda: "clock" in str(reader.call("GET later")), 60)
+        wait_for("the refusal", lambda: "clocks" in str(b.json("GET", "/v1/replicas")["replicas"][0]["behind"]), 60)
+        check(reader.pipeline("GET later", "GET new", "DEL new") == [None, b"1", 1], "the replica does not serve its keys")
     return ""
 
 
@@ -303,7 +319,7 @@ def a_member_with_a_fast_clock_does_not_report_live_keys_as_missing() -> str:
     with Swarm(LISTEN) as swarm:
         (a, b, _), space = make_team(swarm, ["write", "write"])
         check(Client(a.redis, space, token_of(a)).pipeline("SET session 1 EX 190", "WAIT 2 0") == [OK, 2], "the write was not confirmed")
-        for offset, command in ("+200", "DEL session"), ("+3600", "DBSIZE"):
+        for offset, command in ("+200", "DEL session"), ("+3600", "GET session"):
             b.stop()
             b.env = {**os.environ, "LD_PRELOAD": str(library), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
             b.start().wait_ready()
@@ -420,11 +436,12 @@ if __name__ == "__main__":
          commands_that_depend_on_a_refused_command_fail,
          inline_commands_accept_quoted_words,
          a_pipeline_that_is_too_large_gets_an_error,
-         a_member_with_a_slow_clock_refuses_reads_and_short_expiries,
+         listings_continue_after_many_deleted_keys,
+         a_member_with_a_slow_clock_serves_reads_and_refuses_short_expiries,
          a_renewal_that_loses_against_older_renewals_is_a_conflict,
          a_renewal_restores_a_key_that_had_expired_before_its_deletion,
          a_longer_expiry_that_loses_against_the_same_value_is_a_conflict,
          a_member_with_a_fast_clock_does_not_report_live_keys_as_missing,
-         a_full_replica_refuses_reads_until_keys_are_deleted,
+         a_full_replica_serves_reads_and_catches_up_after_deletions,
          a_replica_that_is_full_of_expired_values_recovers,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)

@@ -1,9 +1,10 @@
 """Replicated spaces after a restore, with a full store, after a move, and as seen by a node without a ticket."""
+import itertools
 import json
 import os
 import shutil
 
-from libswarm import Swarm, check, main, wait_for
+from libswarm import Node, Swarm, check, extended, launch_here, main, wait_for
 from spaces import get, join, put, team, wait_equal
 
 
@@ -53,7 +54,7 @@ def joining_a_space_that_does_not_fit_fails():
         check(state["equal_ago_ms"] is None and "incomplete" in state["trouble"], f"{state}")
 
 
-def a_full_member_replaces_no_key_that_it_has_refused():
+def a_full_member_works_as_if_it_were_cut_off():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "small.ini")
         with open(settings, "w") as f:
@@ -67,24 +68,22 @@ def a_full_member_replaces_no_key_that_it_has_refused():
             put(large, space, f"k{i}", "x" * 60000)
         wait_for("the warning", lambda: b"it is full" in small.cli("kv", "list", "--space", space).stderr, 30)
         key = next(f"k{i}" for i in range(90) if small.ask("GET", f"/v1/kv/{space}/k{i}")[0] == 404)
+        offline = small.cli("kv", "space", "offline", space)
+        check(offline.returncode == 6 and b"stays behind" in offline.stderr, f"{offline}")
         large.stop()
         small.stop()
         restart(small)
         missing = small.cli("kv", "get", f"{space}/{key}")
         check(missing.returncode == 3 and b"spaces-max" in missing.stderr, f"{missing}")
-        batch = b'{"operations": [{"key": "%s", "value": "new", "if_version": 0}]}' % key.encode()
-        for request in (("PUT", f"/v1/kv/{space}/{key}", b"new", {"If-None-Match": "*"}),
-                        ("PUT", f"/v1/kv/{space}/{key}?hold=1", b"new"), ("DELETE", f"/v1/kv/{space}/{key}"),
-                        ("POST", f"/v1/kv/{space}", batch, {"Content-Type": "application/json"})):
-            status, _, answer = small.ask(*request)
-            check(status == 507 and b"may lack the key" in answer, f"{request}: {status} {answer!r}")
+        check(small.ask("DELETE", f"/v1/kv/{space}/{key}")[0] == 404, "the deletion of a missing key was refused")
+        check(small.cli("kv", "export", "--space", space).returncode == 1, "a partial export has succeeded")
         deleted = small.cli("kv", "del", f"{space}/k", "--prefix")
         check(deleted.returncode == 1 and b"further keys" in deleted.stderr and b"were deleted" in deleted.stderr, f"{deleted}")
         restart(large)
         check(get(large, space, key) == "x" * 60000, "the value was replaced")
         large.json("DELETE", f"/v1/kv/{space}?prefix=k")
         small.json("POST", "/v1/peers", {"address": large.address})
-        wait_for("the end of the refusal", lambda: small.ask("PUT", f"/v1/kv/{space}/new", b"", {"If-None-Match": "*"})[0] == 200, 90)
+        wait_for("the end of the refusal", lambda: not small.json("GET", f"/v1/kv/{space}")["behind"], 90)
 
 
 def start_full_node(swarm, limit, value):
@@ -120,6 +119,57 @@ def a_node_that_is_full_of_small_keys_can_leave_the_space():
         node, space, _ = start_full_node(swarm, "4MiB", "")
         node.json("DELETE", f"/v1/spaces/{space}?force=1", expect=(204,))
         put(node, node.json("POST", "/v1/spaces", {})["id"], "room", "x" * 60000)
+
+
+def check_forgotten_member(program):
+    """A member prevents a purge until it is forgotten. Its return then neither revives a key nor loses a write."""
+    with Swarm() as swarm:
+        owner, = swarm.start(1, env={**os.environ, "GHOSTNET_SET_SPACES_MAX": "4MiB"})
+        other = Node(swarm, 1, ["--bootstrap", owner.address], launcher=lambda own, *words, **options: launch_here(program or own, *words, **options))
+        restart(other)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        join(owner, space, other)
+        put(owner, space, "kept", "1")
+        put(owner, space, "deleted", "1")
+        wait_equal([owner, other], space)
+        if not program:
+            other.stop()
+        numbers = itertools.count()
+
+        def churn():
+            batch = json.dumps({"operations": [{"key": f"job{next(numbers):0240}", "value": ""} for _ in range(300)]})
+            status, _, answer = owner.ask("POST", f"/v1/kv/{space}", batch, {"Content-Type": "application/json"})
+            owner.ask("DELETE", f"/v1/kv/{space}?prefix=job")
+            return "" if status == 200 else answer.decode()
+
+        def keys(node):
+            return [entry["key"] for entry in node.json("GET", f"/v1/kv/{space}")["entries"]]
+
+        def conflicts(node):
+            return [conflict["key"] for conflict in node.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"]]
+
+        wait_for("the member's name in the error", lambda: f"member {other.id[:8]}" in churn(), 60)
+        if program:
+            other.stop()
+        owner.json("DELETE", f"/v1/kv/{space}/deleted")
+        owner.json("DELETE", f"/v1/spaces/{space}/members/{other.id}", expect=(204,))
+        wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1, 60)
+        check(churn() == "", "the purge has freed no room")
+        restart(other)
+        put(other, space, "new", "1")
+        wait_for("the conflict", lambda: "deleted" in conflicts(owner if program else other), 60)
+        wait_for("the live keys", lambda: keys(owner) == ["kept", "new"] and (program or keys(other) == keys(owner)), 60)
+
+
+def an_absent_member_delays_a_purge_and_revives_no_key():
+    check_forgotten_member(None)
+
+
+@extended
+def a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key():
+    if not os.environ.get("GN_OLD_PROGRAM"):
+        return "SKIPPED: GN_OLD_PROGRAM is not set"
+    return check_forgotten_member(os.environ["GN_OLD_PROGRAM"].split(":")[0])
 
 
 def members_that_both_return_on_new_ports_sync():
@@ -166,7 +216,8 @@ def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
 
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
-         a_full_member_replaces_no_key_that_it_has_refused, a_full_node_frees_space_by_deleting_keys,
+         a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
          a_node_that_is_full_of_small_keys_can_leave_the_space,
+         an_absent_member_delays_a_purge_and_revives_no_key, a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)

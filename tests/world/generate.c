@@ -933,6 +933,45 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
     }
 }
 
+/* ---- Queues ---- */
+
+/* The last node is away for a while, or returns to a backup that has live jobs. */
+void generate_queue_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    struct generator generator = {.plan = out}, *g = &generator;
+    out->seed = seed;
+    out->len = 0;
+    gn_rng_init_test(&g->rng, seed, 4);
+    g->nodes = nodes > 4 ? nodes : 4;
+    const unsigned last = g->nodes - 1, owner = 1 + below(g, last), small = 1 + below(g, last);
+    const unsigned leaves = below(g, 4), returns = leaves + below(g, 3);
+    const bool restores = chance(g, 40);
+    for (unsigned node = 0; node < g->nodes; node++) {
+        add(g, 0, "%u spaces-max mib=%u", node, node == small ? 4U : PICK(g, 4, 4, 6, 4096));
+        add(g, 0, "%u clock ahead-s=%u", node, PICK(g, 0, 0, 0, 20));
+        add(g, 1 + 100 * node, "%u start", node);
+        if (node > 0 && node != owner)
+            add(g, 7000, "%u join right=%s", node, node > 2 && chance(g, 30) ? "read" : "write");
+    }
+    add(g, 6000, "%u create sealed=%s", owner, PICK_WORD(g, "no", "no", "yes"));
+    add(g, 10000, "* ballast count=52");
+    for (unsigned step = 0, at_ms = 15000; step < 5; step++, at_ms += 20000) {
+        add(g, at_ms, "* jobs %s",
+            step == returns ? "count=1000 bytes=40"
+            : chance(g, 80) ? "count=100 bytes=40"
+                            : "count=20 bytes=60000");
+        if (step == leaves || chance(g, 10))
+            add(g, at_ms, "* backlog %s", chance(g, 30) ? "count=20 bytes=60000" : "count=10 bytes=40");
+        if (step == leaves)
+            add(g, at_ms, "%u %s", last, restores ? "backup" : "stop by=crash");
+        add(g, at_ms, "* jobs count=1");
+        if (step == returns)
+            add(g, at_ms, "%u %s", last, restores ? "restore" : "start");
+        if (step < 4)
+            add(g, at_ms + 15000, "* skip days=10");
+    }
+}
+
 /* ---- Data centres ---- */
 
 static unsigned fleet_size(struct generator *g)

@@ -16,5 +16,7 @@ void generate_rekey_plan(struct plan *out, uint64_t seed, unsigned nodes);
 void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the members of one space update keys among wrong clocks and long absences. */
 void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes);
+/* Works like generate_plan, but the members of one space run a queue for 40 days in small stores. */
+void generate_queue_plan(struct plan *out, uint64_t seed, unsigned nodes);
 
 #endif

@@ -13,6 +13,7 @@
 #include "cli/commands/kv/kv_bulk.h"
 #include "cli/commands/kv/kv_conflicts.h"
 #include "cli/commands/kv/own_keys.h"
+#include "cli/commands/kv/replicas.h"
 #include "cli/term/table.h"
 #include "node/names/names.h"
 #include "rpc/json/kv_file.h"
@@ -518,8 +519,8 @@ static int list_keys(struct gn_cli *cli, struct gn_listing *list)
         if (!*after && json_is_true(json_object_get(answer, "incomplete")))
             gn_cli_warn("this replica is incomplete, because it %s. Keys may be missing",
                         json_is_true(json_object_get(answer, "damaged")) ? "was damaged" : "has never synced");
-        else if (!*after && json_is_true(json_object_get(answer, "full")))
-            gn_cli_warn("this replica is incomplete, because it is full. Keys may be missing");
+        else if (!*after && *gn_cli_why_behind(answer))
+            gn_cli_warn("this replica is incomplete, because %s. Keys may be missing", gn_cli_why_behind(answer));
         json_decref(answer);
         if (more && strcmp(last, after) <= 0) /* A key that is not valid UTF-8 cannot serve as the page cursor. */
             return gn_cli_fail(

@@ -6,6 +6,7 @@
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_bulk.h"
+#include "cli/commands/kv/replicas.h"
 #include "rpc/json/kv_file.h"
 
 struct export
@@ -16,7 +17,8 @@ struct export
     struct gn_rpc_target listing;
     bool as_pairs;
     size_t printed;
-    bool is_incomplete, is_offline, is_damaged, is_full; /* The state of the replica when the first page was read. */
+    bool is_incomplete, is_offline, is_damaged; /* The state of the replica when the first page was read. */
+    char behind[80];
 };
 
 static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
@@ -96,11 +98,11 @@ static int report_export(const struct export *ex)
                            "kv export: this replica is incomplete, because it was damaged. The output has only %zu "
                            "key%s. Start an undamaged member, or accept the loss with 'ghostnet kv space offline'",
                            ex->printed, gn_cli_plural((double)ex->printed));
-    if (ex->is_full)
+    if (*ex->behind)
         return gn_cli_fail(GN_EXIT_FAILED,
-                           "kv export: this replica is incomplete, because it is full. The output has only %zu key%s. "
+                           "kv export: this replica is incomplete, because %s. The output has only %zu key%s. "
                            "Export on another member",
-                           ex->printed, gn_cli_plural((double)ex->printed));
+                           ex->behind, ex->printed, gn_cli_plural((double)ex->printed));
     if (ex->is_incomplete && !ex->is_offline)
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: this replica is incomplete, because it has never synced. The output has only "
@@ -135,7 +137,8 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
         code = next_page(&ex, &page, prefix);
         const bool is_damaged = json_is_true(json_object_get(page, "damaged"));
         ex.is_damaged |= is_damaged;
-        ex.is_full |= json_is_true(json_object_get(page, "full"));
+        if (*gn_cli_why_behind(page))
+            (void)snprintf(ex.behind, sizeof ex.behind, "%s", gn_cli_why_behind(page));
         if (is_first || is_damaged) {
             gn_cli_rekey_warn_removed(page);
             ex.is_incomplete = json_is_true(json_object_get(page, "incomplete"));

@@ -209,6 +209,11 @@ bool gn_cli_warn_of_storage(struct gn_cli *cli)
 
 /* ---- status ---- */
 
+const char *gn_cli_why_behind(const json_t *replica)
+{
+    return json_is_true(json_object_get(replica, "full")) ? "it is full" : gn_cli_text(replica, "behind");
+}
+
 static void print_replica(const json_t *replica)
 {
     const json_t *members = json_object_get(replica, "members");
@@ -216,10 +221,11 @@ static void print_replica(const json_t *replica)
     const char *name = gn_cli_text(replica, "name");
     (void)printf("             %.*s: %zu other member%s%s\n", *name ? 32 : 8, *name ? name : gn_cli_text(replica, "id"),
                  len, gn_cli_plural((double)len),
-                 json_is_true(json_object_get(replica, "full"))         ? ", incomplete because the replica is full"
-                 : json_is_true(json_object_get(replica, "damaged"))    ? ", incomplete because it was damaged"
+                 json_is_true(json_object_get(replica, "damaged"))      ? ", incomplete because it was damaged"
                  : json_is_true(json_object_get(replica, "incomplete")) ? ", incomplete because it has never synced"
                                                                         : "");
+    if (*gn_cli_why_behind(replica))
+        (void)printf("               the replica is behind, because %s\n", gn_cli_why_behind(replica));
     char conflicts[CONFLICTS_TEXT_MAX];
     if (describe_conflicts(conflicts, replica))
         (void)printf("               %s\n", conflicts);

@@ -107,12 +107,19 @@ static gn_wall_s first_date_of(const struct gn_kv_entry *e)
     return date_of(version);
 }
 
-static enum gn_err screen_entry(void *replica, struct gn_slice bytes, gn_wall_s forgotten)
+enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_slice key)
 {
-    struct gn_replica *r = replica;
+    uint8_t place[GN_KV_PLACE];
+    gn_kv_entry_place(place, &gn_replica_ticket(r)->space, key, gn_replica_crypto(r));
+    const enum gn_err err = gn_spaces_store_fail_on(gn_replica_store(r), gn_replica_retract(r, place));
+    gn_replica_absence(r)->withdrawn += err == GN_OK;
+    return err ? err : GN_E_STALE;
+}
+
+enum gn_err gn_absence_screen(struct gn_replica *r, struct gn_slice bytes, gn_wall_s forgotten)
+{
     const gn_wall_s informed = informed_until(gn_replica_absence(r));
     struct gn_kv_entry e;
-    uint8_t place[GN_KV_PLACE];
     if (informed == 0 || informed > forgotten + MARGIN_S || gn_kv_entry_decode(&e, bytes))
         return GN_OK;
     if (gn_replica_losers(r)->is_reserved)
@@ -126,10 +133,7 @@ static enum gn_err screen_entry(void *replica, struct gn_slice bytes, gn_wall_s 
     /* A tombstone that the peer once had is harmless, but the other entries of its group would be sent with it. */
     if (!gn_kv_entry_is_live(&e, gn_os_clock_wall()))
         return e.expires + MARGIN_S < informed ? GN_E_STALE : GN_OK;
-    gn_kv_entry_place(place, &gn_replica_ticket(r)->space, e.key, gn_replica_crypto(r));
-    const enum gn_err err = gn_spaces_store_fail_on(gn_replica_store(r), gn_replica_retract(r, place));
-    gn_replica_absence(r)->withdrawn += err == GN_OK;
-    return err ? err : GN_E_STALE;
+    return gn_absence_withdraw(r, e.key);
 }
 
 /* A replica that is away itself has not received the entries that were written meanwhile. */
@@ -152,8 +156,6 @@ void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica
         config->history = (struct gn_kv_history){.forgotten = gn_absence_claim(r), .informed = informed_until(a)};
     config->history.shared = gn_replica_author(r)->shared_date;
     config->history.grace_ends = a->grace_ends;
-    config->screen = screen_entry;
-    config->screen_data = r;
 }
 
 /* A period that ends more than a week from now was started by a wrong clock. */
@@ -309,7 +311,7 @@ void gn_absence_tick(struct gn_replica *r, const struct gn_members *members)
         GN_LOG(
             gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.dropped",
             GN_F_ID("space", &gn_replica_ticket(r)->space), GN_F_U64("entries", a->withdrawn),
-            GN_F_STR("why", "this node was away for over 30 days, and the other members may have deleted these keys"));
+            GN_F_STR("why", "this node was away or was restored, and the other members may have deleted these keys"));
         a->withdrawn = 0;
         gn_replica_request_sync(r); /* A member may have an older entry for one of the keys. */
     }

@@ -15,8 +15,12 @@
 #include "node/spaces/replica/store.h"
 
 void gn_absence_load(struct gn_replica *r, const struct gn_members *members);
-/* Sets the fields `history` and `screen`. */
+/* Sets the field `history`. */
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r);
+/* Implements gn_kv_session_config.screen for a peer that has forgotten old deletions. */
+GN_MUST_CHECK enum gn_err gn_absence_screen(struct gn_replica *r, struct gn_slice bytes, gn_wall_s forgotten);
+/* Turns the stored value of `key`, which may have been deleted, into a conflict. Returns GN_E_STALE on success. */
+GN_MUST_CHECK enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_slice key);
 /* Returns the date of the latest forgotten deletion that a new session would state. */
 gn_wall_s gn_absence_claim(struct gn_replica *r);
 /* Returns true if the session's peer has forgotten deletions that this replica may have missed. */

@@ -7,6 +7,8 @@
 #include "node/spaces/write/author.h"
 #include "storage/spaces/lmdb_aux.h"
 
+#define WARN_INTERVAL GN_HOURS(24)
+
 static struct gn_space_aux_id displaced_id(struct gn_replica *r, enum gn_space_aux_kind kind,
                                            const uint8_t place[GN_KV_PLACE])
 {
@@ -81,6 +83,26 @@ static gn_wall_s listable_until(const struct gn_kv_entry *e)
     return e->expires == 0 || (e->flags & GN_KV_TOMBSTONE) ? gn_kv_entry_ends(e) : e->expires;
 }
 
+static void warn_of_eviction(struct gn_replica *r)
+{
+    if (gn_os_clock_now() < gn_replica_purge(r)->warn_after)
+        return;
+    gn_replica_purge(r)->warn_after = gn_os_clock_now() + WARN_INTERVAL;
+    GN_LOG(
+        gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.copies.evicted",
+        GN_F_ID("space", &gn_replica_ticket(r)->space),
+        GN_F_STR("why", "a store needs room, so a revocation may not restore the values that its writer has replaced"));
+}
+
+static enum gn_err remove_kept(struct gn_replica *r, enum gn_space_aux_kind kind, const uint8_t place[GN_KV_PLACE])
+{
+    const struct gn_space_aux_id id = displaced_id(r, kind, place);
+    const enum gn_err err = gn_lmdb_aux_remove(displaced_tables(r), &id);
+    if (!err && kind != GN_SPACE_AUX_FOREIGN)
+        warn_of_eviction(r);
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
+}
+
 enum gn_err gn_undo_store_keep(struct gn_replica *r, struct gn_replica_slot *slot, const struct gn_kv_entry *e)
 {
     if (gn_id_eq(&e->writer, &gn_replica_ticket(r)->space)) /* The owner's key is never retired. */
@@ -90,14 +112,17 @@ enum gn_err gn_undo_store_keep(struct gn_replica *r, struct gn_replica_slot *slo
     if (replaces_own ? is_same_write(e, &slot->entry) : !imitates && !keeps)
         return GN_OK;
     enum gn_err err = GN_OK;
-    if (keeps) {
+    const enum gn_space_aux_kind kind = replaces_own ? GN_SPACE_AUX_DISPLACED : GN_SPACE_AUX_REPLACED;
+    if (keeps && gn_spaces_store_needs_room(gn_replica_store(r))) {
+        warn_of_eviction(r);
+        err = remove_kept(r, kind, slot->place); /* An earlier copy would restore an outdated value. */
+    } else if (keeps) {
         const gn_wall_s ends = gn_os_clock_wall() + GN_KV_MARK_S;
         err = gn_lmdb_aux_put(
             displaced_tables(r),
-            &(struct gn_space_aux){
-                .id = displaced_id(r, replaces_own ? GN_SPACE_AUX_DISPLACED : GN_SPACE_AUX_REPLACED, slot->place),
-                .value = slot->entry.bytes,
-                .ends = replaces_own ? ends : gn_time_min(ends, listable_until(&slot->entry))});
+            &(struct gn_space_aux){.id = displaced_id(r, kind, slot->place),
+                                   .value = slot->entry.bytes,
+                                   .ends = replaces_own ? ends : gn_time_min(ends, listable_until(&slot->entry))});
     }
     if (!err && imitates)
         err = mark_foreign(r, slot->place, e);
@@ -118,13 +143,22 @@ bool gn_undo_store_find(struct gn_replica *r, struct gn_kv_entry *out, const uin
     return find_kept(r, out, GN_SPACE_AUX_DISPLACED, place);
 }
 
-enum gn_err gn_undo_store_discard_expired(struct gn_replica *r, const uint8_t place[GN_KV_PLACE], gn_wall_s wall)
+enum gn_err gn_undo_store_discard(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
 {
-    const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_DISPLACED, place);
-    struct gn_kv_entry own;
-    if (!gn_undo_store_find(r, &own, place) || listable_until(&own) > wall)
-        return GN_OK;
-    return gn_lmdb_aux_remove(displaced_tables(r), &id);
+    enum gn_err err = remove_kept(r, GN_SPACE_AUX_DISPLACED, place);
+    err = err ? err : remove_kept(r, GN_SPACE_AUX_REPLACED, place);
+    return err ? err : remove_kept(r, GN_SPACE_AUX_FOREIGN, place);
+}
+
+enum gn_err gn_undo_store_evict(struct gn_replica *r, size_t *removed, size_t limit)
+{
+    const size_t before = *removed;
+    const uint32_t space = gn_replica_groups(r)->number;
+    enum gn_err err = gn_lmdb_aux_drop(displaced_tables(r), removed, space, GN_SPACE_AUX_REPLACED, limit);
+    err = err ? err : gn_lmdb_aux_drop(displaced_tables(r), removed, space, GN_SPACE_AUX_DISPLACED, limit);
+    if (*removed > before)
+        warn_of_eviction(r);
+    return err;
 }
 
 enum gn_err gn_undo_store_list_other(struct gn_replica *r, const uint8_t place[GN_KV_PLACE],

@@ -106,7 +106,8 @@ struct gn_member {
     uint64_t pushed_part;
     bool knows_departure; /* push.c has notified the member that this node will not return. */
 
-    bool is_founder; /* first_sync.c has found the member running at its last count of the founders. */
+    bool is_founder;      /* first_sync.c has found the member running at its last count of the founders. */
+    uint64_t purge_round; /* The last round of this replica's purges (purge.h) that the member has confirmed. */
 
     struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
     bool is_awaited; /* That module still needs the member's report. Such members do not take each other's slots. */

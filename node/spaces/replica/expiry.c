@@ -5,11 +5,12 @@
 
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
+#include "node/spaces/conflicts/purge.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "storage/spaces/lmdb_aux.h"
 
 #define EXPIRY_CHECK GN_SECONDS(60)
-#define EXPIRY_CHECK_FULL GN_SECONDS(2)
+#define EXPIRY_CHECK_FULL GN_SECONDS(1)
 #define PAUSE_PER_KEPT_ROW \
     GN_MS(2)              /* Each pass reads the kept rows again, so this pause limits its share of the CPU. */
 #define REPORT_TIME_S 3U  /* The watches have this long to report an expired value before a full store discards it. */
@@ -139,6 +140,17 @@ static struct gn_replica *replica_numbered(const struct gn_spaces_store *store, 
     return r;
 }
 
+/* Returns true if a row is still needed. `r` is NULL for a record of a removal, and in a locked replica. */
+static bool keeps_row(struct gn_replica *r, struct gn_kv_entry *e, const struct removal *step,
+                      const struct gn_space_entry *row)
+{
+    const gn_wall_s reported = gn_time_sub(step->wall, REPORT_TIME_S);
+    const bool needs_room = step->needs_room && row->ends <= reported + GN_KV_MARK_S;
+    if (!r || gn_kv_entry_decode(e, row->bytes))
+        return row->ends > step->wall && !(row->removed && needs_room);
+    return gn_absence_keeps(r, e, step->wall, needs_room) && !gn_purge_examine(r, e, row->change, reported);
+}
+
 /* Discards the row at x->passed, unless its replica still needs it. */
 static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step, const struct gn_space_entry *row)
 {
@@ -146,8 +158,8 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     struct gn_replica *r = replica_numbered(x->store, x->passed.space);
     const bool is_early = row->ends > step->wall;
     struct gn_groups groups;
-    struct gn_kv_entry e;
-    if (r && !gn_kv_entry_decode(&e, row->bytes) ? gn_absence_keeps(r, &e, step->wall, step->needs_room) : is_early) {
+    struct gn_kv_entry e = {0};
+    if (keeps_row(r, &e, step, row)) {
         x->kept++;
         return GN_OK;
     }
@@ -155,15 +167,24 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     gn_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
     enum gn_err err = gn_groups_release(&groups, row->group, &row->hash);
     if (!err && r)
-        err = is_early ? gn_undo_store_discard_expired(r, row->place, step->wall) : gn_absence_forget(r, row);
-    if (!err && is_early && row->ends > x->cursor.ends) /* The watches have missed this expiry. */
-        err = gn_lmdb_space_forget(db, x->passed.space);
+        err = is_early ? gn_undo_store_discard(r, row->place) : gn_absence_forget(r, row);
+    if (!err && is_early && !(e.flags & GN_KV_TOMBSTONE) && row->ends > x->cursor.ends)
+        err = gn_lmdb_space_forget(db, x->passed.space); /* The watches have missed this expiry. */
     return err ? err : gn_lmdb_space_discard(db, x->passed.space, row->place);
+}
+
+/* Returns the last time in the expiry index at which a row may be discarded now. */
+static gn_wall_s end_of_pass(const struct gn_spaces_expiry *x, const struct removal *step)
+{
+    uint64_t purged_ms = step->needs_room ? gn_os_clock_wall_ms() : 0;
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+        purged_ms = gn_time_max(purged_ms, gn_kv_version_ms(gn_replica_purge(r)->latest));
+    return gn_time_max(step->wall, (purged_ms + GN_KV_DRIFT_MS) / 1000U + GN_KV_MARK_S);
 }
 
 static enum gn_err examine_rows(struct gn_spaces_expiry *x, struct removal *step)
 {
-    const gn_wall_s until = step->wall + (step->needs_room ? GN_KV_MARK_S - REPORT_TIME_S : 0);
+    const gn_wall_s until = end_of_pass(x, step);
     enum gn_err err = GN_OK;
     for (unsigned i = 0; i < EXPIRY_MAX && step->removed < step->limit && !err; i++) {
         struct gn_space_entry row;
@@ -189,12 +210,18 @@ static enum gn_err remove_auxiliary_records(struct gn_spaces_expiry *x, struct r
 /* Returns false if the next pass is not due yet. */
 static bool start_pass(struct gn_spaces_expiry *x)
 {
-    const gn_time_us pause = gn_spaces_store_is_full(x->store) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
-    if (x->pass_ended && gn_os_clock_now() - x->pass_ended < pause + x->kept * PAUSE_PER_KEPT_ROW)
+    const gn_time_us pause = gn_spaces_store_needs_room(x->store) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
+    bool is_due = !x->pass_ended || gn_os_clock_now() - x->pass_ended >= pause + x->kept * PAUSE_PER_KEPT_ROW;
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+        is_due |= gn_replica_purge(r)->needs_pass;
+    if (!is_due)
         return false;
     x->kept = 0;
-    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
-        gn_replica_absence(r)->overdue_bytes = 0;
+    x->has_freed = false;
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));) {
+        gn_replica_absence(r)->overdue_bytes = gn_replica_purge(r)->gain = 0;
+        gn_replica_purge(r)->needs_pass = false;
+    }
     return true;
 }
 
@@ -205,12 +232,15 @@ static void remove_expired(struct gn_spaces_expiry *x)
     if (x->passed.ends == 0 && !start_pass(x))
         return;
     (void)gn_spaces_store_commit(x->store);
+    gn_spaces_store_measure(x->store);
     struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
     step.limit = EXPIRY_MAX >> x->halvings;
     const struct gn_space_due from = x->passed;
     enum gn_err err = gn_lmdb_space_begin(db, true);
     if (!err)
         err = remove_auxiliary_records(x, &step);
+    for (struct gn_replica *r = NULL; !err && step.needs_room && (r = gn_spaces_store_next(x->store, r));)
+        err = gn_undo_store_evict(r, &step.removed, step.limit);
     if (!err)
         err = examine_rows(x, &step);
     if (!err && step.removed > 0)
@@ -221,11 +251,13 @@ static void remove_expired(struct gn_spaces_expiry *x)
         x->passed = from;
         return;
     }
-    if (err)
+    if (err && err != x->last_err)
         GN_LOG(x->env->log, GN_LOG_ERROR, "spaces.expire.failed", GN_F_ERR("err", err));
+    x->last_err = err;
+    x->has_freed |= !err && step.removed > 0;
     if (step.removed > 0)
-        gn_spaces_store_notify(x->store);                              /* This schedules a checkpoint. */
-    if (!err && step.removed > 0 && gn_spaces_store_is_full(x->store)) /* The refused entries may fit now. */
+        gn_spaces_store_notify(x->store);                                  /* This schedules a checkpoint. */
+    if (step.is_last && x->has_freed && gn_spaces_store_is_full(x->store)) /* The refused entries may fit now. */
         for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
             gn_replica_request_sync(r);
     if (err || step.is_last) {

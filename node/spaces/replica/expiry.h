@@ -15,6 +15,8 @@ struct gn_spaces_expiry {
     struct gn_spaces_store *store;
     struct gn_space_due passed; /* The last row that the current pass over the expiry index has examined, or zero. */
     uint64_t kept;              /* Number of rows that the current or last pass has kept. */
+    bool has_freed;             /* True if the current pass has removed anything. */
+    enum gn_err last_err;
     gn_time_us pass_ended;
     unsigned halvings; /* Number of times that a batch of this pass has not fitted into the reserve of a full store. */
     /* Position in the expiry index of the last key whose expiry was reported to watches. It is zero until it has

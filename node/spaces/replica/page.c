@@ -1,107 +1,159 @@
 /* node/spaces/replica/page.c - collects one page of keys and values. */
 #include "node/spaces/replica/page.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/os_clock.h"
 #include "base/utf8.h"
 
 #define VALUES_MAX 1048576U
+/* One turn passes hidden entries of this total size. Each entry also counts as ROW_COST bytes. */
+#define TURN_BYTES ((size_t)2 << 20U)
+#define ROW_COST 1024U
 
-struct collector {
-    struct gn_replica *replica;
-    gn_wall_s wall;
-    struct gn_api_kv_pair *items;
-    size_t limit;
-    struct gn_api_kv_page page;
-    struct gn_writer values; /* The values are copied, because each decryption reuses the same buffer. */
-    enum gn_err err;
+struct name_copy {
+    uint8_t bytes[GN_KV_ENTRY_KEY_MAX + 1U]; /* A longer prefix matches nothing either. */
+    size_t len;
 };
-
-/* Adds a key and its value to the page. Skips keys that are deleted, expired or not valid text. Returns false to
- * stop the iteration. */
-static bool collect_pair(void *data, const struct gn_space_entry *row)
-{
-    struct collector *c = data;
-    struct gn_kv_entry e;
-    const enum gn_err err = gn_replica_read(c->replica, &e, row);
-    if (err == GN_E_CORRUPT)
-        c->err = err;
-    if (err || !gn_kv_entry_is_live(&e, c->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
-        return !c->err;
-    c->page.more = c->page.len == c->limit || c->values.len + e.value.len > VALUES_MAX;
-    if (c->page.more)
-        return false;
-    c->items[c->page.len++] = (struct gn_api_kv_pair){.key = row->key,
-                                                      .value = gn_slice_of(c->values.data + c->values.len, e.value.len),
-                                                      .version = e.version,
-                                                      .expires = e.expires};
-    gn_writer_bytes(&c->values, e.value.data, e.value.len);
-    return true;
-}
-
-enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *alloc, struct gn_replica *replica,
-                           const struct gn_api_kv_list *req)
-{
-    struct collector c = {.replica = replica, .wall = gn_os_clock_wall(), .limit = req->limit};
-    c.items = gn_alloc_zeroed(alloc, 1, req->limit * sizeof *c.items + VALUES_MAX);
-    if (!c.items)
-        return GN_E_NO_MEMORY;
-    c.page.items = c.items;
-    gn_writer_init(&c.values, (uint8_t *)(c.items + req->limit), VALUES_MAX);
-    enum gn_err err = gn_replica_list(replica, req->prefix, req->after, collect_pair, &c);
-    if (!err)
-        err = c.err;
-    if (!err)
-        gn_api_done(call, &c.page);
-    gn_alloc_free(alloc, c.items);
-    return err;
-}
-
-/* ---- Keys without values ---- */
 
 struct listing {
+    struct gn_list_node node;
+    struct gn_api_call *call;
     struct gn_replica *replica;
-    const struct gn_api_kv_list *req;
-    struct gn_api_kv_entry *items;
-    size_t len;
+    struct name_copy prefix, after;
+    uint64_t cursor;
     gn_wall_s wall;
+    size_t len, limit, values_len, passed;
+    bool has_values, more;
     enum gn_err err;
+    struct gn_writer copies; /* Writes the keys and values to the memory after the items. */
+    void *items;
 };
 
+static void copy_name(struct name_copy *out, struct gn_slice name)
+{
+    out->len = name.len < sizeof out->bytes ? name.len : sizeof out->bytes;
+    if (out->len > 0)
+        memcpy(out->bytes, name.data, out->len);
+}
+
+static struct gn_slice copy_to_listing(struct listing *l, struct gn_slice bytes)
+{
+    gn_writer_bytes(&l->copies, bytes.data, bytes.len);
+    return gn_slice_of(l->copies.data + l->copies.len - bytes.len, bytes.len);
+}
+
+/* Adds a key to the page, unless it is deleted, expired or not valid text. Returns false to end the turn. */
 static bool list_entry(void *data, const struct gn_space_entry *row)
 {
     struct listing *l = data;
     struct gn_kv_entry e;
-    enum gn_err err = gn_replica_read(l->replica, &e, row);
-    if (err == GN_E_CORRUPT) {
+    const enum gn_err err = gn_replica_read(l->replica, &e, row);
+    if (err == GN_E_CORRUPT)
         l->err = err;
-        return false;
+    if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len)) {
+        copy_name(&l->after, row->key);
+        l->passed += row->bytes.len + ROW_COST;
+        return !l->err && l->passed < TURN_BYTES;
     }
-    /* Keys that are not valid text are stored and replicated, but are not listed. */
-    if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
-        return true;
-    if (l->len <= l->req->limit) /* Collect one extra item to find out whether there is another page. */
-        l->items[l->len++] =
-            (struct gn_api_kv_entry){.key = row->key, .version = e.version, .size = e.value.len, .expires = e.expires};
-    return l->len <= l->req->limit;
+    l->values_len += l->has_values ? e.value.len : 0;
+    l->more = l->len == l->limit || l->values_len > VALUES_MAX;
+    if (l->more)
+        return false;
+    const struct gn_slice key = copy_to_listing(l, row->key);
+    if (l->has_values)
+        ((struct gn_api_kv_pair *)l->items)[l->len++] = (struct gn_api_kv_pair){
+            .key = key, .value = copy_to_listing(l, e.value), .version = e.version, .expires = e.expires};
+    else
+        ((struct gn_api_kv_entry *)l->items)[l->len++] =
+            (struct gn_api_kv_entry){.key = key, .version = e.version, .size = e.value.len, .expires = e.expires};
+    return true;
 }
 
-enum gn_err gn_page_report_keys(struct gn_api_call *call, struct gn_replica *replica, const struct gn_api_kv_list *req)
+static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err err, const char *why)
 {
-    struct listing l = {.replica = replica, .req = req, .wall = gn_os_clock_wall()};
-    l.items = calloc(req->limit + 1U, sizeof *l.items);
-    enum gn_err err = l.items ? GN_OK : GN_E_NO_MEMORY;
-    if (!err)
-        err = gn_replica_list(replica, req->prefix, req->after, list_entry, &l);
-    if (!err)
-        err = l.err;
-    const size_t len = l.len < req->limit ? l.len : req->limit;
-    if (!err) /* The keys in `l.items` point into the store, and are valid until the next call to a store function. */
-        gn_api_done(call, &(struct gn_api_kv_entries){.items = l.items, .len = len, .more = l.len > len});
-    free(l.items);
-    return err;
+    const uint64_t outer = p->cursor;
+    p->cursor = l->cursor;
+    if (err)
+        gn_api_fail(l->call, err, *why ? why : NULL);
+    else if (l->has_values)
+        gn_api_done(l->call, &(struct gn_api_kv_page){.items = l->items, .len = l->len, .more = l->more});
+    else
+        gn_api_done(l->call, &(struct gn_api_kv_entries){.items = l->items, .len = l->len, .more = l->more});
+    p->cursor = outer;
+    gn_alloc_free(p->alloc, l);
+}
+
+static void continue_listing(struct gn_pages *p, struct listing *l)
+{
+    struct gn_spaces_store *store = gn_replica_store(l->replica);
+    (void)gn_spaces_store_commit(store);
+    l->cursor = gn_time_min(l->cursor, gn_spaces_store_cursor(store));
+    l->wall = gn_os_clock_wall();
+    l->passed = 0;
+    const enum gn_err err = gn_replica_list(l->replica, gn_slice_of(l->prefix.bytes, l->prefix.len),
+                                            gn_slice_of(l->after.bytes, l->after.len), list_entry, l);
+    if (err || l->err || l->passed < TURN_BYTES)
+        finish_listing(p, l, err ? err : l->err, gn_spaces_store_error(store));
+    else if (l->call->gone)
+        finish_listing(p, l, GN_E_CANCELLED, "");
+    else
+        gn_list_push_back(&p->waiting, &l->node);
+    if (!gn_list_is_empty(&p->waiting))
+        gn_alarm_within(&p->turn, GN_MS(1));
+}
+
+static void on_listing_turn(void *owner)
+{
+    struct gn_pages *p = owner;
+    struct gn_list_node *n = gn_list_pop_front(&p->waiting);
+    if (n)
+        continue_listing(p, GN_CONTAINER_OF(n, struct listing, node));
+}
+
+void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
+                  const struct gn_api_kv_list *req, bool has_values)
+{
+    uint64_t mark = 0;
+    /* A program that uses the library can pass any limit. */
+    const size_t limit = req->limit <= GN_API_KV_BATCH_MAX
+                             ? req->limit
+                             : (size_t)gn_time_min(req->limit, gn_replica_count(replica, &mark) + 1U);
+    const size_t items = limit * (has_values ? sizeof(struct gn_api_kv_pair) : sizeof(struct gn_api_kv_entry));
+    const size_t bytes = limit * GN_KV_ENTRY_KEY_MAX + (has_values ? VALUES_MAX : 0);
+    struct listing *l = gn_alloc_resize(p->alloc, NULL, sizeof *l + items + bytes);
+    if (!l) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *l = (struct listing){.call = call,
+                          .replica = replica,
+                          .cursor = UINT64_MAX,
+                          .limit = limit,
+                          .has_values = has_values,
+                          .items = l + 1};
+    gn_writer_init(&l->copies, (uint8_t *)l->items + items, bytes);
+    copy_name(&l->prefix, req->prefix);
+    copy_name(&l->after, req->after);
+    continue_listing(p, l);
+}
+
+void gn_page_cancel(struct gn_pages *p, const struct gn_replica *replica)
+{
+    GN_LIST_FOR_SAFE (n, after, &p->waiting) {
+        struct listing *l = GN_CONTAINER_OF(n, struct listing, node);
+        if (replica && l->replica != replica)
+            continue;
+        gn_list_remove(n);
+        finish_listing(p, l, GN_E_CLOSED, "the node is stopping, or is leaving the space");
+    }
+}
+
+void gn_page_init(struct gn_pages *p, const struct gn_spaces_env *env)
+{
+    *p = (struct gn_pages){.alloc = env->alloc, .cursor = UINT64_MAX};
+    gn_list_init(&p->waiting);
+    gn_alarm_init(&p->turn, env->group, on_listing_turn, p);
 }
 
 /* ---- Keys in the order of their hashes ---- */
@@ -117,11 +169,12 @@ enum gn_err gn_page_scan(struct gn_api_call *call, struct gn_replica *replica, c
     struct gn_kv_entry e;
     enum gn_err err;
     gn_store_u64(from, cursor << CURSOR_SHIFT);
-    for (size_t examined = 0; (err = gn_replica_next_row(replica, &row, from)) == GN_OK; examined++) {
+    for (size_t examined = 0, bytes = 0; (err = gn_replica_next_row(replica, &row, from)) == GN_OK; examined++) {
         const uint64_t previous = cursor;
         cursor = gn_load_u64(row.place) >> CURSOR_SHIFT;
-        if (examined >= req->limit && cursor != previous)
+        if ((examined >= req->limit || bytes >= TURN_BYTES) && cursor != previous)
             break;
+        bytes += row.bytes.len;
         err = gn_replica_read(replica, &e, &row);
         if (err == GN_E_CORRUPT)
             return err;

@@ -6,14 +6,23 @@
 #include "rpc/api/call.h"
 #include "rpc/api/kv_replica.h"
 
-/* Completes the API `call` with one page of keys and values (struct gn_api_kv_page). A page has at most req->limit
- * keys and 1 MiB of values. On failure, returns a database error or GN_E_NO_MEMORY, and leaves the call unfinished. */
-GN_MUST_CHECK enum gn_err gn_page_report(struct gn_api_call *call, const struct gn_alloc *alloc,
-                                         struct gn_replica *replica, const struct gn_api_kv_list *req);
-/* Works like gn_page_report, but finishes `call` with a struct gn_api_kv_entries, which has no values. */
-GN_MUST_CHECK enum gn_err gn_page_report_keys(struct gn_api_call *call, struct gn_replica *replica,
-                                              const struct gn_api_kv_list *req);
-/* Works like gn_page_report for the operation `kv_scan`. */
+/* The listings that have passed many deleted keys, and continue in later turns of the event loop. */
+struct gn_pages {
+    const struct gn_alloc *alloc;
+    struct gn_list waiting;
+    struct gn_alarm turn;
+    /* While a listing reports its result, the watch cursor from the start of that listing. Otherwise UINT64_MAX. */
+    uint64_t cursor;
+};
+
+void gn_page_init(struct gn_pages *p, const struct gn_spaces_env *env);
+/* Finishes `call`, now or later, with a struct gn_api_kv_entries of at most req->limit keys. With `has_values`, the
+ * result is a struct gn_api_kv_page with at most 1 MiB of values. */
+void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
+                  const struct gn_api_kv_list *req, bool has_values);
+/* Fails the waiting listings of `replica`, or all listings if that is NULL. */
+void gn_page_cancel(struct gn_pages *p, const struct gn_replica *replica);
+/* Serves the operation `kv_scan`. On failure, returns a database error, and leaves the call unfinished. */
 GN_MUST_CHECK enum gn_err gn_page_scan(struct gn_api_call *call, struct gn_replica *replica,
                                        const struct gn_api_kv_scan *req);
 

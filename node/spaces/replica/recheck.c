@@ -136,7 +136,7 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
     const bool is_erased = grant && (grant->seq & GN_KV_SEQ_ERASED);
     struct gn_kv_entry own;
     gn_replica_recheck(r)->dropped += !is_erased;
-    if (!gn_lmdb_space_is_tight(gn_spaces_store_db(gn_replica_store(r))) && gn_undo_store_find(r, &own, place) &&
+    if (!gn_spaces_store_needs_room(gn_replica_store(r)) && gn_undo_store_find(r, &own, place) &&
         gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer))
         return sign_with_current_key(r, &own);
     enum gn_err err = gn_replica_retract(r, place);

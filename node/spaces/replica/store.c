@@ -22,10 +22,11 @@
  */
 #define QUICK_COMMIT GN_MS(5)
 #define PAUSE_MAX GN_MS(50)
-/* An estimate of the bytes that a deletion adds. Deleting smaller values would use up the reserve, and the node could
- * then no longer leave the space. */
+/* An estimate of the bytes that a deletion adds. On a full disk, deleting smaller values would use up the reserve, and
+ * the node could then no longer leave the space. */
 #define DELETION_COST 256U
 #define FULL_FOR GN_MINUTES(5) /* The store counts as full for this long after a batch has found no room. */
+#define FULL_LOG_INTERVAL GN_MINUTES(1)
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
 #define SMALL_BATCH_BYTES 65536U /* The `committing` callback is called only for batches of up to this size. */
@@ -53,6 +54,7 @@ struct gn_replica {
     struct gn_replica_recheck check;
     struct gn_replica_older older;
     struct gn_replica_absence absence;
+    struct gn_replica_purge purge;
     struct gn_groups groups;
     struct gn_conflict_store losers;
     bool news;
@@ -75,7 +77,9 @@ struct gn_spaces_store {
     bool watched;
     uint64_t lost;
     enum gn_err why_lost;
-    gn_time_us full_until;
+    gn_time_us full_until, log_full_after;
+    bool is_crowded;
+    char why_full[GN_LMDB_STORE_WHY_MAX];
     enum gn_err why_last; /* Result of the last batch. */
     /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
      * on a slow disk. */
@@ -117,17 +121,21 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
     s->batch_is_atomic = false;
     s->why_last = err;
     s->lost += err != GN_OK;
-    if (err == GN_E_NO_SPACE)
-        s->full_until = gn_os_clock_now() + FULL_FOR;
-    if (err) {
-        GN_LIST_FOR (n, &s->replicas) {
-            gn_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
-            gn_conflict_store_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
-        }
-        s->why_lost = err;
-        GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
-               GN_F_STR("why", gn_lmdb_space_error(s->db)));
+    if (!err)
+        return;
+    GN_LIST_FOR (n, &s->replicas) {
+        gn_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
+        gn_conflict_store_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
     }
+    s->why_lost = err;
+    if (err == GN_E_NO_SPACE) {
+        s->full_until = gn_os_clock_now() + FULL_FOR;
+        if (gn_os_clock_now() < s->log_full_after)
+            return;
+        s->log_full_after = gn_os_clock_now() + FULL_LOG_INTERVAL;
+    }
+    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
+           GN_F_STR("why", gn_spaces_store_error(s)));
 }
 
 enum gn_err gn_spaces_store_fail_on(struct gn_spaces_store *s, enum gn_err err)
@@ -156,6 +164,8 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
         return err;
     err = gn_lmdb_space_commit(s->db);
     decide_batch(s, err);
+    if (!err)
+        gn_spaces_store_measure(s);
     const gn_time_us ended = gn_os_clock_now();
     /* A checkpoint slows the disk only briefly, and a pause would double the delay that it causes. */
     const gn_time_us pause_max = gn_lmdb_space_is_busy(s->db) ? 0 : PAUSE_MAX;
@@ -231,7 +241,12 @@ bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
 
 bool gn_spaces_store_needs_room(const struct gn_spaces_store *s)
 {
-    return gn_spaces_store_is_full(s) || gn_lmdb_space_is_tight(s->db);
+    return s->is_crowded || gn_spaces_store_is_full(s);
+}
+
+void gn_spaces_store_measure(struct gn_spaces_store *s)
+{
+    s->is_crowded = gn_lmdb_space_is_crowded(s->db);
 }
 
 bool gn_spaces_store_in_batch(const struct gn_spaces_store *s)
@@ -424,7 +439,11 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
 size_t gn_replica_deletion_gain(struct gn_replica *r, struct gn_slice key)
 {
     struct gn_kv_entry e;
-    return gn_spaces_store_needs_room(r->store) && gn_replica_find(r, &e, key) == GN_OK ? e.value.len : 0;
+    if (!gn_spaces_store_is_full(r->store) && !gn_lmdb_space_is_tight(r->store->db))
+        return 0;
+    if (!gn_lmdb_space_is_disk_full(r->store->db))
+        return DELETION_COST; /* A purge frees the room of the tombstone. */
+    return gn_replica_find(r, &e, key) == GN_OK ? e.value.len : 0;
 }
 
 unsigned gn_replica_make_room(struct gn_replica *r, size_t len, size_t gain)
@@ -782,6 +801,11 @@ struct gn_replica_absence *gn_replica_absence(struct gn_replica *r)
     return &r->absence;
 }
 
+struct gn_replica_purge *gn_replica_purge(struct gn_replica *r)
+{
+    return &r->purge;
+}
+
 struct gn_groups *gn_replica_groups(struct gn_replica *r)
 {
     return &r->groups;
@@ -1096,9 +1120,22 @@ bool gn_spaces_store_is_open(const struct gn_spaces_store *s)
     return s->db != NULL;
 }
 
-const char *gn_spaces_store_error(const struct gn_spaces_store *s)
+const char *gn_spaces_store_error(struct gn_spaces_store *s)
 {
-    return s->db ? gn_lmdb_space_error(s->db) : "";
+    const char *why = s->db ? gn_lmdb_space_error(s->db) : "";
+    for (struct gn_replica *r = NULL; *why && s->why_last == GN_E_NO_SPACE && (r = gn_spaces_store_next(s, r));) {
+        char member[GN_ID_TEXT_LEN + 1U], space[GN_ID_TEXT_LEN + 1U];
+        if (gn_id_is_zero(&r->purge.awaited))
+            continue;
+        gn_id_print(member, &r->purge.awaited);
+        gn_id_print(space, &r->ticket.space);
+        (void)snprintf(s->why_full, sizeof s->why_full,
+                       "%.80s. Deleted keys of the space %.8s use room until member %.8s confirms them. Start or "
+                       "upgrade that member, or run 'kv space forget'",
+                       why, space, member);
+        return s->why_full;
+    }
+    return why;
 }
 
 void gn_spaces_store_trim(struct gn_spaces_store *s)

@@ -52,7 +52,7 @@ void gn_spaces_store_free(struct gn_spaces_store *s); /* `s` may be NULL. */
 GN_MUST_CHECK enum gn_err gn_spaces_store_open(struct gn_spaces_store *s, char why[GN_LMDB_STORE_WHY_MAX]);
 bool gn_spaces_store_is_open(const struct gn_spaces_store *s);
 /* Returns the details of the last error. Never returns NULL. */
-const char *gn_spaces_store_error(const struct gn_spaces_store *s);
+const char *gn_spaces_store_error(struct gn_spaces_store *s);
 void gn_spaces_store_trim(struct gn_spaces_store *s);
 /* Returns the replica that follows `after`, or the first replica if `after` is NULL. Returns NULL after the last
  * replica. */
@@ -206,7 +206,7 @@ GN_MUST_CHECK enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_ent
  * a value that does not fit would roll them back. */
 #define GN_REPLICA_FREES_SPACE 2U
 
-/* Returns the size of the value of the stored key `key`, or 0 unless the store is nearly full. */
+/* Estimates the bytes that deleting `key` frees. Returns 0 unless the store is nearly full. */
 size_t gn_replica_deletion_gain(struct gn_replica *r, struct gn_slice key);
 /* Commits the open batch unless `len` more entries fit into it. Call this before conditions are checked, so that no
  * condition depends on a write that is rolled back afterwards. `gain` is the sum of gn_replica_deletion_gain if all
@@ -232,6 +232,8 @@ GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, u
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
 /* Returns true if the store is full or nearly full. */
 bool gn_spaces_store_needs_room(const struct gn_spaces_store *s);
+/* Updates that state, as each commit of a batch does. */
+void gn_spaces_store_measure(struct gn_spaces_store *s);
 /* Opens a batch for one write that frees space, and that is therefore allowed when the store is full. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve_urgent(struct gn_replica *r);
 /* Stores an encoded entry in `slot`. An entry of format 2 must have the position `index` in the open group, unless the
@@ -314,6 +316,22 @@ struct gn_replica_absence {
     uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
     unsigned syncs;         /* Number of open syncs, which sync.c counts. */
 };
+/* The state of purge.c for one replica. */
+struct gn_replica_purge {
+    struct gn_kv_purge dates;
+    uint64_t latest;                    /* The latest date of any member's purge. */
+    uint64_t change;                    /* The last change before the running purge. */
+    uint64_t finished, finished_change; /* The date and that change for the last finished purge of this run. */
+    uint64_t round;
+    gn_time_us round_at, next_at;
+    struct gn_id awaited; /* A member that has not confirmed the round, or zero. */
+    uint64_t gain;        /* The bytes that a purge would free, as far as the current pass of expiry.c has counted. */
+    uint64_t replacing;   /* Counts the received deletions up to `latest` that have found an older entry. */
+    bool needs_room, must_follow; /* The two reasons to start a purge. */
+    bool needs_pass;              /* True if expiry.c should start a pass now. */
+    gn_time_us warn_after;        /* Limits the rate of the warnings of undo_store.c. */
+};
+struct gn_replica_purge *gn_replica_purge(struct gn_replica *r);
 struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */
 void gn_replica_renew_author(struct gn_replica *r);

@@ -13,6 +13,7 @@
 /* Maximum number of changes that are read or sent in one loop iteration, for the watches that are up to date and again
  * for the other watches. */
 #define WORK_TURN 10000U
+#define BYTES_PER_WORK 512U /* A large entry counts as several changes. */
 #define BUCKETS 4096U
 /* The prefixes are hashed with FNV-1a, because one pass over a key then gives the hashes of all its prefixes. */
 #define FNV_BASIS 2166136261U
@@ -201,6 +202,7 @@ static bool dispatch_change(void *data, const struct gn_space_entry *row)
         hash = len < row->key.len ? extend_hash(hash, row->key.data[len]) : hash;
     }
     all->delivered = row->change;
+    all->work += row->bytes.len / BYTES_PER_WORK;
     return ++all->work < WORK_TURN;
 }
 
@@ -241,6 +243,7 @@ static bool read_for_watch(void *data, const struct gn_space_entry *row)
         w->paused = !send_change(w, &change);
     else
         w->cursor = row->change;
+    w->all->work += row->bytes.len / BYTES_PER_WORK;
     w->paused = w->paused || ++w->all->work >= WORK_TURN;
     return !w->paused;
 }

@@ -83,7 +83,7 @@ static bool has_refused_entries(const struct gn_members *members)
     return why == GN_KV_REFUSED_SPACE;
 }
 
-bool gn_first_sync_is_full(const struct gn_first_sync *f)
+static bool lacks_room(const struct gn_first_sync *f)
 {
     return f->was_full || gn_members_why_incomplete(f->members) == GN_KV_REFUSED_SPACE;
 }
@@ -92,7 +92,7 @@ bool gn_first_sync_is_full(const struct gn_first_sync *f)
 static enum gn_err save_refusal(struct gn_first_sync *f, const struct gn_id *member)
 {
     uint8_t note[GN_ID_BYTES + 1U] = {[GN_ID_BYTES] = 1};
-    const bool was_full = member && gn_first_sync_is_full(f);
+    const bool was_full = member && lacks_room(f);
     if (member)
         memcpy(note, member->b, GN_ID_BYTES);
     enum gn_err err =
@@ -121,7 +121,7 @@ static void track_refusal(struct gn_first_sync *f)
         if (!is_decisive || m->synced_at <= f->tracked_at)
             continue;
         f->tracked_at = m->synced_at;
-        if (is_refusing != is_saved || gn_first_sync_is_full(f) != f->was_full)
+        if (is_refusing != is_saved || lacks_room(f) != f->was_full)
             (void)!save_refusal(f, is_refusing ? &m->id : NULL);
         return;
     }
@@ -172,10 +172,22 @@ void gn_first_sync_set_leaving(struct gn_first_sync *f, bool is_leaving)
     enter_phase(f, f->phase);
 }
 
+static const char *why_behind(const struct gn_first_sync *f)
+{
+    if (lacks_room(f))
+        return "the disk is full or spaces-max is reached";
+    return has_refused_entries(f->members) || !gn_id_is_zero(&f->refused)
+               ? "the members' clocks differ by more than 5 minutes"
+               : NULL;
+}
+
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
-    return (struct gn_api_replica_state){
-        .incomplete = f->phase != COMPLETE, .offline = f->phase == OFFLINE, .cursor = gn_spaces_store_cursor(f->store)};
+    return (struct gn_api_replica_state){.incomplete = f->phase != COMPLETE,
+                                         .offline = f->phase == OFFLINE,
+                                         .is_full = lacks_room(f),
+                                         .behind = why_behind(f),
+                                         .cursor = gn_spaces_store_cursor(f->store)};
 }
 
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
@@ -191,9 +203,9 @@ bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
     return false;
 }
 
-bool gn_first_sync_has_refused(const struct gn_first_sync *f)
+bool gn_first_sync_is_refusing(const struct gn_first_sync *f)
 {
-    return has_refused_entries(f->members) || !gn_id_is_zero(&f->refused);
+    return has_refused_entries(f->members);
 }
 
 bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members)

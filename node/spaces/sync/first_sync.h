@@ -42,10 +42,9 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 
 /* Returns true while a replica that was complete at the node's start may be receiving the writes that it has missed. */
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f);
-/* Returns true if the replica lacks entries that it has refused, because it was full or because of their dates. */
-bool gn_first_sync_has_refused(const struct gn_first_sync *f);
-/* Returns true if the replica lacks entries because the store was full, even if the node has restarted since. */
-bool gn_first_sync_is_full(const struct gn_first_sync *f);
+/* Returns true if the replica has refused entries in its last sync with a member, for lack of space or for their dates.
+ */
+bool gn_first_sync_is_refusing(const struct gn_first_sync *f);
 /* Returns true if this node's replica is known to lack entries, so that it must not complete another replica. */
 bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct gn_members *members);
 /* Returns true if the finished `session` with `peer` must not count as a first sync. May schedule another sync. */

@@ -5,6 +5,7 @@
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/conflicts.h"
+#include "node/spaces/conflicts/purge.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "node/spaces/members/old_releases.h"
 #include "node/spaces/rekey/revoked_writers.h"
@@ -31,8 +32,8 @@ static enum gn_err more_serious(enum gn_err a, enum gn_err b)
     return severity_of(a) > severity_of(b) ? a : b;
 }
 
-static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
-                               const struct gn_id *hash)
+static enum gn_err judge_by_rank(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
+                                 const struct gn_id *hash)
 {
     enum gn_err err = gn_kv_entry_decode(&c->entry, in->item.entries[index]);
     if (!err)
@@ -55,10 +56,34 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
     return err == GN_E_PERMISSION && adopts && gn_replica_inherits_from(r, &c->entry.writer) ? GN_OK : err;
 }
 
+/* Also applies the rules for the entries that are older than a purge. */
+static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
+                               const struct gn_id *hash)
+{
+    const struct gn_kv_purge dates = gn_purge_dates(r);
+    c->slot.found = false;
+    const enum gn_err err = judge_by_rank(r, c, in, index, hash);
+    if (c->slot.found) {
+        gn_replica_purge(r)->replacing += err != GN_E_STALE && gn_purge_covers(&c->entry, gn_replica_purge(r)->latest);
+        /* A writer that has purged a tombstone cannot name it when it creates the key again. */
+        c->slot.is_seen =
+            gn_purge_covers(err ? &c->entry : &c->slot.entry, gn_time_max(dates.purged, dates.confirmed_to));
+    }
+    if (err || c->slot.found || c->entry.version > dates.purged)
+        return err;
+    if (gn_purge_covers(&c->entry, dates.purged))
+        return GN_E_EXPIRED;
+    return in->old_values == GN_INTAKE_OLD_STORED   ? GN_OK
+           : in->old_values == GN_INTAKE_OLD_LISTED ? GN_E_STALE
+                                                    : GN_E_NOT_FOUND;
+}
+
 /* Returns true if the entry is stale, but should be kept as a conflict. `verdict` is the result of judge_entry. */
 static bool is_late_loser(struct gn_replica *r, const struct candidate *c, enum gn_err verdict)
 {
-    return verdict == GN_E_STALE && gn_conflict_store_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
+    if (verdict != GN_E_STALE || !c->slot.found)
+        return verdict == GN_E_STALE;
+    return !c->slot.is_seen && gn_conflict_store_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
            gn_kv_writers_check(gn_replica_writers(r), &c->entry.writer, c->entry.version) == GN_OK;
 }
 
@@ -79,20 +104,20 @@ enum gn_err gn_intake_weigh(struct gn_replica *r, const struct gn_intake *in)
     return result;
 }
 
-/* Returns true if the item has only tombstones, and `first` replaces a larger entry. */
-static bool frees_space(const struct gn_intake *in, const struct candidate *first)
+/* Returns true if the entry deletes a stored entry, and may therefore use the reserve of a full store. */
+static bool frees_space(struct gn_replica *r, const struct candidate *c)
 {
-    struct gn_kv_entry e;
-    bool frees = first->slot.found && first->slot.entry.bytes.len > first->entry.bytes.len;
-    for (unsigned i = 0; i < in->item.proof.size && frees; i++)
-        frees = in->item.entries[i].len == 0 ||
-                (gn_kv_entry_decode(&e, in->item.entries[i]) == GN_OK && (e.flags & GN_KV_TOMBSTONE));
-    return frees;
+    if (!c->slot.found || gn_kv_entry_is_live(&c->entry, gn_os_clock_wall()))
+        return false;
+    return gn_lmdb_space_is_disk_full(gn_spaces_store_db(gn_replica_store(r)))
+               ? c->entry.bytes.len < c->slot.entry.bytes.len
+               : c->entry.value.len <= c->slot.entry.value.len;
 }
 
 static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, const struct gn_intake *in,
-                                   unsigned index, const struct gn_id *leaves)
+                                   unsigned index, const struct gn_id *leaves, unsigned flags)
 {
+    const bool is_seen = c->slot.is_seen;
     if (in->adopts_until) {
         enum gn_err err = gn_replica_reserve(r, 1, 0);
         err = err ? err : gn_replica_lookup(r, &c->slot, c->entry.key);
@@ -103,9 +128,7 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
     /* The first entry reserves room for all, so that no commit separates the entries from their record. */
     enum gn_err err = GN_OK;
     if (in->stored == 0)
-        err = gn_replica_reserve(
-            r, in->item.len,
-            gn_spaces_store_is_full(gn_replica_store(r)) && frees_space(in, c) ? GN_REPLICA_FREES_SPACE : 0U);
+        err = gn_replica_reserve(r, in->item.len, flags);
     if (!err && in->stored == 0 && in->item.is_group)
         err = gn_spaces_store_fail_on(gn_replica_store(r),
                                       gn_groups_receive(gn_replica_groups(r), &in->item.proof, leaves));
@@ -113,6 +136,7 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
         err = gn_replica_lookup(r, &c->slot, c->entry.key);
     if (!err)
         err = gn_undo_store_keep(r, &c->slot, &c->entry);
+    c->slot.is_seen = is_seen;
     return err ? err : gn_replica_put(r, &c->slot, &c->entry, &leaves[index], index);
 }
 
@@ -128,7 +152,8 @@ static enum gn_err keep_late_losers(struct gn_replica *r, const struct gn_intake
     return err;
 }
 
-enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
+/* With GN_REPLICA_FREES_SPACE, skips the entries that free no space. */
+static enum gn_err store_entries(struct gn_replica *r, struct gn_intake *in, unsigned flags)
 {
     struct gn_id leaves[GN_KV_GROUP_MAX];
     enum gn_err result = GN_E_STALE;
@@ -136,12 +161,13 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
     uint64_t losers = 0, latest = 0;
     in->stored = 0;
     gn_kv_item_hash(&in->item, leaves, gn_replica_crypto(r));
-    (void)gn_replica_make_room(r, in->item.len, 0);
     for (unsigned i = 0; i < in->item.proof.size && gn_kv_refusal_of(result) != GN_KV_REFUSED_SPACE; i++) {
         struct candidate c;
         if (in->item.entries[i].len == 0)
             continue;
         enum gn_err err = judge_entry(r, &c, in, i, &leaves[i]);
+        if (flags && (err || !frees_space(r, &c)))
+            continue;
         const bool is_loser = is_late_loser(r, &c, err);
         /* The signature is verified only if an entry is acceptable, so that a duplicate costs little. */
         if ((!err || is_loser) && !is_verified &&
@@ -150,7 +176,7 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
         is_verified |= !err || is_loser;
         losers |= (uint64_t)is_loser << i;
         if (!err)
-            err = store_candidate(r, &c, in, i, leaves);
+            err = store_candidate(r, &c, in, i, leaves, flags);
         in->stored += !err;
         latest = !err && c.entry.version > latest ? c.entry.version : latest;
         result = more_serious(result, err);
@@ -160,6 +186,25 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
         gn_old_releases_received_group(r, &in->item.writer);
     const enum gn_err err = gn_kv_refusal_of(result) == GN_KV_REFUSED_SPACE ? GN_OK : keep_late_losers(r, in, losers);
     return err ? err : result;
+}
+
+enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
+{
+    enum gn_err result = GN_E_STALE;
+    in->stored = 0;
+    /* The deletions get a batch of their own, because an entry that does not fit would roll them back. */
+    const bool was_full = gn_spaces_store_is_full(gn_replica_store(r));
+    if (was_full)
+        result = store_entries(r, in, GN_REPLICA_FREES_SPACE);
+    const size_t deletions = in->stored;
+    if (deletions == in->item.len || gn_kv_refusal_of(result) != GN_KV_REFUSALS)
+        return result;
+    (void)gn_replica_make_room(r, in->item.len, 0);
+    const enum gn_err err = store_entries(r, in, 0);
+    in->stored += deletions;
+    if (gn_kv_refusal_of(err) == GN_KV_REFUSED_SPACE && !was_full)
+        gn_replica_purge(r)->replacing++; /* The remaining entries were not examined. */
+    return more_serious(result, err);
 }
 
 enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice item, bool is_verified)

@@ -14,6 +14,7 @@
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/conflicts.h"
+#include "node/spaces/conflicts/purge.h"
 #include "node/spaces/members/old_releases.h"
 #include "node/spaces/members/pings.h"
 #include "node/spaces/replica/dates.h"
@@ -111,8 +112,13 @@ struct exchange {
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
     uint8_t *out;
-    gn_wall_s claim;       /* The result of gn_absence_claim when the session was opened. */
-    uint64_t taken_before; /* The value of space->taken at that time. */
+    gn_wall_s claim;                 /* The result of gn_absence_claim when the session was opened. */
+    uint64_t taken_before;           /* The value of space->taken at that time. */
+    uint64_t purge_round, replacing; /* The values in struct gn_replica_purge at that time. */
+    bool lacked_entries;             /* True if this replica was incomplete or behind at that time. */
+    bool has_skipped;                /* True if this node has an entry that it could not offer. */
+    bool has_withdrawn;              /* True if a missed purge has turned an entry into a conflict. */
+    struct gn_id writer;             /* The key that the peer has proved in this session, or zero. */
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -238,6 +244,64 @@ static void end_needless_exchanges(const struct exchange *m)
     }
 }
 
+/* ---- Purges ---- */
+
+static bool is_valid_writer(const struct gn_kv_writers *writers, const struct gn_id *key)
+{
+    return !gn_kv_writers_is_frozen(writers, key) && !gn_kv_writers_is_retired(writers, key) &&
+           gn_kv_writers_check(writers, key, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_OK;
+}
+
+/* Returns the date of the peer's last purge, or 0. That date can remove entries, so only a writer is believed. */
+static uint64_t purged_by_peer(const struct exchange *m)
+{
+    struct gn_replica *r = m->space->replica;
+    const uint64_t purged = gn_kv_session_peer_purge(m->session).purged;
+    return purged > 0 && !gn_replica_losers(r)->is_reserved && is_valid_writer(gn_replica_writers(r), &m->writer)
+               ? purged
+               : 0;
+}
+
+static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s forgotten)
+{
+    struct exchange *m = exchange;
+    struct gn_replica *r = m->space->replica;
+    const uint64_t purged = purged_by_peer(m);
+    struct gn_kv_entry e;
+    if (!gn_purge_has_missed(gn_purge_dates(r), purged) || gn_kv_entry_decode(&e, bytes) || e.version > purged)
+        return forgotten > 0 ? gn_absence_screen(r, bytes, forgotten) : GN_OK;
+    /* A tombstone waits for the next sync, because the values of its group would be withdrawn with it. */
+    const bool is_live = gn_kv_entry_is_live(&e, gn_os_clock_wall());
+    m->has_skipped |= !is_live;
+    m->has_withdrawn |= is_live;
+    return is_live ? gn_absence_withdraw(r, e.key) : GN_E_STALE;
+}
+
+/* A reader must not undo a deletion, but may refill a replica that lacks entries. */
+static enum gn_intake_old treatment_of_old_values(const struct exchange *m)
+{
+    struct gn_replica *r = m->space->replica;
+    if (m->is_push || gn_purge_dates(r).purged == 0)
+        return GN_INTAKE_OLD_REFUSED;
+    return !gn_purge_has_missed(gn_kv_session_peer_purge(m->session), gn_purge_dates(r).purged) &&
+                   (m->lacked_entries || is_valid_writer(gn_replica_writers(r), &m->writer))
+               ? GN_INTAKE_OLD_STORED
+               : GN_INTAKE_OLD_LISTED;
+}
+
+/* A replica that has refused entries confirms too, if none of the deletions has found an entry to replace. */
+static void confirm_purge(const struct exchange *m)
+{
+    struct gn_replica *r = m->space->replica;
+    const struct gn_kv_purge peer = gn_kv_session_peer_purge(m->session);
+    bool has_refused = false;
+    for (unsigned i = 0; i < GN_KV_REFUSALS; i++)
+        has_refused |= gn_kv_session_result(m->session)->refused[i] > 0;
+    const bool may_keep_deleted = has_refused && m->replacing != gn_replica_purge(r)->replacing;
+    gn_purge_follow(r, peer);
+    gn_kv_session_confirm(m->session, !may_keep_deleted && gn_purge_confirm(r, peer));
+}
+
 /* ---- Ending an exchange ---- */
 
 /* Frees the exchange if its stream is closed and none of its batches is being verified. */
@@ -313,6 +377,21 @@ static void note_informed(const struct exchange *m)
     }
 }
 
+static void note_purges(const struct exchange *m)
+{
+    struct gn_sync_space *sp = m->space;
+    struct gn_member *member = gn_members_record(sp->members, &m->peer.id);
+    if (member && gn_kv_session_is_confirmed(m->session) && !m->has_skipped) {
+        member->purge_round = m->purge_round;
+        gn_alarm_within(m->sync->env->tick, GN_SPACES_SOON);
+    }
+    /* A replica that has missed a purge syncs again until it has nothing to withdraw, because a batch can fail. */
+    if (gn_purge_has_missed(gn_purge_dates(sp->replica), purged_by_peer(m)) && (m->has_withdrawn || has_overlapped(m)))
+        gn_members_want(sp->members, &m->peer.id, false);
+    else
+        (void)gn_purge_adopt(sp->replica, purged_by_peer(m)); /* After an error, the next sync tries again. */
+}
+
 static void note_completed(struct exchange *m)
 {
     uint64_t mark = 0;
@@ -333,6 +412,8 @@ static void note_completed(struct exchange *m)
         gn_members_note_has(m->space->members, &m->peer.id, m->change);
     if (!sync.cut && !m->refused && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
         note_informed(m);
+    if (!sync.cut && !m->space->leaving)
+        note_purges(m);
     gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
 }
 
@@ -423,6 +504,11 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
         config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
         config->releases = gn_old_releases_encode(sp->members, m->releases, false);
     }
+    if (!m->is_push && gn_spaces_store_needs_room(s->store))
+        (void)gn_spaces_store_commit(s->store); /* A confirmation must not rely on a batch that may fail. */
+    config->purge = gn_purge_dates(sp->replica);
+    config->screen = screen_entry;
+    config->screen_data = m;
     m->out = gn_alloc_resize(s->env->alloc, NULL, OUT_BYTES);
     enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
     if (err)
@@ -435,6 +521,9 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     m->claim = gn_absence_claim(sp->replica);
     gn_replica_absence(sp->replica)->syncs += !m->is_push;
     m->taken_before = sp->taken;
+    m->purge_round = gn_replica_purge(sp->replica)->round;
+    m->replacing = gn_replica_purge(sp->replica)->replacing;
+    m->lacked_entries = config->is_incomplete;
     sp->held++;
     return GN_OK;
 }
@@ -475,10 +564,10 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     const struct gn_replica *replica = m->space->replica;
     const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
     const bool has_withheld = gn_kv_session_has_withheld(m->session);
-    const bool has_skipped = gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
-    m->refused = has_withheld || has_skipped;
+    m->has_skipped |= gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
+    m->refused = has_withheld || m->has_skipped;
     m->refused_revoked = result->refused[GN_KV_REFUSED_REVOKED] > 0;
-    if (has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
+    if (m->has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
         set_space_problem(m->space, "spaces.refused",
                           "this node has unsent writes, and a rekey has ended its write ticket. Join with a new one");
     for (size_t i = 0; i < GN_KV_REFUSALS; i++) {
@@ -522,6 +611,7 @@ static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in
 {
     const enum gn_err err = gn_kv_item_decode(&in->item, item);
     in->shared_date = gn_kv_session_peer_history(m->session).shared;
+    in->old_values = treatment_of_old_values(m);
     in->adopts_until = err ? 0 : gn_revocations_collects_until(m->space->revocations, &in->item.writer, &m->peer.id);
     return err;
 }
@@ -672,6 +762,7 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
             note_hello(m, event);
         return;
     case GN_KV_EVENT_CLOCK:
+        m->writer = event->writer;
         gn_members_set_writer(m->space->members, &m->peer.id, &event->writer);
         note_clock(m, event);
         return;
@@ -688,6 +779,7 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         gn_old_releases_merge(m->space->replica, m->space->members, &event->release);
         return;
     case GN_KV_EVENT_ENTRY:
+        gn_purge_follow(m->space->replica, gn_kv_session_peer_purge(m->session));
         gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
         if (m->is_push && gn_slice_eq(event->entry, gn_slice_str(GN_PUSHES_DEPARTURE)))
             note_departure(m);
@@ -728,6 +820,8 @@ static void commit_before_ack(struct exchange *m)
         gn_kv_session_lost(m->session, m->taken > 0 ? (uint32_t)m->taken : 1U);
     }
     m->lost = lost;
+    if (!m->is_push && is_exchange_active(m))
+        confirm_purge(m);
 }
 
 /* Returns true if the sync with a member of an older release should pause, because this node is about to have its

@@ -554,6 +554,11 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
     return sp->is_public;
 }
 
+uint64_t gn_announce_published(const struct gn_announce_space *sp)
+{
+    return sp->is_public && gn_replica_ticket(sp->replica)->is_owner ? sp->dht_cursor : UINT64_MAX;
+}
+
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
                        const struct gn_api_kv_watch *req, bool marks)
 {
