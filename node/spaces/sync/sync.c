@@ -43,6 +43,7 @@
  * second. */
 #define CATCH_UP_RATE_MIN 100U
 #define DIAL_MAX GN_SECONDS(45)
+#define LOG_INTERVAL GN_MINUTES(1)
 /* A member of an older release waits at most this long while this node signs its grouped entries again. */
 #define CONVERSION_WAIT GN_SECONDS(5)
 /* A group with this many entries is not given to a worker, because storing it takes longer than verifying it. */
@@ -72,6 +73,8 @@ struct gn_sync_space {
     unsigned held; /* Number of sync streams that refer to this space. */
     bool leaving;
     char problem[160];
+    const char *logged; /* The last problem that was logged. */
+    gn_time_us logged_at;
     char store_problem[160]; /* The reason why this node last failed to store received entries. */
     uint64_t taken;          /* Number of entries that all syncs have stored, excluding pushes. */
 };
@@ -123,9 +126,13 @@ struct exchange {
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
 {
-    if (strcmp(sp->problem, text) != 0) /* Log a problem once, instead of in every session. */
+    /* A problem is logged when it starts. With one troubled and one healthy member, that is every other sync. */
+    if (strcmp(sp->problem, text) != 0 && (text != sp->logged || gn_os_clock_now() - sp->logged_at >= LOG_INTERVAL)) {
         GN_LOG(sp->sync->env->log, GN_LOG_WARN, event, GN_F_ID("space", &gn_replica_ticket(sp->replica)->space),
                GN_F_STR("what", text));
+        sp->logged = text;
+        sp->logged_at = gn_os_clock_now();
+    }
     (void)snprintf(sp->problem, sizeof sp->problem, "%s", text);
 }
 
