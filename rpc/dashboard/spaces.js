@@ -71,7 +71,7 @@ function writers(space) {
 }
 
 // Creates the table of a space's other members.
-function members(space) {
+function members(space, isLeaving) {
   const table = new Table("Members", [
     { name: "Member", kind: "most", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("code", { title: m.id }, m.name ?? short(m.id)) },
     { name: "State", sort: (m) => m.state, cell: (m) => m.state },
@@ -93,7 +93,7 @@ function members(space) {
     attribute(element, "hidden", found.length === 0);
   }
   load("?ask=1").catch(() => {});
-  return { element, stop: repeat(() => load(), 2000) };
+  return { element, stop: repeat(async () => isLeaving() || load(), 2000) };
 }
 
 class View {
@@ -109,15 +109,20 @@ class View {
     const changes = new Changes(space.id), closed = space.role === "keeper";
     this.table = closed ? null : keys(space.id, "No keys yet.", space.role !== "reader", changes);
     const leave = h("button", { type: "button", class: "quiet" }, "Leave this space");
+    let isLeaving = false;
     leave.addEventListener("click", act(leave, async () => {
       const owned = space.role === "owner" ? " This node owns the space. Without another owner, nobody can add or revoke writers. To regain ownership later, create and save an Owner ticket first." : "";
       if (!confirm(`Leave this space? This node's replica will be deleted. Writes that no other member has are saved in a file.${owned}`)) return;
-      const { file } = await api.ask("DELETE", `/v1/spaces/${space.id}?report=1`);
+      isLeaving = true;
+      const { file } = await api.ask("DELETE", `/v1/spaces/${space.id}?report=1`).catch((error) => {
+        isLeaving = false;
+        throw error;
+      });
       if (file) showDialog("Unsent writes", "", h("p", {}, "The writes and conflicts that may exist on no other member were saved in ", h("code", {}, file), " on the node's machine.", closed ? "" : " That file is not encrypted."));
       this.onLeft();
     }));
     const who = writers(space);
-    this.members = members(space);
+    this.members = members(space, () => isLeaving);
     this.conflicts = closed ? null : conflicts(space);
     this.element.replaceChildren(h("h2", {}, "Keys of ", h("code", {}, space.name ?? short(space.id))),
       ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, this.conflicts.element, changes.element]),

@@ -1,9 +1,14 @@
 """An operator sees a dead member of a space, by name, in every report."""
 import json
+import pathlib
 import re
+import sys
 
 from libswarm import Swarm, check, main, wait_for
 from spaces import put
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
+import ghostnet  # noqa: E402
 
 
 def members_of(node):
@@ -29,6 +34,8 @@ def a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten():
         check(b"member web2 of the space team is unreachable" in owner.cli("doctor").stdout, "doctor")
         up = re.findall(r'^ghostnet_space_member_up{.*member_name="(.*)"} (\d)', owner.ask("GET", "/metrics")[2].decode(), re.M)
         check(sorted(up) == [('the \\"x\\"', "1"), ("web2", "0")], f"{up}")
+        with ghostnet.Client(owner.dir) as client:
+            check([m.state for m in client.space("team").members(ask=True) if m.id == dead.id] == ["unreachable"], "Python")
         alive.stop()
         for member in members_of(owner).values():
             check(owner.cli("kv", "space", "forget", "team", member["name"]).returncode == 0, "forget")

@@ -58,6 +58,9 @@ class Waiter(Protocol):
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         """Returns when `fd` is ready or the time has passed."""
 
+    async def sleep(self, seconds: float) -> None:
+        """Returns after that time."""
+
 
 def _set_all(events: set[asyncio.Event]) -> None:
     for event in events:
@@ -72,6 +75,9 @@ class AsyncioWaiter:
 
     def slot(self) -> AsyncContextManager[Any]:
         return self._slots
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         loop = asyncio.get_running_loop()
@@ -95,6 +101,9 @@ class AsyncioWaiter:
 class BlockingWaiter:
     def slot(self) -> AsyncContextManager[Any]:
         return contextlib.nullcontext()
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
 
     async def wait(self, fd: int, write: bool, seconds: float | None) -> None:
         poller = select.poll()

@@ -354,7 +354,7 @@ class Space:
             if not found["pending"]:
                 return [decode(Member, member) for member in found["members"]]
             query = {}
-            await asyncio.sleep(0.2)
+            await self._http.waiter.sleep(0.2)
         for replica in (await self._http.call(Request("GET", "/v1/replicas")))["replicas"]:
             if self.id in (replica["id"], replica["name"]):
                 return [decode(Member, member) for member in replica["members"]]
