@@ -45,6 +45,9 @@ struct uv_loop_s;
  * server discards the body, or closes the connection if the body is long. If the client disconnects first, on_close
  * is called with complete = false, and the handler must drop every reference to the exchange.
  *
+ * A header field cannot be sent if it is malformed, or if it is Content-Length, Transfer-Encoding, Connection or
+ * Keep-Alive. The server sets these four fields itself, so omit them when you forward another server's response.
+ *
  * After the response has ended, and inside on_close, the functions that send return GN_E_CLOSED or do nothing.
  */
 
@@ -180,7 +183,8 @@ GN_EXPORT size_t gn_exchange_room(const struct gn_exchange *x);
  * nothing if the response has already ended, and aborts a response that has not started. May call on_close before
  * returning. */
 GN_EXPORT void gn_exchange_end(struct gn_exchange *x);
-/* Aborts the response, so that the client sees that it is incomplete. May call on_close before returning. */
+/* Aborts the response, so that the client sees that it is incomplete. May call on_close before returning.
+ * An HTTP/1.0 client on a Unix socket can detect the abort only if the response has a declared length. */
 GN_EXPORT void gn_exchange_abort(struct gn_exchange *x);
 
 /* ---- Routing ---- */
@@ -234,7 +238,7 @@ GN_EXPORT struct gn_slice gn_router_subpath(const struct gn_router_match *match,
 
 /* Decodes the value of the query parameter `name` into `out` and stores its length in *len. Returns GN_E_NOT_FOUND
  * if the parameter is absent, GN_E_INVALID if it occurs twice, or GN_E_LIMIT if the value is longer than `cap`
- * bytes. */
+ * bytes. Names of up to GN_ROUTER_TEXT_MAX bytes are decoded too, so "user[id]" finds "user%5Bid%5D=7". */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_router_query(uint8_t *out, size_t *len, size_t cap, struct gn_slice query,
                                                     const char *name);
 
@@ -559,7 +563,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_new(struct gn_uv_remote **out, 
 /* Creates a remote for a WebSocket that an application's handler has accepted. Returns GN_E_INVALID for any other
  * WebSocket, or GN_E_NO_MEMORY. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_uv_remote_new_ws(struct gn_uv_remote **out, struct gn_uv_ws *ws);
-/* Queues a complete response for gn_exchange_respond. It is discarded if another response starts first. */
+/* Queues a complete response for gn_exchange_respond. A streamed response in progress is aborted instead. */
 GN_EXPORT enum gn_err gn_uv_remote_respond(struct gn_uv_remote *r, unsigned status, struct gn_http_headers headers,
                                            struct gn_slice body);
 /* Queues a piece of a response that the handler has started with gn_exchange_start. Returns GN_E_FULL if the client

@@ -223,9 +223,10 @@ void gn_exchange_respond(struct gn_exchange *x, unsigned status, struct gn_http_
         return;
     enum gn_err err = gn_exchange_start(x, status, headers, body.len);
     if (err == GN_E_INVALID) {
-        const struct gn_http_headers none = {NULL, 0};
-        body = gn_slice_of(NULL, 0);
-        err = gn_exchange_start(x, 500, none, 0);
+        const struct gn_http_header type = gn_http_header_of("Content-Type", "text/plain");
+        body = gn_slice_str("The application's response has an invalid status or header field. Only the server may set "
+                            "Content-Length, Transfer-Encoding, Connection and Keep-Alive.\n");
+        err = gn_exchange_start(x, 500, (struct gn_http_headers){&type, 1}, body.len);
     }
     if (!err)
         /* Skip the queue limit, because the caller already holds the entire body in memory. */

@@ -183,6 +183,15 @@ struct gn_slice gn_router_subpath(const struct gn_router_match *match, struct gn
     return gn_slice_of(NULL, 0);
 }
 
+/* Returns true if `name` is the encoded or the decoded form of `key`. */
+static bool is_query_name(struct gn_slice key, const char *name)
+{
+    uint8_t decoded[GN_ROUTER_TEXT_MAX];
+    size_t len;
+    return gn_http_slice_is(key, name) || (gn_uri_decode(decoded, &len, sizeof decoded, key, true) == GN_OK &&
+                                           gn_http_slice_is(gn_slice_of(decoded, len), name));
+}
+
 enum gn_err gn_router_query(uint8_t *out, size_t *len, size_t cap, struct gn_slice query, const char *name)
 {
     struct gn_slice key;
@@ -191,7 +200,7 @@ enum gn_err gn_router_query(uint8_t *out, size_t *len, size_t cap, struct gn_sli
     bool seen = false;
     *len = 0;
     while (gn_uri_query_next(&key, &value, &query)) {
-        if (!gn_http_slice_is(key, name))
+        if (!is_query_name(key, name))
             continue;
         if (seen)
             return GN_E_INVALID;

@@ -45,6 +45,12 @@ void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict)
 #endif
 }
 
+void gn_uv_http_socket_reset_on_close(int fd)
+{
+    const struct linger linger = {.l_onoff = 1, .l_linger = 0};
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
+}
+
 void gn_uv_http_socket_ignore_sigpipe(void)
 {
     struct sigaction now;

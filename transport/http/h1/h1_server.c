@@ -14,7 +14,8 @@ struct gn_h1_server {
     struct gn_http_stream *s; /* The connection's only stream, which is reused for every request. */
     struct gn_h1_output *out;
     enum gn_h1_disposition disposition;
-    bool chunked; /* The current response uses the chunked coding. */
+    bool chunked;     /* The current response uses the chunked coding. */
+    bool needs_reset; /* The current response is unfinished, and only the end of the connection delimits its body. */
     bool draining;
     struct gn_h1 h1;
     uint64_t since_ms; /* Time at which the previous response ended or the first byte of the current request arrived. */
@@ -86,6 +87,7 @@ static enum gn_err start_h1_response(struct gn_http_stream *s, unsigned status, 
     const struct gn_exchange *x = gn_http_stream_exchange(s);
     const struct gn_h1_head *head = gn_http_stream_request(s) > GN_REQUEST_HEAD ? h->h1.head : NULL;
     bool old = head && head->minor == 0;
+    const bool ends_with_close = length == GN_EXCHANGE_UNKNOWN && old && !x->bodyless;
     struct gn_h1_response response = {.status = status,
                                       .headers = headers,
                                       .date = config->date ? config->date(config->ctx) : NULL,
@@ -94,7 +96,7 @@ static enum gn_err start_h1_response(struct gn_http_stream *s, unsigned status, 
     if (status == 101) {
         response.upgrade = x->request.tunnel;
     } else {
-        if ((head && is_last_response(h, head, status)) || (length == GN_EXCHANGE_UNKNOWN && old && !x->bodyless))
+        if ((head && is_last_response(h, head, status)) || ends_with_close)
             escalate_disposition(h, GN_H1_CLOSE_AFTER_RESPONSE);
         response.length = length != GN_EXCHANGE_UNKNOWN ? length : old ? GN_H1_WRITE_NO_LENGTH : GN_H1_WRITE_CHUNKED;
         response.close = h->disposition != GN_H1_KEEP_OPEN;
@@ -102,6 +104,7 @@ static enum gn_err start_h1_response(struct gn_http_stream *s, unsigned status, 
         response.alt_svc = config->alt_svc;
     }
     enum gn_err err = put_head(h, &response);
+    h->needs_reset = !err && ends_with_close;
     if (!err && status == 101)
         escalate_disposition(h, GN_H1_CLOSE_AFTER_RESPONSE);
     return err;
@@ -312,6 +315,7 @@ bool gn_h1_server_sent(struct gn_h1_server *h, uint64_t now_ms)
     gn_http_streams_turn(&h->streams);
     if (gn_http_stream_response(h->s) == GN_RESPONSE_ENDED && is_all_sent(h) &&
         (has_read_request(h) || h->disposition != GN_H1_KEEP_OPEN)) {
+        h->needs_reset = false;
         gn_http_stream_finish(h->s);
         gn_http_streams_turn(&h->streams);
         escalate_disposition(h, h->draining ? GN_H1_CLOSE_AFTER_RESPONSE : GN_H1_KEEP_OPEN);
@@ -369,6 +373,11 @@ enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bo
 bool gn_h1_server_is_busy(const struct gn_h1_server *h)
 {
     return gn_http_stream_is_live(h->s);
+}
+
+bool gn_h1_server_needs_reset(const struct gn_h1_server *h)
+{
+    return h->needs_reset;
 }
 
 bool gn_h1_server_is_lasting(const struct gn_h1_server *h)

@@ -65,6 +65,8 @@ void gn_h1_server_drain(struct gn_h1_server *h);
 enum gn_h1_disposition gn_h1_server_disposition(const struct gn_h1_server *h, bool eof);
 /* Returns true if a handler is working on a request. */
 bool gn_h1_server_is_busy(const struct gn_h1_server *h);
+/* Returns true if an HTTP/1.0 client would mistake a normal close for the end of an unfinished response. */
+bool gn_h1_server_needs_reset(const struct gn_h1_server *h);
 /* Returns true if the current response is exempt from the write timeout. */
 bool gn_h1_server_is_lasting(const struct gn_h1_server *h);
 /* Returns true if the handler has paused the request body. */

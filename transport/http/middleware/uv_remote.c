@@ -93,7 +93,7 @@ static bool run_ws_command(struct gn_uv_ws *ws, const struct command *c)
 static bool run_http_command(struct gn_exchange *x, const struct command *c)
 {
     enum gn_err err = GN_OK;
-    if (x->ended || (c->action == RESPOND && x->started))
+    if (x->ended)
         return true;
     if (c->action == CONTINUE)
         gn_middle_continue(x);

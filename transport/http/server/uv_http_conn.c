@@ -221,6 +221,8 @@ static void close_conn(struct conn *c)
     if (c->phase == CLOSING)
         return;
     (void)check_receipts(c, true);
+    if (c->h1 && !c->is_unix && gn_h1_server_needs_reset(c->h1))
+        gn_uv_http_socket_reset_on_close(c->fd);
     c->phase = CLOSING;
     gn_list_remove(&c->turn.node);
     uv_close(&c->u.handle, on_closed);

@@ -132,6 +132,9 @@ static void query_parameters_are_decoded_and_unique(void **state)
         {"a=b=c", GN_OK, "b=c"},
         {"a=b+c%2Bd", GN_OK, "b c+d"},
         {"a=1&a=2", GN_E_INVALID, ""},
+        {"%61=1", GN_OK, "1"},
+        {"a=1&%61=2", GN_E_INVALID, ""},
+        {"a%00=1", GN_E_NOT_FOUND, ""},
         {"a=%4", GN_OK, "%4"}, /* as the URL standard decodes it */
         {"A=1", GN_E_NOT_FOUND, ""},
         {"aa=1", GN_E_NOT_FOUND, ""},

@@ -1,4 +1,5 @@
 /* tests/unit/transport/http/test_uv_app.c - gn_uv_app_run on its own thread, with real clients on the test's thread. */
+#include <errno.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -354,6 +355,15 @@ static struct gn_uv_remote *await_remote(struct rig *r)
     return r->remote;
 }
 
+static struct gn_uv_remote *open_websocket(struct rig *r, struct gn_http_peer *peer)
+{
+    assert_true(gn_http_peer_tcp(peer, &r->loop, &r->addr));
+    assert_true(gn_http_peer_say(peer,
+                                 "GET /remote/ws HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
+                                 "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"));
+    return await_remote(r);
+}
+
 /* ---- The tests ---- */
 
 static void a_forgotten_timer_does_not_outlast_the_drain_time(void **state)
@@ -526,11 +536,7 @@ static void another_thread_sends_websocket_messages_in_order(void **state)
     r->config.chain = after_job;
     uv_sem_post(&r->gate);
     start_server(r, 2, false);
-    assert_true(gn_http_peer_tcp(&peer, &r->loop, &r->addr));
-    assert_true(gn_http_peer_say(&peer,
-                                 "GET /remote/ws HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-                                 "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"));
-    struct gn_uv_remote *remote = await_remote(r);
+    struct gn_uv_remote *remote = open_websocket(r, &peer);
     assert_int_equal(gn_uv_remote_write(remote, gn_slice_str("raw")), GN_E_INVALID);
     assert_int_equal(gn_uv_remote_send(remote, true, gn_slice_str("\xff")), GN_E_INVALID);
     assert_int_equal(gn_uv_remote_send(remote, true, gn_slice_str("one")), GN_OK);
@@ -629,6 +635,56 @@ static void another_thread_aborts_a_response(void **state)
     }
 }
 
+static void another_thread_aborts_a_websocket(void **state)
+{
+    struct rig *r = *state;
+    struct gn_http_peer peer;
+    start_server(r, 2, false);
+    struct gn_uv_remote *remote = open_websocket(r, &peer);
+    assert_int_equal(gn_uv_remote_abort(remote), GN_OK);
+    assert_int_equal(gn_uv_remote_send(remote, true, gn_slice_str("late")), GN_E_CLOSED);
+    assert_int_equal(gn_uv_remote_abort(remote), GN_E_CLOSED);
+    gn_uv_remote_free(remote);
+    assert_true(gn_http_peer_expect(&peer, "\r\n\r\n\x88\x02\x03\xf3")); /* The Close frame has code 1011. */
+    gn_http_peer_close(&peer);
+}
+
+static void an_error_response_from_another_thread_aborts_a_stream(void **state)
+{
+    struct rig *r = *state;
+    struct response got;
+    start_server(r, 0, false);
+    send_request(r, &got, "/remote/stream", (struct gn_http_request){0});
+    struct gn_uv_remote *remote = await_remote(r);
+    assert_int_equal(gn_uv_remote_respond(remote, 500, no_fields, gn_slice_str("failed")), GN_OK);
+    gn_uv_remote_free(remote);
+    await_count(r, &got.done, 1);
+    assert_int_equal(got.err, GN_E_CLOSED);
+}
+
+static void only_an_unfinished_http_1_0_stream_ends_with_a_reset(void **state)
+{
+    enum { ENDED, ABORTED, STOPPED };
+    struct rig *r = *state;
+    struct gn_http_peer peer;
+    r->options.drain_us = 1;
+    start_server(r, 0, false);
+    for (int outcome = ENDED; outcome <= STOPPED; outcome++) {
+        assert_true(gn_http_peer_tcp(&peer, &r->loop, &r->addr));
+        assert_true(gn_http_peer_say(&peer, "GET /remote/stream HTTP/1.0\r\n\r\n"));
+        struct gn_uv_remote *remote = await_remote(r);
+        assert_true(gn_http_peer_expect(&peer, "\r\n\r\n"));
+        if (outcome == STOPPED)
+            stop_server(r);
+        else
+            assert_int_equal(outcome == ENDED ? gn_uv_remote_end(remote) : gn_uv_remote_abort(remote), GN_OK);
+        gn_uv_remote_free(remote);
+        const ssize_t n = read(peer.fd, peer.got, 1);
+        assert_true(outcome == ENDED ? n == 0 : n < 0 && errno == ECONNRESET);
+        gn_http_peer_close(&peer);
+    }
+}
+
 static void http3_accepts_an_http_url(void **state)
 {
     struct rig *r = *state;
@@ -682,6 +738,9 @@ int main(void)
         WITH_RIG(a_server_and_its_application_can_be_freed_during_a_request),
         WITH_RIG(an_early_end_after_head_looks_like_a_disconnect),
         WITH_RIG(another_thread_aborts_a_response),
+        WITH_RIG(another_thread_aborts_a_websocket),
+        WITH_RIG(an_error_response_from_another_thread_aborts_a_stream),
+        WITH_RIG(only_an_unfinished_http_1_0_stream_ends_with_a_reset),
         WITH_RIG(http3_accepts_an_http_url),
         WITH_RIG(the_log_names_an_unusable_tls_file),
     };

@@ -192,6 +192,7 @@ static void a_header_that_would_split_the_answer_becomes_500(void **state)
     gn_http_app_start(&a);
     assert_true(gn_http_peer_say(&a.peers[0], GET("/split")));
     assert_true(gn_http_peer_expect(&a.peers[0], "HTTP/1.1 500 "));
+    assert_true(gn_http_peer_expect(&a.peers[0], "invalid status or header field"));
     assert_null(strstr(a.peers[0].got, "Set-Cookie"));
     gn_http_app_finish(&a);
 }
