@@ -110,6 +110,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks keys of the space {{ or $labels.space_name $labels.space }}"
           description: "The replica has never synced, or cannot store more entries. Run 'ghostnet doctor'."
+      - alert: GhostnetSpaceBehind
+        expr: ghostnet_space_behind == 1 unless ghostnet_space_incomplete == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses changes of the space {{ or $labels.space_name $labels.space }}"
+          description: "The replica may return old values. Run 'ghostnet doctor' to see the cause, and check the clocks of all members."
       - alert: GhostnetFolderStuck
         expr: ghostnet_folders{state=~"held|blocked|missing"} > 0
         for: 15m

@@ -20,12 +20,14 @@ from libbursts import request, subscription
 from libdays import movable_clock, preloaded
 from libnames import MANY_ADDRESSES, pool_of
 from libswarm import PROGRAM, Swarm, check, main, wait_for
+from spaces import join
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RULES = ROOT / "packaging/monitoring/alerts.yml"
 PROMTOOL = shutil.which("promtool", path=f"{os.environ['PATH']}:{ROOT / 'build/tools/usr/bin'}")
 SKIPPED = "SKIPPED: promtool is missing (./dev test unpacks it)"
 MINUTES = 60
+REPLICA_STATES = ("ghostnet_space_incomplete", "ghostnet_space_behind")
 ABSENT = "a" * 52
 
 
@@ -239,8 +241,27 @@ def sick_spaces_and_folders_are_reported():
             wait_for("the full replica", lambda: shows(full, "ghostnet_space_incomplete", bool), 30)
             wait_for("the lag of the full replica", lambda: any(
                 value for sample, value in scrape(owner).items() if "member_lag" in sample and full.id in sample), 30)
-        samples = {sample: value for sample, value in scrape(full).items() if sample.startswith("ghostnet_space_incomplete")}
+        samples = {sample: value for sample, value in scrape(full).items() if sample.startswith(REPLICA_STATES)}
         expect_alerts(samples, samples, "GhostnetSpaceIncomplete")
+
+
+def a_replica_that_refuses_entries_for_their_dates_is_reported():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        env, move = movable_clock(swarm.dir)
+        if not env:
+            return f"SKIPPED: {move}"
+        owner, = swarm.start(1)
+        fast, = swarm.start(1, env=env)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        join(owner, space, fast)
+        fast.json("GET", f"/v1/spaces/{space}/synced?timeout=30", expect=(204,))
+        move(3600)
+        wait_for("the refusal", lambda: fast.ask("PUT", f"/v1/kv/{space}/k?wait=2&timeout=1", b"v") and
+                 owner.json("GET", "/v1/replicas")["replicas"][0]["behind"], 30)
+        samples = {sample: value for sample, value in scrape(owner).items() if sample.startswith(REPLICA_STATES)}
+        expect_alerts(samples, samples, "GhostnetSpaceBehind")
 
 
 def every_rule_has_a_situation():
@@ -255,4 +276,5 @@ if __name__ == "__main__":
          a_node_that_reaches_few_addresses_of_its_bootstrap_name_is_reported,
          a_network_that_loses_half_of_its_nodes_is_reported, lost_topic_messages_are_reported,
          faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, sick_spaces_and_folders_are_reported,
+         a_replica_that_refuses_entries_for_their_dates_is_reported,
          a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections, every_rule_has_a_situation)
