@@ -21,6 +21,7 @@ struct deletion {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_api_call step; /* The pending listing or write. */
+    struct gn_group pause;
     struct gn_api_kv_prefix req;
     struct gn_api_kv_operation *page; /* The listed keys, followed by their text. */
     size_t page_len, page_done, writing;
@@ -83,6 +84,11 @@ static void on_keys_listed(struct gn_api_call *step, enum gn_err err, const char
     end_step(d, err ? err : copy_page(d, result), detail);
 }
 
+static void on_deletion_resumed(void *data)
+{
+    end_step(data, GN_OK, NULL);
+}
+
 static void on_keys_deleted(struct gn_api_call *step, enum gn_err err, const char *detail, const void *result)
 {
     struct deletion *d = step->asker;
@@ -94,7 +100,14 @@ static void on_keys_deleted(struct gn_api_call *step, enum gn_err err, const cha
     }
     d->page_done += d->writing;
     d->deleted += err ? 0 : d->writing;
-    end_step(d, err, detail);
+    if (err || !d->more || d->call->gone || d->node->closing) {
+        end_step(d, err, detail);
+        return;
+    }
+    /* Commits run in timers, which can follow each other without a poll. A group closes only after the loop's poll. */
+    d->step.cancel = NULL;
+    gn_group_init(&d->pause, &d->node->loop, NULL, NULL, NULL);
+    gn_group_close(&d->pause, on_deletion_resumed, d);
 }
 
 static void list_next_page(struct deletion *d)

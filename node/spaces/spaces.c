@@ -65,6 +65,7 @@ struct space {
     struct {
         struct gn_api_call *call; /* A request to leave that waits for a last sync, or NULL. */
         gn_time_us since;
+        struct gn_unsent *unsent; /* The unfinished file of that request, or NULL. */
     } last_sync;
     struct gn_api_call *leave_call; /* The pending leave request while the space is being deleted, otherwise NULL. */
     struct gn_api_space_left left;  /* The result of that request. */
@@ -935,7 +936,8 @@ void gn_spaces_rekey_state(struct gn_spaces *s, struct gn_api_call *call, const 
 static bool save_unsent(struct space *sp, struct gn_api_call *call)
 {
     char why[200];
-    const enum gn_err err = gn_unsent_save(&sp->left, sp->replica, sp->members, sp->last_sync.since, sp->spaces->path);
+    const enum gn_err err = gn_unsent_save(&sp->last_sync.unsent, &sp->left, sp->replica, sp->members,
+                                           sp->last_sync.since, sp->spaces->path);
     if (*sp->left.file)
         GN_LOG(sp->spaces->env.log, GN_LOG_INFO, "spaces.unsent.saved", GN_F_STR("path", sp->left.file));
     if (!err)
@@ -998,16 +1000,28 @@ static void start_last_sync(struct space *sp)
     gn_members_retry(sp->members);
 }
 
+/* The pause starts after the step, so that the loop polls before the next step. */
+static void pause_leaving(struct gn_spaces *s)
+{
+    gn_alarm_at(s->env.tick, gn_os_clock_now() + GN_SPACES_SOON);
+}
+
 static void leave_after_last_sync(struct space *sp)
 {
     struct gn_api_call *call = sp->last_sync.call;
-    if (gn_os_clock_now() - sp->last_sync.since < GN_UNSENT_WAIT &&
+    if (!sp->last_sync.unsent && gn_os_clock_now() - sp->last_sync.since < GN_UNSENT_WAIT &&
         gn_unsent_awaits_sync(sp->replica, sp->members, sp->last_sync.since)) {
         gn_alarm_within(sp->spaces->env.tick, GN_SPACES_SOON);
         return;
     }
     sp->last_sync.call = NULL;
-    if (save_unsent(sp, call))
+    const bool is_saved = save_unsent(sp, call);
+    if (sp->last_sync.unsent) {
+        sp->last_sync.call = call;
+        pause_leaving(sp->spaces);
+        return;
+    }
+    if (is_saved)
         start_leaving(sp, call);
     if (!sp->leave_call)
         gn_first_sync_set_leaving(sp->first_sync, false);
@@ -1041,7 +1055,7 @@ static void remove_space(struct space *sp)
         return;
     enum gn_err err = gn_replica_drop(sp->replica, &done);
     if (!err && !done) {
-        gn_alarm_within(s->env.tick, GN_SPACES_SOON);
+        pause_leaving(s);
         return;
     }
     const struct gn_api_space_left left = sp->left;
@@ -1350,6 +1364,7 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
         struct gn_api_call *call = sp->leave_call;
         if (sp->last_sync.call)
             gn_api_fail(sp->last_sync.call, GN_E_CLOSED, "the node is stopping, and has not left the space");
+        gn_unsent_cancel(&sp->last_sync.unsent);
         sp->last_sync.call = NULL;
         gn_first_sync_close(sp->first_sync);
         gn_revocations_close(sp->revocations);

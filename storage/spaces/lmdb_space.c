@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "storage/spaces/lmdb_aux.h"
+#include "storage/spaces/lmdb_names.h"
 #include "storage/spaces/lmdb_tables.h"
 #include "storage/spaces/space_row.h"
 #include "storage/store/lmdb_format.h"
@@ -19,7 +20,6 @@
 #define GAP_BYTES 16U
 #define HORIZON_KEY 11U
 #define MARGIN_MIN (UINT64_C(2) << 20U)
-#define COUNTED_MAX 500000U /* Counting more names would block the event loop. */
 
 _Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_SCRATCH, "a row must fit into the scratch buffer");
 
@@ -264,7 +264,6 @@ struct walk {
     size_t prefix_len; /* The walk ends at the first key that does not share this many leading bytes with `from`. */
     gn_space_visit_fn visit;
     void *data;
-    bool is_stopped; /* True after the visitor has stopped the walk. */
 };
 
 /* Finds the entry called `name` among the entries whose key hashes start with the GN_SPACE_NAMED_BYTES of `prefix`. */
@@ -357,47 +356,10 @@ static enum gn_err walk_index(struct walk *w)
         err = follow_index_row(w, &e, key, place);
         s->db.env.is_damaged |= err == GN_E_NOT_FOUND; /* Damage may have changed the row, and hidden a key. */
         more = err == GN_E_NOT_FOUND || (!err && w->visit(w->data, &e));
-        w->is_stopped = !more;
         err = err == GN_E_NOT_FOUND ? GN_OK : err;
     }
     mdb_cursor_close(cursor);
     return err || rc == 0 || rc == MDB_NOTFOUND ? err : gn_lmdb_env_error(&s->db.env, rc, "reading");
-}
-
-/* Counts the ascending rows of the name index that share `prefix_len` bytes with the start of the walk. */
-static uint64_t count_names(const struct walk *w, size_t prefix_len)
-{
-    MDB_cursor *cursor = NULL;
-    MDB_val key = gn_lmdb_env_val(w->from.bytes, prefix_len), previous = {0}, value;
-    uint64_t count = 0;
-    if (mdb_cursor_open(w->txn, w->s->db.env.tables[GN_SPACE_KEYS], &cursor) != 0)
-        return 0;
-    for (MDB_cursor_op op = prefix_len ? MDB_SET_RANGE : MDB_FIRST;
-         mdb_cursor_get(cursor, &key, &value, op) == 0 && key.mv_size >= prefix_len &&
-         memcmp(key.mv_data, w->from.bytes, prefix_len) == 0;
-         op = MDB_NEXT, previous = key)
-        count += op != MDB_NEXT || mdb_cmp(w->txn, mdb_cursor_dbi(cursor), &previous, &key) < 0;
-    mdb_cursor_close(cursor);
-    return count;
-}
-
-/* A damaged page can hide rows without an error. Entries can share a name, so only the count of the entire table proves
- * the damage. */
-static enum gn_err check_name_count(const struct walk *w, uint32_t space)
-{
-    struct gn_set_sum sums[16] = {0};
-    uint64_t entries = 0;
-    MDB_stat st;
-    enum gn_err err = gn_lmdb_env_check_tables(&w->s->db.env, w->txn);
-    if (!err)
-        err = gn_lmdb_sums_read(&w->s->db.sums, w->txn, sums, space, 0, 0);
-    for (size_t i = 0; i < GN_ARRAY_LEN(sums); i++)
-        entries += sums[i].count;
-    if (err || entries > COUNTED_MAX || count_names(w, 4) == entries)
-        return err;
-    return mdb_stat(w->txn, w->s->db.env.tables[GN_SPACE_KEYS], &st) == 0 && count_names(w, 0) == st.ms_entries
-               ? GN_OK
-               : space_damaged(w->s, "an index");
 }
 
 enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct gn_slice prefix, struct gn_slice after,
@@ -419,9 +381,7 @@ enum gn_err gn_lmdb_space_list(struct gn_space_store *s, uint32_t space, struct 
         w.from.bytes[w.from.len++] = 0; /* Appending a zero byte gives the smallest key greater than `after`. */
     }
     err = check_walk_start(&w);
-    if (!err)
-        err = walk_index(&w);
-    return err || w.is_stopped || prefix.len > 0 ? err : check_name_count(&w, space);
+    return err ? err : walk_index(&w);
 }
 
 enum gn_err gn_lmdb_space_confirm_miss(struct gn_space_store *s, uint32_t space, struct gn_slice name)
@@ -605,6 +565,7 @@ enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STO
         return GN_E_NO_MEMORY;
     }
     enum gn_err err = gn_lmdb_tables_open(&s->db, alloc, options);
+    gn_list_init(&s->db.name_counts);
     if (!err)
         err = read_change(s);
     s->committed_change = s->change;
@@ -632,6 +593,7 @@ enum gn_err gn_lmdb_space_reopen(struct gn_space_store *s, uint64_t last_change)
 {
     s->change = s->committed_change = last_change;
     s->head.len = 0;
+    gn_lmdb_names_outdate(&s->db);
     return gn_lmdb_tables_reopen(&s->db);
 }
 
@@ -699,6 +661,8 @@ enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
         err = gn_lmdb_tables_commit(&s->db);
     if (err)
         gn_lmdb_space_rollback(s);
+    else
+        gn_lmdb_names_end_batch(&s->db, true);
     s->committed_change = s->change;
     return err;
 }
@@ -706,6 +670,7 @@ enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
 void gn_lmdb_space_rollback(struct gn_space_store *s)
 {
     gn_lmdb_tables_rollback(&s->db);
+    gn_lmdb_names_end_batch(&s->db, false);
     s->head.len = 0;
     s->change = s->committed_change;
 }
@@ -779,8 +744,10 @@ static int unindex_name(struct gn_space_store *s, uint32_t space, const struct g
     const struct gn_space_key name = space_key_of(space, old->key.data, old->key.len);
     MDB_val key = space_key_val(&name), place;
     int rc = mdb_get(s->db.env.write, s->db.env.tables[GN_SPACE_KEYS], &key, &place);
-    if (rc == 0 && names_place(place, old->place))
+    if (rc == 0 && names_place(place, old->place)) {
+        gn_lmdb_names_adjust(&s->db, slice_of(key), false);
         rc = gn_lmdb_tables_delete(&s->db, GN_SPACE_KEYS, key);
+    }
     return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
@@ -808,6 +775,8 @@ static int index_name(struct gn_space_store *s, uint32_t space, const struct gn_
     const struct gn_space_key name = space_key_of(space, e->key.data, e->key.len);
     MDB_val key = space_key_val(&name), place = gn_lmdb_env_val(e->place, GN_SPACE_NAMED_BYTES);
     int rc = gn_lmdb_tables_insert(&s->db, GN_SPACE_KEYS, key, &place);
+    if (rc == 0)
+        gn_lmdb_names_adjust(&s->db, slice_of(key), true);
     if (rc != MDB_KEYEXIST)
         return rc;
     if (names_place(place, e->place))

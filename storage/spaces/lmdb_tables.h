@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 
+#include "base/list.h"
 #include "base/slice.h"
 #include "storage/spaces/lmdb_space.h"
 #include "storage/spaces/lmdb_sums.h"
@@ -86,9 +87,10 @@ struct gn_space_tables {
     /* The cursors of the write transaction, or NULL. LMDB skips the search from the root if a key is on the cursor's
      * page, as it is for consecutive keys and for a key that has just been looked up. */
     MDB_cursor *cursors[GN_SPACE_TABLES];
-    uint64_t occupied_max;   /* The limit on gn_lmdb_env_occupied for the open batch, or 0. */
-    bool uses_reserve;       /* The open batch removes rows from a nearly full store. */
-    bool needs_both_headers; /* True if the open batch must survive the loss of either of LMDB's headers. */
+    struct gn_list name_counts; /* The unfinished counts of lmdb_names.h. */
+    uint64_t occupied_max;      /* The limit on gn_lmdb_env_occupied for the open batch, or 0. */
+    bool uses_reserve;          /* The open batch removes rows from a nearly full store. */
+    bool needs_both_headers;    /* True if the open batch must survive the loss of either of LMDB's headers. */
     bool in_batch;
     bool has_writes;                   /* True if the open batch has tried to change the transaction. */
     uint32_t format;                   /* The oldest format that can describe the committed rows. */

@@ -121,7 +121,7 @@ def a_node_that_is_full_of_small_keys_can_leave_the_space():
         put(node, node.json("POST", "/v1/spaces", {})["id"], "room", "x" * 60000)
 
 
-def check_forgotten_member(program):
+def check_forgotten_member(program, while_stopped=None):
     """A member prevents a purge until it is forgotten. Its return then neither revives a key nor loses a write."""
     with Swarm() as swarm:
         owner, = swarm.start(1, env={**os.environ, "GHOSTNET_SET_SPACES_MAX": "4MiB"})
@@ -154,6 +154,12 @@ def check_forgotten_member(program):
         owner.json("DELETE", f"/v1/kv/{space}/deleted")
         owner.json("DELETE", f"/v1/spaces/{space}/members/{other.id}", expect=(204,))
         wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1, 60)
+        if while_stopped:  # The tombstone is forgotten, so only the stored date of the purge keeps the key deleted.
+            owner.stop()
+            while_stopped(owner)
+            restart(owner)
+            other.options = ["--bootstrap", owner.address]
+            check(owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1, "the entries have changed")
         check(churn() == "", "the purge has freed no room")
         restart(other)
         put(other, space, "new", "1")
@@ -163,6 +169,22 @@ def check_forgotten_member(program):
 
 def an_absent_member_delays_a_purge_and_revives_no_key():
     check_forgotten_member(None)
+
+
+def a_purge_is_remembered_after_a_restart():
+    check_forgotten_member(None, lambda owner: None)
+
+
+def a_purge_is_remembered_after_a_backup_and_restore():
+    def restore(owner):
+        with open(owner.dir + ".phrase", "w") as f:
+            f.write("a long passphrase for this test\n")
+        words = owner.dir + ".backup", "--passphrase-file", f.name
+        check((done := owner.cli("backup", *words)).returncode == 0, f"{done}")
+        shutil.rmtree(owner.dir)
+        check((done := owner.cli("restore", *words)).returncode == 0, f"{done}")
+
+    check_forgotten_member(None, restore)
 
 
 @extended
@@ -214,10 +236,26 @@ def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
         check(codes == [2, 2, 0] and get(owner, space, "k") == "last copy", f"{codes}")
 
 
+def leaving_in_several_steps_saves_each_write_once():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        keys = [f"k{i:04}" for i in range(4000)]
+        for i in range(0, len(keys), 1000):
+            node.json("POST", f"/v1/kv/{space}", {"operations": [{"key": key, "value": "v"} for key in keys[i:i + 1000]]})
+        node.json("DELETE", f"/v1/kv/{space}?prefix=k1")
+        check((done := node.cli("kv", "space", "leave", space)).returncode == 0, f"{done}")
+        with open(os.path.join(node.dir, f"unsent-{space[:8]}-1.jsonl")) as f:
+            saved = sorted((line["key"], "deleted" in line) for line in map(json.loads, f))
+        check(saved == [(key, key.startswith("k1")) for key in keys], f"the file has {len(saved)} lines")
+
+
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
          a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
          a_node_that_is_full_of_small_keys_can_leave_the_space,
          an_absent_member_delays_a_purge_and_revives_no_key, a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key,
+         a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
+         leaving_in_several_steps_saves_each_write_once,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)

@@ -5,11 +5,13 @@
 
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "storage/spaces/lmdb_names.h"
 
 #define VALUES_MAX 1048576U
 /* One turn passes hidden entries of this total size. Each entry also counts as ROW_COST bytes. */
 #define TURN_BYTES ((size_t)2 << 20U)
 #define ROW_COST 1024U
+#define TURN_NAMES 32768U /* One turn counts this many names. */
 
 struct name_copy {
     uint8_t bytes[GN_KV_ENTRY_KEY_MAX + 1U]; /* A longer prefix matches nothing either. */
@@ -25,6 +27,8 @@ struct listing {
     gn_wall_s wall;
     size_t len, limit, values_len, passed;
     bool has_values, more;
+    bool is_counting; /* True after a listing without a prefix has passed the last key. */
+    struct gn_name_count names;
     enum gn_err err;
     struct gn_writer copies; /* Writes the keys and values to the memory after the items. */
     void *items;
@@ -74,6 +78,7 @@ static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err er
 {
     const uint64_t outer = p->cursor;
     p->cursor = l->cursor;
+    gn_lmdb_names_cancel(&l->names);
     if (err)
         gn_api_fail(l->call, err, *why ? why : NULL);
     else if (l->has_values)
@@ -84,23 +89,38 @@ static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err er
     gn_alloc_free(p->alloc, l);
 }
 
+/* Returns GN_E_AGAIN if the listing needs another turn. */
+static enum gn_err advance_listing(struct listing *l)
+{
+    if (!l->is_counting) {
+        l->wall = gn_os_clock_wall();
+        l->passed = 0;
+        const enum gn_err err = gn_replica_list(l->replica, gn_slice_of(l->prefix.bytes, l->prefix.len),
+                                                gn_slice_of(l->after.bytes, l->after.len), list_entry, l);
+        if (err || l->err)
+            return err ? err : l->err;
+        if (l->passed >= TURN_BYTES)
+            return GN_E_AGAIN;
+        l->is_counting = !l->more && l->prefix.len == 0;
+    }
+    return l->is_counting ? gn_replica_count_names(l->replica, &l->names, TURN_NAMES) : GN_OK;
+}
+
 static void continue_listing(struct gn_pages *p, struct listing *l)
 {
     struct gn_spaces_store *store = gn_replica_store(l->replica);
     (void)gn_spaces_store_commit(store);
     l->cursor = gn_time_min(l->cursor, gn_spaces_store_cursor(store));
-    l->wall = gn_os_clock_wall();
-    l->passed = 0;
-    const enum gn_err err = gn_replica_list(l->replica, gn_slice_of(l->prefix.bytes, l->prefix.len),
-                                            gn_slice_of(l->after.bytes, l->after.len), list_entry, l);
-    if (err || l->err || l->passed < TURN_BYTES)
-        finish_listing(p, l, err ? err : l->err, gn_spaces_store_error(store));
+    const enum gn_err err = advance_listing(l);
+    if (err != GN_E_AGAIN)
+        finish_listing(p, l, err, gn_spaces_store_error(store));
     else if (l->call->gone)
         finish_listing(p, l, GN_E_CANCELLED, "");
     else
         gn_list_push_back(&p->waiting, &l->node);
-    if (!gn_list_is_empty(&p->waiting))
-        gn_alarm_within(&p->turn, GN_MS(1));
+    /* The pause starts now. If it started at the loop's cached time, it could end before the loop has polled. */
+    if (!gn_list_is_empty(&p->waiting) && !gn_alarm_is_set(&p->turn))
+        gn_alarm_at(&p->turn, gn_os_clock_now() + GN_MS(1));
 }
 
 static void on_listing_turn(void *owner)

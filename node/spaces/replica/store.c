@@ -398,6 +398,11 @@ enum gn_err gn_replica_list(struct gn_replica *r, struct gn_slice prefix, struct
     return gn_lmdb_space_list(r->store->db, r->number, prefix, after, visit, data);
 }
 
+enum gn_err gn_replica_count_names(struct gn_replica *r, struct gn_name_count *count, size_t limit)
+{
+    return gn_lmdb_names_count(gn_lmdb_space_tables(r->store->db), count, r->number, limit);
+}
+
 enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data)
 {
     return gn_lmdb_space_changes(r->store->db, r->number, after, visit, data);

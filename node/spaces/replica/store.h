@@ -24,6 +24,7 @@
 #include "overlay/spaces/session.h"
 #include "overlay/spaces/ticket.h"
 #include "overlay/spaces/write.h"
+#include "storage/spaces/lmdb_names.h"
 #include "storage/spaces/lmdb_space.h"
 
 #define GN_SPACES_MAX 64U /* Maximum number of spaces on one node. */
@@ -179,6 +180,8 @@ GN_MUST_CHECK enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entr
 GN_MUST_CHECK enum gn_err gn_replica_list(struct gn_replica *r, struct gn_slice prefix, struct gn_slice after,
                                           gn_space_visit_fn visit, void *data);
 GN_MUST_CHECK enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);
+/* Works like gn_lmdb_names_count. A listing of all keys is complete only if this count succeeds. */
+GN_MUST_CHECK enum gn_err gn_replica_count_names(struct gn_replica *r, struct gn_name_count *count, size_t limit);
 /* Works like gn_replica_changes, but also visits the removals of revoked entries, which gn_replica_read returns as
  * tombstones. */
 GN_MUST_CHECK enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);

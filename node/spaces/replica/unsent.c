@@ -15,13 +15,20 @@
 #include "base/os_file.h"
 #include "base/utf8.h"
 
-struct unsent {
+/* One step examines entries of this total size. Each entry also counts as UNSENT_ROW_COST bytes. */
+#define UNSENT_STEP_BYTES ((size_t)1 << 20U)
+#define UNSENT_ROW_COST 512U
+
+struct gn_unsent {
     struct gn_api_space_left *out;
     struct gn_replica *replica;
     const struct gn_members *members;
     gn_time_us since;
     uint64_t confirmed; /* Another member has all changes up to this number. */
     gn_wall_s past;     /* This time has passed even if the local clock is fast. */
+    uint64_t cursor;    /* The entries up to this change number have been examined. */
+    uint64_t last;      /* The store's last change at the start. */
+    size_t passed;      /* The cost of the current step. */
     enum gn_err err;
     FILE *file; /* NULL until the first line. */
     char folder[PATH_MAX - 64], path[PATH_MAX];
@@ -30,7 +37,7 @@ struct unsent {
 
 /* ---- The file ---- */
 
-static enum gn_err create_unsent_file(struct unsent *u)
+static enum gn_err create_unsent_file(struct gn_unsent *u)
 {
     char id[GN_ID_TEXT_LEN + 1];
     int fd = -1;
@@ -48,7 +55,7 @@ static enum gn_err create_unsent_file(struct unsent *u)
 }
 
 /* Makes the file durable, or removes it if `err` is an error. */
-static enum gn_err close_unsent_file(struct unsent *u, enum gn_err err)
+static enum gn_err close_unsent_file(struct gn_unsent *u, enum gn_err err)
 {
     if (!err && (fflush(u->file) != 0 || fsync(fileno(u->file)) != 0))
         err = gn_err_from_errno(errno);
@@ -63,7 +70,7 @@ static enum gn_err close_unsent_file(struct unsent *u, enum gn_err err)
 }
 
 /* Returns 0 on success, like the functions of jansson. */
-static int set_bytes(struct unsent *u, json_t *line, const char *text_name, const char *binary_name,
+static int set_bytes(struct gn_unsent *u, json_t *line, const char *text_name, const char *binary_name,
                      struct gn_slice bytes)
 {
     if (gn_utf8_is_text(bytes.data, bytes.len))
@@ -73,7 +80,7 @@ static int set_bytes(struct unsent *u, json_t *line, const char *text_name, cons
 }
 
 /* Returns false after an error. */
-static bool save_entry(struct unsent *u, struct gn_slice name, const struct gn_kv_entry *e, bool is_conflict)
+static bool save_entry(struct gn_unsent *u, struct gn_slice name, const struct gn_kv_entry *e, bool is_conflict)
 {
     const bool is_deletion = (e->flags & GN_KV_TOMBSTONE) != 0;
     const bool is_sealed = gn_replica_ticket(u->replica)->seal == GN_KV_SEAL_CLOSED;
@@ -144,7 +151,7 @@ bool gn_unsent_delays_departure(struct gn_replica *replica, const struct gn_memb
            !gn_unsent_is_confirmed(replica, members, since);
 }
 
-static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *e, uint64_t change)
+static bool is_held_elsewhere(const struct gn_unsent *u, const struct gn_kv_entry *e, uint64_t change)
 {
     if (gn_kv_writers_check_entry(gn_replica_writers(u->replica), e))
         return false; /* After a rekey or a revocation, a successful sync does not deliver this entry. */
@@ -163,8 +170,13 @@ static bool is_held_elsewhere(const struct unsent *u, const struct gn_kv_entry *
 /* Listings also omit a value that cannot be decrypted. */
 static bool save_write(void *data, const struct gn_space_entry *row)
 {
-    struct unsent *u = data;
+    struct gn_unsent *u = data;
     struct gn_kv_entry e;
+    if (u->passed >= UNSENT_STEP_BYTES)
+        return false;
+    u->cursor = row->change;
+    /* The last step examines all entries that have arrived since the start, so that writers cannot delay the end. */
+    u->passed += row->change < u->last ? row->bytes.len + UNSENT_ROW_COST : 0;
     if (gn_kv_entry_decode(&e, row->bytes) || is_held_elsewhere(u, &e, row->change) ||
         gn_replica_read(u->replica, &e, row))
         return true;
@@ -174,21 +186,21 @@ static bool save_write(void *data, const struct gn_space_entry *row)
 
 static bool save_conflict(void *data, const struct gn_conflict_store_item *item)
 {
-    struct unsent *u = data;
+    struct gn_unsent *u = data;
     struct gn_kv_entry e;
     return gn_replica_read(u->replica, &e, &(struct gn_space_entry){.bytes = item->loser.entry.bytes}) ||
            save_entry(u, item->name, &e, true);
 }
 
-enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica, const struct gn_members *members,
-                           gn_time_us since, const char *store_folder)
+static struct gn_unsent *start_unsent(struct gn_api_space_left *out, struct gn_replica *replica,
+                                      const struct gn_members *members, gn_time_us since, const char *store_folder)
 {
     struct gn_conflict_store *losers = gn_replica_losers(replica);
     const char *slash = strrchr(store_folder, '/');
     *out = (struct gn_api_space_left){0};
-    struct unsent *u = gn_alloc_zeroed(losers->alloc, 1, sizeof *u);
+    struct gn_unsent *u = gn_alloc_zeroed(losers->alloc, 1, sizeof *u);
     if (!u)
-        return GN_E_NO_MEMORY;
+        return NULL;
     u->out = out;
     u->since = since;
     u->past = gn_host_wall_past(gn_replica_author(replica)->env->host);
@@ -202,13 +214,40 @@ enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *rep
         if (holds_replica(replica, m, since) && !m->last.cut && m->last.refused_here == GN_KV_REFUSALS)
             u->confirmed = m->has > u->confirmed ? m->has : u->confirmed;
     }
-    (void)gn_spaces_store_commit(gn_replica_store(replica));
-    enum gn_err err = gn_replica_changes(replica, 0, save_write, u);
-    if (!err && !u->err)
-        err = gn_conflict_store_list_stored(losers, save_conflict, u);
-    err = err ? err : u->err;
+    u->last = gn_spaces_store_last_durable(gn_replica_store(replica));
+    return u;
+}
+
+static enum gn_err end_unsent(struct gn_unsent **pending, enum gn_err err)
+{
+    struct gn_unsent *u = *pending;
+    *pending = NULL;
     if (u->file)
         err = close_unsent_file(u, err);
-    gn_alloc_free(losers->alloc, u);
+    gn_alloc_free(gn_replica_losers(u->replica)->alloc, u);
     return err;
+}
+
+enum gn_err gn_unsent_save(struct gn_unsent **pending, struct gn_api_space_left *out, struct gn_replica *replica,
+                           const struct gn_members *members, gn_time_us since, const char *store_folder)
+{
+    (void)gn_spaces_store_commit(gn_replica_store(replica));
+    if (!*pending)
+        *pending = start_unsent(out, replica, members, since, store_folder);
+    struct gn_unsent *u = *pending;
+    if (!u)
+        return GN_E_NO_MEMORY;
+    u->passed = 0;
+    enum gn_err err = gn_replica_changes(replica, u->cursor, save_write, u);
+    if (!err && !u->err && u->passed >= UNSENT_STEP_BYTES)
+        return GN_OK;
+    if (!err && !u->err)
+        err = gn_conflict_store_list_stored(gn_replica_losers(replica), save_conflict, u);
+    return end_unsent(pending, err ? err : u->err);
+}
+
+void gn_unsent_cancel(struct gn_unsent **pending)
+{
+    if (*pending)
+        (void)end_unsent(pending, GN_E_CANCELLED);
 }

@@ -12,10 +12,16 @@
 
 #define GN_UNSENT_WAIT GN_SECONDS(3)
 
+struct gn_unsent;
+
 /* Writes the unconfirmed entries and all conflicts to a new, durable file with mode 0600 in the parent of
- * `store_folder`. Creates no file if there is nothing to save, or after an error. */
-GN_MUST_CHECK enum gn_err gn_unsent_save(struct gn_api_space_left *out, struct gn_replica *replica,
-                                         const struct gn_members *members, gn_time_us since, const char *store_folder);
+ * `store_folder`. Creates no file if there is nothing to save, or after an error. `*pending` starts as NULL.
+ * While it is not NULL, the file is unfinished, and the call must be repeated with the same arguments. */
+GN_MUST_CHECK enum gn_err gn_unsent_save(struct gn_unsent **pending, struct gn_api_space_left *out,
+                                         struct gn_replica *replica, const struct gn_members *members, gn_time_us since,
+                                         const char *store_folder);
+/* Removes the unfinished file, if there is one. */
+void gn_unsent_cancel(struct gn_unsent **pending);
 /* Only syncs that began at `since` or later confirm entries. Returns true if a member has confirmed all entries. */
 bool gn_unsent_is_confirmed(const struct gn_replica *replica, const struct gn_members *members, gn_time_us since);
 /* Returns true while such a sync is worth waiting for. An unreachable member gets GN_UNSENT_WAIT to return. */

@@ -133,9 +133,9 @@ static void leaving_saves_a_conflict_that_only_the_local_clock_hides(void **stat
     store_record_of_release_0_2_0(gn_os_clock_wall() - 1U);
     assert_int_equal(count_listed(), 0);
     temp_dir_make(&dir);
-    assert_int_equal(
-        gn_unsent_save(&left, replica(), spaces_parts(&sw, 0, &space).members, 0, temp_dir_join(&dir, path, "spaces")),
-        GN_OK);
+    assert_int_equal(gn_unsent_save(&(struct gn_unsent *){NULL}, &left, replica(), spaces_parts(&sw, 0, &space).members,
+                                    0, temp_dir_join(&dir, path, "spaces")),
+                     GN_OK);
     temp_dir_remove(&dir);
     assert_int_equal(left.conflicts, 1);
 }
@@ -155,7 +155,9 @@ static void a_sync_in_which_this_node_refused_entries_confirms_no_write(void **s
         gn_members_synced(members, &peer.id,
                           &(struct gn_member_sync){.refused_here = is_full ? GN_KV_REFUSED_SPACE : GN_KV_REFUSALS});
         temp_dir_make(&dir);
-        assert_int_equal(gn_unsent_save(&left, replica(), members, 0, temp_dir_join(&dir, path, "spaces")), GN_OK);
+        assert_int_equal(gn_unsent_save(&(struct gn_unsent *){NULL}, &left, replica(), members, 0,
+                                        temp_dir_join(&dir, path, "spaces")),
+                         GN_OK);
         temp_dir_remove(&dir);
         assert_int_equal(left.writes, is_full);
     }

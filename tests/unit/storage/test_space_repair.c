@@ -4,6 +4,7 @@
 
 #include "base/os_file.h"
 #include "storage/spaces/lmdb_aux.h"
+#include "storage/spaces/lmdb_names.h"
 #include "storage/spaces/lmdb_repair.h"
 #include "storage/spaces/wal_record.h"
 #include "tests/support/failing_disk.h"
@@ -113,6 +114,15 @@ static bool add_to_sum(void *sum, const struct gn_space_entry *e)
     return true;
 }
 
+static enum gn_err list_and_count(struct gn_set_sum *listed)
+{
+    struct gn_name_count count = {0};
+    enum gn_err err = gn_lmdb_space_list(s, SPACE, gn_slice_str(""), gn_slice_str(""), add_to_sum, listed);
+    for (bool more = !err; more; more = err == GN_E_AGAIN)
+        err = gn_lmdb_names_count(gn_lmdb_space_tables(s), &count, SPACE, 7);
+    return err;
+}
+
 /* Checks that all indexes agree, that a loss is marked, and that writes work. Returns the number of lost keys. */
 static uint64_t check_and_close(void)
 {
@@ -125,7 +135,7 @@ static uint64_t check_and_close(void)
         const enum gn_err err = gn_lmdb_space_get(s, &e, SPACE, expected.place);
         assert_true(err == GN_E_NOT_FOUND || (!err && gn_slice_eq(e.bytes, expected.bytes) && add_to_sum(&found, &e)));
     }
-    assert_int_equal(gn_lmdb_space_list(s, SPACE, note, note, add_to_sum, &listed), GN_OK);
+    assert_int_equal(list_and_count(&listed), GN_OK);
     assert_int_equal(gn_lmdb_space_changes(s, SPACE, 0, add_to_sum, &changed), GN_OK);
     assert_int_equal(gn_lmdb_space_sums(s, sums, SPACE, (uint8_t[GN_SPACE_PLACE]){0}, 0), GN_OK);
     for (size_t i = 0; i < 16; i++)
@@ -240,12 +250,52 @@ static void a_listing_of_all_keys_is_complete_or_fails(void **state)
         if (head[0] != 2 || head[1] < 40)
             continue;
         assert_true(pwrite(fd, (uint16_t[]){head[0], (uint16_t)(head[1] - 2U)}, sizeof head, at) > 0);
-        const enum gn_err err = gn_lmdb_space_list(s, SPACE, gn_slice_str(""), gn_slice_str(""), add_to_sum, &listed);
+        const enum gn_err err = list_and_count(&listed);
         assert_true(err == GN_E_CORRUPT || listed.count == KEYS);
         failures += err != GN_OK;
         assert_true(pwrite(fd, head, sizeof head, at) > 0);
     }
     assert_true(close(fd) == 0 && failures >= 3);
+    gn_lmdb_space_close(s);
+}
+
+static void toggle_key(uint32_t space, uint32_t key)
+{
+    struct gn_space_entry e = entry_of(key);
+    const enum gn_err err = gn_lmdb_space_remove(s, space, e.place);
+    assert_int_equal(err == GN_E_NOT_FOUND ? gn_lmdb_space_put(s, space, &e) : err, GN_OK);
+}
+
+/* Writes, commits and rolls back between the steps of a count. Returns true if the entire table was counted. */
+static bool count_during_writes(void)
+{
+    struct gn_name_count count = {0};
+    enum gn_err err = GN_E_AGAIN;
+    for (uint32_t i = 0; err == GN_E_AGAIN; i++) {
+        assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+        toggle_key(SPACE - 1U + i % 3U, 1U + i * 37U % KEYS);
+        if (i % 2U)
+            err = gn_lmdb_names_count(gn_lmdb_space_tables(s), &count, SPACE, 3);
+        if (i % 5U)
+            assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+        gn_lmdb_space_rollback(s);
+        if (i % 2U == 0)
+            err = gn_lmdb_names_count(gn_lmdb_space_tables(s), &count, SPACE, 3);
+    }
+    assert_int_equal(err, GN_OK);
+    return count.current.covers_table;
+}
+
+static void writes_during_a_count_do_not_look_like_damage(void **state)
+{
+    (void)state;
+    assert_int_equal(open_store(), GN_OK);
+    assert_false(count_during_writes());
+    struct gn_space_entry namesake = entry_of(0);
+    namesake.place[0] ^= 1U;
+    assert_int_equal(gn_lmdb_space_begin(s, false) || gn_lmdb_space_put(s, SPACE, &namesake) || gn_lmdb_space_commit(s),
+                     GN_OK);
+    assert_true(count_during_writes());
     gn_lmdb_space_close(s);
 }
 
@@ -356,6 +406,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(one_changed_bit_in_an_entry_or_a_header_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_changed_bound_of_a_page_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_listing_of_all_keys_is_complete_or_fails, setup, teardown),
+        cmocka_unit_test_setup_teardown(writes_during_a_count_do_not_look_like_damage, setup, teardown),
         cmocka_unit_test_setup_teardown(a_changed_key_in_an_index_of_the_open_store_hides_no_entry, setup, teardown),
         cmocka_unit_test_setup_teardown(a_damaged_or_blank_last_record_is_a_marked_loss, setup, teardown),
         cmocka_unit_test_setup_teardown(a_blank_missing_or_later_log_is_a_marked_loss, setup, teardown),
