@@ -152,7 +152,10 @@ void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t ch
     if (p->dates.proposed == 0) {
         if (!(p->needs_room || p->must_follow) || gn_os_clock_now() < p->next_at)
             return;
-        p->dates.proposed = p->latest = p->needs_room ? gn_replica_next_version(r) : p->latest;
+        /* A peer's date can be in the future, where it would cover the writes that follow the purge. */
+        const uint64_t version = gn_replica_next_version(r);
+        p->latest = p->needs_room ? version : p->latest;
+        p->dates.proposed = gn_time_min(version, p->latest);
         p->change = gn_spaces_store_last_durable(gn_replica_store(r));
         start_round(p, false);
     }

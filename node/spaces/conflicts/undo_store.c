@@ -98,7 +98,7 @@ static enum gn_err remove_kept(struct gn_replica *r, enum gn_space_aux_kind kind
 {
     const struct gn_space_aux_id id = displaced_id(r, kind, place);
     const enum gn_err err = gn_lmdb_aux_remove(displaced_tables(r), &id);
-    if (!err && kind != GN_SPACE_AUX_FOREIGN)
+    if (!err && (kind == GN_SPACE_AUX_DISPLACED || kind == GN_SPACE_AUX_REPLACED))
         warn_of_eviction(r);
     return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
@@ -143,11 +143,51 @@ bool gn_undo_store_find(struct gn_replica *r, struct gn_kv_entry *out, const uin
     return find_kept(r, out, GN_SPACE_AUX_DISPLACED, place);
 }
 
-enum gn_err gn_undo_store_discard(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
+static enum gn_err discard_copies(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
 {
     enum gn_err err = remove_kept(r, GN_SPACE_AUX_DISPLACED, place);
     err = err ? err : remove_kept(r, GN_SPACE_AUX_REPLACED, place);
+    err = err ? err : remove_kept(r, GN_SPACE_AUX_PURGED, place);
     return err ? err : remove_kept(r, GN_SPACE_AUX_FOREIGN, place);
+}
+
+enum gn_err gn_undo_store_keep_purged(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
+{
+    const struct gn_space_aux_id id = displaced_id(r, GN_SPACE_AUX_PURGED, place);
+    struct gn_space_entry row;
+    struct gn_kv_entry old;
+    if (gn_spaces_store_needs_room(gn_replica_store(r)) ||
+        !(gn_undo_store_find(r, &old, place) || find_kept(r, &old, GN_SPACE_AUX_REPLACED, place)) ||
+        gn_lmdb_space_get(gn_spaces_store_db(gn_replica_store(r)), &row, id.space, place))
+        return discard_copies(r, place);
+    const enum gn_err err = gn_lmdb_aux_put(displaced_tables(r), &(struct gn_space_aux){id, row.bytes, row.ends});
+    return err ? err : remove_kept(r, GN_SPACE_AUX_FOREIGN, place);
+}
+
+static bool copy_record_place(void *data, const struct gn_space_aux *record)
+{
+    if (record->id.key.len == GN_KV_PLACE)
+        memcpy(data, record->id.key.data, GN_KV_PLACE);
+    return false;
+}
+
+enum gn_err gn_undo_store_next_purged(struct gn_replica *r, struct gn_kv_entry *out, uint8_t place[GN_KV_PLACE])
+{
+    const struct gn_space_aux_id all = {gn_replica_groups(r)->number, GN_SPACE_AUX_PURGED, gn_slice_str("")};
+    struct gn_space_entry row;
+    uint8_t after[GN_KV_PLACE];
+    memcpy(after, place, sizeof after);
+    enum gn_err err =
+        gn_lmdb_aux_list(displaced_tables(r), &all, gn_slice_of(after, sizeof after), copy_record_place, place);
+    if (err || memcmp(after, place, sizeof after) == 0)
+        return err ? err : GN_E_NOT_FOUND;
+    err = gn_lmdb_space_get(gn_spaces_store_db(gn_replica_store(r)), &row, all.space, place);
+    return err == GN_E_NOT_FOUND && find_kept(r, out, GN_SPACE_AUX_PURGED, place) ? GN_OK : GN_E_STALE;
+}
+
+enum gn_err gn_undo_store_remove_purged(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
+{
+    return remove_kept(r, GN_SPACE_AUX_PURGED, place);
 }
 
 enum gn_err gn_undo_store_evict(struct gn_replica *r, size_t *removed, size_t limit)
@@ -156,6 +196,7 @@ enum gn_err gn_undo_store_evict(struct gn_replica *r, size_t *removed, size_t li
     const uint32_t space = gn_replica_groups(r)->number;
     enum gn_err err = gn_lmdb_aux_drop(displaced_tables(r), removed, space, GN_SPACE_AUX_REPLACED, limit);
     err = err ? err : gn_lmdb_aux_drop(displaced_tables(r), removed, space, GN_SPACE_AUX_DISPLACED, limit);
+    err = err ? err : gn_lmdb_aux_drop(displaced_tables(r), removed, space, GN_SPACE_AUX_PURGED, limit);
     if (*removed > before)
         warn_of_eviction(r);
     return err;

@@ -15,6 +15,7 @@
 
 #define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
 #define REPAIR_COST 16U    /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
+#define PURGED_COST 3U     /* Examining a purged entry takes three lookups. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
 
 bool gn_replica_can_wait(struct gn_replica *r)
@@ -127,15 +128,19 @@ static enum fault entry_fault(struct gn_replica *r, const struct gn_space_entry 
     return gn_replica_is_indexed(r, row, e->key) ? INTACT : RENAMED;
 }
 
+static bool has_erased_writer(struct gn_replica *r, const struct gn_kv_entry *e)
+{
+    const struct gn_kv_grant *grant = gn_kv_writers_find(gn_replica_writers(r), &e->writer);
+    return grant && (grant->seq & GN_KV_SEQ_ERASED);
+}
+
 /* Removes an entry. Unless the user has erased its writer, the entry becomes a conflict. This node's own entry
  * that it had replaced returns, or becomes a conflict if this node cannot write. */
 static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *e, const uint8_t place[GN_KV_PLACE])
 {
     const struct gn_kv_writers *writers = gn_replica_writers(r);
-    const struct gn_kv_grant *grant = gn_kv_writers_find(writers, &e->writer);
-    const bool is_erased = grant && (grant->seq & GN_KV_SEQ_ERASED);
     struct gn_kv_entry own;
-    gn_replica_recheck(r)->dropped += !is_erased;
+    gn_replica_recheck(r)->dropped += !has_erased_writer(r, e);
     if (!gn_spaces_store_needs_room(gn_replica_store(r)) && gn_undo_store_find(r, &own, place) &&
         gn_kv_writers_may_keep(writers, &own.writer, own.version) && !gn_kv_writers_is_frozen(writers, &own.writer))
         return sign_with_current_key(r, &own);
@@ -216,6 +221,36 @@ static void end_check(struct gn_replica *r)
     gn_replica_end_check(r);
 }
 
+/* The last stage of a check undoes the deletions of erased writers that the replica has purged. */
+static enum gn_replica_check check_purged(struct gn_replica *r)
+{
+    struct gn_replica_recheck *check = gn_replica_recheck(r);
+    if (!check->in_purged)
+        memset(check->from, 0, sizeof check->from);
+    check->in_purged = true;
+    for (unsigned i = 0; i < CHECK_BUDGET; i += PURGED_COST) {
+        struct gn_kv_entry e;
+        uint8_t place[GN_KV_PLACE];
+        enum gn_err err = gn_undo_store_next_purged(r, &e, check->from);
+        if (err == GN_E_STALE || (!err && !has_erased_writer(r, &e)))
+            continue;
+        if (err) {
+            check->active = false;
+            if (err == GN_E_NOT_FOUND)
+                end_check(r);
+            return GN_REPLICA_CHECKED;
+        }
+        memcpy(place, check->from, sizeof place);
+        err = repair_entry(r, REVOKED, &e, place);
+        if (gn_spaces_store_fail_on(gn_replica_store(r), err ? err : gn_undo_store_remove_purged(r, place))) {
+            gn_replica_check_again(r);
+            return GN_REPLICA_CHECKED;
+        }
+        i += REPAIR_COST;
+    }
+    return GN_REPLICA_CHECKS;
+}
+
 enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry *removed, bool may_remove)
 {
     struct gn_replica_recheck *check = gn_replica_recheck(r);
@@ -224,11 +259,11 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
         struct gn_space_entry row;
         struct gn_kv_entry e;
         uint8_t place[GN_KV_PLACE];
-        enum gn_err err = gn_replica_next_row(r, &row, check->from);
+        enum gn_err err = check->in_purged ? GN_E_NOT_FOUND : gn_replica_next_row(r, &row, check->from);
+        if (err == GN_E_NOT_FOUND)
+            return check_purged(r);
         if (err) {
             check->active = false; /* If the store is damaged, the check starts again after the repair. */
-            if (err == GN_E_NOT_FOUND)
-                end_check(r);
             return GN_REPLICA_CHECKED;
         }
         memcpy(place, row.place, sizeof place);
@@ -248,10 +283,8 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
             return GN_REPLICA_CHECKED;
         }
         memcpy(check->from, place, sizeof place);
-        if (!gn_sync_next_place(check->from)) {
-            end_check(r);
-            return GN_REPLICA_CHECKED;
-        }
+        if (!gn_sync_next_place(check->from))
+            return check_purged(r);
     }
     return GN_REPLICA_CHECKS;
 }

@@ -768,7 +768,7 @@ void gn_replica_check_again(struct gn_replica *r)
 {
     r->check.active = true;
     r->check.began = gn_os_clock_now();
-    r->check.repaired = false;
+    r->check.repaired = r->check.in_purged = false;
     r->check.lost = r->store->lost;
     memset(r->check.from, 0, sizeof r->check.from);
 }

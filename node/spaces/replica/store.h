@@ -289,6 +289,7 @@ struct gn_replica_heirs {
 struct gn_replica_recheck {
     bool active;      /* True while a check of all entries is in progress. It resumes at `from`. */
     bool repaired;    /* True if the current check has changed or removed an entry. */
+    bool in_purged;   /* True if the check has passed the rows, and examines the purged entries (undo_store.h). */
     bool converts;    /* True if old_releases.c has requested the check. */
     bool redates;     /* True if gn_replica_redate has requested the check. */
     uint64_t dropped; /* Number of entries that the check has turned into conflicts, and has not reported yet. */

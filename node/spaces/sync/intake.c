@@ -71,7 +71,7 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
     }
     if (err || c->slot.found || c->entry.version > dates.purged)
         return err;
-    if (gn_purge_covers(&c->entry, dates.purged))
+    if (gn_purge_covers(&c->entry, dates.purged) || in->old_values == GN_INTAKE_OLD_IGNORED)
         return GN_E_EXPIRED;
     return in->old_values == GN_INTAKE_OLD_STORED   ? GN_OK
            : in->old_values == GN_INTAKE_OLD_LISTED ? GN_E_STALE

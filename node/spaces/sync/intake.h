@@ -14,6 +14,7 @@
 enum gn_intake_old {
     GN_INTAKE_OLD_REFUSED, /* The message may be a late duplicate. The result is GN_E_NOT_FOUND, so a sync follows. */
     GN_INTAKE_OLD_LISTED,  /* The sender may have missed the deletion, so the value becomes a conflict. */
+    GN_INTAKE_OLD_IGNORED, /* The sender cannot write, and must not fill the store with conflicts. */
     GN_INTAKE_OLD_STORED,
 };
 

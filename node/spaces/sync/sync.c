@@ -290,10 +290,11 @@ static enum gn_intake_old treatment_of_old_values(const struct exchange *m)
     struct gn_replica *r = m->space->replica;
     if (m->is_push || gn_purge_dates(r).purged == 0)
         return GN_INTAKE_OLD_REFUSED;
-    return !gn_purge_has_missed(gn_kv_session_peer_purge(m->session), gn_purge_dates(r).purged) &&
-                   (m->lacked_entries || is_valid_writer(gn_replica_writers(r), &m->writer))
-               ? GN_INTAKE_OLD_STORED
-               : GN_INTAKE_OLD_LISTED;
+    const bool is_writer = is_valid_writer(gn_replica_writers(r), &m->writer);
+    if (!gn_purge_has_missed(gn_kv_session_peer_purge(m->session), gn_purge_dates(r).purged) &&
+        (m->lacked_entries || is_writer))
+        return GN_INTAKE_OLD_STORED;
+    return is_writer ? GN_INTAKE_OLD_LISTED : GN_INTAKE_OLD_IGNORED;
 }
 
 /* A replica that has refused entries confirms too, if none of the deletions has found an entry to replace. */

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/conflicts/purge.h"
 #include "node/spaces/rekey/revoked_writers.h"
 #include "node/spaces/service.h"
 #include "node/spaces/sync/intake.h"
@@ -439,6 +440,64 @@ static void the_highest_accepted_version_can_be_overwritten(void **state)
     assert_true(world_run_until(&sw.w, is_overwritten, key));
 }
 
+static bool both_have_entries(void *count)
+{
+    uint64_t mark = 0;
+    return gn_replica_count(replica(0), &mark) == *(uint64_t *)count &&
+           gn_replica_count(replica(1), &mark) == *(uint64_t *)count;
+}
+
+/* The writer deletes the owner's key, and both members follow a purge whose date is four minutes ahead. */
+static void delete_and_purge(void)
+{
+    struct gn_kv_entry e = {.key = gn_slice_str("of the owner")};
+    assert_int_equal(gn_replica_write(replica(1), &e, &(struct gn_kv_change){.del = true}), GN_OK);
+    assert_int_equal(gn_spaces_store_commit(gn_replica_store(replica(1))), GN_OK);
+    gn_replica_request_sync(replica(1));
+    gn_purge_follow(replica(1), (struct gn_kv_purge){.proposed = gn_kv_version_at(gn_os_clock_wall_ms() + 240000U)});
+    assert_true(world_run_until(&sw.w, both_have_entries, &(uint64_t){1}));
+    assert_in_range(gn_purge_dates(replica(1)).purged, 1, gn_replica_next_version(replica(1)) - 1U);
+    assert_true(has(0, "of the owner", NULL));
+}
+
+static bool is_restored(void *data)
+{
+    (void)data;
+    return has(0, "of the owner", "1") && has(1, "of the owner", "1");
+}
+
+static void erasing_a_writer_undoes_its_purged_deletion(void **state)
+{
+    (void)state;
+    delete_and_purge();
+    assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, false), GN_OK);
+    assert_true(has(0, "of the owner", NULL));
+    assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, true), GN_OK);
+    assert_true(world_run_until(&sw.w, is_restored, NULL));
+}
+
+static bool third_has_sent(void *data)
+{
+    (void)data;
+    return sw.members[2].equal > 0 && sw.members[2].given > 0;
+}
+
+static void a_reader_cannot_replay_purged_values(void **state)
+{
+    (void)state;
+    join_third();
+    spaces_member_stop(&sw, 1);
+    assert_int_equal(date_back(2, "purged"), GN_OK);
+    assert_true(gn_purge_adopt(replica(0), between) && gn_purge_adopt(replica(2), between));
+    sw.members[2].given = sw.members[2].equal = 0;
+    gn_replica_request_sync(replica(2));
+    assert_true(world_run_until(&sw.w, third_has_sent, NULL));
+    assert_true(has(0, "purged", NULL));
+    assert_int_equal(gn_conflict_store_count(gn_replica_losers(replica(0))), 0);
+    spaces_member_stop(&sw, 2);
+    spaces_member_start(&sw, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -456,6 +515,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_future_date_does_not_postpone_a_revocation, start, end),
         cmocka_unit_test_setup_teardown(a_future_date_does_not_prolong_the_tombstones_of_other_keys, start, end),
         cmocka_unit_test_setup_teardown(the_highest_accepted_version_can_be_overwritten, start, end),
+        cmocka_unit_test_setup_teardown(erasing_a_writer_undoes_its_purged_deletion, start, end),
+        cmocka_unit_test_setup_teardown(a_reader_cannot_replay_purged_values, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
