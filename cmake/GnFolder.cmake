@@ -38,6 +38,9 @@ function(gn_folder name)
     if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
         target_compile_options(gn_${name} PRIVATE -O3) # These folders contain the simulator's hot paths.
     endif()
+    if(GN_QUICK)
+        target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},rpc;node;cli>:-O1>")
+    endif()
     # Only the main program links this folder, so its files need not be compiled to machine code before the program's link.
     if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND name STREQUAL "cli")
         set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -fno-fat-lto-objects)
