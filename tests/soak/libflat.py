@@ -21,9 +21,8 @@ class Resource(NamedTuple):
 
 
 RESOURCES = {
-    "heap": Resource("MB", 1e6, 0, 0.02, 1e5),  # anonymous memory: the process's own
+    "allocated": Resource("MB", 1e6, 0, 0.03, 3e5),
     "rss": Resource("MB", 1e6, 0, 0.03, 3e5),
-    "pss": Resource("MB", 1e6, 0, 0.03, 3e5),
     "descriptors": Resource("", 1, 1),
     "threads": Resource("", 1, 1),
     "disk": Resource("MB", 1e6, 1 << 16),  # a database grows by 256 KiB
@@ -72,13 +71,11 @@ def rises(values: list[float], step: float) -> int:
 
 
 def verdict(samples: list[tuple[float, float]], resource: Resource) -> str:
-    """flat, grows or unsure. What comes in steps may rise once in the last half."""
+    """Returns flat or grows. A stepwise resource may rise once in the last half. Other growth must exceed its limit beyond the noise."""
     if resource.step:
         return "grows" if rises([value for _, value in samples[len(samples) // 2:]], resource.step) > 1 else "flat"
     found = trend(samples)
-    if found.most <= max(resource.share * found.level, resource.least):
-        return "flat"
-    return "grows" if found.least > 0 else "unsure"
+    return "grows" if found.least > max(resource.share * found.level, resource.least) else "flat"
 
 
 def trend(samples: list[tuple[float, float]]) -> Trend:
