@@ -107,11 +107,19 @@ endif()
 set(test_environment
     "ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=second_deadlock_stack=1"
+    "PYTHONDONTWRITEBYTECODE=" # Otherwise, each of several hundred cases would compile the tests' modules again.
     "GN_PROGRAM=${program}"
     "GN_BUILD_DIR=${PROJECT_BINARY_DIR}" "GN_SOURCE_DIR=${PROJECT_SOURCE_DIR}" "GN_PRESET=${GN_PRESET}")
+if(GN_PRESET STREQUAL "dev") # The other builds, including the one with sanitizers, try all mutations.
+    list(APPEND test_environment GN_FUZZ_RUNS=200)
+endif()
 
-# These tests need more than the plain build, so only `./dev test --all` runs them.
-set(extended_tests "^(lint_.*|nat_.*|world_revert_.*|world_plan_wait_covers_.*|sim_(compilers|mutants|report))$")
+# Only `./dev test --all` runs these tests.
+string(JOIN "|" extended_tests
+    # They need more than the plain build.
+    "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|mutants|report)"
+    # They are long variants or further seeds of other tests.
+    "world_(plan_.*|fleet|sweep_long)" "sim_(attack|cli|fresh|idle|plan|replay|scenarios|sealed|shards|streams|workloads)")
 
 # gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped.
 function(gn_register name label timeout)
@@ -124,12 +132,16 @@ function(gn_register name label timeout)
     if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
         list(TRANSFORM environment REPLACE "after_return=1" "after_return=0")
     endif()
+    if(name MATCHES "^(lint_.*|sim_compilers)$") # With large pages, a compiler spends less time on page faults.
+        list(APPEND environment GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216)
+    endif()
     if(CMAKE_CROSSCOMPILING) # An emulator is about ten times slower.
         math(EXPR timeout "${timeout} * 10")
     endif()
-    if(name MATCHES "${extended_tests}")
+    if(name MATCHES "^(${extended_tests})$")
         list(APPEND label extended)
-    elseif(GN_SANITIZE AND name MATCHES "^sim_(attack|scenarios)$") # With sanitizers, only `./dev soak` has time for these.
+    endif()
+    if(GN_SANITIZE AND name MATCHES "^sim_(attack|scenarios)$") # With sanitizers, only `./dev soak` has time for these.
         list(APPEND label soak)
     endif()
     add_test(NAME ${name} COMMAND ${command})
@@ -148,7 +160,7 @@ function(gn_scripts kind timeout)
         gn_test_name(name ${kind} ${script})
         if(script MATCHES "\\.py$")
             gn_register(${name} ${kind} ${timeout} ${Python3_EXECUTABLE} ${script})
-            if(kind STREQUAL "e2e") # tests/runner asks these scripts for their cases.
+            if(kind STREQUAL "e2e" OR name STREQUAL "sim_whole") # tests/runner asks these scripts for their cases.
                 set_property(TEST ${name} APPEND PROPERTY LABELS cases)
             endif()
         else()

@@ -224,8 +224,16 @@ def wait_for(what, condition, seconds=10):
 
 
 def extended(test):
-    """Marks a case that needs a browser, another language or an earlier release. Only `./dev test --all` runs such a case."""
+    """Marks a case that is long, or needs a browser, another language or an earlier release.
+
+    Only `./dev test --all` runs such a case: with sanitizers, or in the plain build if the sanitizer build skips the case."""
     test.labels = ["extended"]
+    return test
+
+
+def extended_in_both_builds(test):
+    """Marks an extended case that has larger sizes or tighter bounds in the plain build, and must therefore also run there."""
+    test.labels = ["extended", "both-builds"]
     return test
 
 

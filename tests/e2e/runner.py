@@ -71,6 +71,14 @@ def a_complete_run_fails_only_for_tests_that_ran_in_no_build():
                "1 passed, 4 failed, 2 skipped")
 
 
+def an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build():
+    tests = {"dev": {"twin": "false", "fallback": "false", "plain": "true"}, "asan": {"twin": "true", "fallback": "exit 77"}}
+    with builds(label="extended", **tests) as folder:
+        expect(folder, "dev asan", 1, "FAILED fallback", "2 passed, 1 failed, 1 skipped")
+    with builds(label='"extended;both-builds"', **tests) as folder:
+        expect(folder, "dev asan", 1, "FAILED twin", "2 passed, 2 failed, 1 skipped")
+
+
 def a_terminated_run_ends_the_children_of_its_tests():
     with builds(dev={"waits": "trap 'touch interrupted' INT; flock lock sh -c 'touch started; sleep 100' & wait; wait"}) as folder:
         with subprocess.Popen([*RUNNER, "dev"], cwd=folder) as runner:
@@ -84,4 +92,4 @@ def a_terminated_run_ends_the_children_of_its_tests():
 
 main(an_exit_code_a_signal_and_an_empty_selection_fail_the_run, a_timeout_fails_although_the_test_then_exits_with_0,
      each_case_of_a_script_is_a_test_and_a_broken_script_fails, a_complete_run_fails_only_for_tests_that_ran_in_no_build,
-     a_terminated_run_ends_the_children_of_its_tests)
+     an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build, a_terminated_run_ends_the_children_of_its_tests)

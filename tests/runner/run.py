@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""run.py BUILD... - runs the tests of the builds concurrently, and prints failures, skips, the slowest tests and the count."""
+"""run.py BUILD... - runs the tests of the builds concurrently, and prints failures, skips, the costliest tests and the count."""
 import argparse
+import collections
 import contextlib
 import json
 import os
@@ -69,17 +70,30 @@ def record_of(result: Result) -> Record:
             "seconds": round(result.seconds, 2), "cpu_seconds": round(result.cpu_seconds, 2)}
 
 
+def fallbacks_among(tests: list[Test]) -> dict[str, Test]:
+    """Returns the extended tests of the plain build that need to run only if the sanitizer build skips them."""
+    sanitized = {test.name for test in tests if test.build == "asan"}
+    return {test.name: test for test in tests
+            if test.build == "dev" and test.name in sanitized and "extended" in test.labels and "both-builds" not in test.labels}
+
+
 def run_with_progress(tests: list[Test], cores: int) -> list[Result]:
     results = []
+    fallbacks = fallbacks_among(tests)
+    pending = collections.deque(test for test in tests if fallbacks.get(test.name) is not test)
+    total = len(pending)
     started = reported = time.monotonic()
-    with contextlib.closing(run_tests(tests, cores)) as finished:
+    with contextlib.closing(run_tests(pending, cores)) as finished:
         for result in finished:
             results.append(result)
+            if result.skips and result.test.name in fallbacks:
+                pending.appendleft(fallbacks.pop(result.test.name))
+                total += 1
             if result.failure:
                 print(f"FAILED {result.test}: {result.failure}\n{result.output.rstrip()}\n", flush=True)
             if time.monotonic() - reported >= PROGRESS_SECONDS:
                 reported = time.monotonic()
-                print(f"   {len(results)} of {len(tests)} tests after {reported - started:.0f} s", flush=True)
+                print(f"   {len(results)} of {total} tests after {reported - started:.0f} s", flush=True)
     print(f"   {len(results)} tests in {time.monotonic() - started:.0f} s")
     return results
 
@@ -89,9 +103,9 @@ def summarize(results: list[Result], earlier: list[Record], must_run: bool) -> b
     statuses = [status_of(result) for result in results]
     ran = {record["name"] for record in [*earlier, *map(record_of, results)] if record["status"] != "skipped"}
     ran |= {name.partition(":")[0] for name in ran}  # One build can skip a whole script whose cases another build lists.
-    print("The slowest tests:")
-    for result in sorted(results, key=lambda result: -result.seconds)[:5]:
-        print(f"{result.seconds:7.1f} s  {result.test}")
+    print("The tests with the most CPU time:")
+    for result in sorted(results, key=lambda result: -result.cpu_seconds)[:5]:
+        print(f"{result.cpu_seconds:7.1f} s  {result.test}")
     for index, result in enumerate(results):
         if result.failure:
             print(f"FAILED {result.test}: {result.failure}")

@@ -94,10 +94,9 @@ def command_prefix() -> list[str]:
     return prefix + ISOLATE if isolated else prefix
 
 
-def run_tests(tests: list[Test], cores: int) -> Generator[Result, None, None]:
-    """Starts the tests in the given order, and yields each result. Closing the generator stops the running tests."""
+def run_tests(pending: collections.deque[Test], cores: int) -> Generator[Result, None, None]:
+    """Starts the tests in order, and yields each result. The caller may add tests meanwhile. Closing the generator stops the running tests."""
     prefix = command_prefix()
-    pending = collections.deque(tests)
     running: list[Execution] = []
     load = 0.0
     try:

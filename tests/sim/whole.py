@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """whole.py - tests `ghostnet sim --fidelity whole` with the guide's examples, the built-in workloads and faulty programs."""
+import compileall
 import json
 import os
 import pathlib
@@ -13,7 +14,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/e2e"))
-from libswarm import check, main  # noqa: E402 - The import needs the path above.
+from libswarm import check, extended, main  # noqa: E402 - The import needs the path above.
 
 PROGRAM = os.path.abspath(os.environ["GN_PROGRAM"])
 RESTART = "[churn]\nrestart_within = 10s\nrestart_down = 5s\n"
@@ -39,6 +40,7 @@ def scenario(program: str, more: str = "", nodes: int = 2) -> str:
     return "s.ini"
 
 
+@extended
 def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
     folder = pathlib.Path(shutil.copytree(ROOT / "examples/sim/whole", "caf\u00e9 #1"))
     first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--set=nat.port_restricted=0%", "--record", "a.plan", code=1)
@@ -66,12 +68,14 @@ def the_workload_of_the_guide_runs_in_a_sweep() -> None:
     check("differs" in sim("sweep", "chat.ini", "--seeds", "1", "--out", "study", code=2).stderr, "a sweep mixes two programs")
 
 
+@extended
 def the_built_in_workloads_are_repeatable() -> None:
     for name, size in ("space", ""), ("folder", "20000"), ("files", "20000"):
         a, b = (result("run", scenario(name, f"arguments = 5 {size}\nsettle = 30s\n" + RESTART, 3)) for _ in range(2))
         check(a["trace_hash"] == b["trace_hash"] and a["workload"]["ok"] > 0 and a["invariants"]["checked"] > 0, f"{a}\n{b}")
 
 
+@extended
 def the_order_of_a_set_of_tasks_is_not_the_order_of_creation() -> None:
     sim("run", scenario("""
         items = list(range(20))
@@ -80,6 +84,7 @@ def the_order_of_a_set_of_tasks_is_not_the_order_of_creation() -> None:
         machine.check("wait", [task.result() for task in done] != items)"""))
 
 
+@extended
 def timers_fire_in_order_and_never_early() -> None:
     program = """
         loop = asyncio.get_running_loop()
@@ -101,6 +106,7 @@ def timers_fire_in_order_and_never_early() -> None:
     check(result("run", scenario(program))["workload"]["checks"]["slept"] == {"count": 200, "ok": 200}, "a sleep was too short")
 
 
+@extended
 def the_program_sees_only_its_own_tasks_and_can_pickle_a_clock() -> None:
     program = """
         import copy, pickle
@@ -116,6 +122,7 @@ def the_program_sees_only_its_own_tasks_and_can_pickle_a_clock() -> None:
     check(checks == dict.fromkeys(("tasks", "copies"), {"count": 2, "ok": 2}), checks)
 
 
+@extended
 def only_the_boot_clock_counts_a_suspend() -> None:
     program = """
         began = machine.now, time.clock_gettime(time.CLOCK_BOOTTIME), time.monotonic()
@@ -127,6 +134,7 @@ def only_the_boot_clock_counts_a_suspend() -> None:
     check(run["checks"]["boot"] == {"count": 4, "ok": 4} and run["p95_ms"] > 9000, run)
 
 
+@extended
 def hashes_and_monotonic_clocks_differ_between_machines_and_starts() -> None:
     program = """
         own = machine.shared[f"{machine.number} {machine.starts}"] = hash("a"), time.monotonic() - machine.now
@@ -139,6 +147,7 @@ def hashes_and_monotonic_clocks_differ_between_machines_and_starts() -> None:
     check(checks == {"differ": {"count": 4, "ok": 4}, "reboot": {"count": 4, "ok": 4}}, checks)
 
 
+@extended
 def a_clean_exit_closes_generators_and_finalizes_globals() -> None:
     scenario("pass  # The file is replaced below.", RESTART + "graceful = 100%\n")
     pathlib.Path("p.py").write_text(textwrap.dedent("""
@@ -163,6 +172,7 @@ def a_clean_exit_closes_generators_and_finalizes_globals() -> None:
     check(result("run", "s.ini")["workload"]["checks"] == {"clean": {"count": 2, "ok": 2}}, "a check is missing")
 
 
+@extended
 def a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan() -> None:
     program = """
         machine.check("edited", "old" == "ol" + "d")
@@ -177,6 +187,7 @@ def a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan() -> None:
     check([path.read_text() for path in plan.parent.glob("*.plan.*")] == [edited], os.listdir("kept"))
 
 
+@extended
 def packages_may_catch_and_raise_exceptions() -> None:
     for path, text in (("site-packages/retry.py", "async def attempt(work):\n    try:\n        await work\n    except KeyError:\n        pass\n"),
                        ("app/core.py", "async def fail():\n    return {}['absent']\n")):
@@ -188,6 +199,7 @@ def packages_may_catch_and_raise_exceptions() -> None:
     check("core.py:2: KeyError" in sim("run", scenario(imports + "await app.core.fail()"), code=1).stderr, "the violation names the caller")
 
 
+@extended
 def a_pager_may_pause_or_quit() -> None:
     program = """
         sys.stdout._simulator.turn_ticks = 29  # The watchdog would now end this turn after one second.
@@ -204,6 +216,7 @@ def a_pager_may_pause_or_quit() -> None:
     check("no closing quotation" in sim("run", scenario(program, "arguments = it's"), code=2).stderr, "an open quote is no setup error")
 
 
+@extended
 def only_files_survive_a_restart_and_only_a_shutdown_cleans_up() -> None:
     program = """
         machine.check("variables", not hasattr(sys, "seen"))
@@ -222,6 +235,7 @@ def only_files_survive_a_restart_and_only_a_shutdown_cleans_up() -> None:
         check((run["invariants"]["checked"], run["workload"]["ok"]) == (8, cleanups), run["workload"])
 
 
+@extended
 def clocks_and_random_numbers_follow_the_seed() -> None:
     scenario("""
         import datetime, random, uuid
@@ -242,6 +256,7 @@ def clocks_and_random_numbers_follow_the_seed() -> None:
     check(a == b != other and re.search(r"102.000 machine 0: (\d+ ){50}2096-", a), f"{a}{b}{other}")
 
 
+@extended
 def a_stream_has_the_bandwidth_of_the_scenario() -> None:
     run = result("run", scenario("""
         async def count(reader, writer):
@@ -268,6 +283,7 @@ def a_partition_fails_the_pass_criteria() -> None:
                      "--seed", seed)["packets"]["cut"] > 0, "both machines are in the same group")
 
 
+@extended
 def operations_that_hang_or_are_cancelled_are_counted() -> None:
     run = result("run", scenario("""
         async def hang():
@@ -282,6 +298,7 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
     check(any("'hang' had lasted more than a minute" in warning for warning in run["warnings"]), run["warnings"])
 
 
+@extended
 def a_stop_excuses_only_a_recent_and_expected_exception() -> None:
     collect = "gather(*tasks, return_exceptions=True)"
     for call, error, age, code in (("wait(tasks)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
@@ -297,6 +314,7 @@ def a_stop_excuses_only_a_recent_and_expected_exception() -> None:
         check(f"has not retrieved {error}" in errors, errors)
 
 
+@extended
 def the_shrinker_keeps_the_line_of_an_exception() -> None:
     sim("run", scenario("""
         machine.shared[str(machine.number)] = True
@@ -306,6 +324,7 @@ def the_shrinker_keeps_the_line_of_an_exception() -> None:
     check("p.py:7:" in result("shrink", "b.plan", "--runs", "8")["text"], pathlib.Path("b.small.plan").read_text())
 
 
+@extended
 def an_incomplete_cleanup_or_finish_is_reported() -> None:
     program = "try: await asyncio.Event().wait()\nfinally: await asyncio.sleep(6)"
     check("cleanup has exceeded" in result("run", scenario(program, RESTART + "graceful = 100%"))["warnings"][0], "the kill is silent")
@@ -332,6 +351,7 @@ def an_incomplete_cleanup_or_finish_is_reported() -> None:
         check(text in sim("run", "s.ini", code=code).stderr, f"expected {text} after {body}")
 
 
+@extended
 def every_report_has_the_warnings_of_its_runs() -> None:
     scenario("""
         async def fail():
@@ -358,6 +378,7 @@ def a_reduced_plan_that_passes_is_an_error() -> None:
     check("not deterministic" in sim("shrink", "c.plan", "--runs", "1", code=1).stderr, "the shrinker reports success")
 
 
+@extended
 def a_plan_has_only_actions_that_run() -> None:
     sim("run", scenario("space", "[churn]\nsession = fixed 9s\noffline = fixed 9s\nwarm_up = 0s"), "--only-plan", "--record", "d.plan")
     plan = pathlib.Path("d.plan").read_text()
@@ -368,6 +389,7 @@ def a_plan_has_only_actions_that_run() -> None:
         check(text in sim("replay", "d.plan", code=2).stderr, new)
 
 
+@extended
 def an_interrupted_run_writes_a_valid_plan() -> None:
     program = "await asyncio.sleep(150); machine.check('x', False); print('failed'); await asyncio.Event().wait()"
     arguments = ["run", scenario(program, "[churn]\nsession = fixed 10m\noffline = fixed 9s\nwarm_up = 0s"), "--duration", "300h", "--failed-plan", "i.plan"]
@@ -378,11 +400,13 @@ def an_interrupted_run_writes_a_valid_plan() -> None:
     check("false" in sim("replay", "i.plan", code=1).stderr, "the replay has another result")
 
 
+@extended
 def a_sweep_counts_a_measured_zero() -> None:
     summary = sim("sweep", scenario("await asyncio.sleep(machine.begin - machine.now); machine.record('local', 0)"), "--seeds", "1..3").stdout
     check("operation p50" in summary and "traffic per node" in summary, summary)
 
 
+@extended
 def a_stored_failure_is_a_failure_whatever_its_name() -> None:
     for name, more in ("ok", ""), ("interrupted", ""), ("missing", "{}[1]"):
         scenario(f"machine.check({name!r}, False)\n{more}", "settle = 1s")
@@ -393,6 +417,7 @@ def a_stored_failure_is_a_failure_whatever_its_name() -> None:
         check("1 of 1 seeds failed" in errors and "have finished" not in errors, errors)
 
 
+@extended
 def python_discards_no_check_or_exception() -> None:
     helpers = "async def fail(t, e): await asyncio.sleep(t); raise e\n"
     os.environ.update(PYTHONOPTIMIZE="1", PYTHONWARNINGS="ignore")
@@ -420,6 +445,7 @@ def python_discards_no_check_or_exception() -> None:
         del os.environ["PYTHONOPTIMIZE"], os.environ["PYTHONWARNINGS"]
 
 
+@extended
 def cleanup_code_hides_no_exception() -> None:
     helpers = ("async def fail(e): await asyncio.sleep(1); raise e\n"
                "async def slow():\n  try: await asyncio.sleep(9)\n  finally: await asyncio.sleep(1e5)\n")
@@ -455,6 +481,7 @@ def cleanup_code_hides_no_exception() -> None:
         except KeyError: pass"""), "settle = 1s"))
 
 
+@extended
 def an_exception_that_python_discards_in_a_correct_program_only_warns() -> None:
     helpers = "async def fail(t, e): await asyncio.sleep(t); raise e\nmachine.check('x', True)\n"
     bodies = ["try: await asyncio.gather(fail(1, ValueError), fail(2, ValueError))\nexcept ValueError: await asyncio.sleep(9)",
@@ -474,6 +501,7 @@ def an_exception_that_python_discards_in_a_correct_program_only_warns() -> None:
         check(result("run", scenario(helpers + body, "settle = 1s"))["workload"]["operations"]["m"]["ok"] == 0, "a timeout has succeeded")
 
 
+@extended
 def a_shield_ignores_a_timeout_and_no_library_or_future_hides_a_mistake() -> None:
     helpers = "import contextlib\nasync def fail(t, e): await asyncio.sleep(t); raise e\nmachine.check('x', True)\n"
     shielded = "try: await asyncio.wait_for(asyncio.shield(fail(2, {})), 1)\nexcept asyncio.TimeoutError: await asyncio.sleep(9)"
@@ -488,6 +516,7 @@ def a_shield_ignores_a_timeout_and_no_library_or_future_hides_a_mistake() -> Non
         check(name in warnings[0] if name and warnings else not name and not warnings, f"{body}: {warnings}")
 
 
+@extended
 def a_caught_exception_keeps_no_variable_alive() -> None:
     sim("run", scenario("""
         import contextlib, gc, weakref
@@ -503,6 +532,7 @@ def a_caught_exception_keeps_no_variable_alive() -> None:
         machine.check("freed", not alive)""", "settle = 1s"))
 
 
+@extended
 def garbage_is_collected_at_the_same_time_whatever_was_allocated() -> None:
     program = """
         class Cycle:
@@ -520,6 +550,7 @@ def garbage_is_collected_at_the_same_time_whatever_was_allocated() -> None:
     check("collected" in first and first == second, f"{first} differs from {second}")
 
 
+@extended
 def open_generators_close_in_the_order_of_their_start() -> None:
     run = result("run", scenario("""
         global generators
@@ -537,15 +568,18 @@ def open_generators_close_in_the_order_of_their_start() -> None:
     check(run["workload"]["checks"] == {"in-order": {"count": 40, "ok": 40}}, run["workload"])
 
 
+@extended
 def a_module_that_cannot_be_rewritten_is_refused() -> None:
     for body in "with " + ", ".join(["open(os.devnull)"] * 12) + ": pass", "if not node: pass\n" + "elif not node: pass\n" * 600:
         check("nested too deeply" in sim("run", scenario(body), code=2).stderr, body[:40])
 
 
+@extended
 def wrong_clocks_end_with_the_other_faults() -> None:
     sim("run", scenario("folder", "[clock]\nwrong = 50%\njump = 1h", 4), "--duration=3m", "--seed=6")
 
 
+@extended
 def datetime_is_the_real_class_with_a_virtual_clock() -> None:
     sim("run", scenario("""
         from datetime import datetime, timedelta
@@ -556,6 +590,7 @@ def datetime_is_the_real_class_with_a_virtual_clock() -> None:
         assert datetime.now() - datetime.utcnow() == timedelta(hours=6) and datetime.now().year == datetime.today().year == 2096""", "settle = 1s"))
 
 
+@extended
 def main_may_leave_an_asynchronous_generator() -> None:
     sim("run", scenario("""
         async def numbers():
@@ -564,6 +599,7 @@ def main_may_leave_an_asynchronous_generator() -> None:
         async for _ in numbers(): break""", "settle = 1s"))
 
 
+@extended
 def items_that_are_lost_everywhere_are_reported() -> None:
     pathlib.Path("wipe.csv").write_text("40 a crash\n40 b crash\n59 a new\n59 b new\n")
     for name in ("space", "folder"):
@@ -574,17 +610,20 @@ def items_that_are_lost_everywhere_are_reported() -> None:
         check("lost everywhere" in str(run["warnings"]) and deliveries["count"] > deliveries["ok"] > 0, run)
 
 
+@extended
 def public_nodes_need_no_relay() -> None:
     log = sim("run", scenario("pass\n", nodes=4), "-v").stderr
     check(log.count("node.ready") == 4 and "reach.relay.reserved" not in log, log)
 
 
+@extended
 def deliveries_that_never_happen_are_counted() -> None:
     for name in ("space", "folder"):
         run = result("run", scenario(name, "arguments = 5\nsettle = 20s\n[network]\nloss = 100%"), code=1)
         check(run["workload"]["operations"]["delivery"]["ok"] == 0, run["workload"])
 
 
+@extended
 def crashes_do_not_accumulate_memory() -> None:
     scenario("space", "[churn]\nsession = fixed 4s\noffline = fixed 1s\nwarm_up = 0s\n", 3)
     few, many = (result("run", "s.ini", "--duration", duration) for duration in ("1m", "4m"))
@@ -592,6 +631,7 @@ def crashes_do_not_accumulate_memory() -> None:
     check(growth < 400000, f"each crash costs {growth:.0f} bytes")
 
 
+@extended
 def faulty_programs_are_reported() -> None:
     for body, *expected in (("await asyncio.sleep(7); {}[1]", "machine 0 failed at 7.000 s", 'p.py", line 3', "exception.KeyError"),
                             ("await asyncio.sleep(325); t = asyncio.create_task(asyncio.sleep('')); await asyncio.sleep(99)", "at 325.000 s", "TypeError"),
@@ -644,6 +684,7 @@ def faulty_programs_are_reported() -> None:
     sim("shrink", "early.plan", code=2)
 
 
+@extended
 def a_program_keeps_its_files_on_its_machine() -> None:
     os.environ["XDG_STATE_HOME"] = os.getcwd()
     try:
@@ -662,6 +703,7 @@ def a_program_keeps_its_files_on_its_machine() -> None:
     check("erases" in sim("run", "s.ini", code=2).stderr, "finish has emptied a machine's file")
 
 
+@extended
 def every_option_of_the_guide_runs() -> None:
     options = ("node.network-key=yes dht.ttl=1h dht.store-max=64MiB storage.spaces-max=64MiB transport.congestion=cubic transport.connections-max=50",
                "nat.search=no nat.relay=on nat.relay-rate=1MB nat.relay-month=1GB limits.up=1MB limits.down=1MB limits.peer-up=1MB "
@@ -671,6 +713,7 @@ def every_option_of_the_guide_runs() -> None:
     check("cannot use the option" in sim("run", "s.ini", "--set=nodes.options=node.network-hidden=yes", code=2).stderr, "no refusal")
 
 
+@extended
 def settings_that_have_no_effect_are_reported() -> None:
     scenario("space")
     for option, code, text in (("--set=disk.error=1%", 2, "[disk] error"), ("--warm", 2, "--warm"), ("--nodes=1001", 2, "at most 1000"),
@@ -692,6 +735,10 @@ def settings_that_have_no_effect_are_reported() -> None:
     sim("show", scenario("space", "[churn]\ncrash = 0%\ncrash_at = 10s"))  # This is the control run of an experiment.
 
 
+# Each run starts Python twice, so the start should neither pass through a version manager's wrapper nor compile the modules.
+os.environ["PATH"] = f"{os.path.dirname(sys.executable)}:{os.environ['PATH']}"
+for modules in "sim/world/workloads", "bindings/python/ghostnet":
+    compileall.compile_dir(ROOT / modules, quiet=2)
 with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     os.chdir(temporary)
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
