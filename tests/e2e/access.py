@@ -170,6 +170,7 @@ def remaining_access_is_named_and_sets_the_exit_code():
         check("done      service ssh" in result and f"cannot    space {theirs[:8]}" in result and lost.id not in config.read_text(), result)
 
 
+@extended
 def a_running_transfer_ends_and_the_device_cannot_rotate_the_key():
     with Swarm() as swarm:
         key, big = os.path.join(swarm.dir, "key"), pathlib.Path(swarm.dir, "big")
@@ -205,6 +206,7 @@ def a_running_transfer_ends_and_the_device_cannot_rotate_the_key():
         check(b"already been rotated" in done.stderr, done)
 
 
+@extended
 def a_restored_node_repeats_a_removal_before_it_serves_data():
     with Swarm() as swarm:
         owner, friend, lost = swarm.start(3)
@@ -337,6 +339,7 @@ def a_rotation_does_not_strand_a_forgotten_member():
             output(owner.cli("access", "remove", lost.id, "--yes"))
 
 
+@extended
 def a_rotation_does_not_strand_a_member_of_a_recipients_space():
     with Swarm() as swarm:
         key = os.path.join(swarm.dir, "key")

@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from libbursts import request, subscription
 from libdays import movable_clock, preloaded
 from libnames import MANY_ADDRESSES, pool_of
-from libswarm import PROGRAM, Swarm, check, main, wait_for
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 from spaces import join
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -105,6 +105,7 @@ def a_healthy_swarm_is_silent_although_values_are_absent():
               "the message was not counted")
 
 
+@extended
 def an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return():
     if not PROMTOOL:
         return SKIPPED
@@ -124,6 +125,7 @@ def an_isolated_node_and_its_missing_copies_are_reported_until_its_peers_return(
                  health(hub)["under_replicated"] == 0, 60)
 
 
+@extended
 def a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections():
     with Swarm() as swarm:
         hub, node = joined(swarm, 2)
@@ -161,6 +163,7 @@ def a_node_that_reaches_few_addresses_of_its_bootstrap_name_is_reported():
         expect_alerts(samples, samples, "GhostnetTooFewPeers")
 
 
+@extended
 def lost_topic_messages_are_reported():
     if not PROMTOOL:
         return SKIPPED
@@ -211,6 +214,7 @@ def a_wrong_clock_is_reported():
             wait_for("the wrong clock", lambda: scrape(node)["ghostnet_clock_wrong"], 20)
 
 
+@extended
 def sick_spaces_and_folders_are_reported():
     def shows(node, metric, condition):
         return any(sample.startswith(metric) and condition(value) for sample, value in scrape(node).items())

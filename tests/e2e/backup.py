@@ -6,7 +6,7 @@ import pathlib
 import re
 import shutil
 
-from libswarm import Failure, Node, Swarm, check, main, wait_for
+from libswarm import Failure, Node, Swarm, check, extended, main, wait_for
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 LAYOUT = dict(re.findall(r'\{(?:\.name = )?"([^"]+)",([^}]*)\}', (SOURCE / "node/system/layout.c").read_text()))
@@ -198,6 +198,7 @@ def a_moved_node_has_all_of_its_state():
         check((w.notes / "trashed").read_text() == "trashed", "the trash is lost")
 
 
+@extended
 def an_older_backup_of_a_running_node_undoes_no_change_and_names_every_gap():
     with Swarm() as swarm:
         w = World(swarm)

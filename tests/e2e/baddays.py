@@ -14,7 +14,7 @@ import threading
 import time
 
 from libdays import SLOW_NAMES, TWO_ADDRESSES, ip, movable_clock, preloaded, small_disk, start_inside, two_namespaces
-from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, Unix, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, Unix, check, extended, extended_in_both_builds, main, wait_for
 
 LONELY = 0  # peers that a node with nobody to join has
 
@@ -89,6 +89,7 @@ def a_full_disk_is_a_clear_error_and_loses_nothing():
             return f"{len(stored)} values of 8 kB on 6 MiB"
 
 
+@extended
 def a_member_with_a_full_disk_keeps_its_word_and_catches_up_when_there_is_room():
     value = lambda i: f"{i:08}" * 5000
     with small_disk(12) as disk, Swarm() as swarm:
@@ -188,6 +189,7 @@ def kill_9_during_puts_loses_nothing_that_was_acknowledged():
         return f"{len(stored)} values, 3 kills"
 
 
+@extended
 def kill_9_while_sharing_leaves_a_folder_that_starts():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -484,6 +486,7 @@ def mutations(rng, captures):
             yield bytes(data)
 
 
+@extended_in_both_builds
 def hostile_datagrams_neither_stop_nor_bloat_a_node():
     rng = random.Random(4)
     with Swarm() as swarm:

@@ -3,13 +3,15 @@ import signal
 import threading
 
 from libbursts import each, publish_burst, put_burst, request, start_swarm, subscription
-from libswarm import Swarm, check, main, wait_for
+from libswarm import Swarm, check, extended, main, wait_for
 
 
+@extended
 def no_value_of_a_burst_is_lost_although_nodes_crash_and_the_writer_stops():
     return put_burst(20, 400, 256)
 
 
+@extended
 def no_message_is_lost_when_a_fleet_publishes_at_the_same_moment():
     return publish_burst(20, 2)
 

@@ -3,7 +3,7 @@ import os
 import signal
 
 from libdays import movable_clock, run_due_timers
-from libswarm import Swarm, check, main, wait_for
+from libswarm import Swarm, check, extended, main, wait_for
 
 HOUR, DAY = 3600, 86400
 
@@ -21,6 +21,7 @@ def metric(node, name):
     return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))
 
 
+@extended
 def a_wrong_clock_is_told_and_leaves_nobody_alone():
     for seconds in (-HOUR, HOUR, 10 * 60, -3 * HOUR, -10 * 365 * DAY, 400 * DAY):
         with Swarm() as swarm:
@@ -171,6 +172,7 @@ def join(owner, space, node):
     node.json("POST", "/v1/spaces", {"ticket": owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]})
 
 
+@extended
 def entries_of_two_fast_clocks_reach_all_members_after_the_correction() -> str | None:
     with Swarm() as swarm:
         if not (shared := share_a_fast_clock(swarm)):

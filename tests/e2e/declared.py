@@ -71,6 +71,7 @@ def secrets_from_files_are_used_and_checked() -> None:
         check(result.returncode != 0 and b"belongs to another space" in result.stderr, f"new secrets on an old disk: {result}")
 
 
+@extended
 def another_network_requires_a_higher_generation() -> None:
     with Swarm() as swarm:
         keys = create_secrets(swarm)

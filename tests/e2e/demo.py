@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import time
 
-from libswarm import PATIENCE, PROGRAM, SANITIZED, check, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, check, extended, main, run, wait_for
 
 SMALL = ["--nodes", "8", "--size", "64MiB" if SANITIZED else "96MiB"]
 
@@ -54,6 +54,7 @@ def a_demo_tells_its_story_and_leaves_nothing():
         check_nothing_is_left(folder)
 
 
+@extended
 def an_interrupted_demo_leaves_nothing():
     rng = random.Random(1)
     for number in (signal.SIGINT, signal.SIGTERM):

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import sys
 
-from libswarm import PROGRAM, Swarm, check, main, wait_for
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
 MIB = 1 << 20
 
@@ -108,6 +108,7 @@ def with_disk(test, **how):
     return None
 
 
+@extended
 def a_file_that_a_disk_has_lost_is_not_announced_as_verified():
     def test(swarm, disk, giver, taker):
         source, target = os.path.join(swarm.dir, "source"), os.path.join(disk.path, "target")
@@ -130,6 +131,7 @@ def a_file_that_a_disk_has_lost_is_not_announced_as_verified():
     return with_disk(test, host="60m")
 
 
+@extended
 def small_files_that_a_disk_has_lost_come_again():
     def test(swarm, disk, giver, taker):
         source, target = os.path.join(swarm.dir, "source"), os.path.join(disk.path, "target")
@@ -153,6 +155,7 @@ def small_files_that_a_disk_has_lost_come_again():
     return with_disk(test, host="40m")
 
 
+@extended
 def a_download_waits_for_its_disk():
     def test(swarm, disk, giver, taker):
         source, target = os.path.join(swarm.dir, "source"), os.path.join(disk.path, "some/where")
@@ -177,6 +180,7 @@ def a_download_waits_for_its_disk():
     return with_disk(test, host="120m")
 
 
+@extended
 def a_file_system_without_links_and_modes_will_do():
     def test(swarm, disk, giver, taker):
         source = os.path.join(swarm.dir, "source")
@@ -221,6 +225,7 @@ def a_name_that_a_disk_cannot_have_is_named():
     return with_disk(test, kind="exfat", host="60m")
 
 
+@extended
 def a_disk_that_numbers_its_files_anew_is_served_again():
     """FAT has no inodes, and under FUSE they depend on who was looked at first."""
     def test(swarm, disk, giver, taker):
@@ -246,6 +251,7 @@ def a_disk_that_numbers_its_files_anew_is_served_again():
     return with_disk(test, kind="exfat", host="60m")
 
 
+@extended
 def a_disk_that_does_not_tell_its_free_room_will_do():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)
@@ -312,6 +318,7 @@ def no_link_leads_a_fetch_out_of_its_folder():
         check(os.path.exists(os.path.join(target, "elsewhere/deep/file")), "the file is not where the link leads")
 
 
+@extended
 def modes_and_holes_are_kept():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)

@@ -6,7 +6,7 @@ import random
 import resource
 import subprocess
 
-from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, extended, extended_in_both_builds, main, wait_for
 
 MIB = 1 << 20
 
@@ -55,6 +55,7 @@ def start_limited(node, descriptors):
     node.wait_ready()
 
 
+@extended_in_both_builds
 def kill_9_in_mid_transfer_costs_no_verified_byte():
     size = (64 if SANITIZED else 512) * MIB
     with Swarm() as swarm:
@@ -84,6 +85,7 @@ def kill_9_in_mid_transfer_costs_no_verified_byte():
         return f"{kills} kills, {twice / MIB:.1f} MiB came twice"
 
 
+@extended
 def a_dead_provider_does_not_hold_up_the_end():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)
@@ -119,6 +121,7 @@ def with_64_descriptors_files_and_folders_arrive():
         return f"{count + 1} files"
 
 
+@extended
 def the_last_of_three_fetches_from_the_second_when_the_first_is_killed():
     with Swarm() as swarm:
         first, second, third = swarm.start(3)

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from disks import enter_namespace
-from libswarm import Failure, Swarm, check, main, wait_for
+from libswarm import Failure, Swarm, check, extended, main, wait_for
 
 
 def say(node, *args, code=0, **more):
@@ -150,6 +150,7 @@ def mistakes_are_refused_and_a_restored_node_is_paused():
         node.stop()
 
 
+@extended
 def links_open_files_and_a_lack_of_descriptors_do_no_harm():
     with Swarm() as swarm:
         a, b = start(swarm, "write")
@@ -182,6 +183,7 @@ def links_open_files_and_a_lack_of_descriptors_do_no_harm():
         swarm.drain()
 
 
+@extended
 def a_full_or_missing_disk_loses_nothing():
     if "GN_DISKS_WRAPPED" not in os.environ:
         return "SKIPPED: mounting needs root"

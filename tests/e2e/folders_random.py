@@ -3,11 +3,12 @@
 import pathlib
 import runpy
 
-from libswarm import Swarm, main
+from libswarm import Swarm, extended, main
 
 Run = runpy.run_path(str(pathlib.Path(__file__).resolve().parent.parent / "soak/folders.py"))["Run"]
 
 
+@extended
 def random_edits_on_three_members_end_with_equal_trees_and_lose_nothing():
     with Swarm() as swarm:
         run = Run(swarm, seed=1, partitions=False)

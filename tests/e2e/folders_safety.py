@@ -15,6 +15,7 @@ from folders import Member, say, settle, start, tree
 from libswarm import Swarm, check, extended, main, wait_for
 
 
+@extended
 def wait_fails_and_names_a_member_that_is_stuck():
     with Swarm() as swarm:
         a, reader = start(swarm, "read")
@@ -66,6 +67,7 @@ def check_repairs_a_bad_sector():
             subprocess.run(["umount", "--lazy", mount], check=False)
 
 
+@extended
 def received_files_keep_local_permissions_and_follow_their_directory():
     def access(path):
         has_acl = "system.posix_acl_access" in os.listxattr(path)
@@ -104,6 +106,7 @@ def received_files_keep_local_permissions_and_follow_their_directory():
         swarm.drain()
 
 
+@extended
 def the_refusal_of_an_ignore_file_names_the_file_and_the_limit():
     with Swarm() as swarm:
         a, = start(swarm)
@@ -150,6 +153,7 @@ def the_trash_has_settings_and_filters_and_keeps_a_hard_link_as_it_was():
         swarm.drain()
 
 
+@extended
 def a_download_takes_the_space_of_the_trash_only_if_it_then_fits():
     if "GN_DISKS_WRAPPED" not in os.environ:
         return "SKIPPED: mounting needs root"
@@ -174,6 +178,7 @@ def a_download_takes_the_space_of_the_trash_only_if_it_then_fits():
             subprocess.run(["umount", "--lazy", mount], check=False)
 
 
+@extended
 def git_at_the_root_neither_commits_nor_cleans_the_trash():
     if not shutil.which("git"):
         return "SKIPPED: needs git"
@@ -261,6 +266,7 @@ def restore_at_undoes_a_bad_hour_on_all_members():
         swarm.drain()
 
 
+@extended
 def restoring_and_deselecting_find_edits_that_cause_no_event():
     with Swarm() as swarm:
         a, b = start(swarm, "write")
@@ -516,6 +522,7 @@ def a_node_restarts_and_repairs_a_database_that_has_crashed_it():
         wait_for("the repair", lambda: a.reach("alone")["files"] == 2)
 
 
+@extended
 def members_have_names_and_disappear_when_they_leave():
     with Swarm() as swarm:
         a, b, c = start(swarm, "write", "write")

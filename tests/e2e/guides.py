@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 from collections.abc import Callable
 
-from libswarm import PATIENCE, PROGRAM, SANITIZED, check, main
+from libswarm import PATIENCE, PROGRAM, SANITIZED, check, extended, main
 
 SOURCE = pathlib.Path(os.environ.get("GN_SOURCE_DIR", "."))
 NODES = """ghostnet run -q --data-dir other --listen 127.0.0.1:0 &
@@ -60,7 +60,7 @@ def test_of(page: pathlib.Path) -> Callable[[], str]:
     def run() -> str:
         return type_page(page)
     run.__name__ = f"the_commands_of_{page.stem.lower().replace('-', '_')}_work"
-    return run
+    return extended(run) if page.stem == "simulator" else run
 
 
 if __name__ == "__main__":

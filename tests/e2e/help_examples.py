@@ -9,7 +9,7 @@ import select
 import shlex
 import subprocess
 
-from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, run, wait_for
 
 NAMES = run("help", "--names").stdout.decode().splitlines()
 
@@ -18,6 +18,7 @@ def examples_of(topic):
     return run("help", *topic.split()).stdout.decode().partition("\nexamples:\n")[2].partition("\n\n")[0]
 
 
+@extended
 def the_short_help_fits_on_a_screen_and_its_commands_have_examples():
     text = run("help").stdout.decode()
     check(len(text.splitlines()) <= 40 and max(map(len, text.splitlines())) <= 100, text)
@@ -107,6 +108,7 @@ def a_lifetime_has_two_names_and_abbreviations_still_work():
         check(node.cli("kv", "space", "list", "--t", "5s").returncode == 0, "--t no longer means --timeout")
 
 
+@extended
 def a_ticket_or_code_for_another_command_names_that_command():
     handles = {"ghostspace:abcdef": "kv space join", "ghostfolder:abcdef": "folder join", "ghostservice:abcdef": "forward PORT",
                "4821-maple-otter-violin": "receive CODE", "ghost:" + "a" * 52: "fetch LINK"}

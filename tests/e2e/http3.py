@@ -54,6 +54,7 @@ def bodies_survive_lost_packets_and_new_keys():
     bodies_survive(1 << 20, "--key-update=10ms")
 
 
+@extended
 def bodies_survive_a_new_address():
     """Behind a NAT that takes another port the client notices nothing, and until it sends nobody can reach it. So its body begins when
     the port has changed: in the middle of it this client may be waiting for leave to send more (RFC 9000 section 4.1), which goes to

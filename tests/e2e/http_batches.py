@@ -13,7 +13,7 @@ import struct
 import sys
 
 from libconform import server
-from libswarm import PATIENCE, check, main
+from libswarm import PATIENCE, check, extended, main
 from libws import WebSocket
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "conformance"))
@@ -121,6 +121,7 @@ def serve_all_at_once(s):
         list(pool.map(list, clients))
 
 
+@extended
 def clients_that_are_ready_together_get_their_own_answers_with_and_without_batches():
     rings = {}
     for batch in ("on", "off"):

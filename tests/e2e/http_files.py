@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 from libconform import server
-from libswarm import PATIENCE, check, main
+from libswarm import PATIENCE, check, extended, main
 
 TEXT = b"a line of text that repeats itself\n" * 5000
 
@@ -44,6 +44,7 @@ def a_file_arrives_whole_on_every_version():
         check(PATIENCE > 1 or s.memory() < 40 << 20, f"{s.memory() >> 20} MiB")
 
 
+@extended
 def names_types_and_what_is_not_there():
     with site() as (s, _):
         base = f"http://127.0.0.1:{s.http}/files/"

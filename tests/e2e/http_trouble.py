@@ -7,7 +7,7 @@ import sys
 import time
 
 from libconform import server
-from libswarm import PATIENCE, check, main
+from libswarm import PATIENCE, check, extended_in_both_builds, main
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "conformance"))
 from libh2 import (CANCEL, CONTINUATION, DATA, END_HEADERS, END_STREAM, PING, PREFACE, RST_STREAM, Connection, block, field, frame, headers,  # noqa: E402
@@ -59,6 +59,7 @@ def five_hundred_clients_that_never_finish_a_head_are_sent_away():
         bounded(s, "slow heads")
 
 
+@extended_in_both_builds
 def ten_thousand_idle_clients_cost_little():
     wanted, (_, most) = 10000, resource.getrlimit(resource.RLIMIT_NOFILE)
     if most != resource.RLIM_INFINITY and most < wanted + 100:

@@ -5,7 +5,7 @@ import os
 import time
 
 from libstreams import Echo, expose
-from libswarm import Node, Swarm, check, main, wait_for
+from libswarm import Node, Swarm, check, extended, main, wait_for
 
 
 def fails(done, code, text):
@@ -58,6 +58,7 @@ def an_invitation_admits_one_device_also_after_a_crash():
         fails(first.cli("kv", "space", "join", invitation), 6, "revoked")
 
 
+@extended
 def an_invitation_ends_with_its_expiry_revocation_or_restore():
     with Swarm() as swarm:
         owner, first, second = swarm.start(3)

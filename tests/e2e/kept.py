@@ -5,7 +5,7 @@ import random
 import threading
 import time
 
-from libswarm import Swarm, check, main, wait_for
+from libswarm import Swarm, check, extended, main, wait_for
 
 MB = 1000000
 BYTES = {"Content-Type": "application/octet-stream"}
@@ -85,6 +85,7 @@ def the_longest_unused_goes_first_and_what_is_pinned_or_alone_stays():
         check(files(taker)[first]["pinned"], "the pin was forgotten")
 
 
+@extended
 def two_that_clean_at_once_leave_a_copy_of_each_file():
     with Swarm() as swarm:
         giver, *takers = swarm.start(3)

@@ -10,7 +10,7 @@ import signal
 import threading
 import time
 
-from libswarm import Swarm, Unix, check, main, wait_for
+from libswarm import Swarm, Unix, check, extended, main, wait_for
 from spaces import get, put, team, wait_equal
 
 
@@ -80,6 +80,7 @@ def concurrent_batches_leave_equal_replicas_and_one_winner():
         check(len({get(b, space, f"filler/{i}") for i in range(40)}) == 1, "the keys are from different batches")
 
 
+@extended
 def killing_the_node_never_leaves_half_a_batch():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -122,6 +123,7 @@ def summary(node, space):
     return next(s for s in node.json("GET", "/v1/spaces")["spaces"] if s["id"] == space)
 
 
+@extended
 def large_batches_reach_the_members_in_several_pushes():
     with Swarm() as swarm:
         (writer, *members), space, _ = team(swarm, 3)
@@ -293,6 +295,7 @@ def import_reads_files_as_people_write_them():
         check(node.cli("kv", "import", stdin=b"a = 1\nb=2").returncode == 0 and exported(node, "own") == {"a": b"1", "b": b"2"}, "own keys")
 
 
+@extended
 def export_and_import_copy_a_space_of_several_batches():
     values = {f"k{i}": str(i).encode() for i in range(4200)} | {f"binary{i}": bytes(range(250)) * 250 for i in range(35)}
     lines = [{"key": k, "value_base64": base64.b64encode(v).decode()} for k, v in values.items()]

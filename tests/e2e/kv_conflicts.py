@@ -11,7 +11,7 @@ import time
 
 import dashboard
 from libdays import movable_clock
-from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, extended, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Swarm, check, extended, extended_in_both_builds, main, wait_for
 from spaces import get, join, put
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
@@ -82,6 +82,7 @@ def metric(node, name):
     return sum(float(line.split()[-1]) for line in node.ask("GET", "/metrics")[2].decode().splitlines() if line.startswith(name + "{"))
 
 
+@extended_in_both_builds
 def only_writes_with_a_lost_effect_are_conflicts():
     with Swarm() as swarm:
         env, move = movable_clock(swarm.dir)
@@ -197,6 +198,7 @@ def run_recipe(node, space, script):
     return done.stdout.splitlines()
 
 
+@extended
 def the_counter_and_the_set_of_the_guide_merge_concurrent_changes():
     if not shutil.which("jq"):
         return "SKIPPED: jq is missing (apt install jq)"

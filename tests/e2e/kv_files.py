@@ -5,7 +5,7 @@ import re
 import string
 
 from kv_batches import batch, exported
-from libswarm import Swarm, check, main
+from libswarm import Swarm, check, extended, main
 
 
 class Importer:
@@ -80,6 +80,7 @@ def import_warns_about_doubtful_lines_even_if_it_is_quiet():
             importer.reads("a=1\na=2\n", {"a": "2"}, *command, warned=[2])
 
 
+@extended
 def import_refuses_other_formats_and_names_the_cause():
     files = [("a=1\nurl: http://host/?a=b\n", 2, "YAML"), ("- A=b\n", 1, "YAML"), ("url,http://host/?a=b\n", 1, "CSV"),
              ("a;b=c\n", 1, "CSV"), ('"a","b=c"\n', 1, "CSV"), ("Settings (stage=test)\na=1\n", 1, "title"),

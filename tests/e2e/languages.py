@@ -82,6 +82,7 @@ def server_is_understood(name, version, *command):
             print(f"ok {name}'s WebSocket server")
 
 
+@extended
 def python_clients_are_served():
     client_is_served(PYTHON, os.path.join(HERE, "client.py"), at_least=2)
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 
 from libdays import ip, start_inside, start_with_open_files, two_namespaces
-from libswarm import PATIENCE, SANITIZED, Swarm, check, main, wait_for
+from libswarm import PATIENCE, SANITIZED, Swarm, check, extended, main, wait_for
 from spaces import get
 
 PACKAGE = pathlib.Path(__file__).resolve().parents[2] / "bindings" / "python"
@@ -41,6 +41,7 @@ def raised_by(function, *arguments):
     return None
 
 
+@extended
 def a_key_ends_when_the_machine_of_a_client_without_heartbeats_dies():
     client = """import http.client, sys
 conn = http.client.HTTPConnection("10.9.0.1", 7000)
@@ -85,6 +86,7 @@ input()"""
             check(all(isinstance(error, ghostnet.Unavailable) for error in errors), f"{errors}")
 
 
+@extended
 def a_forked_child_keeps_no_key_of_its_parent():
     client = """import ghostnet, os, sys
 space = ghostnet.Client(sys.argv[1]).space("team")
@@ -152,6 +154,7 @@ def open_files(limit):
         resource.setrlimit(resource.RLIMIT_NOFILE, before)
 
 
+@extended
 def ten_thousand_watches_and_held_keys_need_less_than_100_mb():
     if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 16384 or SANITIZED:
         return "SKIPPED: this test needs 16,384 open files and a build without sanitizers"

@@ -9,7 +9,7 @@ import subprocess
 import tarfile
 import time
 
-from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, wait_for
 
 ROOT = os.environ.get("GN_SOURCE_DIR", ".")
 
@@ -122,6 +122,7 @@ def restore_slowly(node, file, secret):
         check(restoring.wait(10 * PATIENCE) == 0, "restore fails")
 
 
+@extended
 def a_backup_of_a_running_node_is_the_same_node_elsewhere():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "settings.ini")
@@ -149,6 +150,7 @@ def a_backup_of_a_running_node_is_the_same_node_elsewhere():
         check(other.get(key) == b"kept", "the value is lost")
 
 
+@extended
 def a_moved_node_starts_in_one_place_alone():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "settings.ini")

@@ -10,7 +10,7 @@ import sys
 import time
 
 import kept
-from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, SANITIZED, Node, Swarm, check, extended, main, wait_for
 
 MB = 1000000
 
@@ -81,6 +81,7 @@ def a_peer_sends_no_more_than_peer_down():
     return measure("peer-down", False, 2.5 * MB, MB)
 
 
+@extended
 def a_limit_that_is_lifted_lets_a_transfer_go_on_at_once():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)
@@ -161,6 +162,7 @@ def the_gentle_profile_spares_the_line():
         return f"asked 250 kB/s up and 2 MB/s down, measured {1000 / up:.0f} and {6 / down:.2f}"
 
 
+@extended
 def memory_keeps_to_its_limit_and_transfers_end():
     with Swarm() as swarm:
         node = configured(swarm, "[limits]\nmemory = 16MiB\n")
@@ -194,6 +196,7 @@ def values_of_others_keep_to_their_limit():
         return f"asked 1 MiB, measured {held / 2**20:.2f}"
 
 
+@extended
 def new_peers_come_one_after_the_other():
     with Swarm() as swarm:
         giver, *takers = swarm.start(5)
@@ -227,6 +230,7 @@ def relay(option, value, seconds, first=0):
         return before, relayed(node), time.monotonic() - began
 
 
+@extended
 def a_relay_passes_on_no_more_than_relay_rate():
     before, after, took = relay("--relay-rate", "200kB", 6, first=400000)  # two seconds' worth may pass at once
     check(200000 < after - before < 200000 * (took + 0.5), f"{after - before} bytes in {took:.1f} s")

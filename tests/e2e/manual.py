@@ -5,7 +5,7 @@ import shutil
 import subprocess
 import tempfile
 
-from libswarm import PATIENCE, PROGRAM, check, main, run
+from libswarm import PATIENCE, PROGRAM, check, extended, main, run
 
 SETTINGS = "config.ini"
 NAMES = run("help", "--names").stdout.decode().splitlines()
@@ -20,6 +20,7 @@ def tool(*command, data):
     return subprocess.run(command, input=data, capture_output=True, timeout=60 * PATIENCE)
 
 
+@extended
 def groff_renders_every_page_without_a_warning():
     if not shutil.which("groff"):
         return "SKIPPED: groff is missing (apt install groff-base)"

@@ -2,7 +2,7 @@
 import json
 import os
 
-from libswarm import Node, Swarm, check, main, run
+from libswarm import Node, Swarm, check, extended, main, run
 
 
 def ok(node, *args):
@@ -59,6 +59,7 @@ def names_are_accepted_in_place_of_ids():
         check(b.json("GET", "/v1/names")["names"] == [], "the name has outlived its space")
 
 
+@extended
 def names_survive_a_crash_and_a_restore():
     with Swarm() as swarm:
         node = swarm.start(1)[0]

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from files import link_of, restart, transfer, wait_done
-from libswarm import PROGRAM, Swarm, Unix, check, main, wait_for
+from libswarm import PROGRAM, Swarm, Unix, check, extended, main, wait_for
 
 MIB = 1 << 20
 
@@ -145,6 +145,7 @@ def ranges_are_served_before_the_rest_has_arrived():
         swarm.drain()
 
 
+@extended
 def stdout_receives_bytes_as_they_arrive():
     with Swarm() as swarm:
         source, node = swarm.start(2)

@@ -16,7 +16,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "conformance"))
 import libh2  # noqa: E402
 from libconform import server  # noqa: E402
-from libswarm import PATIENCE, check, main, wait_for  # noqa: E402
+from libswarm import PATIENCE, check, extended, extended_in_both_builds, main, wait_for  # noqa: E402
 from libws import WebSocket  # noqa: E402
 
 PROXY = os.path.join(os.environ.get("GN_BUILD_DIR", "build/dev"), "reverse-proxy")
@@ -237,6 +237,7 @@ def many_at_once(port, body):
             conn.close()
 
 
+@extended
 def a_body_goes_whole_to_whoever_takes_it():
     """A server that is not there costs the client nothing, neither bytes of its body nor its connection."""
     body = os.urandom(3_000_000)
@@ -294,6 +295,7 @@ def what_is_not_for_a_server_stops_here():
         check(got == ("200 1.1", b"body"), f"a POST stays one: {got}")
 
 
+@extended_in_both_builds
 def who_reads_slowly_slows_the_server_down():
     with tempfile.TemporaryDirectory() as folder:
         with open(os.path.join(folder, "big"), "wb") as file:

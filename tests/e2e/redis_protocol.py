@@ -71,6 +71,7 @@ def compare_sequence(seed: int, clients: list[Client]) -> None:
             check(agree(command[0], our, their), f"seed {seed}, {command!r:.200}: expected {their!r:.200}, got {our!r:.200}")
 
 
+@extended
 def random_commands_get_the_replies_of_a_real_redis() -> str:
     if not shutil.which("redis-cli"):
         return NO_TOOLS
@@ -206,6 +207,7 @@ def listings_continue_after_many_deleted_keys() -> None:
         check([entry["key"] for entry in page["entries"]] == kept[:2] and page["more"], f"{page}")
 
 
+@extended
 def bad_commands_fail_alone_and_give_the_reason() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
@@ -351,6 +353,7 @@ def a_longer_expiry_that_loses_against_the_same_value_is_a_conflict() -> None:
         wait_for("the conflict", lambda: losers(a, space) == [("first", "2")], 30)
 
 
+@extended
 def a_renewal_restores_a_key_that_had_expired_before_its_deletion() -> None:
     def delete(node: Any) -> None:
         client = Client(node.redis, space, token_of(node))

@@ -100,6 +100,7 @@ def restart(*nodes):
         node.start().wait_ready()
 
 
+@extended
 def a_removed_device_receives_nothing_later_also_under_a_new_id():
     with Swarm() as swarm:
         env, why = preloaded(swarm.dir, RECORDER)
@@ -210,6 +211,7 @@ def an_offline_member_follows_through_another_member_and_keeps_its_writes():
         wait_for("the revocation", lambda: away.cli("kv", "put", "--space", space, "k", "v").returncode == 6)
 
 
+@extended
 def an_ended_write_ticket_gives_a_reader_no_permission():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -230,6 +232,7 @@ def an_ended_write_ticket_gives_a_reader_no_permission():
         put(colleague, space, "k", "still a writer", wait=2)
 
 
+@extended
 def a_concurrent_rekey_does_not_undo_a_revocation():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -260,6 +263,7 @@ def revoke_accepts_a_local_name_unless_another_writer_has_that_label():
         check([w["name"] for w in writers if w["revoked"]] == ["n1"], writers)
 
 
+@extended
 def a_repeated_removal_applies_a_corrected_time():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -287,6 +291,7 @@ def a_removal_names_a_member_that_may_know_an_unknown_device():
         check(done.returncode == 6 and away.id[:8] in done.stdout.decode(), done)
 
 
+@extended
 def a_removal_fails_if_an_offline_member_may_have_admitted_a_ticket_with_the_label():
     with Swarm() as swarm:
         _, owner, away, lost = team(swarm, 3)
@@ -313,6 +318,7 @@ def an_owner_learns_of_a_removed_device_that_joined_during_its_absence():
         wait_for("the rekey", lambda: states(state(owner, space)) == {away.id: "member", lost.id: "removed"}, 40)
 
 
+@extended
 def a_second_removal_validates_no_later_write_and_an_omitted_member_is_named():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -335,6 +341,7 @@ def a_second_removal_validates_no_later_write_and_an_omitted_member_is_named():
         check(b"spaces.omitted" in owner.cli("doctor").stdout, "the member without a key is not named")
 
 
+@extended
 def an_automatic_rekey_undoes_the_writes_since_the_removal():
     with Swarm() as swarm:
         _, owner, friend, lost = team(swarm, 3)
@@ -363,6 +370,7 @@ def a_node_that_lacks_the_new_key_invites_nobody():
             check("has replaced" in say(owner, "kv", "space", "invite", space, *options, code=6), "a ticket has the old key")
 
 
+@extended
 def a_member_that_was_left_out_returns_with_its_writes():
     with Swarm() as swarm:
         space, owner, first, second = team(swarm, 3)
@@ -392,6 +400,7 @@ def a_member_that_was_left_out_returns_with_its_writes():
         put(second, space, "after", "an old ticket changes nothing", wait=3)
 
 
+@extended
 def concurrent_rekeys_and_a_restored_member_end_with_one_key():
     with Swarm() as swarm:
         space, owner, member, one, two = team(swarm, 4)
@@ -467,6 +476,7 @@ def answer(node, text, *args):
     return done.returncode, done.stderr.decode()
 
 
+@extended
 def slips_change_nothing_and_a_suspicious_member_gets_no_key():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)

@@ -6,7 +6,7 @@ import subprocess
 
 from libdays import preloaded
 from libnames import MANY_ADDRESSES
-from libswarm import Node, Swarm, check, main, run, wait_for
+from libswarm import Node, Swarm, check, extended, main, run, wait_for
 
 NO_NAMESPACES = "SKIPPED: network namespaces are not available"
 
@@ -29,6 +29,7 @@ def is_ready(node):
     return node.ask("GET", "/readyz")[0] == 200
 
 
+@extended
 def a_full_server_that_stops_reports_the_values_that_no_other_server_accepts():
     with private_lan() as launcher, Swarm() as swarm:
         if not launcher:

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 from libsend import WAIT, Machine, wrong
-from libswarm import Node, Swarm, check, main, wait_for
+from libswarm import Node, Swarm, check, extended, main, wait_for
 
 
 def the_right_code_gets_the_files_and_nothing_is_overwritten():
@@ -111,6 +111,7 @@ def a_new_code_resumes_an_interrupted_transfer():
         check((bob.home / "folder/large").read_bytes() == content and not bob.leftovers(), "the copy differs, or files were left")
 
 
+@extended
 def a_resume_follows_the_senders_changes_and_keeps_the_receivers():
     slow = "[node]\nlisten = 127.0.0.1:0\n[limits]\nup = 1MB\n"
     with Swarm() as swarm, Machine(swarm, "alice", slow) as alice, Machine(swarm, "bob") as bob:

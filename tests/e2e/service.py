@@ -9,7 +9,7 @@ import random
 import shutil
 import subprocess
 
-from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, run, wait_for
 
 SERVICE, MEMBER = 47481, 47482
 BYTES = {"Content-Type": "application/octet-stream"}
@@ -182,6 +182,7 @@ def a_repeated_fetch_deletes_the_copy_that_its_first_run_left():
         m.member("fetch", link, text="keeps its copy")
 
 
+@extended
 def limits_are_saved_although_the_settings_are_read_only():
     if os.geteuid() != 0 or "wrapped" in PROGRAM:
         return "SKIPPED: running the program as other users requires root and no wrapper"

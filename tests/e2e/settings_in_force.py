@@ -2,7 +2,7 @@
 import os
 import subprocess
 
-from libswarm import PROGRAM, SANITIZED, Node, Swarm, check, main, run, wait_for
+from libswarm import PROGRAM, SANITIZED, Node, Swarm, check, extended, main, run, wait_for
 from limits import MB, configured, limits, relayed, set_limit, share
 
 
@@ -40,6 +40,7 @@ def month_usage_survives_a_kill():
         check(used >= 2.7 * MB, f"only {used} bytes are remembered")
 
 
+@extended
 def relay_month_usage_survives_a_kill():
     def load(node):
         command = [os.path.join(os.path.dirname(PROGRAM), "bench_relay"), node.address, "--homes", "2", "--askers", "4", "--kib", "4096", "--seconds", "2"]
@@ -60,6 +61,7 @@ def relay_month_usage_survives_a_kill():
         check(first + second < 220000, f"{first} and {second} bytes were relayed, but the allowance is 200,000")
 
 
+@extended
 def fetch_names_the_local_limit_that_stops_it():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)

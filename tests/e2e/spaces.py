@@ -12,7 +12,7 @@ import time
 from urllib.parse import quote
 
 from libdays import ip, movable_clock, start_inside, two_namespaces
-from libswarm import PATIENCE, PROGRAM, Swarm, Unix, check, main, wait_for
+from libswarm import PATIENCE, PROGRAM, Swarm, Unix, check, extended, main, wait_for
 
 
 def put(node, space, key, value, expect=200, headers=None):
@@ -82,6 +82,7 @@ def three_members_write_one_is_off_for_a_while_and_all_are_equal_again():
         swarm.drain()
 
 
+@extended
 def who_was_away_is_told_everything_once():
     """Four members have what the fifth missed; one of them brings it, not all."""
     with Swarm() as swarm:
@@ -199,6 +200,7 @@ def an_owner_who_leaves_is_told_and_can_come_back():
         check(owner.cli("kv", "get", "unsent", "--space", other).stdout.strip() == b"only here", "the write is lost")
 
 
+@extended
 def who_joins_and_reaches_nobody_is_told_why():
     with Swarm() as swarm, Swarm() as other:
         seed, crashed, left, *joining = swarm.start(6)
@@ -515,6 +517,7 @@ def the_example_is_a_store_that_survives_partitions():
                 s.end()
 
 
+@extended
 def killed_while_writing_no_acknowledged_write_is_lost(rounds=int(os.environ.get("GN_KILLS", "8"))):
     rng = random.Random(7)
     with Swarm() as swarm:

@@ -105,6 +105,7 @@ def start_full_node(swarm, limit, value):
     return node, space, stored
 
 
+@extended
 def a_full_node_frees_space_by_deleting_keys():
     with Swarm() as swarm:
         node, space, stored = start_full_node(swarm, "16MiB", "x" * 1000)
@@ -114,6 +115,7 @@ def a_full_node_frees_space_by_deleting_keys():
         put(node, space, "room", "x" * 60000)
 
 
+@extended
 def a_node_that_is_full_of_small_keys_can_leave_the_space():
     with Swarm() as swarm:
         node, space, _ = start_full_node(swarm, "4MiB", "")

@@ -3,13 +3,14 @@ import contextlib
 import os
 
 from libbursts import connect, each, request, subscription
-from libswarm import Swarm, check, main, run, wait_for
+from libswarm import Swarm, check, extended, main, run, wait_for
 
 
 def names(done, limit):
     check(done.returncode != 0 and limit.encode() in done.stderr, f"expected a refusal that names {limit}: {done.stderr[-300:]}")
 
 
+@extended
 def a_node_publishes_to_more_topics_than_it_can_join():
     with Swarm() as swarm:
         publisher, subscriber = swarm.start(2)

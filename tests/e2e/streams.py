@@ -16,7 +16,7 @@ import subprocess
 import threading
 
 from libstreams import WAIT, Command, Echo, accept, echoes, expose, forward, is_reset, listener, read_all
-from libswarm import PROGRAM, Swarm, check, main, wait_for
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
 
 def fails(done, code, text):
@@ -209,6 +209,7 @@ def connections_beyond_the_limit_wait_their_turn():
             swarm.drain()
 
 
+@extended
 def a_hung_service_neither_locks_out_others_nor_keeps_closed_clients():
     with Swarm() as swarm:
         server, client = swarm.start(2)

@@ -19,7 +19,7 @@ import threading
 import time
 
 from libstreams import WAIT, accept, expose, forward, listener
-from libswarm import Swarm, check, main
+from libswarm import Swarm, check, extended, main
 
 UNREAD_MAX = 40_000  # This many bytes fit into a receive buffer, so that a write arrives without a read.
 ACTIONS = {"write": 10, "read": 5, "half-close": 3, "close": 2, "reset": 2, "stall": 1, "stall and close": 0.5,
@@ -146,6 +146,7 @@ def replay(pair, seed, script):
             time.sleep(0.005)
 
 
+@extended
 def a_forward_behaves_like_a_direct_connection():
     first, count = int(os.environ.get("GN_SEED", 1)), int(os.environ.get("GN_SEEDS", 40))
     sock, target = listener()

@@ -4,7 +4,7 @@ import concurrent.futures
 import random
 import time
 
-from libswarm import SANITIZED, Swarm, check, main, wait_for
+from libswarm import SANITIZED, Swarm, check, extended, extended_in_both_builds, main, wait_for
 
 K = 16  # nodes that hold a value (docs/protocol/dht.md, "Routing")
 NODES = 12 if SANITIZED else 50
@@ -59,6 +59,7 @@ def republish(nodes, keys):
     return published, min(poorest), copies
 
 
+@extended_in_both_builds
 def everybody_joins_stores_finds_and_survives_kills():
     rng = random.Random(7)
     with Swarm() as swarm:
@@ -113,6 +114,7 @@ def is_held_by_none_but(nodes, everybody, key):
     return all(n in nodes for n in sorted(everybody, key=lambda n: number_of(n.id) ^ number_of(key))[:K + 10])
 
 
+@extended
 def what_lost_all_its_holders_comes_back_when_its_owner_publishes_again():
     if NODES < 3 * K:
         return f"SKIPPED: needs {3 * K} nodes, {NODES} run under sanitizers"

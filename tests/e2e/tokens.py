@@ -5,7 +5,7 @@ import os
 import re
 import time
 
-from libswarm import PATIENCE, Swarm, check, main, wait_for
+from libswarm import PATIENCE, Swarm, check, extended, main, wait_for
 from libws import CLOSE, WebSocket
 
 LINES = {"Accept": "application/x-ndjson"}
@@ -43,6 +43,7 @@ def open_websocket(node, secret, path):
     return WebSocket(int(node.api.rsplit(":", 1)[1]), path, timeout=20 * PATIENCE, fields=protocols)
 
 
+@extended
 def every_route_checks_every_kind_of_token():
     with Swarm() as swarm:
         node = swarm.start(1)[0]

@@ -31,6 +31,7 @@ def post(node, body):
     return json.loads(answer)["neighbours"]
 
 
+@extended
 def a_burst_is_paced_below_the_limit_of_the_receivers():
     with Swarm() as swarm:
         publisher, subscriber = swarm.start(2)
@@ -44,6 +45,7 @@ def a_burst_is_paced_below_the_limit_of_the_receivers():
             check(topic(subscriber)["missed"] == 0, f"{topic(subscriber)}")
 
 
+@extended
 def a_slow_reader_finds_its_losses_in_missed():
     with Swarm() as swarm:
         publisher, subscriber = swarm.start(2)

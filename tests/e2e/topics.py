@@ -7,7 +7,7 @@ import subprocess
 import threading
 import time
 
-from libswarm import PROGRAM, Swarm, check, main, wait_for
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
 
 class Listener:
@@ -120,6 +120,7 @@ def back_after_a_crash(crashed, same_port):
         return time.monotonic() - began
 
 
+@extended
 def who_was_killed_and_is_back_is_in_the_topic_at_once():
     took = [back_after_a_crash(crashed, same_port)
             for crashed, same_port in ((["publisher"], False), (["publisher"], True), (["subscriber"], False),
@@ -162,6 +163,7 @@ def who_subscribes_and_reaches_nobody_is_told_why():
         return f"told after {took:.0f} s"
 
 
+@extended
 def two_nodes_with_one_identity_are_told():
     with Swarm() as swarm:
         seed, original, copy = swarm.start(3)

@@ -5,7 +5,7 @@ import random
 import struct
 import subprocess
 
-from libswarm import check, main
+from libswarm import check, extended, main
 from libws import BINARY, CLOSE, CONT, PING, PONG, TEXT, WebSocket
 
 ECHO = os.path.join(os.environ["GN_BUILD_DIR"], "ws-echo")
@@ -71,6 +71,7 @@ def compression_is_agreed_and_works():
             check(not ws.deflate, "nothing was agreed")
 
 
+@extended
 def broken_rules_are_answered_with_their_code():
     cases = {"an unmasked frame": (1002, lambda ws: ws.send_frame(TEXT, b"x", mask=False)),
              "RSV1": (1002, lambda ws: ws.send_frame(TEXT, b"x", rsv=4)),
