@@ -17,8 +17,8 @@ GN_MUST_CHECK enum gn_err gn_backup_settle(const char *data_folder, const struct
 
 struct gn_store;
 /* Reads the lowest version for a write of the node's mutable records, or 0 if the node was never restored. That
- * version exceeds the versions that the node has published since its backup. Returns GN_E_VERSION for an unknown
- * format, or an error of the store, and then sets `*out` to 0. */
+ * version is the time of the restore in microseconds, and exceeds the versions that the node has published since its
+ * backup. Returns GN_E_VERSION for an unknown format, or an error of the store, and then sets `*out` to 0. */
 GN_MUST_CHECK enum gn_err gn_backup_lowest_version(struct gn_store *store, uint64_t *out);
 /* Raises that version in a restored store. gn_backup_settle includes this step. Returns the same errors. */
 GN_MUST_CHECK enum gn_err gn_backup_raise_lowest_version(struct gn_store *store);

@@ -647,8 +647,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
         gn_members_load_writers(sp->members, members);
     gn_old_releases_load(replica, sp->members);
     gn_dates_load(replica);
-    gn_purge_load(replica);
     gn_absence_load(replica, sp->members);
+    gn_purge_load(replica);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
     gn_repair_load(&sp->repair, replica, sp->members);
@@ -1321,6 +1321,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                     .log = config->log,
                                     .host = config->host,
                                     .topics = config->topics,
+                                    .restored_at = config->restored_at,
                                     .rng = &s->rng,
                                     .group = &s->group,
                                     .tick = &s->tick};

@@ -2,6 +2,7 @@
 #include "node/spaces/conflicts/purge.h"
 
 #include "base/os_clock.h"
+#include "node/spaces/conflicts/absence.h"
 #include "node/spaces/write/author.h"
 
 #define NOTE_PURGE "purge" /* The note is: format u8 | purged u64 | confirmed_from u64 | confirmed_to u64. */
@@ -11,6 +12,7 @@
 #define GAIN_MIN (UINT64_C(128) << 10U) /* Only a full store starts a purge for fewer bytes. */
 #define PAUSE_PER_MEMBER GN_SECONDS(1)
 #define LEAD_MAX_MS 60000U /* A reader can state any date, and must not push versions to the limit of the clocks. */
+#define DOUBT_MAX GN_MINUTES(1) /* A returning writer waits this long for a peer that it believes. */
 #define RETRY_MAX GN_MINUTES(5)
 
 /* ---- The dates ---- */
@@ -18,7 +20,10 @@
 void gn_purge_load(struct gn_replica *r)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
+    const gn_wall_s synced_at = gn_replica_absence(r)->synced_at, restored_at = gn_replica_author(r)->env->restored_at;
     struct gn_slice note;
+    p->is_restored = synced_at > 0 && restored_at >= synced_at;
+    p->left_at = gn_replica_ticket(r)->is_owner ? 0 : synced_at;
     if (gn_replica_note(r, &note, NOTE_PURGE) || note.len != PURGE_BYTES || note.data[0] != PURGE_FORMAT)
         return;
     p->dates.purged = gn_load_u64(note.data + 1);
@@ -79,17 +84,42 @@ void gn_purge_follow(struct gn_replica *r, struct gn_kv_purge peer)
     gn_replica_see(r, gn_time_min(date, gn_kv_version_at(gn_os_clock_wall_ms() + LEAD_MAX_MS)));
 }
 
-bool gn_purge_confirm(struct gn_replica *r, struct gn_kv_purge peer)
+static bool is_returning(const struct gn_replica_purge *p)
+{
+    return p->back_at == 0 || gn_os_clock_now() - p->back_at < DOUBT_MAX;
+}
+
+bool gn_purge_is_just_restored(struct gn_replica *r)
+{
+    return gn_replica_purge(r)->is_restored && is_returning(gn_replica_purge(r));
+}
+
+bool gn_purge_doubts(struct gn_replica *r, const struct gn_kv_entry *e, uint64_t purged)
+{
+    const struct gn_replica_purge *p = gn_replica_purge(r);
+    if (!gn_purge_has_missed(gn_purge_dates(r), purged) || !gn_kv_entry_is_live(e, gn_os_clock_wall()))
+        return false;
+    if (!gn_replica_ticket(r)->is_owner && !gn_replica_ticket(r)->can_write)
+        return true; /* The peer would ignore a reader's value, so the replicas would never become equal. */
+    return is_returning(p) && (p->is_restored || gn_absence_may_hide_deletion(e, p->left_at, purged));
+}
+
+bool gn_purge_settle(struct gn_replica *r, uint64_t date)
 {
     struct gn_kv_purge dates = gn_purge_dates(r);
-    if (peer.proposed == 0 || gn_replica_losers(r)->is_reserved)
-        return false;
-    if (!peer.is_final || !gn_purge_has_missed(dates, peer.proposed))
+    if (!gn_purge_has_missed(dates, date))
         return true;
-    if (dates.confirmed_to <= dates.purged || peer.proposed < dates.confirmed_from)
-        dates.confirmed_from = peer.proposed;
-    dates.confirmed_to = gn_time_max(dates.confirmed_to, peer.proposed);
+    if (dates.confirmed_to <= dates.purged || date < dates.confirmed_from)
+        dates.confirmed_from = date;
+    dates.confirmed_to = gn_time_max(dates.confirmed_to, date);
     return save_purge_dates(r, dates);
+}
+
+bool gn_purge_confirm(struct gn_replica *r, struct gn_kv_purge peer)
+{
+    if (peer.proposed == 0 || gn_replica_losers(r)->is_reserved || gn_purge_has_missed(gn_purge_dates(r), peer.purged))
+        return false;
+    return !peer.is_final || gn_purge_settle(r, peer.proposed);
 }
 
 bool gn_purge_adopt(struct gn_replica *r, uint64_t purged)

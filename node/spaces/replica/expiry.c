@@ -55,22 +55,22 @@ static enum gn_err save_expiry_cursor(struct gn_spaces_expiry *x, const struct g
     return gn_lmdb_space_set_info(db, 0, NOTE_EXPIRY_CURSOR, gn_slice_of(bytes, sizeof bytes));
 }
 
-/* Finds the next expired key after `*due`, and moves `*due` to it. Returns GN_E_NOT_FOUND if there is none. */
+/* Finds the next expired key after `*due`, and moves `*due` to it. Returns GN_E_NOT_FOUND if there is none. Each
+ * tombstone uses one of the `*skips`. If none is left, returns GN_E_AGAIN with `*due` at the last tombstone. */
 static enum gn_err next_expired_key(struct gn_spaces_expiry *x, struct gn_space_entry *row, struct gn_space_due *due,
-                                    gn_wall_s wall)
+                                    unsigned *skips, gn_wall_s wall)
 {
-    struct gn_space_store *db = gn_spaces_store_db(x->store);
-    struct gn_space_due at = *due;
-    struct gn_kv_entry e;
-    enum gn_err err = GN_OK;
-    do {
-        err = gn_lmdb_space_ending(db, row, &at);
-        if (!err && row->ends > wall + GN_KV_MARK_S)
-            err = GN_E_NOT_FOUND;
-    } while (!err && (gn_kv_entry_decode(&e, row->bytes) || (e.flags & GN_KV_TOMBSTONE)));
-    if (!err)
+    for (; *skips > 0; --*skips) {
+        struct gn_space_due at = *due;
+        struct gn_kv_entry e;
+        const enum gn_err err = gn_lmdb_space_ending(gn_spaces_store_db(x->store), row, &at);
+        if (err || row->ends > wall + GN_KV_MARK_S)
+            return err ? err : GN_E_NOT_FOUND;
         *due = at;
-    return err;
+        if (gn_kv_entry_decode(&e, row->bytes) == GN_OK && !(e.flags & GN_KV_TOMBSTONE))
+            return GN_OK;
+    }
+    return GN_E_AGAIN;
 }
 
 /* Gives new change numbers to expired keys. This uses a separate batch, so that a failure in a full store does not
@@ -80,14 +80,16 @@ static enum gn_err renumber_expired_keys(struct gn_spaces_expiry *x, gn_wall_s w
     struct gn_space_store *db = gn_spaces_store_db(x->store);
     struct gn_space_due due = x->cursor;
     struct gn_space_entry row;
+    unsigned skips = EXPIRY_MAX;
     (void)gn_spaces_store_commit(x->store);
     enum gn_err err = gn_lmdb_space_begin(db, true);
     for (unsigned i = 0; i < RENUMBER_MAX && !err; i++) {
-        err = next_expired_key(x, &row, &due, wall);
+        err = next_expired_key(x, &row, &due, &skips, wall);
         if (!err)
             err = gn_spaces_store_renumber(x->store, &row, due.space);
     }
-    if (!err) /* The limit was reached, so more keys may be waiting. */
+    err = err == GN_E_AGAIN ? GN_OK : err;
+    if (!err) /* A limit was reached, so more keys may be waiting. */
         gn_alarm_within(x->env->tick, GN_SPACES_SOON);
     if (!err || err == GN_E_NOT_FOUND)
         err = save_expiry_cursor(x, &due);
@@ -110,7 +112,13 @@ static void report_expired_keys(struct gn_spaces_expiry *x)
         x->cursor = end;
     struct gn_space_due due = x->cursor;
     struct gn_space_entry row;
-    enum gn_err err = known ? GN_OK : next_expired_key(x, &row, &due, wall);
+    unsigned skips = EXPIRY_MAX;
+    enum gn_err err = known ? GN_OK : next_expired_key(x, &row, &due, &skips, wall);
+    if (err == GN_E_AGAIN) {
+        x->cursor = due;
+        gn_alarm_within(x->env->tick, GN_SPACES_SOON);
+        return;
+    }
     if (err == GN_E_NOT_FOUND) {
         x->cursor = end;
         return;

@@ -328,6 +328,9 @@ struct gn_replica_purge {
     uint64_t finished, finished_change; /* The date and that change for the last finished purge of this run. */
     uint64_t round;
     gn_time_us round_at, next_at;
+    gn_wall_s left_at;    /* The last sync before this run. It is 0 for an owner. */
+    gn_time_us back_at;   /* When the first sync of this run ended, or 0. */
+    bool is_restored;     /* True if the replica had not synced between its restore and this run. */
     struct gn_id awaited; /* A member that has not confirmed the round, or zero. */
     uint64_t gain;        /* The bytes that a purge would free, as far as the current pass of expiry.c has counted. */
     uint64_t replacing;   /* Counts the received deletions up to `latest` that have found an older entry. */

@@ -120,7 +120,8 @@ struct exchange {
     uint64_t purge_round, replacing; /* The values in struct gn_replica_purge at that time. */
     bool lacked_entries;             /* True if this replica was incomplete or behind at that time. */
     bool has_skipped;                /* True if this node has an entry that it could not offer. */
-    bool has_withdrawn;              /* True if a missed purge has turned an entry into a conflict. */
+    bool has_doubted;                /* True if gn_purge_doubts has applied to a value. */
+    struct gn_kv_purge dates;        /* The dates that this node states in this session. */
     struct gn_id writer;             /* The key that the peer has proved in this session, or zero. */
 };
 
@@ -259,14 +260,22 @@ static bool is_valid_writer(const struct gn_kv_writers *writers, const struct gn
            gn_kv_writers_check(writers, key, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_OK;
 }
 
-/* Returns the date of the peer's last purge, or 0. That date can remove entries, so only a writer is believed. */
 static uint64_t purged_by_peer(const struct exchange *m)
 {
+    return gn_replica_losers(m->space->replica)->is_reserved ? 0 : gn_kv_session_peer_purge(m->session).purged;
+}
+
+static bool is_peer_owner(const struct exchange *m)
+{
+    return gn_id_eq(&m->writer, &gn_replica_ticket(m->space->replica)->space);
+}
+
+/* Returns true if the peer's purge may turn this replica's doubted values into conflicts. */
+static bool believes_peer(const struct exchange *m)
+{
     struct gn_replica *r = m->space->replica;
-    const uint64_t purged = gn_kv_session_peer_purge(m->session).purged;
-    return purged > 0 && !gn_replica_losers(r)->is_reserved && is_valid_writer(gn_replica_writers(r), &m->writer)
-               ? purged
-               : 0;
+    return gn_purge_is_just_restored(r) ? is_valid_writer(gn_replica_writers(r), &m->writer)
+                                        : is_peer_owner(m) && !gn_kv_session_is_peer_incomplete(m->session);
 }
 
 static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s forgotten)
@@ -275,13 +284,14 @@ static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s
     struct gn_replica *r = m->space->replica;
     const uint64_t purged = purged_by_peer(m);
     struct gn_kv_entry e;
-    if (!gn_purge_has_missed(gn_purge_dates(r), purged) || gn_kv_entry_decode(&e, bytes) || e.version > purged)
+    if (!gn_purge_has_missed(m->dates, purged) || gn_kv_entry_decode(&e, bytes) || e.version > purged)
         return forgotten > 0 ? gn_absence_screen(r, bytes, forgotten) : GN_OK;
-    /* A tombstone waits for the next sync, because the values of its group would be withdrawn with it. */
-    const bool is_live = gn_kv_entry_is_live(&e, gn_os_clock_wall());
-    m->has_skipped |= !is_live;
-    m->has_withdrawn |= is_live;
-    return is_live ? gn_absence_withdraw(r, e.key) : GN_E_STALE;
+    const bool is_doubted = gn_purge_doubts(r, &e, purged);
+    m->has_doubted |= is_doubted;
+    if (is_doubted && believes_peer(m))
+        return gn_absence_withdraw(r, e.key);
+    m->has_skipped = true; /* The peer stores old values only in a sync in which the purge does not count as missed. */
+    return GN_E_STALE;
 }
 
 /* A reader must not undo a deletion, but may refill a replica that lacks entries. */
@@ -385,6 +395,15 @@ static void note_informed(const struct exchange *m)
     }
 }
 
+static void request_owner_syncs(struct gn_members *members)
+{
+    for (size_t i = 0; i < gn_members_known_len(members); i++) {
+        struct gn_member *m = gn_members_record_at(members, i);
+        if ((m->flags & GN_ROSTER_OWNER) && m->synced_at == 0 && !m->must_sync && gn_members_is_listed(m))
+            gn_members_require_sync(members, m);
+    }
+}
+
 static void note_purges(const struct exchange *m)
 {
     struct gn_sync_space *sp = m->space;
@@ -393,11 +412,26 @@ static void note_purges(const struct exchange *m)
         member->purge_round = m->purge_round;
         gn_alarm_within(m->sync->env->tick, GN_SPACES_SOON);
     }
-    /* A replica that has missed a purge syncs again until it has nothing to withdraw, because a batch can fail. */
-    if (gn_purge_has_missed(gn_purge_dates(sp->replica), purged_by_peer(m)) && (m->has_withdrawn || has_overlapped(m)))
-        gn_members_want(sp->members, &m->peer.id, false);
-    else
-        (void)gn_purge_adopt(sp->replica, purged_by_peer(m)); /* After an error, the next sync tries again. */
+    struct gn_replica *r = sp->replica;
+    const uint64_t purged = purged_by_peer(m);
+    if (gn_replica_purge(r)->back_at == 0)
+        gn_replica_purge(r)->back_at = gn_os_clock_now();
+    if (m->has_doubted && !believes_peer(m)) {
+        request_owner_syncs(sp->members);
+        return;
+    }
+    /* A replica that has missed a purge syncs again until it doubts no value, because a batch can fail. */
+    if (gn_purge_has_missed(m->dates, purged)) {
+        const bool is_unsettled = m->has_doubted || has_overlapped(m) || !gn_purge_settle(r, purged);
+        if (is_unsettled || m->has_skipped)
+            gn_members_want(sp->members, &m->peer.id, false);
+        if (is_unsettled)
+            return;
+    }
+    /* The members believe an owner, so an owner never repeats the date of another writer. */
+    if (is_peer_owner(m) ||
+        (m->lacked_entries && !gn_replica_ticket(r)->is_owner && is_valid_writer(gn_replica_writers(r), &m->writer)))
+        (void)gn_purge_adopt(r, purged); /* After an error, the next sync tries again. */
 }
 
 static void note_completed(struct exchange *m)
@@ -514,7 +548,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     }
     if (!m->is_push && gn_spaces_store_needs_room(s->store))
         (void)gn_spaces_store_commit(s->store); /* A confirmation must not rely on a batch that may fail. */
-    config->purge = gn_purge_dates(sp->replica);
+    config->purge = m->dates = gn_purge_dates(sp->replica);
     config->screen = screen_entry;
     config->screen_data = m;
     m->out = gn_alloc_resize(s->env->alloc, NULL, OUT_BYTES);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/rekey/revoked_writers.h"
 #include "node/spaces/service.h"
@@ -498,6 +499,48 @@ static void a_reader_cannot_replay_purged_values(void **state)
     spaces_member_start(&sw, 1);
 }
 
+static uint64_t count_conflicts(unsigned i)
+{
+    return gn_conflict_store_count(gn_replica_losers(replica(i)));
+}
+
+static bool is_refilled_or_withdrawn(void *data)
+{
+    return is_restored(data) || count_conflicts(0) > 0;
+}
+
+static void a_false_purge_removes_nothing_even_after_a_restart(void **state)
+{
+    (void)state;
+    spaces_member_stop(&sw, 0);
+    assert_int_equal(gn_absence_withdraw(replica(1), gn_slice_str("of the owner")), GN_E_STALE);
+    assert_true(gn_purge_adopt(replica(1), between));
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, is_refilled_or_withdrawn, NULL));
+    assert_int_equal(count_conflicts(0), 0);
+    assert_int_equal(gn_purge_dates(replica(0)).purged, 0); /* The members would believe the owner. */
+}
+
+static bool has_spread_or_is_withdrawn(void *key)
+{
+    return (has(0, key, "3") && has(1, key, "3")) || count_conflicts(0) + count_conflicts(1) > 0;
+}
+
+/* First the writer purges without the owner, and then the owner purges without the writer. */
+static void a_purge_during_a_partition_keeps_the_writes_of_the_other_side(void **state)
+{
+    char keys[][2] = {"a", "b"};
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        struct gn_kv_entry e = {.key = gn_slice_str(keys[i]), .value = gn_slice_str("3")};
+        assert_int_equal(gn_replica_write(replica(i), &e, &(struct gn_kv_change){0}), GN_OK);
+        assert_true(gn_purge_adopt(replica(1U - i), gn_replica_next_version(replica(i))));
+        gn_replica_request_sync(replica(i));
+        assert_true(world_run_until(&sw.w, has_spread_or_is_withdrawn, keys[i]));
+        assert_int_equal(count_conflicts(0) + count_conflicts(1), 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -517,6 +560,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_highest_accepted_version_can_be_overwritten, start, end),
         cmocka_unit_test_setup_teardown(erasing_a_writer_undoes_its_purged_deletion, start, end),
         cmocka_unit_test_setup_teardown(a_reader_cannot_replay_purged_values, start, end),
+        cmocka_unit_test_setup_teardown(a_false_purge_removes_nothing_even_after_a_restart, start, end),
+        cmocka_unit_test_setup_teardown(a_purge_during_a_partition_keeps_the_writes_of_the_other_side, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
