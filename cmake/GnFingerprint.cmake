@@ -14,4 +14,5 @@ add_custom_command(OUTPUT ${folder}/fingerprint.h
     VERBATIM)
 add_custom_target(gn_fingerprint DEPENDS ${folder}/fingerprint.h)
 add_dependencies(gn_cli gn_fingerprint)
-target_include_directories(gn_cli PRIVATE ${folder})
+# The other files do not get this path, so that a compiler cache can share them between build folders.
+set_property(SOURCE ${PROJECT_SOURCE_DIR}/cli/sim/plan.c APPEND PROPERTY INCLUDE_DIRECTORIES ${folder})

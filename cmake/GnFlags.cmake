@@ -28,7 +28,7 @@ endfunction()
 
 add_library(gn_flags INTERFACE)
 target_include_directories(gn_flags INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
-if(PROJECT_IS_TOP_LEVEL)
+if(PROJECT_IS_TOP_LEVEL OR GN_WERROR)
     target_compile_options(gn_flags INTERFACE
         -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes -Wvla
         -Wcast-qual -Wformat=2 -Wswitch-enum -Wnull-dereference)

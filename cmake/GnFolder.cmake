@@ -38,6 +38,9 @@ function(gn_folder name)
     if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
         target_compile_options(gn_${name} PRIVATE -O3) # These folders contain the simulator's hot paths.
     endif()
+    if(GN_PRESET STREQUAL "asan" AND name MATCHES "^(rpc|node|cli)$")
+        target_compile_options(gn_${name} PRIVATE -O0) # Optimising these folders takes longer than the tests spend in them.
+    endif()
     if(GN_QUICK)
         target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},rpc;node;cli>:-O1>")
     endif()

@@ -48,7 +48,7 @@ function(gn_test_program name source)
         target_link_options(${name} PRIVATE -fno-lto)
     endif()
     if(GN_HAS_LLD AND NOT GN_LTO)
-        target_link_options(${name} PRIVATE -fuse-ld=lld)
+        target_link_options(${name} PRIVATE -fuse-ld=lld LINKER:--threads=1,-O0,--build-id=none)
     endif()
     # Optimising a test's own code takes longer than running that code.
     if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND name MATCHES "^(unit|e2e|conformance|bench)_")

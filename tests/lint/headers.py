@@ -45,6 +45,13 @@ def compile_problems(path, options):
     return [] if run.returncode == 0 else [f"{path}: does not compile alone:\n{run.stderr[:600]}"]
 
 
+def is_compiled_alone(path):
+    """The build has already compiled a header alone if the header is the first code of its own C file."""
+    source = path[:-1] + "c"
+    return (not path.startswith(("tests/", "examples/")) and (ROOT / source).exists()
+            and text(source).partition("*/")[2].lstrip().startswith(f'#include "{path}"') and text(path).endswith("#endif\n"))
+
+
 def public_problems(path):
     """As a program outside of the tree sees it."""
     problems = []
@@ -70,7 +77,7 @@ paths = [p.as_posix() for p in files({".h"}) + files({".h"}, ["tests/support", "
 problems = [problem for path in paths for problem in form_problems(path, text(path))]
 options = include_options()
 with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-    for found in pool.map(lambda path: compile_problems(path, options), paths):
+    for found in pool.map(lambda path: compile_problems(path, options), [path for path in paths if not is_compiled_alone(path)]):
         problems += found
     for found in pool.map(public_problems, public):
         problems += found

@@ -2,7 +2,7 @@
 # package.sh - other people's builds can use the library: pkg-config, find_package and FetchContent, gcc, clang and g++.
 #
 # tests/lint/package is their project: a server, a client, a node and a peer, built each way and run. FetchContent clones
-# the files as they are now, and builds the library into build/PRESET/package, so that the next run has little to do.
+# the files as they are now, and builds the library into build/PRESET-package, so that the next run has little to do.
 set -euo pipefail
 build=${GN_BUILD_DIR:-build/dev}
 source=$(cd "${GN_SOURCE_DIR:-.}" && pwd)
@@ -79,7 +79,14 @@ git diff --cached --quiet HEAD 2>/dev/null ||
     quietly git -c user.name=package -c user.email=package@localhost -c commit.gpgsign=false commit --no-verify -m now
 url=file://$GIT_DIR commit=$(git rev-parse HEAD)
 unset GIT_DIR GIT_WORK_TREE
-! command -v ccache >/dev/null || export CMAKE_C_COMPILER_LAUNCHER=ccache
-by_cmake "$build/package/build" -DURL="$url" -DCOMMIT="$commit" -DLIBRARY=ghostnet_static -DCMAKE_C_COMPILER=clang
+fetch=(-DURL="$url" -DCOMMIT="$commit" -DLIBRARY=ghostnet_static)
+quietly cmake -G Ninja -S "$user" -B "$tmp/fetched" "${fetch[@]}" -DCMAKE_C_COMPILER=clang
+for folder in base cmake include node overlay rpc storage transport; do
+    quietly diff -r "$source/$folder" "$tmp/fetched/_deps/ghostnet-src/$folder"
+done
+# The clone equals the source tree. With that tree and the main build's options, a compiler cache already has almost every file.
+same='CMAKE_BUILD_TYPE|CMAKE_C_COMPILER|CMAKE_C_COMPILER_LAUNCHER|CMAKE_C_FLAGS_DEBUG|GN_PRESET|GN_SLOW_CHECKS|GN_WERROR'
+mapfile -t options < <(sed -nE "s/^($same):/-D&/p" "$build/CMakeCache.txt")
+by_cmake "$build-package" "${fetch[@]}" -DFETCHCONTENT_SOURCE_DIR_GHOSTNET="$source" "${options[@]}"
 
 echo "programs use the library by pkg-config, find_package and FetchContent, with gcc, clang and g++"
