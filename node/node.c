@@ -514,10 +514,9 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .alloc = n->alloc,
                                             .log = &n->log,
                                             .path = path,
-                                            .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX),
-                                            .restored_at = restored_us / GN_SECONDS(1)};
+                                            .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
     if (!err)
-        err = gn_spaces_new(&n->spaces, detail, &config);
+        err = gn_spaces_new_restored(&n->spaces, detail, &config, restored_us / GN_SECONDS(1));
     if (!err)
         gn_spaces_set_names(n->spaces, n->names);
     if (err)

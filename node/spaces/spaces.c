@@ -1305,6 +1305,12 @@ static enum gn_err resume_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY
 enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
                           const struct gn_spaces_config *config)
 {
+    return gn_spaces_new_restored(out, why, config, 0);
+}
+
+enum gn_err gn_spaces_new_restored(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
+                                   const struct gn_spaces_config *config, gn_wall_s restored_at)
+{
     struct gn_spaces *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
     char *path = strdup(config->path);
     const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = config->limit_bytes};
@@ -1321,7 +1327,7 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
                                     .log = config->log,
                                     .host = config->host,
                                     .topics = config->topics,
-                                    .restored_at = config->restored_at,
+                                    .restored_at = restored_at,
                                     .rng = &s->rng,
                                     .group = &s->group,
                                     .tick = &s->tick};

@@ -38,9 +38,8 @@ struct gn_spaces_config {
     struct gn_topics *topics;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    const char *path;      /* Folder for the replicas. It is created when the node enters its first space. */
-    uint64_t limit_bytes;  /* Size limit for all replicas together. */
-    gn_wall_s restored_at; /* When the node was last restored from a backup, or 0. */
+    const char *path;     /* Folder for the replicas. It is created when the node enters its first space. */
+    uint64_t limit_bytes; /* Size limit for all replicas together. */
 };
 
 /* Creates the service and opens the replicas in config->path. Copies the path, and borrows the other pointers in
