@@ -312,6 +312,7 @@ def export_and_import_copy_a_space_of_several_batches():
         check(node.cli("kv", "export", "--space", one, "--format", "env").returncode == 1, "binary data is printed as text")
 
 
+@extended
 def a_large_file_is_imported_and_leaving_a_sealed_space_warns_of_clear_text():
     with Swarm() as swarm:
         node, = swarm.start(1)
