@@ -18,8 +18,9 @@
 struct rig {
     uv_loop_t server_loop, loop;
     uv_thread_t thread;
-    uv_timer_t timer; /* The program's own handle on the server's loop. */
-    uv_sem_t gate;    /* Blocks the jobs. */
+    uv_timer_t timer;      /* The program's own handle on the server's loop. */
+    uv_timer_t keep_alive; /* Keeps the loop of an idle client running, so that QUIC sends its acknowledgements. */
+    uv_sem_t gate;         /* Blocks the jobs. */
     struct gn_uv_app_config config;
     struct gn_uv_app_options options;
     struct gn_addr addr;
@@ -246,6 +247,8 @@ static int create_rig(void **state)
     static const char *const names[] = {"127.0.0.1"};
     struct rig *r = calloc(1, sizeof *r);
     GN_CHECK(r && uv_loop_init(&r->loop) == 0 && uv_loop_init(&r->server_loop) == 0 && uv_sem_init(&r->gate, 0) == 0);
+    GN_CHECK(uv_timer_init(&r->loop, &r->keep_alive) == 0);
+    GN_CHECK(uv_timer_start(&r->keep_alive, ignore_tick, 3600000, 0) == 0);
     (void)snprintf(r->folder, sizeof r->folder, "/tmp/gn-app-XXXXXX");
     assert_non_null(mkdtemp(r->folder));
     (void)snprintf(r->cert_path, sizeof r->cert_path, "%s/cert", r->folder);
@@ -298,6 +301,7 @@ static int free_rig(void **state)
     struct rig *r = *state;
     if (r->ready && !r->returned)
         stop_server(r);
+    uv_close((uv_handle_t *)&r->keep_alive, NULL);
     gn_http_client_close(r->client, free_client, r->client);
     (void)uv_run(&r->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&r->loop), 0);
