@@ -24,6 +24,10 @@ version = int(re.search(r"version (\d+)", output_of("clang-tidy", "--version")).
 if version != 14:
     skip(f"this is clang-tidy {version}; our checks are chosen for version 14 (Debian 12), so none runs here")
 
+if sys.argv[1:] == ["--list"]:  # tests/runner checks each folder as a separate test.
+    print(json.dumps({folder: [] for folder in FOLDERS}))
+    sys.exit(0)
+
 CACHE = BUILD / "tidy-cache"
 DEPTH = [] if os.environ.get("GN_TIDY_DEEP") else ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 SELF = pathlib.Path(__file__).read_bytes()
