@@ -244,13 +244,13 @@ def a_target_may_have_a_full_backlog_or_listen_on_ipv6_localhost():
                 with accept(sock) as far:
                     far.sendall(b"served")
             check(all(read_all(conn) == b"served" for conn in conns), "a waiting client was not served")
-        try:
-            sock = socket.create_server(("::1", 0), family=socket.AF_INET6)
-        except OSError:
-            return "SKIPPED: the machine has no IPv6 loopback address"
-        sock.settimeout(WAIT)
         with socket.socket() as unused:
-            unused.bind(("127.0.0.1", sock.getsockname()[1]))  # No other test can listen on the port's IPv4 twin.
+            unused.bind(("127.0.0.1", 0))  # The port is chosen in IPv4, where the earlier connections occupy ports.
+            try:
+                sock = socket.create_server(("::1", unused.getsockname()[1]), family=socket.AF_INET6)
+            except OSError as error:
+                return f"SKIPPED: cannot listen on the IPv6 loopback address: {error}"
+            sock.settimeout(WAIT)
             with expose(server, "six", f"localhost:{sock.getsockname()[1]}", "--anyone"), \
                     expose(server, "four", f"127.0.0.1:{sock.getsockname()[1]}", "--anyone"):
                 fails(client.cli("pipe", server.id, "four"), 1, "cannot connect")
