@@ -81,11 +81,14 @@ static GN_JSON_TABLE(removal_json, struct gn_api_removal, NULL, GN_FIELD(peer), 
 static GN_JSON_TABLE(removed_id_json, struct gn_id, NULL, GN_FIELD_SELF("peer", GN_IN_PATH));
 
 const struct gn_rpc_route gn_rpc_access_routes[] = {
-    {GN_HTTP_GET, "/v1/access", "List the devices with their permissions, and the open tickets and tokens",
-     .op = GN_RPC_OP(access), .response = access_json, .on_result = on_access_listed},
-    {GN_HTTP_POST, "/v1/access/remove", "Rekey and revoke everything that a device can use, or plan that",
+    {GN_HTTP_GET, "/v1/access", "listAccess",
+     "List the devices with their permissions, and the open tickets and tokens", .op = GN_RPC_OP(access),
+     .response = access_json, .on_result = on_access_listed},
+    {GN_HTTP_POST, "/v1/access/remove", "removeDevice",
+     "Rekey and revoke everything that a device can use, or plan that",
      GN_RPC_PLAIN(access_remove, remove_json, removal_json), .json_max = REMOVAL_JSON_MAX},
-    {GN_HTTP_DELETE, "/v1/access/removed/{peer}", "Stop refusing a removed device. No permission is restored",
+    {GN_HTTP_DELETE, "/v1/access/removed/{peer}", "forgetRemovedDevice",
+     "Stop refusing a removed device. No permission is restored",
      GN_RPC_PLAIN(access_readmit, removed_id_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

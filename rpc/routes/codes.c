@@ -33,15 +33,16 @@ static void begin_exchange(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_codes_routes[] = {
-    {GN_HTTP_GET, "/v1/codes", "List the running and recently finished exchanges with a code",
+    {GN_HTTP_GET, "/v1/codes", "listExchanges", "List the running and recently finished exchanges with a code",
      GN_RPC_PLAIN(codes, gn_json_none, codes_json)},
-    {GN_HTTP_POST, "/v1/codes",
+    {GN_HTTP_POST, "/v1/codes", "startExchange",
      "Start to send, receive or pair with a code. Anyone who has a new code can fetch the files, or ask to pair",
      .op = GN_RPC_OP(code_start), .request = start_json, .response = code_json, .status = 202, .begin = begin_exchange},
-    {GN_HTTP_POST, "/v1/codes/{id}/answer",
+    {GN_HTTP_POST, "/v1/codes/{id}/answer", "answerExchange",
      "Answer the question of an exchange. Anyone who is accepted in a pairing can then join this node's network",
      GN_RPC_PLAIN(code_answer, answer_json, code_json)},
-    {GN_HTTP_DELETE, "/v1/codes/{id}", "Cancel a running exchange, or remove a finished exchange from the list",
+    {GN_HTTP_DELETE, "/v1/codes/{id}", "cancelExchange",
+     "Cancel a running exchange, or remove a finished exchange from the list",
      GN_RPC_PLAIN(code_cancel, code_id_json, code_json)},
     {.pattern = NULL},
 };

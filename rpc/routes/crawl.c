@@ -27,7 +27,7 @@ static GN_JSON_TABLE(crawled_json, struct gn_api_crawled, NULL, GN_FIELD_AS("siz
                      GN_FIELD_LIST("nodes", nodes, nodes_len, crawl_node_json));
 
 const struct gn_rpc_route gn_rpc_crawl_routes[] = {
-    {GN_HTTP_POST, "/v1/dht/crawl", "List all DHT servers of the network, with their round-trip times",
+    {GN_HTTP_POST, "/v1/dht/crawl", "crawlNetwork", "List all DHT servers of the network, with their round-trip times",
      GN_RPC_PLAIN(dht_crawl, crawl_json, crawled_json), .part_name = "progress", .part = crawl_progress_json},
     {.pattern = NULL},
 };

@@ -61,9 +61,9 @@ static void begin_asset(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_dashboard_routes[] = {
-    {GN_HTTP_GET, "/", "Get the dashboard page", .right = GN_RPC_RIGHT_NONE, .media = "text/html",
+    {GN_HTTP_GET, "/", "getDashboard", "Get the dashboard page", .right = GN_RPC_RIGHT_NONE, .media = "text/html",
      .begin = begin_asset},
-    {GN_HTTP_GET, "/ui/{file}", "Get a script, style sheet or image of the dashboard", .right = GN_RPC_RIGHT_NONE,
-     .media = "*/*", .begin = begin_asset},
+    {GN_HTTP_GET, "/ui/{file}", "getDashboardFile", "Get a script, style sheet or image of the dashboard",
+     .right = GN_RPC_RIGHT_NONE, .media = "*/*", .begin = begin_asset},
     {.pattern = NULL},
 };

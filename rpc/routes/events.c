@@ -99,10 +99,10 @@ static GN_JSON_TABLE(history_json, struct gn_api_history, NULL,
                      GN_FIELD_LIST("samples", items, len, sample_json));
 
 const struct gn_rpc_route gn_rpc_events_routes[] = {
-    {GN_HTTP_GET, "/v1/events", "Stream the node's events over a WebSocket or as JSON lines",
+    {GN_HTTP_GET, "/v1/events", "watchEvents", "Stream the node's events over a WebSocket or as JSON lines",
      .right = GN_RPC_RIGHT_READ, .op = GN_RPC_OP(events), .status = 101, .feed = gn_rpc_event_json,
      .begin = begin_events},
-    {GN_HTTP_GET, "/v1/history", "Get traffic, lookup and peer statistics for the last hour",
+    {GN_HTTP_GET, "/v1/history", "getHistory", "Get traffic, lookup and peer statistics for the last hour",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(history, gn_json_none, history_json)},
     {.pattern = NULL},
 };

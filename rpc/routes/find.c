@@ -40,7 +40,7 @@ static void begin_find(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_find_routes[] = {
-    {GN_HTTP_POST, "/v1/dht/find", "Look up the nodes closest to a target", .op = GN_RPC_OP(dht_find),
+    {GN_HTTP_POST, "/v1/dht/find", "findNodes", "Look up the nodes closest to a target", .op = GN_RPC_OP(dht_find),
      .request = find_json, .response = found_json, .part_name = "hop", .part = gn_rpc_hop_json, .parts_name = "hops",
      .begin = begin_find},
     {.pattern = NULL},

@@ -9,7 +9,8 @@ static GN_JSON_TABLE(scenario_json, struct gn_api_scenario, NULL, GN_FIELD(obser
                      GN_FIELD_LIST("files", files, files_len, scenario_file_json));
 
 const struct gn_rpc_route gn_rpc_forecast_routes[] = {
-    {GN_HTTP_GET, "/v1/network/scenario", "Export the observed network as a scenario for the simulator",
+    {GN_HTTP_GET, "/v1/network/scenario", "exportScenario",
+     "Export the observed network as a scenario for the simulator",
      GN_RPC_PLAIN(network_scenario, gn_json_none, scenario_json)},
     {.pattern = NULL},
 };

@@ -12,7 +12,7 @@ static GN_JSON_TABLE(gateway_json, struct gn_api_gateway, NULL, GN_FIELD(url, GN
                      GN_FIELD(bytes_in), GN_FIELD(bytes_out));
 
 const struct gn_rpc_route gn_rpc_gateway_routes[] = {
-    {GN_HTTP_GET, "/v1/gateway", "Get the web gateway's URL, allow list, links and traffic",
+    {GN_HTTP_GET, "/v1/gateway", "getGateway", "Get the web gateway's URL, allow list, links and traffic",
      GN_RPC_PLAIN(gateway, gn_json_none, gateway_json)},
     {.pattern = NULL},
 };

@@ -13,11 +13,12 @@ static GN_JSON_TABLE(invitation_json, struct gn_api_invitation, NULL, GN_FIELD(i
 static GN_JSON_TABLE(invitation_id_json, struct gn_slice, NULL, GN_FIELD_SELF("invitation", GN_IN_PATH));
 
 const struct gn_rpc_route gn_rpc_invitations_routes[] = {
-    {GN_HTTP_POST, "/v1/invitations",
+    {GN_HTTP_POST, "/v1/invitations", "createInvitation",
      "Create an invitation to a space or a synced folder. Anyone who has the invitation can join until it expires or "
      "is used up",
      GN_RPC_PLAIN(invitation_new, invite_json, invitation_json), .status = 201},
-    {GN_HTTP_DELETE, "/v1/invitations/{invitation}", "Revoke an invitation. Devices that have joined stay members",
+    {GN_HTTP_DELETE, "/v1/invitations/{invitation}", "revokeInvitation",
+     "Revoke an invitation. Devices that have joined stay members",
      GN_RPC_PLAIN(invitation_revoke, invitation_id_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

@@ -201,22 +201,25 @@ static void begin_write(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_kv_routes[] = {
-    {GN_HTTP_GET, "/v1/kv/{space}", "List the keys of a space in sorted order", .right = GN_RPC_RIGHT_SPACE_READ,
-     .op = GN_RPC_OP(kv_list), .request = list_json, .response = listing_json, .on_result = on_listed},
-    {GN_HTTP_GET, "/v1/kv/{space}/{key}",
+    {GN_HTTP_GET, "/v1/kv/{space}", "listKeys", "List the keys of a space in sorted order",
+     .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_list), .request = list_json, .response = listing_json,
+     .on_result = on_listed},
+    {GN_HTTP_GET, "/v1/kv/{space}/{key}", "getKey",
      "Get the value of a key. The key name \"watch\" is reserved: that path streams the space's changes over a "
      "WebSocket or as JSON lines",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_get), .request = get_json, .media = GN_RPC_BYTES,
      .feed = gn_rpc_kv_event_json, .begin = begin_get},
-    {GN_HTTP_PUT, "/v1/kv/{space}/{key}",
+    {GN_HTTP_PUT, "/v1/kv/{space}/{key}", "putKey",
      "Set the value of a key. Any node of the network can read the keys of the space \"own\". With hold=1, keep the "
      "key "
      "alive until the client disconnects",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_put), .request = put_json, .response = written_json,
      .part_name = "held", .part = written_json, .begin = begin_write, .on_result = on_written},
-    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "Delete a key", .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_del),
-     .request = delete_json, .response = written_json, .begin = begin_write, .on_result = on_written},
-    {GN_HTTP_POST, "/v1/holders/{holder}", "Send a heartbeat for the keys that are held with this holder number",
-     .right = GN_RPC_RIGHT_HOLD, .request = heartbeat_json, .status = 204, .begin = begin_heartbeat},
+    {GN_HTTP_DELETE, "/v1/kv/{space}/{key}", "deleteKey", "Delete a key", .right = GN_RPC_RIGHT_SPACE_WRITE,
+     .op = GN_RPC_OP(kv_del), .request = delete_json, .response = written_json, .begin = begin_write,
+     .on_result = on_written},
+    {GN_HTTP_POST, "/v1/holders/{holder}", "sendHeartbeat",
+     "Send a heartbeat for the keys that are held with this holder number", .right = GN_RPC_RIGHT_HOLD,
+     .request = heartbeat_json, .status = 204, .begin = begin_heartbeat},
     {.pattern = NULL},
 };

@@ -153,17 +153,18 @@ static GN_JSON_TABLE(prefix_json, struct gn_api_kv_prefix, NULL, GN_FIELD(space,
 static GN_JSON_TABLE(deleted_json, struct gn_api_kv_deleted, NULL, GN_FIELD(deleted));
 
 const struct gn_rpc_route gn_rpc_kv_batch_routes[] = {
-    {GN_HTTP_POST, "/v1/kv/{space}",
+    {GN_HTTP_POST, "/v1/kv/{space}", "writeBatch",
      "Write and delete several keys in one commit, all or nothing. Only members can read the keys, unless the space is "
      "public",
      .right = GN_RPC_RIGHT_SPACE_WRITE, .op = GN_RPC_OP(kv_batch), .request = batch_json,
      .json_max = GN_API_KV_BATCH_BYTES, .response = batch_result_json, .begin = begin_batch},
-    {GN_HTTP_POST, "/v1/import/parse", "Convert an import file to the operations of a batch, and write nothing",
-     .request = import_json, .json_max = GN_API_KV_BATCH_BYTES, .response = parsed_json, .begin = begin_parsing},
-    {GN_HTTP_GET, "/v1/spaces/{space}/entries", "List the keys of a replicated space with their values",
+    {GN_HTTP_POST, "/v1/import/parse", "parseImport",
+     "Convert an import file to the operations of a batch, and write nothing", .request = import_json,
+     .json_max = GN_API_KV_BATCH_BYTES, .response = parsed_json, .begin = begin_parsing},
+    {GN_HTTP_GET, "/v1/spaces/{space}/entries", "listEntries", "List the keys of a replicated space with their values",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(kv_page), .request = page_request_json, .response = listing_json,
      .on_result = on_page},
-    {GN_HTTP_DELETE, "/v1/kv/{space}", "Delete all keys that start with a prefix", .right = GN_RPC_RIGHT_SPACE_WRITE,
-     GN_RPC_PLAIN(kv_del_prefix, prefix_json, deleted_json)},
+    {GN_HTTP_DELETE, "/v1/kv/{space}", "deletePrefix", "Delete all keys that start with a prefix",
+     .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(kv_del_prefix, prefix_json, deleted_json)},
     {.pattern = NULL},
 };

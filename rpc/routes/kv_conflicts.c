@@ -32,9 +32,11 @@ static GN_JSON_TABLE(dismiss_json, struct gn_api_kv_dismiss, NULL, GN_FIELD(spac
 static GN_JSON_TABLE(dismissed_json, struct gn_api_kv_dismissed, NULL, GN_FIELD(dismissed));
 
 const struct gn_rpc_route gn_rpc_kv_conflicts_routes[] = {
-    {GN_HTTP_GET, "/v1/spaces/{space}/conflicts", "List the writes that lost against a concurrent write",
-     .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(kv_conflicts, list_json, conflicts_json)},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}/conflicts/{key}", "Discard the losing writes of a key on this node",
-     .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(kv_dismiss, dismiss_json, dismissed_json)},
+    {GN_HTTP_GET, "/v1/spaces/{space}/conflicts", "listConflicts",
+     "List the writes that lost against a concurrent write", .right = GN_RPC_RIGHT_SPACE_READ,
+     GN_RPC_PLAIN(kv_conflicts, list_json, conflicts_json)},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}/conflicts/{key}", "discardConflicts",
+     "Discard the losing writes of a key on this node", .right = GN_RPC_RIGHT_SPACE_WRITE,
+     GN_RPC_PLAIN(kv_dismiss, dismiss_json, dismissed_json)},
     {.pattern = NULL},
 };

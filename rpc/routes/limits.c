@@ -34,9 +34,10 @@ static void begin_change(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_limits_routes[] = {
-    {GN_HTTP_GET, "/v1/limits", "List the resource limits, their usage and the node's idle traffic",
+    {GN_HTTP_GET, "/v1/limits", "listLimits", "List the resource limits, their usage and the node's idle traffic",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(limits, gn_json_none, limits_json)},
-    {GN_HTTP_POST, "/v1/limits", "Change a resource limit until the node stops, or also save it for later starts",
-     .op = GN_RPC_OP(limit_set), .request = change_json, .response = changed_json, .begin = begin_change},
+    {GN_HTTP_POST, "/v1/limits", "setLimit",
+     "Change a resource limit until the node stops, or also save it for later starts", .op = GN_RPC_OP(limit_set),
+     .request = change_json, .response = changed_json, .begin = begin_change},
     {.pattern = NULL},
 };

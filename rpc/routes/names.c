@@ -34,11 +34,11 @@ void gn_rpc_name_respond(struct gn_rpc_task *t, const void *result)
 }
 
 const struct gn_rpc_route gn_rpc_names_routes[] = {
-    {GN_HTTP_GET, "/v1/names", "List the local names of peers and spaces", .right = GN_RPC_RIGHT_READ,
+    {GN_HTTP_GET, "/v1/names", "listNames", "List the local names of peers and spaces", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(names, gn_json_none, names_json)},
-    {GN_HTTP_PUT, "/v1/names/{name}", "Give a peer or space a local name, which replaces its previous name",
+    {GN_HTTP_PUT, "/v1/names/{name}", "setName", "Give a peer or space a local name, which replaces its previous name",
      GN_RPC_PLAIN(name_set, set_json, name_json)},
-    {GN_HTTP_DELETE, "/v1/names/{name}", "Remove a local name", GN_RPC_PLAIN(name_remove, remove_json, gn_json_none),
-     .status = 204},
+    {GN_HTTP_DELETE, "/v1/names/{name}", "removeName", "Remove a local name",
+     GN_RPC_PLAIN(name_remove, remove_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

@@ -25,7 +25,8 @@ static GN_JSON_TABLE(rotation_json, struct gn_api_rotation, NULL,
                      GN_FIELD(restarts), GN_FIELD(obstacle, GN_NULLABLE), GN_FIELD(needs_force));
 
 const struct gn_rpc_route gn_rpc_network_routes[] = {
-    {GN_HTTP_POST, "/v1/network/rotate-key", "Give a new network key to the listed members, or plan such a rotation",
+    {GN_HTTP_POST, "/v1/network/rotate-key", "rotateNetworkKey",
+     "Give a new network key to the listed members, or plan such a rotation",
      GN_RPC_PLAIN(network_rotate_key, rotate_json, rotation_json)},
     {.pattern = NULL},
 };

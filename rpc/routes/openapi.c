@@ -8,7 +8,6 @@
 #include "rpc/json/problem.h"
 #include "rpc/json/schema.h"
 #include "rpc/routes/common.h"
-#include "rpc/server/state.h"
 
 #define NDJSON "application/x-ndjson"
 
@@ -106,10 +105,12 @@ static json_t *responses_of(json_t *named, const struct gn_rpc_route *r)
     return gn_json_end(&all);
 }
 
-static json_t *operation_of(json_t *named, const struct gn_rpc_route *r)
+static json_t *operation_of(json_t *named, const char *tag, const struct gn_rpc_route *r)
 {
     struct gn_json j;
     gn_json_begin(&j);
+    gn_json_set(&j, "operationId", json_string(r->id));
+    gn_json_set(&j, "tags", json_pack("[s]", tag));
     gn_json_set(&j, "summary", json_string(r->summary));
     set_parameters(&j, named, r);
     set_request_body(&j, named, r);
@@ -120,21 +121,25 @@ static json_t *operation_of(json_t *named, const struct gn_rpc_route *r)
     return gn_json_end(&j);
 }
 
-static json_t *paths_json(json_t *named, const struct gn_rpc_server *s)
+static void add_operation(struct gn_json *paths, json_t *named, const char *tag, const struct gn_rpc_route *r)
+{
+    char method[8] = "";
+    const char *name = gn_http_method_name(r->method);
+    for (size_t c = 0; name[c] && c + 1U < sizeof method; c++)
+        method[c] = (char)(name[c] - 'A' + 'a');
+    if (!json_object_get(paths->object, r->pattern))
+        gn_json_set(paths, r->pattern, json_object());
+    paths->bad |=
+        json_object_set_new(json_object_get(paths->object, r->pattern), method, operation_of(named, tag, r)) != 0;
+}
+
+static json_t *paths_json(json_t *named)
 {
     struct gn_json paths;
     gn_json_begin(&paths);
-    for (size_t i = 0; i < s->routes_len; i++) {
-        const struct gn_rpc_route *r = s->routes[i];
-        char method[8] = "";
-        const char *name = gn_http_method_name(r->method);
-        for (size_t c = 0; name[c] && c + 1U < sizeof method; c++)
-            method[c] = (char)(name[c] - 'A' + 'a');
-        if (!json_object_get(paths.object, r->pattern))
-            gn_json_set(&paths, r->pattern, json_object());
-        paths.bad |=
-            json_object_set_new(json_object_get(paths.object, r->pattern), method, operation_of(named, r)) != 0;
-    }
+    for (const struct gn_rpc_subject *subject = gn_rpc_subjects; subject->routes; subject++)
+        for (const struct gn_rpc_route *r = subject->routes; r->pattern; r++)
+            add_operation(&paths, named, subject->tag, r);
     return gn_json_end(&paths);
 }
 
@@ -148,7 +153,7 @@ static void begin_openapi(struct gn_rpc_task *t, void *request)
     gn_json_set(&j, "info",
                 json_pack("{s:s, s:s, s:s}", "title", "ghostnet control API", "version", "1", "description",
                           "docs/reference/api.md gives the defaults, limits and rules of the fields."));
-    gn_json_set(&j, "paths", paths_json(named, t->server));
+    gn_json_set(&j, "paths", paths_json(named));
     gn_json_set(&j, "security", json_pack("[{s:[]}]", "token"));
     gn_json_set(&j, "components",
                 json_pack("{s:o, s:{s:{s:s, s:s}}}", "schemas", named, "securitySchemes", "token", "type", "http",
@@ -161,7 +166,7 @@ GN_JSON_TABLE(gn_rpc_problem_json, char, "Problem", GN_FIELD_COMPUTED("type", GN
               GN_FIELD_COMPUTED("detail", GN_TYPE_STRING, GN_OPTIONAL), GN_FIELD_COMPUTED("code", GN_TYPE_STRING));
 
 const struct gn_rpc_route gn_rpc_openapi_routes[] = {
-    {GN_HTTP_GET, "/openapi.json", "Get this OpenAPI description", .right = GN_RPC_RIGHT_NONE,
+    {GN_HTTP_GET, "/openapi.json", "getOpenApi", "Get this OpenAPI description", .right = GN_RPC_RIGHT_NONE,
      .media = "application/json", .begin = begin_openapi},
     {.pattern = NULL},
 };

@@ -57,7 +57,8 @@ static void begin_pass(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_passes_routes[] = {
-    {GN_HTTP_POST, "/v1/passes", "Issue a short-lived browser credential for a login link, a session or one download",
-     .right = GN_RPC_RIGHT_LOGIN, .request = request_json, .response = pass_json, .status = 201, .begin = begin_pass},
+    {GN_HTTP_POST, "/v1/passes", "createPass",
+     "Issue a short-lived browser credential for a login link, a session or one download", .right = GN_RPC_RIGHT_LOGIN,
+     .request = request_json, .response = pass_json, .status = 201, .begin = begin_pass},
     {.pattern = NULL},
 };

@@ -54,14 +54,14 @@ static void begin_reach(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_peers_routes[] = {
-    {GN_HTTP_GET, "/v1/peers", "List the known and connected peers", .right = GN_RPC_RIGHT_READ,
+    {GN_HTTP_GET, "/v1/peers", "listPeers", "List the known and connected peers", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(peers, gn_json_none, peers_json), .on_result = gn_rpc_name_respond},
-    {GN_HTTP_POST, "/v1/peers", "Add a peer by its address", GN_RPC_PLAIN(peer_connect, connect_json, gn_rpc_peer_json),
-     .status = 201, .on_result = gn_rpc_name_respond},
-    {GN_HTTP_DELETE, "/v1/peers/{id}", "Remove a peer from the routing table",
+    {GN_HTTP_POST, "/v1/peers", "addPeer", "Add a peer by its address",
+     GN_RPC_PLAIN(peer_connect, connect_json, gn_rpc_peer_json), .status = 201, .on_result = gn_rpc_name_respond},
+    {GN_HTTP_DELETE, "/v1/peers/{id}", "forgetPeer", "Remove a peer from the routing table",
      GN_RPC_PLAIN(peer_forget, peer_id_json, gn_json_none), .status = 204},
-    {GN_HTTP_POST, "/v1/peers/{id}/ping", "Ping a peer", GN_RPC_PLAIN(peer_ping, peer_id_json, pong_json)},
-    {GN_HTTP_POST, "/v1/connect", "Connect to a peer, directly or through a relay, and report the path",
+    {GN_HTTP_POST, "/v1/peers/{id}/ping", "pingPeer", "Ping a peer", GN_RPC_PLAIN(peer_ping, peer_id_json, pong_json)},
+    {GN_HTTP_POST, "/v1/connect", "connectPeer", "Connect to a peer, directly or through a relay, and report the path",
      .op = GN_RPC_OP(reach), .request = reach_json, .response = reached_json, .part_name = "step", .part = step_json,
      .parts_name = "steps", .begin = begin_reach},
     {.pattern = NULL},

@@ -51,7 +51,7 @@ static void begin_qr(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_qr_routes[] = {
-    {GN_HTTP_POST, "/v1/qr", "Encode text, such as a link or a ticket, as a QR code", .request = request_json,
-     .response = code_json, .begin = begin_qr},
+    {GN_HTTP_POST, "/v1/qr", "encodeQr", "Encode text, such as a link or a ticket, as a QR code",
+     .request = request_json, .response = code_json, .begin = begin_qr},
     {.pattern = NULL},
 };

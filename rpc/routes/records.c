@@ -91,13 +91,13 @@ static void on_record(struct gn_rpc_task *t, const void *result)
 }
 
 const struct gn_rpc_route gn_rpc_records_routes[] = {
-    {GN_HTTP_POST, "/v1/dht/republish", "Republish all records of this node now",
+    {GN_HTTP_POST, "/v1/dht/republish", "republishRecords", "Republish all records of this node now",
      GN_RPC_PLAIN(dht_republish, republish_json, republished_json)},
-    {GN_HTTP_POST, "/v1/records",
+    {GN_HTTP_POST, "/v1/records", "putRecord",
      "Store a value under its hash or, with a salt, as a mutable record that this node signs. Any node of the "
      "network can read the value",
      GN_RPC_PLAIN(record_put, put_json, stored_json), .status = 201, .begin = begin_put, .on_result = on_stored},
-    {GN_HTTP_GET, "/v1/records/{key}", "Get the value of a record", .right = GN_RPC_RIGHT_READ,
+    {GN_HTTP_GET, "/v1/records/{key}", "getRecord", "Get the value of a record", .right = GN_RPC_RIGHT_READ,
      .op = GN_RPC_OP(record_get), .request = key_json, .media = GN_RPC_BYTES, .on_result = on_record},
     {.pattern = NULL},
 };

@@ -55,13 +55,17 @@ static GN_JSON_TABLE(report_json, struct gn_api_rekey_report, "Rekey", GN_FIELD_
                      GN_FIELD_LIST("unused_tickets", tickets, tickets_len, ticket_json));
 
 const struct gn_rpc_route gn_rpc_rekey_routes[] = {
-    {GN_HTTP_POST, "/v1/spaces/{space}/rekey", "Lock devices out of all later changes of a space, or plan that",
+    {GN_HTTP_POST, "/v1/spaces/{space}/rekey", "rekeySpace",
+     "Lock devices out of all later changes of a space, or plan that",
      GN_RPC_PLAIN(rekey, space_rekey_json, report_json), .json_max = REKEY_JSON_MAX},
-    {GN_HTTP_GET, "/v1/spaces/{space}/rekey", "List the members of a space, and whether each has the current key",
+    {GN_HTTP_GET, "/v1/spaces/{space}/rekey", "getSpaceRekey",
+     "List the members of a space, and whether each has the current key",
      GN_RPC_PLAIN(rekey_state, space_id_json, report_json)},
-    {GN_HTTP_POST, "/v1/folders/{folder}/rekey", "Lock devices out of all later changes of a folder, or plan that",
+    {GN_HTTP_POST, "/v1/folders/{folder}/rekey", "rekeyFolder",
+     "Lock devices out of all later changes of a folder, or plan that",
      GN_RPC_PLAIN(rekey, folder_rekey_json, report_json), .json_max = REKEY_JSON_MAX},
-    {GN_HTTP_GET, "/v1/folders/{folder}/rekey", "List the members of a folder, and whether each has the current key",
+    {GN_HTTP_GET, "/v1/folders/{folder}/rekey", "getFolderRekey",
+     "List the members of a folder, and whether each has the current key",
      GN_RPC_PLAIN(rekey_state, folder_id_json, report_json)},
     {.pattern = NULL},
 };

@@ -85,15 +85,18 @@ static GN_JSON_TABLE(members_json, struct gn_api_members, NULL, GN_FIELD_LIST("m
                      GN_FIELD(pending));
 
 const struct gn_rpc_route gn_rpc_replicas_routes[] = {
-    {GN_HTTP_GET, "/v1/spaces/{space}/synced", "Wait until a joined space has completed its first sync",
+    {GN_HTTP_GET, "/v1/spaces/{space}/synced", "waitForSpace", "Wait until a joined space has completed its first sync",
      .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(space_wait, wait_json, gn_json_none), .status = 204},
-    {GN_HTTP_POST, "/v1/spaces/{space}/offline", "Use a joined space before its first sync",
+    {GN_HTTP_POST, "/v1/spaces/{space}/offline", "useSpaceOffline", "Use a joined space before its first sync",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_offline, space_id_json, gn_json_none), .status = 204},
-    {GN_HTTP_GET, "/v1/replicas", "List the members of each space, with their state, lag and last contact",
-     .right = GN_RPC_RIGHT_ANY, GN_RPC_PLAIN(replicas, gn_json_none, replicas_json), .on_result = on_replicas},
-    {GN_HTTP_GET, "/v1/spaces/{space}/members", "List all recorded members of a space, and optionally contact them",
-     .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(space_members, list_members_json, members_json)},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}/members/{peer}", "Forget a member that was shut down permanently",
-     GN_RPC_PLAIN(space_forget, forget_json, gn_json_none), .status = 204},
+    {GN_HTTP_GET, "/v1/replicas", "listReplicas",
+     "List the members of each space, with their state, lag and last contact", .right = GN_RPC_RIGHT_ANY,
+     GN_RPC_PLAIN(replicas, gn_json_none, replicas_json), .on_result = on_replicas},
+    {GN_HTTP_GET, "/v1/spaces/{space}/members", "listSpaceMembers",
+     "List all recorded members of a space, and optionally contact them", .right = GN_RPC_RIGHT_SPACE_READ,
+     GN_RPC_PLAIN(space_members, list_members_json, members_json)},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}/members/{peer}", "forgetSpaceMember",
+     "Forget a member that was shut down permanently", GN_RPC_PLAIN(space_forget, forget_json, gn_json_none),
+     .status = 204},
     {.pattern = NULL},
 };

@@ -56,15 +56,16 @@ static void begin_creation(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_roots_routes[] = {
-    {GN_HTTP_GET, "/v1/roots", "List the directories whose paths are accepted over TCP",
+    {GN_HTTP_GET, "/v1/roots", "listRoots", "List the directories whose paths are accepted over TCP",
      GN_RPC_PLAIN(roots, gn_json_none, roots_json)},
-    {GN_HTTP_POST, "/v1/roots", "Accept the paths under a directory over TCP (Unix socket only)",
+    {GN_HTTP_POST, "/v1/roots", "addRoot", "Accept the paths under a directory over TCP (Unix socket only)",
      .op = GN_RPC_OP(root_add), .request = gn_rpc_path_json, .response = roots_json, .begin = begin_allow},
-    {GN_HTTP_DELETE, "/v1/roots", "Stop accepting the paths under a directory over TCP (Unix socket only)",
-     .op = GN_RPC_OP(root_remove), .request = query_json, .response = roots_json, .begin = begin_disallow},
-    {GN_HTTP_GET, "/v1/directories", "List a directory under an allowed root", .op = GN_RPC_OP(directory_list),
-     .request = query_json, .response = directory_json, .begin = begin_listing},
-    {GN_HTTP_POST, "/v1/directories", "Create a directory under an allowed root", .op = GN_RPC_OP(directory_create),
-     .request = create_json, .status = 204, .begin = begin_creation},
+    {GN_HTTP_DELETE, "/v1/roots", "removeRoot",
+     "Stop accepting the paths under a directory over TCP (Unix socket only)", .op = GN_RPC_OP(root_remove),
+     .request = query_json, .response = roots_json, .begin = begin_disallow},
+    {GN_HTTP_GET, "/v1/directories", "listDirectory", "List a directory under an allowed root",
+     .op = GN_RPC_OP(directory_list), .request = query_json, .response = directory_json, .begin = begin_listing},
+    {GN_HTTP_POST, "/v1/directories", "createDirectory", "Create a directory under an allowed root",
+     .op = GN_RPC_OP(directory_create), .request = create_json, .status = 204, .begin = begin_creation},
     {.pattern = NULL},
 };

@@ -139,21 +139,21 @@ static void begin_leave(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_spaces_routes[] = {
-    {GN_HTTP_GET, "/v1/spaces", "List the spaces that this node replicates", .right = GN_RPC_RIGHT_ANY,
+    {GN_HTTP_GET, "/v1/spaces", "listSpaces", "List the spaces that this node replicates", .right = GN_RPC_RIGHT_ANY,
      GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = on_listed},
-    {GN_HTTP_POST, "/v1/spaces",
+    {GN_HTTP_POST, "/v1/spaces", "addSpace",
      "Create a replicated space, or join a space with a ticket. Only members can read a space, unless it is public",
      .op = GN_RPC_OP(space_new), .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}",
+    {GN_HTTP_DELETE, "/v1/spaces/{space}", "leaveSpace",
      "Leave a space and delete the local replica. Unsent writes and conflicts are first saved in the data folder",
      .op = GN_RPC_OP(space_leave), .request = leave_json, .status = 204, .begin = begin_leave},
-    {GN_HTTP_POST, "/v1/spaces/{space}/tickets",
+    {GN_HTTP_POST, "/v1/spaces/{space}/tickets", "createSpaceTicket",
      "Create a ticket that lets another node join a space. Anyone who has the ticket can read the space, unless the "
      "ticket is storage-only",
      GN_RPC_PLAIN(space_export, export_json, ticket_json), .status = 201},
-    {GN_HTTP_GET, "/v1/spaces/{space}/writers", "List the writers of a space", .right = GN_RPC_RIGHT_SPACE_READ,
-     GN_RPC_PLAIN(space_writers, space_id_json, writers_json)},
-    {GN_HTTP_DELETE, "/v1/spaces/{space}/writers/{writer}", "Revoke a writer's permission",
+    {GN_HTTP_GET, "/v1/spaces/{space}/writers", "listSpaceWriters", "List the writers of a space",
+     .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(space_writers, space_id_json, writers_json)},
+    {GN_HTTP_DELETE, "/v1/spaces/{space}/writers/{writer}", "revokeSpaceWriter", "Revoke a writer's permission",
      .op = GN_RPC_OP(space_revoke), .request = revoke_json, .status = 204, .begin = begin_revoke},
     {.pattern = NULL},
 };

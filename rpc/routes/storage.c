@@ -56,16 +56,17 @@ static void begin_stat(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_storage_routes[] = {
-    {GN_HTTP_POST, "/v1/files/{root}/pin", "Pin a file so that it is never evicted, or unpin the file",
+    {GN_HTTP_POST, "/v1/files/{root}/pin", "pinFile", "Pin a file so that it is never evicted, or unpin the file",
      GN_RPC_PLAIN(file_pin, pin_json, gn_rpc_file_json)},
-    {GN_HTTP_POST, "/v1/files/{root}/public",
+    {GN_HTTP_POST, "/v1/files/{root}/public", "announceFile",
      "Start or stop announcing a file's content id. Any node of the network can fetch an announced file",
      GN_RPC_PLAIN(file_set_public, set_public_json, gn_rpc_file_json)},
-    {GN_HTTP_POST, "/v1/storage/clean", "Delete the least recently used downloads that other nodes still provide",
+    {GN_HTTP_POST, "/v1/storage/clean", "cleanStorage",
+     "Delete the least recently used downloads that other nodes still provide",
      GN_RPC_PLAIN(files_clean, clean_json, cleaned_json)},
-    {GN_HTTP_POST, "/v1/storage/check", "Verify all files against their content ids",
+    {GN_HTTP_POST, "/v1/storage/check", "checkStorage", "Verify all files against their content ids",
      GN_RPC_PLAIN(files_check, check_json, checked_json), .part_name = "progress", .part = progress_json},
-    {GN_HTTP_POST, "/v1/storage/stat",
+    {GN_HTTP_POST, "/v1/storage/stat", "statPath",
      "Return the device and inode of a local path, so that a client can check that the node sees the same file (Unix "
      "socket only)",
      .op = GN_RPC_OP(path_stat), .request = gn_rpc_path_json, .response = stat_json, .begin = begin_stat},

@@ -150,10 +150,13 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_tokens_routes[] = {
-    {GN_HTTP_GET, "/v1/tokens", "List the limited API tokens", .response = tokens_json, .begin = begin_list},
-    {GN_HTTP_POST, "/v1/tokens", "Create an API token that is read-only, or restricted to certain spaces and topics",
-     .request = create_json, .response = created_json, .status = 201, .begin = begin_create},
-    {GN_HTTP_DELETE, "/v1/tokens/{name}", "Revoke a limited API token, and end its open requests and sessions",
-     .request = revoke_json, .status = 204, .begin = begin_revoke},
+    {GN_HTTP_GET, "/v1/tokens", "listTokens", "List the limited API tokens", .response = tokens_json,
+     .begin = begin_list},
+    {GN_HTTP_POST, "/v1/tokens", "createToken",
+     "Create an API token that is read-only, or restricted to certain spaces and topics", .request = create_json,
+     .response = created_json, .status = 201, .begin = begin_create},
+    {GN_HTTP_DELETE, "/v1/tokens/{name}", "revokeToken",
+     "Revoke a limited API token, and end its open requests and sessions", .request = revoke_json, .status = 204,
+     .begin = begin_revoke},
     {.pattern = NULL},
 };

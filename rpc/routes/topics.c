@@ -118,12 +118,13 @@ static void begin_subscribe(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_topics_routes[] = {
-    {GN_HTTP_GET, "/v1/topics", "List the topics that this node has joined, with their neighbours and counters",
-     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(topics, gn_json_none, topics_json)},
-    {GN_HTTP_POST, "/v1/topics/{topic}",
+    {GN_HTTP_GET, "/v1/topics", "listTopics",
+     "List the topics that this node has joined, with their neighbours and counters", .right = GN_RPC_RIGHT_READ,
+     GN_RPC_PLAIN(topics, gn_json_none, topics_json)},
+    {GN_HTTP_POST, "/v1/topics/{topic}", "publish",
      "Publish a message to all subscribers of a topic. Any node of the network can read the message",
      .right = GN_RPC_RIGHT_TOPIC_WRITE, GN_RPC_PLAIN(topic_publish, publish_json, published_json)},
-    {GN_HTTP_GET, "/v1/topics/{topic}",
+    {GN_HTTP_GET, "/v1/topics/{topic}", "subscribe",
      "Subscribe to a topic as JSON lines, or over a WebSocket that can also publish. Any node of the network can read "
      "the messages",
      .right = GN_RPC_RIGHT_TOPIC_READ, .op = GN_RPC_OP(topic_subscribe), .request = subscribe_json,

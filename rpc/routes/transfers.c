@@ -116,17 +116,17 @@ static void begin_get(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_transfers_routes[] = {
-    {GN_HTTP_POST, "/v1/transfers",
+    {GN_HTTP_POST, "/v1/transfers", "startTransfer",
      "Start to download a file, a folder or a part of a folder by its link. Anyone who has the link can then fetch the "
      "content from this node too, unless the link is restricted",
      .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202,
      .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
-    {GN_HTTP_GET, "/v1/transfers", "List the running and recently finished downloads", .right = GN_RPC_RIGHT_READ,
-     GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
-    {GN_HTTP_GET, "/v1/transfers/{id}", "Get or watch a download", .right = GN_RPC_RIGHT_READ,
+    {GN_HTTP_GET, "/v1/transfers", "listTransfers", "List the running and recently finished downloads",
+     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
+    {GN_HTTP_GET, "/v1/transfers/{id}", "getTransfer", "Get or watch a download", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(transfer_watch, transfer_id_json, gn_rpc_transfer_json), .part_name = "progress",
      .part = gn_rpc_transfer_json, .begin = begin_get},
-    {GN_HTTP_DELETE, "/v1/transfers/{id}", "Cancel a download",
+    {GN_HTTP_DELETE, "/v1/transfers/{id}", "cancelTransfer", "Cancel a download",
      GN_RPC_PLAIN(transfer_cancel, transfer_id_json, gn_rpc_transfer_json)},
     {.pattern = NULL},
 };

@@ -3,7 +3,7 @@
  * Each file in rpc/routes/ defines the field tables and the routes of one subject, and rpc/routes/table.c lists those
  * files. A plain route needs no code, because the server reads the request, calls the operation and writes the result:
  *
- *     {GN_HTTP_POST, "/v1/peers", "Add a peer by its address",
+ *     {GN_HTTP_POST, "/v1/peers", "addPeer", "Add a peer by its address",
  *      GN_RPC_PLAIN(peer_connect, connect_json, gn_rpc_peer_json), .status = 201},
  *
  * Other routes replace one of those steps with `begin` or `on_result`.
@@ -34,6 +34,7 @@ enum gn_rpc_right {
 struct gn_rpc_route {
     enum gn_http_method method;
     const char *pattern;
+    const char *id; /* The unique operationId. Generated clients use it as a function name, so it must never change. */
     const char *summary;
     enum gn_rpc_right right;
     size_t op; /* The operation, from GN_RPC_OP(), or 0. The server responds with 501 if no service implements it. */
@@ -70,7 +71,12 @@ struct gn_rpc_route {
     .response = _Generic((response_table##_c *)0, gn_api_##name##_result *: response_table)
 /* clang-format on */
 
-/* The route arrays of all subjects. NULL ends this list, and a row without a pattern ends each array. */
-extern const struct gn_rpc_route *const gn_rpc_routes[];
+struct gn_rpc_subject {
+    const char *tag;                   /* The OpenAPI tag, by which generated clients group their functions. */
+    const struct gn_rpc_route *routes; /* A row without a pattern ends the array. */
+};
+
+/* A row without routes ends this list. */
+extern const struct gn_rpc_subject gn_rpc_subjects[];
 
 #endif

@@ -258,15 +258,15 @@ static enum gn_err new_http(struct gn_rpc_server *s)
 static enum gn_err index_routes(struct gn_rpc_server *s)
 {
     size_t len = 0;
-    for (const struct gn_rpc_route *const *subject = gn_rpc_routes; *subject; subject++)
-        for (const struct gn_rpc_route *r = *subject; r->pattern; r++)
+    for (const struct gn_rpc_subject *subject = gn_rpc_subjects; subject->routes; subject++)
+        for (const struct gn_rpc_route *r = subject->routes; r->pattern; r++)
             len++;
     s->routes = gn_alloc_zeroed(s->config.alloc, len, sizeof *s->routes);
     s->patterns = gn_alloc_zeroed(s->config.alloc, len, sizeof *s->patterns);
     if (!s->routes || !s->patterns)
         return GN_E_NO_MEMORY;
-    for (const struct gn_rpc_route *const *subject = gn_rpc_routes; *subject; subject++) {
-        for (const struct gn_rpc_route *r = *subject; r->pattern; r++) {
+    for (const struct gn_rpc_subject *subject = gn_rpc_subjects; subject->routes; subject++) {
+        for (const struct gn_rpc_route *r = subject->routes; r->pattern; r++) {
             s->patterns[s->routes_len] = (struct gn_route){r->method, r->pattern, (unsigned)s->routes_len};
             s->routes[s->routes_len++] = r;
         }
