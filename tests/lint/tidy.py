@@ -30,6 +30,7 @@ if sys.argv[1:] == ["--list"]:  # tests/runner checks each folder as a separate 
 
 CACHE = BUILD / "tidy-cache"
 DEPTH = [] if os.environ.get("GN_TIDY_DEEP") else ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
+BATCH = 12
 SELF = pathlib.Path(__file__).read_bytes()
 
 
@@ -60,8 +61,8 @@ def is_constant_product(finding):
     return re.match(r"(\w+ \+ )?[A-Z][A-Z0-9_]*\b(?!\s*\()|[A-Z][A-Z0-9_]*\(\d+\)", line[int(match.group(3)) - 1:]) is not None
 
 
-def tidy(path, options):
-    run = subprocess.run(["clang-tidy", "--quiet", str(path), *options], cwd=ROOT, stdout=subprocess.PIPE,
+def tidy(paths, options):
+    run = subprocess.run(["clang-tidy", "--quiet", *paths, *options], cwd=ROOT, stdout=subprocess.PIPE,
                          stderr=subprocess.PIPE, text=True)
     lines = []
     for line in run.stdout.splitlines():
@@ -71,22 +72,27 @@ def tidy(path, options):
             lines[-1] += line.split("note:")[1]
     lines, some = [line for line in lines if not is_constant_product(line)], bool(lines)
     if run.returncode != 0 and not some:
-        lines = [f"{path}: clang-tidy failed: {run.stderr.strip()[-300:]}"]
+        lines = [f"{' '.join(paths)}: clang-tidy failed: {run.stderr.strip()[-300:]}"]
     return lines
 
 
-def check(entry):
-    path = pathlib.Path(entry["file"]).relative_to(ROOT).as_posix()
-    known = CACHE / fingerprint(path, entry["command"])
-    if known.exists():
-        return []
-    problems = tidy(path, ["-p", str(BUILD), *(f"--extra-arg={arg}" for arg in DEPTH)])
+def batches_of(paths: list[str]) -> list[list[str]]:
+    """Starting clang-tidy is a quarter of the cost of a file. Its checks of va_list work only in the first file of a process."""
+    alone = [path for path in paths if re.search(r"\bva_(start|copy)\b", text(path))]
+    others = [path for path in paths if path not in alone]
+    return [others[at:at + BATCH] for at in range(0, len(others), BATCH)] + [[path] for path in alone]
+
+
+def check(paths):
+    checks = ["--checks=-clang-analyzer-valist.*"] if len(paths) > 1 else []
+    problems = tidy(paths, ["-p", str(BUILD), *checks, *(f"--extra-arg={arg}" for arg in DEPTH)])
     if not problems:
-        known.touch()
+        for path in paths:
+            entries[path].touch()
     return problems
 
 
-must_refuse(tidy("tests/lint/fixtures/untidy.c", ["--", "-std=c11"]), "an untidy file")
+must_refuse(tidy(["tests/lint/fixtures/untidy.c"], ["--", "-std=c11"]), "an untidy file")
 
 CACHE.mkdir(parents=True, exist_ok=True)
 entries = {}
@@ -98,7 +104,7 @@ for entry in json.loads((BUILD / "compile_commands.json").read_text()):
     chosen = not sys.argv[1:] or any(path.as_posix().startswith(arg) for arg in sys.argv[1:])
     named = path.as_posix() in sys.argv[1:]  # new_files.py names tests
     if (named or path.parts[0] in FOLDERS) and (ROOT / path).exists() and chosen:
-        entries[path] = entry
+        entries[path.as_posix()] = CACHE / fingerprint(path.as_posix(), entry["command"])
 with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("GN_JOBS", os.cpu_count()))) as pool:
-    found = list(pool.map(check, entries.values()))
+    found = list(pool.map(check, batches_of([path for path, known in entries.items() if not known.exists()])))
 finish(sorted({problem for problems in found for problem in problems}), len(entries), "files")
