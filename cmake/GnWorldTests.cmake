@@ -8,6 +8,9 @@ endif()
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${tests_dir}/world/*.c)
 gn_world_program(world ${sources} ${tests_dir}/support/mainline_model.c)
 target_compile_definitions(world PRIVATE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+if(GN_HAS_LLD) # Each reverted fix links this program again.
+    target_link_options(world PRIVATE -fuse-ld=lld LINKER:--threads=1)
+endif()
 
 # Each plan once exposed a bug. The sweep is shorter under sanitizers, which make a run about three times slower.
 file(GLOB world_plans CONFIGURE_DEPENDS ${tests_dir}/world/plans/*.plan)

@@ -23,15 +23,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)snprintf(variable, sizeof variable, "GHOSTNET_SET_%.*s", (int)size, size ? (const char *)data : "");
     err = gn_config_read_environment(&c, message, (char *[]){variable, NULL});
     GN_CHECK((err != GN_OK) == (message[0] != '\0'));
+    struct gn_config again;
+    GN_CHECK(gn_config_init(&again) == GN_OK);
     for (size_t k = 0; k < GN_CONF_KEYS; k++) {
-        struct gn_config again;
-        GN_CHECK(gn_config_init(&again) == GN_OK);
         for (size_t i = 0; i < gn_config_len(&c, (enum gn_config_key)k); i++) {
             GN_CHECK(gn_config_set(&again, why, (enum gn_config_key)k, gn_config_text_at(&c, (enum gn_config_key)k, i),
                                    GN_CONF_FROM_FLAG) == GN_OK);
         }
-        gn_config_fini(&again);
     }
+    gn_config_fini(&again);
     gn_config_fini(&c);
     return 0;
 }
