@@ -7,6 +7,7 @@ import { nameOf } from "./names.js";
 import { describe } from "./removal.js";
 import { loadAccess } from "./state.js";
 import { Table } from "./table.js";
+import { scopeOf } from "./tokens.js";
 
 const OPEN_TO = { anyone: "any device", "network-key": "any device with the network key", link: "any device that has a link",
   ticket: "any device that has a current ticket" };
@@ -16,7 +17,6 @@ const permission = (item) => `${item.right}: ${describe(item)}`;
 function credentialsOf({ tickets, tokens }) {
   const pathOf = (t) => (t.type === "invitation" ? `/v1/invitations/${t.id}`
     : t.for.id ? `/v1/${t.for.kind}s/${t.for.id}/writers/${t.id}` : `/v1/services/${api.part(t.for.name)}/tickets/${api.part(t.id)}`);
-  const scopeOf = (t) => [...t.spaces.map((id) => `space ${nameOf(id)}`), ...t.topics.map((topic) => `topic ${topic}`)].join(", ") || "the entire node";
   return [
     ...tickets.map((t) => ({ name: `${t.type} ${isId(t.id) ? short(t.id) : t.id}${t.name && ` (${t.name})`}`, expires: t.expires, path: pathOf(t),
       allows: permission({ ...t.for, right: t.right }) + (t.offered_to ? `, offered to ${nameOf(t.offered_to)}` : t.once ? ", for one device" : ""), used: t.devices.map(nameOf).join(", "),

@@ -8,9 +8,16 @@ import { Table } from "./table.js";
 
 const listOf = (input) => input.value.split(",").map((word) => word.trim()).filter(Boolean);
 
+/** Describes the data that a token can use, and the web origins that can use the token. */
+export function scopeOf({ spaces, topics, files, origins }) {
+  const scopes = [...spaces.map((id) => `space ${nameOf(id)}`), ...topics.map((topic) => `topic ${topic}`), ...(files ? ["files"] : [])];
+  return (scopes.join(", ") || "the entire node") + (origins.length ? `, for pages of ${origins.join(", ")}` : "");
+}
+
 function createForm(onCreated) {
   const input = (more) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...more });
-  const name = input({ required: true }), spaces = input(), topics = input();
+  const name = input({ required: true }), spaces = input(), topics = input(), origins = input();
+  const files = h("select", {}, h("option", { value: "" }, "No"), h("option", { value: "yes" }, "Yes"));
   const access = h("select", {}, h("option", { value: "read" }, "Read-only"), h("option", { value: "write" }, "Read and write"));
   const lifetime = h("select", {}, ...[["", "Never"], [3600, "In 1 hour"], [86400, "In 1 day"], [30 * 86400, "In 30 days"], [365 * 86400, "In 1 year"]]
     .map(([value, label]) => h("option", { value: String(value) }, label)));
@@ -18,15 +25,17 @@ function createForm(onCreated) {
   const result = h("div", { class: "copyable", hidden: true }, token, copyButton(() => token.textContent, "the token"));
   return h("form", { onsubmit: act(button, async () => {
     const created = await api.ask("POST", "/v1/tokens", { name: name.value.trim(), read_only: access.value === "read",
-      ...(lifetime.value && { ttl: Number(lifetime.value) }),
+      files: files.value === "yes", origins: listOf(origins), ...(lifetime.value && { ttl: Number(lifetime.value) }),
       ...(spaces.value.trim() && { spaces: listOf(spaces) }), ...(topics.value.trim() && { topics: listOf(topics) }) });
     text(token, created.token);
     result.hidden = false;
     toast("Copy the token now. It cannot be shown again.");
     await onCreated();
   }) }, field("Name", name), field("Access", access), field("Expires", lifetime),
-  field("Spaces", spaces, "Names or ids, separated by commas. A read-only token without spaces and topics can read the entire node."),
-  field("Topics", topics, "Separated by commas."), button, h("div", { role: "status" }, result));
+  field("Spaces", spaces, "Names or ids, separated by commas. A read-only token without spaces, topics and files can read the entire node."),
+  field("Topics", topics, "Separated by commas."), field("Files", files, "Allows reading files by their links and, with write access, adding files."),
+  field("Origins", origins, "The web sites that may use the token, such as http://localhost:8000, separated by commas."),
+  button, h("div", { role: "status" }, result));
 }
 
 export default {
@@ -34,7 +43,6 @@ export default {
   needs: "/v1/tokens",
   title: "Tokens",
   show(main) {
-    const scopeOf = (token) => [...token.spaces.map((id) => `space ${nameOf(id)}`), ...token.topics.map((topic) => `topic ${topic}`)].join(", ") || "the entire node";
     const revokeButton = (token) => h("button", { type: "button", class: "quiet", "aria-label": `Revoke ${token.name}`, onclick: act(null, async () => {
       if (!confirm(`Revoke the token ${token.name}? Programs that use it lose access immediately.`)) return;
       await api.ask("DELETE", `/v1/tokens/${token.name}`);

@@ -12,6 +12,7 @@ GN_JSON_DECLARE(gn_rpc_peer_json, struct gn_api_peer);
 GN_JSON_DECLARE(gn_rpc_hop_json, struct gn_api_hop);
 GN_JSON_DECLARE(gn_rpc_file_json, struct gn_api_file);
 GN_JSON_DECLARE(gn_rpc_transfer_json, struct gn_api_transfer);
+GN_JSON_DECLARE(gn_rpc_message_json, struct gn_api_message);
 GN_JSON_DECLARE(gn_rpc_token_json, struct gn_token);
 GN_JSON_DECLARE(gn_rpc_admission_json, struct gn_api_admission);
 GN_JSON_DECLARE(gn_rpc_rekey_member_json, struct gn_api_rekey_member);

@@ -208,7 +208,7 @@ static GN_JSON_TABLE(download_json, struct gn_api_entry_open, NULL, GN_FIELD(roo
 
 const struct gn_rpc_route gn_rpc_download_routes[] = {
     {GN_HTTP_GET, "/v1/files/{root}", "readFile", "Read a file or an entry of a folder, even while it is downloading",
-     .right = GN_RPC_RIGHT_READ, .op = GN_RPC_OP(file_open), .request = download_json, .media = GN_RPC_BYTES,
+     .right = GN_RPC_RIGHT_FILE_READ, .op = GN_RPC_OP(file_open), .request = download_json, .media = GN_RPC_BYTES,
      .begin = begin_download},
     {.pattern = NULL},
 };

@@ -248,8 +248,8 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
     {GN_HTTP_POST, "/v1/files", "shareFile",
      "Share an uploaded file or a local file or folder. Anyone who has the link can fetch the "
      "content, unless \"to\" names the peers",
-     .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json, .status = 201,
-     .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
+     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json,
+     .status = 201, .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
     {GN_HTTP_POST, "/v1/bundles", "shareBundle",
      "Share a copy of a file or folder that is uploaded as one stream of records. Anyone who has the link can fetch "
      "the content, unless \"to\" names the peers",
@@ -261,7 +261,7 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
      "List the peers that may download a restricted file or folder", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(file_peers, root_json, file_peers_json)},
     {GN_HTTP_GET, "/v1/files/{root}/entries", "listFileEntries", "List the entries of a folder",
-     .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(entries, entries_request_json, entries_json)},
+     .right = GN_RPC_RIGHT_FILE_READ, GN_RPC_PLAIN(entries, entries_request_json, entries_json)},
     {GN_HTTP_DELETE, "/v1/files/{root}", "unshareFile",
      "Stop sharing a file, and delete the file if it is stored in the data folder",
      GN_RPC_PLAIN(unshare, root_json, gn_json_none), .status = 204},

@@ -16,6 +16,15 @@ static json_t *media_of(json_t *named, const struct gn_json_table *table)
     return json_pack("{s:o}", "schema", gn_schema_of_table(named, table));
 }
 
+/* Describes a body that has no field table. Generators map the format "binary" to their type for bytes. */
+static json_t *raw_media_of(const char *type)
+{
+    if (strcmp(type, "application/json") == 0)
+        return json_pack("{s:{s:s}}", "schema", "type", "object");
+    return json_pack("{s:{s:s, s:s*}}", "schema", "type", "string", "format",
+                     strncmp(type, "text/", 5) == 0 ? NULL : "binary");
+}
+
 static json_t *parameter_json(const char *in, const char *name, size_t name_len, json_t *schema)
 {
     return json_pack("{s:s, s:s%, s:b, s:o}", "in", in, "name", name, name_len, "required", strcmp(in, "path") == 0,
@@ -47,7 +56,7 @@ static void set_request_body(struct gn_json *operation, json_t *named, const str
         return;
     gn_json_begin(&content);
     if (bytes)
-        gn_json_set(&content, GN_RPC_BYTES, json_object());
+        gn_json_set(&content, GN_RPC_BYTES, raw_media_of(GN_RPC_BYTES));
     if (json)
         gn_json_set(&content, "application/json", media_of(named, r->request()));
     gn_json_set(operation, "requestBody", json_pack("{s:b, s:o}", "required", 1, "content", gn_json_end(&content)));
@@ -70,11 +79,8 @@ static json_t *success_content(json_t *named, const struct gn_rpc_route *r)
     gn_json_begin(&content);
     if (r->response && r->response()->len > 0)
         gn_json_set(&content, "application/json", media_of(named, r->response()));
-    else if (r->media && strncmp(r->media, "text/", 5) == 0)
-        gn_json_set(&content, r->media, json_pack("{s:{s:s}}", "schema", "type", "string"));
     else if (r->media)
-        gn_json_set(&content, r->media,
-                    strcmp(r->media, "application/json") == 0 ? json_pack("{s:{}}", "schema") : json_object());
+        gn_json_set(&content, r->media, raw_media_of(r->media));
     if (r->part)
         gn_json_set(&content, NDJSON, line_media_of(named, r));
     else if (r->feed && r->status != 101)
@@ -154,6 +160,8 @@ static void begin_openapi(struct gn_rpc_task *t, void *request)
                 json_pack("{s:s, s:s, s:s}", "title", "ghostnet control API", "version", "1", "description",
                           "docs/reference/api.md gives the defaults, limits and rules of the fields."));
     gn_json_set(&j, "paths", paths_json(named));
+    /* No operation refers to the schema of a topic's message, because the data of an event depends on its type. */
+    json_decref(gn_schema_of_table(named, gn_rpc_message_json()));
     gn_json_set(&j, "security", json_pack("[{s:[]}]", "token"));
     gn_json_set(&j, "components",
                 json_pack("{s:o, s:{s:{s:s, s:s}}}", "schemas", named, "securitySchemes", "token", "type", "http",

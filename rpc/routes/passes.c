@@ -52,6 +52,8 @@ static void begin_pass(struct gn_rpc_task *t, void *request)
     else if (t->login_only && req->purpose != FOR_SESSION)
         gn_rpc_task_fail(t, GN_E_PERMISSION,
                          "the credential in a login link can be used only to request a session credential");
+    else if (req->purpose != FOR_PATH && gn_rpc_access_has_origins(t))
+        gn_rpc_task_fail(t, GN_E_PERMISSION, "a token with origins cannot log in to the dashboard");
     else
         issue_pass(t, kinds[req->purpose], req->path);
 }

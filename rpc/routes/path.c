@@ -29,6 +29,10 @@ bool gn_rpc_path_check(struct gn_rpc_task *t, const char *path, enum gn_rpc_path
             gn_rpc_task_fail(t, GN_E_INVALID, "invalid field \"path\": expected an absolute path");
         return *path == '/';
     }
+    if (t->limited) {
+        gn_rpc_task_fail(t, GN_E_PERMISSION, "a limited token cannot use local paths");
+        return false;
+    }
     const struct gn_api_ops *ops =
         use == GN_RPC_PATH_SOCKET_ONLY ? NULL : gn_rpc_task_service(t, &self, GN_RPC_OP(path_check));
     const enum gn_err err = ops ? ops->path_check(self, why, path, use == GN_RPC_PATH_SYNC) : GN_E_PERMISSION;

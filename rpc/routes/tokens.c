@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "base/utf8.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
+#include "rpc/server/origin.h"
 #include "rpc/server/state.h"
 
 static json_t *write_space(const void *member)
@@ -21,7 +23,8 @@ struct token_view {
     GN_FIELD_AS("name", at name), GN_FIELD_AS("created", at created), GN_FIELD_AS("read_only", at read_only), \
         GN_FIELD_AS("expires", at expires, GN_NULL_IF_ZERO), \
         GN_FIELD_VALUES("spaces", at spaces, at spaces_len, .zero_word = "own", .write = write_space), \
-        GN_FIELD_VALUES("topics", at topics, at topics_len)
+        GN_FIELD_VALUES("topics", at topics, at topics_len), GN_FIELD_AS("files", at files), \
+        GN_FIELD_VALUES("origins", at origins, at origins_len)
 
 GN_JSON_TABLE(gn_rpc_token_json, struct gn_token, "Token", TOKEN_FIELDS());
 static GN_JSON_TABLE(tokens_json, struct gn_tokens, NULL, GN_FIELD_LIST("tokens", items, len, gn_rpc_token_json));
@@ -47,6 +50,9 @@ struct create_request {
     size_t spaces_len;
     const struct gn_slice *topics;
     size_t topics_len;
+    bool files;
+    const struct gn_slice *origins;
+    size_t origins_len;
 };
 
 static const char *check_name(const void *member)
@@ -62,19 +68,21 @@ static const char *check_name(const void *member)
 static GN_JSON_TABLE(create_json, struct create_request, NULL, GN_FIELD(name, .check = check_name),
                      GN_FIELD(read_only, GN_OPTIONAL), GN_FIELD_AS("ttl", ttl_s, GN_OPTIONAL, .default_number = NO_TTL),
                      GN_FIELD_VALUES("spaces", spaces, spaces_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX),
-                     GN_FIELD_VALUES("topics", topics, topics_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX));
+                     GN_FIELD_VALUES("topics", topics, topics_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX),
+                     GN_FIELD(files, GN_OPTIONAL),
+                     GN_FIELD_VALUES("origins", origins, origins_len, GN_OPTIONAL, .max = GN_TOKEN_ORIGINS_MAX));
 
 /* Resolves the request's spaces into `spaces`. Returns a message if the permissions are invalid, and NULL otherwise. */
 static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id spaces[GN_TOKEN_SCOPES_MAX],
                                     char why[GN_API_DETAIL_MAX], const struct create_request *req)
 {
-    const bool restricted = req->spaces_len + req->topics_len > 0;
+    const bool restricted = req->spaces_len + req->topics_len > 0 || req->files;
     if (!restricted && (req->spaces || req->topics)) /* An empty list must not silently grant access to everything. */
         return "the lists of spaces and topics are empty. Omit them to create a token that can read everything";
     if (req->ttl_s != NO_TTL && (req->ttl_s == 0 || req->ttl_s > GN_TOKEN_TTL_MAX_S))
         return "invalid ttl: expected 1 second to 3650 days. Omit it for a token that never expires";
     if (!restricted && !req->read_only)
-        return "a token must be read-only, or restricted to at least one space or topic";
+        return "a token must be read-only, or restricted to files or to at least one space or topic";
     for (size_t i = 0; req->topics && i < req->topics_len; i++)
         if (req->topics[i].len == 0 || req->topics[i].len > GN_API_TOPIC_MAX)
             return "invalid topic name: expected 1 to 255 bytes of UTF-8";
@@ -88,13 +96,38 @@ static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id sp
     return NULL;
 }
 
+struct origins {
+    char text[GN_TOKEN_ORIGINS_MAX][GN_ORIGIN_TEXT_MAX];
+    const char *items[GN_TOKEN_ORIGINS_MAX];
+};
+
+/* Normalizes the request's origins. Returns a message if an origin is invalid, and NULL otherwise. */
+static const char *read_origins(struct origins *out, char why[GN_API_DETAIL_MAX], const struct create_request *req)
+{
+    for (size_t i = 0; i < req->origins_len; i++) {
+        const struct gn_slice url = req->origins[i];
+        out->items[i] = out->text[i];
+        if (gn_origin_parse(out->text[i], url))
+            continue;
+        (void)snprintf(why, GN_API_DETAIL_MAX,
+                       "invalid origin '%.*s': expected http://HOST[:PORT] or https://HOST[:PORT] in at most 255 ASCII "
+                       "characters, without a path or a wildcard",
+                       (int)gn_utf8_cut(url.data, url.len, 60), (const char *)url.data);
+        return why;
+    }
+    return NULL;
+}
+
 static void begin_create(struct gn_rpc_task *t, void *request)
 {
     const struct create_request *req = request;
     struct gn_rpc_server *s = t->server;
     struct gn_id spaces[GN_TOKEN_SCOPES_MAX];
+    struct origins origins;
     char text[GN_TOKEN_TEXT_MAX], why[GN_API_DETAIL_MAX];
     const char *invalid = read_permissions(t, spaces, why, req);
+    if (!invalid)
+        invalid = read_origins(&origins, why, req);
     if (!s->tokens_path || invalid) {
         gn_rpc_task_fail(t, invalid ? GN_E_INVALID : GN_E_UNSUPPORTED,
                          invalid ? invalid : "this server has no file in which to store tokens");
@@ -106,7 +139,10 @@ static void begin_create(struct gn_rpc_task *t, void *request)
                              .spaces = spaces,
                              .spaces_len = req->spaces_len,
                              .topics = req->topics,
-                             .topics_len = req->topics_len};
+                             .topics_len = req->topics_len,
+                             .files = req->files,
+                             .origins = origins.items,
+                             .origins_len = req->origins_len};
     token.expires = req->ttl_s == NO_TTL ? 0 : token.created + req->ttl_s;
     const enum gn_err err = gn_tokens_add(&s->tokens, text, &token, s->tokens_path);
     if (err == GN_E_EXISTS)
@@ -153,7 +189,7 @@ const struct gn_rpc_route gn_rpc_tokens_routes[] = {
     {GN_HTTP_GET, "/v1/tokens", "listTokens", "List the limited API tokens", .response = tokens_json,
      .begin = begin_list},
     {GN_HTTP_POST, "/v1/tokens", "createToken",
-     "Create an API token that is read-only, or restricted to certain spaces and topics", .request = create_json,
+     "Create an API token that is read-only, or restricted to spaces, topics or files", .request = create_json,
      .response = created_json, .status = 201, .begin = begin_create},
     {GN_HTTP_DELETE, "/v1/tokens/{name}", "revokeToken",
      "Revoke a limited API token, and end its open requests and sessions", .request = revoke_json, .status = 204,

@@ -37,8 +37,10 @@ struct subscribe_request {
 static GN_JSON_TABLE(subscribe_json, struct subscribe_request, NULL, GN_FIELD(topic, GN_IN_PATH, .check = check_topic),
                      GN_FIELD(heartbeat, GN_IN_QUERY));
 
-static GN_JSON_TABLE(message_json, struct gn_api_message, NULL, GN_FIELD(id), GN_FIELD(publisher), GN_FIELD(session),
-                     GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed), GN_FIELD(late));
+GN_JSON_TABLE(gn_rpc_message_json, struct gn_api_message, "Message", GN_FIELD(id), GN_FIELD(publisher),
+              GN_FIELD(session), GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed), GN_FIELD(late),
+              GN_FIELD_COMPUTED("text", GN_TYPE_STRING, GN_OPTIONAL),
+              GN_FIELD_COMPUTED("hex", GN_TYPE_STRING, GN_OPTIONAL));
 
 /* Adds the payload as the field "text" if it is UTF-8 without NUL, and as the field "hex" otherwise. */
 static void set_payload(struct gn_json *j, struct gn_slice data)
@@ -62,7 +64,7 @@ static void on_event(struct gn_rpc_task *t, const void *part)
     const struct gn_api_topic_event *e = part;
     if (!t->feed.open && !gn_rpc_feed_open(t, on_client_message))
         return;
-    struct gn_json j = {.object = e->message ? gn_json_write(message_json, e->message) : json_object()};
+    struct gn_json j = {.object = e->message ? gn_json_write(gn_rpc_message_json, e->message) : json_object()};
     if (e->message) {
         set_payload(&j, e->message->data);
     } else if (e->neighbours == GN_API_TOPIC_ALONE) {

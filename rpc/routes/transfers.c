@@ -119,8 +119,8 @@ const struct gn_rpc_route gn_rpc_transfers_routes[] = {
     {GN_HTTP_POST, "/v1/transfers", "startTransfer",
      "Start to download a file, a folder or a part of a folder by its link. Anyone who has the link can then fetch the "
      "content from this node too, unless the link is restricted",
-     .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202,
-     .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
+     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json,
+     .status = 202, .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
     {GN_HTTP_GET, "/v1/transfers", "listTransfers", "List the running and recently finished downloads",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
     {GN_HTTP_GET, "/v1/transfers/{id}", "getTransfer", "Get or watch a download", .right = GN_RPC_RIGHT_READ,

@@ -46,6 +46,38 @@ struct gn_auth_secret gn_rpc_access_secret(const struct gn_rpc_task *t)
     return secret;
 }
 
+/* ---- Pages of other origins ---- */
+
+const char *gn_rpc_access_listed_origin(const struct gn_rpc_task *t)
+{
+    const struct gn_tokens *tokens = &t->server->tokens;
+    const char *listed = NULL;
+    struct gn_slice origin;
+    if (t->x->request.from_unix || gn_http_headers_one(&origin, t->x->request.headers, "origin"))
+        return NULL;
+    for (size_t i = 0; !listed && i < tokens->len; i++)
+        listed = gn_tokens_find_origin(&tokens->items[i], origin);
+    return listed;
+}
+
+enum gn_auth_verdict gn_rpc_access_authenticate_page(struct gn_rpc_task *t, const char *origin)
+{
+    /* The token stops DNS rebinding, so the Host need only be well-formed. */
+    if (gn_auth_check_site(&t->x->request, t->server->cred, true) == GN_AUTH_WRONG_HOST)
+        return GN_AUTH_WRONG_HOST;
+    const enum gn_auth_verdict verdict = gn_rpc_access_authenticate(t);
+    if (verdict == GN_AUTH_NO_TOKEN)
+        return verdict;
+    const struct gn_token *token = t->limited ? valid_token(t) : NULL;
+    return token && gn_tokens_find_origin(token, gn_slice_str(origin)) ? verdict : GN_AUTH_WRONG_ORIGIN;
+}
+
+bool gn_rpc_access_has_origins(const struct gn_rpc_task *t)
+{
+    const struct gn_token *token = t->limited ? valid_token(t) : NULL;
+    return token && token->origins_len > 0;
+}
+
 /* ---- Permissions ---- */
 
 static bool allows_path_space(const struct gn_rpc_task *t, const struct gn_token *token, bool writes)
@@ -89,6 +121,10 @@ bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right)
         return !token->read_only && lists_path_topic(t, token);
     case GN_RPC_RIGHT_HOLD:
         return !token->read_only && token->spaces_len > 0;
+    case GN_RPC_RIGHT_FILE_READ:
+        return gn_tokens_reads_everything(token) || token->files;
+    case GN_RPC_RIGHT_FILE_WRITE:
+        return !token->read_only && token->files;
     }
     return false;
 }
@@ -107,8 +143,11 @@ static const char *why_refused(const struct gn_rpc_task *t)
         return why_invalid(t);
     if (right == GN_RPC_RIGHT_TOKEN)
         return "a limited token cannot make this request. It requires the token in api.token";
-    if (token->read_only && (right == GN_RPC_RIGHT_SPACE_WRITE || right == GN_RPC_RIGHT_TOPIC_WRITE))
+    if (token->read_only &&
+        (right == GN_RPC_RIGHT_SPACE_WRITE || right == GN_RPC_RIGHT_TOPIC_WRITE || right == GN_RPC_RIGHT_FILE_WRITE))
         return "this token is read-only";
+    if (right == GN_RPC_RIGHT_FILE_READ || right == GN_RPC_RIGHT_FILE_WRITE)
+        return "this token cannot use files, because it was created without --files";
     return "this token is restricted to certain spaces and topics, and does not permit this request";
 }
 

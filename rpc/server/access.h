@@ -8,6 +8,14 @@
 /* Checks the request's API token or browser session token. If the credential belongs to a token with limited
  * permissions, records that token in the task. An expired token gives GN_AUTH_NO_TOKEN, and sets t->token_expires. */
 enum gn_auth_verdict gn_rpc_access_authenticate(struct gn_rpc_task *t);
+/* Returns the request's Origin if any token lists that origin, and NULL otherwise. The text is valid until the tokens
+ * change. */
+const char *gn_rpc_access_listed_origin(const struct gn_rpc_task *t);
+/* Works like gn_rpc_access_authenticate for a page of another site. A valid credential gives GN_AUTH_WRONG_ORIGIN
+ * unless it belongs to a limited token that lists `origin`. */
+enum gn_auth_verdict gn_rpc_access_authenticate_page(struct gn_rpc_task *t, const char *origin);
+/* Returns true if the request's token has origins. */
+bool gn_rpc_access_has_origins(const struct gn_rpc_task *t);
 /* Returns the secret of the API token that authenticated the request. Browser session tokens for that client must be
  * signed with this secret. */
 struct gn_auth_secret gn_rpc_access_secret(const struct gn_rpc_task *t);

@@ -76,10 +76,31 @@ static enum gn_auth_verdict authenticate_request(struct gn_rpc_task *t, enum gn_
     return verdict == GN_AUTH_PASS && needs_token ? gn_rpc_access_authenticate(t) : verdict;
 }
 
+/* Lets the pages of `origin` read the response, even if it is an error. Returns false after responding to the request
+ * itself, as it does to a preflight. */
+static bool allow_origin(struct gn_rpc_task *t, const char *origin)
+{
+    const struct gn_middle_cors cors = {
+        .origins = (const char *const[]){origin, NULL},
+        .methods = "GET, HEAD, POST, PUT, DELETE",
+        .headers = "Authorization, *", /* In the Fetch standard, the wildcard does not cover Authorization. */
+        .expose = "*",
+    };
+    const struct gn_middle chain[] = {{gn_middle_cors, &cors}, {NULL, NULL}};
+    return gn_middle_run(&t->server->middleware, t->x, chain);
+}
+
 static bool check_guard(struct gn_rpc_task *t)
 {
     const enum gn_rpc_right right = t->route ? t->route->right : GN_RPC_RIGHT_TOKEN;
-    const enum gn_auth_verdict verdict = authenticate_request(t, right);
+    enum gn_auth_verdict verdict = authenticate_request(t, right);
+    const bool is_foreign = verdict == GN_AUTH_WRONG_HOST || verdict == GN_AUTH_WRONG_ORIGIN;
+    const char *origin = is_foreign ? gn_rpc_access_listed_origin(t) : NULL;
+    if (origin) {
+        if (!allow_origin(t, origin))
+            return false;
+        verdict = gn_rpc_access_authenticate_page(t, origin);
+    }
     if (verdict == GN_AUTH_PASS && t->token_expires != 0 && gn_rpc_expiry_watch(t->server)) {
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
         return false;
@@ -93,9 +114,13 @@ static bool check_guard(struct gn_rpc_task *t)
             t, 421, GN_E_REFUSED,
             "the Host header does not match the address of this listener. Other names need a valid bearer token");
     else if (verdict == GN_AUTH_WRONG_ORIGIN)
-        gn_rpc_task_fail_as(t, 403, GN_E_REFUSED, "cross-origin requests are refused");
+        gn_rpc_task_fail_as(
+            t, 403, GN_E_REFUSED,
+            "cross-origin requests are refused without a token for their origin. See 'ghostnet help token new'");
     else if (verdict == GN_AUTH_NO_TOKEN && t->token_expires != 0)
         gn_rpc_task_fail_as(t, 401, GN_E_AUTH, "the token has expired");
+    else if (origin)
+        gn_rpc_task_fail_as(t, 401, GN_E_AUTH, "the token is missing, unknown or revoked");
     else
         gn_rpc_task_fail_as(t, 401, GN_E_AUTH,
                             "a valid bearer token is required. The token is in the file api.token in the data folder");
@@ -301,6 +326,8 @@ enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_se
     (void)snprintf(s->name, sizeof s->name, "ghostnet/%s", config->version ? config->version : "0");
     s->config.version = NULL;
     gn_list_init(&s->tasks);
+    s->middleware.alloc = config->alloc;
+    gn_list_init(&s->middleware.live);
     gn_rpc_lasting_set_limits(s);
     enum gn_err err = index_routes(s);
     if (!err)

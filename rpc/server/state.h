@@ -7,12 +7,14 @@
 #include "rpc/server/route.h"
 #include "rpc/server/server.h"
 #include "rpc/server/tokens.h"
+#include "transport/http/middleware/middleware.h"
 #include <ghostnet/http_server.h>
 
 struct gn_rpc_server {
     struct gn_rpc_server_config config;
     struct gn_uv_http_server *http;
-    struct gn_tls_cred *cred; /* The TLS certificate and key, or NULL if TLS is not configured. */
+    struct gn_tls_cred *cred;         /* The TLS certificate and key, or NULL if TLS is not configured. */
+    struct gn_middle_host middleware; /* Runs the CORS middleware. */
     struct gn_list tasks;
     struct gn_rpc_heartbeats *heartbeats; /* NULL while no task has heartbeats. */
     bool watches_expiry;                  /* The timer of rpc/server/uv_expiry.h is running. */

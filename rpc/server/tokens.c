@@ -10,10 +10,10 @@
 #include "rpc/json/json.h"
 #include "rpc/json/table.h"
 
-#define FORMAT 1U
-/* This format is written only while a token has an expiry. An earlier release rejects it, and so cannot treat such a
- * token as permanent. */
-#define FORMAT_EXPIRING 2U
+/* The file has the oldest format that can hold its tokens. An earlier release therefore opens the file, unless that
+ * release would ignore a restriction of a token. */
+enum { FORMAT_PLAIN = 1, FORMAT_EXPIRING, FORMAT_WEB };
+
 /* Maximum size of the token file. It is enough for the longest topic names, even if every byte must be escaped in
  * JSON. */
 #define FILE_MAX ((size_t)32 * 1024 * 1024)
@@ -25,11 +25,30 @@
 
 static GN_JSON_TABLE(token_json, struct gn_token, NULL, STORED_FIELDS);
 static GN_JSON_TABLE(expiring_token_json, struct gn_token, NULL, STORED_FIELDS, GN_FIELD(expires));
+static GN_JSON_TABLE(web_token_json, struct gn_token, NULL, STORED_FIELDS, GN_FIELD(expires), GN_FIELD(files),
+                     GN_FIELD_VALUES("origins", origins, origins_len, .max = GN_TOKEN_ORIGINS_MAX));
 
 static GN_JSON_TABLE(file_json, struct gn_tokens, NULL, GN_FIELD(format),
                      GN_FIELD_LIST("tokens", items, len, token_json, .max = GN_TOKENS_MAX));
 static GN_JSON_TABLE(expiring_file_json, struct gn_tokens, NULL, GN_FIELD(format),
                      GN_FIELD_LIST("tokens", items, len, expiring_token_json, .max = GN_TOKENS_MAX));
+static GN_JSON_TABLE(web_file_json, struct gn_tokens, NULL, GN_FIELD(format),
+                     GN_FIELD_LIST("tokens", items, len, web_token_json, .max = GN_TOKENS_MAX));
+
+static const gn_json_table_fn formats[] = {
+    [FORMAT_PLAIN] = file_json, [FORMAT_EXPIRING] = expiring_file_json, [FORMAT_WEB] = web_file_json};
+
+static unsigned oldest_format(const struct gn_token *items, size_t len)
+{
+    unsigned format = FORMAT_PLAIN;
+    for (size_t i = 0; i < len; i++) {
+        if (items[i].files || items[i].origins_len > 0)
+            return FORMAT_WEB;
+        if (items[i].expires)
+            format = FORMAT_EXPIRING;
+    }
+    return format;
+}
 
 bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now)
 {
@@ -38,7 +57,7 @@ bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now)
 
 void gn_tokens_fini(struct gn_tokens *tokens)
 {
-    gn_json_release(file_json, tokens);
+    gn_json_release(web_file_json, tokens);
     json_decref(tokens->doc);
     *tokens = (struct gn_tokens){.items = NULL};
 }
@@ -48,9 +67,9 @@ enum gn_err gn_tokens_parse(struct gn_tokens *out, struct gn_slice text)
     char detail[GN_JSON_DETAIL_MAX];
     *out = (struct gn_tokens){.doc = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, NULL)};
     const json_int_t format = json_integer_value(json_object_get(out->doc, "format"));
-    enum gn_err err = format > FORMAT_EXPIRING ? GN_E_VERSION : GN_E_INVALID;
-    if (format == FORMAT || format == FORMAT_EXPIRING)
-        err = gn_json_read(format == FORMAT ? file_json : expiring_file_json, out, detail, out->doc);
+    enum gn_err err = format > FORMAT_WEB ? GN_E_VERSION : GN_E_INVALID;
+    if (format >= FORMAT_PLAIN && format <= FORMAT_WEB)
+        err = gn_json_read(formats[format], out, detail, out->doc);
     if (err)
         gn_tokens_fini(out);
     return err == GN_E_INVALID ? GN_E_CORRUPT : err;
@@ -85,10 +104,8 @@ static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *
             items[len++] = tokens->items[i];
     if (added)
         items[len++] = *added;
-    struct gn_tokens list = {.items = items, .len = len, .format = FORMAT};
-    for (size_t i = 0; i < len; i++)
-        list.format = items[i].expires ? FORMAT_EXPIRING : list.format;
-    json_t *doc = gn_json_write(list.format == FORMAT ? file_json : expiring_file_json, &list);
+    const struct gn_tokens list = {.items = items, .len = len, .format = oldest_format(items, len)};
+    json_t *doc = gn_json_write(formats[list.format], &list);
     enum gn_err err = len > GN_TOKENS_MAX ? GN_E_LIMIT : gn_json_print(&text, &text_len, doc);
     json_decref(doc);
     free(items);
@@ -166,7 +183,15 @@ void gn_tokens_secret(struct gn_auth_secret *out, const struct gn_token *token, 
 
 bool gn_tokens_reads_everything(const struct gn_token *token)
 {
-    return token->spaces_len == 0 && token->topics_len == 0;
+    return token->spaces_len == 0 && token->topics_len == 0 && !token->files;
+}
+
+const char *gn_tokens_find_origin(const struct gn_token *token, struct gn_slice origin)
+{
+    for (size_t i = 0; i < token->origins_len; i++)
+        if (gn_slice_eq(gn_slice_str(token->origins[i]), origin))
+            return token->origins[i];
+    return NULL;
 }
 
 bool gn_tokens_allows_space(const struct gn_token *token, const struct gn_id *space, bool writes)

@@ -17,10 +17,11 @@
 #define GN_TOKEN_TTL_MAX_S (UINT64_C(3650) * 86400U)
 #define GN_TOKEN_NAME_MAX 64U
 #define GN_TOKEN_SCOPES_MAX 64U /* The maximum number of spaces, and of topics, for one token. */
-#define GN_TOKEN_PREFIX "gnt_"  /* Lets secret scanners and people recognize a token. */
+#define GN_TOKEN_ORIGINS_MAX 16U
+#define GN_TOKEN_PREFIX "gnt_" /* Lets secret scanners and people recognize a token. */
 #define GN_TOKEN_TEXT_MAX (sizeof GN_TOKEN_PREFIX + GN_ID_TEXT_LEN)
 
-/* An API token with limited permissions. A token that lists no spaces and no topics can read everything on the node,
+/* An API token with limited permissions. A token without spaces, topics and `files` can read everything on the node,
  * and is always read-only. */
 struct gn_token {
     const char *name;
@@ -33,6 +34,9 @@ struct gn_token {
     size_t spaces_len;
     const struct gn_slice *topics;
     size_t topics_len;
+    bool files; /* The token may read files by their content ids and, unless it is read-only, add files. */
+    const char *const *origins; /* The web origins whose pages may use the token, from gn_origin_parse. */
+    size_t origins_len;
 };
 
 /* A zeroed struct is an empty list. Pointers into the list are valid until the list changes. */
@@ -66,6 +70,8 @@ bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now);
 bool gn_tokens_reads_everything(const struct gn_token *token);
 /* Returns true if the token may read the space, and also write to it if `writes` is true. */
 bool gn_tokens_allows_space(const struct gn_token *token, const struct gn_id *space, bool writes);
+/* Returns the element of token->origins that equals `origin`, or NULL. */
+const char *gn_tokens_find_origin(const struct gn_token *token, struct gn_slice origin);
 
 /* These functions return NULL if there is no such token. */
 const struct gn_token *gn_tokens_by_name(const struct gn_tokens *tokens, struct gn_slice name);

@@ -290,6 +290,20 @@ def every_answer_is_as_the_description_says():
         check(described == api.asked, f"nobody asked: {sorted(described - api.asked)}")
 
 
+def every_operation_has_a_unique_id_a_tag_and_typed_bodies():
+    with Swarm() as swarm:
+        paths = swarm.start(1)[0].json("GET", "/openapi.json")["paths"]
+    operations = [operation for methods in paths.values() for operation in methods.values()]
+    ids = [operation["operationId"] for operation in operations]
+    for name, operation in zip(ids, operations):
+        check(re.fullmatch("[a-z][A-Za-z]+", name) and ids.count(name) == 1, f"the id {name!r} is invalid or repeated")
+        check(len(operation["tags"]) == 1, f"{name} has no tag")
+        for body in (operation.get("requestBody", {}), *operation["responses"].values()):
+            for kind, media in body.get("content", {}).items():
+                check(media.get("schema"), f"{name}: {kind} has no type")
+                check(kind != BYTES["Content-Type"] or media["schema"]["format"] == "binary", f"{name}: the bytes are not binary")
+
+
 def prometheus_reads_the_metrics():
     tools = os.path.join(os.environ.get("GN_SOURCE_DIR", "."), "build/tools/usr/bin")
     promtool = shutil.which("promtool", path=os.environ["PATH"] + ":" + tools)
@@ -332,4 +346,5 @@ def health_checks_pass_however_many_connections_are_open():
 
 
 if __name__ == "__main__":
-    main(every_answer_is_as_the_description_says, prometheus_reads_the_metrics, health_checks_pass_however_many_connections_are_open)
+    main(every_answer_is_as_the_description_says, every_operation_has_a_unique_id_a_tag_and_typed_bodies,
+         prometheus_reads_the_metrics, health_checks_pass_however_many_connections_are_open)

@@ -10,8 +10,10 @@ from libws import CLOSE, WebSocket
 
 LINES = {"Accept": "application/x-ndjson"}
 # The permissions that each kind of token has on the space and topic "in", and on the space and topic "out".
-READING = {"read", "space-read", "topic-read"}
+READING = {"read", "space-read", "topic-read", "file-read"}
 KINDS = {
+    "files": (["--files"], {"file-read", "file-write"}, {"file-read", "file-write"}),
+    "files-read": (["--read-only", "--files"], {"file-read"}, {"file-read"}),
     "reader": (["--read-only"], READING, READING),
     "space": (["--space", "in"], {"space-read", "space-write", "hold"}, {"hold"}),
     "topic": (["--topic", "in"], {"topic-read", "topic-write"}, set()),
@@ -52,7 +54,7 @@ def every_route_checks_every_kind_of_token():
         routes = {(method.upper(), path): operation["x-permission"]
                   for path, methods in node.json("GET", "/openapi.json")["paths"].items() for method, operation in methods.items()}
         for (method, path), permission in routes.items():
-            check(method == "GET" or permission in ("full", "space-write", "topic-write", "hold") or path == "/v1/passes",
+            check(method == "GET" or permission in ("full", "space-write", "topic-write", "hold", "file-write") or path == "/v1/passes",
                   f"{method} {path} is open to read-only tokens")
             check(permission == "full" or not re.search("ticket|token|config|backup", path), f"{path} reveals secrets")
             check(permission not in ("none", "any", "login") or not path.startswith("/v1/")
@@ -74,7 +76,7 @@ def every_route_checks_every_kind_of_token():
             root = node.ask("POST", "/v1/files?name=f", b"secret", {"Content-Type": "application/octet-stream"})[2]
             path = "/v1/files/" + json.loads(root)["root"]
             status = request(node, None, "GET", f"{path}?pass={new_pass(node, token, 'path', path=path)}").status
-            check(status == (200 if "read" in inside else 403), f"{name}: a download pass gives {status}")
+            check(status == (200 if "file-read" in inside else 403), f"{name}: a download pass gives {status}")
 
 
 def a_token_is_bound_to_the_space_and_not_to_its_name():
@@ -154,6 +156,68 @@ def an_expiring_token_ends_with_its_streams_and_sessions():
         check(stored()["format"] == 1 and len(stored()["tokens"]) == 2, f"the expired token was kept: {stored()}")
 
 
+def only_the_origins_of_a_token_can_use_it():
+    site, second, unlisted = "https://app.example", "http://[::1]:8000", "https://app.example:8443"
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        node.json("POST", "/v1/spaces", {"name": "s"})
+        for origin in ("", "*", "null", "app.example", "https://*.example", "https://", site + "/app", site + ":0", "https://" + "a" * 248):
+            node.json("POST", "/v1/tokens", {"name": "bad", "read_only": True, "origins": [origin]}, expect=(400,))
+        node.json("POST", "/v1/tokens", {"name": "unlimited", "origins": [site]}, expect=(400,))
+        token = new_token(node, "page", "--space", "s", "--origin", "HTTPS://App.example:443/")
+        others = [new_token(node, "second", "--space", "s", "--origin", second), new_token(node, "plain", "--space", "s")]
+        node.kill()
+        node.start().wait_ready()
+        check(f"origin {site}\n" in node.cli("token", "list").stdout.decode(), "the origin is not listed")
+
+        def outcome(origin, secret, method="PUT", target="/v1/kv/s/k", body=None, **headers):
+            response = request(node, secret, method, target, body, {"Origin": origin, "Access-Control-Request-Method": "PUT", **headers})
+            check("Access-Control-Allow-Credentials" not in response.headers, "cookies are allowed")
+            return response.status, response.headers["Access-Control-Allow-Origin"]
+
+        for host in ({}, {"Host": "node.example"}):
+            check(outcome(site, None, "OPTIONS", **host) == (204, site), "the preflight failed")
+            check(outcome(site, token, **host) == (200, site), "the write failed")
+            check(outcome(site, None, **host) == (401, site), "the origin needs no token")
+        check(outcome(site, token, "GET", "/", Host="a" * 300)[0] == 421, "an invalid host was accepted")
+        check(outcome(second, others[0]) == (200, second), "an IPv6 origin was refused")
+        check(outcome(site, token, target="/v1/kv/own/k") == (403, site), "the page has more permissions than its token")
+        with open(os.path.join(node.dir, "api.token")) as file:
+            full = file.read().strip()
+        for secret in (*others, full, new_pass(node, full, "session"), new_pass(node, full, "login")):
+            check(outcome(site, secret) == (403, site), "the page can use another credential")
+        for purpose in ("login", "session"):
+            check(outcome(site, token, "POST", "/v1/passes", {"for": purpose}) == (403, site), "the page can log in")
+        for origin in (unlisted, "http://app.example", "null"):
+            check(outcome(origin, None, "OPTIONS") == outcome(origin, token) == (403, None), f"{origin} was accepted")
+        check(node.ask("GET", "/v1/node", None, {"Origin": site})[0] == 403, "the socket accepts the origin")
+        upgrade = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "==",
+                   "Sec-WebSocket-Protocol": f"ghostnet.v1, ghostnet.pass.{token}"}
+        for origin, status in ((site, 101), (second, 403), (unlisted, 403)):
+            check(outcome(origin, None, "GET", "/v1/kv/s/watch", **upgrade)[0] == status, f"the WebSocket of {origin}")
+
+        for name, expected in (("page", 3), ("second", 1)):
+            node.json("DELETE", f"/v1/tokens/{name}", expect=(204,))
+            with open(os.path.join(node.dir, "tokens.json")) as file:
+                check(json.load(file)["format"] == expected, f"expected format {expected}")
+        check(outcome(site, token) == (403, None), "a revoked token still admits its origin")
+        node.stop()
+
+
+def a_token_for_files_cannot_use_local_paths():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        root = os.path.join(swarm.dir, "root")
+        os.mkdir(root)
+        node.json("POST", "/v1/roots", {"path": root}, expect=(200, 201, 204))
+        token = new_token(node, "files", "--files")
+        link = json.load(request(node, token, "POST", "/v1/files?name=f", b"x", {"Content-Type": "application/octet-stream"}))["link"]
+        for target, body in (("/v1/files", {"path": root}), ("/v1/transfers", {"link": link, "path": root + "/f"})):
+            response = request(node, token, "POST", target, body)
+            check(response.status == 403 and b"local paths" in response.read(), f"{target} accepts a path")
+
+
 if __name__ == "__main__":
     main(every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
-         revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions)
+         revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions,
+         only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths)

@@ -2,7 +2,7 @@
 
 `expires` and `at` are seconds since 1970. An `expires` of 0 means that a key never expires.
 """
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Mapping, TypeVar
 
 T = TypeVar("T")
@@ -87,6 +87,8 @@ class TokenInfo:
     spaces: list[str]
     topics: list[str]
     expires: int | None = None
+    files: bool = False
+    origins: list[str] = field(default_factory=list)
 
 
 @dataclass(frozen=True)

@@ -184,13 +184,14 @@ static void print_open_ticket(const json_t *ticket)
 
 static void print_api_token(const json_t *token)
 {
-    const size_t scopes =
-        json_array_size(json_object_get(token, "spaces")) + json_array_size(json_object_get(token, "topics"));
+    const bool has_scopes = json_array_size(json_object_get(token, "spaces")) > 0 ||
+                            json_array_size(json_object_get(token, "topics")) > 0 ||
+                            json_is_true(json_object_get(token, "files"));
     char expiry[GN_CLI_EXPIRY_MAX];
     format_expiry(expiry, token);
     (void)printf("  %-10s  %s: %s %s; %s\n", "token", gn_cli_text(token, "name"),
                  json_is_true(json_object_get(token, "read_only")) ? "read" : "write",
-                 scopes ? "the spaces and topics in 'ghostnet token list'" : "the entire node", expiry);
+                 has_scopes ? "the spaces, topics or files in 'ghostnet token list'" : "the entire node", expiry);
 }
 
 static void print_list(const json_t *response, const char *field, void (*print)(const json_t *item))

@@ -30,10 +30,11 @@ static void print_lifetime(const struct gn_cli *cli, gn_time_us ttl)
 
 static int cmd_token_new(struct gn_cli *cli)
 {
-    const bool read_only = gn_cli_value(cli, "read-only") != NULL;
+    const bool read_only = gn_cli_value(cli, "read-only") != NULL, files = gn_cli_value(cli, "files") != NULL;
     json_t *response = NULL;
-    if (!read_only && !gn_cli_value(cli, "space") && !gn_cli_value(cli, "topic"))
-        return gn_cli_fail(GN_EXIT_USAGE, "token new: expected at least one of --read-only, --space and --topic");
+    if (!read_only && !files && !gn_cli_value(cli, "space") && !gn_cli_value(cli, "topic"))
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "token new: expected at least one of --read-only, --space, --topic and --files");
     int code = GN_EXIT_DONE;
     if (gn_cli_skips_existing(cli, &code, "/v1/tokens", "tokens", cli->args[0]))
         return code;
@@ -45,6 +46,8 @@ static int cmd_token_new(struct gn_cli *cli)
     json_t *body = json_pack("{s:s, s:b}", "name", cli->args[0], "read_only", read_only);
     const bool valid =
         body && add_values(cli, body, "spaces", "space") && add_values(cli, body, "topics", "topic") &&
+        add_values(cli, body, "origins", "origin") &&
+        (!files || json_object_set_new(body, "files", json_true()) == 0) &&
         (!ttl_text || json_object_set_new(body, "ttl", json_integer((json_int_t)(ttl / GN_SECONDS(1)))) == 0);
     if (!valid)
         json_decref(body);
@@ -65,6 +68,8 @@ static const struct gn_cli_option token_new_options[] = {
     {"read-only", 0, NULL, "forbid writing and publishing"},
     {"space", 0, "SPACE", "allow access to this space (an id, a name, or 'own' for this node's keys); can be repeated"},
     {"topic", 0, "TOPIC", "allow access to this topic; can be repeated"},
+    {"files", 0, NULL, "allow uploading files, and fetching and reading files by their links"},
+    {"origin", 0, "URL", "let the web pages of this origin use the token; can be repeated"},
     {"if-missing", 0, NULL, "print no token and succeed if NAME exists; save the output with >>, not >"},
     {"ttl", 0, "T", "time until the token expires, from 1s to 3650d (default: never)"},
     {0},
@@ -76,10 +81,11 @@ const struct gn_cli_command gn_cli_cmd_token_new = {
     .summary = "create an API token with limited permissions",
     .help = "Prints a new token for the control API on TCP. A program sends the token in the header\n"
             "'Authorization: Bearer TOKEN'. NAME identifies the token when you list or revoke tokens.\n\n"
-            "At least one of --read-only, --space and --topic is required.\n"
-            "With --space or --topic, the token can use only those spaces and topics. With --read-only alone,\n"
+            "At least one of --read-only, --space, --topic and --files is required.\n"
+            "With --space, --topic or --files, the token can use nothing else. With --read-only alone,\n"
             "it can read all keys, topics and files, and the node's status, logs and metrics. A limited token\n"
-            "can never change settings, create tickets or manage tokens.",
+            "can never change settings, create tickets or manage tokens.\n\n"
+            "A web page can use the token only if --origin names the page's site, such as http://localhost:8000.",
     .options = token_new_options,
     .args_min = 1,
     .args_max = 1,
@@ -109,7 +115,12 @@ static void print_token(const json_t *token)
     (void)printf("  %-14s", expiry);
     print_scopes(spaces, "space");
     print_scopes(topics, "topic");
-    (void)printf("%s\n", json_array_size(spaces) + json_array_size(topics) == 0 ? "  entire node" : "");
+    if (json_is_true(json_object_get(token, "files")))
+        (void)printf("  files");
+    else if (json_array_size(spaces) + json_array_size(topics) == 0)
+        (void)printf("  entire node");
+    print_scopes(json_object_get(token, "origins"), "origin");
+    (void)printf("\n");
 }
 
 static int cmd_token_list(struct gn_cli *cli)
