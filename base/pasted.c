@@ -162,7 +162,8 @@ static bool continues_link(const struct body *b, const char *next)
     if (is_in(b, "peer=") || is_in(b, "size=")) {
         return (is_in(b, "peer=") && !has_port(value)) || (digits > 0 && !is_word_char(next[digits]));
     }
-    if (is_in(b, "read=") || is_in(b, "owner=") || (is_in(b, "seal=") && (value.len > 0 || b->joined))) {
+    if (is_in(b, "read=") || is_in(b, "large=") || is_in(b, "owner=") ||
+        (is_in(b, "seal=") && (value.len > 0 || b->joined))) {
         return value.len < GN_ID_TEXT_LEN && base32 > 0;
     }
     if (is_in(b, "write=") && base32 > 0 && !is_word_char(next[base32]) && (b->joined || base32 >= LONG_WORD)) {

@@ -152,6 +152,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_get(struct gn_peer *peer, char why[G
 #define GN_PEER_SPACE_PUBLIC 1U /* Also publishes the keys in the DHT, where nodes that are not members read them. */
 /* Encrypts the space's keys and values, so that only nodes with an access ticket can read them. */
 #define GN_PEER_SPACE_SEALED 2U
+/* Allows values of up to 1 MiB. Such a space cannot be public, and release 0.3.0 cannot join it. */
+#define GN_PEER_SPACE_LARGE_VALUES 4U
 
 /* The permission that an access ticket grants in a space. */
 enum gn_peer_right {
@@ -165,7 +167,7 @@ enum gn_peer_right {
 struct gn_peer_space {
     char id[GN_PEER_KEY_MAX]; /* The space's id, which other functions accept as the argument `space`. */
     enum gn_peer_right right; /* The local node's permission in the space. */
-    unsigned flags;           /* A combination of GN_PEER_SPACE_PUBLIC and GN_PEER_SPACE_SEALED. */
+    unsigned flags;           /* A combination of the GN_PEER_SPACE_* flags. */
     uint64_t members;         /* Number of known members of the space, not counting the local node. */
     uint64_t reached;         /* Number of members with which the last sync succeeded. */
 };
@@ -264,9 +266,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_set_name(struct gn_peer *peer, char 
 
 /* ---- Keys ----
  *
- * A key is 1 to 255 bytes of UTF-8, and a value has at most 64 KiB. A NULL `space` selects the peer's own keys. Those
- * keys are stored in the DHT, are at most 63 bytes long, and expire after two hours by default. Only this peer can
- * write them, but any node of the network can read them by passing this peer's id as `space`. */
+ * A key is 1 to 255 bytes of UTF-8, and a value has at most 64 KiB, or 1 MiB with GN_PEER_SPACE_LARGE_VALUES. A NULL
+ * `space` selects the peer's own keys. Those keys are stored in the DHT, are at most 63 bytes long, and expire after
+ * two hours by default. Only this peer can write them, but any node of the network can read them by passing this peer's
+ * id as `space`. */
 
 /* A key with its value. Later versions may add fields at the end. */
 struct gn_peer_entry {

@@ -200,14 +200,8 @@ static void on_deletion_cancel(struct gn_api_call *call)
         d->step.cancel(&d->step);
 }
 
-static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_api_kv_prefix *req)
+static void start_deletion(void *node, struct gn_api_call *call, const struct gn_api_kv_prefix *req)
 {
-    if (req->prefix.len == 0 || req->prefix.len > GN_KV_ENTRY_KEY_MAX) {
-        gn_api_fail(call, GN_E_INVALID,
-                    req->prefix.len ? "the prefix is too long: expected at most 255 bytes"
-                                    : "the prefix is empty, which would delete every key: expected at least one byte");
-        return;
-    }
     struct deletion *d = malloc(sizeof *d);
     if (!d) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
@@ -226,4 +220,20 @@ static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_
     run_deletion(d);
 }
 
-const struct gn_api_ops gn_api_kv_prefix_ops = {.kv_del_prefix = kv_del_prefix};
+static void kv_del_prefix(void *node, struct gn_api_call *call, const struct gn_api_kv_prefix *req)
+{
+    if (req->prefix.len == 0)
+        gn_api_fail(call, GN_E_INVALID,
+                    "the prefix is empty, which would delete every key: expected at least one byte");
+    else if (req->prefix.len > GN_KV_ENTRY_KEY_MAX)
+        gn_api_fail(call, GN_E_INVALID, "the prefix is too long: expected at most 255 bytes");
+    else
+        start_deletion(node, call, req);
+}
+
+static void kv_clear(void *node, struct gn_api_call *call, const struct gn_id *space)
+{
+    start_deletion(node, call, &(struct gn_api_kv_prefix){.space = *space, .prefix = gn_slice_str("")});
+}
+
+const struct gn_api_ops gn_api_kv_prefix_ops = {.kv_del_prefix = kv_del_prefix, .kv_clear = kv_clear};

@@ -119,7 +119,7 @@ static struct gn_slice name_of(void *node, const struct gn_id *id)
     return gn_names_of(((struct gn_node *)node)->names, id);
 }
 
-/* ---- Spaces. gn_spaces_make, gn_spaces_join and gn_spaces_writers complete synchronously, so the call structs that
+/* ---- Spaces. gn_spaces_create, gn_spaces_join and gn_spaces_writers complete synchronously, so the call structs that
  * are passed to them can be on the stack. ---- */
 
 struct naming {
@@ -164,25 +164,40 @@ static void on_space_added(struct gn_api_call *inner, enum gn_err err, const cha
     gn_api_fail(naming->call, err, why);
 }
 
+static void space_create(void *node, struct gn_api_call *call, const struct gn_api_space_create *req)
+{
+    struct naming naming = {.node = node, .call = call, .entry = {.name = req->name, .kind = GN_API_NAME_SPACE}};
+    if (!req->name.data) {
+        gn_spaces_create(naming.node->spaces, call, req);
+        return;
+    }
+    naming.entry.id = naming.displaced = find_displaced_space(node, req->name);
+    const enum gn_err err = gn_names_check(naming.node->names, &naming.entry);
+    if (err)
+        fail_change(node, call, err, req->name);
+    else
+        gn_spaces_create(naming.node->spaces, &(struct gn_api_call){.finish = on_space_added, .asker = &naming}, req);
+}
+
 static void add_named_space(void *node, struct gn_api_call *call, const struct gn_api_space_add *req)
 {
     struct naming naming = {.node = node, .call = call, .entry = {.name = req->name, .kind = GN_API_NAME_SPACE}};
     struct gn_api_call inner = {.finish = on_space_added, .asker = &naming};
     struct gn_kv_ticket ticket;
-    if (req->ticket && gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) == GN_OK)
+    if (!req->ticket) {
+        space_create(node, call,
+                     &(struct gn_api_space_create){.base = {req->is_public, req->is_sealed}, .name = req->name});
+        return;
+    }
+    if (gn_kv_ticket_parse(&ticket, req->ticket, strlen(req->ticket)) == GN_OK)
         /* Set the id, so that the name check allows rejoining a space under its current name. */
         naming.entry.id = ticket.space;
     gn_kv_ticket_wipe(&ticket);
-    if (!req->ticket)
-        naming.entry.id = naming.displaced = find_displaced_space(node, req->name);
     const enum gn_err err = gn_names_check(naming.node->names, &naming.entry);
     if (err)
         fail_change(node, call, err, req->name);
-    else if (req->ticket)
-        gn_spaces_join(naming.node->spaces, &inner, &(struct gn_api_space_join){.ticket = req->ticket});
     else
-        gn_spaces_make(naming.node->spaces, &inner,
-                       &(struct gn_api_space_new){.is_public = req->is_public, .is_sealed = req->is_sealed});
+        gn_spaces_join(naming.node->spaces, &inner, &(struct gn_api_space_join){.ticket = req->ticket});
 }
 
 /* `texts` holds the local name. */
@@ -234,5 +249,6 @@ const struct gn_api_ops gn_api_names_ops = {
     .name_find = name_find,
     .name_of = name_of,
     .space_add = space_add,
+    .space_create = space_create,
     .writer_find = writer_find,
 };

@@ -327,7 +327,9 @@ void gn_signed_write_write(struct gn_node *n, struct gn_api_call *call, const st
         return;
     uint64_t ttl_s = write->ttl_s;
     if (write->value.len > GN_RECORD_VALUE_MAX) {
-        gn_api_op_fail(op, GN_E_LIMIT, "the value is larger than the limit of 65536 bytes. Share it as a file instead");
+        gn_api_op_fail(
+            op, GN_E_LIMIT,
+            "the value is larger than the limit of 65536 bytes. Use 'ghostnet share', or a space with --large-values");
         return;
     }
     if (gn_signed_write_ttl(n, &ttl_s)) {

@@ -88,6 +88,11 @@ static void kv_scan(void *node, struct gn_api_call *call, const struct gn_api_kv
     gn_spaces_scan(spaces_of(node), call, req);
 }
 
+static enum gn_err kv_revision(void *node, uint64_t *out, const struct gn_api_kv_key *key)
+{
+    return gn_spaces_revision(spaces_of(node), out, key);
+}
+
 const struct gn_api_ops gn_api_spaces_ops = {
     .spaces = gn_api_spaces,
     .space_new = gn_api_space_new,
@@ -101,4 +106,5 @@ const struct gn_api_ops gn_api_spaces_ops = {
     .kv_timed_batch = kv_timed_batch,
     .kv_count_replicas = kv_count_replicas,
     .kv_scan = kv_scan,
+    .kv_revision = kv_revision,
 };

@@ -13,7 +13,7 @@
 /* Maximum total size of the arguments that are copied for one operation. The node later applies lower limits to keys
  * and values. */
 #define ARGS_MAX ((size_t)64 << 20U)
-/* Maximum number of unread changes that are queued for one watch. Each change can hold a 64 KiB value. */
+/* Maximum number of unread changes that are queued for one watch. Each change can hold a 1 MiB value. */
 #define CHANGES_MAX 256U
 #define INHERITED "the embedded node belongs to the parent process, and cannot be used after fork"
 

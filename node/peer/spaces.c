@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "node/api/api.h"
+#include "node/spaces/service.h"
+#include "overlay/spaces/entry.h"
 #include "rpc/api/replicas.h"
 
 extern const struct gn_api_ops gn_api_spaces_ops, gn_api_names_ops, gn_api_replicas_ops;
@@ -60,12 +62,14 @@ static void *copy_space_id(struct gn_peer_op *op, const void *result)
 static void begin_create(struct gn_peer_op *op)
 {
     const uint64_t flags = op->args.number;
-    const struct gn_api_space_new request = {.is_public = flags & GN_PEER_SPACE_PUBLIC,
-                                             .is_sealed = flags & GN_PEER_SPACE_SEALED};
-    if (flags & ~(uint64_t)(GN_PEER_SPACE_PUBLIC | GN_PEER_SPACE_SEALED))
-        gn_api_fail(&op->call, GN_E_INVALID, "unknown flags: expected GN_PEER_SPACE_PUBLIC or GN_PEER_SPACE_SEALED");
+    const struct gn_api_space_create request = {
+        .base = {.is_public = flags & GN_PEER_SPACE_PUBLIC, .is_sealed = flags & GN_PEER_SPACE_SEALED},
+        .has_large_values = flags & GN_PEER_SPACE_LARGE_VALUES};
+    if (flags & ~(uint64_t)(GN_PEER_SPACE_PUBLIC | GN_PEER_SPACE_SEALED | GN_PEER_SPACE_LARGE_VALUES))
+        gn_api_fail(&op->call, GN_E_INVALID,
+                    "unknown flags: expected GN_PEER_SPACE_PUBLIC, GN_PEER_SPACE_SEALED or GN_PEER_SPACE_LARGE_VALUES");
     else
-        gn_api_space_new(op->peer->node, &op->call, &request);
+        gn_spaces_create(op->peer->node->spaces, &op->call, &request);
 }
 
 enum gn_err gn_peer_space_create(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], char id[GN_PEER_KEY_MAX],
@@ -214,13 +218,14 @@ static void *copy_spaces(struct gn_peer_op *op, const void *result)
 {
     const struct gn_api_spaces *from = result;
     struct gn_peer_space **list = calloc(from->len + 1U, sizeof(void *) + sizeof **list);
-    (void)op;
     for (size_t i = 0; list && i < from->len; i++) {
         const struct gn_api_space *s = &from->items[i];
+        const bool is_large = gn_spaces_state(op->peer->node->spaces, &s->id).value_max == GN_KV_LARGE_VALUE_MAX;
         list[i] = (struct gn_peer_space *)(list + from->len + 1U) + i;
         *list[i] = (struct gn_peer_space){.right = right_of(s->role),
                                           .flags = (s->is_public ? GN_PEER_SPACE_PUBLIC : 0) |
-                                                   (s->is_sealed ? GN_PEER_SPACE_SEALED : 0),
+                                                   (s->is_sealed ? GN_PEER_SPACE_SEALED : 0) |
+                                                   (is_large ? GN_PEER_SPACE_LARGE_VALUES : 0),
                                           .members = s->members,
                                           .reached = s->reached};
         gn_id_print(list[i]->id, &s->id);

@@ -12,7 +12,7 @@ struct gn_space_reader {
     size_t salt_len;
     uint8_t salt[GN_RECORD_SALT_MAX];
     uint8_t bytes[GN_KV_ENTRY_KEY_MAX];
-    uint8_t value[GN_KV_ENTRY_VALUE_MAX];
+    uint8_t value[GN_RECORD_VALUE_MAX];
 };
 
 static enum gn_err open_ticket(struct gn_space_reader **out, const char **why, const struct gn_kv_ticket *ticket,
@@ -67,5 +67,7 @@ struct gn_slice gn_space_reader_salt(const struct gn_space_reader *r)
 
 enum gn_err gn_space_reader_open(struct gn_space_reader *r, struct gn_slice *value, struct gn_slice sealed)
 {
+    if (sealed.len > sizeof r->value)
+        return GN_E_AUTH;
     return gn_cipher_show_value(&r->cipher, r->value, value, r->name, sealed);
 }

@@ -84,6 +84,11 @@ void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *
  * node. */
 void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req);
 
+/* Works like gn_spaces_make, and ignores req->name. */
+void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_create *req);
+/* Serves the operation `kv_revision`. */
+GN_MUST_CHECK enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_key *key);
+
 /* These three functions serve the requests of rpc/api/kv_replica.h. */
 void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call,
                                  const struct gn_api_kv_timed_batch *req);

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/spaces/conflicts/absence.h"
@@ -25,12 +26,12 @@
 #include "node/spaces/rekey/revoke.h"
 #include "node/spaces/rekey/revoked_writers.h"
 #include "node/spaces/replica/checkpoint.h"
-#include "node/spaces/replica/cipher.h"
 #include "node/spaces/replica/dates.h"
 #include "node/spaces/replica/expiry.h"
 #include "node/spaces/replica/page.h"
 #include "node/spaces/replica/recheck.h"
 #include "node/spaces/replica/repair.h"
+#include "node/spaces/replica/sealing.h"
 #include "node/spaces/replica/store.h"
 #include "node/spaces/replica/unsent.h"
 #include "node/spaces/reserve.h"
@@ -188,7 +189,10 @@ static void fail_call(const struct gn_spaces *s, struct gn_api_call *call, enum 
 static struct gn_api_replica_state replica_state_of(const struct space *sp)
 {
     struct gn_api_replica_state state = gn_first_sync_state(sp->first_sync);
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
     state.is_member = true;
+    state.key_max = (uint32_t)gn_sealing_name_max(ticket);
+    state.value_max = (uint32_t)gn_sealing_value_max(ticket);
     state.cursor = gn_time_min(state.cursor, sp->spaces->pages.cursor);
     state.is_removed = gn_replica_key_state(sp->replica) == GN_REPLICA_KEY_WITHHELD;
     state.damaged = gn_repair_is_damaged(&sp->repair);
@@ -295,6 +299,15 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
                               .value = e.value, .version = e.version, .expires = e.expires, .is_removed = is_removed});
 }
 
+enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_key *key)
+{
+    struct gn_kv_entry e;
+    const struct space *sp = find_space(s, &key->space);
+    const enum gn_err err = sp ? gn_replica_get(sp->replica, &e, key->key) : GN_E_CLOSED;
+    *out = err ? 0 : 2U * e.version + gn_kv_entry_is_live(&e, gn_os_clock_wall());
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
+}
+
 void gn_spaces_list(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_list *req)
 {
     const struct space *sp = need_usable_space(s, call, &req->space);
@@ -375,11 +388,8 @@ void gn_spaces_count_replicas(struct gn_spaces *s, struct gn_api_call *call, con
 
 void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_timed_batch *req)
 {
-    _Static_assert(GN_API_KV_BATCH_MAX <= GN_SPACE_BATCH, "a batch from the API must fit into one commit");
-    if (req->base.len > GN_API_KV_BATCH_MAX) {
-        gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
-        return;
-    }
+    _Static_assert(GN_API_KV_TIMED_BATCH_MAX <= GN_SPACE_ATOMIC_MAX, "a batch from the API must fit into one commit");
+    GN_CHECK(req->base.len <= GN_API_KV_TIMED_BATCH_MAX);
     struct gn_writes_space *writes = need_writes(s, call, &req->base.space);
     if (writes)
         gn_writes_start_batch(writes, call, req);
@@ -387,7 +397,10 @@ void gn_spaces_write_timed_batch(struct gn_spaces *s, struct gn_api_call *call, 
 
 void gn_spaces_write_batch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_batch *req)
 {
-    gn_spaces_write_timed_batch(s, call, &(struct gn_api_kv_timed_batch){.base = *req});
+    if (req->len > GN_API_KV_BATCH_MAX)
+        gn_api_fail(call, GN_E_LIMIT, "too many operations in the batch: the limit is 4096");
+    else
+        gn_spaces_write_timed_batch(s, call, &(struct gn_api_kv_timed_batch){.base = *req});
 }
 
 void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
@@ -710,12 +723,24 @@ static struct space *install_space(struct gn_spaces *s, struct gn_api_call *call
 
 void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_new *req)
 {
-    struct gn_kv_ticket ticket = {.is_owner = true, .seal = req->is_sealed ? GN_KV_SEAL_OPEN : GN_KV_SEAL_NONE};
+    gn_spaces_create(s, call, &(struct gn_api_space_create){.base = *req});
+}
+
+void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_create *req)
+{
+    struct gn_kv_ticket ticket = {.is_owner = true,
+                                  .has_large_values = req->has_large_values,
+                                  .seal = req->base.is_sealed ? GN_KV_SEAL_OPEN : GN_KV_SEAL_NONE};
     struct gn_sodium_identity owner;
+    if (req->base.is_public && req->has_large_values) {
+        gn_api_fail(call, GN_E_INVALID,
+                    "a public space cannot have large values, because the DHT stores at most 64 KiB");
+        return;
+    }
     enum gn_err err = gn_os_random_fill(ticket.owner_seed, sizeof ticket.owner_seed);
     if (!err)
         err = gn_os_random_fill(ticket.read_key, sizeof ticket.read_key);
-    if (!err && req->is_sealed)
+    if (!err && req->base.is_sealed)
         err = gn_os_random_fill(ticket.seal_key, sizeof ticket.seal_key);
     if (err) {
         gn_api_fail(call, err, NULL);
@@ -723,7 +748,7 @@ void gn_spaces_make(struct gn_spaces *s, struct gn_api_call *call, const struct 
     }
     gn_sodium_crypto_identity(&owner, ticket.owner_seed);
     ticket.space = owner.id;
-    struct space *sp = install_space(s, call, &ticket, req);
+    struct space *sp = install_space(s, call, &ticket, &req->base);
     gn_kv_ticket_wipe(&ticket);
     gn_sodium_crypto_wipe(&owner);
     if (sp) {

@@ -65,7 +65,8 @@ enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *ho
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     char text[GN_KV_TICKET_MAX + 1U];
     const struct gn_kv_ticket *ours = gn_replica_ticket(replica);
-    struct gn_kv_ticket ticket = {.space = ours->space, .epoch = ours->epoch};
+    struct gn_kv_ticket ticket = {
+        .space = ours->space, .has_large_values = ours->has_large_values, .epoch = ours->epoch};
     memcpy(ticket.read_key, ours->read_key, sizeof ticket.read_key);
     const char *why = why_not_export(ours, req->right);
     if (why) {

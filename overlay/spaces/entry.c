@@ -52,7 +52,7 @@ enum gn_err gn_kv_entry_decode(struct gn_kv_entry *out, struct gn_slice bytes)
     /* A tombstone needs a deletion time, or it could never be discarded. */
     const bool deleted = (out->flags & GN_KV_TOMBSTONE) != 0;
     if (r.failed || !has_tail || out->flags > GN_KV_TOMBSTONE || out->key.len == 0 ||
-        value_len > GN_KV_ENTRY_VALUE_MAX || (deleted && (value_len > 0 || out->expires == 0)) || out->version == 0 ||
+        value_len > GN_KV_LARGE_STORED_MAX || (deleted && (value_len > 0 || out->expires == 0)) || out->version == 0 ||
         out->version > GN_KV_VERSION_MAX)
         return GN_E_MALFORMED;
     return GN_OK;
@@ -74,7 +74,7 @@ static enum gn_err write_common_fields(struct gn_writer *w, const struct gn_kv_e
 {
     if (e->key.len == 0 || ((e->flags & GN_KV_TOMBSTONE) && (e->value.len > 0 || e->expires == 0)))
         return GN_E_INVALID;
-    if (e->key.len > GN_KV_ENTRY_KEY_MAX || e->value.len > GN_KV_ENTRY_VALUE_MAX || e->version > GN_KV_VERSION_MAX)
+    if (e->key.len > GN_KV_ENTRY_KEY_MAX || e->value.len > GN_KV_LARGE_STORED_MAX || e->version > GN_KV_VERSION_MAX)
         return GN_E_LIMIT;
     gn_writer_u8(w, format);
     gn_writer_u8(w, e->flags);

@@ -34,6 +34,13 @@
 #define GN_KV_GROUPED_FIXED 80U /* Size of an entry of format 2 in bytes, excluding its key, value and `seen` list. */
 /* Maximum size of an entry of format 2, which is also enough for format 1. */
 #define GN_KV_GROUPED_MAX (GN_KV_GROUPED_FIXED + 16U * GN_KV_SEEN_MAX + GN_KV_ENTRY_KEY_MAX + GN_KV_ENTRY_VALUE_MAX)
+/* A space with large values accepts values of this size. Encryption adds up to 72 bytes to the stored value. */
+#define GN_KV_LARGE_VALUE_MAX 1048576U
+#define GN_KV_LARGE_STORED_MAX (GN_KV_LARGE_VALUE_MAX + 72U)
+/* Raises a limit on the size of a stored value, entry, item or frame if the space has large values. */
+#define GN_KV_LIMIT(limit, has_large_values) \
+    ((limit) + ((has_large_values) ? GN_KV_LARGE_STORED_MAX - GN_KV_ENTRY_VALUE_MAX : 0U))
+#define GN_KV_LARGE_ADVICE "A space that is created with --large-values holds 1 MiB"
 #define GN_KV_PLACE 16U
 /* Seconds for which a deleted or expired entry is retained. The retained entry stops a member that was offline from
  * bringing back an older value of the key. */

@@ -170,7 +170,7 @@ enum gn_err gn_kv_item_decode(struct gn_kv_item *out, struct gn_slice bytes)
         out->proof.present = out->proof.size = 1;
         return add_item_entry(out, 0, bytes);
     }
-    if (bytes.len > GN_KV_ITEM_MAX || gn_kv_proof_decode(&out->proof, &r))
+    if (bytes.len > GN_KV_LIMIT(GN_KV_ITEM_MAX, true) || gn_kv_proof_decode(&out->proof, &r))
         return GN_E_MALFORMED;
     for (unsigned i = 0; i < out->proof.size; i++) {
         out->entries[i] = gn_slice_of(NULL, 0);

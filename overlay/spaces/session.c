@@ -86,7 +86,8 @@ struct gn_kv_session {
     size_t in_len, in_want;
     struct gn_reader items; /* Entries, grants or members in `in` that have not been returned as events yet. */
     uint8_t items_type;
-    uint8_t in[GN_KV_FRAME_MAX];
+    size_t frame_max; /* The capacity of `in`. */
+    uint8_t in[];
 };
 
 /* Size of the message that a CLOCK frame signs. */
@@ -391,7 +392,7 @@ bool gn_kv_session_omits_result(const struct gn_kv_session *s)
     return s->has_withheld && !(s->clock_received && gn_kv_clock_agrees(clock_offset_ms(s)));
 }
 
-/* Takes the next step of the protocol, which writes at most GN_KV_FRAME_MAX bytes. Returns false if nothing can be sent
+/* Takes the next step of the protocol, which writes at most s->frame_max bytes. Returns false if nothing can be sent
  * yet. */
 static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err *err)
 {
@@ -428,10 +429,10 @@ enum gn_err gn_kv_session_write(struct gn_kv_session *s, uint8_t *out, size_t *l
 {
     struct gn_writer w;
     enum gn_err err = GN_OK;
-    GN_CHECK(cap >= GN_KV_FRAME_MAX);
+    GN_CHECK(cap >= s->frame_max);
     gn_writer_init(&w, out, cap);
     s->skips = 0;
-    while (!err && cap - w.len >= GN_KV_FRAME_MAX && !gn_kv_session_has_yielded(s) && write_next(s, &w, &err)) {
+    while (!err && cap - w.len >= s->frame_max && !gn_kv_session_has_yielded(s) && write_next(s, &w, &err)) {
     }
     *len = w.len;
     return err;
@@ -543,11 +544,13 @@ bool gn_kv_session_knows(const uint8_t hello[GN_KV_HELLO], const struct gn_kv_se
 enum gn_err gn_kv_session_new(struct gn_kv_session **out, const struct gn_kv_session_config *config)
 {
     *out = NULL;
-    struct gn_kv_session *s = gn_alloc_resize(config->alloc, NULL, sizeof *s);
+    const size_t frame_max = GN_KV_LIMIT(GN_KV_FRAME_MAX, config->has_large_values);
+    struct gn_kv_session *s = gn_alloc_resize(config->alloc, NULL, sizeof *s + frame_max);
     if (!s)
         return GN_E_NO_MEMORY;
     memset(s, 0, offsetof(struct gn_kv_session, in)); /* A push uses only a small part of the buffer. */
     s->config = *config;
+    s->frame_max = frame_max;
     if (config->screen) {
         memcpy(s->config.nonce + HISTORY_MARKER_AT, history_marker, GN_KV_MARKER);
         memcpy(s->config.nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker);
@@ -880,7 +883,7 @@ static enum gn_err collect_frame(struct gn_kv_session *s, struct gn_slice *in, b
         if (s->in_len < want || *complete)
             return GN_OK;
         s->in_want = GN_KV_HEADER + load_u24(s->in + 1);
-        if (s->in_want > sizeof s->in)
+        if (s->in_want > s->frame_max)
             return GN_E_MALFORMED;
     }
 }

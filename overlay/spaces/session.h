@@ -112,6 +112,7 @@ struct gn_kv_session_config {
     const struct gn_id *writer; /* Public key that `crypto` signs with (borrowed), or NULL if this node is read-only. */
     /* If true, this node sends a CLOCK frame to prove which writer it is, even when the two clocks agree. */
     bool proves_writer;
+    bool has_large_values;      /* GN_KV_LIMIT then raises GN_KV_FRAME_MAX in both directions. */
     bool is_incomplete;         /* True if this node's replica is known to lack entries. */
     bool begins;                /* True if this node opened the stream. */
     uint8_t nonce[GN_KV_NONCE]; /* Random bytes, chosen for each session. See gn_kv_session_mark_nonce. */

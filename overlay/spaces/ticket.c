@@ -57,7 +57,9 @@ static enum gn_err read_epoch(struct gn_kv_ticket *out, struct gn_slice value)
 
 static enum gn_err read_parameter(struct gn_kv_ticket *out, bool *has_read, struct gn_slice name, struct gn_slice value)
 {
-    if (gn_slice_eq(name, gn_slice_str("read"))) {
+    const bool is_large = gn_slice_eq(name, gn_slice_str("large"));
+    if (is_large || gn_slice_eq(name, gn_slice_str("read"))) {
+        out->has_large_values = is_large;
         *has_read = true;
         return read_secret(out->read_key, value);
     }
@@ -140,7 +142,7 @@ void gn_kv_ticket_print(char out[GN_KV_TICKET_MAX + 1U], const struct gn_kv_tick
     gn_id_print(id, &t->space);
     add_text(&w, SCHEME);
     add_text(&w, id);
-    add_base32(&w, "?read=", t->read_key, sizeof t->read_key);
+    add_base32(&w, t->has_large_values ? "?large=" : "?read=", t->read_key, sizeof t->read_key);
     if (t->epoch) {
         char epoch[24];
         (void)snprintf(epoch, sizeof epoch, ",epoch=%u", (unsigned)t->epoch);

@@ -3,6 +3,7 @@
  *   ghostspace:<id>?read=...,epoch=N,seal=...,write=...,owner=...,name=NAME,peer=ID@HOST:PORT
  *
  * - `read` is the secret that all members share. A node needs it to find the members and to hold a replica.
+ * - `large` replaces `read` in a space with large values, so that releases without such values refuse the ticket.
  * - `epoch` is present only after a rekey, and is the number of that rekey.
  * - `seal` is present only for a sealed space, and is the key that encrypts names and values. In a storage-only
  *   ticket it is empty.
@@ -39,6 +40,7 @@ enum gn_kv_seal {
 struct gn_kv_ticket {
     struct gn_id space;
     uint8_t read_key[32];
+    bool has_large_values;
     uint32_t epoch; /* The number of the rekey that `read_key` follows from, or 0. */
     enum gn_kv_seal seal;
     uint8_t seal_key[32];

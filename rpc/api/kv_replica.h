@@ -4,6 +4,8 @@
 
 #include "rpc/api/kv_batch.h"
 
+#define GN_API_KV_TIMED_BATCH_MAX 10000U /* Maximum number of operations in a timed batch. */
+
 struct gn_api_kv_expiry {
     gn_wall_s at; /* The time at which the key expires, or 0 to use the operation's `ttl_s`. */
     /* The operation changes only the expiry, and must lose against a concurrent write or deletion on another member. */
@@ -13,6 +15,9 @@ struct gn_api_kv_expiry {
 struct gn_api_kv_timed_batch {
     struct gn_api_kv_batch base;
     const struct gn_api_kv_expiry *expiries; /* One item for each operation, or NULL. */
+    /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads. */
+    bool is_immediate;
+    bool deletes_absent_keys; /* A deletion is always stored, because another member may have the key. */
 };
 
 /* Waits until `wait` replicas, including this node, have stored all earlier writes of this node. The request also

@@ -207,10 +207,15 @@
     REQUEST(offer_decline, struct gn_slice, void) \
     REQUEST(kv_timed_batch, struct gn_api_kv_timed_batch, struct gn_api_kv_batch_result) \
     REQUEST(kv_count_replicas, struct gn_api_kv_count_replicas, struct gn_api_kv_value) \
-    /* Reports each key as a struct gn_slice. The result is the next cursor, or 0 after the last key. */ \
+    /* Reports each key as a struct gn_api_kv_entry. The result is the next cursor, or 0 after the last key. */ \
     REQUEST(kv_scan, struct gn_api_kv_scan, uint64_t) \
     PLAIN(nat_test, struct gn_api_nat) \
-    REQUEST(space_members, struct gn_api_space_members, struct gn_api_members)
+    REQUEST(space_members, struct gn_api_space_members, struct gn_api_members) \
+    REQUEST(space_create, struct gn_api_space_create, struct gn_api_space) \
+    /* Works like `kv_del_prefix` for all keys of a space. */ \
+    REQUEST(kv_clear, struct gn_id, struct gn_api_kv_deleted) \
+    /* Sets `*out` to a number that changes when the key is written or deleted, and when it expires. */ \
+    DIRECT(kv_revision, enum gn_err, (void *self, uint64_t *out, const struct gn_api_kv_key *key))
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -16,7 +16,14 @@ struct gn_api_replica_state {
     bool is_removed; /* A rekey has left this node out, so the replica receives no changes. */
     /* The reason why the replica has refused entries, or NULL. Such a replica works as if it were cut off. */
     const char *behind;
-    uint64_t cursor; /* A watch that resumes after this cursor reports every later change. */
+    uint64_t cursor;             /* A watch that resumes after this cursor reports every later change. */
+    uint32_t key_max, value_max; /* The limits of the space in bytes. */
+};
+
+struct gn_api_space_create {
+    struct gn_api_space_new base;
+    struct gn_slice name; /* The local name. Its `data` is NULL if the space gets no name. */
+    bool has_large_values;
 };
 
 struct gn_api_space_wait {

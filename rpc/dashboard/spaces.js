@@ -25,8 +25,9 @@ function newForms(onNew) {
   }
   const kind = h("select", {}, h("option", { value: "" }, "Members only"), h("option", { value: "public" }, "Anyone can read"),
     h("option", { value: "sealed" }, "Members only, hidden from storage-only members"));
+  const size = h("select", {}, h("option", { value: "" }, "64 KiB"), h("option", { value: "large" }, "1 MiB"));
   make.addEventListener("click", act(make, async () => {
-    await add(kind.value ? { [kind.value]: true } : {});
+    await add({ ...(kind.value && { [kind.value]: true }), large_values: size.value === "large" });
     toast("Created a space. Create a ticket to invite other nodes.");
   }));
   const ticket = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghostspace:…" });
@@ -36,7 +37,7 @@ function newForms(onNew) {
     const unnamed = suggested && !space.name ? ` The space has no name here, because “${suggested}” has another meaning on this node.` : "";
     ticket.value = "";
     toast(`Joined the space. Its keys will arrive when a member responds.${unnamed}`);
-  }) }, field("Join with a ticket", ticket), join), h("div", { class: "invite" }, field("Access", kind), make));
+  }) }, field("Join with a ticket", ticket), join), h("div", { class: "invite" }, field("Access", kind), field("Size limit", size), make));
 }
 
 // Creates the list of a space's writers. The owner also gets buttons that revoke a writer.

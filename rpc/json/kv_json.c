@@ -131,7 +131,7 @@ enum gn_err gn_kv_json_entry(struct gn_kv_file *f, struct gn_kv_file_item *out, 
     size_t values = 0;
     uint8_t *const start = f->at;
     if (len > GN_KV_JSON_ENTRY_MAX)
-        return reject(f, "the JSON entry is too large: expected at most 512 KiB, with a value of at most 64 KiB");
+        return reject(f, "the JSON entry is too large: expected at most 8 MiB, with a value of at most 1 MiB");
     (void)gn_json_measure(gn_slice_of(start, len), &values);
     if (values > ENTRY_VALUES_MAX)
         return reject(f, "the JSON entry has more than 64 fields: expected one object for each key, such as "

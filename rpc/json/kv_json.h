@@ -8,7 +8,7 @@
 #include "rpc/json/kv_file.h"
 
 /* Maximum size of one entry. The largest value fits even if each of its bytes is written as \u00XX. */
-#define GN_KV_JSON_ENTRY_MAX 524288U
+#define GN_KV_JSON_ENTRY_MAX 8388608U
 
 /* Returns true if a JSON array of objects, or a response of etcd, starts at f->at. */
 bool gn_kv_json_is_document(const struct gn_kv_file *f);

@@ -41,21 +41,28 @@ static void on_listed(struct gn_rpc_task *t, const void *result)
 
 static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
 
-static GN_JSON_TABLE(add_json, struct gn_api_space_add, NULL, GN_FIELD(ticket, GN_OPTIONAL),
-                     GN_FIELD_AS("public", is_public, GN_OPTIONAL), GN_FIELD_AS("sealed", is_sealed, GN_OPTIONAL),
-                     GN_FIELD(name, GN_OPTIONAL));
+struct add_request {
+    struct gn_api_space_create create;
+    const char *ticket;
+};
+
+static GN_JSON_TABLE(add_json, struct add_request, NULL, GN_FIELD(ticket, GN_OPTIONAL),
+                     GN_FIELD_AS("public", create.base.is_public, GN_OPTIONAL),
+                     GN_FIELD_AS("sealed", create.base.is_sealed, GN_OPTIONAL),
+                     GN_FIELD_AS("large_values", create.has_large_values, GN_OPTIONAL),
+                     GN_FIELD_AS("name", create.name, GN_OPTIONAL));
 
 static void begin_add(struct gn_rpc_task *t, void *request)
 {
-    const struct gn_api_space_add *req = request;
+    const struct add_request *req = request;
     const struct gn_api_space_join join = {.ticket = req->ticket};
-    const struct gn_api_space_new create = {.is_public = req->is_public, .is_sealed = req->is_sealed};
-    if (req->name.data)
-        GN_RPC_CALL(t, space_add, req, gn_rpc_name_respond, NULL);
-    else if (req->ticket)
-        GN_RPC_CALL(t, space_join, &join, gn_rpc_name_respond, NULL);
+    const struct gn_api_space_add named = {.name = req->create.name, .ticket = req->ticket};
+    if (!req->ticket)
+        GN_RPC_CALL(t, space_create, &req->create, gn_rpc_name_respond, NULL);
+    else if (named.name.data)
+        GN_RPC_CALL(t, space_add, &named, gn_rpc_name_respond, NULL);
     else
-        GN_RPC_CALL(t, space_new, &create, gn_rpc_respond, NULL);
+        GN_RPC_CALL(t, space_join, &join, gn_rpc_name_respond, NULL);
 }
 
 static GN_JSON_TABLE(export_json, struct gn_api_space_export, NULL, GN_FIELD(space, GN_IN_PATH),
@@ -143,7 +150,7 @@ const struct gn_rpc_route gn_rpc_spaces_routes[] = {
      GN_RPC_PLAIN(spaces, gn_json_none, spaces_json), .on_result = on_listed},
     {GN_HTTP_POST, "/v1/spaces", "addSpace",
      "Create a replicated space, or join a space with a ticket. Only members can read a space, unless it is public",
-     .op = GN_RPC_OP(space_new), .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
+     .op = GN_RPC_OP(space_create), .request = add_json, .response = space_json, .status = 201, .begin = begin_add},
     {GN_HTTP_DELETE, "/v1/spaces/{space}", "leaveSpace",
      "Leave a space and delete the local replica. Unsent writes and conflicts are first saved in the data folder",
      .op = GN_RPC_OP(space_leave), .request = leave_json, .status = 204, .begin = begin_leave},

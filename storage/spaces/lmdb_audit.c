@@ -26,7 +26,7 @@ static enum gn_space_row_kind kind_if(bool is_intact, enum gn_space_row_kind kin
 
 static bool unwraps(struct gn_space_checked_row *row, struct gn_slice key)
 {
-    return row->data.len <= GN_SPACE_SCRATCH && gn_lmdb_format_unwrap(&row->data, key, row->data) == GN_OK;
+    return row->data.len <= GN_SPACE_VALUE_MAX && gn_lmdb_format_unwrap(&row->data, key, row->data) == GN_OK;
 }
 
 static enum gn_space_row_kind classify_system_row(struct gn_space_checked_row *row, struct gn_slice key)
@@ -232,7 +232,7 @@ static enum gn_err audit_commit(struct gn_space_audit *out, const struct gn_allo
     out->has_damage[GN_SPACE_SYSTEM] |= out->format == 0;
     out->names_differ = a.names != 0;
     out->mirror_differs = a.mirror != 0;
-    return out->format > GN_SPACE_FORMAT_LOG ? GN_E_VERSION : GN_OK;
+    return out->format > GN_SPACE_FORMAT_LARGE ? GN_E_VERSION : GN_OK;
 }
 
 static bool is_later_commit(const struct gn_space_audit *a, const struct gn_space_audit *b)

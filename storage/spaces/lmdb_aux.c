@@ -15,7 +15,7 @@
 #define RECORD_HEAD 6U
 #define DUE_HEAD 9U
 
-_Static_assert(8U + GN_SPACE_AUX_VALUE_MAX <= GN_SPACE_SCRATCH, "a record must fit into the scratch buffer");
+_Static_assert(8U + GN_SPACE_AUX_VALUE_MAX <= GN_SPACE_VALUE_MAX, "a record must fit into the scratch buffer");
 
 /* The key of an index row, which ends with the key of the record's row. The spare byte is for a search. */
 struct aux_key {
@@ -109,15 +109,18 @@ enum gn_err gn_lmdb_aux_put(struct gn_space_tables *t, const struct gn_space_aux
     struct aux_key k;
     GN_CHECK(record->value.len <= GN_SPACE_AUX_VALUE_MAX);
     make_aux_key(&k, &record->id);
-    gn_store_u64(t->scratch, record->ends);
+    uint8_t *row = gn_lmdb_tables_scratch(t, 8U + record->value.len);
+    if (!row)
+        return GN_E_NO_MEMORY;
+    gn_store_u64(row, record->ends);
     if (record->value.len > 0)
-        memcpy(t->scratch + 8, record->value.data, record->value.len);
+        memcpy(row + 8, record->value.data, record->value.len);
     const enum gn_err err = unindex_aux(t, &k);
     if (err && err != GN_E_NOT_FOUND)
         return err;
     gn_lmdb_tables_require(t, GN_SPACE_FORMAT);
-    int rc = gn_lmdb_tables_put_checked(t, GN_SPACE_SYSTEM, aux_record_key(&k),
-                                        gn_slice_of(t->scratch, 8U + record->value.len));
+    int rc =
+        gn_lmdb_tables_put_checked(t, GN_SPACE_SYSTEM, aux_record_key(&k), gn_slice_of(row, 8U + record->value.len));
     if (rc == 0 && record->ends != UINT64_MAX)
         rc = gn_lmdb_tables_put(t, GN_SPACE_SYSTEM, aux_due_key(&k, record->ends), gn_lmdb_env_val("", 0));
     return gn_lmdb_env_error(&t->env, rc, "writing");

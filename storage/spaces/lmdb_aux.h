@@ -16,7 +16,7 @@
 #include "base/time.h"
 
 #define GN_SPACE_AUX_KEY_MAX 400U
-#define GN_SPACE_AUX_VALUE_MAX 73728U
+#define GN_SPACE_AUX_VALUE_MAX (GN_SPACE_BYTES_MAX + 7680U)
 
 struct gn_space_tables;
 

@@ -35,7 +35,7 @@ struct repair {
     enum gn_space_table table; /* The old table that is being read. */
     enum gn_err err;           /* The error that has stopped the reading. */
     uint64_t rows, searched_bytes;
-    uint8_t key[GN_SPACE_ROW_KEY_MAX + 1U], value[GN_SPACE_SCRATCH]; /* The copy of a row. */
+    uint8_t key[GN_SPACE_ROW_KEY_MAX + 1U], *value; /* The copy of a row. Only a rebuild allocates `value`. */
 };
 
 static const char *path_of(const struct repair *r, char out[PATH_MAX], const char *name)
@@ -95,7 +95,7 @@ static enum gn_err each_row(struct repair *r, enum gn_space_table table, uint8_t
         const int rc = gn_lmdb_tables_seek(r->tables, r->tables->env.write, table, &key, &value);
         if (rc == MDB_NOTFOUND || (rc == 0 && first != 0 && *(const uint8_t *)key.mv_data != first))
             break;
-        if (rc || key.mv_size >= sizeof r->key || value.mv_size > sizeof r->value)
+        if (rc || key.mv_size >= sizeof r->key || value.mv_size > GN_SPACE_VALUE_MAX)
             return gn_lmdb_env_error(&r->tables->env, rc ? rc : MDB_BAD_VALSIZE, "reading");
         len = key.mv_size;
         memmove(r->key, key.mv_data, len);
@@ -164,7 +164,7 @@ static void correct_bit(struct repair *r, struct gn_slice *key, struct gn_slice 
 {
     const size_t len = key->len + value->len;
     const uint64_t cost = (uint64_t)len * len * CHAR_BIT;
-    if (len > sizeof r->value || cost > SEARCH_BYTES_MAX - r->searched_bytes)
+    if (len > GN_SPACE_VALUE_MAX || cost > SEARCH_BYTES_MAX - r->searched_bytes)
         return;
     r->searched_bytes += cost;
     const struct gn_slice new_key = gn_slice_of(memcpy(r->value, key->data, key->len), key->len);
@@ -347,14 +347,15 @@ static enum gn_err write_new_database(struct repair *r)
     if (err)
         return err;
     r->tables = gn_lmdb_space_tables(r->to);
-    err = gn_lmdb_space_begin(r->to, false);
+    r->value = gn_alloc_resize(r->alloc, r->value, GN_SPACE_VALUE_MAX);
+    err = r->value ? gn_lmdb_space_begin(r->to, false) : GN_E_NO_MEMORY;
     if (!err)
         err = copy_database_rows(r);
     if (!err)
         err = copy_log_rows(r);
     if (!err)
         err = derive_rows(r);
-    gn_lmdb_tables_require(r->tables, GN_SPACE_FORMAT);
+    gn_lmdb_tables_require(r->tables, r->audit.format == GN_SPACE_FORMAT_LARGE ? r->audit.format : GN_SPACE_FORMAT);
     if (!err)
         err = gn_lmdb_space_commit(r->to);
     if (!err)
@@ -444,6 +445,7 @@ static void end_repair(struct repair *r)
     if (r->fd >= 0)
         (void)close(r->fd);
     gn_space_log_fini(&r->log);
+    gn_alloc_free(r->alloc, r->value);
     gn_alloc_free(r->alloc, r);
 }
 

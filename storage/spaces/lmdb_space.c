@@ -1,6 +1,7 @@
 /* storage/spaces/lmdb_space.c - reads and writes the entries, indexes and metadata of all spaces. */
 #include "storage/spaces/lmdb_space.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -21,7 +22,7 @@
 #define HORIZON_KEY 11U
 #define MARGIN_MIN (UINT64_C(2) << 20U)
 
-_Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_SCRATCH, "a row must fit into the scratch buffer");
+_Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_VALUE_MAX, "a row must fit into the scratch buffer");
 
 /* A copy of a stored head. Consecutive entries usually have the same head. */
 struct cached_head {
@@ -682,6 +683,11 @@ void gn_lmdb_space_bypass_log(struct gn_space_store *s)
     s->db.needs_both_headers = true;
 }
 
+void gn_lmdb_space_allow_large(struct gn_space_store *s)
+{
+    gn_lmdb_tables_require(&s->db, GN_SPACE_FORMAT_LARGE);
+}
+
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s)
 {
     return s->db.in_batch;
@@ -820,8 +826,11 @@ static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_s
     int rc = share_head(s, &compact, space, e);
     if (rc)
         return rc;
-    const size_t len = gn_space_row_encode(s->db.scratch, e, compact);
-    return gn_lmdb_tables_put_checked(&s->db, GN_SPACE_CHANGES, space_key_val(&at), gn_slice_of(s->db.scratch, len));
+    uint8_t *row = gn_lmdb_tables_scratch(&s->db, GN_SPACE_ROW_EXTRA + e->bytes.len);
+    if (!row)
+        return ENOMEM;
+    const size_t len = gn_space_row_encode(row, e, compact);
+    return gn_lmdb_tables_put_checked(&s->db, GN_SPACE_CHANGES, space_key_val(&at), gn_slice_of(row, len));
 }
 
 /* Reads the entry with the LMDB key `at` in the open batch. Sets `*found` to false if there is none. */

@@ -25,14 +25,16 @@
 #include "base/time.h"
 #include "storage/store/lmdb_store.h"
 
+#define GN_SPACE_FORMAT_LARGE 6U   /* Format 4 or 5 with entries of more than 66,048 bytes. */
 #define GN_SPACE_FORMAT_LOG 5U     /* The format of a store while its log exists. */
 #define GN_SPACE_FORMAT 4U         /* The newest format of the rows. */
 #define GN_SPACE_FORMAT_COMPACT 3U /* The format of a store that needs nothing from a newer format. */
 #define GN_SPACE_PLACE 16U
 #define GN_SPACE_KEY_MAX 255U
-#define GN_SPACE_BYTES_MAX 66048U /* Maximum size of an encoded entry. */
-#define GN_SPACE_BATCH 4096U      /* Maximum number of writes in one batch. */
-#define GN_SPACE_DROP 1024U       /* Maximum number of removals in a batch that uses the reserve. */
+#define GN_SPACE_BYTES_MAX 1049160U /* Maximum size of an encoded entry. */
+#define GN_SPACE_BATCH 4096U        /* Maximum number of writes that share one batch. */
+#define GN_SPACE_ATOMIC_MAX 10000U  /* Maximum number of writes in a batch that cannot be split. */
+#define GN_SPACE_DROP 1024U         /* Maximum number of removals in a batch that uses the reserve. */
 #define GN_SPACE_INFO_MAX 65536U
 
 struct gn_space_entry {
@@ -85,6 +87,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
 /* Makes the open batch commit directly to the database, so that the loss of the log cannot undo the batch. */
 void gn_lmdb_space_bypass_log(struct gn_space_store *s);
+/* Makes the open batch raise the store to GN_SPACE_FORMAT_LARGE. This must precede the first large entry. */
+void gn_lmdb_space_allow_large(struct gn_space_store *s);
 bool gn_lmdb_space_in_batch(const struct gn_space_store *s);
 /* Moves the committed batches from the log to the database file. No batch may be open. Without `keep_log`, the log is
  * also deleted until the next commit, so that the database file is complete and has the oldest possible format.

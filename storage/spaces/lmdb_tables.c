@@ -48,7 +48,7 @@ static const char *const table_names[GN_SPACE_TABLES] = {"system",  "info",   "e
 static const struct gn_lmdb_schema schema = {.format = GN_SPACE_FORMAT_NAME,
                                              .version = GN_SPACE_FORMAT_COMPACT,
                                              .oldest = 1,
-                                             .newest = GN_SPACE_FORMAT_LOG,
+                                             .newest = GN_SPACE_FORMAT_LARGE,
                                              .tables = table_names,
                                              .tables_len = GN_SPACE_TABLES};
 
@@ -275,7 +275,8 @@ static enum gn_err write_log_row(struct gn_space_tables *t, const struct gn_wal_
     gn_lmdb_format_wrap(row, gn_slice_str("log"), gn_slice_of(data, sizeof data));
     int rc = next ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
     if (rc == 0 || rc == MDB_NOTFOUND)
-        rc = gn_lmdb_env_set_version(&t->env, next ? GN_SPACE_FORMAT_LOG : t->batch_format);
+        rc = gn_lmdb_env_set_version(&t->env, next && t->batch_format < GN_SPACE_FORMAT_LOG ? GN_SPACE_FORMAT_LOG
+                                                                                            : t->batch_format);
     return gn_lmdb_env_error(&t->env, rc, "writing");
 }
 
@@ -580,6 +581,7 @@ void gn_lmdb_tables_close(struct gn_space_tables *t)
     (void)!gn_lmdb_tables_checkpoint(t, false); /* After an error, the log remains for the next start. */
     abort_transaction(t);
     gn_space_log_fini(&t->log);
+    gn_buffer_fini(&t->scratch, t->env.alloc);
     gn_lmdb_env_close(&t->env);
     (void)pthread_mutex_destroy(&t->background.lock);
 }
@@ -590,7 +592,7 @@ enum gn_err gn_lmdb_tables_reopen(struct gn_space_tables *t)
     gn_space_log_remove(&t->log);
     abort_transaction(t);
     t->may_have_log = t->env.is_damaged = false;
-    t->format = t->batch_format = GN_SPACE_FORMAT;
+    t->format = t->batch_format = t->format == GN_SPACE_FORMAT_LARGE ? t->format : GN_SPACE_FORMAT;
     return gn_lmdb_env_recover(&t->env);
 }
 
@@ -699,6 +701,12 @@ void gn_lmdb_tables_rollback(struct gn_space_tables *t)
 
 /* ---- Writing ---- */
 
+uint8_t *gn_lmdb_tables_scratch(struct gn_space_tables *t, size_t len)
+{
+    GN_CHECK(len <= GN_SPACE_VALUE_MAX);
+    return gn_buffer_room(&t->scratch, t->env.alloc, len + 1U);
+}
+
 void gn_lmdb_tables_require(struct gn_space_tables *t, uint32_t format)
 {
     if (t->batch_format < format)
@@ -724,10 +732,13 @@ static int add_operation(struct gn_space_tables *t, enum gn_wal_action action, e
 static int update_mirror(struct gn_space_tables *t, enum gn_wal_action action, MDB_val key, MDB_val value)
 {
     uint8_t bytes[1U + GN_SPACE_ROW_KEY_MAX] = {GN_SPACE_MIRROR};
-    GN_CHECK(key.mv_size < sizeof bytes && value.mv_size <= sizeof t->scratch);
+    uint8_t *copy = gn_lmdb_tables_scratch(t, value.mv_size);
+    GN_CHECK(key.mv_size < sizeof bytes);
+    if (!copy)
+        return ENOMEM;
     memcpy(bytes + 1, key.mv_data, key.mv_size);
     key = gn_lmdb_env_val(bytes, 1U + key.mv_size);
-    value.mv_data = memmove(t->scratch, value.mv_data, value.mv_size); /* The value may point into the database. */
+    value.mv_data = memcpy(copy, value.mv_data, value.mv_size); /* The value may point into the database. */
     const int rc =
         action == GN_WAL_PUT ? store_row(t, GN_SPACE_SYSTEM, key, &value, 0) : delete_row(t, GN_SPACE_SYSTEM, key);
     if (rc == 0)

@@ -16,7 +16,7 @@
 #include "storage/spaces/os_space_log.h"
 #include "storage/store/lmdb_env.h"
 
-#define GN_SPACE_SCRATCH 73792U
+#define GN_SPACE_VALUE_MAX (GN_SPACE_BYTES_MAX + 7744U) /* Maximum size of the value of a row in any table. */
 #define GN_SPACE_FORMAT_NAME "ghostnet spaces"
 /* The records that report a space's removed entries are stored as the entries of a second space, whose number has
  * this bit set. They therefore have change numbers and expire like entries, and earlier releases ignore them. */
@@ -92,10 +92,10 @@ struct gn_space_tables {
     bool uses_reserve;          /* The open batch removes rows from a nearly full store. */
     bool needs_both_headers;    /* True if the open batch must survive the loss of either of LMDB's headers. */
     bool in_batch;
-    bool has_writes;                   /* True if the open batch has tried to change the transaction. */
-    uint32_t format;                   /* The oldest format that can describe the committed rows. */
-    uint32_t batch_format;             /* The same for the rows of the open batch. */
-    uint8_t scratch[GN_SPACE_SCRATCH]; /* A buffer in which a caller can build a row. */
+    bool has_writes;       /* True if the open batch has tried to change the transaction. */
+    uint32_t format;       /* The oldest format that can describe the committed rows. */
+    uint32_t batch_format; /* The same for the rows of the open batch. */
+    struct gn_buffer scratch;
 };
 
 /* Opens the tables in `t`, which must be zeroed. After an error, t->env.why has the details, and the
@@ -129,6 +129,8 @@ void gn_lmdb_tables_work(struct gn_space_tables *t);
 /* Completes a background checkpoint on this thread. After an error, an open batch must be rolled back. */
 GN_MUST_CHECK enum gn_err gn_lmdb_tables_join(struct gn_space_tables *t);
 
+/* Returns `len` bytes in which the caller can build a row, or NULL if there is no memory. */
+uint8_t *gn_lmdb_tables_scratch(struct gn_space_tables *t, size_t len);
 /* Declares that the open batch has rows that releases before `format` would misread. */
 void gn_lmdb_tables_require(struct gn_space_tables *t, uint32_t format);
 int gn_lmdb_tables_put(struct gn_space_tables *t, enum gn_space_table table, MDB_val key, MDB_val value);

@@ -98,7 +98,7 @@ size_t gn_space_row_head(uint8_t out[GN_SPACE_HEAD_MAX], uint16_t *head, const s
     return len;
 }
 
-size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_entry *e, bool compact)
+size_t gn_space_row_encode(uint8_t *out, const struct gn_space_entry *e, bool compact)
 {
     struct gn_writer w;
     uint8_t offset = 0, head_bytes[GN_SPACE_HEAD_MAX];
@@ -117,7 +117,7 @@ size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_
     const struct gn_slice stored =
         compact ? gn_slice_of(e->bytes.data + omitted_len(flags), tail_at - omitted_len(flags)) : e->bytes;
     flags |= find_key(&offset, stored, e->key) ? 0U : HAS_KEY;
-    gn_writer_init(&w, out, GN_SPACE_ROW_MAX);
+    gn_writer_init(&w, out, GN_SPACE_ROW_EXTRA + e->bytes.len);
     gn_writer_bytes(&w, e->place, GN_SPACE_PLACE);
     gn_writer_u64(&w, e->version);
     gn_writer_u8(&w, (uint8_t)flags);

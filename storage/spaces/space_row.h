@@ -20,7 +20,9 @@
 
 #include "storage/spaces/lmdb_space.h"
 
-#define GN_SPACE_ROW_MAX (GN_SPACE_PLACE + 60U + GN_SPACE_KEY_MAX + GN_SPACE_BYTES_MAX)
+#define GN_SPACE_ROW_EXTRA (GN_SPACE_PLACE + 60U + GN_SPACE_KEY_MAX) /* The most bytes that a row adds to its entry. \
+                                                                      */
+#define GN_SPACE_ROW_MAX (GN_SPACE_ROW_EXTRA + GN_SPACE_BYTES_MAX)
 #define GN_SPACE_HEAD 34U                      /* Size of a head, which holds the entry's format, flags and writer. */
 #define GN_SPACE_HEAD_MAX (GN_SPACE_HEAD + 8U) /* Size of a head with an author. */
 /* An entry of up to this many bytes may have a compact row, and its hash is recomputed on demand instead of being
@@ -33,8 +35,8 @@ uint32_t gn_space_row_format(const struct gn_space_entry *e);
  * `*head` to the number that identifies it. Different heads can have the same number. */
 size_t gn_space_row_head(uint8_t out[GN_SPACE_HEAD_MAX], uint16_t *head, const struct gn_space_entry *e);
 /* Encodes the entry `e` as a database row, and returns the length of the row. `compact` may be true only if
- * gn_space_row_head returns a head. */
-size_t gn_space_row_encode(uint8_t out[GN_SPACE_ROW_MAX], const struct gn_space_entry *e, bool compact);
+ * gn_space_row_head returns a head. `out` must hold GN_SPACE_ROW_EXTRA + e->bytes.len bytes. */
+size_t gn_space_row_encode(uint8_t *out, const struct gn_space_entry *e, bool compact);
 
 /* Returns the length of the head of `row`, or 0 if the row is not compact. Sets `*head` to the number of the head. */
 size_t gn_space_row_head_of(uint16_t *head, struct gn_slice row);

@@ -90,7 +90,7 @@ def import_refuses_other_formats_and_names_the_cause():
              ('<add key="a"/>\n', 1, "XML"), ("city=Z\u00fcrich\n".encode("cp1252"), 1, "UTF-8"),
              ('[{"key": "a", "value": "1"},\n{"key": "b"}]', 2, "entry 2"), ('[{"key": "a", "value": "1"}', 1, "truncated"),
              ('{"header": {}, "kvs": [{"key": "YQ=="}], "more": true}', 1, "--limit"),
-             ('{"key": "a", "value": "' + "x" * 600000 + '"}', 1, "512 KiB"), ('{"key": [' + "{}," * 1000 + "{}]}", 1, "64 fields")]
+             ('{"key": "a", "value": "' + "x" * (8 << 20) + '"}', 1, "8 MiB"), ('{"key": [' + "{}," * 1000 + "{}]}", 1, "64 fields")]
     with Swarm() as swarm:
         importer = Importer(*swarm.start(1))
         for text, line, cause in files:

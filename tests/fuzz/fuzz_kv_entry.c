@@ -28,7 +28,7 @@ static void sign(void *ctx, uint8_t sig[64], struct gn_slice message)
 
 static void check_entry(struct gn_slice in)
 {
-    static uint8_t again[GN_KV_GROUPED_MAX];
+    static uint8_t again[GN_KV_LIMIT(GN_KV_GROUPED_MAX, true)];
     static const struct gn_crypto crypto = {.hash = hash, .sign = sign};
     struct gn_kv_entry e;
     if (gn_kv_entry_decode(&e, in) != GN_OK)
@@ -49,7 +49,7 @@ static void check_successor(const struct gn_kv_entry *stored)
 
 static void check_loser(struct gn_slice in)
 {
-    static uint8_t again[GN_KV_LOSER_FIXED + GN_KV_GROUPED_MAX];
+    static uint8_t again[GN_KV_LOSER_FIXED + GN_KV_LIMIT(GN_KV_GROUPED_MAX, true)];
     struct gn_kv_loser loser = {0};
     if (gn_kv_loser_decode(&loser, in) == GN_OK)
         GN_CHECK(gn_slice_eq(gn_kv_loser_encode(again, &loser), in));

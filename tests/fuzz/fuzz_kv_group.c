@@ -35,7 +35,7 @@ static struct gn_id root_of(const struct gn_kv_item *item, struct gn_id leaves[G
 
 static struct gn_slice encode_group(const struct gn_kv_item *item)
 {
-    static uint8_t bytes[GN_KV_ITEM_MAX];
+    static uint8_t bytes[GN_KV_LIMIT(GN_KV_ITEM_MAX, true)];
     struct gn_writer w;
     gn_writer_init(&w, bytes, sizeof bytes);
     gn_kv_group_begin(&w, &item->proof);

@@ -592,12 +592,14 @@ class Client:
         """Returns the space with this id or local name. "own" and the id of a node select that node's own keys."""
         return Space(self, id)
 
-    async def create_space(self, name: str | None = None, *, public: bool = False, sealed: bool = False) -> Space:
+    async def create_space(self, name: str | None = None, *, public: bool = False, sealed: bool = False,
+                           large_values: bool = False) -> Space:
         """Creates a replicated space. `public` also publishes its keys in the DHT, and `sealed` encrypts them.
 
-        Only members can read the space, unless it is public.
+        Only members can read the space, unless it is public. `large_values` allows values of 1 MiB instead of 64 KiB.
         """
-        request = Request("POST", "/v1/spaces", body={"name": name, "public": public, "sealed": sealed})
+        large = {"large_values": True} if large_values else {}
+        request = Request("POST", "/v1/spaces", body={"name": name, "public": public, "sealed": sealed, **large})
         return self.space((await self._http.call(request))["id"])
 
     async def join_space(self, ticket: str, name: str | None = None) -> Space:

@@ -10,7 +10,6 @@
 #include "base/units.h"
 #include "cli/commands/kv/own_keys.h"
 
-#define VALUE_MAX 65536U
 #define TTL_MAX GN_HOURS(48) /* The longest lifetime that the node accepts for a record. */
 
 int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s)
@@ -71,7 +70,7 @@ int gn_cli_send_value(struct gn_cli *cli, struct gn_rpc_request *request, const 
 }
 
 int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target,
-                     const char *value_arg, json_t **answer)
+                     const char *value_arg, size_t max, json_t **answer)
 {
     uint8_t *value = NULL;
     size_t len = 0;
@@ -81,7 +80,7 @@ int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct 
     if (!code && (!value_arg || strcmp(value_arg, "-") == 0))
         code = gn_cli_expect_stdin(cli, "the value");
     if (!code)
-        code = gn_cli_read_value(&value, &len, value_arg, VALUE_MAX);
+        code = gn_cli_read_value(&value, &len, value_arg, max);
     if (code)
         return code;
     code = gn_cli_send_value(cli, request, target, gn_slice_of(value, len), answer);

@@ -20,9 +20,10 @@ int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, stru
 /* Sends `value` as the body of `request` to `target`. The caller releases *answer with json_decref. */
 int gn_cli_send_value(struct gn_cli *cli, struct gn_rpc_request *request, const struct gn_rpc_target *target,
                       struct gn_slice value, json_t **answer);
-/* Applies --ttl and --wait, and sends `value_arg`. Sends stdin instead if `value_arg` is NULL or "-". */
+/* Applies --ttl and --wait, and sends `value_arg`, which may have `max` bytes. Sends stdin instead if `value_arg` is
+ * NULL or "-". */
 int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct gn_rpc_target *target,
-                     const char *value_arg, json_t **answer);
+                     const char *value_arg, size_t max, json_t **answer);
 /* Prints to stderr how many nodes have stored a value and when the value expires. If the whole network can read
  * the value, also says so about `subject`, which is a phrase such as "this value". */
 void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject);

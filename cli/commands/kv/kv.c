@@ -16,6 +16,7 @@
 #include "cli/commands/kv/replicas.h"
 #include "cli/term/table.h"
 #include "node/names/names.h"
+#include "overlay/spaces/entry.h"
 #include "rpc/json/kv_file.h"
 
 #define TICKET "ghostspace:"
@@ -214,7 +215,7 @@ static int hold_key(struct gn_cli *cli, struct gn_rpc_request *request, struct g
     request->on_line = on_held;
     request->data = cli;
     cli->listening = true;
-    const int code = gn_cli_put_value(cli, request, target, value, NULL);
+    const int code = gn_cli_put_value(cli, request, target, value, GN_KV_LARGE_VALUE_MAX, NULL);
     if (code == GN_EXIT_INTERRUPTED)
         return GN_EXIT_DONE;
     return code ? code : gn_cli_fail(GN_EXIT_FAILED, "kv put: the key is no longer held");
@@ -233,7 +234,7 @@ static int put_key(struct gn_cli *cli, const char *key, const char *value, json_
         return code;
     struct gn_rpc_request request = {.method = "PUT", .headers = &header, .headers_len = headers};
     return gn_cli_value(cli, "hold") ? hold_key(cli, &request, &target, value)
-                                     : gn_cli_put_value(cli, &request, &target, value, answer);
+                                     : gn_cli_put_value(cli, &request, &target, value, GN_KV_LARGE_VALUE_MAX, answer);
 }
 
 static int cmd_kv_put(struct gn_cli *cli)
@@ -282,7 +283,8 @@ const struct gn_cli_command gn_cli_cmd_kv_put = {
     .name = "kv put",
     .args = "[KEY [VALUE|-]]",
     .summary = "set a key and print its new version",
-    .help = "Sets KEY to VALUE, which can be up to 64 KiB. Reads the value from stdin if VALUE is '-' or missing.\n\n"
+    .help = "Sets KEY to VALUE, which can be up to 64 KiB, or 1 MiB in a space that was created with --large-values.\n"
+            "Reads the value from stdin if VALUE is '-' or missing.\n\n"
             "Without --space, the key belongs to this node alone and expires after 2 hours (see --ttl). It can\n"
             "be up to 63 bytes long. Any node of the network can read the key and its value.\n\n"
             "With --space, the key is stored in a replicated space (see 'ghostnet help kv space') and never\n"

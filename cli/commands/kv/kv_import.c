@@ -44,6 +44,22 @@ static int fail_for_memory(const struct import *im)
 
 /* ---- Checking the file ---- */
 
+/* A node of release 0.3.0 does not report the limit, and has no large values. */
+static int read_value_limit(struct import *im, const char *space)
+{
+    json_t *answer = NULL, *replica = NULL;
+    size_t i = 0;
+    const int code = gn_cli_request(im->cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/replicas"},
+                                    GN_CLI_LOOKUP_TIMEOUT, NULL, &answer);
+    json_array_foreach(json_object_get(answer, "replicas"), i, replica)
+    {
+        if (strcmp(gn_cli_text(replica, "id"), space) == 0 && gn_cli_number(replica, "value_max") > 0)
+            im->limits.value = (size_t)gn_cli_number(replica, "value_max");
+    }
+    json_decref(answer);
+    return code;
+}
+
 /* Asks the node whether the import's destination is a replicated space, and sets the limits on key size, value size
  * and time to live accordingly. */
 static int inspect_space(struct import *im)
@@ -64,7 +80,7 @@ static int inspect_space(struct import *im)
                                    : (struct limits){GN_KV_ENTRY_KEY_MAX, GN_KV_ENTRY_VALUE_MAX, GN_API_KV_TTL_MAX_S};
     }
     json_decref(answer);
-    return code;
+    return im->is_replicated ? read_value_limit(im, wanted) : code;
 }
 
 /* Returns the time to live in seconds to request for `item`, or 0 to use the node's default. */
@@ -101,8 +117,9 @@ static bool check_item(const struct import *im, struct gn_kv_file *f, const stru
         (void)snprintf(f->problem, sizeof f->problem, "the key has %zu bytes, and the limit is %zu", item->key.len,
                        key_max);
     else if (item->value.len > im->limits.value)
-        (void)snprintf(f->problem, sizeof f->problem, "the value has %zu bytes, and the limit is %zu", item->value.len,
-                       im->limits.value);
+        (void)snprintf(f->problem, sizeof f->problem, "the value has %zu bytes, and the limit is %zu%s",
+                       item->value.len, im->limits.value,
+                       item->value.len <= GN_KV_LARGE_VALUE_MAX ? ". " GN_KV_LARGE_ADVICE : "");
     else if (ttl_of(im, item) > im->limits.ttl_s)
         (void)snprintf(f->problem, sizeof f->problem,
                        "the key's time to live is too long: expected a ttl of at most %llu seconds",
@@ -133,18 +150,21 @@ static int load_cipher(struct import *im)
 /* Decrypts `item` in the text of `f`, where the shorter plaintext fits. Sets f->problem if it returns false. */
 static bool decrypt_item(const struct import *im, struct gn_kv_file *f, struct gn_kv_file_item *item)
 {
-    uint8_t name_bytes[GN_KV_ENTRY_KEY_MAX], value_bytes[GN_KV_ENTRY_VALUE_MAX];
+    uint8_t name_bytes[GN_KV_ENTRY_KEY_MAX], *value_bytes = malloc(item->value.len + 1U);
     struct gn_slice name, value;
-    if (!im->has_cipher || gn_cipher_show_name(&im->cipher, name_bytes, &name, item->key) ||
-        gn_cipher_show_value(&im->cipher, value_bytes, &value, item->key, item->value)) {
-        (void)snprintf(f->problem, sizeof f->problem,
-                       "cannot decrypt the line: expected an intact entry of this space");
-        return false;
+    const bool is_intact = value_bytes && im->has_cipher &&
+                           !gn_cipher_show_name(&im->cipher, name_bytes, &name, item->key) &&
+                           !gn_cipher_show_value(&im->cipher, value_bytes, &value, item->key, item->value);
+    if (is_intact) {
+        uint8_t *to = f->end - (f->end - item->key.data);
+        item->key = gn_slice_of(memcpy(to, name.data, name.len), name.len);
+        item->value = gn_slice_of(memcpy(to + name.len, value.data, value.len), value.len);
+    } else {
+        (void)snprintf(f->problem, sizeof f->problem, "cannot decrypt the line: %s",
+                       value_bytes ? "expected an intact entry of this space" : "out of memory");
     }
-    uint8_t *to = f->end - (f->end - item->key.data);
-    item->key = gn_slice_of(memcpy(to, name.data, name.len), name.len);
-    item->value = gn_slice_of(memcpy(to + name.len, value.data, value.len), value.len);
-    return true;
+    free(value_bytes);
+    return is_intact;
 }
 
 static bool add_item(struct import *im, const struct gn_kv_file_item *item)

@@ -170,6 +170,8 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
         (void)json_object_set_new(body, "public", json_boolean(gn_cli_value(cli, "public") != NULL));
     if (!ticket)
         (void)json_object_set_new(body, "sealed", json_boolean(gn_cli_value(cli, "sealed") != NULL));
+    if (gn_cli_value(cli, "large-values"))
+        (void)json_object_set_new(body, "large_values", json_true());
     int code = gn_cli_post(cli, &(struct gn_rpc_request){.target = "/v1/spaces"},
                            ticket ? GN_CLI_JOIN_TIMEOUT : REQUEST_TIMEOUT, body, &answer);
     if (code)
@@ -475,7 +477,7 @@ static const struct action {
     const char *options; /* The options that apply to the action. */
     int (*run)(struct gn_cli *cli);
 } actions[] = {
-    {"new", "", 0, 0, "public sealed name if-missing", space_new},
+    {"new", "", 0, 0, "public sealed large-values name if-missing", space_new},
     {"join", " TICKET|-", 1, 0, "name", space_join},
     {"list", "", 0, 0, "", space_list},
     {"wait", " ID", 1, 1, "", gn_cli_replica_wait},
@@ -591,6 +593,7 @@ static const struct gn_cli_option kv_space_options[] = {
     {"public", 0, NULL, "with new: let any node read the space with 'kv get KEY --space ID'"},
     {"sealed", 0, NULL,
      "with new: encrypt keys and values. A space that is also --public can then be read only with a ticket"},
+    {"large-values", 0, NULL, "with new: allow values of 1 MiB instead of 64 KiB; release 0.3.0 cannot join"},
     {"write", 0, NULL, "with invite: create a ticket that can also write (only the owner can do this)"},
     {"owner", 0, NULL, "with invite: create a ticket with full ownership, to move or back up the space"},
     {"storage-only", 0, NULL,

@@ -8,6 +8,7 @@
 #include "cli/commands/common/names.h"
 #include "cli/commands/common/ticket.h"
 #include "cli/commands/common/value.h"
+#include "overlay/msg/record.h"
 
 #define REPUBLISH_TIMEOUT GN_SECONDS(60)
 
@@ -204,7 +205,8 @@ static int cmd_put(struct gn_cli *cli)
             cli->args[1], cli->args[0], cli->args[1]);
     gn_rpc_target_init(&target, "/v1/records");
     struct gn_rpc_request request = {.method = "POST"};
-    int code = gn_cli_put_value(cli, &request, &target, cli->args_len ? cli->args[0] : NULL, &answer);
+    int code =
+        gn_cli_put_value(cli, &request, &target, cli->args_len ? cli->args[0] : NULL, GN_RECORD_VALUE_MAX, &answer);
     if (code)
         return code;
     if (cli->json)

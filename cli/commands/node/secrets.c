@@ -58,6 +58,7 @@ static int generate_owner_ticket(const struct gn_cli *cli, struct gn_kv_ticket *
     if (secret_exists(cli, path, s + 1) || secret_exists(cli, path, s + 2))
         return gn_cli_fail(GN_EXIT_REFUSED, "cannot create %s, because it would not match %s", s->file, path);
     t->is_owner = true;
+    t->has_large_values = !s->is_folder && gn_cli_value(cli, "large-values");
     t->space = generate_key_pair(t->owner_seed);
     t->seal = s->is_folder ? GN_KV_SEAL_OPEN : GN_KV_SEAL_NONE;
     randombytes_buf(t->read_key, sizeof t->read_key);
@@ -109,11 +110,26 @@ static int create_secret(const struct gn_cli *cli, const struct secret *s, const
     return err ? gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err)) : code;
 }
 
+/* An existing space cannot get large values, so the option must not appear to succeed. */
+static int check_kept_secret(const struct gn_cli *cli, const struct secret *s, const char *path)
+{
+    char why[GN_WHY_MAX];
+    struct gn_kv_ticket ticket;
+    if (!gn_cli_value(cli, "large-values") || strcmp(s->kind, "space") != 0)
+        return GN_EXIT_DONE;
+    if (gn_secret_file_read_ticket(&ticket, why, path, false))
+        return gn_cli_fail(GN_EXIT_FAILED, "%s", why);
+    const bool has_large_values = ticket.has_large_values;
+    gn_kv_ticket_wipe(&ticket);
+    return has_large_values ? GN_EXIT_DONE
+                            : gn_cli_fail(GN_EXIT_REFUSED, "the space of %s was created without --large-values", path);
+}
+
 static int ensure_secret(const struct gn_cli *cli, const struct secret *s)
 {
     char path[PATH_MAX];
     const bool exists = secret_exists(cli, path, s);
-    const int code = exists ? GN_EXIT_DONE : create_secret(cli, s, path);
+    const int code = exists ? check_kept_secret(cli, s, path) : create_secret(cli, s, path);
     if (!code && cli->json) {
         json_t *line = json_pack("{s:o,s:b}", "file", gn_json_text(path), "created", !exists);
         gn_cli_print_json(line);
@@ -153,6 +169,7 @@ static int cmd_secrets(struct gn_cli *cli)
 
 static const struct gn_cli_option secrets_options[] = {
     {"name", 0, "NAME", "the name of a new space (default fleet)"},
+    {"large-values", 0, NULL, "let a new space hold values of 1 MiB instead of 64 KiB"},
     {0},
 };
 

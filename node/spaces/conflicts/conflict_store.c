@@ -17,7 +17,7 @@
 #define RECORD_KEY_MAX (GN_KV_ENTRY_KEY_MAX + SUFFIX)
 
 _Static_assert(RECORD_KEY_MAX <= GN_SPACE_AUX_KEY_MAX &&
-                   GN_KV_LOSER_FIXED + GN_KV_GROUPED_MAX <= GN_SPACE_AUX_VALUE_MAX,
+                   GN_KV_LOSER_FIXED + GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_AUX_VALUE_MAX,
                "a loser must fit into an auxiliary record");
 
 /* The id of a record is even, and combines the author and the version. Release 0.2.0 used the author, which is odd. */
@@ -265,9 +265,9 @@ bool gn_conflict_store_have_equal_values(const struct gn_conflict_store *l, cons
     struct gn_slice x, y;
     if (l->ticket->seal != GN_KV_SEAL_OPEN || a->value.len != b->value.len)
         return gn_slice_eq(a->value, b->value);
-    uint8_t *plain = gn_alloc_zeroed(l->alloc, 2, GN_KV_ENTRY_VALUE_MAX);
+    uint8_t *plain = gn_alloc_zeroed(l->alloc, 2, a->value.len + 1U);
     const bool equal = plain && gn_cipher_show_value(l->cipher, plain, &x, a->key, a->value) == GN_OK &&
-                       gn_cipher_show_value(l->cipher, plain + GN_KV_ENTRY_VALUE_MAX, &y, b->key, b->value) == GN_OK &&
+                       gn_cipher_show_value(l->cipher, plain + a->value.len, &y, b->key, b->value) == GN_OK &&
                        gn_slice_eq(x, y);
     gn_alloc_free(l->alloc, plain);
     return equal;

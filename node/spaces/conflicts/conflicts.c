@@ -20,7 +20,7 @@ struct conflict_page {
     struct gn_api_kv_conflict items[ITEMS_MAX];
     struct gn_writer copies; /* Writes to `bytes`. */
     uint8_t bytes[BYTES_MAX];
-    uint8_t plain[GN_KV_ENTRY_VALUE_MAX];
+    uint8_t plain[GN_KV_LARGE_STORED_MAX];
 };
 
 static struct gn_slice copy_to_page(struct conflict_page *p, struct gn_slice bytes)

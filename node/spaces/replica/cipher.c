@@ -17,6 +17,9 @@ _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX,
                "an encrypted key must fit into an entry");
 _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX,
                "an encrypted value must fit into an entry");
+_Static_assert(GN_CIPHER_NONCE + GN_CIPHER_BLOCK + TAG == GN_CIPHER_OVERHEAD &&
+                   GN_KV_LARGE_VALUE_MAX + GN_CIPHER_OVERHEAD <= GN_KV_LARGE_STORED_MAX,
+               "an encrypted large value must fit into an entry");
 
 static void derive_seal_key(uint8_t out[32], const char *label, const struct gn_id *space, const uint8_t key[32])
 {
@@ -99,28 +102,28 @@ static void nonce_of(uint8_t out[GN_CIPHER_NONCE], const struct gn_cipher *c, st
     gn_hash_pieces(out, GN_CIPHER_NONCE, c->nonce_key, sizeof c->nonce_key, pieces, GN_ARRAY_LEN(pieces));
 }
 
-enum gn_err gn_cipher_hide_value(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_VALUE_MAX], struct gn_slice *hidden,
+enum gn_err gn_cipher_hide_value(const struct gn_cipher *c, uint8_t *out, struct gn_slice *hidden,
                                  struct gn_slice hidden_name, struct gn_slice value,
                                  const uint8_t random[GN_CIPHER_NONCE])
 {
     uint8_t *text = out + GN_CIPHER_NONCE;
     unsigned long long len = 0;
-    if (value.len > GN_CIPHER_VALUE_MAX)
+    if (value.len > GN_KV_LARGE_VALUE_MAX)
         return GN_E_LIMIT;
     nonce_of(out, c, hidden_name, value, random);
-    const size_t padded = pad_text(text, GN_KV_ENTRY_VALUE_MAX - GN_CIPHER_NONCE - TAG, value);
+    const size_t padded = pad_text(text, value.len + GN_CIPHER_BLOCK, value);
     (void)crypto_aead_xchacha20poly1305_ietf_encrypt(text, &len, text, padded, hidden_name.data, hidden_name.len, NULL,
                                                      out, c->value_key);
     *hidden = gn_slice_of(out, GN_CIPHER_NONCE + (size_t)len);
     return GN_OK;
 }
 
-enum gn_err gn_cipher_show_value(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_VALUE_MAX], struct gn_slice *value,
+enum gn_err gn_cipher_show_value(const struct gn_cipher *c, uint8_t *out, struct gn_slice *value,
                                  struct gn_slice hidden_name, struct gn_slice hidden)
 {
     unsigned long long padded = 0;
     size_t len = 0;
-    if (hidden.len < GN_CIPHER_NONCE + TAG || hidden.len > GN_KV_ENTRY_VALUE_MAX ||
+    if (hidden.len < GN_CIPHER_NONCE + TAG ||
         crypto_aead_xchacha20poly1305_ietf_decrypt(out, &padded, NULL, hidden.data + GN_CIPHER_NONCE,
                                                    hidden.len - GN_CIPHER_NONCE, hidden_name.data, hidden_name.len,
                                                    hidden.data, c->value_key) ||

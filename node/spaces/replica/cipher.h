@@ -22,9 +22,10 @@
 #include "overlay/spaces/session.h"
 
 #define GN_CIPHER_NONCE 24U
-#define GN_CIPHER_BLOCK 32U     /* Names and values are padded to a multiple of this many bytes. */
-#define GN_CIPHER_NAME_MAX 223U /* Maximum length of a plaintext name in bytes. */
-#define GN_CIPHER_VALUE_MAX 65471U
+#define GN_CIPHER_BLOCK 32U        /* Names and values are padded to a multiple of this many bytes. */
+#define GN_CIPHER_NAME_MAX 223U    /* Maximum length of a plaintext name in bytes. */
+#define GN_CIPHER_VALUE_MAX 65471U /* The longest plaintext in a space without large values. */
+#define GN_CIPHER_OVERHEAD 72U     /* The most bytes that encryption adds to a value. */
 
 struct gn_cipher {
     uint8_t iv_key[32], name_key[32], value_key[32], nonce_key[32];
@@ -45,13 +46,14 @@ GN_MUST_CHECK enum gn_err gn_cipher_show_name(const struct gn_cipher *c, uint8_t
 /* Encrypts `value` into `out`, and points `*hidden` at the result. The ciphertext is bound to `hidden_name`, so it
  * cannot be decrypted under another name. The nonce is derived from `random`, the name and the value. A machine that
  * was restored from a snapshot and repeats its random bytes therefore never reuses a nonce for a different value.
- * Returns GN_E_LIMIT if the value is longer than GN_CIPHER_VALUE_MAX. */
-GN_MUST_CHECK enum gn_err gn_cipher_hide_value(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_VALUE_MAX],
-                                               struct gn_slice *hidden, struct gn_slice hidden_name,
-                                               struct gn_slice value, const uint8_t random[GN_CIPHER_NONCE]);
-GN_MUST_CHECK enum gn_err gn_cipher_show_value(const struct gn_cipher *c, uint8_t out[GN_KV_ENTRY_VALUE_MAX],
-                                               struct gn_slice *value, struct gn_slice hidden_name,
-                                               struct gn_slice hidden);
+ * Returns GN_E_LIMIT if the value is longer than GN_KV_LARGE_VALUE_MAX. `out` must hold the value and
+ * GN_CIPHER_OVERHEAD. */
+GN_MUST_CHECK enum gn_err gn_cipher_hide_value(const struct gn_cipher *c, uint8_t *out, struct gn_slice *hidden,
+                                               struct gn_slice hidden_name, struct gn_slice value,
+                                               const uint8_t random[GN_CIPHER_NONCE]);
+/* Works like gn_cipher_show_name for a value. `out` must hold hidden.len bytes. */
+GN_MUST_CHECK enum gn_err gn_cipher_show_value(const struct gn_cipher *c, uint8_t *out, struct gn_slice *value,
+                                               struct gn_slice hidden_name, struct gn_slice hidden);
 
 /* Builds the salt of the DHT record for a key of a public space. The salt is the byte `k` followed by the key. For a
  * sealed space, it is the byte `s` followed by the IV of the encrypted name. Returns the length of the salt, or 0 if

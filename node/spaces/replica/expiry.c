@@ -16,6 +16,7 @@
 #define REPORT_TIME_S 3U  /* The watches have this long to report an expired value before a full store discards it. */
 #define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are examined in one batch. */
 #define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
+#define RENUMBER_BYTES ((size_t)4 << 20U) /* That batch also ends when its entries have this size. */
 #define RENUMBER_RETRY GN_SECONDS(60)
 /* Name of the metadata value that holds `cursor`. It applies to the entire store, and is saved under space number 0. */
 #define NOTE_EXPIRY_CURSOR "lapsed"
@@ -83,8 +84,9 @@ static enum gn_err renumber_expired_keys(struct gn_spaces_expiry *x, gn_wall_s w
     unsigned skips = EXPIRY_MAX;
     (void)gn_spaces_store_commit(x->store);
     enum gn_err err = gn_lmdb_space_begin(db, true);
-    for (unsigned i = 0; i < RENUMBER_MAX && !err; i++) {
+    for (size_t i = 0, bytes = 0; i < RENUMBER_MAX && bytes < RENUMBER_BYTES && !err; i++) {
         err = next_expired_key(x, &row, &due, &skips, wall);
+        bytes += err ? 0 : row.bytes.len;
         if (!err)
             err = gn_spaces_store_renumber(x->store, &row, due.space);
     }

@@ -68,7 +68,7 @@ struct gn_groups_packed {
     uint64_t present; /* Bit i is set if entry i was encoded. It is 0 after an error. */
     uint64_t through; /* All changes from the group's number up to this change number belong to the group. */
 };
-/* Encodes the stored entries of the closed group `number`. GN_KV_ITEM_MAX bytes are always enough. Returns GN_E_CORRUPT
+/* Encodes the stored entries of the closed group `number`. The result is a single item. Returns GN_E_CORRUPT
  * if the record or an entry is missing, or another error of the store. Writes nothing to the store. */
 GN_MUST_CHECK enum gn_err gn_groups_pack(struct gn_groups *g, struct gn_writer *out, struct gn_groups_packed *packed,
                                          uint64_t number);

@@ -7,8 +7,8 @@
 #include "base/utf8.h"
 #include "storage/spaces/lmdb_names.h"
 
-#define VALUES_MAX 1048576U
-/* One turn passes hidden entries of this total size. Each entry also counts as ROW_COST bytes. */
+#define VALUES_MAX GN_KV_LARGE_STORED_MAX
+/* One turn passes hidden or large entries of this total size. Each entry also counts as ROW_COST bytes. */
 #define TURN_BYTES ((size_t)2 << 20U)
 #define ROW_COST 1024U
 #define TURN_NAMES 32768U /* One turn counts this many names. */
@@ -47,6 +47,14 @@ static struct gn_slice copy_to_listing(struct listing *l, struct gn_slice bytes)
     return gn_slice_of(l->copies.data + l->copies.len - bytes.len, bytes.len);
 }
 
+/* Counts `row` towards the turn. Returns false if the turn has ended. */
+static bool pass_row(struct listing *l, const struct gn_space_entry *row)
+{
+    copy_name(&l->after, row->key);
+    l->passed += row->bytes.len + ROW_COST;
+    return l->passed < TURN_BYTES;
+}
+
 /* Adds a key to the page, unless it is deleted, expired or not valid text. Returns false to end the turn. */
 static bool list_entry(void *data, const struct gn_space_entry *row)
 {
@@ -55,11 +63,8 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
     const enum gn_err err = gn_replica_read(l->replica, &e, row);
     if (err == GN_E_CORRUPT)
         l->err = err;
-    if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len)) {
-        copy_name(&l->after, row->key);
-        l->passed += row->bytes.len + ROW_COST;
-        return !l->err && l->passed < TURN_BYTES;
-    }
+    if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
+        return pass_row(l, row) && !l->err;
     l->values_len += l->has_values ? e.value.len : 0;
     l->more = l->len == l->limit || l->values_len > VALUES_MAX;
     if (l->more)
@@ -71,7 +76,7 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
     else
         ((struct gn_api_kv_entry *)l->items)[l->len++] =
             (struct gn_api_kv_entry){.key = key, .version = e.version, .size = e.value.len, .expires = e.expires};
-    return true;
+    return e.value.len <= GN_KV_ENTRY_VALUE_MAX || pass_row(l, row);
 }
 
 static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err err, const char *why)
@@ -199,7 +204,7 @@ enum gn_err gn_page_scan(struct gn_api_call *call, struct gn_replica *replica, c
         if (err == GN_E_CORRUPT)
             return err;
         if (!err && gn_kv_entry_is_live(&e, wall) && gn_utf8_is_text(row.key.data, row.key.len))
-            gn_api_part(call, &row.key);
+            gn_api_part(call, &(struct gn_api_kv_entry){row.key, e.version, e.value.len, e.expires});
         memcpy(from, row.place, sizeof from);
         err = GN_E_NOT_FOUND;
         if (!gn_sync_next_place(from))

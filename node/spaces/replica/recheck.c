@@ -13,9 +13,10 @@
 #include "overlay/spaces/epoch.h"
 #include "overlay/spaces/validate.h"
 
-#define CHECK_BUDGET 2000U /* Number of intact entries that one call of gn_replica_check examines. */
-#define REPAIR_COST 16U    /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
-#define PURGED_COST 3U     /* Examining a purged entry takes three lookups. */
+#define CHECK_BUDGET 2000U     /* Number of intact entries that one call of gn_replica_check examines. */
+#define BYTES_PER_ENTRY 16384U /* A large entry counts as several entries. */
+#define REPAIR_COST 16U        /* Number of intact entries that one repaired entry counts as towards CHECK_BUDGET. */
+#define PURGED_COST 3U         /* Examining a purged entry takes three lookups. */
 #define CHECK_DELAY_MAX GN_SECONDS(10)
 
 bool gn_replica_can_wait(struct gn_replica *r)
@@ -153,7 +154,7 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
 /* Stores an entry again, so that it is indexed under its decrypted name. On entry, `e` points into the database. */
 static enum gn_err reindex_entry(struct gn_replica *r, struct gn_kv_entry *e)
 {
-    uint8_t *copy = gn_replica_author(r)->buffer; /* The write can move the entry in the database. */
+    uint8_t *copy = gn_replica_author(r)->scratch->data; /* The write can move the entry in the database. */
     struct gn_replica_slot slot;
     memcpy(copy, e->bytes.data, e->bytes.len);
     enum gn_err err = gn_kv_entry_decode(e, gn_slice_of(copy, e->bytes.len));
@@ -274,7 +275,7 @@ enum gn_replica_check gn_replica_check(struct gn_replica *r, struct gn_kv_entry 
         }
         may_remove &= fault != REVOKED; /* `may_remove` allows only one removal, so clear it after a revoked entry. */
         err = repair_entry(r, fault, &e, place);
-        i += fault == INTACT ? 1U : REPAIR_COST;
+        i += (fault == INTACT ? 1U : REPAIR_COST) * (1U + (unsigned)row.bytes.len / BYTES_PER_ENTRY);
         if (err == GN_E_AGAIN)
             return GN_REPLICA_CHECKS;
         if (err) {

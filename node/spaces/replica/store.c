@@ -36,6 +36,8 @@
 #define NOTE_WRITERS "writers"
 #define NOTE_CHECKING "checking" /* A non-empty value means that a check of all entries is unfinished. */
 
+_Static_assert(GN_KV_LIMIT(GN_KV_GROUPED_MAX, true) <= GN_SPACE_BYTES_MAX, "an entry must fit into a row");
+
 struct gn_replica {
     struct gn_list_node node;
     struct gn_spaces_store *store;
@@ -85,9 +87,9 @@ struct gn_spaces_store {
      * on a slow disk. */
     gn_time_us commit_after, commit_took;
     struct gn_spaces_checkpoint checkpoint;
-    uint8_t name[GN_KV_ENTRY_KEY_MAX];   /* Scratch buffer for the name that is being written. */
-    uint8_t text[GN_KV_ENTRY_VALUE_MAX]; /* Scratch buffer for encrypting or decrypting a value. */
-    uint8_t entry[GN_KV_ITEM_MAX];       /* Scratch buffer for the entry or group that is being encoded or copied. */
+    uint8_t name[GN_KV_ENTRY_KEY_MAX]; /* Scratch buffer for the name that is being written. */
+    struct gn_buffer text;             /* Scratch buffer for encrypting or decrypting a value. */
+    struct gn_buffer entry;            /* Scratch buffer for the entry or group that is being encoded or copied. */
 };
 
 /* ---- Batches ---- */
@@ -204,7 +206,7 @@ static bool fits_batch(const struct gn_spaces_store *s, size_t len, bool use_res
 
 static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
 {
-    GN_CHECK(s->batch_len <= GN_SPACE_BATCH);
+    GN_CHECK(s->batch_len <= GN_SPACE_ATOMIC_MAX);
     if (!fits_batch(s, 1, use_reserve))
         (void)gn_spaces_store_commit(s);
     if (!gn_lmdb_space_in_batch(s->db)) {
@@ -314,8 +316,10 @@ static const struct gn_cipher *cipher_of(const struct gn_replica *r)
 
 enum gn_err gn_replica_seal(struct gn_replica *r, struct gn_kv_entry *e, struct gn_slice name)
 {
+    if (e->value.len > gn_sealing_value_max(&r->ticket))
+        return GN_E_LIMIT;
     enum gn_err err = gn_sealing_hide_name(cipher_of(r), r->store->name, &e->key, name);
-    return err ? err : gn_sealing_hide_value(cipher_of(r), r->store->text, e, r->store->env->rng);
+    return err ? err : gn_sealing_hide_value(cipher_of(r), &r->store->text, e, r->store->env->rng);
 }
 
 /* ---- Reading ---- */
@@ -389,7 +393,7 @@ enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct
         gn_sealing_hide_name(cipher_of(r), hidden, &key, name) ? GN_E_NOT_FOUND : gn_replica_find(r, out, key);
     if (err == GN_E_NOT_FOUND)
         return gn_lmdb_space_confirm_miss(r->store->db, r->number, name);
-    return err ? err : gn_sealing_show_value(cipher_of(r), r->store->text, out);
+    return err ? err : gn_sealing_show_value(cipher_of(r), &r->store->text, out);
 }
 
 enum gn_err gn_replica_list(struct gn_replica *r, struct gn_slice prefix, struct gn_slice after,
@@ -436,7 +440,7 @@ enum gn_err gn_replica_read(struct gn_replica *r, struct gn_kv_entry *out, const
         return GN_OK;
     }
     return gn_kv_entry_decode(out, row->bytes) ? GN_E_CORRUPT
-                                               : gn_sealing_show_value(cipher_of(r), r->store->text, out);
+                                               : gn_sealing_show_value(cipher_of(r), &r->store->text, out);
 }
 
 /* ---- Writing ---- */
@@ -462,7 +466,7 @@ unsigned gn_replica_make_room(struct gn_replica *r, size_t len, size_t gain)
 enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags)
 {
     const bool use_reserve = flags & GN_REPLICA_FREES_SPACE;
-    GN_CHECK(len > 0 && len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_BATCH));
+    GN_CHECK(len > 0 && len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_ATOMIC_MAX));
     if (!fits_batch(r->store, len, use_reserve))
         (void)gn_spaces_store_commit(r->store);
     const enum gn_err err = join_batch(r->store, use_reserve);
@@ -510,7 +514,7 @@ enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct 
                             uint64_t number)
 {
     struct gn_writer out;
-    gn_writer_init(&out, r->store->entry, sizeof r->store->entry);
+    gn_writer_init(&out, r->store->entry.data, r->store->entry.cap);
     enum gn_err err = number == r->groups.open ? gn_spaces_store_fail_on(r->store, gn_groups_close(&r->groups)) : GN_OK;
     if (!err)
         err = gn_groups_pack(&r->groups, &out, packed, number);
@@ -560,6 +564,8 @@ static enum gn_err save_rights(struct gn_replica *r)
     uint8_t *grants = gn_alloc_zeroed(s->env->alloc, 1, cap);
     enum gn_err err = grants ? GN_OK : GN_E_NO_MEMORY;
     gn_lmdb_space_bypass_log(s->db); /* A damaged log must not undo a revocation or a rekey. */
+    if (r->ticket.has_large_values)
+        gn_lmdb_space_allow_large(s->db);
     gn_kv_ticket_print(text, &r->ticket);
     if (!err)
         err = gn_lmdb_space_set_info(s->db, r->number, NOTE_TICKET, gn_slice_str(text));
@@ -879,10 +885,11 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
 
 enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row, uint32_t space)
 {
-    memcpy(s->name, row->key.data, row->key.len);
-    memcpy(s->entry, row->bytes.data, row->bytes.len);
-    row->key.data = s->name;
-    row->bytes.data = s->entry;
+    uint8_t *copy = gn_buffer_room(&s->entry, s->env->alloc, row->bytes.len); /* The replica may not be loaded. */
+    if (!copy)
+        return GN_E_NO_MEMORY;
+    row->key.data = memcpy(s->name, row->key.data, row->key.len);
+    row->bytes.data = memcpy(copy, row->bytes.data, row->bytes.len);
     return gn_lmdb_space_put(s->db, space, row);
 }
 
@@ -910,6 +917,9 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     *out = NULL;
     if (s->replicas_len == GN_SPACES_MAX)
         return GN_E_LIMIT;
+    const size_t item_max = GN_KV_LIMIT(GN_KV_ITEM_MAX, ticket->has_large_values);
+    if (!gn_buffer_room(&s->text, s->env->alloc, item_max) || !gn_buffer_room(&s->entry, s->env->alloc, item_max))
+        return GN_E_NO_MEMORY;
     struct gn_replica *r = gn_alloc_zeroed(s->env->alloc, 1, sizeof *r);
     if (!r)
         return GN_E_NO_MEMORY;
@@ -922,7 +932,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     gn_kv_writers_init(&r->writers, s->env->alloc, &ticket->space);
     gn_spaces_source_init(&r->source, s->db, number, &r->writers, pack_for_session, r);
     gn_groups_init(&r->groups, s->db, number, &ticket->space);
-    r->author = (struct gn_replica_author){.env = s->env, .buffer = s->entry};
+    r->author = (struct gn_replica_author){.env = s->env, .scratch = &s->entry};
     gn_conflict_store_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
     gn_rng_bytes(s->env->rng, r->unshared_key, sizeof r->unshared_key);
     r->author.id = r->losers.author = gn_kv_conflict_author(&ticket->space, gn_host_id(s->env->host), &r->crypto);
@@ -1180,5 +1190,7 @@ void gn_spaces_store_free(struct gn_spaces_store *s)
     while (s->replicas_len > 0)
         gn_replica_free(GN_CONTAINER_OF(gn_list_first(&s->replicas), struct gn_replica, node));
     gn_lmdb_space_close(s->db);
+    gn_buffer_fini(&s->text, s->env->alloc);
+    gn_buffer_fini(&s->entry, s->env->alloc);
     gn_alloc_free(s->env->alloc, s);
 }

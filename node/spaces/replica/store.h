@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "base/list.h"
 #include "node/spaces/conflicts/conflict_store.h"
 #include "node/spaces/env.h"
@@ -270,7 +271,7 @@ bool gn_replica_take_news(struct gn_replica *r);
 /* The state of author.c for one replica. */
 struct gn_replica_author {
     const struct gn_spaces_env *env;
-    uint8_t *buffer;                    /* The store's scratch buffer, which has GN_KV_ITEM_MAX bytes. */
+    const struct gn_buffer *scratch;    /* The store's scratch buffer, whose capacity holds any item of the space. */
     uint64_t seen;                      /* The highest entry version seen so far. */
     uint64_t id;                        /* The author of this node's entries (entry.h). */
     int64_t booted_ms;                  /* The wall clock minus the time since the boot, at the last write. */

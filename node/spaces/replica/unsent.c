@@ -32,7 +32,7 @@ struct gn_unsent {
     enum gn_err err;
     FILE *file; /* NULL until the first line. */
     char folder[PATH_MAX - 64], path[PATH_MAX];
-    char encoded[GN_BASE64_SIZE(GN_KV_ENTRY_VALUE_MAX)];
+    char encoded[GN_BASE64_SIZE(GN_KV_LARGE_STORED_MAX)];
 };
 
 /* ---- The file ---- */

@@ -32,10 +32,17 @@ static enum gn_err more_serious(enum gn_err a, enum gn_err b)
     return severity_of(a) > severity_of(b) ? a : b;
 }
 
+enum gn_err gn_intake_decode(const struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice bytes)
+{
+    const size_t value_max = GN_KV_LIMIT(GN_KV_ENTRY_VALUE_MAX, gn_replica_ticket(r)->has_large_values);
+    const enum gn_err err = gn_kv_entry_decode(out, bytes);
+    return !err && out->value.len > value_max ? GN_E_MALFORMED : err;
+}
+
 static enum gn_err judge_by_rank(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
                                  const struct gn_id *hash)
 {
-    enum gn_err err = gn_kv_entry_decode(&c->entry, in->item.entries[index]);
+    enum gn_err err = gn_intake_decode(r, &c->entry, in->item.entries[index]);
     if (!err)
         err = gn_replica_lookup(r, &c->slot, c->entry.key);
     if (err)

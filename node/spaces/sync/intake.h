@@ -36,4 +36,7 @@ GN_MUST_CHECK enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake
 /* Decodes an item and calls gn_intake_store. */
 GN_MUST_CHECK enum gn_err gn_replica_take(struct gn_replica *r, struct gn_slice item, bool is_verified);
 
+/* Works like gn_kv_entry_decode, but also returns GN_E_MALFORMED if the value is too large for the space. */
+GN_MUST_CHECK enum gn_err gn_intake_decode(const struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice bytes);
+
 #endif

@@ -111,7 +111,7 @@ struct exchange {
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
     uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
     struct gn_buffer gathered; /* The received part of a push that has not been read yet. */
-    size_t out_len;
+    size_t out_len, out_cap, out_sent;
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
     uint8_t *out;
@@ -511,6 +511,7 @@ static struct gn_kv_session_config config_of(struct gn_sync_space *sp, const str
                                      .writer =
                                          ticket->is_owner || ticket->can_write ? gn_replica_writer(sp->replica) : NULL,
                                      .proves_writer = true,
+                                     .has_large_values = ticket->has_large_values,
                                      .is_incomplete = gn_first_sync_lacks_entries(sp->replica, sp->members),
                                      .begins = begins,
                                      .wall_ms = gn_os_clock_wall_ms()};
@@ -551,7 +552,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     config->purge = m->dates = gn_purge_dates(sp->replica);
     config->screen = screen_entry;
     config->screen_data = m;
-    m->out = gn_alloc_resize(s->env->alloc, NULL, OUT_BYTES);
+    m->out_cap = GN_KV_LIMIT(OUT_BYTES, config->has_large_values);
+    m->out = gn_alloc_resize(s->env->alloc, NULL, m->out_cap);
     enum gn_err err = m->out ? gn_kv_session_new(&m->session, config) : GN_E_NO_MEMORY;
     if (err)
         return err;
@@ -732,7 +734,7 @@ static void receive_entry(struct exchange *m, struct gn_slice entry)
         return;
     if (m->batch)
         submit_verify_batch(m, 0);
-    m->batch = gn_verifier_begin(&m->sync->verifier, m->space->replica, m);
+    m->batch = gn_verifier_begin(&m->sync->verifier, m->space->replica, entry.len, m);
     if (!m->batch || !gn_verifier_add(m->batch, entry))
         record_entry_result(m, GN_E_NO_MEMORY);
 }
@@ -786,7 +788,7 @@ static enum gn_err adopt_conflict(const struct exchange *m, struct gn_slice byte
     const struct gn_member *sender = gn_members_record(m->space->members, &m->peer.id);
     const struct gn_kv_writers *writers = gn_replica_writers(m->space->replica);
     struct gn_kv_entry e;
-    if (gn_kv_entry_decode(&e, bytes) || !sender || !gn_id_eq(&e.writer, &sender->writer) ||
+    if (gn_intake_decode(m->space->replica, &e, bytes) || !sender || !gn_id_eq(&e.writer, &sender->writer) ||
         gn_kv_writers_is_frozen(writers, &e.writer) || gn_kv_writers_is_retired(writers, &e.writer))
         return GN_E_AUTH;
     const enum gn_err err = gn_kv_writers_check(writers, &e.writer, gn_kv_version_at(gn_os_clock_wall_ms()));
@@ -900,14 +902,18 @@ static void write_exchange(struct exchange *m)
     gn_spaces_store_commit_atomic(m->sync->store);
     while (!err && written < TURN_BYTES) {
         if (m->out_len == 0)
-            err = gn_kv_session_write(m->session, m->out, &m->out_len, OUT_BYTES);
+            err = gn_kv_session_write(m->session, m->out, &m->out_len, m->out_cap);
         if (err || m->out_len == 0)
             break;
-        err = gn_link_write(m->stream, gn_slice_of(m->out, m->out_len), false);
+        const size_t len =
+            (size_t)gn_time_min(m->out_len - m->out_sent, OUT_BYTES); /* A large value takes several turns. */
+        err = gn_link_write(m->stream, gn_slice_of(m->out + m->out_sent, len), false);
         if (err == GN_E_FULL)
             return; /* on_exchange_writable resumes the write. */
-        written += gn_kv_session_has_yielded(m->session) ? TURN_BYTES : m->out_len;
-        m->out_len = 0;
+        written += gn_kv_session_has_yielded(m->session) ? TURN_BYTES : len;
+        m->out_sent += len;
+        if (m->out_sent == m->out_len)
+            m->out_len = m->out_sent = 0;
         m->sent_at = gn_os_clock_now();
     }
     if (err) {
@@ -916,6 +922,8 @@ static void write_exchange(struct exchange *m)
     }
     if (written >= TURN_BYTES) /* Older libuv versions would run a 0 ms timer again in the same loop iteration. */
         yield_exchange(m, GN_MS(1));
+    if (m->out_len > 0)
+        return;
     if (gn_kv_session_is_over(m->session) && gn_kv_session_omits_result(m->session)) {
         gn_link_abort(m->stream, GN_LINK_DONE);
     } else if (!m->fin_sent && gn_kv_session_is_over(m->session)) {

@@ -20,12 +20,15 @@ void gn_verifier_close(struct gn_verifier *v)
         v->done(GN_CONTAINER_OF(n, struct gn_verify_batch, node));
 }
 
-struct gn_verify_batch *gn_verifier_begin(struct gn_verifier *v, const struct gn_replica *replica, void *owner)
+struct gn_verify_batch *gn_verifier_begin(struct gn_verifier *v, const struct gn_replica *replica, size_t item_len,
+                                          void *owner)
 {
-    struct gn_verify_batch *p = gn_alloc_resize(v->env->alloc, NULL, sizeof *p);
+    const size_t cap = item_len > GN_KV_FRAME_MAX ? item_len : GN_KV_FRAME_MAX;
+    struct gn_verify_batch *p = gn_alloc_resize(v->env->alloc, NULL, sizeof *p + cap);
     if (!p)
         return NULL;
     memset(p, 0, offsetof(struct gn_verify_batch, items)); /* Most batches use only a small part of the arrays. */
+    p->bytes_cap = cap;
     p->verifier = v;
     p->owner = owner;
     p->space = gn_replica_ticket(replica)->space;
@@ -46,7 +49,7 @@ struct gn_verify_batch *gn_verifier_reopen(struct gn_verifier *v, const void *ow
 
 bool gn_verifier_add(struct gn_verify_batch *batch, struct gn_slice item)
 {
-    if (batch->len == GN_VERIFY_BATCH_MAX || item.len > sizeof batch->bytes - batch->bytes_len)
+    if (batch->len == GN_VERIFY_BATCH_MAX || item.len > batch->bytes_cap - batch->bytes_len)
         return false;
     memcpy(batch->bytes + batch->bytes_len, item.data, item.len);
     batch->items[batch->len].bytes = gn_slice_of(batch->bytes + batch->bytes_len, item.len);
@@ -98,7 +101,7 @@ static void start_verify_workers(struct gn_verifier *v)
 void gn_verifier_submit(struct gn_verify_batch *batch, bool may_finish)
 {
     struct gn_verifier *v = batch->verifier;
-    if (may_finish && batch->len <= VERIFY_INLINE_MAX) {
+    if (may_finish && batch->len <= VERIFY_INLINE_MAX && batch->bytes_len <= GN_KV_FRAME_MAX) {
         verify_signatures(batch);
         v->done(batch);
         return;

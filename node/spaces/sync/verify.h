@@ -20,12 +20,12 @@ struct gn_verify_batch {
     struct gn_id space;
     const struct gn_crypto *crypto;
     uint64_t credit; /* The owner's flow-control credit in bytes, which it returns when the batch is done. */
-    size_t len, bytes_len;
+    size_t len, bytes_len, bytes_cap;
     struct {
         struct gn_slice bytes;
         bool is_valid;
     } items[GN_VERIFY_BATCH_MAX];
-    uint8_t bytes[GN_KV_FRAME_MAX];
+    uint8_t bytes[];
 };
 
 struct gn_verifier {
@@ -39,8 +39,10 @@ void gn_verifier_init(struct gn_verifier *v, const struct gn_spaces_env *env, vo
 /* Finishes the batches that no worker has started, without verifying them. */
 void gn_verifier_close(struct gn_verifier *v);
 
-/* Creates an empty batch. The replica must exist until the batch is done. Returns NULL if there is no memory. */
-struct gn_verify_batch *gn_verifier_begin(struct gn_verifier *v, const struct gn_replica *replica, void *owner);
+/* Creates an empty batch with room for an item of `item_len` bytes. The replica must exist until the batch is done.
+ * Returns NULL if there is no memory. */
+struct gn_verify_batch *gn_verifier_begin(struct gn_verifier *v, const struct gn_replica *replica, size_t item_len,
+                                          void *owner);
 /* Takes the owner's last batch out of the queue, so that more items can be added. Returns NULL if there is none. */
 struct gn_verify_batch *gn_verifier_reopen(struct gn_verifier *v, const void *owner);
 /* Copies an item into the batch. Returns false if the item does not fit. */

@@ -45,11 +45,11 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
 
 static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
 {
+    const struct gn_buffer *out = gn_replica_author(r)->scratch;
     struct gn_sodium_identity key = *signer;
     struct gn_crypto crypto;
     gn_sodium_crypto_init(&crypto, &key);
-    const enum gn_err err =
-        gn_kv_entry_sign(e, gn_replica_author(r)->buffer, GN_KV_ITEM_MAX, &gn_replica_ticket(r)->space, &crypto);
+    const enum gn_err err = gn_kv_entry_sign(e, out->data, out->cap, &gn_replica_ticket(r)->space, &crypto);
     gn_sodium_crypto_wipe(&key);
     return err;
 }
@@ -57,8 +57,9 @@ static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, cons
 /* Encodes `e` into the scratch buffer, and makes `e` point there, because a write can move data in the database. */
 static enum gn_err encode_entry(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)
 {
-    const enum gn_err err = e->is_grouped ? gn_kv_entry_encode_grouped(e, gn_replica_author(r)->buffer, GN_KV_ITEM_MAX)
-                                          : sign_singly(r, e, signer);
+    const struct gn_buffer *out = gn_replica_author(r)->scratch;
+    const enum gn_err err =
+        e->is_grouped ? gn_kv_entry_encode_grouped(e, out->data, out->cap) : sign_singly(r, e, signer);
     return err ? err : gn_kv_entry_decode(e, e->bytes);
 }
 

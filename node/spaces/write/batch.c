@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
-#include "node/spaces/replica/cipher.h"
+#include "node/spaces/replica/sealing.h"
 #include "node/spaces/write/author.h"
 #include "overlay/sodium_crypto.h"
 
@@ -21,7 +21,7 @@
 struct item {
     struct gn_kv_change change;
     struct gn_slice name; /* The plaintext key. */
-    bool writes;          /* False if the operation deletes a key that does not exist. */
+    bool writes;          /* False if the operation needs no entry. */
     struct gn_kv_entry entry;
     uint8_t *encoded;  /* Buffer for an entry of format 1 that is signed in advance. */
     struct gn_id hash; /* The hash of that entry. */
@@ -42,6 +42,7 @@ struct gn_batch {
     struct gn_crypto crypto;
     size_t len;
     struct item *items;
+    bool deletes_absent_keys;
     bool is_grouped; /* True if the entries have format 2, so that none is signed in advance. */
     uint8_t *bytes;  /* Storage for the keys, values and signed entries. */
     size_t bytes_len, bytes_cap;
@@ -75,24 +76,30 @@ static struct gn_slice copy_bytes(struct gn_batch *b, struct gn_slice from)
     return gn_slice_of(to, from.len);
 }
 
-static enum gn_err check_operation(char why[GN_API_DETAIL_MAX], const struct gn_api_kv_operation *op, size_t index,
-                                   bool sealed)
+bool gn_batch_exceeds_limits(char problem[GN_BATCH_PROBLEM_MAX], const struct gn_kv_ticket *ticket, size_t key_len,
+                             size_t value_len)
 {
-    const size_t key_max = sealed ? GN_CIPHER_NAME_MAX : GN_KV_ENTRY_KEY_MAX;
-    const size_t value_max = sealed ? GN_CIPHER_VALUE_MAX : GN_KV_ENTRY_VALUE_MAX;
-    char problem[128];
-    enum gn_err err = GN_E_LIMIT;
+    const size_t key_max = gn_sealing_name_max(ticket), value_max = gn_sealing_value_max(ticket);
+    if (key_len > key_max)
+        (void)snprintf(problem, GN_BATCH_PROBLEM_MAX, "the key has %zu bytes, and the limit is %zu", key_len, key_max);
+    else if (value_len > value_max)
+        (void)snprintf(problem, GN_BATCH_PROBLEM_MAX, "the value has %zu bytes, and the limit is %zu. %s", value_len,
+                       value_max,
+                       value_len <= GN_KV_LARGE_VALUE_MAX ? GN_KV_LARGE_ADVICE : "Share larger data as a file");
+    return key_len > key_max || value_len > value_max;
+}
+
+static enum gn_err check_operation(char why[GN_API_DETAIL_MAX], const struct gn_api_kv_operation *op, size_t index,
+                                   const struct gn_kv_ticket *ticket)
+{
+    char problem[GN_BATCH_PROBLEM_MAX];
+    enum gn_err err = GN_E_INVALID;
     if (op->key.len == 0 || !gn_utf8_is_text(op->key.data, op->key.len)) {
         (void)snprintf(problem, sizeof problem, "invalid key: expected non-empty UTF-8 text without NUL");
-        err = GN_E_INVALID;
-    } else if (op->key.len > key_max) {
-        (void)snprintf(problem, sizeof problem, "the key has %zu bytes, and the limit is %zu", op->key.len, key_max);
-    } else if (!op->del && op->value.len > value_max) {
-        (void)snprintf(problem, sizeof problem, "the value has %zu bytes, and the limit is %zu", op->value.len,
-                       value_max);
+    } else if (gn_batch_exceeds_limits(problem, ticket, op->key.len, op->del ? 0 : op->value.len)) {
+        err = GN_E_LIMIT;
     } else if (op->ttl_s > GN_API_KV_TTL_MAX_S) {
         (void)snprintf(problem, sizeof problem, "invalid ttl: expected at most %u seconds", GN_API_KV_TTL_MAX_S);
-        err = GN_E_INVALID;
     } else {
         return GN_OK;
     }
@@ -180,7 +187,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
     why[0] = '\0';
     for (size_t i = 0; i < req->len && !err; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
-        err = check_operation(why, op, i, sealed);
+        err = check_operation(why, op, i, ticket);
         cap +=
             GN_KV_ENTRY_FIXED + 3U * op->key.len + 2U * ((op->del ? 0 : op->value.len) + (sealed ? SEAL_OVERHEAD : 0));
     }
@@ -192,6 +199,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
                            .seal = ticket->seal,
                            .writer = *gn_replica_identity(replica),
                            .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
+                           .deletes_absent_keys = timed->deletes_absent_keys,
                            .is_grouped = gn_replica_writes_groups(replica),
                            .bytes = gn_alloc_resize(env->alloc, NULL, cap),
                            .bytes_cap = cap};
@@ -279,7 +287,7 @@ static enum gn_err check_condition(const struct gn_batch *b, bool *writes, char 
     struct gn_kv_entry old;
     char problem[GN_KV_CONFLICT_MAX];
     *writes = true;
-    if (item->change.cond == GN_KV_ALWAYS && !item->change.del)
+    if (item->change.cond == GN_KV_ALWAYS && (!item->change.del || b->deletes_absent_keys))
         return GN_OK;
     const enum gn_err err = gn_replica_find(replica, &old, item->entry.key);
     if (err && err != GN_E_NOT_FOUND)
@@ -311,15 +319,20 @@ static enum gn_err store_operation(struct item *item, struct gn_replica *replica
     return gn_replica_put_own(replica, &slot, e);
 }
 
+/* A batch that only adds tombstones gains nothing, and must not use up the reserve of a full store. */
 static size_t deletion_gain(const struct gn_batch *b, struct gn_replica *replica)
 {
+    struct gn_kv_entry stored;
     size_t gain = 0;
     for (size_t i = 0; i < b->len; i++) {
         if (!b->items[i].change.del)
             return 0;
         gain += gn_replica_deletion_gain(replica, b->items[i].entry.key);
     }
-    return gain;
+    for (size_t i = 0; i < b->len && gain > 0; i++)
+        if (gn_replica_find(replica, &stored, b->items[i].entry.key) == GN_OK)
+            return gain;
+    return 0;
 }
 
 enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written, char why[GN_API_DETAIL_MAX],

@@ -18,6 +18,11 @@ struct gn_batch;
  * uses. */
 struct gn_kv_change gn_batch_change_of(const struct gn_api_kv_operation *op);
 
+#define GN_BATCH_PROBLEM_MAX 144U
+/* Returns true and fills `problem` if a key or value of these sizes is too large for the space of `ticket`. */
+bool gn_batch_exceeds_limits(char problem[GN_BATCH_PROBLEM_MAX], const struct gn_kv_ticket *ticket, size_t key_len,
+                             size_t value_len);
+
 /* Copies and encrypts the operations of `timed`, and gives them timestamps. The batch borrows `env`, but keeps no
  * pointer to `replica`. Returns GN_E_INVALID or GN_E_LIMIT with a message in `why` if an operation is invalid.
  * Returns GN_E_NO_MEMORY if allocation fails. */

@@ -8,7 +8,7 @@
 #include "base/os_clock.h"
 #include "node/spaces/sync/outgoing.h"
 
-/* Maximum size of a small push, chosen so that the largest entry fits. */
+/* Maximum size of a small push, chosen so that an entry with a value of 64 KiB fits. */
 #define SMALL_BYTES (GN_KV_FRAME_MAX + 4096U)
 /* Maximum size of a large push, which starts only if no other push to the member is in flight. */
 #define LARGE_BYTES 1000000U
@@ -296,6 +296,8 @@ static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, con
         c = &d->large;
         err = encode_push(all, c, after);
     }
+    if (!err && c->partial && c->entries == 0)
+        return GN_E_LIMIT; /* The next value is larger than a push, so a sync delivers it. */
     return err ? err : send_push(all, m, c, d->last);
 }
 

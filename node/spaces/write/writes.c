@@ -305,15 +305,6 @@ static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *
     return NULL;
 }
 
-static const char *why_too_large(const struct gn_writes_space *sp)
-{
-    return gn_replica_ticket(sp->replica)->seal
-               ? "the key or value is too large: a sealed space allows keys of up to 223 bytes and values of up to "
-                 "65471 bytes. Share larger data as a file"
-               : "the key or value is too large: a space allows keys of up to 255 bytes and values of up to 65536 "
-                 "bytes. Share larger data as a file, and store its link";
-}
-
 static bool is_overloaded(const struct gn_writes *s)
 {
     return s->writes_len >= WRITES_MAX || s->signing_len == SIGNING_MAX;
@@ -404,7 +395,10 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
     if (!admit_write(sp, call, req->wait, is_held) || !admit_lifetime(sp, call, change.ttl_s))
         return;
     if (gn_replica_seal(sp->replica, &e, req->key)) {
-        gn_api_fail(call, GN_E_LIMIT, why_too_large(sp));
+        char why[GN_BATCH_PROBLEM_MAX];
+        const bool is_too_large =
+            gn_batch_exceeds_limits(why, gn_replica_ticket(sp->replica), req->key.len, e.value.len);
+        gn_api_fail(call, GN_E_LIMIT, is_too_large ? why : NULL);
         return;
     }
     struct write *w = gn_alloc_zeroed(s->env->alloc, 1, sizeof *w);
@@ -550,7 +544,10 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                         .batch = batch,
                         .versions_len = req->len};
     s->signing_len++;
-    gn_batch_sign(batch, on_batch_signed, w);
+    if (timed->is_immediate) /* Entries that were not signed in advance are signed as they are stored. */
+        store_batch(&w->waiter.node);
+    else
+        gn_batch_sign(batch, on_batch_signed, w);
 }
 
 /* ---- Delivering the last writes before the node stops ---- */

@@ -37,7 +37,7 @@ void gn_writes_remove(struct gn_writes_space *sp); /* Frees `sp`, which may be N
 /* Stores or deletes one key. A write with `is_held` is accepted however many writes are pending. */
 void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                      bool is_held);
-/* Applies a batch of at most GN_API_KV_BATCH_MAX operations. */
+/* Applies a batch of at most GN_API_KV_TIMED_BATCH_MAX operations. */
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                            const struct gn_api_kv_timed_batch *timed);
 /* Finishes `call` when req->wait replicas have stored all earlier writes. */

@@ -11,7 +11,7 @@
 
 static const uint8_t seal_key[32] = {'k'};
 static struct gn_cipher cipher;
-static uint8_t hidden[GN_KV_ENTRY_VALUE_MAX], shown[GN_KV_ENTRY_VALUE_MAX], plain[GN_CIPHER_VALUE_MAX + 1U];
+static uint8_t hidden[GN_KV_LARGE_STORED_MAX], shown[GN_KV_LARGE_STORED_MAX], plain[GN_KV_LARGE_VALUE_MAX + 1U];
 
 static int setup(void **state)
 {
@@ -77,7 +77,7 @@ static void every_length_comes_back_and_tells_only_its_block(void **state)
     assert_int_equal(gn_cipher_hide_name(&cipher, hidden, &out, gn_slice_of(plain, 0)), GN_E_INVALID);
     assert_int_equal(gn_cipher_hide_name(&cipher, hidden, &out, gn_slice_of(plain, GN_CIPHER_NAME_MAX + 1U)),
                      GN_E_LIMIT);
-    static const size_t lengths[] = {0, 1, 31, 32, 33, 4096, GN_CIPHER_VALUE_MAX};
+    static const size_t lengths[] = {0, 1, 31, 32, 33, 4096, GN_CIPHER_VALUE_MAX, GN_KV_LARGE_VALUE_MAX};
     for (size_t i = 0; i < GN_ARRAY_LEN(lengths); i++) {
         const struct gn_slice value = gn_slice_of(plain, lengths[i]), key = gn_slice_str("key");
         assert_int_equal(gn_cipher_hide_value(&cipher, hidden, &out, key, value, random), 0);

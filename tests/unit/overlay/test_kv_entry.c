@@ -57,15 +57,17 @@ static void an_entry_reads_back_and_any_changed_byte_is_refused(void **state)
 
 static void an_entry_has_limits(void **state)
 {
-    static uint8_t value[GN_KV_ENTRY_VALUE_MAX + 1U];
+    static uint8_t value[GN_KV_LARGE_STORED_MAX + 1U], large[GN_KV_LIMIT(GN_KV_GROUPED_MAX, true)];
     struct gn_kv_entry e = {.key = gn_slice_of(value, 255), .value = gn_slice_of(value, 65536), .version = 1};
     const struct gn_id *space = &r.writers.space;
     (void)state;
     assert_int_equal(gn_kv_entry_sign(&e, bytes, sizeof bytes, space, &r.crypto), GN_OK);
     assert_int_equal(e.bytes.len, GN_KV_ENTRY_MAX);
     assert_int_equal(gn_kv_entry_sign(&e, bytes, GN_KV_ENTRY_MAX - 1U, space, &r.crypto), GN_E_LIMIT);
+    e.value.len = GN_KV_LARGE_STORED_MAX;
+    assert_int_equal(gn_kv_entry_sign(&e, large, sizeof large, space, &r.crypto), GN_OK);
     e.value.len++;
-    assert_int_equal(gn_kv_entry_sign(&e, bytes, sizeof bytes, space, &r.crypto), GN_E_LIMIT);
+    assert_int_equal(gn_kv_entry_sign(&e, large, sizeof large, space, &r.crypto), GN_E_LIMIT);
     e.value.len = 1;
     e.expires = 1;
     e.flags = GN_KV_TOMBSTONE;

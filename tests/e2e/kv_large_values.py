@@ -1,0 +1,82 @@
+"""A space that is created with --large-values holds values of 1 MiB through every interface."""
+import os
+import pathlib
+import random
+import subprocess
+
+from kv_conflicts import join, losers, restart, write_apart
+from libredis import OK, Client, token_of
+from libswarm import PATIENCE, Swarm, check, extended, main, wait_for
+
+MIB = 1 << 20
+VALUE = random.Random(1).randbytes(MIB)
+
+
+def run(node, *args, stdin=b"", code=0):
+    done = subprocess.run([os.environ["GN_PROGRAM"], *args, "--data-dir", node.dir], input=stdin, capture_output=True, timeout=60 * PATIENCE, check=False)
+    check(done.returncode == code, f"{args} exited with {done.returncode}: {done.stderr!r}")
+    return done.stderr if code else done.stdout
+
+
+def make_pair(swarm, *options):
+    a, b = swarm.start(2, ["--redis", "127.0.0.1:0"])
+    space = run(a, "kv", "space", "new", "--large-values", *options).decode().strip()
+    join(a, space, b, "write")
+    b.json("GET", f"/v1/spaces/{space}/synced?timeout=30", expect=(204,))
+    for node in a, b:
+        node.options += ["--listen", node.listen]
+    return a, b, space
+
+
+def a_large_value_reaches_the_members_and_survives_a_crash():
+    with Swarm() as swarm:
+        a, b, space = make_pair(swarm, "--sealed")
+        run(a, "kv", "put", "page", "--space", space, "--wait", "2", "--timeout", "50s", stdin=VALUE)
+        a.kill()
+        b.kill()
+        check(b"ghostnet spaces\0\0\0\6" in pathlib.Path(b.dir, "spaces/data.mdb").read_bytes(), "the store does not have format 6")
+        b.start().wait_ready()
+        client = Client(b.redis, space, token_of(b))
+        client.expect("GET page", VALUE)
+        client.refuses(["SET", "page", VALUE + b"x"], "the limit is 1048576")
+
+
+def only_the_option_allows_large_values():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        run(node, "secrets", f"{swarm.dir}/small", "space")
+        run(node, "secrets", f"{swarm.dir}/small", "space", "--large-values", code=6)
+        run(node, "secrets", f"{swarm.dir}/large", "space", "--large-values")
+        for folder in "small", "large":
+            ticket = pathlib.Path(swarm.dir, folder, "write.ticket").read_text()
+            check(("read=" in ticket) == (folder == "small"), "earlier releases accept every ticket that has the parameter 'read'")
+            node.json("POST", "/v1/spaces", {"ticket": ticket, "name": folder})
+        limits = {replica["name"]: replica["value_max"] for replica in node.json("GET", "/v1/replicas")["replicas"]}
+        check(limits == {"small": 65536, "large": MIB}, limits)
+        check(b"--large-values" in run(node, "kv", "put", "page", "--space", "small", stdin=VALUE[:65537], code=6), "the error names no option")
+        node.json("POST", "/v1/spaces", {"public": True, "large_values": True}, expect=(400,))
+        swarm.drain()
+
+
+@extended
+def large_values_are_exported_imported_and_listed_as_conflicts():
+    def put(value):
+        return lambda node: Client(node.redis, space, token_of(node)).expect(["SET", "page0", value], OK)
+
+    with Swarm() as swarm:
+        a, b, space = make_pair(swarm)
+        Client(a.redis, space, token_of(a)).expect(["MSET", "page0", VALUE, "page1", b"\n" * MIB, "page2", VALUE, "small", 1], OK)
+        reader = Client(b.redis, space, token_of(b))
+        wait_for("the values", lambda: reader.call("DBSIZE") == 4, 60)
+        run(b, "kv", "space", "new", "--large-values", "--name", "copy")
+        run(b, "kv", "import", "-", "--space", "copy", stdin=run(b, "kv", "export", "--space", space))
+        write_apart([a, b], (a, put("a" * MIB)), (b, put("b" * MIB)))
+        restart([a, b], space)
+        check(run(b, "kv", "get", "page2", "--space", "copy") == VALUE, "the imported value differs")
+        wait_for("the conflict", lambda: losers(a, space) == [("page0", "a" * MIB)], 30)
+        swarm.drain()
+
+
+if __name__ == "__main__":
+    main(a_large_value_reaches_the_members_and_survives_a_crash, only_the_option_allows_large_values,
+         large_values_are_exported_imported_and_listed_as_conflicts)
