@@ -41,6 +41,7 @@ enum gn_config_key {
     GN_CONF_API_KEY,
     GN_CONF_REDIS,
     GN_CONF_REDIS_SPACE,
+    GN_CONF_REDIS_MODE,
     GN_CONF_LOG_LEVEL,
     GN_CONF_LOG_FORMAT,
     GN_CONF_LOG_FILE,

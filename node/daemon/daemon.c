@@ -326,7 +326,9 @@ static enum gn_err open_redis(struct gn_daemon *d, char why[GN_WHY_MAX])
                *group = gn_config_text(n->config, GN_CONF_API_GROUP);
     if (!*address)
         return GN_OK;
-    enum gn_err err = gn_redis_listener_new(&d->redis, d->api, address, gn_config_text(n->config, GN_CONF_REDIS_SPACE));
+    const bool is_primary = strcmp(gn_config_text(n->config, GN_CONF_REDIS_MODE), "primary") == 0;
+    enum gn_err err =
+        gn_redis_listener_new(&d->redis, d->api, address, gn_config_text(n->config, GN_CONF_REDIS_SPACE), is_primary);
     if (!err && *group && address[0] == '/')
         err = gn_datadir_admit_group(&n->dir, address, group);
     return err ? gn_why_fail(why, err, "cannot listen on", address, "choose another address with --redis") : GN_OK;

@@ -64,7 +64,8 @@ static bool find_option(enum gn_config_key *key, const char *name)
 static enum gn_err set_option(struct gn_config *config, char why[GN_PEER_WHY_MAX], const char *option)
 {
     static const enum gn_config_key daemon_only[] = {GN_CONF_API,         GN_CONF_API_TLS,    GN_CONF_REDIS,
-                                                     GN_CONF_REDIS_SPACE, GN_CONF_LOG_FORMAT, GN_CONF_LOG_FILE};
+                                                     GN_CONF_REDIS_SPACE, GN_CONF_REDIS_MODE, GN_CONF_LOG_FORMAT,
+                                                     GN_CONF_LOG_FILE};
     enum gn_config_key key = GN_CONF_KEYS;
     char name[OPTION_MAX] = "", detail[GN_CONF_WHY_MAX];
     const char *value = strchr(option, '=');

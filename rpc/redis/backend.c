@@ -8,9 +8,11 @@
 
 #define ADOPT(name) (b->ops.name = s->ops->name ? s->ops->name : b->ops.name)
 
-void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api, const char *default_space)
+void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api, const char *default_space,
+                           bool is_primary)
 {
     b->api = api;
+    b->is_primary = is_primary;
     b->node = api->config.node;
     (void)snprintf(b->default_space, sizeof b->default_space, "%s", default_space);
     for (const struct gn_api_service *s = api->config.services; s->ops; s++) {
@@ -19,6 +21,8 @@ void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api
         ADOPT(name_find);
         ADOPT(replica_state);
         ADOPT(kv_get);
+        ADOPT(kv_revision);
+        ADOPT(kv_clear);
         ADOPT(kv_list);
         ADOPT(kv_scan);
         ADOPT(kv_timed_batch);

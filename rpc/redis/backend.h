@@ -11,6 +11,7 @@ struct gn_redis_backend {
     struct gn_api_ops ops; /* The operations that sessions call. Their first argument is `node`. */
     void *node;
     char default_space[65];
+    bool is_primary; /* The user has accepted that conditions are atomic on this member only. */
     int64_t last_session_id;
     struct gn_resp_request request; /* The command that is running. Only one session runs at a time. */
 };
@@ -23,7 +24,8 @@ struct gn_redis_login {
 };
 
 /* Borrows `api`, and copies `default_space`, which may be empty. */
-void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api, const char *default_space);
+void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api, const char *default_space,
+                           bool is_primary);
 /* Fills `out` and returns NULL if the token `password` may read the space `user`. Otherwise returns the reason. */
 const char *gn_redis_backend_log_in(const struct gn_redis_backend *b, struct gn_redis_login *out, struct gn_slice user,
                                     struct gn_slice password);

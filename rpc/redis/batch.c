@@ -6,21 +6,32 @@
 
 #include "base/array.h"
 #include "base/hash.h"
+#include "base/utf8.h"
+
+#define WORK_MAX ((size_t)1 << 30)
+#define KEPT_BYTES_MAX 131072U /* An idle session does not keep the buffer of a large value. */
 
 struct gn_redis_write {
-    uint64_t key_hash;
     struct gn_api_kv_operation op;
-    gn_wall_s expires;
-    uint8_t *copy; /* Owns the value of a renewal. */
+    struct gn_api_kv_expiry expiry;
+    uint8_t *copy; /* Owns the value, unless the value is borrowed from a request. */
+    uint16_t next; /* The next link in the chain of `bucket`. */
+    uint8_t bucket;
 };
+_Static_assert(GN_API_KV_TIMED_BATCH_MAX <= UINT16_MAX, "a link must hold the index of any write");
 
 void gn_redis_batch_clear(struct gn_redis_batch *b)
 {
-    for (size_t i = 0; i < b->len; i++)
+    for (size_t i = 0; i < b->len; i++) {
+        b->buckets[b->writes[i].bucket] = 0;
         gn_alloc_free(NULL, b->writes[i].copy);
+    }
     gn_alloc_free(NULL, b->writes);
     b->writes = NULL;
-    b->len = b->cap = b->bytes = 0;
+    if (b->value.cap > KEPT_BYTES_MAX)
+        gn_buffer_fini(&b->value, NULL);
+    b->len = b->cap = b->bytes = b->work = 0;
+    b->has_read = false;
     b->error[0] = '\0';
 }
 
@@ -30,9 +41,20 @@ void gn_redis_batch_fini(struct gn_redis_batch *b)
     gn_buffer_fini(&b->value, NULL);
 }
 
+static const char *error_code_of(enum gn_err err)
+{
+    if (err == GN_E_UNREACHABLE)
+        return "LOADING";
+    if (err == GN_E_NO_SPACE || err == GN_E_NO_MEMORY)
+        return "OOM";
+    if (err == GN_E_AGAIN || err == GN_E_FULL || err == GN_E_CLOSED)
+        return "TRYAGAIN";
+    return err == GN_E_IO || err == GN_E_CORRUPT ? "MISCONF" : "NOPERM";
+}
+
 void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail)
 {
-    const char *code = err == GN_E_UNREACHABLE ? "LOADING" : err == GN_E_CONFLICT ? "TRYAGAIN" : "ERR";
+    const char *code = error_code_of(err);
     /* The index of an operation means nothing to a Redis client. */
     const char *key = detail ? strstr(detail, "], key '") : NULL;
     if (!b->error[0])
@@ -51,12 +73,31 @@ bool gn_redis_batch_require_replica(struct gn_redis_batch *b)
     return !b->error[0];
 }
 
-static struct gn_redis_write *find_write(const struct gn_redis_batch *b, struct gn_slice key, uint64_t hash)
+static uint8_t bucket_of(struct gn_slice key)
 {
-    for (size_t i = 0; i < b->len; i++)
-        if (b->writes[i].key_hash == hash && gn_slice_eq(b->writes[i].op.key, key))
-            return &b->writes[i];
+    return (uint8_t)gn_hash_table(key.data, key.len);
+}
+
+static struct gn_redis_write *find_write(const struct gn_redis_batch *b, struct gn_slice key, uint8_t bucket)
+{
+    for (size_t link = b->buckets[bucket]; link > 0; link = b->writes[link - 1U].next)
+        if (gn_slice_eq(b->writes[link - 1U].op.key, key))
+            return &b->writes[link - 1U];
     return NULL;
+}
+
+void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes)
+{
+    b->work += bytes;
+    if (b->work > WORK_MAX)
+        gn_redis_batch_fail(b, GN_E_LIMIT, "one command or transaction can process at most 1 GiB of values");
+}
+
+/* Returns false after a failure, and for a key that no replica can have. */
+static bool begin_read(struct gn_redis_batch *b, struct gn_slice key)
+{
+    b->has_read = true;
+    return gn_redis_batch_require_replica(b) && key.len > 0 && key.len <= GN_API_KV_KEY_MAX;
 }
 
 struct lookup {
@@ -75,23 +116,34 @@ static void on_value_read(struct gn_api_call *call, enum gn_err err, const char 
     if (!err && !gn_buffer_append(copy, NULL, v->value.data, v->value.len))
         err = GN_E_NO_MEMORY;
     if (!err)
-        l->value = (struct gn_redis_value){true, gn_buffer_slice(copy), v->expires, v->version};
+        l->value = (struct gn_redis_value){true, gn_buffer_slice(copy), v->expires};
     else if (err != GN_E_NOT_FOUND)
         gn_redis_batch_fail(l->batch, err, detail);
 }
 
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key)
 {
-    const struct gn_redis_write *w = b->len > 0 ? find_write(b, key, gn_hash_table(key.data, key.len)) : NULL;
+    const struct gn_redis_write *w = b->len > 0 ? find_write(b, key, bucket_of(key)) : NULL;
     struct lookup l = {.batch = b};
     if (w)
-        return (struct gn_redis_value){!w->op.del, w->op.value, w->expires, w->op.version};
-    if (!gn_redis_batch_require_replica(b) || key.len == 0 || key.len > GN_API_KV_KEY_MAX)
+        return (struct gn_redis_value){!w->op.del, w->op.value, w->expiry.at};
+    if (!begin_read(b, key))
         return l.value;
     b->backend->ops.kv_get(b->backend->node, &(struct gn_api_call){.finish = on_value_read, .asker = &l},
                            &(struct gn_api_kv_key){.space = *b->space, .key = key});
     GN_CHECK(l.is_finished);
+    gn_redis_batch_count_work(b, l.value.bytes.len);
     return l.value;
+}
+
+uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key)
+{
+    const struct gn_api_kv_key req = {.space = *b->space, .key = key};
+    uint64_t revision = 0;
+    const enum gn_err err = begin_read(b, key) ? b->backend->ops.kv_revision(b->backend->node, &revision, &req) : GN_OK;
+    if (err)
+        gn_redis_batch_fail(b, err, NULL);
+    return revision;
 }
 
 /* ---- Writing ---- */
@@ -100,23 +152,45 @@ struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_sli
 static struct gn_redis_write *stage_write(struct gn_redis_batch *b, const struct gn_api_kv_operation *op,
                                           gn_wall_s expires)
 {
-    const uint64_t hash = gn_hash_table(op->key.data, op->key.len);
-    struct gn_redis_write *w = find_write(b, op->key, hash);
-    b->bytes += op->value.len;
-    enum gn_err err = b->bytes > GN_API_KV_BATCH_BYTES ? GN_E_FULL : GN_OK;
-    if (!err && !w)
-        err = GN_ARRAY_RESERVE(NULL, &b->writes, &b->cap, b->len + 1U, 4, GN_API_KV_BATCH_MAX);
-    if (err) {
-        gn_redis_batch_fail(
-            b, err, err == GN_E_FULL ? "one command or transaction can write at most 4096 keys and 4 MiB" : NULL);
+    const uint8_t bucket = bucket_of(op->key);
+    struct gn_redis_write *w = find_write(b, op->key, bucket);
+    const size_t bytes = b->bytes + op->value.len - (w ? w->op.value.len : 0);
+    if (bytes > GN_REDIS_BATCH_BYTES || (!w && b->len == GN_API_KV_TIMED_BATCH_MAX)) {
+        gn_redis_batch_fail(b, GN_E_LIMIT, "one command or transaction can write at most 10000 keys and 16 MiB");
         return NULL;
     }
-    if (!w) {
+    if (w) {
+        gn_alloc_free(NULL, w->copy);
+    } else if (GN_ARRAY_RESERVE(NULL, &b->writes, &b->cap, b->len + 1U, 4, GN_API_KV_TIMED_BATCH_MAX) == GN_OK) {
         w = &b->writes[b->len++];
-        *w = (struct gn_redis_write){.key_hash = hash};
+        w->next = b->buckets[bucket];
+        b->buckets[bucket] = (uint16_t)b->len;
+    } else {
+        gn_redis_batch_fail(b, GN_E_NO_MEMORY, NULL);
+        return NULL;
     }
-    w->op = *op;
-    w->expires = expires;
+    *w = (struct gn_redis_write){.op = *op, .expiry.at = expires, .next = w->next, .bucket = bucket};
+    b->bytes = bytes;
+    return w;
+}
+
+/* Works like stage_write for a copy of `value` that is padded with zeros to `len` bytes. */
+static struct gn_redis_write *stage_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value,
+                                         size_t len, gn_wall_s expires)
+{
+    uint8_t *copy = gn_alloc_zeroed(NULL, 1, len + 1U);
+    if (!copy) {
+        gn_redis_batch_fail(b, GN_E_NO_MEMORY, NULL);
+        return NULL;
+    }
+    if (value.len > 0)
+        memcpy(copy, value.data, value.len);
+    gn_redis_batch_count_work(b, len);
+    struct gn_redis_write *w = stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = {copy, len}}, expires);
+    if (w)
+        w->copy = copy;
+    else
+        gn_alloc_free(NULL, copy);
     return w;
 }
 
@@ -125,28 +199,41 @@ void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn
     (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .value = value}, expires);
 }
 
+void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+{
+    (void)stage_copy(b, key, value, value.len, expires);
+}
+
+size_t gn_redis_batch_patch(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
+                            size_t offset, struct gn_slice patch)
+{
+    const size_t len = offset + patch.len > old->bytes.len ? offset + patch.len : old->bytes.len;
+    const struct gn_redis_write *w = stage_copy(b, key, old->bytes, len, old->expires);
+    if (w)
+        memcpy(w->copy + offset, patch.data, patch.len);
+    return len;
+}
+
 void gn_redis_batch_delete(struct gn_redis_batch *b, struct gn_slice key)
 {
-    (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .del = true}, 0);
+    /* No member can have an invalid key. If the batch has written such a key, that write makes the batch fail. */
+    if (key.len > 0 && key.len <= b->backend->ops.replica_state(b->backend->node, b->space).key_max &&
+        gn_utf8_is_text(key.data, key.len))
+        (void)stage_write(b, &(struct gn_api_kv_operation){.key = key, .del = true}, 0);
 }
 
 void gn_redis_batch_renew(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
                           gn_wall_s expires)
 {
-    /* The node may store a large batch later, so the condition protects a write that arrives meanwhile. */
-    const struct gn_api_kv_operation op = {.key = key,
-                                           .value = old->bytes,
-                                           .cond = old->version ? GN_API_KV_IF_VERSION : GN_API_KV_ALWAYS,
-                                           .version = old->version};
+    struct gn_redis_write *w = find_write(b, key, bucket_of(key));
     GN_CHECK(old->exists);
-    struct gn_redis_write *w = stage_write(b, &op, expires);
-    if (!w || w->copy || op.version == 0 || op.value.len == 0)
+    if (w) {
+        w->expiry.at = expires;
         return;
-    w->copy = gn_alloc_zeroed(NULL, 1, op.value.len);
-    w->op.value =
-        w->copy ? gn_slice_of(memcpy(w->copy, op.value.data, op.value.len), op.value.len) : gn_slice_of(NULL, 0);
-    if (!w->copy)
-        gn_redis_batch_fail(b, GN_E_NO_MEMORY, NULL);
+    }
+    w = stage_copy(b, key, old->bytes, old->bytes.len, expires);
+    if (w)
+        w->expiry.is_renewal = true;
 }
 
 void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *call)
@@ -160,9 +247,12 @@ void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *c
     struct gn_api_kv_expiry *expiries = (void *)(items + b->len);
     for (size_t i = 0; i < b->len; i++) {
         items[i] = b->writes[i].op;
-        expiries[i] = (struct gn_api_kv_expiry){.at = b->writes[i].expires, .is_renewal = items[i].version != 0};
+        expiries[i] = b->writes[i].expiry;
     }
-    const struct gn_api_kv_timed_batch req = {{.space = *b->space, .items = items, .len = b->len}, expiries};
+    const struct gn_api_kv_timed_batch req = {.base = {.space = *b->space, .items = items, .len = b->len},
+                                              .expiries = expiries,
+                                              .is_immediate = b->has_read,
+                                              .deletes_absent_keys = true};
     b->backend->ops.kv_timed_batch(b->backend->node, call, &req);
     gn_alloc_free(NULL, items);
 }

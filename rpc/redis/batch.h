@@ -9,21 +9,25 @@
 #include "rpc/api/kv_replica.h"
 #include "rpc/redis/backend.h"
 
+#define GN_REDIS_BATCH_BYTES ((size_t)16 << 20)
+
 /* The owner sets `backend` and `space`, and zeroes the other fields. */
 struct gn_redis_batch {
     const struct gn_redis_backend *backend;
     const struct gn_id *space;
-    struct gn_redis_write *writes; /* At most GN_API_KV_BATCH_MAX writes, with GN_API_KV_BATCH_BYTES of values. */
+    struct gn_redis_write *writes; /* At most GN_API_KV_TIMED_BATCH_MAX writes, with GN_REDIS_BATCH_BYTES of values. */
     size_t len, cap, bytes;
-    struct gn_buffer value;              /* The last value that was read from the replica. */
+    uint16_t buckets[256];  /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
+    size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */
+    bool has_read;          /* The writes or the replies depend on the state of the replica. */
+    struct gn_buffer value; /* The last value that was read from the replica. */
     char error[GN_API_DETAIL_MAX + 16U]; /* An error reply, or "". */
 };
 
 struct gn_redis_value {
     bool exists;
-    struct gn_slice bytes; /* Valid until the next read. */
+    struct gn_slice bytes; /* Valid until the next read, or the next write of the key. */
     gn_wall_s expires;     /* 0 if the key never expires. */
-    uint64_t version;      /* The stored version, or 0 if the batch has replaced the value. */
 };
 
 /* Discards the writes and the error. */
@@ -31,13 +35,24 @@ void gn_redis_batch_clear(struct gn_redis_batch *b);
 void gn_redis_batch_fini(struct gn_redis_batch *b);
 /* Records a failure, unless one is recorded already. `detail` may be NULL. */
 void gn_redis_batch_fail(struct gn_redis_batch *b, enum gn_err err, const char *detail);
+/* Adds to `work`, and records a failure at its limit. */
+void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes);
 /* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
 bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
 
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);
-/* These three functions borrow `key` and `value` until the batch is submitted. `old` is the key's existing value. */
+/* Returns a number that changes with each stored write, deletion or expiry of the key. */
+uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key);
+
+/* The following functions borrow `key` until the batch is submitted. Only this function also borrows the value. */
 void gn_redis_batch_put(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires);
+void gn_redis_batch_put_copy(struct gn_redis_batch *b, struct gn_slice key, struct gn_slice value, gn_wall_s expires);
+/* Stores `old` with `patch` written at `offset`, and fills a gap with zeros. Returns the length of the new value. */
+size_t gn_redis_batch_patch(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
+                            size_t offset, struct gn_slice patch);
+/* Stores a deletion even if this replica lacks the key. */
 void gn_redis_batch_delete(struct gn_redis_batch *b, struct gn_slice key);
+/* Changes only the expiry. `old` is the key's existing value. */
 void gn_redis_batch_renew(struct gn_redis_batch *b, struct gn_slice key, const struct gn_redis_value *old,
                           gn_wall_s expires);
 /* Starts the commit, which finishes `call` before or after this function returns. */

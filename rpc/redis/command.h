@@ -8,8 +8,10 @@
 #define GN_REDIS_SYNTAX_ERROR "ERR syntax error"
 #define GN_REDIS_INTEGER_ERROR "ERR value is not an integer or out of range"
 #define GN_REDIS_ARITY_ERROR "ERR wrong number of arguments for '%s' command"
-#define GN_REDIS_NOT_ATOMIC \
-    "members of a space write concurrently, so counters, locks and conditions would give false results"
+#define GN_REDIS_VERSION "7.0.0" /* Clients choose their commands by this number. */
+#define GN_REDIS_NEEDS_PRIMARY \
+    "members of a space write concurrently. If the clients of a key use one member at a time, start the node with " \
+    "--redis-mode primary"
 
 enum gn_redis_flag {
     GN_REDIS_BATCHED = 1U, /* The command changes nothing but the batch, so it can be repeated, or be part of MULTI. */
@@ -18,10 +20,18 @@ enum gn_redis_flag {
     GN_REDIS_WHILE_SUBSCRIBED = 8U, /* The command is allowed for a RESP2 subscriber. */
     GN_REDIS_NOT_QUEUED = 16U,      /* The command also runs immediately after MULTI. */
     GN_REDIS_NO_DATABASE = 32U,     /* The command does not depend on the selected database. */
-    /* The remaining flags distinguish the commands that share a function. */
-    GN_REDIS_MILLISECONDS = 64U,
-    GN_REDIS_ABSOLUTE = 128U,
-    GN_REDIS_PATTERNS = 256U,
+    GN_REDIS_PRIMARY = 1U << 6U,    /* The command requires the primary mode. */
+    /* These flags distinguish the commands that share a function. */
+    GN_REDIS_MILLISECONDS = 1U << 7U,
+    GN_REDIS_ABSOLUTE = 1U << 8U,
+    GN_REDIS_PATTERNS = 1U << 9U,
+    GN_REDIS_SUBTRACTS = 1U << 10U,
+    GN_REDIS_IF_ABSENT = 1U << 11U,
+    /* COMMAND reports which arguments are keys. The last of these flags that is set applies. */
+    GN_REDIS_ONE_KEY = 1U << 12U,
+    GN_REDIS_TWO_KEYS = 1U << 13U,
+    GN_REDIS_ALL_KEYS = 1U << 14U,
+    GN_REDIS_PAIRS = 1U << 15U,
 };
 
 /* A client that asks to cache a reply receives an invalidation directly after that reply. */
@@ -49,6 +59,8 @@ struct gn_redis_command {
 };
 
 extern const struct gn_redis_command gn_redis_string_commands[];
+extern const struct gn_redis_command gn_redis_update_commands[];
+extern const struct gn_redis_command gn_redis_info_commands[];
 extern const struct gn_redis_command gn_redis_listing_commands[];
 extern const struct gn_redis_command gn_redis_handshake_commands[];
 
@@ -56,6 +68,8 @@ extern const struct gn_redis_command gn_redis_handshake_commands[];
 void gn_redis_continue_listing(struct gn_redis_context *c, struct gn_api_call *call);
 /* Replies with an error if it returns false. */
 bool gn_redis_parse_integer(struct gn_redis_context *c, int64_t *out, struct gn_slice text);
+/* Runs COMMAND. `tables` ends with NULL. */
+void gn_redis_describe_commands(struct gn_redis_context *c, const struct gn_redis_command *const *tables);
 /* Replies to a command that is in no table, and gives the reason if Redis has that command. */
 void gn_redis_refuse(struct gn_resp_writer *reply, struct gn_slice name);
 

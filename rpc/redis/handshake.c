@@ -1,11 +1,8 @@
 /* rpc/redis/handshake.c - the commands with which clients authenticate and inspect the server. */
-#include <stdio.h>
 #include <string.h>
 
 #include "rpc/redis/command.h"
 #include "rpc/redis/pattern.h"
-
-#define REDIS_VERSION "7.0.0" /* Clients choose their commands by this number. */
 
 /* Replies with an error if it returns false. */
 static bool log_in(struct gn_redis_context *c, struct gn_slice user, struct gn_slice password)
@@ -50,7 +47,7 @@ static void describe_server(struct gn_resp_writer *w, int64_t id)
 {
     gn_resp_map(w, 7);
     reply_pair(w, "server", "ghostnet");
-    reply_pair(w, "version", REDIS_VERSION);
+    reply_pair(w, "version", GN_REDIS_VERSION);
     gn_resp_text(w, "proto");
     gn_resp_integer(w, w->is_resp3 ? 3 : 2);
     gn_resp_text(w, "id");
@@ -157,18 +154,6 @@ static void run_config(struct gn_redis_context *c)
             reply_pair(&c->reply, settings[i][0], settings[i][1]);
 }
 
-static void run_info(struct gn_redis_context *c)
-{
-    char text[384];
-    struct gn_redis_batch probe = {.backend = c->backend, .space = &c->login.space};
-    (void)snprintf(text, sizeof text,
-                   "# Server\r\nredis_version:" REDIS_VERSION "\r\nserver_name:%s\r\nredis_mode:standalone\r\n\r\n"
-                   "# Persistence\r\nloading:%d\r\n\r\n# Replication\r\nrole:master\r\n\r\n"
-                   "# Cluster\r\ncluster_enabled:0\r\n",
-                   c->backend->api->name, !gn_redis_batch_require_replica(&probe));
-    gn_resp_text(&c->reply, text);
-}
-
 static void run_echo(struct gn_redis_context *c)
 {
     gn_resp_string(&c->reply, c->args[1]);
@@ -179,7 +164,6 @@ const struct gn_redis_command gn_redis_handshake_commands[] = {
     {"hello", run_hello, 1, 0, GN_REDIS_BEFORE_AUTH},
     {"client", run_client, 2, 0, GN_REDIS_NO_DATABASE},
     {"config", run_config, 2, 0, GN_REDIS_NO_DATABASE},
-    {"info", run_info, 1, 0, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {"echo", run_echo, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {.name = NULL},
 };

@@ -22,10 +22,10 @@ struct matches {
 static void on_key(struct gn_api_call *call, const void *part)
 {
     struct matches *m = call->asker;
-    const struct gn_slice *key = part;
-    if (!gn_redis_pattern_matches(m->pattern, *key))
+    const struct gn_api_kv_entry *entry = part;
+    if (!gn_redis_pattern_matches(m->pattern, entry->key))
         return;
-    gn_resp_string(&m->keys, *key);
+    gn_resp_string(&m->keys, entry->key);
     m->len++;
 }
 
@@ -62,7 +62,7 @@ static void on_page_listed(struct gn_api_call *call, enum gn_err err, const char
     struct gn_api_call *outer = l->call;
     const struct gn_api_kv_entries *page = result;
     for (size_t i = 0; !err && i < page->len; i++)
-        on_key(call, &page->items[i].key);
+        on_key(call, &page->items[i]);
     if (!err && page->more) {
         l->last_len = page->items[page->len - 1U].key.len;
         memcpy(l->last, page->items[page->len - 1U].key.data, l->last_len);

@@ -4,19 +4,20 @@
 #include "rpc/redis/command.h"
 #include "rpc/redis/pattern.h"
 
-/* The names are patterns, and the first matching row applies. */
+/* The names are patterns, and the first matching row applies. CLUSTER and SENTINEL count as unknown, because clients
+ * probe for them. */
 static const struct {
     const char *names, *reason;
 } refusals[] = {
-    {"incr* decr* setnx msetnx getset getdel append setrange setbit bitfield bitop rename* copy watch eval* "
-     "script fcall* function",
-     GN_REDIS_NOT_ATOMIC},
-    {"flushdb flushall", "it would empty the space on every member. Use 'ghostnet kv del --prefix'"},
+    {"eval* script fcall* function", "a space runs no scripts"},
+    {"[gs]etbit bitcount bitfield* bitop bitpos copy dump lcs migrate object randomkey reset restore",
+     "that command is not implemented"},
     {"publish spublish ssubscribe pubsub", "its channels carry only keyspace notifications. Use 'ghostnet publish'"},
-    {"acl bgsave bgrewriteaof cluster debug lastsave monitor move psync replicaof save sentinel shutdown slaveof "
+    {"acl bgsave bgrewriteaof debug failover lastsave monitor move psync replicaof save shutdown slaveof "
      "swapdb sync",
      "the node is managed with the ghostnet program"},
-    {"hget* hset* hm[gs]et hdel hexists hincr* hkeys hlen hscan hvals [lr]push* *pop* *lmove lindex linsert llen lpos "
+    {"hget* hset* hm[gs]et hdel hexists hincr* hkeys hlen hrandfield hscan hstrlen hvals [lr]push* *pop* *lmove lindex "
+     "linsert llen lpos "
      "lrange lrem lset ltrim sadd scard sdiff* sinter* s*member* smove sort* srem sscan sunion* z* x* pf* geo* json.*",
      "a space stores only strings"},
 };
@@ -41,7 +42,7 @@ void gn_redis_refuse(struct gn_resp_writer *reply, struct gn_slice name)
     for (size_t i = 0; i < GN_ARRAY_LEN(refusals); i++) {
         if (!lists_command(refusals[i].names, gn_slice_of(lower, len)))
             continue;
-        gn_resp_error(reply, "ERR ghostnet refuses '%.*s', because %s", GN_RESP_QUOTE(name), refusals[i].reason);
+        gn_resp_error(reply, "NOPERM ghostnet refuses '%.*s', because %s", GN_RESP_QUOTE(name), refusals[i].reason);
         return;
     }
     gn_resp_error(reply, "ERR unknown command '%.*s'. ghostnet supports the commands for strings and expiry",

@@ -31,9 +31,9 @@ bool gn_resp_parse_integer(int64_t *out, struct gn_slice text)
             return false;
         value = value * 10U + (uint64_t)(text.data[i] - '0');
     }
-    if (value > INT64_MAX)
+    if (value > (uint64_t)INT64_MAX + sign)
         return false;
-    *out = sign ? -(int64_t)value : (int64_t)value;
+    *out = sign ? -(int64_t)(value - 1U) - 1 : (int64_t)value;
     return true;
 }
 
@@ -43,10 +43,12 @@ static enum gn_err reject_request(struct gn_resp_request *r, const char *why)
     return GN_E_MALFORMED;
 }
 
-/* Parses a line such as "$12" at the offset r->size, and advances that offset. */
+/* Parses a line such as "$12" at the offset r->size, and advances that offset. As in Redis, an array with a negative
+ * length is empty. */
 static enum gn_err parse_length(struct gn_resp_request *r, uint64_t *out, struct gn_slice input, uint8_t type)
 {
-    const size_t first = r->size + 1U;
+    const bool is_negative = type == '*' && input.len > 1U && input.data[1] == '-';
+    const size_t first = r->size + 1U + is_negative;
     size_t at = first;
     for (*out = 0; at < input.len && at < first + 18U && input.data[at] >= '0' && input.data[at] <= '9'; at++)
         *out = *out * 10U + (uint64_t)(input.data[at] - '0');
@@ -55,6 +57,7 @@ static enum gn_err parse_length(struct gn_resp_request *r, uint64_t *out, struct
     if (input.data[r->size] != type || at == first || memcmp(input.data + at, "\r\n", 2) != 0)
         return reject_request(r, type == '*' ? "expected the length of an array" : "expected the length of a string");
     r->size = at + 2U;
+    *out = is_negative ? 0 : *out;
     return GN_OK;
 }
 
@@ -63,7 +66,7 @@ static enum gn_err parse_array(struct gn_resp_request *r, struct gn_slice input,
     uint64_t count = 0, len = 0;
     enum gn_err err = parse_length(r, &count, input, '*');
     if (!err && count > GN_RESP_ARGS_MAX)
-        return reject_request(r, "expected at most 8192 arguments");
+        return GN_E_LIMIT;
     while (!err && r->len < count && (err = parse_length(r, &len, input, '$')) == GN_OK) {
         if (r->size + len + 2U > input.len)
             return r->size + len + 2U > size_max ? GN_E_LIMIT : GN_E_AGAIN;
@@ -203,6 +206,11 @@ void gn_resp_text(struct gn_resp_writer *w, const char *text)
 void gn_resp_null(struct gn_resp_writer *w)
 {
     gn_resp_raw(w, gn_slice_str(w->is_resp3 ? "_\r\n" : "$-1\r\n"));
+}
+
+void gn_resp_null_array(struct gn_resp_writer *w)
+{
+    gn_resp_raw(w, gn_slice_str(w->is_resp3 ? "_\r\n" : "*-1\r\n"));
 }
 
 void gn_resp_array(struct gn_resp_writer *w, size_t len)

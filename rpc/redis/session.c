@@ -7,6 +7,7 @@
 
 #include "base/os_clock.h"
 #include "rpc/redis/subscriber.h"
+#include "rpc/redis/watched.h"
 
 #define ANONYMOUS_BYTES_MAX 16384U /* The limit on input and on output before authentication. */
 #define GROUP_MAX 512U             /* A group is complete when it has this many writes or commands. */
@@ -16,7 +17,8 @@
 
 struct transaction {
     enum { NO_TRANSACTION, QUEUING, REJECTED } state;
-    bool is_conditional; /* The client has sent WATCH, and may have ignored the refusal. */
+    bool lacks_watch; /* A WATCH has failed, and the client may have ignored the error. */
+    struct gn_redis_watched watched;
     struct gn_buffer requests;
     size_t len;
 };
@@ -38,6 +40,7 @@ struct gn_redis_session {
 };
 
 static const struct gn_redis_command *find_command(struct gn_slice name);
+static void run_command(struct gn_redis_context *c);
 
 static struct gn_redis_session *session_of(struct gn_redis_context *c)
 {
@@ -79,7 +82,7 @@ static bool parse_wait(struct gn_redis_context *c, int64_t *others, int64_t *tim
     if (!gn_redis_parse_integer(c, others, c->args[1]))
         return false;
     if (*others < 0 || *others > WAIT_MEMBERS_MAX)
-        gn_resp_error(&c->reply, "ERR invalid number of replicas: expected 0 to %d other members, got %lld",
+        gn_resp_error(&c->reply, "NOPERM invalid number of replicas: expected 0 to %d other members, got %lld",
                       WAIT_MEMBERS_MAX, (long long)*others);
     else if (!gn_resp_parse_integer(timeout_ms, c->args[2]) || *timeout_ms < 0)
         gn_resp_error(&c->reply, "ERR invalid timeout: expected a whole number of milliseconds, or 0 for one hour");
@@ -95,6 +98,35 @@ static void run_wait(struct gn_redis_context *c)
         return;
     const struct gn_api_kv_count_replicas req = {c->login.space, (uint64_t)others + 1U, (uint64_t)timeout_ms};
     c->backend->ops.kv_count_replicas(c->backend->node, begin_call(session_of(c), GN_REDIS_WAITING), &req);
+}
+
+static void run_flushdb(struct gn_redis_context *c)
+{
+    if (c->len > 2U || (c->len == 2U && !gn_resp_is(c->args[1], "sync") && !gn_resp_is(c->args[1], "async"))) {
+        gn_resp_error(&c->reply, GN_REDIS_SYNTAX_ERROR);
+    } else if (gn_redis_batch_require_replica(&c->batch)) {
+        gn_resp_status(&c->reply, "OK"); /* A failure replaces this reply. */
+        c->backend->ops.kv_clear(c->backend->node, begin_call(session_of(c), GN_REDIS_COMMITTING), &c->login.space);
+    }
+}
+
+static void run_watch(struct gn_redis_context *c)
+{
+    struct transaction *t = &session_of(c)->transaction;
+    if (t->state != NO_TRANSACTION) {
+        gn_resp_error(&c->reply, "ERR WATCH inside MULTI is not allowed");
+        return;
+    }
+    for (size_t i = 1; i < c->len; i++)
+        gn_redis_watched_add(&t->watched, &c->batch, c->args[i]);
+    t->lacks_watch |= c->batch.error[0] != '\0';
+    gn_resp_status(&c->reply, "OK");
+}
+
+static void end_watch(struct transaction *t)
+{
+    gn_redis_watched_clear(&t->watched);
+    t->lacks_watch = false;
 }
 
 static void run_multi(struct gn_redis_context *c)
@@ -142,19 +174,21 @@ static void end_transaction(struct gn_redis_context *c)
     }
     if (discards)
         gn_resp_status(&c->reply, "OK");
-    else if (t->is_conditional)
-        gn_resp_error(&c->reply, "EXECABORT Transaction discarded, because WATCH was refused: " GN_REDIS_NOT_ATOMIC);
+    else if (t->lacks_watch)
+        gn_resp_error(&c->reply, "EXECABORT Transaction discarded, because WATCH was refused");
     else if (t->state == REJECTED)
         gn_resp_error(&c->reply, "EXECABORT Transaction discarded because of previous errors.");
+    else if (gn_redis_watched_has_changed(&t->watched, &c->batch))
+        gn_resp_null_array(&c->reply);
     else
         run_queued_commands(c, t);
     t->state = NO_TRANSACTION;
-    t->is_conditional = false;
+    end_watch(t);
 }
 
 static void run_unwatch(struct gn_redis_context *c)
 {
-    session_of(c)->transaction.is_conditional = false;
+    end_watch(&session_of(c)->transaction);
     gn_resp_status(&c->reply, "OK");
 }
 
@@ -199,7 +233,11 @@ static const struct gn_redis_command session_commands[] = {
     {"multi", run_multi, 1, 1, GN_REDIS_NOT_QUEUED},
     {"exec", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
     {"discard", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
-    {"unwatch", run_unwatch, 1, 1, GN_REDIS_NO_DATABASE},
+    {"watch", run_watch, 2, 0, GN_REDIS_PRIMARY | GN_REDIS_NOT_QUEUED | GN_REDIS_ALL_KEYS},
+    {"unwatch", run_unwatch, 1, 1, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
+    {"flushdb", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES},
+    {"flushall", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES},
+    {"command", run_command, 1, 0, GN_REDIS_NO_DATABASE},
     {"select", run_select, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
@@ -212,11 +250,22 @@ static const struct gn_redis_command session_commands[] = {
 
 /* ---- One command ---- */
 
+static const struct gn_redis_command *const tables[] = {gn_redis_string_commands,
+                                                        gn_redis_update_commands,
+                                                        session_commands,
+                                                        gn_redis_listing_commands,
+                                                        gn_redis_handshake_commands,
+                                                        gn_redis_info_commands,
+                                                        NULL};
+
+static void run_command(struct gn_redis_context *c)
+{
+    gn_redis_describe_commands(c, tables);
+}
+
 static const struct gn_redis_command *find_command(struct gn_slice name)
 {
-    static const struct gn_redis_command *const tables[] = {gn_redis_string_commands, session_commands,
-                                                            gn_redis_listing_commands, gn_redis_handshake_commands};
-    for (size_t i = 0; i < GN_ARRAY_LEN(tables); i++)
+    for (size_t i = 0; tables[i]; i++)
         for (const struct gn_redis_command *command = tables[i]; command->name; command++)
             if (gn_resp_is(name, command->name))
                 return command;
@@ -237,6 +286,8 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
                       "NOAUTH Authentication required. The user name is a space, and the password is an API token");
     } else if (!command) {
         gn_redis_refuse(&c->reply, request->args[0]);
+    } else if ((flags & GN_REDIS_PRIMARY) && !c->backend->is_primary) {
+        gn_resp_error(&c->reply, "NOPERM ghostnet refuses '%s', because " GN_REDIS_NEEDS_PRIMARY, command->name);
     } else if (request->len < command->min || (command->max > 0 && request->len > command->max)) {
         gn_resp_error(&c->reply, GN_REDIS_ARITY_ERROR, command->name);
     } else if ((flags & GN_REDIS_WRITES) && !gn_redis_backend_allows(c->backend, &c->login, true)) {
@@ -246,11 +297,12 @@ static bool admit_command(struct gn_redis_session *s, const struct gn_redis_comm
     } else if ((is_resp2_subscriber(s) || disturbs_watch) && !(flags & GN_REDIS_WHILE_SUBSCRIBED)) {
         gn_resp_error(&c->reply, "ERR '%s' is not allowed while the connection has subscriptions", command->name);
     } else if (s->transaction.state != NO_TRANSACTION && !(flags & (GN_REDIS_BATCHED | GN_REDIS_NOT_QUEUED))) {
-        gn_resp_error(&c->reply, "ERR '%s' is not allowed in a transaction", command->name);
+        gn_resp_error(&c->reply, "NOPERM '%s' is not allowed in a transaction", command->name);
     } else if (command->run == run_select && !gn_resp_is(request->args[1], "0")) {
         gn_resp_error(&c->reply, "ERR DB index is out of range: expected 0. The user name selects the space");
     } else if (s->lacks_database && !(flags & (GN_REDIS_NO_DATABASE | GN_REDIS_BEFORE_AUTH | GN_REDIS_NOT_QUEUED))) {
-        gn_resp_error(&c->reply, "ERR cannot run '%s', because SELECT was refused. Select database 0", command->name);
+        gn_resp_error(&c->reply, "NOPERM cannot run '%s', because SELECT was refused. Select database 0",
+                      command->name);
     } else {
         return true;
     }
@@ -263,7 +315,7 @@ static void record_refusal(struct gn_redis_session *s)
     const struct gn_slice name = s->context.backend->request.args[0];
     struct transaction *t = &s->transaction;
     t->state = t->state == QUEUING ? REJECTED : t->state;
-    t->is_conditional |= gn_resp_is(name, "watch");
+    t->lacks_watch |= gn_resp_is(name, "watch");
     s->lacks_database |= gn_resp_is(name, "select");
 }
 
@@ -274,15 +326,15 @@ static void run_request(struct gn_redis_session *s, const struct gn_redis_comman
         record_refusal(s);
     } else if (t->state == NO_TRANSACTION || (command->flags & GN_REDIS_NOT_QUEUED)) {
         dispatch_request(&s->context, command);
-    } else if (t->is_conditional) { /* After EXECABORT, phpredis would wait for the replies of queued commands. */
-        gn_resp_error(&s->context.reply, "ERR cannot queue '%s', because WATCH was refused", command->name);
-    } else if (t->requests.len + bytes.len <= GN_API_KV_BATCH_BYTES &&
+    } else if (t->lacks_watch) { /* After EXECABORT, phpredis would wait for the replies of queued commands. */
+        gn_resp_error(&s->context.reply, "NOPERM cannot queue '%s', because WATCH was refused", command->name);
+    } else if (t->requests.len + bytes.len <= GN_REDIS_BATCH_BYTES &&
                gn_buffer_append(&t->requests, NULL, bytes.data, bytes.len)) {
         t->len++;
         gn_resp_status(&s->context.reply, "QUEUED");
     } else {
         t->state = REJECTED;
-        gn_resp_error(&s->context.reply, "ERR the transaction is too large: expected at most 4 MiB");
+        gn_resp_error(&s->context.reply, "NOPERM the transaction is too large: expected at most 16 MiB");
     }
 }
 
@@ -300,8 +352,9 @@ static void reject_input(struct gn_redis_session *s, enum gn_err err)
     if (err == GN_E_MALFORMED)
         gn_resp_error(&s->output, "ERR Protocol error: %s", s->context.backend->request.why);
     else if (err == GN_E_LIMIT)
-        gn_resp_error(&s->output, "ERR Protocol error: expected a command of at most %zu bytes%s", request_size_max(s),
-                      s->context.login.is_authenticated ? "" : " before authentication");
+        gn_resp_error(&s->output, "NOPERM Protocol error: expected a command of at most %zu bytes%s",
+                      request_size_max(s),
+                      s->context.login.is_authenticated ? " and 65536 arguments" : " before authentication");
 }
 
 /* Runs the next command as a part of the group. Returns true if another command may follow. */
@@ -328,7 +381,7 @@ static bool extend_group(struct gn_redis_session *s)
     if (request->len > 0)
         run_request(s, command, gn_slice_of(next, request->size));
     return is_batched && s->repeats == 0 && c->batch.len > 0 && c->batch.len < GROUP_MAX && !c->batch.error[0] &&
-           s->group_len < GROUP_MAX && c->batch.bytes + c->reply.bytes.len < GROUP_BYTES;
+           s->group_len < GROUP_MAX && c->batch.bytes + c->batch.work + c->reply.bytes.len < GROUP_BYTES;
 }
 
 static void start_group(struct gn_redis_session *s)
@@ -473,8 +526,9 @@ void gn_redis_session_break_deadlock(struct gn_redis_session *s)
         return;
     s->context.backend->api->redis.refused++;
     s->is_ending = true;
-    gn_resp_error(&s->output, "ERR the pipeline is too large: expected at most 15 MiB of unread replies. This command "
-                              "and the later commands were not run");
+    gn_resp_error(&s->output,
+                  "NOPERM the pipeline is too large: expected at most 15 MiB of unread replies. This command "
+                  "and the later commands were not run");
 }
 
 struct gn_redis_session *gn_redis_session_new(struct gn_redis_backend *backend, void (*wake)(void *owner), void *owner)
@@ -498,6 +552,7 @@ void gn_redis_session_free(struct gn_redis_session *s)
     gn_redis_batch_fini(&s->context.batch);
     gn_buffer_fini(&s->context.reply.bytes, NULL);
     gn_buffer_fini(&s->transaction.requests, NULL);
+    gn_redis_watched_clear(&s->transaction.watched);
     gn_buffer_fini(&s->output.bytes, NULL);
     gn_buffer_fini(&s->input, NULL);
     gn_alloc_free(NULL, s);

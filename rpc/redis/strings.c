@@ -3,8 +3,48 @@
 #include "rpc/redis/command.h"
 
 #define PAST 1U /* Represents any expiry time that has already passed. */
-#define READ GN_REDIS_BATCHED
-#define WRITE (GN_REDIS_BATCHED | GN_REDIS_WRITES)
+#define READ (GN_REDIS_BATCHED | GN_REDIS_ONE_KEY)
+#define WRITE (READ | GN_REDIS_WRITES)
+
+enum option {
+    NX = 1U << 0U,
+    XX = 1U << 1U,
+    GT = 1U << 2U,
+    LT = 1U << 3U,
+    GET = 1U << 4U,
+    KEEPTTL = 1U << 5U,
+    PERSIST = 1U << 6U,
+    EX = 1U << 7U,
+    PX = 1U << 8U,
+    EXAT = 1U << 9U,
+    PXAT = 1U << 10U,
+    CONDITIONS = NX | XX | GT | LT | GET, /* These options require the primary mode. */
+    TIMES = EX | PX | EXAT | PXAT,        /* A number follows these options. */
+};
+
+struct options {
+    unsigned given; /* Bits of enum option. */
+    gn_wall_s expires;
+};
+
+/* Returns 0 if the word is not an option. */
+static unsigned find_option(struct gn_slice word)
+{
+    static const struct {
+        const char *name;
+        enum option option;
+    } names[] = {{"ex", EX},   {"px", PX},     {"nx", NX},     {"xx", XX},           {"gt", GT},          {"lt", LT},
+                 {"get", GET}, {"exat", EXAT}, {"pxat", PXAT}, {"keepttl", KEEPTTL}, {"persist", PERSIST}};
+    for (size_t i = 0; i < GN_ARRAY_LEN(names); i++)
+        if (gn_resp_is(word, names[i].name))
+            return names[i].option;
+    return 0;
+}
+
+static bool has_several(unsigned options)
+{
+    return (options & (options - 1U)) != 0;
+}
 
 /* ---- Arguments. These functions reply with an error if they return false. ---- */
 
@@ -21,49 +61,76 @@ static bool parse_expiry(struct gn_redis_context *c, gn_wall_s *out, struct gn_s
 {
     const int64_t now_ms = (int64_t)gn_os_clock_wall_ms(), unit = flags & GN_REDIS_MILLISECONDS ? 1 : 1000;
     const int64_t base = flags & GN_REDIS_ABSOLUTE ? 0 : now_ms, last = now_ms + (int64_t)GN_API_KV_TTL_MAX_S * 1000;
-    int64_t number = 0;
+    int64_t number = 0, ms = 0;
     if (!gn_redis_parse_integer(c, &number, text))
         return false;
-    if (number < min || number > (last - base) / unit) {
-        gn_resp_error(&c->reply, "ERR invalid expire time in '%s' command%s", c->command->name,
-                      number < min ? "" : ": expected at most 100 years");
+    if (number < min || __builtin_mul_overflow(number, unit, &ms) || ms > INT64_MAX - base) {
+        gn_resp_error(&c->reply, "ERR invalid expire time in '%s' command", c->command->name);
         return false;
     }
-    const int64_t at_ms = number > 0 ? base + number * unit : 0;
-    *out = at_ms <= now_ms ? PAST : (gn_wall_s)(at_ms + 999) / 1000U;
+    if (base + ms > last) {
+        gn_resp_error(&c->reply, "NOPERM invalid expire time in '%s' command: expected at most 100 years",
+                      c->command->name);
+        return false;
+    }
+    *out = base + ms <= now_ms ? PAST : (gn_wall_s)(base + ms + 999) / 1000U;
     return true;
 }
 
-static bool reject_options(struct gn_redis_context *c, size_t first)
+static bool admit_option(struct gn_redis_context *c, unsigned option, struct gn_slice word)
 {
-    static const char *const conditions[] = {"nx", "xx", "gt", "lt", "get", "ifeq"};
+    const char *reason = NULL;
+    if ((option & CONDITIONS) && !c->backend->is_primary)
+        reason = GN_REDIS_NEEDS_PRIMARY;
+    else if (!option && gn_resp_is(word, "ifeq"))
+        reason = "that option is not implemented. Use WATCH";
+    if (reason)
+        gn_resp_error(&c->reply, "NOPERM ghostnet refuses '%s' with '%.*s', because %s", c->command->name,
+                      GN_RESP_QUOTE(word), reason);
+    return !reason;
+}
+
+/* Parses the options of SET or GETEX, which start at the word `first`. */
+static bool parse_options(struct gn_redis_context *c, struct options *out, size_t first, unsigned allowed)
+{
+    size_t time_at = 0;
     for (size_t i = first; i < c->len; i++) {
-        for (size_t k = 0; k < GN_ARRAY_LEN(conditions); k++) {
-            if (!gn_resp_is(c->args[i], conditions[k]))
-                continue;
-            gn_resp_error(&c->reply, "ERR ghostnet refuses '%s' with '%s', because " GN_REDIS_NOT_ATOMIC,
-                          c->command->name, conditions[k]);
+        const unsigned option = find_option(c->args[i]) & allowed;
+        if (!admit_option(c, option, c->args[i]))
+            return false;
+        out->given |= option;
+        if (option & TIMES)
+            time_at = ++i;
+        if (!option || i == c->len || has_several(out->given & (NX | XX)) ||
+            has_several(out->given & (TIMES | KEEPTTL | PERSIST))) {
+            gn_resp_error(&c->reply, GN_REDIS_SYNTAX_ERROR);
             return false;
         }
     }
-    gn_resp_error(&c->reply, GN_REDIS_SYNTAX_ERROR);
-    return false;
+    if (time_at == 0)
+        return true;
+    const unsigned flags =
+        (out->given & (PX | PXAT) ? GN_REDIS_MILLISECONDS : 0U) | (out->given & (EXAT | PXAT) ? GN_REDIS_ABSOLUTE : 0U);
+    return parse_expiry(c, &out->expires, c->args[time_at], flags, 1);
 }
 
-/* Parses the words from `first` on, which are absent or an option such as "EX 10". */
-static bool parse_expiry_option(struct gn_redis_context *c, gn_wall_s *out, size_t first)
+/* Parses the time and the conditions of EXPIRE. */
+static bool parse_expire_arguments(struct gn_redis_context *c, struct options *out)
 {
-    static const struct {
-        const char *name;
-        unsigned flags;
-    } options[] = {{"ex", 0},
-                   {"px", GN_REDIS_MILLISECONDS},
-                   {"exat", GN_REDIS_ABSOLUTE},
-                   {"pxat", GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS}};
-    for (size_t i = 0; c->len == first + 2U && i < GN_ARRAY_LEN(options); i++)
-        if (gn_resp_is(c->args[first], options[i].name))
-            return parse_expiry(c, out, c->args[first + 1U], options[i].flags, 1);
-    return c->len == first || reject_options(c, first);
+    for (size_t i = 3; i < c->len; i++) {
+        const unsigned option = find_option(c->args[i]) & (NX | XX | GT | LT);
+        if (!option)
+            gn_resp_error(&c->reply, "ERR Unsupported option %.*s", GN_RESP_QUOTE(c->args[i]));
+        if (!option || !admit_option(c, option, c->args[i]))
+            return false;
+        out->given |= option;
+    }
+    if (has_several(out->given & NX ? out->given : out->given & (GT | LT))) {
+        gn_resp_error(&c->reply, "ERR %s options at the same time are not compatible",
+                      out->given & NX ? "NX and XX, GT or LT" : "GT and LT");
+        return false;
+    }
+    return parse_expiry(c, &out->expires, c->args[2], c->command->flags, INT64_MIN);
 }
 
 /* ---- Reading ---- */
@@ -143,93 +210,127 @@ static void run_ttl(struct gn_redis_context *c)
 
 /* ---- Writing ---- */
 
-/* Deletes the key if `expires` is PAST. Returns the key's earlier state. */
-static struct gn_redis_value change_expiry(struct gn_redis_context *c, size_t arg, gn_wall_s expires)
-{
-    const struct gn_redis_value old = read_key(c, arg);
-    if (old.exists && expires == PAST)
-        gn_redis_batch_delete(&c->batch, c->args[arg]);
-    else if (old.exists && expires != old.expires)
-        gn_redis_batch_renew(&c->batch, c->args[arg], &old, expires);
-    return old;
-}
-
-static void set_key(struct gn_redis_context *c, struct gn_slice value, gn_wall_s expires)
+/* Deletes the command's key if `expires` is PAST. */
+static void change_expiry(struct gn_redis_context *c, const struct gn_redis_value *old, gn_wall_s expires)
 {
     if (expires == PAST)
-        (void)change_expiry(c, 1, PAST);
+        gn_redis_batch_delete(&c->batch, c->args[1]);
+    else if (old->exists && expires != old->expires)
+        gn_redis_batch_renew(&c->batch, c->args[1], old, expires);
+}
+
+static void set_key(struct gn_redis_context *c, struct gn_slice value, struct options o)
+{
+    const bool reads = (o.given & (CONDITIONS | KEEPTTL)) || o.expires == PAST;
+    const struct gn_redis_value old = reads ? read_key(c, 1) : (struct gn_redis_value){0};
+    const bool applies = !(o.given & (old.exists ? NX : XX));
+    if (o.given & GET)
+        reply_value(c, old);
+    else if (applies)
+        gn_resp_status(&c->reply, "OK");
     else
-        gn_redis_batch_put(&c->batch, c->args[1], value, expires);
-    gn_resp_status(&c->reply, "OK");
+        gn_resp_null(&c->reply);
+    if (applies && o.expires == PAST)
+        gn_redis_batch_delete(&c->batch, c->args[1]);
+    else if (applies)
+        gn_redis_batch_put(&c->batch, c->args[1], value, o.given & KEEPTTL ? old.expires : o.expires);
 }
 
 static void run_set(struct gn_redis_context *c)
 {
-    gn_wall_s expires = 0;
-    if (c->len == 4U && gn_resp_is(c->args[3], "keepttl"))
-        set_key(c, c->args[2], read_key(c, 1).expires);
-    else if (parse_expiry_option(c, &expires, 3))
-        set_key(c, c->args[2], expires);
+    struct options o = {0};
+    if (parse_options(c, &o, 3, NX | XX | GET | KEEPTTL | TIMES))
+        set_key(c, c->args[2], o);
 }
 
 static void run_setex(struct gn_redis_context *c)
 {
-    gn_wall_s expires = 0;
-    if (parse_expiry(c, &expires, c->args[2], c->command->flags, 1))
-        set_key(c, c->args[3], expires);
+    struct options o = {0};
+    if (parse_expiry(c, &o.expires, c->args[2], c->command->flags, 1))
+        set_key(c, c->args[3], o);
 }
 
-static void run_mset(struct gn_redis_context *c)
+static void run_getset(struct gn_redis_context *c)
 {
+    set_key(c, c->args[2], (struct options){.given = GET});
+}
+
+/* Runs MSET, MSETNX or SETNX. */
+static void set_pairs(struct gn_redis_context *c)
+{
+    const bool is_conditional = (c->command->flags & GN_REDIS_IF_ABSENT) != 0;
+    bool applies = true;
     if (c->len % 2U == 0) {
-        gn_resp_error(&c->reply, GN_REDIS_ARITY_ERROR, "mset");
+        gn_resp_error(&c->reply, GN_REDIS_ARITY_ERROR, c->command->name);
         return;
     }
-    for (size_t i = 1; i < c->len; i += 2U)
+    for (size_t i = 1; i < c->len && applies && is_conditional; i += 2U)
+        applies = !read_key(c, i).exists;
+    for (size_t i = 1; i < c->len && applies; i += 2U)
         gn_redis_batch_put(&c->batch, c->args[i], c->args[i + 1U], 0);
-    gn_resp_status(&c->reply, "OK");
+    if (is_conditional)
+        gn_resp_integer(&c->reply, applies);
+    else
+        gn_resp_status(&c->reply, "OK");
 }
 
 static void run_del(struct gn_redis_context *c)
 {
     int64_t count = 0;
-    for (size_t i = 1; i < c->len; i++)
-        count += change_expiry(c, i, PAST).exists;
+    for (size_t i = 1; i < c->len; i++) {
+        count += read_key(c, i).exists;
+        gn_redis_batch_delete(&c->batch, c->args[i]);
+    }
     gn_resp_integer(&c->reply, count);
+}
+
+static void run_getdel(struct gn_redis_context *c)
+{
+    run_get(c);
+    gn_redis_batch_delete(&c->batch, c->args[1]);
 }
 
 static void run_expire(struct gn_redis_context *c)
 {
-    gn_wall_s expires = 0;
-    if (c->len > 3U)
-        (void)reject_options(c, 3);
-    else if (parse_expiry(c, &expires, c->args[2], c->command->flags, INT64_MIN))
-        gn_resp_integer(&c->reply, change_expiry(c, 1, expires).exists);
+    struct options o = {0};
+    if (!parse_expire_arguments(c, &o))
+        return;
+    const struct gn_redis_value old = read_key(c, 1);
+    const gn_wall_s current = old.expires ? old.expires : UINT64_MAX;
+    const unsigned met = (old.expires ? XX : NX) | (o.expires > current ? GT : 0U) | (o.expires < current ? LT : 0U);
+    const bool applies = !o.given || (old.exists && !(o.given & ~met));
+    gn_resp_integer(&c->reply, applies && old.exists);
+    if (applies)
+        change_expiry(c, &old, o.expires);
 }
 
 static void run_persist(struct gn_redis_context *c)
 {
-    gn_resp_integer(&c->reply, change_expiry(c, 1, 0).expires != 0);
+    const struct gn_redis_value old = read_key(c, 1);
+    gn_resp_integer(&c->reply, old.expires != 0);
+    change_expiry(c, &old, 0);
 }
 
 static void run_getex(struct gn_redis_context *c)
 {
-    gn_wall_s expires = 0;
-    if (c->len == 2U)
-        run_get(c);
-    else if ((c->len == 3U && gn_resp_is(c->args[2], "persist")) || parse_expiry_option(c, &expires, 2))
-        reply_value(c, change_expiry(c, 1, expires));
+    struct options o = {0};
+    if (!parse_options(c, &o, 2, PERSIST | TIMES))
+        return;
+    const struct gn_redis_value old = read_key(c, 1);
+    reply_value(c, old);
+    if (o.given)
+        change_expiry(c, &old, o.expires);
 }
 
 const struct gn_redis_command gn_redis_string_commands[] = {
     {"get", run_get, 2, 2, READ},
     {"set", run_set, 3, 0, WRITE},
-    {"mget", run_mget, 2, 0, READ},
-    {"mset", run_mset, 3, 0, WRITE},
-    {"del", run_del, 2, 0, WRITE},
-    {"unlink", run_del, 2, 0, WRITE},
-    {"exists", run_exists, 2, 0, READ},
-    {"touch", run_exists, 2, 0, READ},
+    {"mget", run_mget, 2, 0, READ | GN_REDIS_ALL_KEYS},
+    {"mset", set_pairs, 3, 0, WRITE | GN_REDIS_PAIRS},
+    {"del", run_del, 2, 0, WRITE | GN_REDIS_ALL_KEYS},
+    {"unlink", run_del, 2, 0, WRITE | GN_REDIS_ALL_KEYS},
+    {"exists", run_exists, 2, 0, READ | GN_REDIS_ALL_KEYS},
+    {"touch", run_exists, 2, 0, READ | GN_REDIS_ALL_KEYS},
     {"strlen", run_strlen, 2, 2, READ},
     {"getrange", run_getrange, 4, 4, READ},
     {"type", run_type, 2, 2, READ},
@@ -245,5 +346,10 @@ const struct gn_redis_command gn_redis_string_commands[] = {
     {"pttl", run_ttl, 2, 2, READ | GN_REDIS_MILLISECONDS},
     {"expiretime", run_ttl, 2, 2, READ | GN_REDIS_ABSOLUTE},
     {"pexpiretime", run_ttl, 2, 2, READ | GN_REDIS_ABSOLUTE | GN_REDIS_MILLISECONDS},
+    {"substr", run_getrange, 4, 4, READ},
+    {"setnx", set_pairs, 3, 3, WRITE | GN_REDIS_PRIMARY | GN_REDIS_IF_ABSENT},
+    {"msetnx", set_pairs, 3, 0, WRITE | GN_REDIS_PRIMARY | GN_REDIS_IF_ABSENT | GN_REDIS_PAIRS},
+    {"getset", run_getset, 3, 3, WRITE | GN_REDIS_PRIMARY},
+    {"getdel", run_getdel, 2, 2, WRITE | GN_REDIS_PRIMARY},
     {.name = NULL},
 };

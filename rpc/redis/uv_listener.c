@@ -274,13 +274,13 @@ static void close_socket(struct gn_redis_listener *l)
 }
 
 enum gn_err gn_redis_listener_new(struct gn_redis_listener **out, struct gn_rpc_server *api, const char *address,
-                                  const char *default_space)
+                                  const char *default_space, bool is_primary)
 {
     struct gn_redis_listener *l = gn_alloc_zeroed(NULL, 1, sizeof *l);
     *out = NULL;
     if (!l)
         return GN_E_NO_MEMORY;
-    gn_redis_backend_init(&l->backend, api, default_space);
+    gn_redis_backend_init(&l->backend, api, default_space, is_primary);
     enum gn_err err = open_socket(l, address);
     if (!err && uv_poll_init(api->config.loop, &l->poll, l->fd) != 0) {
         close_socket(l);

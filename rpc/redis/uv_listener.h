@@ -13,7 +13,7 @@ struct gn_redis_listener;
 /* Listens on `address`, which is HOST:PORT or an absolute path. Borrows `api`. `default_space` may be empty. Returns
  * GN_E_NO_MEMORY, or an error of transport/http/uv_http_socket.h. */
 GN_MUST_CHECK enum gn_err gn_redis_listener_new(struct gn_redis_listener **out, struct gn_rpc_server *api,
-                                                const char *address, const char *default_space);
+                                                const char *address, const char *default_space, bool is_primary);
 /* Returns the path, or the address with the actual port. */
 const char *gn_redis_listener_address(const struct gn_redis_listener *l);
 /* Stops accepting, and closes each connection after its pending commit. `l` may be NULL or already closed. */

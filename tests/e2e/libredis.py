@@ -31,8 +31,10 @@ class Client:
         line = self.input.readline().decode()
         check(line.endswith("\r\n"), f"the connection was closed after {line!r}")
         kind, text = line[0], line[1:-2]
+        if kind in "$*" and text == "-1":
+            return None
         if kind == "$":
-            return None if text == "-1" else self.input.read(int(text) + 2)[:-2]
+            return self.input.read(int(text) + 2)[:-2]
         if kind in "*%>":
             items = [self.read() for _ in range(int(text) * (2 if kind == "%" else 1))]
             return items if kind == "*" else (kind, items)
@@ -69,10 +71,10 @@ def token_of(node: Any) -> str:
     return pathlib.Path(node.dir, "api.token").read_text().strip()
 
 
-def serve(swarm: Any, address: str = "127.0.0.1:0", sealed: bool = False) -> Any:
+def serve(swarm: Any, address: str = "127.0.0.1:0", mode: str = "shared", **space: bool) -> Any:
     """Starts a node whose default space is named "app"."""
-    node = swarm.start(1, ["--redis", address, "--redis-space", "app"])[0]
-    node.space = node.json("POST", "/v1/spaces", {"name": "app", "sealed": sealed})["id"]
+    node = swarm.start(1, ["--redis", address, "--redis-space", "app", "--redis-mode", mode])[0]
+    node.space = node.json("POST", "/v1/spaces", {"name": "app", **space})["id"]
     return node
 
 

@@ -27,11 +27,17 @@ def random_command(rng: random.Random) -> list[Any]:
         return rng.choice(["k1", "k2", "k3", "a*b", "a b", "ü/x"])
 
     def value() -> bytes:
-        return rng.choice([b"", b"\r\n", rng.randbytes(rng.randrange(12)), rng.randbytes(3000)])
+        return rng.choice([b"", b"\r\n", rng.randbytes(rng.randrange(12)), rng.randbytes(3000), number(), number()])
+
+    def number() -> bytes:
+        return str(rng.choice([rng.randrange(-99, 99)] * 6 + [2 ** 63 - 1, -2 ** 63, 2 ** 63, "1.5", "-2e3", " 1", "inf", "-0"])).encode()
+
+    def options(*names: str) -> list[str]:
+        return rng.choices(names, k=rng.choice([1, 1, 2, 3]))
 
     def time(unit: str) -> Any:
         valid = (rng.randrange(1, 9) * 1000 + FUTURE * unit.endswith("AT")) * (1000 if unit[0] == "P" else 1)
-        return rng.choice([valid] * 8 + [0, -5, "x", "01", 7 if unit.endswith("AT") else valid])
+        return rng.choice([valid] * 8 + [0, -5, -2 ** 63, "x", "01", 7 if unit.endswith("AT") else valid])
 
     unit, expire = rng.choice(["EX", "PX", "EXAT", "PXAT"]), rng.choice(["EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"])
     keys = [key() for _ in range(rng.randrange(4))]
@@ -42,6 +48,11 @@ def random_command(rng: random.Random) -> list[Any]:
         [rng.choice(["DEL", "UNLINK"]), *keys], [rng.choice(["MGET", "EXISTS", "TOUCH"]), *keys],
         [rng.choice(["GET", "STRLEN", "TYPE", "PERSIST"]), key()], [rng.choice(["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"]), key()],
         ["GETEX", key(), *rng.choice([[], ["PERSIST"], ["EX", 5000], ["EXAT", FUTURE], ["PXAT", 7]])],
+        ["SET", key(), value(), *options("NX", "XX", "GET", "KEEPTTL"), *rng.choice([[], [unit, time(unit)]])],
+        ["EXPIREAT", key(), rng.choice([time("AT"), FUTURE]), *options("NX", "XX", "GT", "LT", "GET")],
+        [rng.choice(["INCR", "DECR", "GETDEL"]), key()], [rng.choice(["INCRBY", "DECRBY", "INCRBYFLOAT"]), key(), number()],
+        [rng.choice(["SETNX", "GETSET", "APPEND"]), key(), value()], ["SETRANGE", key(), rng.randrange(-1, 20), value()],
+        [rng.choice(["RENAME", "RENAMENX"]), key(), key()], ["MSETNX", *(word for k in keys for word in (k, value()))],
         ["GETRANGE", key(), rng.randrange(-14, 14), rng.randrange(-14, 14)], rng.choice([["PING"], ["ECHO", value()], ["SELECT", 0]])])
 
 
@@ -60,7 +71,10 @@ def compare_sequence(seed: int, clients: list[Client]) -> None:
     for _ in range(60):
         commands = sent = [random_command(rng) for _ in range(rng.choice([1, 3, 20]))]
         if rng.random() < 0.3:
-            sent = [["MULTI"], *commands, rng.choice([["EXEC"]] * 4 + [["DISCARD"]])]
+            watch = [["WATCH", "k1", "k2"], rng.choice([["SETNX", "k1", 1], ["INCR", "k2"], ["SET", "k3", 1], ["UNWATCH"]])]
+            sent = [*rng.choice([[], watch]), ["MULTI"], *commands, rng.choice([["EXEC"]] * 4 + [["DISCARD"]])]
+        elif rng.random() < 0.1:
+            sent.append(["FLUSHDB"])
         ours, theirs = (client.pipeline(*sent) for client in clients)
         rows = list(zip(sent, ours, theirs))
         if sent[-1] == ["EXEC"] and isinstance(theirs[-1], list):
@@ -77,7 +91,7 @@ def random_commands_get_the_replies_of_a_real_redis() -> str:
         return NO_TOOLS
     seeds = int(os.environ.get("GN_SEEDS", "4"))
     with Swarm() as swarm, real_redis(swarm.dir):
-        node = serve(swarm, f"{swarm.dir}/ghostnet.sock", sealed=True)
+        node = serve(swarm, f"{swarm.dir}/ghostnet.sock", "primary", sealed=True)
         clients = [Client(node.redis, token_of(node)), Client(f"{swarm.dir}/redis.sock")]
         for seed in range(seeds):
             compare_sequence(seed, clients)
@@ -212,8 +226,11 @@ def bad_commands_fail_alone_and_give_the_reason() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
         client = Client(node.redis, token_of(node))
-        for command in "INCR n", "SET n 1 PX 900 NX", "GETDEL n", "WATCH n", "EVAL return 0", "EXPIRE n 5 GT":
-            client.refuses(command, "write concurrently")
+        for command in "INCR n", "SET n 1 PX 900 NX", "GETDEL n", "WATCH n", "FLUSHDB", "EXPIRE n 5 GT":
+            client.refuses(command, "--redis-mode primary")
+        for command in "INCR n", "SET n 1 NX", "EVAL return 0", "HSET n a 1", "GETBIT n 1", "SETEX n 9999999999 1", ["SET", "n", b"v" * 65537]:
+            client.refuses(command, "NOPERM ")
+        client.refuses("CLUSTER NODES", "ERR unknown command")
         client.expect("UNWATCH", OK)
         client.refuses("HSET n a 1", "only strings")
         client.refuses("SUBSCRIBE chat", "invalid channel")
@@ -281,7 +298,7 @@ def a_pipeline_that_is_too_large_gets_an_error() -> None:
         node = serve(swarm, f"{swarm.dir}/ghostnet.sock")
         client = Client(node.redis, token_of(node))
         client.socket.sendall(encode(["ECHO", b"v" * 60000]) * 500)
-        check(b"-ERR the pipeline is too large" in client.input.read()[-200:], "the last reply is not the error")
+        check(b"-NOPERM the pipeline is too large" in client.input.read()[-200:], "the last reply is not the error")
         swarm.drain()
 
 
@@ -321,12 +338,13 @@ def a_member_with_a_fast_clock_does_not_report_live_keys_as_missing() -> str:
     with Swarm(LISTEN) as swarm:
         (a, b, _), space = make_team(swarm, ["write", "write"])
         check(Client(a.redis, space, token_of(a)).pipeline("SET session 1 EX 190", "WAIT 2 0") == [OK, 2], "the write was not confirmed")
-        for offset, command in ("+200", "DEL session"), ("+3600", "GET session"):
+        for offset in "+200", "+3600":
             b.stop()
             b.env = {**os.environ, "LD_PRELOAD": str(library), "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
             b.start().wait_ready()
             client = Client(b.redis, space, token_of(b))
-            wait_for(f"the refusal of {command}", lambda: "clock" in str(client.call(command)), 60)
+            wait_for("the refusal", lambda: "clock" in str(client.call("GET session")), 60)
+            client.refuses("DEL session", "clock")
     return ""
 
 
@@ -354,7 +372,7 @@ def a_longer_expiry_that_loses_against_the_same_value_is_a_conflict() -> None:
 
 
 @extended
-def a_renewal_restores_a_key_that_had_expired_before_its_deletion() -> None:
+def a_deletion_of_an_expired_key_wins_against_a_renewal() -> None:
     def delete(node: Any) -> None:
         client = Client(node.redis, space, token_of(node))
         wait_for("the expiry", lambda: client.call("GET late") is None, 30)
@@ -366,7 +384,7 @@ def a_renewal_restores_a_key_that_had_expired_before_its_deletion() -> None:
         check(writer.pipeline("SET late 1 EX 8", "WAIT 1 0") == [OK, 1], "the write was not confirmed")
         write_apart([a, b], (a, lambda node: writer.expect(["EXPIREAT", "late", FUTURE], 1)), (b, delete))
         restart([a, b], space)
-        Client(b.redis, space, token_of(b)).expect("GET late", b"1")
+        Client(b.redis, space, token_of(b)).expect("GET late", None)
 
 
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
@@ -392,11 +410,12 @@ def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
         writer.socket.sendall(encode("WAIT 5 0"))
         b.kill()
         a.stop()
-        write_apart([a, b], (a, lambda node: connect(node).pipeline("DEL logout", "SET changed 2")),
-                    (b, lambda node: [connect(node).expect(["EXPIREAT", key, FUTURE], 1) for key in ("logout", "changed", "renewed")]))
+        write_apart([a, b], (a, lambda node: connect(node).pipeline("DEL logout", "SET changed 2", "SET unseen 1")),
+                    (b, lambda node: [connect(node).expect(["EXPIREAT", key, FUTURE], 1) for key in ("logout", "changed", "renewed")]),
+                    (b, lambda node: connect(node).expect(["DEL", "unseen", "", b"\xff", "k" * 256], 0)))
         restart([a, b], space)
         for node in a, b:
-            connect(node).expect("MGET logout changed renewed", [None, b"2", b"1"])
+            connect(node).expect("MGET logout changed renewed unseen", [None, b"2", b"1", None])
             connect(node).expect("EXPIRETIME renewed", FUTURE)
         writer = connect(a)
         check(writer.pipeline("SET last 1", "WAIT 1 0") == [OK, 1], "the last write was not confirmed")
@@ -442,7 +461,7 @@ if __name__ == "__main__":
          listings_continue_after_many_deleted_keys,
          a_member_with_a_slow_clock_serves_reads_and_refuses_short_expiries,
          a_renewal_that_loses_against_older_renewals_is_a_conflict,
-         a_renewal_restores_a_key_that_had_expired_before_its_deletion,
+         a_deletion_of_an_expired_key_wins_against_a_renewal,
          a_longer_expiry_that_loses_against_the_same_value_is_a_conflict,
          a_member_with_a_fast_clock_does_not_report_live_keys_as_missing,
          a_full_replica_serves_reads_and_catches_up_after_deletions,

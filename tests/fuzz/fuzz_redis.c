@@ -32,8 +32,8 @@ static bool name_find(void *self, struct gn_api_name *out, struct gn_slice name)
 
 static struct gn_api_replica_state replica_state(void *self, const struct gn_id *space)
 {
-    return (struct gn_api_replica_state){.is_member = space->b[0] == 1,
-                                         .incomplete = ((struct rig *)self)->calls > 100};
+    return (struct gn_api_replica_state){
+        .is_member = space->b[0] == 1, .key_max = 255, .incomplete = ((struct rig *)self)->calls > 100};
 }
 
 static void kv_get(void *self, struct gn_api_call *call, const struct gn_api_kv_key *req)
@@ -55,8 +55,7 @@ static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv
 
 static void kv_scan(void *self, struct gn_api_call *call, const struct gn_api_kv_scan *req)
 {
-    const struct gn_slice key = gn_slice_str("abc");
-    gn_api_part(call, &key);
+    gn_api_part(call, &(struct gn_api_kv_entry){.key = gn_slice_str("abc")});
     if (!fails(self, call))
         gn_api_done(call, &req->cursor);
 }
@@ -94,6 +93,18 @@ static void kv_count_replicas(void *self, struct gn_api_call *call, const struct
     defer(self, &((struct rig *)self)->pending, call);
 }
 
+static void kv_clear(void *self, struct gn_api_call *call, const struct gn_id *space)
+{
+    GN_CHECK(space->b[0] == 1);
+    defer(self, &((struct rig *)self)->pending, call);
+}
+
+static enum gn_err kv_revision(void *self, uint64_t *out, const struct gn_api_kv_key *key)
+{
+    *out = key->key.data[0] % 2U ? ((struct rig *)self)->calls : 0;
+    return key->key.len > 3U ? GN_E_IO : GN_OK;
+}
+
 static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_kv_watch *req)
 {
     GN_CHECK(req->space.b[0] == 1);
@@ -116,7 +127,7 @@ static void check_replies(struct gn_slice output)
                  gn_resp_parse_integer(&number, gn_slice_of(line + 1, (size_t)(end - line) - 2U)));
         at += (size_t)(end - line) + 1U + (*line == '$' && number >= 0 ? (size_t)number + 2U : 0);
         GN_CHECK(at <= output.len);
-        missing += (strchr("*>", *line) ? number : *line == '%' ? 2 * number : 0) - (missing > 0);
+        missing += (strchr("*>", *line) && number > 0 ? number : *line == '%' ? 2 * number : 0) - (missing > 0);
     }
     GN_CHECK(missing == 0);
 }
@@ -142,6 +153,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const struct gn_api_ops ops = {.name_find = name_find,
                                           .replica_state = replica_state,
                                           .kv_get = kv_get,
+                                          .kv_clear = kv_clear,
+                                          .kv_revision = kv_revision,
                                           .kv_list = kv_list,
                                           .kv_scan = kv_scan,
                                           .kv_timed_batch = kv_timed_batch,
@@ -155,7 +168,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct rig r = {.failure_period = 1U + (data[0] >> 4U)};
     struct gn_rpc_server api = {.config = {.services = services, .node = &r}};
     gn_auth_secret(&api.secret, gn_slice_str("t"));
-    gn_redis_backend_init(&backend, &api, "app");
+    gn_redis_backend_init(&backend, &api, "app", size % 4U != 0);
     r.session = gn_redis_session_new(&backend, on_wake, &r);
     GN_CHECK(r.session != NULL);
     for (size_t at = 1; at < size; at += chunk) {

@@ -1,0 +1,156 @@
+"""In primary mode, conditional Redis commands are atomic on one member, and web frameworks work without changes."""
+import contextlib
+import pathlib
+import re
+import subprocess
+import time
+
+from kv_conflicts import losers, make_team, restart, write_apart
+from libredis import OK, Client, encode, serve, token_of
+from libswarm import PATIENCE, Swarm, check, extended, main, wait_for
+
+PRIMARY = ["--redis", "127.0.0.1:0", "--redis-mode", "primary"]
+
+
+def fifty_clients_lose_no_increment_across_a_crash():
+    with Swarm() as swarm:
+        node = serve(swarm, mode="primary")
+        count = 0
+        for _ in range(2):
+            clients = [Client(node.redis, token_of(node)) for _ in range(50)]
+            for client in clients:
+                client.socket.sendall(encode("INCR n") * 4)
+            numbers = sorted(client.read() for client in clients for _ in range(4))
+            check(numbers == list(range(count + 1, count + 201)), f"the replies after {count}: {numbers}")
+            for client in clients:
+                client.socket.sendall(encode("INCR n"))
+            numbers.append(clients.pop(0).read())
+            node.kill()
+            for client in clients:
+                with contextlib.suppress(ConnectionResetError):
+                    numbers += map(int, re.findall(rb"\d+", client.input.read()))
+            node.start().wait_ready()
+            sent, count = count + 250, int(Client(node.redis, token_of(node)).call("GET n"))
+            check(len(set(numbers)) == len(numbers) and max(numbers) <= count <= sent, f"the counter is {count} after {numbers[200:]}")
+        swarm.drain()
+
+
+def any_change_of_a_watched_key_cancels_the_transaction():
+    with Swarm() as swarm:
+        node = serve(swarm, mode="primary")
+        client, other = (Client(node.redis, token_of(node)) for _ in range(2))
+        for change in ["SET k 1", "DEL k"], ["SET k 1"], ["SET k 1"], ["EXPIRE k 900"], ["FLUSHDB"]:
+            client.expect("WATCH k", OK)
+            for command in change:
+                other.call(command)
+            check(client.pipeline("MULTI", "INCR n", "EXEC")[-1] is None, f"the transaction ran after {change}")
+        client.expect("WATCH k", OK)
+        other.expect("SET other 1", OK)
+        check(client.pipeline("MULTI", "INCR n", "EXEC", "WATCH k")[2] == [1], "another key cancelled the transaction")
+        swarm.drain()
+
+
+def info_and_command_describe_the_server():
+    with Swarm() as swarm:
+        node = serve(swarm)
+        client = Client(node.redis, token_of(node))
+        client.socket.sendall(b"*-10\r\n")
+        check(client.pipeline("SET a 12", "SET b 3 EX 900", "DEL c") == [OK, OK, 0], "the commands after a negative length")
+        client.expect("INFO Keyspace", b"# Keyspace\r\ndb0:keys=2,expires=1,avg_ttl=0\r\n")
+        lines = set(client.call("INFO").split())
+        check({b"used_memory:5", b"connected_clients:1", b"maxmemory_policy:noeviction"} <= lines, lines)
+        client.expect("COMMAND INFO mset incr", [[b"mset", -3, [("+", "write")], 1, -1, 2, [], [], [], []], None])
+        client.expect("COMMAND COUNT", len(client.call("COMMAND")))
+        check(int(time.time()) <= int(client.call("TIME")[0]) <= time.time(), "TIME")
+        swarm.drain()
+
+
+@extended
+def large_transactions_are_atomic():
+    with Swarm() as swarm:
+        node = serve(swarm, mode="primary")
+        client, other = (Client(node.redis, token_of(node)) for _ in range(2))
+        for each, keys in (client, range(5000)), (other, range(5000, 10000)):
+            each.pipeline("MULTI", "INCR n", *(["SET", key, 1] for key in keys))
+        for each in client, other:
+            each.socket.sendall(encode("EXEC"))
+        check(sorted(each.read()[0] for each in (client, other)) == [1, 2], "an increment was lost")
+        estimate = int(re.search(rb"keys=(\d+)", client.call("INFO"))[1])
+        check(8000 < estimate < 12000, f"INFO estimates {estimate} keys")
+        client.refuses(["DEL", *range(10001)], "at most 10000 keys")
+        client.expect(["DEL", *range(5000)], 5000)
+        client.expect(["MGET", *range(10000)], [None] * 5000 + [b"1"] * 5000)
+        check(client.pipeline("FLUSHDB", "DBSIZE") == [OK, 0], "FLUSHDB")
+        swarm.drain()
+
+
+@extended
+def increments_on_two_members_are_a_counted_conflict():
+    def add(step):
+        return lambda node: Client(node.redis, space, token_of(node)).expect(["INCRBY", "first", step], 1 + step)
+
+    with Swarm(PRIMARY) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        write_apart([a, b], (a, add(1)), (b, add(5)))
+        restart([a, b], space)
+        wait_for("the conflict", lambda: losers(a, space) == [("first", "2")], 30)
+        check(re.search(rb"\nghostnet_space_conflicts_total\S* 1\n", a.ask("GET", "/metrics")[2]), "the conflict was not counted")
+
+
+DJANGO_SITE = """
+import sys, django
+from django.conf import settings
+url, database, *sessions = sys.argv[1:]
+backend = "django.core.cache.backends.redis.RedisCache" if django.VERSION >= (4,) else "django_redis.cache.RedisCache"
+settings.configure(
+    CACHES={"default": {"BACKEND": backend, "LOCATION": url}}, SESSION_ENGINE="django.contrib.sessions.backends.cache",
+    SECRET_KEY="test", ROOT_URLCONF=__name__, ALLOWED_HOSTS=["testserver"], INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes"],
+    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": database}},
+    MIDDLEWARE=["django.contrib.sessions.middleware.SessionMiddleware", "django.contrib.auth.middleware.AuthenticationMiddleware"])
+django.setup()
+from django import http, test, urls
+from django.contrib import auth
+from django.core import cache, management
+
+def page(request, action):
+    if action == "login":
+        auth.login(request, auth.get_user_model().objects.create(username=request.GET["user"]))
+    elif action == "logout":
+        auth.logout(request)
+    return http.HttpResponse(str(request.user))
+
+urlpatterns = [urls.path("<action>", page)]
+for session in sessions:
+    print(test.Client().get("/home", HTTP_COOKIE=f"sessionid={session}").content.decode())
+if not sessions:
+    management.call_command("migrate", verbosity=0)
+    for user in "first", "second", "third":
+        browser = test.Client()
+        print(browser.get("/login", {"user": user}).cookies["sessionid"].value)
+    browser.get("/logout")
+print(cache.cache.add("starts", 0, 9000), cache.cache.incr("starts"))
+"""
+
+
+@extended
+def django_keeps_its_logins_when_its_member_is_killed():
+    def run_site(node, *sessions):
+        command = ["/usr/bin/python3", "-c", DJANGO_SITE, f"redis://{space}:{token_of(node)}@{node.redis}", f"{swarm.dir}/users.db", *sessions]
+        return subprocess.check_output(command, text=True, timeout=120 * PATIENCE).splitlines()
+
+    if not pathlib.Path("/usr/lib/python3/dist-packages/django_redis").exists():
+        return "SKIPPED: python3-django-redis is missing (./dev test --all installs it)"
+    with Swarm(PRIMARY) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        *sessions, starts = run_site(a)
+        check(starts == "True 1", starts)
+        Client(a.redis, space, token_of(a)).expect("WAIT 1 0", 1)
+        a.kill()
+        pages = run_site(b, *sessions)
+        check(pages == ["first", "second", "AnonymousUser", "False 2"], pages)
+    return ""
+
+
+if __name__ == "__main__":
+    main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
+         large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)
