@@ -15,7 +15,6 @@
 #include "base/os_file.h"
 #include "node/access/issuer.h"
 #include "node/backup/backup.h"
-#include "node/backup/settle.h"
 #include "node/codes/codes.h"
 #include "node/config/secret_files.h"
 #include "node/config/validate.h"
@@ -506,8 +505,6 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
 {
     char path[PATH_MAX], detail[GN_LMDB_STORE_WHY_MAX] = "";
     enum gn_err err = gn_datadir_join(path, n->dir.path, "spaces");
-    uint64_t restored_us = 0;
-    (void)!gn_backup_lowest_version(n->store, &restored_us); /* After an error, the node counts as not restored. */
     const struct gn_spaces_config config = {.loop = &n->loop,
                                             .host = n->host,
                                             .topics = n->topics,
@@ -516,7 +513,7 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .path = path,
                                             .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
     if (!err)
-        err = gn_spaces_new_restored(&n->spaces, detail, &config, restored_us / GN_SECONDS(1));
+        err = gn_spaces_new(&n->spaces, detail, &config);
     if (!err)
         gn_spaces_set_names(n->spaces, n->names);
     if (err)

@@ -7,7 +7,7 @@
 #include "base/units.h"
 #include "node/api/replicas.h"
 
-#define LAG_WARNING GN_MINUTES(5) /* A healthy member is confirmed by a sync about once a minute. */
+#define LAG_WARNING GN_MINUTES(5)
 #define CHECKS_MAX 6U
 
 /* Returns the name, or else the start of the id. */
@@ -42,6 +42,13 @@ static void report_member(struct gn_machine_report *report, const char *space, c
 }
 
 /* Reports the worst problem of a replica, and returns false if it has none. */
+/* A member that is not a neighbour syncs rarely, so its lag is a fault only if a later contact has not ended the lag.
+ */
+static bool is_lagging(const struct gn_api_member *m)
+{
+    return m->lag_us > LAG_WARNING && (m->contact_ago_us < m->lag_us || m->state != GN_API_MEMBER_REACHED);
+}
+
 static bool check_replica(struct gn_machine_report *report, const struct gn_api_replica *r)
 {
     char id[GN_ID_TEXT_LEN + 1U];
@@ -49,7 +56,7 @@ static bool check_replica(struct gn_machine_report *report, const struct gn_api_
     const struct gn_api_member *first = NULL;
     size_t affected = 0;
     for (size_t i = 0; i < r->members_len; i++)
-        if ((gn_api_member_is_down(&r->members[i]) || r->members[i].lag_us > LAG_WARNING) && affected++ == 0)
+        if ((gn_api_member_is_down(&r->members[i]) || is_lagging(&r->members[i])) && affected++ == 0)
             first = &r->members[i];
     if (r->state.behind)
         gn_machine_say(report, "spaces", r->is_full ? "fail" : "warn",

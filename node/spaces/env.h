@@ -27,7 +27,6 @@ struct gn_spaces_env {
     struct gn_rng *rng;
     struct gn_group *group;
     struct gn_alarm *tick; /* Runs the periodic work. It fires every second, or earlier if a module requests it. */
-    gn_wall_s restored_at; /* When the node was last restored from a backup, or 0. */
 };
 
 #endif

@@ -12,9 +12,6 @@
 #include "rpc/api/rekey.h"
 #include "rpc/api/replicas.h"
 
-/* Works like gn_spaces_new. `restored_at` is the time when the node was last restored from a backup, or 0. */
-GN_MUST_CHECK enum gn_err gn_spaces_new_restored(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
-                                                 const struct gn_spaces_config *config, gn_wall_s restored_at);
 /* Borrows the named and the removed peers. Call this before the event loop runs. */
 void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
 

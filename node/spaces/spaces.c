@@ -45,7 +45,8 @@
 #include "overlay/sodium_crypto.h"
 
 #define TICK_MS 1000U
-#define REMOVED_MAX 125U /* Maximum number of revoked entries that are removed in one tick. */
+#define CROWDED_TICK GN_MS(100) /* While writes fill a store, a purge must not wait for the regular ticks. */
+#define REMOVED_MAX 125U        /* Maximum number of revoked entries that are removed in one tick. */
 /* After the clock was set by this much, the entries that were refused because of their dates are synced again. */
 #define CLOCK_SET_MS 10000
 
@@ -442,7 +443,8 @@ void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *chan
 static const char *describe_problem(struct space *sp)
 {
     static const char *const incomplete[GN_KV_REFUSALS] = {
-        [GN_KV_REFUSED_WRITER] = "a member sent entries of an unknown writer, and this node refused them",
+        [GN_KV_REFUSED_WRITER] =
+            "a member sent entries of an unknown writer or from before a purge, and this node refused them",
         [GN_KV_REFUSED_AHEAD] =
             "a member sent entries dated in the future, and this node refused them. Check the clocks",
         [GN_KV_REFUSED_SIGNATURE] = "a member sent entries with invalid signatures, and this node refused them",
@@ -531,6 +533,7 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
         out->is_full = out->state.is_full;
         gn_old_releases_list(out, sp->members);
         gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
+        gn_members_check_lagging(sp->members);
     }
     return items;
 }
@@ -1014,6 +1017,8 @@ static void start_leaving(struct space *sp, struct gn_api_call *call)
         return;
     }
     sp->leave_call = call;
+    if (!sp->reserved)
+        gn_announce_left(sp->announce);
     end_contacts(sp);
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
 }
@@ -1273,6 +1278,8 @@ static void on_spaces_committed(void *owner)
     /* Announce first, because the callback of a finished write may open the next batch. */
     gn_announce_committed(s->announce);
     gn_writes_finish_committed(s->writes);
+    if (gn_spaces_store_needs_room(s->store))
+        gn_alarm_within(s->env.tick, CROWDED_TICK);
 }
 
 void gn_spaces_network_changed(struct gn_spaces *s)
@@ -1330,12 +1337,6 @@ static enum gn_err resume_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY
 enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
                           const struct gn_spaces_config *config)
 {
-    return gn_spaces_new_restored(out, why, config, 0);
-}
-
-enum gn_err gn_spaces_new_restored(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX],
-                                   const struct gn_spaces_config *config, gn_wall_s restored_at)
-{
     struct gn_spaces *s = gn_alloc_zeroed(config->alloc, 1, sizeof *s);
     char *path = strdup(config->path);
     const struct gn_lmdb_store_options options = {.path = path, .limit_bytes = config->limit_bytes};
@@ -1352,7 +1353,6 @@ enum gn_err gn_spaces_new_restored(struct gn_spaces **out, char why[GN_LMDB_STOR
                                     .log = config->log,
                                     .host = config->host,
                                     .topics = config->topics,
-                                    .restored_at = restored_at,
                                     .rng = &s->rng,
                                     .group = &s->group,
                                     .tick = &s->tick};

@@ -37,7 +37,6 @@ enum gn_kv_frame {
     GN_KV_RELEASES_FRAME,
     GN_KV_HISTORY_FRAME,
     GN_KV_PURGE_FRAME,
-    GN_KV_CONFIRM_FRAME,
 };
 
 /* The frame that this side sends next. RANGES, ANSWERED, ASKED and ENTRIES follow the opening frames on demand. A side
@@ -70,7 +69,6 @@ struct gn_kv_session {
     uint64_t peer_writers_mark, peer_wall_ms;
     struct gn_kv_history peer_history;
     struct gn_kv_purge peer_purge;
-    bool confirms, is_confirmed;
     uint8_t peer_nonce[GN_KV_NONCE];
     uint32_t unanswered; /* Number of RANGES frames that the initiator has sent and the peer has not answered yet. */
     uint32_t records;    /* Number of reconciliation records received. */
@@ -174,15 +172,11 @@ static void write_releases(const struct gn_kv_session *s, struct gn_writer *w)
 static void write_purge(const struct gn_kv_session *s, struct gn_writer *w)
 {
     const struct gn_kv_purge *p = &s->config.purge;
-    if ((p->purged | p->confirmed_to | p->proposed) == 0 ||
+    if ((p->purged | p->proposed) == 0 ||
         memcmp(s->peer_nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker) != 0)
         return;
     const size_t at = begin_kv_frame(w, GN_KV_PURGE_FRAME);
-    gn_writer_u64(w, p->purged);
-    gn_writer_u64(w, p->confirmed_from);
-    gn_writer_u64(w, p->confirmed_to);
-    gn_writer_u64(w, p->proposed);
-    gn_writer_u8(w, p->is_final);
+    gn_kv_purge_write(w, p);
     end_kv_frame(w, at);
 }
 
@@ -374,8 +368,6 @@ static enum gn_err write_entries(struct gn_kv_session *s, struct gn_writer *w)
 
 static void write_result(struct gn_kv_session *s, struct gn_writer *w)
 {
-    if (s->confirms && !s->cut)
-        write_empty(w, GN_KV_CONFIRM_FRAME);
     const size_t at = begin_kv_frame(w, GN_KV_RESULT_FRAME);
     GN_CHECK(gn_kv_session_is_ending(s) && s->sending == (s->is_push ? SEND_HELLO : SEND_RESULT));
     gn_writer_u32(w, s->result.taken);
@@ -613,16 +605,6 @@ struct gn_kv_purge gn_kv_session_peer_purge(const struct gn_kv_session *s)
     return s->peer_purge;
 }
 
-void gn_kv_session_confirm(struct gn_kv_session *s, bool confirms)
-{
-    s->confirms = confirms;
-}
-
-bool gn_kv_session_is_confirmed(const struct gn_kv_session *s)
-{
-    return s->is_confirmed;
-}
-
 bool gn_kv_session_clocks_agree(const struct gn_kv_session *s)
 {
     return gn_kv_clock_agrees(clock_offset_ms(s));
@@ -706,21 +688,11 @@ static enum gn_err handle_history(struct gn_kv_session *s, struct gn_reader *bod
     return GN_OK;
 }
 
-static uint64_t read_past_version(const struct gn_kv_session *s, struct gn_reader *body)
-{
-    const uint64_t version = gn_reader_u64(body);
-    return gn_kv_version_is_ahead(version, s->config.wall_ms) ? 0 : version;
-}
-
 static enum gn_err handle_purge(struct gn_kv_session *s, struct gn_reader *body)
 {
-    if (!s->config.screen || s->records > 0 || gn_reader_left(body) != 4U * sizeof(uint64_t) + 1U)
+    if (!s->config.screen || s->records > 0 || gn_reader_left(body) != GN_KV_PURGE_BYTES)
         return GN_E_MALFORMED;
-    s->peer_purge.purged = read_past_version(s, body);
-    s->peer_purge.confirmed_from = gn_reader_u64(body);
-    s->peer_purge.confirmed_to = gn_reader_u64(body);
-    s->peer_purge.proposed = read_past_version(s, body);
-    s->peer_purge.is_final = gn_reader_u8(body) != 0;
+    gn_kv_purge_read(&s->peer_purge, body);
     return GN_OK;
 }
 
@@ -809,9 +781,6 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
         return handle_history(s, &body);
     case GN_KV_PURGE_FRAME:
         return handle_purge(s, &body);
-    case GN_KV_CONFIRM_FRAME:
-        s->is_confirmed = s->config.purge.proposed > 0 && gn_reader_left(&body) == 0;
-        return s->is_confirmed ? GN_OK : GN_E_MALFORMED;
     case GN_KV_RANGES_FRAME:
         return handle_ranges(s, &body);
     case GN_KV_ANSWERED_FRAME:

@@ -19,7 +19,6 @@
  *   ENTRIES  5  repeated: length u24 | item (group.h)
  *   ASKED    6  the initiator will send no more RANGES frames
  *   GIVEN    7  the sender has sent every entry that the receiver lacked
- *   CONFIRM 15  the sender confirms the receiver's proposed purge
  *   RESULT   8  accepted items u32 | refused items u32 for each enum gn_kv_refusal; the last frame
  *
  * proof = BLAKE2b-256("ghostnet/1 s" | role u8 | space | initiator id | responder id), keyed with the read key. Only
@@ -44,6 +43,7 @@
 #include "base/slice.h"
 #include "overlay/env.h"
 #include "overlay/spaces/group.h"
+#include "overlay/spaces/purge_dates.h"
 #include "overlay/spaces/releases.h"
 #include "overlay/spaces/writers.h"
 #include "overlay/sync/ranges.h"
@@ -85,14 +85,6 @@ struct gn_kv_history {
     gn_wall_s informed;   /* The replica has received the deletions up to this time. */
     gn_wall_s shared;     /* The entries up to this date keep their versions. It is 0 if the peer's clock disagrees. */
     gn_wall_s grace_ends; /* Until this time, the replica keeps old tombstones for absent members. */
-};
-
-/* The dates of the purges, in which replicas forget deletions early. Each date is a version, or 0. */
-struct gn_kv_purge {
-    uint64_t purged;                       /* The replica may have forgotten the deletions up to this date. */
-    uint64_t confirmed_from, confirmed_to; /* The range of the last purges that the replica has confirmed. */
-    uint64_t proposed;                     /* The replica asks for a confirmation of the deletions up to this date. */
-    bool is_final;                         /* All members have confirmed the proposal once. */
 };
 
 struct gn_kv_session_config {
@@ -208,11 +200,7 @@ bool gn_kv_session_is_ending(const struct gn_kv_session *s);
 /* Returns true if both sides have sent their last frame. */
 bool gn_kv_session_is_over(const struct gn_kv_session *s);
 struct gn_kv_history gn_kv_session_peer_history(const struct gn_kv_session *s);
-/* Returns the peer's dates. `purged` and `proposed` are 0 if they are in the future. */
-struct gn_kv_purge gn_kv_session_peer_purge(const struct gn_kv_session *s);
-/* Sets whether CONFIRM precedes this side's RESULT. Only a peer that has proposed a purge accepts that frame. */
-void gn_kv_session_confirm(struct gn_kv_session *s, bool confirms);
-bool gn_kv_session_is_confirmed(const struct gn_kv_session *s);
+struct gn_kv_purge gn_kv_session_peer_purge(const struct gn_kv_session *s); /* The signature is unverified. */
 /* These two functions compare the clocks in the HELLO frames. The second returns the time of the slower clock. */
 bool gn_kv_session_clocks_agree(const struct gn_kv_session *s);
 gn_wall_s gn_kv_session_time(const struct gn_kv_session *s);

@@ -637,7 +637,7 @@ bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s)
 bool gn_lmdb_space_is_crowded(struct gn_space_store *s)
 {
     const struct gn_lmdb_env *env = &s->db.env;
-    const uint64_t most = env->limit - gn_time_max(env->limit / 8U, gn_time_min(MARGIN_MIN, env->limit / 2U));
+    const uint64_t most = env->limit - gn_time_max(env->limit / 4U, gn_time_min(MARGIN_MIN, env->limit / 2U));
     MDB_txn *txn = NULL;
     return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_tables_read(&s->db, &txn) == GN_OK &&
                               gn_lmdb_env_occupied(env, txn) > most);

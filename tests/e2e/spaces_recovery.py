@@ -165,12 +165,30 @@ def check_forgotten_member(program, while_stopped=None):
         check(churn() == "", "the purge has freed no room")
         restart(other)
         put(other, space, "new", "1")
-        wait_for("the conflict", lambda: "deleted" in conflicts(owner if program else other), 60)
+        if program:  # An earlier release keeps its copy, which the owner refuses.
+            wait_for("the refusal", lambda: "before a purge" in str(owner.json("GET", "/v1/spaces")), 60)
+        else:
+            wait_for("the conflict", lambda: "deleted" in conflicts(other), 60)
         wait_for("the live keys", lambda: keys(owner) == ["kept", "new"] and (program or keys(other) == keys(owner)), 60)
 
 
 def an_absent_member_delays_a_purge_and_revives_no_key():
     check_forgotten_member(None)
+
+
+@extended
+def a_member_that_has_left_delays_no_purge():
+    with Swarm() as swarm:
+        owner, other = swarm.start(2, env={**os.environ, "GHOSTNET_SET_SPACES_MAX": "4MiB"})
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        join(owner, space, other)
+        for i in range(36):
+            put(owner, space, f"ballast{i}", "x" * 60000)
+        wait_equal([owner, other], space)
+        other.json("DELETE", f"/v1/spaces/{space}?force=1", expect=(204,))
+        owner.json("POST", f"/v1/kv/{space}", {"operations": [{"key": f"job{i:0240}", "value": ""} for i in range(300)]})
+        owner.json("DELETE", f"/v1/kv/{space}?prefix=job")
+        wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 36, 120)
 
 
 def a_purge_is_remembered_after_a_restart():
@@ -194,6 +212,20 @@ def a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key():
     if not os.environ.get("GN_OLD_PROGRAM"):
         return "SKIPPED: GN_OLD_PROGRAM is not set"
     return check_forgotten_member(os.environ["GN_OLD_PROGRAM"].split(":")[0])
+
+
+@extended
+def a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them():
+    with Swarm() as swarm:
+        owner, lost, late = swarm.start(3)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        join(owner, space, lost)
+        for i in range(120):
+            put(lost, space, f"k{i}", "x" * 60000)
+        wait_equal([owner, lost], space)
+        check((done := owner.cli("kv", "space", "rekey", space, "--without", lost.id)).returncode == 0, f"{done}")
+        join(owner, space, late)
+        wait_for("all keys", lambda: late.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 120, 60)
 
 
 def members_that_both_return_on_new_ports_sync():
@@ -257,7 +289,8 @@ if __name__ == "__main__":
          a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
          a_node_that_is_full_of_small_keys_can_leave_the_space,
          an_absent_member_delays_a_purge_and_revives_no_key, a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key,
-         a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
+         a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them,
+         a_member_that_has_left_delays_no_purge, a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
          leaving_in_several_steps_saves_each_write_once,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)

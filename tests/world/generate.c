@@ -1066,6 +1066,20 @@ static void add_losses(struct generator *g)
     }
 }
 
+/* The members of a space may then purge its deletions during the faults. */
+static void add_small_stores(struct generator *g)
+{
+    for (unsigned node = 0; node < g->nodes; node++)
+        add(g, 0, "%u spaces-max mib=%u", node, PICK(g, 4, 4, 8, 4096));
+    for (size_t i = g->plan->len; i-- > 0;) {
+        const struct action a = g->plan->actions[i];
+        if (strcmp(a.verb->name, "put") == 0 && chance(g, 30)) {
+            add(g, a.at_ms, "%u clutter space=%u", a.args[0], a.args[1]);
+            return;
+        }
+    }
+}
+
 static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, bool always_meets)
 {
     struct generator generator = {.plan = out}, *g = &generator;
@@ -1100,6 +1114,8 @@ static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, b
         add(g, g->plan->actions[g->plan->len - 1].at_ms + 1000, "%u power-cuts batches=20", 1 + below(g, g->nodes - 1));
     else if (chance(g, 30))
         add_losses(g);
+    if (chance(g, 15))
+        add_small_stores(g);
 }
 
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)

@@ -107,11 +107,6 @@ static gn_wall_s first_date_of(const struct gn_kv_entry *e)
     return date_of(version);
 }
 
-bool gn_absence_may_hide_deletion(const struct gn_kv_entry *e, gn_wall_s left_at, uint64_t purged)
-{
-    return left_at > 0 && left_at <= date_of(purged) + MARGIN_S && first_date_of(e) <= left_at + MARGIN_S;
-}
-
 enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_slice key)
 {
     uint8_t place[GN_KV_PLACE];

@@ -19,8 +19,6 @@ void gn_absence_load(struct gn_replica *r, const struct gn_members *members);
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r);
 /* Implements gn_kv_session_config.screen for a peer that has forgotten old deletions. */
 GN_MUST_CHECK enum gn_err gn_absence_screen(struct gn_replica *r, struct gn_slice bytes, gn_wall_s forgotten);
-/* Returns true if an absence since `left_at` began after the key of `e` was created, and before the date `purged`. */
-bool gn_absence_may_hide_deletion(const struct gn_kv_entry *e, gn_wall_s left_at, uint64_t purged);
 /* Turns the stored value of `key`, which may have been deleted, into a conflict. Returns GN_E_STALE on success. */
 GN_MUST_CHECK enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_slice key);
 /* Returns the date of the latest forgotten deletion that a new session would state. */

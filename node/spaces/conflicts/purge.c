@@ -1,62 +1,85 @@
-/* node/spaces/conflicts/purge.c - collects the members' confirmations, and stores the dates of purges. */
+/* node/spaces/conflicts/purge.c - agrees on the date of a purge, and applies that date to syncs. */
 #include "node/spaces/conflicts/purge.h"
+
+#include <string.h>
 
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
+#include "node/spaces/conflicts/undo_store.h"
+#include "node/spaces/replica/repair.h"
 #include "node/spaces/write/author.h"
 
-#define NOTE_PURGE "purge" /* The note is: format u8 | purged u64 | confirmed_from u64 | confirmed_to u64. */
-#define PURGE_FORMAT 1U
-#define PURGE_BYTES 25U
-#define ROW_OVERHEAD 256U               /* An estimate of the bytes that an entry needs in the indexes. */
-#define GAIN_MIN (UINT64_C(128) << 10U) /* Only a full store starts a purge for fewer bytes. */
-#define PAUSE_PER_MEMBER GN_SECONDS(1)
-#define LEAD_MAX_MS 60000U /* A reader can state any date, and must not push versions to the limit of the clocks. */
-#define DOUBT_MAX GN_MINUTES(1) /* A returning writer waits this long for a peer that it believes. */
+/* The note is: format u8 | the body of a PURGE frame. Format 1 has an unsigned date, and two unused numbers. */
+#define NOTE_PURGE "purge"
+#define PURGE_FORMAT 2U
+#define ROW_OVERHEAD 256U /* An estimate of the bytes that an entry needs in the indexes. */
+#define GAIN_DIVISOR 32U  /* Only a full store requests a purge that frees less than this fraction of its limit. */
+#define PAUSE_PER_MEMBER GN_MS(250)
 #define RETRY_MAX GN_MINUTES(5)
 
 /* ---- The dates ---- */
 
 void gn_purge_load(struct gn_replica *r)
 {
-    struct gn_replica_purge *p = gn_replica_purge(r);
-    const gn_wall_s synced_at = gn_replica_absence(r)->synced_at, restored_at = gn_replica_author(r)->env->restored_at;
+    struct gn_kv_purge *dates = &gn_replica_purge(r)->dates;
     struct gn_slice note;
-    p->is_restored = synced_at > 0 && restored_at >= synced_at;
-    p->left_at = gn_replica_ticket(r)->is_owner ? 0 : synced_at;
-    if (gn_replica_note(r, &note, NOTE_PURGE) || note.len != PURGE_BYTES || note.data[0] != PURGE_FORMAT)
+    struct gn_reader in;
+    if (gn_replica_note(r, &note, NOTE_PURGE))
         return;
-    p->dates.purged = gn_load_u64(note.data + 1);
-    p->dates.confirmed_from = gn_load_u64(note.data + 9);
-    p->dates.confirmed_to = gn_load_u64(note.data + 17);
-    gn_purge_follow(r, gn_purge_dates(r));
+    gn_reader_init(&in, note);
+    if (gn_reader_u8(&in) == PURGE_FORMAT)
+        gn_kv_purge_read(dates, &in);
+    else
+        dates->purged = dates->confirmed = gn_reader_u64(&in);
+    gn_replica_see(r, gn_time_max(dates->purged, dates->confirmed));
 }
 
-static bool save_purge_dates(struct gn_replica *r, struct gn_kv_purge dates)
+/* Commits new dates, and sends them to the members. After an error, a later tick or sync tries again. */
+static void save_purge_dates(struct gn_replica *r, struct gn_kv_purge dates)
 {
-    uint8_t note[PURGE_BYTES] = {PURGE_FORMAT};
-    gn_store_u64(note + 1, dates.purged);
-    gn_store_u64(note + 9, dates.confirmed_from);
-    gn_store_u64(note + 17, dates.confirmed_to);
+    struct gn_replica_purge *p = gn_replica_purge(r);
+    const bool is_new_purge = dates.purged > p->dates.purged;
+    uint8_t note[1U + GN_KV_PURGE_BYTES] = {PURGE_FORMAT};
+    struct gn_writer out;
+    dates.proposed = is_new_purge ? 0 : dates.proposed;
+    gn_writer_init(&out, note + 1, GN_KV_PURGE_BYTES);
+    gn_kv_purge_write(&out, &dates);
     if (gn_replica_set_urgent_note(r, NOTE_PURGE, gn_slice_of(note, sizeof note)) ||
         gn_spaces_store_commit(gn_replica_store(r)))
-        return false;
-    gn_replica_purge(r)->dates = dates;
-    return true;
+        return;
+    p->dates = dates;
+    p->changed_at = gn_os_clock_now();
+    gn_replica_request_sync(r);
+    if (!is_new_purge)
+        return;
+    /* A replica that has missed the purge may have old deletions that no other member has received. */
+    p->last_change = dates.confirmed >= dates.purged ? gn_spaces_store_last_durable(gn_replica_store(r)) : 0;
+    p->is_wanted = false;
+    p->needs_pass = true;
+    gn_replica_see(r, dates.purged); /* A key that is created again must win against its discarded tombstone. */
 }
 
-/* A date from a fast clock is ignored, because it would make every new write look old. */
-static uint64_t unless_future(uint64_t date)
-{
-    return date > 0 && gn_kv_version_is_ahead(date, gn_os_clock_wall_ms()) ? 0 : date;
-}
-
-struct gn_kv_purge gn_purge_dates(struct gn_replica *r)
+static void confirm_date(struct gn_replica *r, uint64_t date)
 {
     struct gn_kv_purge dates = gn_replica_purge(r)->dates;
-    dates.purged = unless_future(dates.purged);
-    dates.confirmed_to = unless_future(dates.confirmed_to);
-    return dates;
+    if (date <= dates.confirmed || gn_repair_is_marked(r))
+        return;
+    dates.confirmed = date;
+    save_purge_dates(r, dates);
+}
+
+static bool is_valid_writer(const struct gn_replica *r, const struct gn_id *key)
+{
+    const struct gn_kv_writers *writers = gn_replica_writers(r);
+    return !gn_kv_writers_is_frozen(writers, key) &&
+           gn_kv_writers_check(writers, key, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_OK;
+}
+
+/* Returns true if a signature for `date` would replace the stored one. A revocation invalidates a signature. */
+static bool needs_signature(struct gn_replica *r, uint64_t date)
+{
+    const struct gn_kv_purge *own = &gn_replica_purge(r)->dates;
+    return date > own->purged || (date > 0 && date == own->purged && !is_valid_writer(r, &own->signer));
 }
 
 bool gn_purge_covers(const struct gn_kv_entry *e, uint64_t date)
@@ -65,144 +88,171 @@ bool gn_purge_covers(const struct gn_kv_entry *e, uint64_t date)
            !gn_kv_entry_is_live(e, gn_time_min(gn_kv_version_ms(date) / 1000U, gn_os_clock_wall()));
 }
 
-bool gn_purge_has_missed(struct gn_kv_purge dates, uint64_t purged)
-{
-    return purged > dates.purged && (purged < dates.confirmed_from || purged > dates.confirmed_to);
-}
-
-/* ---- The purges of other members ---- */
-
-void gn_purge_follow(struct gn_replica *r, struct gn_kv_purge peer)
-{
-    struct gn_replica_purge *p = gn_replica_purge(r);
-    const uint64_t date = gn_time_max(peer.purged, peer.proposed);
-    if (date <= unless_future(p->latest) || gn_replica_losers(r)->is_reserved)
-        return;
-    p->latest = date;
-    p->needs_pass = true;
-    /* A key that is created again should win against its forgotten tombstone. */
-    gn_replica_see(r, gn_time_min(date, gn_kv_version_at(gn_os_clock_wall_ms() + LEAD_MAX_MS)));
-}
-
-static bool is_returning(const struct gn_replica_purge *p)
-{
-    return p->back_at == 0 || gn_os_clock_now() - p->back_at < DOUBT_MAX;
-}
-
-bool gn_purge_is_just_restored(struct gn_replica *r)
-{
-    return gn_replica_purge(r)->is_restored && is_returning(gn_replica_purge(r));
-}
-
-bool gn_purge_doubts(struct gn_replica *r, const struct gn_kv_entry *e, uint64_t purged)
-{
-    const struct gn_replica_purge *p = gn_replica_purge(r);
-    if (!gn_purge_has_missed(gn_purge_dates(r), purged) || !gn_kv_entry_is_live(e, gn_os_clock_wall()))
-        return false;
-    if (!gn_replica_ticket(r)->is_owner && !gn_replica_ticket(r)->can_write)
-        return true; /* The peer would ignore a reader's value, so the replicas would never become equal. */
-    return is_returning(p) && (p->is_restored || gn_absence_may_hide_deletion(e, p->left_at, purged));
-}
-
-bool gn_purge_settle(struct gn_replica *r, uint64_t date)
-{
-    struct gn_kv_purge dates = gn_purge_dates(r);
-    if (!gn_purge_has_missed(dates, date))
-        return true;
-    if (dates.confirmed_to <= dates.purged || date < dates.confirmed_from)
-        dates.confirmed_from = date;
-    dates.confirmed_to = gn_time_max(dates.confirmed_to, date);
-    return save_purge_dates(r, dates);
-}
-
-bool gn_purge_confirm(struct gn_replica *r, struct gn_kv_purge peer)
-{
-    if (peer.proposed == 0 || gn_replica_losers(r)->is_reserved || gn_purge_has_missed(gn_purge_dates(r), peer.purged))
-        return false;
-    return !peer.is_final || gn_purge_settle(r, peer.proposed);
-}
-
-bool gn_purge_adopt(struct gn_replica *r, uint64_t purged)
-{
-    struct gn_kv_purge dates = gn_purge_dates(r);
-    if (purged <= dates.purged)
-        return true;
-    dates.purged = purged;
-    return save_purge_dates(r, dates);
-}
-
-/* ---- The purge of this replica ---- */
+/* ---- Agreeing on a date ---- */
 
 bool gn_purge_examine(struct gn_replica *r, const struct gn_kv_entry *e, uint64_t change, gn_wall_s wall)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
     const struct gn_spaces_store *store = gn_replica_store(r);
     /* A check may be about to remove the tombstone of a revoked writer, and to restore the value. */
-    if (gn_kv_entry_is_live(e, wall) || gn_replica_losers(r)->is_reserved || gn_replica_is_checking(r))
+    if (gn_kv_entry_is_live(e, wall) || gn_replica_losers(r)->is_reserved || gn_replica_is_checking(r) ||
+        change > p->published)
         return false;
-    if (change <= p->finished_change && gn_purge_covers(e, p->finished))
+    const bool is_covered = gn_purge_covers(e, p->dates.purged);
+    if (is_covered && change <= p->last_change)
         return true;
     p->gain += e->bytes.len + ROW_OVERHEAD;
-    p->needs_room |= gn_spaces_store_is_full(store) || (p->gain >= GAIN_MIN && gn_spaces_store_needs_room(store));
-    p->must_follow |= gn_purge_covers(e, unless_future(p->latest));
+    p->is_wanted |= is_covered || gn_spaces_store_is_full(store) ||
+                    (gn_spaces_store_needs_room(store) && p->gain >= gn_spaces_store_limit(store) / GAIN_DIVISOR);
     return false;
 }
 
-static void start_round(struct gn_replica_purge *p, bool is_final)
+/* Returns the earliest date that this replica and the members have proposed, or have confirmed. Syncs with each member
+ * that has stated no such date since the last purge. */
+static uint64_t collect_dates(struct gn_replica_purge *p, struct gn_members *members, bool confirmed)
 {
-    p->dates.is_final = is_final;
-    p->round++;
-    p->round_at = gn_os_clock_now();
-}
-
-/* Requests the missing confirmations. Returns the most suspect of those members, or NULL if all have confirmed. */
-static const struct gn_member *ask_members(struct gn_replica *r, struct gn_members *members)
-{
-    const struct gn_replica_purge *p = gn_replica_purge(r);
-    const gn_time_us now = gn_os_clock_now();
+    uint64_t earliest = confirmed ? p->dates.confirmed : p->dates.proposed;
     const struct gn_member *awaited = NULL;
     for (size_t i = 0; i < gn_members_known_len(members); i++) {
         struct gn_member *m = gn_members_record_at(members, i);
-        if (m->purge_round == p->round || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)))
+        const uint64_t date = m->purge.follows != p->dates.purged ? 0
+                              : confirmed                         ? m->purge.confirmed
+                                                                  : m->purge.proposed;
+        if (gn_members_has_left(m))
+            continue;
+        earliest = gn_time_min(earliest, date);
+        if (date > p->dates.purged)
             continue;
         awaited = awaited && awaited->failures >= m->failures ? awaited : m;
-        /* The pause doubles with each sync that ends without a confirmation. */
-        if (!m->must_sync && now - m->synced_at >= gn_time_min(gn_time_sub(m->synced_at, p->round_at), RETRY_MAX))
+        p->awaited = awaited->id;
+        const gn_time_us pause = gn_time_min(gn_time_sub(m->synced_at, p->changed_at), RETRY_MAX); /* It doubles. */
+        if (!m->must_sync && gn_os_clock_now() - m->synced_at >= pause)
             gn_members_require_sync(members, m);
     }
-    return awaited;
+    return earliest;
 }
 
-void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t change_max)
+void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t published)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
-    p->dates.proposed = unless_future(p->dates.proposed);
-    p->must_follow &= unless_future(p->latest) > 0;
+    const bool is_incomplete = gn_members_is_incomplete(members);
+    const bool may_sign = !is_incomplete && is_valid_writer(r, gn_replica_writer(r));
+    p->published = published;
     p->awaited = (struct gn_id){{0}};
-    if (p->dates.proposed == 0) {
-        if (!(p->needs_room || p->must_follow) || gn_os_clock_now() < p->next_at)
-            return;
-        /* A peer's date can be in the future, where it would cover the writes that follow the purge. */
-        const uint64_t version = gn_replica_next_version(r);
-        p->latest = p->needs_room ? version : p->latest;
-        p->dates.proposed = gn_time_min(version, p->latest);
-        p->change = gn_spaces_store_last_durable(gn_replica_store(r));
-        start_round(p, false);
+    /* The dates of a clock that was set back would make every new write look old. */
+    if (gn_kv_version_is_ahead(gn_time_max(p->dates.purged, p->dates.confirmed), gn_os_clock_wall_ms()))
+        p->dates = (struct gn_kv_purge){0};
+    /* A replica that has missed a purge must agree with all members, or the last reader would choose its values. */
+    for (size_t i = 0; p->is_unsettled && i < gn_members_known_len(members); i++)
+        gn_members_record_at(members, i)->purge = (struct gn_member_purge){0};
+    p->is_unsettled = false;
+    if (p->is_wanted && p->dates.proposed == 0 && gn_os_clock_now() >= p->next_at) {
+        p->dates.proposed = gn_replica_next_version(r);
+        p->lost = gn_spaces_store_lost(gn_replica_store(r));
+        p->changed_at = gn_os_clock_now();
+        p->next_at = p->changed_at + gn_members_known_len(members) * PAUSE_PER_MEMBER;
     }
-    const struct gn_member *awaited = ask_members(r, members);
-    if (!awaited && !p->dates.is_final) {
-        start_round(p, true);
-        awaited = ask_members(r, members);
+    if (p->dates.confirmed > 0 && gn_repair_is_marked(r)) /* Any member must be able to refill a damaged replica. */
+        p->dates.confirmed = 0;
+    const bool may_confirm = p->dates.proposed > 0 && !(is_incomplete && gn_members_known_len(members) == 0);
+    uint64_t date = may_confirm ? collect_dates(p, members, false) : 0;
+    if (date > p->dates.purged) {
+        confirm_date(r, date);
+        date = may_sign ? collect_dates(p, members, true) : 0;
     }
-    if (awaited)
-        p->awaited = awaited->id;
-    const bool lacks_members = gn_members_is_incomplete(members) && gn_members_known_len(members) == 0;
-    if (awaited || lacks_members || !gn_purge_adopt(r, p->dates.proposed))
+    struct gn_kv_purge dates = p->dates;
+    dates.purged = gn_time_max(date, dates.purged);
+    dates.signer = *gn_replica_writer(r);
+    if (may_sign && needs_signature(r, dates.purged)) {
+        gn_kv_purge_sign(&dates, &gn_replica_ticket(r)->space, gn_replica_crypto(r));
+        save_purge_dates(r, dates);
+    }
+}
+
+/* ---- Syncs ---- */
+
+void gn_purge_receive(struct gn_replica *r, struct gn_purge_sync *sync, const struct gn_kv_session *session)
+{
+    struct gn_replica_purge *p = gn_replica_purge(r);
+    if (sync->peer.purged > 0 || sync->peer.proposed > 0 || gn_replica_losers(r)->is_reserved)
         return;
-    p->finished = p->dates.proposed;
-    p->finished_change = gn_time_min(p->change, change_max);
-    p->dates.proposed = p->gain = 0;
-    p->needs_room = p->must_follow = false;
-    p->needs_pass = true;
-    p->next_at = gn_os_clock_now() + gn_members_known_len(members) * PAUSE_PER_MEMBER;
+    struct gn_kv_purge dates = sync->peer = gn_kv_session_peer_purge(session);
+    dates.proposed = p->dates.proposed;
+    dates.confirmed = p->dates.confirmed;
+    if (needs_signature(r, dates.purged) && !gn_kv_version_is_ahead(dates.purged, gn_os_clock_wall_ms()) &&
+        is_valid_writer(r, &dates.signer) &&
+        gn_kv_purge_verify(&dates, &gn_replica_ticket(r)->space, gn_replica_crypto(r)))
+        save_purge_dates(r, dates);
+    p->is_wanted |= sync->peer.proposed > 0 && sync->peer.purged == p->dates.purged;
+}
+
+/* Returns the date of a purge that the peer has confirmed and this replica has missed, or 0. */
+static uint64_t missed_date(const struct gn_replica_purge *p, const struct gn_purge_sync *sync)
+{
+    const uint64_t date = gn_time_min(sync->peer.purged, p->dates.purged);
+    return p->dates.confirmed < date && date <= sync->peer.confirmed ? date : 0;
+}
+
+enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes,
+                            bool is_peer_complete)
+{
+    struct gn_replica_purge *p = gn_replica_purge(r);
+    const uint64_t date = missed_date(p, sync);
+    uint8_t key[GN_KV_ENTRY_KEY_MAX];
+    struct gn_kv_entry e;
+    if (date == 0 || gn_kv_entry_decode(&e, bytes) || e.version > date || !gn_kv_entry_is_live(&e, gn_os_clock_wall()))
+        return GN_OK;
+    /* No member can have deleted a value that this run of the node has written while it was alone. */
+    if (e.author == gn_replica_author_id(r) && gn_kv_version_is_ahead(e.version, p->synced_ms))
+        return GN_OK;
+    sync->has_doubted = true;
+    if (!is_peer_complete)
+        return GN_OK; /* The peer refuses the value. */
+    p->is_unsettled = true;
+    e.key.data = memcpy(key, e.key.data, e.key.len);
+    const enum gn_err err = gn_undo_store_keep_withdrawn(r, e.key, &p->dates.signer);
+    return err ? err : gn_absence_withdraw(r, e.key);
+}
+
+enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *sync, const struct gn_kv_entry *e)
+{
+    struct gn_replica_purge *p = gn_replica_purge(r);
+    const struct gn_spaces_store *store = gn_replica_store(r);
+    const uint64_t purged = p->dates.purged;
+    if (purged == 0 || e->version > purged) {
+        /* A full store may have refused the deletion of this value in a sync on which its confirmation relies. */
+        const bool has_refused = gn_spaces_store_is_full(store) && gn_spaces_store_lost(store) != p->lost;
+        return has_refused && e->version < p->dates.proposed ? GN_E_NO_SPACE : GN_OK;
+    }
+    if (gn_purge_covers(e, purged))
+        return GN_E_EXPIRED;
+    if (!sync)
+        return GN_E_NOT_FOUND; /* This error causes a sync. */
+    p->is_unsettled |= p->dates.confirmed < purged;
+    if (p->dates.confirmed < purged)
+        return GN_OK; /* gn_purge_screen examines the value before any replica that has confirmed accepts it. */
+    const bool is_screened =
+        sync->is_complete && sync->own.confirmed >= purged && sync->own.purged == purged && sync->peer.purged == purged;
+    return (sync->peer.confirmed >= purged || is_screened) && is_valid_writer(r, &sync->writer) ? GN_OK
+                                                                                                : GN_E_NOT_FOUND;
+}
+
+bool gn_purge_synced(struct gn_replica *r, struct gn_member *member, const struct gn_purge_sync *sync,
+                     bool has_overlapped)
+{
+    struct gn_replica_purge *p = gn_replica_purge(r);
+    const uint64_t missed = missed_date(p, sync);
+    if (missed > 0 && (sync->has_doubted || has_overlapped))
+        return !member->last.is_incomplete;
+    if (missed > 0 && !member->last.is_incomplete && is_valid_writer(r, &sync->writer))
+        confirm_date(r, missed);
+    if (p->dates.confirmed >= p->dates.purged)
+        p->synced_ms = gn_os_clock_wall_ms();
+    /* A replica that has refused entries has the peer's deletions if none of them has found an entry to replace. */
+    const bool has_deletions = member->last.refused_here == GN_KV_REFUSALS || sync->replacing == p->replacing;
+    if (has_deletions && sync->own.proposed > 0 && sync->own.purged == sync->peer.purged)
+        member->purge = (struct gn_member_purge){sync->peer.purged, sync->peer.proposed, sync->peer.confirmed};
+    if (sync->peer.proposed > 0)
+        gn_alarm_within(gn_replica_author(r)->env->tick, GN_SPACES_SOON);
+    return false;
 }

@@ -1,13 +1,11 @@
-/* node/spaces/conflicts/purge.h - lets a store that needs room forget tombstones and expired values early.
+/* node/spaces/conflicts/purge.h - lets the members forget tombstones and expired values early when a store needs room.
  *
- * A purge has a date, which is a version. The replica syncs twice with every recorded member, and each member confirms
- * that it keeps no entry which those deletions replace. The second round is needed because a full member confirms
- * without storing every tombstone, and may then receive a deleted value from a member whose turn has not come. The
- * other members start purges with the same date, so that the replicas become equal again.
+ * A member confirms a date when it has received the deletions up to that date from every recorded member. When all have
+ * confirmed, a writer signs the date, and every replica discards those deletions.
  *
- * A replica that was restored, forgotten or unknown has missed the purge, and may have deleted values. Nothing proves
- * a peer's date, so such a value becomes a conflict only if the replica has its own reason to doubt the value, and
- * believes the peer. Otherwise the key returns. The space of a synced folder has no conflicts, and is never purged.
+ * A replica that learns a signed date which it has not confirmed has missed the purge, for example because it was
+ * restored or forgotten. Its older values that a peer lacks become conflicts. The space of a synced folder has no
+ * conflicts, and is never purged. See docs/protocol/spaces.md, "Purges".
  */
 #ifndef GN_NODE_SPACES_CONFLICTS_PURGE_H
 #define GN_NODE_SPACES_CONFLICTS_PURGE_H
@@ -15,30 +13,34 @@
 #include "node/spaces/members/members.h"
 #include "node/spaces/replica/store.h"
 
-void gn_purge_load(struct gn_replica *r); /* Call this after gn_absence_load. */
-/* Starts or continues a purge. The entries after the change number `change_max` are kept. */
-void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t change_max);
+void gn_purge_load(struct gn_replica *r);
+/* Starts or continues a purge. The entries after the change number `published` are kept. */
+void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t published);
 /* Returns true if the stored entry may be discarded. Otherwise requests a purge if one would help. */
 bool gn_purge_examine(struct gn_replica *r, const struct gn_kv_entry *e, uint64_t change, gn_wall_s wall);
-
 /* Returns true if `e` was deleted or had expired at the version `date`. */
 bool gn_purge_covers(const struct gn_kv_entry *e, uint64_t date);
-/* Returns the dates that this replica states in a sync. */
-struct gn_kv_purge gn_purge_dates(struct gn_replica *r);
-/* Returns true if a replica with these `dates` has missed the purge with the date `purged`. */
-bool gn_purge_has_missed(struct gn_kv_purge dates, uint64_t purged);
 
-/* Records that a peer has purged its replica, or wants to do so. */
-void gn_purge_follow(struct gn_replica *r, struct gn_kv_purge peer);
-/* Commits this replica's confirmation of the peer's purge. Returns false if the confirmation must not be sent. */
-bool gn_purge_confirm(struct gn_replica *r, struct gn_kv_purge peer);
-/* Returns true from a restore until a minute after the first sync. */
-bool gn_purge_is_just_restored(struct gn_replica *r);
-/* Returns true if the value `e`, which a peer lacks after the purge `purged`, must not be sent to any such peer yet. */
-bool gn_purge_doubts(struct gn_replica *r, const struct gn_kv_entry *e, uint64_t purged);
-/* Commits that the purge `date` does not count as missed. Returns false after an error. */
-bool gn_purge_settle(struct gn_replica *r, uint64_t date);
-/* Commits that this replica has no value which was deleted before the date `purged`. Returns false after an error. */
-bool gn_purge_adopt(struct gn_replica *r, uint64_t purged);
+/* The state of one sync, which the caller initializes. */
+struct gn_purge_sync {
+    struct gn_kv_purge own, peer; /* The dates that the two sides state. gn_purge_receive sets `peer`. */
+    struct gn_id writer;          /* The key that the peer has proved, or zero. */
+    uint64_t replacing;           /* The value in struct gn_replica_purge when the session was opened. */
+    bool is_complete;             /* False if this replica states that it lacks entries. */
+    bool has_doubted;             /* True if the peer lacks a value that may have been deleted. */
+};
+
+/* Adopts the peer's signed date, and joins its proposal. Call this after each read from the session. */
+void gn_purge_receive(struct gn_replica *r, struct gn_purge_sync *sync, const struct gn_kv_session *session);
+/* Examines an entry that the peer lacks. Returns GN_E_STALE if the entry has become a conflict. */
+GN_MUST_CHECK enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes,
+                                          bool is_peer_complete);
+/* Returns GN_OK if `e`, whose key this replica lacks, may be stored. `sync` is NULL for a push and for gossip. */
+GN_MUST_CHECK enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *sync,
+                                         const struct gn_kv_entry *e);
+/* Records a completed sync. `has_overlapped` is true if another sync has delivered entries meanwhile. Returns true if
+ * the sync must be repeated. */
+bool gn_purge_synced(struct gn_replica *r, struct gn_member *member, const struct gn_purge_sync *sync,
+                     bool has_overlapped);
 
 #endif

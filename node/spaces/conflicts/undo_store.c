@@ -129,6 +129,25 @@ enum gn_err gn_undo_store_keep(struct gn_replica *r, struct gn_replica_slot *slo
     return gn_spaces_store_fail_on(gn_replica_store(r), err ? err : gn_replica_lookup(r, slot, e->key));
 }
 
+enum gn_err gn_undo_store_keep_withdrawn(struct gn_replica *r, struct gn_slice key, const struct gn_id *signer)
+{
+    uint8_t bytes[GN_KV_GROUPED_FIXED + GN_KV_ENTRY_KEY_MAX];
+    struct gn_replica_slot slot;
+    struct gn_kv_entry e = {
+        .flags = GN_KV_TOMBSTONE, .writer = *signer, .expires = gn_os_clock_wall(), .key = key, .is_grouped = true};
+    enum gn_err err = gn_replica_reserve_urgent(r);
+    err = err ? err : gn_replica_lookup(r, &slot, key);
+    if (err || !slot.found || !gn_undo_store_is_own(r, &slot.entry) || gn_spaces_store_needs_room(gn_replica_store(r)))
+        return err;
+    e.version = slot.entry.version;
+    e.author = ~gn_replica_author_id(r) | 1U; /* This differs from every author of this node. */
+    err = gn_kv_entry_encode_grouped(&e, bytes, sizeof bytes);
+    err = err ? err : gn_undo_store_keep(r, &slot, &e);
+    const struct gn_space_aux record = {displaced_id(r, GN_SPACE_AUX_PURGED, slot.place), e.bytes,
+                                        gn_kv_entry_ends(&e)};
+    return err ? err : gn_spaces_store_fail_on(gn_replica_store(r), gn_lmdb_aux_put(displaced_tables(r), &record));
+}
+
 static bool find_kept(struct gn_replica *r, struct gn_kv_entry *out, enum gn_space_aux_kind kind,
                       const uint8_t place[GN_KV_PLACE])
 {

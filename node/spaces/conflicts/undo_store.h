@@ -22,6 +22,10 @@ bool gn_undo_store_is_own(struct gn_replica *r, const struct gn_kv_entry *e);
  * the batch back on an error. */
 GN_MUST_CHECK enum gn_err gn_undo_store_keep(struct gn_replica *r, struct gn_replica_slot *slot,
                                              const struct gn_kv_entry *e);
+/* Call this before a purge turns the value of `key` into a conflict. That counts as a deletion by the purge's `signer`,
+ * so erasing the signer restores the value. `key` must not point into the store. Rolls the batch back on an error. */
+GN_MUST_CHECK enum gn_err gn_undo_store_keep_withdrawn(struct gn_replica *r, struct gn_slice key,
+                                                       const struct gn_id *signer);
 /* Reads the kept entry for `place`, which is valid until the next call on the store. Returns false if there is none. */
 bool gn_undo_store_find(struct gn_replica *r, struct gn_kv_entry *out, const uint8_t place[GN_KV_PLACE]);
 /* Advances `place` to the next purged entry, and reads that entry. Returns GN_E_STALE if the entry has ended or its key

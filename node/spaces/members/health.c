@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 
 #define POLL_WAIT GN_SECONDS(5) /* A polled member is unreachable after this time, although the dial takes longer. */
+#define RETURN_WAIT GN_SECONDS(2)
 
 _Static_assert(GN_API_MEMBERS_MAX == GN_MEMBERS_MAX && GN_API_MEMBER_NAME_MAX > GN_KV_GRANT_NAME_MAX,
                "every member and every name must fit");
@@ -29,14 +30,12 @@ static void copy_name(char out[GN_API_MEMBER_NAME_MAX], const struct gn_kv_grant
             out[i] = '?';
 }
 
-/* No sync confirms the changes that gossip delivers to a member that is not a partner, so such a member has no lag. */
-static struct gn_api_member describe_member(const struct gn_members *members, const struct gn_member *m,
-                                            const struct gn_kv_writers *writers)
+static struct gn_api_member describe_member(const struct gn_member *m, const struct gn_kv_writers *writers)
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_api_member out = {.id = m->id,
                                 .state = state_of(m),
-                                .lag_us = m->differs_at && gn_members_is_partner(members, m) ? now - m->differs_at : 0,
+                                .lag_us = m->differs_at ? now - m->differs_at : 0,
                                 .contact_ago_us = m->heard_at ? now - m->heard_at : GN_TIME_NEVER};
     copy_name(out.name, gn_kv_writers_find(writers, &m->writer));
     return out;
@@ -48,7 +47,16 @@ void gn_health_describe_members(struct gn_api_replica *out, const struct gn_memb
     out->members_len = 0;
     for (size_t i = 0; i < gn_members_len(members); i++)
         if (!gn_members_at(members, i)->candidate)
-            out->members[out->members_len++] = describe_member(members, gn_members_at(members, i), writers);
+            out->members[out->members_len++] = describe_member(gn_members_at(members, i), writers);
+}
+
+/* A member that was unreachable before the poll is also pinged, so its wait does not depend on a dial. */
+static bool is_poll_late(const struct gn_member *m)
+{
+    if (m->failures > 0 && m->is_active && m->silent)
+        return gn_os_clock_now() - m->polled_at >= RETURN_WAIT;
+    return m->meeting &&
+           gn_os_clock_now() - (m->failures > 0 ? m->polled_at : gn_time_max(m->begun_at, m->polled_at)) >= POLL_WAIT;
 }
 
 void gn_health_list_members(struct gn_api_members *out, const struct gn_members *members,
@@ -60,8 +68,8 @@ void gn_health_list_members(struct gn_api_members *out, const struct gn_members 
         if (!gn_members_is_listed(m))
             continue;
         struct gn_api_member *item = &out->items[out->len++];
-        const bool is_late = m->meeting && gn_os_clock_now() - gn_time_max(m->begun_at, m->polled_at) >= POLL_WAIT;
-        *item = describe_member(members, m, writers);
+        const bool is_late = is_poll_late(m);
+        *item = describe_member(m, writers);
         out->pending += m->polled_at && !is_late;
         if (m->heard_at < m->polled_at)
             item->state = is_late ? GN_API_MEMBER_UNREACHABLE : GN_API_MEMBER_CONNECTING;

@@ -34,6 +34,8 @@
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
 #define JOIN_REPORT_DELAY GN_SECONDS(2)
 #define POLL_FRESH GN_SECONDS(1) /* A poll skips a member that has sent data within this time. */
+#define LAG_MAX GN_MINUTES(3)    /* A longer lag is checked before `doctor` or an alert would report it. */
+#define LEFT_AFTER GN_SECONDS(60)
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
 #define PING_MIN GN_SECONDS(1)
@@ -535,6 +537,7 @@ void gn_members_tick(struct gn_members *ms, bool is_owner)
         ms->hurried_left -= ms->hurried_left > 0;
         if (m->polled_at && !m->meeting) {
             m->behind = true;
+            m->after = 0;
             ms->hurried_left = ms->records_len;
         }
         if (m->is_neighbour || m->must_sync)
@@ -663,6 +666,16 @@ void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
         if (m->differs_at || (m->equal_at && m->mark == mark))
             continue;
         m->differs_at = m->active_at = now; /* A partner is then synced within the shortest interval. */
+    }
+}
+
+void gn_members_check_lagging(struct gn_members *ms)
+{
+    for (size_t i = 0; i < ms->len; i++) {
+        const struct gn_member *m = ms->active[i];
+        if (m->differs_at && gn_os_clock_now() - m->differs_at >= LAG_MAX && !m->meeting &&
+            !gn_members_is_partner(ms, m))
+            gn_members_want(ms, &m->id, false);
     }
 }
 
@@ -884,7 +897,9 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
     if (!m)
         return;
     m->behind = true;
-    m->polled_at = 0;
+    if (m->begun_at >= m->polled_at) /* The member may have returned since an earlier attempt began. */
+        m->polled_at = 0;
+    m->refusing_since = m->reach == GN_MEMBER_REFUSING ? m->refusing_since : now;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
     m->reach = err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE;
     if (m->failures == 0) {
@@ -955,14 +970,21 @@ bool gn_members_is_listed(const struct gn_member *m)
     return m->is_active || !(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN));
 }
 
+bool gn_members_has_left(const struct gn_member *m)
+{
+    return (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN | GN_ROSTER_LEFT)) ||
+           (m->reach == GN_MEMBER_REFUSING &&
+            m->refused_at >= gn_time_max(m->refusing_since, m->heard_at) + LEFT_AFTER);
+}
+
 void gn_members_poll(struct gn_members *ms)
 {
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        const bool is_known = m->failures > 0 ? m->is_active : m->heard_at && now - m->heard_at < POLL_FRESH;
-        if (gn_members_is_listed(m) && !is_known && !m->polled_at)
-            m->polled_at = now;
+        const bool is_known = m->failures == 0 && m->heard_at && now - m->heard_at < POLL_FRESH;
+        if (gn_members_is_listed(m) && !is_known)
+            m->polled_at = m->ping_at = now;
     }
     ms->hurried_left = ms->known_len > 0 ? ms->records_len : 0;
     gn_alarm_soon(ms->env->tick);

@@ -72,12 +72,18 @@ enum gn_roster_flag {
     GN_ROSTER_FORGOTTEN = 512U, /* The user has forgotten the member, and it has not proved the current key since. */
     GN_ROSTER_SMALL_REKEYS = 1024U, /* The member's release cannot read format 2 of a rekey's record. */
     GN_ROSTER_SHORT_REKEYS = 8192U, /* The member's release cannot read format 3 of that record. */
+    GN_ROSTER_LEFT = 16384U,        /* The member has announced that it has left, and has not synced since. */
     /* The remaining flags are never cleared, because a device can keep a key that it no longer uses. */
     GN_ROSTER_OWNER = 32U,    /* The member has proved the owner's key. */
     GN_ROSTER_SWITCHED = 64U, /* The member has proved two writer keys, and neither is the successor of the other. */
     GN_ROSTER_INVITED_GROUP = 256U, /* The member has redeemed an invitation for several devices. */
     GN_ROSTER_REINVITED = 4096U,    /* The id of such an invitation is not recorded. */
     GN_ROSTER_ORIGINAL = 2048U,     /* This node was restored from that owner's backup under a new identity. */
+};
+
+/* The dates that a member has stated in a sync (purge_dates.h), and the date of the purge that they follow. */
+struct gn_member_purge {
+    uint64_t follows, proposed, confirmed;
 };
 
 /* The record of one member. Each group of fields names the module that modifies the group. */
@@ -106,8 +112,8 @@ struct gn_member {
     uint64_t pushed_part;
     bool knows_departure; /* push.c has notified the member that this node will not return. */
 
-    bool is_founder;      /* first_sync.c has found the member running at its last count of the founders. */
-    uint64_t purge_round; /* The last round of this replica's purges (purge.h) that the member has confirmed. */
+    bool is_founder;              /* first_sync.c has found the member running at its last count of the founders. */
+    struct gn_member_purge purge; /* purge.c records these dates. */
 
     struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
     bool is_awaited; /* That module still needs the member's report. Such members do not take each other's slots. */
@@ -127,15 +133,16 @@ struct gn_member {
     /* Until this time, each further change from another member postpones the sync that forwards those changes. It is
      * 0 if the sync has another reason. */
     gn_time_us forward_by;
-    gn_time_us forward_since; /* When the first of those changes arrived. */
-    unsigned failures;        /* Number of consecutive failed syncs. */
-    gn_time_us refused_at;    /* When the member last refused a session, or 0 if it never has. */
-    gn_time_us begun_at;      /* When this node last started a session with the member, or 0 if it never has. */
-    gn_time_us polled_at;     /* When gn_members_poll requested a sync, or 0 if that sync has ended. */
-    gn_time_us suspected_at;  /* When this node last sent or accepted a notice that the member is silent, or 0. */
-    gn_time_us lost_at;       /* When the current series of failed syncs began. */
-    gn_time_us ping_at;       /* Earliest time for the next ping that checks whether the member is back. */
-    bool silent;              /* True if the member did not respond to the last ping. */
+    gn_time_us forward_since;  /* When the first of those changes arrived. */
+    unsigned failures;         /* Number of consecutive failed syncs. */
+    gn_time_us refused_at;     /* When the member last refused a session, or 0 if it never has. */
+    gn_time_us refusing_since; /* When the current series of refusals began. */
+    gn_time_us begun_at;       /* When this node last started a session with the member, or 0 if it never has. */
+    gn_time_us polled_at;      /* When gn_members_poll requested a sync, or 0 if that sync has ended. */
+    gn_time_us suspected_at;   /* When this node last sent or accepted a notice that the member is silent, or 0. */
+    gn_time_us lost_at;        /* When the current series of failed syncs began. */
+    gn_time_us ping_at;        /* Earliest time for the next ping that checks whether the member is back. */
+    bool silent;               /* True if the member did not respond to the last ping. */
     /* True if the peer is not known to be a member. Anyone can join the topic, for example. */
     bool candidate;
     gn_time_us heard_at;        /* When the member last sent data in a session, or 0 if it never has. */
@@ -235,6 +242,9 @@ void gn_members_changed(struct gn_members *ms, const struct gn_id *by);
 void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by);
 /* Records the current fingerprint of the replica, from which the lag of each member follows. */
 void gn_members_note_mark(struct gn_members *ms, uint64_t mark);
+/* Call this when the lags are reported. Only a sync ends a lag, so a long lag is then a reason to sync with a member
+ * that is not a partner. */
+void gn_members_check_lagging(struct gn_members *ms);
 /* Returns the periodic syncs to their shortest interval, after a change that gossip has carried. */
 void gn_members_note_activity(struct gn_members *ms);
 /* Schedules a sync with a member that may have entries that this node lacks. If `at_once` is true, the member's
@@ -288,7 +298,10 @@ bool gn_members_have_completed(const struct gn_members *ms);
 
 /* Returns false for an inactive member that was removed or forgotten. */
 bool gn_members_is_listed(const struct gn_member *m);
-/* Requests one sync with every listed member, except those that have just responded or are being retried anyway. */
+/* Returns true if the member was removed or forgotten, has announced that it has left, or has refused every sync for
+ * a minute. One refusal proves nothing, because a busy member refuses too. */
+bool gn_members_has_left(const struct gn_member *m);
+/* Requests one sync with every listed member, except those that have just responded. */
 void gn_members_poll(struct gn_members *ms);
 /* Returns a member that has become silent and that the other members should check, or NULL. Each is returned once. */
 const struct gn_member *gn_members_take_suspect(struct gn_members *ms);

@@ -9,8 +9,9 @@
 #include "node/names/names.h"
 #include "node/spaces/rekey/revoked_writers.h"
 
-#define STEP_MAX GN_SECONDS(4)    /* A request waits this long for the members, before and after the rekey. */
-#define SURVEY_MAX GN_SECONDS(20) /* Before the rekey, it waits this long for a member that keeps responding. */
+#define STEP_MAX GN_SECONDS(4)     /* A request waits this long for the members, before and after the rekey. */
+#define SURVEY_MAX GN_SECONDS(20)  /* Before the rekey, it waits this long for a member that keeps responding. */
+#define LISTING_MAX GN_SECONDS(25) /* After this time, a request lists the remaining entries in one step. */
 #define CHECK_DELAY_MAX GN_SECONDS(3)
 
 #define EXPEL_PAUSE GN_MINUTES(10) /* The pause after a rekey that this node has requested itself has failed. */
@@ -23,6 +24,7 @@ struct request {
     struct gn_api_rekey req; /* Its lists point into `ids`. */
     bool is_public;
     gn_time_us began_at, step_at;
+    struct gn_rekey_listing listing;
     struct gn_rekey_plan *done;                          /* The plan after the rekey was committed, otherwise NULL. */
     char names[GN_KV_WRITERS_MAX][GN_KV_GRANT_NAME_MAX]; /* The names of done->tickets. */
     struct gn_id ids[];
@@ -147,6 +149,11 @@ bool gn_rekeying_is_removed(const struct gn_rekeying *r)
 bool gn_rekeying_refuses(const struct gn_rekeying *r, const struct gn_id *peer)
 {
     return gn_replica_refuses(r->replica, peer);
+}
+
+void gn_rekeying_set_left(struct gn_rekeying *r, const struct gn_id *member, bool has_left)
+{
+    gn_roster_set_flag(r->roster, member, GN_ROSTER_LEFT, has_left);
 }
 
 bool gn_rekeying_forget(struct gn_rekeying *r, const struct gn_id *member)
@@ -332,6 +339,7 @@ static void end_request(struct gn_rekeying *r, struct request **link, struct gn_
     else
         send_report(r, q->call, p, q->is_public);
     gn_alloc_free(alloc, p);
+    gn_rekey_listing_fini(&q->listing, alloc);
     gn_alloc_free(alloc, q);
 }
 
@@ -399,6 +407,9 @@ static enum gn_err commit_rekey(struct gn_rekeying *r, struct gn_rekey_plan *p)
     enum gn_err err = gn_spaces_store_commit(gn_replica_store(r->replica));
     if (!err)
         err = gn_rekey_plan_sign(p, &fresh);
+    /* A lost device that keeps sending entries must not delay its removal for ever. */
+    while (err == GN_E_AGAIN && gn_os_clock_now() - r->request->began_at > LISTING_MAX)
+        err = gn_rekey_plan_sign(p, &fresh);
     if (!err)
         err = gn_epochs_commit(r->epochs, &fresh);
     for (size_t i = 0; i < p->req->keep_len && r->env->names && !err; i++)
@@ -451,6 +462,7 @@ static void run_plan(struct gn_rekeying *r)
         return;
     }
     p->began_at = q->began_at;
+    p->listing = &q->listing;
     if (q->call == &r->expulsion)
         p->removed_at = gn_epoch_exchange_removed_at(r->exchange, q->req.without);
     enum gn_err err = gn_rekey_plan_make(p);
@@ -458,6 +470,11 @@ static void run_plan(struct gn_rekeying *r)
         err = check_unattended(p);
     if (!err && !q->req.dry_run)
         err = commit_rekey(r, p);
+    if (err == GN_E_AGAIN) {
+        gn_alloc_free(r->env->alloc, p);
+        gn_alarm_at(r->env->tick, gn_os_clock_now() + GN_SPACES_SOON); /* The loop polls before the next step. */
+        return;
+    }
     if (err || q->req.dry_run) {
         end_request(r, &r->request, p, err, *p->why ? p->why : gn_spaces_store_error(gn_replica_store(r->replica)));
         return;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/os_clock.h"
@@ -621,32 +622,101 @@ static int order_digests(const void *a, const void *b)
 
 struct listing {
     const struct gn_rekey_plan *plan;
-    struct draft *draft;
+    struct gn_id secret_hash;
+    size_t cost, len;
     bool is_damaged;
+    uint8_t digests[GN_REPLICA_STEP_BYTES / GN_REPLICA_ROW_COST][GN_KV_EPOCH_DIGEST];
 };
 
 static bool list_retired_entry(void *data, const struct gn_space_entry *row)
 {
     struct listing *l = data;
     const struct gn_kv_writers *writers = gn_replica_writers(l->plan->replica);
-    uint8_t digest[GN_KV_EPOCH_DIGEST];
     struct gn_kv_entry e;
     l->is_damaged = gn_kv_entry_decode(&e, row->bytes) != GN_OK;
     const struct gn_kv_grant *g = l->is_damaged ? NULL : gn_kv_writers_find(writers, &e.writer);
     const bool is_late =
         g && l->plan->removed_at && e.version > l->plan->removed_at && l->plan->is_suspect[g - writers->items];
-    if (g && l->plan->fates[g - writers->items] != GN_REKEY_KEPT && !is_late && !gn_kv_writers_refuses(writers, &e)) {
-        gn_kv_epoch_digest(digest, &l->draft->epoch.secret_hash, &e);
-        gn_writer_bytes(&l->draft->lists[GN_KV_EPOCH_DIGESTS], digest, sizeof digest);
+    if (g && l->plan->fates[g - writers->items] != GN_REKEY_KEPT && !is_late && !gn_kv_writers_refuses(writers, &e))
+        gn_kv_epoch_digest(l->digests[l->len++], &l->secret_hash, &e);
+    l->plan->listing->change = row->change;
+    l->cost += row->bytes.len + GN_REPLICA_ROW_COST;
+    return !l->is_damaged && l->cost < GN_REPLICA_STEP_BYTES;
+}
+
+/* Merges the digests of one step into the sorted listing, from the end. */
+static void merge_digests(struct gn_rekey_listing *all, struct listing *step)
+{
+    qsort(step->digests, step->len, GN_KV_EPOCH_DIGEST, order_digests);
+    for (size_t end = all->len, i = step->len; i-- > 0;) {
+        size_t at = 0;
+        for (size_t above = end; at < above;) {
+            const size_t middle = at + (above - at) / 2U;
+            if (order_digests(all->digests[middle], step->digests[i]) < 0)
+                at = middle + 1U;
+            else
+                above = middle;
+        }
+        memmove(all->digests + at + i + 1U, all->digests + at, (end - at) * GN_KV_EPOCH_DIGEST);
+        memcpy(all->digests[at + i], step->digests[i], GN_KV_EPOCH_DIGEST);
+        end = at;
     }
-    return !l->is_damaged;
+    all->len += step->len;
+}
+
+void gn_rekey_listing_fini(struct gn_rekey_listing *listing, const struct gn_alloc *alloc)
+{
+    gn_alloc_free(alloc, listing->digests);
+    sodium_memzero(listing, sizeof *listing);
+}
+
+/* Starts the listing again if this plan selects other entries than the plan of the previous step. */
+static enum gn_err resume_listing(struct gn_rekey_plan *p)
+{
+    const uint64_t numbers[] = {gn_kv_writers_mark(gn_replica_writers(p->replica)), p->removed_at};
+    const struct gn_slice pieces[] = {gn_slice_of(numbers, sizeof numbers), gn_slice_of(p->fates, sizeof p->fates),
+                                      gn_slice_of(p->is_suspect, sizeof p->is_suspect)};
+    struct gn_id basis;
+    gn_hash_pieces(basis.b, GN_ID_BYTES, gn_replica_ticket(p->replica)->read_key, 32, pieces, GN_ARRAY_LEN(pieces));
+    if (gn_id_eq(&basis, &p->listing->basis))
+        return GN_OK;
+    gn_rekey_listing_fini(p->listing, p->env->alloc);
+    p->listing->basis = basis;
+    return gn_os_random_fill(p->listing->secret, sizeof p->listing->secret);
+}
+
+static enum gn_err continue_listing(struct gn_rekey_plan *p)
+{
+    struct gn_rekey_listing *all = p->listing;
+    bool retires = false;
+    for (size_t i = 0; i < gn_replica_writers(p->replica)->len; i++)
+        retires |= p->fates[i] != GN_REKEY_KEPT;
+    struct listing *step = gn_alloc_zeroed(p->env->alloc, 1, sizeof *step);
+    if (!step)
+        return GN_E_NO_MEMORY;
+    step->plan = p;
+    enum gn_err err = resume_listing(p);
+    gn_kv_epoch_hash_secret(&step->secret_hash, all->secret);
+    if (!err && retires)
+        err = gn_replica_changes(p->replica, all->change, list_retired_entry, step);
+    if (!err && step->is_damaged)
+        err = fail_plan(p, GN_E_CORRUPT, "cannot rekey, because the replica contains corrupt data. Restore a backup");
+    if (!err)
+        err = GN_ARRAY_RESERVE(p->env->alloc, &all->digests, &all->cap, all->len + step->len, 64U,
+                               gn_kv_epoch_items_max(GN_KV_EPOCH_DIGESTS));
+    if (err == GN_E_FULL)
+        err = fail_plan(p, GN_E_LIMIT,
+                        "the retired writers have more than 16000000 entries. Revoke those writers first, then rekey");
+    if (!err)
+        merge_digests(all, step);
+    err = !err && step->cost >= GN_REPLICA_STEP_BYTES ? GN_E_AGAIN : err;
+    gn_alloc_free(p->env->alloc, step);
+    return err;
 }
 
 static enum gn_err add_retired_keys(struct gn_rekey_plan *p, struct draft *d)
 {
     const struct gn_kv_writers *writers = gn_replica_writers(p->replica);
-    struct gn_writer *digests = &d->lists[GN_KV_EPOCH_DIGESTS];
-    struct listing listing = {.plan = p, .draft = d};
     enum gn_err err = GN_OK;
     for (size_t i = 0; i < writers->len && !err; i++) {
         if (p->fates[i] == GN_REKEY_KEPT)
@@ -654,40 +724,27 @@ static enum gn_err add_retired_keys(struct gn_rekey_plan *p, struct draft *d)
         gn_writer_bytes(&d->lists[GN_KV_EPOCH_RETIRED], writers->items[i].writer.b, GN_ID_BYTES);
         err = add_successor(p, d, &writers->items[i].writer);
     }
-    if (!err && d->lists[GN_KV_EPOCH_RETIRED].len > 0)
-        err = gn_replica_changes(p->replica, 0, list_retired_entry, &listing);
-    if (!err && listing.is_damaged)
-        return fail_plan(p, GN_E_CORRUPT, "cannot rekey, because the replica contains corrupt data. Restore a backup");
-    if (!err && digests->overflow)
-        return fail_plan(p, GN_E_LIMIT,
-                         "the retired writers have more than 16000000 entries. Revoke those writers first, then rekey");
-    const bool needs_consent = !err && !p->req->force && digests->len / GN_KV_EPOCH_DIGEST > GN_KV_EPOCH_SHORT_MAX;
+    const bool needs_consent = !err && !p->req->force && p->listing->len > GN_KV_EPOCH_SHORT_MAX;
     for (size_t i = 0; needs_consent && i < gn_roster_len(p->roster); i++)
         if (p->members[i].state == GN_API_REKEY_MEMBER && (gn_roster_at(p->roster, i)->flags & GN_ROSTER_SHORT_REKEYS))
             return fail_for_peer(p, GN_E_LIMIT, &p->members[i].id,
                                  "runs a release that cannot follow a rekey of more than 1000000 entries. Upgrade that "
                                  "member, or pass --force to cut it off until its upgrade");
-    qsort(digests->data, digests->len / GN_KV_EPOCH_DIGEST, GN_KV_EPOCH_DIGEST, order_digests);
     return err;
 }
 
 static enum gn_err fill_draft(struct gn_rekey_plan *p, struct draft *d)
 {
-    uint64_t mark = 0;
-    const uint64_t entries = gn_replica_count(p->replica, &mark);
     for (enum gn_kv_epoch_list i = 0; i < GN_KV_EPOCH_LISTS; i++) {
-        const size_t max = gn_kv_epoch_items_max(i);
-        const size_t cap =
-            gn_kv_epoch_item_size(i) * (i == GN_KV_EPOCH_DIGESTS && entries < max ? (size_t)entries : max);
+        const size_t cap = i == GN_KV_EPOCH_DIGESTS ? 0 : gn_kv_epoch_item_size(i) * gn_kv_epoch_items_max(i);
         uint8_t *bytes = gn_alloc_zeroed(p->env->alloc, 1, cap + 1U);
         if (!bytes)
             return GN_E_NO_MEMORY;
         gn_writer_init(&d->lists[i], bytes, cap);
     }
-    enum gn_err err = gn_os_random_fill(d->epoch.secret, sizeof d->epoch.secret);
+    memcpy(d->epoch.secret, p->listing->secret, sizeof d->epoch.secret);
     gn_kv_epoch_hash_secret(&d->epoch.secret_hash, d->epoch.secret);
-    if (!err) /* This node's own box lets it follow after a restore. */
-        err = add_box(d, gn_host_id(p->env->host));
+    enum gn_err err = add_box(d, gn_host_id(p->env->host)); /* This node's own box lets it follow after a restore. */
     for (size_t i = 0; i < p->len && !err; i++)
         err = p->members[i].state == GN_API_REKEY_MEMBER ? add_box(d, &p->members[i].id) : GN_OK;
     if (!err && d->lists[GN_KV_EPOCH_BOXES].overflow)
@@ -704,9 +761,12 @@ enum gn_err gn_rekey_plan_sign(struct gn_rekey_plan *p, struct gn_kv_epochs *out
     struct gn_kv_epoch *e = &out->items[0];
     struct draft d = {
         .epoch = {.number = gn_kv_epochs_number(gn_epochs_records(p->epochs)) + 1U, .time = gn_os_clock_wall()}};
-    enum gn_err err = fill_draft(p, &d);
+    enum gn_err err = continue_listing(p);
+    err = err ? err : fill_draft(p, &d);
     for (size_t i = 0; i < GN_KV_EPOCH_LISTS; i++)
         d.epoch.lists[i] = gn_slice_of(d.lists[i].data, d.lists[i].len);
+    if (p->listing->len > 0)
+        d.epoch.lists[GN_KV_EPOCH_DIGESTS] = gn_slice_of(p->listing->digests, p->listing->len * GN_KV_EPOCH_DIGEST);
     uint8_t *bytes = err ? NULL : gn_alloc_zeroed(p->env->alloc, 1, gn_kv_epoch_size(d.epoch.lists));
     out->len = 0;
     if (bytes) {

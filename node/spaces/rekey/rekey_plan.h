@@ -16,14 +16,26 @@ enum gn_rekey_fate {
     GN_REKEY_REPLACED, /* The key is retired, and gets a successor. */
 };
 
+/* The digests of the retired keys' entries, which the successive plans of one request collect in steps. The struct
+ * starts as zero. An entry that is replaced between two steps stays listed. */
+struct gn_rekey_listing {
+    uint8_t secret[32]; /* The secret of the new record. */
+    struct gn_id basis; /* A hash of the decisions that select the entries. */
+    uint64_t change;    /* The entries up to this change number have been examined. */
+    uint8_t (*digests)[GN_KV_EPOCH_DIGEST];
+    size_t len, cap;
+};
+void gn_rekey_listing_fini(struct gn_rekey_listing *listing, const struct gn_alloc *alloc);
+
 struct gn_rekey_plan {
     /* The caller sets these fields, and borrows the objects. */
     const struct gn_spaces_env *env;
     struct gn_replica *replica;
     const struct gn_epochs *epochs;
     const struct gn_roster *roster;
-    const struct gn_api_rekey *req; /* NULL for a report of the state. */
-    gn_time_us began_at;            /* When the request arrived. */
+    const struct gn_api_rekey *req;   /* NULL for a report of the state. */
+    struct gn_rekey_listing *listing; /* Only gn_rekey_plan_sign needs the listing. */
+    gn_time_us began_at;              /* When the request arrived. */
     uint64_t removed_at; /* The version at which this node has removed the device from another space, or 0. */
 
     enum gn_rekey_fate fates[GN_KV_WRITERS_MAX];     /* One for each grant, in the order of the replica's writers. */
@@ -50,7 +62,8 @@ void gn_rekey_plan_describe(struct gn_rekey_plan *p);
  * Returns GN_E_REFUSED if a lost device has the owner's key, or if the user has not agreed to leave out a running
  * member or to retire a shared key without a sync. */
 GN_MUST_CHECK enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p);
-/* Creates the signed record of a plan, and stores it in `out`, which the caller passes to gn_epochs_commit. */
+/* Creates the signed record of a plan, and stores it in `out`, which the caller passes to gn_epochs_commit.
+ * Returns GN_E_AGAIN if the listing needs another step. No batch may be open. */
 GN_MUST_CHECK enum gn_err gn_rekey_plan_sign(struct gn_rekey_plan *p, struct gn_kv_epochs *out);
 
 #endif

@@ -34,6 +34,7 @@ struct revocation {
     struct gn_list_node node;
     struct gn_revocations *all;
     struct gn_id writer;
+    struct gn_writer_scan scan;
     enum step step;
     struct gn_api_call *call; /* The API call that is waiting for the result, or NULL. */
     bool force;
@@ -90,7 +91,7 @@ static struct revocation *add_revocation(struct gn_revocations *all, const struc
     if (!r)
         return NULL;
     r->all = all;
-    r->writer = *writer;
+    r->writer = r->scan.writer = *writer;
     r->started_at = gn_os_clock_now();
     begin_step(r, step);
     gn_list_push_back(&all->list, &r->node);
@@ -232,7 +233,7 @@ static enum gn_err resume_old_revocation(struct gn_revocations *all, const struc
     if (!r)
         return GN_E_NO_MEMORY;
     r->unsaved = write_note(r) != GN_OK;
-    r->unsaved |= gn_replica_freeze(all->replica, writer) != GN_OK;
+    r->unsaved |= gn_replica_freeze(all->replica, &r->scan) != GN_OK;
     return GN_OK;
 }
 
@@ -338,11 +339,16 @@ static const char *why_refuse(const struct revocation *r, const struct survey *s
 static void freeze_writer(struct revocation *r)
 {
     struct gn_revocations *all = r->all;
+    /* A writer that keeps sending entries must not delay its revocation for ever. */
+    if (gn_os_clock_now() - r->step_at < STEP_MAX && gn_replica_scan_writer(all->replica, &r->scan) == GN_E_AGAIN) {
+        gn_alarm_at(all->env->tick, gn_os_clock_now() + GN_SPACES_SOON);
+        return;
+    }
     list_pending(r);
     begin_step(r, COLLECTING);
     enum gn_err err = write_note(r);
     if (!err)
-        err = gn_replica_freeze(all->replica, &r->writer);
+        err = gn_replica_freeze(all->replica, &r->scan);
     r->unsaved = err != GN_OK;
     if (!gn_kv_grant_is_frozen(grant_of(r)))
         r->step = SYNCING;

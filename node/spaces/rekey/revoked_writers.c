@@ -124,21 +124,39 @@ static enum gn_err change_grant(struct gn_replica *r, const struct gn_id *writer
 
 static bool cover_row(void *data, const struct gn_space_entry *row)
 {
-    struct gn_kv_grant *g = data;
+    struct gn_writer_scan *scan = data;
     struct gn_kv_entry e;
-    if (row->version > g->until && gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, &g->writer))
-        g->until = row->version;
-    return true;
+    if (row->version > scan->latest && gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
+        gn_id_eq(&e.writer, &scan->writer))
+        scan->latest = row->version;
+    scan->change = row->change;
+    scan->cost += row->bytes.len + GN_REPLICA_ROW_COST;
+    return scan->cost < GN_REPLICA_STEP_BYTES;
 }
 
-enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer)
+static enum gn_err continue_writer_scan(struct gn_replica *r, struct gn_writer_scan *scan)
 {
+    scan->cost = 0;
+    const enum gn_err err = gn_replica_changes(r, scan->change, cover_row, scan);
+    return !err && scan->cost >= GN_REPLICA_STEP_BYTES ? GN_E_AGAIN : err;
+}
+
+enum gn_err gn_replica_scan_writer(struct gn_replica *r, struct gn_writer_scan *scan)
+{
+    (void)gn_spaces_store_commit(gn_replica_store(r)); /* A failed batch would reuse its change numbers. */
+    return continue_writer_scan(r, scan);
+}
+
+enum gn_err gn_replica_freeze(struct gn_replica *r, struct gn_writer_scan *scan)
+{
+    enum gn_err err = GN_E_AGAIN;
+    while (err == GN_E_AGAIN)
+        err = continue_writer_scan(r, scan);
     /* The grant must cover all stored entries of the writer, whose clock may be ahead of the local clock. */
-    struct gn_kv_grant g = {.writer = *writer, .until = gn_replica_next_version(r)};
-    enum gn_err err = gn_replica_changes(r, 0, cover_row, &g);
-    gn_replica_see(r, g.until);
+    const uint64_t until = gn_time_max(gn_replica_next_version(r), scan->latest);
+    gn_replica_see(r, until);
     if (!err)
-        err = change_grant(r, writer, GN_KV_SEQ_FROZEN, g.until);
+        err = change_grant(r, &scan->writer, GN_KV_SEQ_FROZEN, until);
     return err ? err : gn_spaces_store_commit(gn_replica_store(r));
 }
 

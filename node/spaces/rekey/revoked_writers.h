@@ -9,12 +9,22 @@
 
 #include "node/spaces/replica/store.h"
 
+/* The search for the highest version of a writer's stored entries. The caller sets `writer`, and the rest to zero. */
+struct gn_writer_scan {
+    struct gn_id writer;
+    uint64_t change, latest;
+    size_t cost; /* The work of the current step. */
+};
+/* Commits the open batch, and examines further entries. Returns GN_E_AGAIN if another call is needed. */
+GN_MUST_CHECK enum gn_err gn_replica_scan_writer(struct gn_replica *r, struct gn_writer_scan *scan);
+
 /* The next three functions require that this node is an owner and that `writer` has a grant. When they return GN_OK,
  * the new grant is on disk. */
 
 /* Starts to revoke the writer by freezing its grant, so that members other than the owner accept no new entries from
- * it. Also starts a pass that signs the writer's entries again with a replacement key (the heir key, see writers.h). */
-GN_MUST_CHECK enum gn_err gn_replica_freeze(struct gn_replica *r, const struct gn_id *writer);
+ * it. Also starts a pass that signs the writer's entries again with a replacement key (the heir key, see writers.h).
+ * First finishes `scan` in one step. */
+GN_MUST_CHECK enum gn_err gn_replica_freeze(struct gn_replica *r, struct gn_writer_scan *scan);
 /* Completes a revocation that gn_replica_freeze has started. Members then remove the entries that still carry the
  * writer's own signature. */
 GN_MUST_CHECK enum gn_err gn_replica_end_grant(struct gn_replica *r, const struct gn_id *writer);

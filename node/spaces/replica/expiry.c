@@ -17,6 +17,8 @@
 #define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are examined in one batch. */
 #define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
 #define RENUMBER_BYTES ((size_t)4 << 20U) /* That batch also ends when its entries have this size. */
+/* A removal can copy several pages, so a batch removes at most one row for this many bytes of `spaces-max`. */
+#define LIMIT_PER_REMOVAL 16384U
 #define RENUMBER_RETRY GN_SECONDS(60)
 /* Name of the metadata value that holds `cursor`. It applies to the entire store, and is saved under space number 0. */
 #define NOTE_EXPIRY_CURSOR "lapsed"
@@ -188,7 +190,7 @@ static gn_wall_s end_of_pass(const struct gn_spaces_expiry *x, const struct remo
 {
     uint64_t purged_ms = step->needs_room ? gn_os_clock_wall_ms() : 0;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
-        purged_ms = gn_time_max(purged_ms, gn_kv_version_ms(gn_replica_purge(r)->latest));
+        purged_ms = gn_time_max(purged_ms, gn_kv_version_ms(gn_replica_purge(r)->dates.purged));
     return gn_time_max(step->wall, (purged_ms + GN_KV_DRIFT_MS) / 1000U + GN_KV_MARK_S);
 }
 
@@ -196,12 +198,14 @@ static enum gn_err examine_rows(struct gn_spaces_expiry *x, struct removal *step
 {
     const gn_wall_s until = end_of_pass(x, step);
     enum gn_err err = GN_OK;
-    for (unsigned i = 0; i < EXPIRY_MAX && step->removed < step->limit && !err; i++) {
+    for (size_t i = 0, bytes = 0;
+         i < EXPIRY_MAX && bytes < GN_REPLICA_STEP_BYTES && step->removed < step->limit && !err; i++) {
         struct gn_space_entry row;
         err = gn_lmdb_space_ending(gn_spaces_store_db(x->store), &row, &x->passed);
         step->is_last = err == GN_E_NOT_FOUND || (!err && x->passed.ends > until);
         if (step->is_last)
             return GN_OK;
+        bytes += err ? 0 : row.bytes.len;
         err = err ? err : examine_row(x, step, &row);
     }
     return err;
@@ -222,11 +226,15 @@ static bool start_pass(struct gn_spaces_expiry *x)
 {
     const gn_time_us pause = gn_spaces_store_needs_room(x->store) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
     bool is_due = !x->pass_ended || gn_os_clock_now() - x->pass_ended >= pause + x->kept * PAUSE_PER_KEPT_ROW;
+    const uint64_t change = gn_spaces_store_last_change(x->store);
+    /* Fast writers would fill the store during the pause. A write costs much more than reading four rows. */
+    is_due |= gn_spaces_store_needs_room(x->store) && change > x->change + x->kept / 4U;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
         is_due |= gn_replica_purge(r)->needs_pass;
     if (!is_due)
         return false;
     x->kept = 0;
+    x->change = change;
     x->has_freed = false;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));) {
         gn_replica_absence(r)->overdue_bytes = gn_replica_purge(r)->gain = 0;
@@ -244,7 +252,8 @@ static void remove_expired(struct gn_spaces_expiry *x)
     (void)gn_spaces_store_commit(x->store);
     gn_spaces_store_measure(x->store);
     struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
-    step.limit = EXPIRY_MAX >> x->halvings;
+    step.limit =
+        (size_t)gn_time_min(EXPIRY_MAX, 1U + gn_spaces_store_limit(x->store) / LIMIT_PER_REMOVAL) >> x->halvings;
     const struct gn_space_due from = x->passed;
     enum gn_err err = gn_lmdb_space_begin(db, true);
     if (!err)

@@ -15,6 +15,7 @@ struct gn_spaces_expiry {
     struct gn_spaces_store *store;
     struct gn_space_due passed; /* The last row that the current pass over the expiry index has examined, or zero. */
     uint64_t kept;              /* Number of rows that the current or last pass has kept. */
+    uint64_t change;            /* The store's last change at the start of that pass. */
     bool has_freed;             /* True if the current pass has removed anything. */
     enum gn_err last_err;
     gn_time_us pass_ended;

@@ -15,6 +15,7 @@
 #include "overlay/spaces/epoch.h"
 #include "overlay/spaces/validate.h"
 #include "storage/spaces/lmdb_repair.h"
+#include "storage/spaces/lmdb_tables.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
 /* A commit blocks the event loop. If two commits in a row take longer than QUICK_COMMIT, the next one waits for the
@@ -234,6 +235,11 @@ static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
 {
     /* Unless the store is nearly full, the write shares a batch with ordinary writes. */
     return join_batch(s, gn_lmdb_space_is_tight(s->db));
+}
+
+uint64_t gn_spaces_store_limit(const struct gn_spaces_store *s)
+{
+    return gn_lmdb_space_tables(s->db)->env.limit;
 }
 
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
@@ -996,7 +1002,7 @@ static enum gn_err drop_entries_of_space(struct gn_spaces_store *s, bool *done, 
     enum gn_err err = GN_E_NO_SPACE;
     *done = false;
     (void)gn_spaces_store_commit(s);
-    for (size_t limit = GN_SPACE_DROP; err == GN_E_NO_SPACE && limit > 0; limit /= 4U) {
+    for (size_t limit = GN_SPACE_DROP / 2U; err == GN_E_NO_SPACE && limit > 0; limit /= 4U) {
         err = gn_lmdb_space_begin(s->db, true);
         if (!err)
             err = gn_lmdb_space_drop(s->db, done, number, limit);
@@ -1146,7 +1152,7 @@ const char *gn_spaces_store_error(struct gn_spaces_store *s)
         gn_id_print(space, &r->ticket.space);
         (void)snprintf(s->why_full, sizeof s->why_full,
                        "%.80s. Deleted keys of the space %.8s use room until member %.8s confirms them. Start or "
-                       "upgrade that member, or run 'kv space forget'",
+                       "upgrade that member, or run 'kv space forget' on all others",
                        why, space, member);
         return s->why_full;
     }

@@ -30,6 +30,10 @@
 
 #define GN_SPACES_MAX 64U /* Maximum number of spaces on one node. */
 
+/* One step of a walk through a replica reads this many bytes. Each entry also counts as GN_REPLICA_ROW_COST bytes. */
+#define GN_REPLICA_STEP_BYTES ((size_t)3 << 20U)
+#define GN_REPLICA_ROW_COST 384U
+
 struct gn_spaces_store;
 struct gn_replica;
 
@@ -232,6 +236,7 @@ GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_ent
 /* Opens a batch if necessary, and reserves it for the next `len` entries, which then reach the disk together or not at
  * all. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags);
+uint64_t gn_spaces_store_limit(const struct gn_spaces_store *s); /* Returns `spaces-max` in bytes. */
 /* Returns true if a batch has recently failed for lack of space. */
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
 /* Returns true if the store is full or nearly full. */
@@ -324,20 +329,18 @@ struct gn_replica_absence {
 /* The state of purge.c for one replica. */
 struct gn_replica_purge {
     struct gn_kv_purge dates;
-    uint64_t latest;                    /* The latest date of any member's purge. */
-    uint64_t change;                    /* The last change before the running purge. */
-    uint64_t finished, finished_change; /* The date and that change for the last finished purge of this run. */
-    uint64_t round;
-    gn_time_us round_at, next_at;
-    gn_wall_s left_at;    /* The last sync before this run. It is 0 for an owner. */
-    gn_time_us back_at;   /* When the first sync of this run ended, or 0. */
-    bool is_restored;     /* True if the replica had not synced between its restore and this run. */
-    struct gn_id awaited; /* A member that has not confirmed the round, or zero. */
-    uint64_t gain;        /* The bytes that a purge would free, as far as the current pass of expiry.c has counted. */
-    uint64_t replacing;   /* Counts the received deletions up to `latest` that have found an older entry. */
-    bool needs_room, must_follow; /* The two reasons to start a purge. */
-    bool needs_pass;              /* True if expiry.c should start a pass now. */
-    gn_time_us warn_after;        /* Limits the rate of the warnings of undo_store.c. */
+    uint64_t last_change;           /* An entry with a higher change number waits for the next purge. */
+    uint64_t published;             /* See gn_purge_tick. */
+    uint64_t lost;                  /* The value of gn_spaces_store_lost at the time of the proposal. */
+    uint64_t synced_ms;             /* The wall-clock time of this run's last sync without a missed purge, or 0. */
+    gn_time_us changed_at, next_at; /* When `dates` last changed, and the earliest time of the next proposal. */
+    struct gn_id awaited;           /* A member that delays the purge, or zero. */
+    uint64_t gain;         /* The bytes that a purge would free, as far as the current pass of expiry.c has counted. */
+    uint64_t replacing;    /* Counts the received deletions up to the proposal that have found an older entry. */
+    bool is_unsettled;     /* True if the values from before a missed purge have changed since the last tick. */
+    bool is_wanted;        /* True if this replica or a member has requested the next purge. */
+    bool needs_pass;       /* True if expiry.c should start a pass now. */
+    gn_time_us warn_after; /* Limits the rate of the warnings of undo_store.c. */
 };
 struct gn_replica_purge *gn_replica_purge(struct gn_replica *r);
 struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);

@@ -67,30 +67,22 @@ static enum gn_err judge_by_rank(struct gn_replica *r, struct candidate *c, cons
 static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
                                const struct gn_id *hash)
 {
-    const struct gn_kv_purge dates = gn_purge_dates(r);
+    struct gn_replica_purge *p = gn_replica_purge(r);
     c->slot.found = false;
     const enum gn_err err = judge_by_rank(r, c, in, index, hash);
-    if (c->slot.found) {
-        gn_replica_purge(r)->replacing += err != GN_E_STALE && gn_purge_covers(&c->entry, gn_replica_purge(r)->latest);
-        /* A writer that has purged a tombstone cannot name it when it creates the key again. */
-        c->slot.is_seen =
-            gn_purge_covers(err ? &c->entry : &c->slot.entry, gn_time_max(dates.purged, dates.confirmed_to));
-    }
-    if (err || c->slot.found || c->entry.version > dates.purged)
-        return err;
-    if (gn_purge_covers(&c->entry, dates.purged) || in->old_values == GN_INTAKE_OLD_IGNORED)
-        return GN_E_EXPIRED;
-    return in->old_values == GN_INTAKE_OLD_STORED   ? GN_OK
-           : in->old_values == GN_INTAKE_OLD_LISTED ? GN_E_STALE
-                                                    : GN_E_NOT_FOUND;
+    if (!c->slot.found)
+        return err ? err : gn_purge_admit(r, in->purge, &c->entry);
+    p->replacing += err != GN_E_STALE && gn_purge_covers(&c->entry, p->dates.proposed);
+    /* A writer that has purged a tombstone cannot name it when it creates the key again. */
+    c->slot.is_seen = gn_purge_covers(err ? &c->entry : &c->slot.entry, p->dates.confirmed);
+    return err;
 }
 
 /* Returns true if the entry is stale, but should be kept as a conflict. `verdict` is the result of judge_entry. */
 static bool is_late_loser(struct gn_replica *r, const struct candidate *c, enum gn_err verdict)
 {
-    if (verdict != GN_E_STALE || !c->slot.found)
-        return verdict == GN_E_STALE;
-    return !c->slot.is_seen && gn_conflict_store_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
+    return verdict == GN_E_STALE && !c->slot.is_seen &&
+           gn_conflict_store_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
            gn_kv_writers_check(gn_replica_writers(r), &c->entry.writer, c->entry.version) == GN_OK;
 }
 

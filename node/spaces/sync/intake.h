@@ -10,18 +10,12 @@
 
 #include "node/spaces/replica/store.h"
 
-/* The treatment of a value that is older than the last purge (purge.h), if the replica lacks its key. */
-enum gn_intake_old {
-    GN_INTAKE_OLD_REFUSED, /* The message may be a late duplicate. The result is GN_E_NOT_FOUND, so a sync follows. */
-    GN_INTAKE_OLD_LISTED,  /* The sender may have missed the deletion, so the value becomes a conflict. */
-    GN_INTAKE_OLD_IGNORED, /* The sender cannot write, and must not fill the store with conflicts. */
-    GN_INTAKE_OLD_STORED,
-};
+struct gn_purge_sync;
 
 struct gn_intake {
     struct gn_kv_item item;
-    enum gn_intake_old old_values;
-    bool is_verified; /* True if the caller has already verified the signature. */
+    const struct gn_purge_sync *purge; /* NULL for a push and for gossip. */
+    bool is_verified;                  /* True if the caller has already verified the signature. */
     /* 0 unless this node is an owner that collects the entries of the item's writer, whose revocation is in progress.
      * The entries up to this date are then signed again with the writer's heir key. */
     gn_wall_s adopts_until;

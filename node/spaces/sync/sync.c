@@ -115,14 +115,9 @@ struct exchange {
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
     uint8_t *out;
-    gn_wall_s claim;                 /* The result of gn_absence_claim when the session was opened. */
-    uint64_t taken_before;           /* The value of space->taken at that time. */
-    uint64_t purge_round, replacing; /* The values in struct gn_replica_purge at that time. */
-    bool lacked_entries;             /* True if this replica was incomplete or behind at that time. */
-    bool has_skipped;                /* True if this node has an entry that it could not offer. */
-    bool has_doubted;                /* True if gn_purge_doubts has applied to a value. */
-    struct gn_kv_purge dates;        /* The dates that this node states in this session. */
-    struct gn_id writer;             /* The key that the peer has proved in this session, or zero. */
+    gn_wall_s claim;       /* The result of gn_absence_claim when the session was opened. */
+    uint64_t taken_before; /* The value of space->taken at that time. */
+    struct gn_purge_sync purge;
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -252,74 +247,6 @@ static void end_needless_exchanges(const struct exchange *m)
     }
 }
 
-/* ---- Purges ---- */
-
-static bool is_valid_writer(const struct gn_kv_writers *writers, const struct gn_id *key)
-{
-    return !gn_kv_writers_is_frozen(writers, key) && !gn_kv_writers_is_retired(writers, key) &&
-           gn_kv_writers_check(writers, key, gn_kv_version_at(gn_os_clock_wall_ms())) == GN_OK;
-}
-
-static uint64_t purged_by_peer(const struct exchange *m)
-{
-    return gn_replica_losers(m->space->replica)->is_reserved ? 0 : gn_kv_session_peer_purge(m->session).purged;
-}
-
-static bool is_peer_owner(const struct exchange *m)
-{
-    return gn_id_eq(&m->writer, &gn_replica_ticket(m->space->replica)->space);
-}
-
-/* Returns true if the peer's purge may turn this replica's doubted values into conflicts. */
-static bool believes_peer(const struct exchange *m)
-{
-    struct gn_replica *r = m->space->replica;
-    return gn_purge_is_just_restored(r) ? is_valid_writer(gn_replica_writers(r), &m->writer)
-                                        : is_peer_owner(m) && !gn_kv_session_is_peer_incomplete(m->session);
-}
-
-static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s forgotten)
-{
-    struct exchange *m = exchange;
-    struct gn_replica *r = m->space->replica;
-    const uint64_t purged = purged_by_peer(m);
-    struct gn_kv_entry e;
-    if (!gn_purge_has_missed(m->dates, purged) || gn_kv_entry_decode(&e, bytes) || e.version > purged)
-        return forgotten > 0 ? gn_absence_screen(r, bytes, forgotten) : GN_OK;
-    const bool is_doubted = gn_purge_doubts(r, &e, purged);
-    m->has_doubted |= is_doubted;
-    if (is_doubted && believes_peer(m))
-        return gn_absence_withdraw(r, e.key);
-    m->has_skipped = true; /* The peer stores old values only in a sync in which the purge does not count as missed. */
-    return GN_E_STALE;
-}
-
-/* A reader must not undo a deletion, but may refill a replica that lacks entries. */
-static enum gn_intake_old treatment_of_old_values(const struct exchange *m)
-{
-    struct gn_replica *r = m->space->replica;
-    if (m->is_push || gn_purge_dates(r).purged == 0)
-        return GN_INTAKE_OLD_REFUSED;
-    const bool is_writer = is_valid_writer(gn_replica_writers(r), &m->writer);
-    if (!gn_purge_has_missed(gn_kv_session_peer_purge(m->session), gn_purge_dates(r).purged) &&
-        (m->lacked_entries || is_writer))
-        return GN_INTAKE_OLD_STORED;
-    return is_writer ? GN_INTAKE_OLD_LISTED : GN_INTAKE_OLD_IGNORED;
-}
-
-/* A replica that has refused entries confirms too, if none of the deletions has found an entry to replace. */
-static void confirm_purge(const struct exchange *m)
-{
-    struct gn_replica *r = m->space->replica;
-    const struct gn_kv_purge peer = gn_kv_session_peer_purge(m->session);
-    bool has_refused = false;
-    for (unsigned i = 0; i < GN_KV_REFUSALS; i++)
-        has_refused |= gn_kv_session_result(m->session)->refused[i] > 0;
-    const bool may_keep_deleted = has_refused && m->replacing != gn_replica_purge(r)->replacing;
-    gn_purge_follow(r, peer);
-    gn_kv_session_confirm(m->session, !may_keep_deleted && gn_purge_confirm(r, peer));
-}
-
 /* ---- Ending an exchange ---- */
 
 /* Frees the exchange if its stream is closed and none of its batches is being verified. */
@@ -395,43 +322,12 @@ static void note_informed(const struct exchange *m)
     }
 }
 
-static void request_owner_syncs(struct gn_members *members)
-{
-    for (size_t i = 0; i < gn_members_known_len(members); i++) {
-        struct gn_member *m = gn_members_record_at(members, i);
-        if ((m->flags & GN_ROSTER_OWNER) && m->synced_at == 0 && !m->must_sync && gn_members_is_listed(m))
-            gn_members_require_sync(members, m);
-    }
-}
-
-static void note_purges(const struct exchange *m)
+static void note_purge(const struct exchange *m)
 {
     struct gn_sync_space *sp = m->space;
     struct gn_member *member = gn_members_record(sp->members, &m->peer.id);
-    if (member && gn_kv_session_is_confirmed(m->session) && !m->has_skipped) {
-        member->purge_round = m->purge_round;
-        gn_alarm_within(m->sync->env->tick, GN_SPACES_SOON);
-    }
-    struct gn_replica *r = sp->replica;
-    const uint64_t purged = purged_by_peer(m);
-    if (gn_replica_purge(r)->back_at == 0)
-        gn_replica_purge(r)->back_at = gn_os_clock_now();
-    if (m->has_doubted && !believes_peer(m)) {
-        request_owner_syncs(sp->members);
-        return;
-    }
-    /* A replica that has missed a purge syncs again until it doubts no value, because a batch can fail. */
-    if (gn_purge_has_missed(m->dates, purged)) {
-        const bool is_unsettled = m->has_doubted || has_overlapped(m) || !gn_purge_settle(r, purged);
-        if (is_unsettled || m->has_skipped)
-            gn_members_want(sp->members, &m->peer.id, false);
-        if (is_unsettled)
-            return;
-    }
-    /* The members believe an owner, so an owner never repeats the date of another writer. */
-    if (is_peer_owner(m) ||
-        (m->lacked_entries && !gn_replica_ticket(r)->is_owner && is_valid_writer(gn_replica_writers(r), &m->writer)))
-        (void)gn_purge_adopt(r, purged); /* After an error, the next sync tries again. */
+    if (member && gn_purge_synced(sp->replica, member, &m->purge, has_overlapped(m)))
+        gn_members_want(sp->members, &m->peer.id, false);
 }
 
 static void note_completed(struct exchange *m)
@@ -455,7 +351,7 @@ static void note_completed(struct exchange *m)
     if (!sync.cut && !m->refused && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
         note_informed(m);
     if (!sync.cut && !m->space->leaving)
-        note_purges(m);
+        note_purge(m);
     gn_revocations_synced(m->space->revocations, &m->peer.id, &sync);
 }
 
@@ -536,6 +432,14 @@ static size_t count_used_slots(const struct gn_sync *s)
     return s->exchanges_len - overdue;
 }
 
+static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s forgotten)
+{
+    struct exchange *m = exchange;
+    struct gn_replica *r = m->space->replica;
+    const enum gn_err err = gn_purge_screen(r, &m->purge, bytes, !gn_kv_session_is_peer_incomplete(m->session));
+    return err || forgotten == 0 ? err : gn_absence_screen(r, bytes, forgotten);
+}
+
 static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
 {
     struct gn_sync *s = m->sync;
@@ -549,7 +453,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     }
     if (!m->is_push && gn_spaces_store_needs_room(s->store))
         (void)gn_spaces_store_commit(s->store); /* A confirmation must not rely on a batch that may fail. */
-    config->purge = m->dates = gn_purge_dates(sp->replica);
+    config->purge = m->purge.own = gn_replica_purge(sp->replica)->dates;
     config->screen = screen_entry;
     config->screen_data = m;
     m->out_cap = GN_KV_LIMIT(OUT_BYTES, config->has_large_values);
@@ -565,9 +469,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     m->claim = gn_absence_claim(sp->replica);
     gn_replica_absence(sp->replica)->syncs += !m->is_push;
     m->taken_before = sp->taken;
-    m->purge_round = gn_replica_purge(sp->replica)->round;
-    m->replacing = gn_replica_purge(sp->replica)->replacing;
-    m->lacked_entries = config->is_incomplete;
+    m->purge.replacing = gn_replica_purge(sp->replica)->replacing;
+    m->purge.is_complete = !config->is_incomplete;
     sp->held++;
     return GN_OK;
 }
@@ -599,7 +502,7 @@ static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_
 static void note_result(struct exchange *m, const struct gn_kv_result *result)
 {
     static const char *const why[GN_KV_REFUSALS] = {
-        "a member refused entries from this node, because it does not know their writer",
+        "a member refused entries from this node, because it does not know their writer or has purged their keys",
         "a member refused entries from this node, because the write permission was revoked",
         "a member refused entries from this node, because they are dated in the future. Check the clocks",
         "a member refused entries from this node, because their signatures are invalid",
@@ -608,10 +511,10 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     const struct gn_replica *replica = m->space->replica;
     const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
     const bool has_withheld = gn_kv_session_has_withheld(m->session);
-    m->has_skipped |= gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
-    m->refused = has_withheld || m->has_skipped;
+    const bool has_skipped = gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
+    m->refused = has_withheld || has_skipped;
     m->refused_revoked = result->refused[GN_KV_REFUSED_REVOKED] > 0;
-    if (m->has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
+    if (has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
         set_space_problem(m->space, "spaces.refused",
                           "this node has unsent writes, and a rekey has ended its write ticket. Join with a new one");
     for (size_t i = 0; i < GN_KV_REFUSALS; i++) {
@@ -655,7 +558,7 @@ static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in
 {
     const enum gn_err err = gn_kv_item_decode(&in->item, item);
     in->shared_date = gn_kv_session_peer_history(m->session).shared;
-    in->old_values = treatment_of_old_values(m);
+    in->purge = m->is_push ? NULL : &m->purge;
     in->adopts_until = err ? 0 : gn_revocations_collects_until(m->space->revocations, &in->item.writer, &m->peer.id);
     return err;
 }
@@ -755,6 +658,7 @@ static void note_clock(struct exchange *m, const struct gn_kv_event *event)
 static void note_hello(struct exchange *m, const struct gn_kv_event *event)
 {
     gn_members_add(m->space->members, &m->peer);
+    gn_rekeying_set_left(m->space->rekeying, &m->peer.id, false);
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
     note_clock(m, event);
     if (gn_kv_session_clocks_agree(m->session))
@@ -806,7 +710,7 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
             note_hello(m, event);
         return;
     case GN_KV_EVENT_CLOCK:
-        m->writer = event->writer;
+        m->purge.writer = event->writer;
         gn_members_set_writer(m->space->members, &m->peer.id, &event->writer);
         note_clock(m, event);
         return;
@@ -823,7 +727,6 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         gn_old_releases_merge(m->space->replica, m->space->members, &event->release);
         return;
     case GN_KV_EVENT_ENTRY:
-        gn_purge_follow(m->space->replica, gn_kv_session_peer_purge(m->session));
         gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
         if (m->is_push && gn_slice_eq(event->entry, gn_slice_str(GN_PUSHES_DEPARTURE)))
             note_departure(m);
@@ -844,9 +747,11 @@ static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
     enum gn_err err = GN_OK;
     do {
         err = gn_kv_session_read(m->session, &event, &in);
-        if (!err)
-            on_session_event(m, &event);
-    } while (!err && event.type != GN_KV_EVENT_NONE);
+        if (err)
+            break;
+        gn_purge_receive(m->space->replica, &m->purge, m->session);
+        on_session_event(m, &event);
+    } while (event.type != GN_KV_EVENT_NONE);
     return err;
 }
 
@@ -864,8 +769,6 @@ static void commit_before_ack(struct exchange *m)
         gn_kv_session_lost(m->session, m->taken > 0 ? (uint32_t)m->taken : 1U);
     }
     m->lost = lost;
-    if (!m->is_push && is_exchange_active(m))
-        confirm_purge(m);
 }
 
 /* Returns true if the sync with a member of an older release should pause, because this node is about to have its

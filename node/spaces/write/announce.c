@@ -67,7 +67,8 @@ struct gn_announce_space {
 #define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
 #define RESCUE_PAUSE_MAX GN_MINUTES(2)
 #define PAD_TO 256U
-#define SUSPICION 2U /* This byte and a node id report a silent member. Earlier releases ignore that message. */
+#define LEFT_NOTICE "\3" /* The publisher has left the space. Earlier releases ignore that message. */
+#define SUSPICION 2U     /* This byte and a node id report a silent member. Earlier releases ignore that message. */
 _Static_assert(3U + GN_KV_GROUP_FIXED + 3U * GN_KV_GROUP_MAX + GN_KV_GROUP_BYTES <= PLAIN_MAX,
                "a group must fit into a message");
 #define PUBLISH_TURN 16U /* Maximum number of messages published for a space in one loop iteration. */
@@ -118,6 +119,8 @@ static void read_message(struct gn_announce_space *sp, const struct gn_id *publi
     if (plain.len == 1U + GN_ID_BYTES && plain.data[0] == SUSPICION) {
         memcpy(suspect.b, plain.data + 1, GN_ID_BYTES);
         gn_members_suspect(sp->members, &suspect);
+    } else if (gn_slice_eq(plain, gn_slice_str(LEFT_NOTICE))) {
+        gn_rekeying_set_left(sp->rekeying, publisher, true);
     } else {
         store_gossiped_entries(sp, publisher, plain);
     }
@@ -175,6 +178,12 @@ static enum gn_err publish_message(struct gn_announce_space *sp, struct gn_slice
                                                      key.b);
     sodium_memzero(&key, sizeof key);
     return gn_topics_publish(sp->announce->env->topics, &sp->topic, gn_slice_of(sealed, NONCE + (size_t)len));
+}
+
+void gn_announce_left(struct gn_announce_space *sp)
+{
+    if (sp->subscription && gn_gossip_neighbours(gn_topics_gossip(sp->announce->env->topics), &sp->topic, NULL, 0) > 0)
+        (void)!publish_message(sp, gn_slice_str(LEFT_NOTICE));
 }
 
 void gn_announce_departure(struct gn_announce_space *sp)

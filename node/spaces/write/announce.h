@@ -33,6 +33,8 @@ void gn_announce_tick(struct gn_announce *a);
 /* Adds a space and joins its gossip topic. Borrows all arguments. Returns NULL if there is no memory. */
 struct gn_announce_space *gn_announce_add(struct gn_announce *a, struct gn_replica *replica, struct gn_members *members,
                                           const struct gn_first_sync *first_sync, struct gn_rekeying *rekeying);
+/* Publishes that this node has deleted its replica, so that no purge waits for the node. */
+void gn_announce_left(struct gn_announce_space *sp);
 /* Publishes that this node will not return. The members that receive the message forget the node. */
 void gn_announce_departure(struct gn_announce_space *sp);
 /* Ends the space's watches and leaves its topic. Call this when the node leaves the space. */

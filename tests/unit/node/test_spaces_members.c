@@ -320,8 +320,15 @@ static void changes_cause_syncs_only_with_neighbours_unless_there_are_too_few(vo
     assert_int_equal(run_due_syncs(count), neighbours + 1U); /* One member gets a spot check. */
     gn_health_describe_members(&replica, members, gn_replica_writers(spaces_parts(&sw, 0, &space).replica));
     assert_int_equal(replica.members_len, count);
-    for (unsigned i = 0; i < count; i++)
-        assert_true(replica.members[i].state == GN_API_MEMBER_REACHED && replica.members[i].lag_us == 0);
+    for (unsigned i = 0; i < count; i++) {
+        struct gn_member *m = gn_members_record(members, &replica.members[i].id);
+        assert_int_equal(replica.members[i].state, GN_API_MEMBER_REACHED);
+        assert_int_equal(replica.members[i].lag_us > 0, m->differs_at > 0);
+        m->differs_at -= m->differs_at ? GN_MINUTES(3) : 0;
+    }
+    assert_int_equal(run_due_syncs(count), 0);
+    gn_members_check_lagging(members);
+    assert_int_equal(run_due_syncs(count), count - neighbours - 1U);
     for (unsigned notices = 0; notices < 2; notices++) {
         gn_members_suspect(members, &peer(10)->id);
         assert_int_equal(run_due_syncs(count), notices == 0);
@@ -341,6 +348,7 @@ static void a_poll_syncs_once_with_every_member_that_was_not_forgotten(void **st
     (void)state;
     report(0, 200);
     assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[0].spaces, &space), &peer(0)->id));
+    gn_members_failed(members, &gn_members_at(members, 0)->id, GN_E_TIMEOUT); /* This member may have returned. */
     gn_members_poll(members);
     gn_health_list_members(&list, members, writers);
     assert_int_equal(list.pending, 199);

@@ -916,7 +916,7 @@ static void an_ended_grant_of_format_1_keeps_the_time_of_the_revocation(void **s
     const gn_wall_s before = gn_os_clock_wall();
     (void)state;
     assert_int_equal(gn_replica_revoked_at(parts(0).replica, &revoked), 0);
-    assert_int_equal(gn_replica_freeze(parts(0).replica, &revoked), GN_OK);
+    assert_int_equal(gn_replica_freeze(parts(0).replica, &(struct gn_writer_scan){.writer = revoked}), GN_OK);
     const gn_wall_s at = gn_replica_revoked_at(parts(0).replica, &revoked);
     assert_in_range(at, before, gn_os_clock_wall());
     assert_int_equal(gn_replica_end_grant(parts(0).replica, &revoked), GN_OK);

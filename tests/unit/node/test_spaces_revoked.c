@@ -229,7 +229,7 @@ static void strand_entry(void)
 {
     join_third();
     assert_int_equal(date_back(2, "stranded"), GN_OK);
-    assert_int_equal(gn_replica_freeze(replica(0), &writer), GN_OK);
+    assert_int_equal(gn_replica_freeze(replica(0), &(struct gn_writer_scan){.writer = writer}), GN_OK);
     for (unsigned i = 1; i <= 2; i++)
         assert_int_equal(gn_replica_take_grant(replica(i), gn_kv_writers_find(gn_replica_writers(replica(0)), &writer)),
                          GN_OK);
@@ -448,16 +448,16 @@ static bool both_have_entries(void *count)
            gn_replica_count(replica(1), &mark) == *(uint64_t *)count;
 }
 
-/* The writer deletes the owner's key, and both members follow a purge whose date is four minutes ahead. */
+/* The writer deletes the owner's key, and both members purge the tombstone. */
 static void delete_and_purge(void)
 {
     struct gn_kv_entry e = {.key = gn_slice_str("of the owner")};
     assert_int_equal(gn_replica_write(replica(1), &e, &(struct gn_kv_change){.del = true}), GN_OK);
     assert_int_equal(gn_spaces_store_commit(gn_replica_store(replica(1))), GN_OK);
     gn_replica_request_sync(replica(1));
-    gn_purge_follow(replica(1), (struct gn_kv_purge){.proposed = gn_kv_version_at(gn_os_clock_wall_ms() + 240000U)});
+    gn_replica_purge(replica(1))->is_wanted = true;
     assert_true(world_run_until(&sw.w, both_have_entries, &(uint64_t){1}));
-    assert_in_range(gn_purge_dates(replica(1)).purged, 1, gn_replica_next_version(replica(1)) - 1U);
+    assert_in_range(gn_replica_purge(replica(1))->dates.purged, 1, gn_replica_next_version(replica(1)) - 1U);
     assert_true(has(0, "of the owner", NULL));
 }
 
@@ -483,42 +483,98 @@ static bool third_has_sent(void *data)
     return sw.members[2].equal > 0 && sw.members[2].given > 0;
 }
 
-static void a_reader_cannot_replay_purged_values(void **state)
-{
-    (void)state;
-    join_third();
-    spaces_member_stop(&sw, 1);
-    assert_int_equal(date_back(2, "purged"), GN_OK);
-    assert_true(gn_purge_adopt(replica(0), between) && gn_purge_adopt(replica(2), between));
-    sw.members[2].given = sw.members[2].equal = 0;
-    gn_replica_request_sync(replica(2));
-    assert_true(world_run_until(&sw.w, third_has_sent, NULL));
-    assert_true(has(0, "purged", NULL));
-    assert_int_equal(gn_conflict_store_count(gn_replica_losers(replica(0))), 0);
-    spaces_member_stop(&sw, 2);
-    spaces_member_start(&sw, 1);
-}
-
 static uint64_t count_conflicts(unsigned i)
 {
     return gn_conflict_store_count(gn_replica_losers(replica(i)));
 }
 
-static bool is_refilled_or_withdrawn(void *data)
+/* Gives member i a date that no member has confirmed, in format 1 of the note. A writer then signs that date. */
+static void claim_purge(unsigned i, uint64_t date)
 {
-    return is_restored(data) || count_conflicts(0) > 0;
+    uint8_t note[25] = {1};
+    gn_store_u64(note + 1, date);
+    assert_int_equal(gn_replica_set_note(replica(i), "purge", gn_slice_of(note, sizeof note)), GN_OK);
+    spaces_member_stop(&sw, i);
+    spaces_member_start(&sw, i);
+    assert_int_equal(gn_replica_purge(replica(i))->dates.purged, date);
 }
 
-static void a_false_purge_removes_nothing_even_after_a_restart(void **state)
+static void a_reader_cannot_replay_purged_values(void **state)
+{
+    (void)state;
+    join_third();
+    spaces_member_stop(&sw, 1);
+    claim_purge(0, between);
+    assert_int_equal(date_back(2, "purged"), GN_OK);
+    gn_replica_purge(replica(2))->dates.confirmed = between;
+    sw.members[2].given = sw.members[2].equal = 0;
+    gn_replica_request_sync(replica(2));
+    assert_true(world_run_until(&sw.w, third_has_sent, NULL));
+    assert_true(has(0, "purged", NULL));
+    assert_int_equal(count_conflicts(0), 0);
+    spaces_member_stop(&sw, 2);
+    spaces_member_start(&sw, 1);
+}
+
+static bool third_is_refilled(void *data)
+{
+    (void)data;
+    return has(2, "of the owner", "1");
+}
+
+static void a_reader_cannot_forge_a_purge(void **state)
+{
+    (void)state;
+    join_third();
+    assert_int_equal(gn_absence_withdraw(replica(2), gn_slice_str("of the owner")), GN_E_STALE);
+    gn_replica_purge(replica(2))->dates = (struct gn_kv_purge){.purged = between, .signer = space};
+    gn_replica_request_sync(replica(2));
+    assert_true(world_run_until(&sw.w, third_is_refilled, NULL));
+    assert_int_equal(gn_replica_purge(replica(0))->dates.purged + gn_replica_purge(replica(1))->dates.purged, 0);
+    spaces_member_stop(&sw, 2);
+}
+
+static bool has_confirmed(void *member)
+{
+    return gn_replica_purge(replica(*(unsigned *)member))->dates.confirmed >= between;
+}
+
+static bool owner_has_conflict(void *data)
+{
+    (void)data;
+    return count_conflicts(0) == 1;
+}
+
+static void an_owner_learns_a_missed_purge_from_a_reader(void **state)
+{
+    (void)state;
+    join_third();
+    spaces_member_stop(&sw, 0);
+    for (unsigned i = 1; i < 3; i++)
+        assert_int_equal(gn_absence_withdraw(replica(i), gn_slice_str("of the owner")), GN_E_STALE);
+    claim_purge(1, between);
+    assert_true(world_run_until(&sw.w, has_confirmed, &(unsigned){2}));
+    spaces_member_stop(&sw, 1);
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, owner_has_conflict, NULL));
+    assert_true(has(0, "of the owner", NULL) && has(2, "of the owner", NULL) && has(0, "of the writer", "2"));
+    assert_false(has_confirmed(&(unsigned){0}));
+    spaces_member_stop(&sw, 2);
+    spaces_member_start(&sw, 1);
+}
+
+static void erasing_a_writer_undoes_its_false_purge(void **state)
 {
     (void)state;
     spaces_member_stop(&sw, 0);
     assert_int_equal(gn_absence_withdraw(replica(1), gn_slice_str("of the owner")), GN_E_STALE);
-    assert_true(gn_purge_adopt(replica(1), between));
+    claim_purge(1, between);
     spaces_member_start(&sw, 0);
-    assert_true(world_run_until(&sw.w, is_refilled_or_withdrawn, NULL));
+    assert_true(world_run_until(&sw.w, has_confirmed, &(unsigned){0}));
+    assert_int_equal(count_conflicts(0), 1);
+    assert_int_equal(spaces_revoke(&sw, 0, &a, &space, &writer, true), GN_OK);
+    assert_true(world_run_until(&sw.w, is_restored, NULL));
     assert_int_equal(count_conflicts(0), 0);
-    assert_int_equal(gn_purge_dates(replica(0)).purged, 0); /* The members would believe the owner. */
 }
 
 static bool has_spread_or_is_withdrawn(void *key)
@@ -527,15 +583,20 @@ static bool has_spread_or_is_withdrawn(void *key)
 }
 
 /* First the writer purges without the owner, and then the owner purges without the writer. */
-static void a_purge_during_a_partition_keeps_the_writes_of_the_other_side(void **state)
+static void a_purge_keeps_the_writes_of_a_member_that_was_alone(void **state)
 {
     char keys[][2] = {"a", "b"};
     (void)state;
     for (unsigned i = 0; i < 2; i++) {
-        struct gn_kv_entry e = {.key = gn_slice_str(keys[i]), .value = gn_slice_str("3")};
-        assert_int_equal(gn_replica_write(replica(i), &e, &(struct gn_kv_change){0}), GN_OK);
-        assert_true(gn_purge_adopt(replica(1U - i), gn_replica_next_version(replica(i))));
-        gn_replica_request_sync(replica(i));
+        spaces_member_stop(&sw, 1U - i);
+        spaces_member_stop(&sw, i);
+        spaces_member_start(&sw, i);
+        assert_int_equal(spaces_put(&sw, i, &a, &space, keys[i], "3"), GN_OK);
+        spaces_member_start(&sw, 1U - i);
+        struct gn_kv_purge *dates = &gn_replica_purge(replica(1U - i))->dates;
+        dates->purged = dates->confirmed = gn_replica_next_version(replica(i));
+        dates->signer = *gn_replica_writer(replica(1U - i));
+        gn_kv_purge_sign(dates, &space, gn_replica_crypto(replica(1U - i)));
         assert_true(world_run_until(&sw.w, has_spread_or_is_withdrawn, keys[i]));
         assert_int_equal(count_conflicts(0) + count_conflicts(1), 0);
     }
@@ -560,8 +621,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_highest_accepted_version_can_be_overwritten, start, end),
         cmocka_unit_test_setup_teardown(erasing_a_writer_undoes_its_purged_deletion, start, end),
         cmocka_unit_test_setup_teardown(a_reader_cannot_replay_purged_values, start, end),
-        cmocka_unit_test_setup_teardown(a_false_purge_removes_nothing_even_after_a_restart, start, end),
-        cmocka_unit_test_setup_teardown(a_purge_during_a_partition_keeps_the_writes_of_the_other_side, start, end),
+        cmocka_unit_test_setup_teardown(a_reader_cannot_forge_a_purge, start, end),
+        cmocka_unit_test_setup_teardown(an_owner_learns_a_missed_purge_from_a_reader, start, end),
+        cmocka_unit_test_setup_teardown(erasing_a_writer_undoes_its_false_purge, start, end),
+        cmocka_unit_test_setup_teardown(a_purge_keeps_the_writes_of_a_member_that_was_alone, start, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

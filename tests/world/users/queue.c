@@ -190,9 +190,28 @@ static void run_ballast(struct action *a)
         client_wait(&call, "PUT /v1/kv/%s/ballast%u", spaces_id(0), i);
 }
 
+/* Fills half of the smallest store with values, and adds enough tombstones for a purge. Any request may fail. */
+static void run_clutter(struct action *a)
+{
+    static const uint8_t value[JOB_BYTES_MAX];
+    const unsigned node = a->args[0], space = a->args[1];
+    if (spaces_joined_at(space, node) == 0 || !nodes_is_up(node))
+        return;
+    json_t *operations = json_array();
+    for (unsigned i = 0; i < 250; i++)
+        json_array_append_new(operations, json_pack("{soss}", "key", json_sprintf("z%0200u", i), "value", ""));
+    client_wait(&(struct call){.node = node, .json = json_pack("{so}", "operations", operations)}, "POST /v1/kv/%s",
+                spaces_id(space));
+    client_send(&(struct call){.node = node}, "DELETE /v1/kv/%s?prefix=z", spaces_id(space));
+    for (unsigned i = 0; i < 32; i++)
+        client_send(&(struct call){.node = node, .bytes = gn_slice_of(value, sizeof value)}, "PUT /v1/kv/%s/y%u",
+                    spaces_id(space), i);
+}
+
 static const struct verb verbs[] = {
     {"spaces-max", run_spaces_max, {NODE_PARAMETER, {"mib", 4096, NULL}}},
     {"ballast", run_ballast, {{"count", 1000, NULL}}},
+    {"clutter", run_clutter, {NODE_PARAMETER, SPACE_PARAMETER}},
     {"jobs", run_jobs, {{"count", 10000, NULL}, {"bytes", JOB_BYTES_MAX, NULL}}},
     {"backlog", run_backlog, {{"count", 1000, NULL}, {"bytes", JOB_BYTES_MAX, NULL}}},
     {.name = NULL},
