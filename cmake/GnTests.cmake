@@ -117,7 +117,7 @@ endif()
 # Only `./dev test --all` runs these tests.
 string(JOIN "|" extended_tests
     # They need more than the plain build.
-    "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|mutants|report)"
+    "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|mutants|report)" "e2e_javascript"
     # They are long variants or further seeds of other tests.
     "world_(plan_.*|fleet|sweep_long)" "sim_(attack|cli|fresh|idle|plan|replay|scenarios|sealed|shards|streams|workloads)")
 

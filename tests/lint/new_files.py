@@ -27,7 +27,7 @@ def source_files() -> list[str]:
     """Returns every file of the project, without build output, hidden tool state and deliberately bad examples."""
     found = []
     for folder, folders, names in os.walk(ROOT):
-        folders[:] = [f for f in folders if not re.fullmatch(r"build(-.*)?|obj-.*|\.(?!ci$).*|__pycache__|fixtures|corpus", f)]
+        folders[:] = [f for f in folders if not re.fullmatch(r"build(-.*)?|obj-.*|\.(?!ci$).*|__pycache__|node_modules|fixtures|corpus", f)]
         found += [(pathlib.Path(folder) / name).relative_to(ROOT).as_posix() for name in names]
     return sorted(path for path in found if (ROOT / path).is_file())
 

@@ -1,0 +1,145 @@
+// The methods that the clients for browsers and for Node.js share.
+import type { Api, OperationId, RequestOf, ResponseOf } from "./api.js";
+import { type Data, toBytes } from "./bytes.js";
+import { fromProblem, Invalid, Timeout } from "./errors.js";
+import type { Schemas } from "./schema.js";
+import { Space } from "./space.js";
+import { HEARTBEAT_SECONDS, Stream, type StreamOptions } from "./stream.js";
+import { type Message, Subscription } from "./subscription.js";
+
+export type File = Schemas["File"];
+export type Transfer = Schemas["Transfer"];
+
+export interface ShareOptions {
+  /** The names or ids of the only peers that may download the content. By default, anyone who has the link may download it. */
+  to?: string[];
+}
+
+export interface FetchOptions {
+  /** The destination on the node's machine, which a limited token cannot set. The default is the node's data folder. */
+  path?: string;
+  overwrite?: boolean;
+  /** The gitignore-style patterns that select a part of a folder. */
+  only?: string[];
+  /** Throws Timeout if no data arrives for this many seconds, 60 by default. The node continues the download. */
+  timeout?: number;
+  progress?: (transfer: Transfer) => void;
+}
+
+export interface ReadOptions {
+  /** The path of a file inside a folder. */
+  entry?: string;
+  offset?: number;
+  size?: number;
+}
+
+export const contentId = (link: string): string => link.trim().replace(/^ghost:|[/?].*/g, "");
+
+export class BaseClient {
+  protected constructor(protected readonly api: Api) {}
+
+  /** Calls any operation of /openapi.json whose response is not a stream, such as `call("listPeers", {})`. */
+  async call<Id extends OperationId>(id: Id, request: RequestOf<Id>): Promise<ResponseOf<Id>> {
+    return this.api.call(id, request ?? {});
+  }
+
+  /** Returns the node's id, addresses and counters. */
+  async status(): Promise<ResponseOf<"getNode">> {
+    return this.call("getNode", {});
+  }
+
+  // ---- Spaces ----
+
+  /** Returns the space with this id or local name. "own" and the id of a node select that node's own keys. */
+  space(id = "own"): Space {
+    return new Space(this.api, id);
+  }
+
+  /** Creates a replicated space. `public` also publishes its keys in the DHT, and `sealed` encrypts them. */
+  async createSpace(name?: string, options: { public?: boolean; sealed?: boolean } = {}): Promise<Space> {
+    return this.space((await this.call("addSpace", { body: { ...options, name } })).id);
+  }
+
+  /** Joins a space and gives it the local `name`. The keys arrive in the background. */
+  async joinSpace(ticket: string, name?: string): Promise<Space> {
+    if (!ticket) throw new Invalid("the ticket must not be empty", "INVALID"); // The node would create a new space.
+    return this.space((await this.call("addSpace", { body: { ticket, name } })).id);
+  }
+
+  /** Returns the spaces that the node replicates and the token may read. */
+  async spaces(): Promise<Schemas["Space"][]> {
+    return (await this.call("listSpaces", {})).spaces;
+  }
+
+  // ---- Topics ----
+
+  /** Sends up to 16 KiB to a topic, which any node of the network can read. Returns the number of neighbours that were sent the message. */
+  async publish(topic: string, data: Data): Promise<number> {
+    return (await this.call("publish", { path: { topic }, body: toBytes(data) })).neighbours;
+  }
+
+  /** Starts to receive the messages of a topic, including those that this node publishes. */
+  async subscribe(topic: string, options: StreamOptions = {}): Promise<Stream<Message>> {
+    const request = { path: { topic }, query: { heartbeat: HEARTBEAT_SECONDS } };
+    return Stream.open(this.api, new Subscription((exchange) => this.api.events(exchange, "subscribe", request)), options);
+  }
+
+  /** Returns the topics that the node has joined. */
+  async topics(): Promise<Schemas["Topic"][]> {
+    return (await this.call("listTopics", {})).topics;
+  }
+
+  // ---- Files ----
+
+  /** Stores `content` in the node's data folder and shares it as `name`. A Blob or a File is streamed. Uploads have no timeout. */
+  async upload(name: string, content: Data | Blob, { to }: ShareOptions = {}): Promise<File> {
+    const body = content instanceof Blob ? content : toBytes(content);
+    return this.api.call("shareFile", { query: { name, to: to?.join(",") }, body }, Infinity);
+  }
+
+  /** Makes the node download and verify a file or folder. The node then serves the content too, unless the link is restricted. */
+  async fetch(link: string, { timeout = 60, progress, ...options }: FetchOptions = {}): Promise<Transfer> {
+    const exchange = this.api.newExchange(timeout);
+    try {
+      const lines = await this.api.lines(exchange, "startTransfer", { body: { ...options, link } });
+      let have = 0, advancedAt = performance.now();
+      for (;;) {
+        const line = (await lines.next()).value;
+        const transfer: Transfer = line.progress ?? line.result;
+        if (transfer.error || transfer.state === "cancelled")
+          throw fromProblem(transfer.error ?? { code: "CANCELLED", detail: "the download was cancelled" });
+        progress?.(transfer);
+        if (line.result) return transfer;
+        if (transfer.have !== have || transfer.state === "verifying") advancedAt = performance.now();
+        have = transfer.have;
+        if (performance.now() - advancedAt > timeout * 1000)
+          throw new Timeout(`the download has stalled: ${transfer.detail ?? "no provider is sending data"}`, "TIMEOUT");
+      }
+    } finally {
+      exchange.close();
+    }
+  }
+
+  /** Returns the content, or a range, of a file that the node has or is downloading. `link` may also be a content id. */
+  async readFile(link: string, { entry, offset = 0, size }: ReadOptions = {}): Promise<Uint8Array> {
+    if (![offset, (size ?? 1) - 1].every((number) => Number.isSafeInteger(number) && number >= 0))
+      throw new Invalid(`invalid range: expected a whole offset of at least 0 and a size of at least 1, got ${offset} and ${size}`, "INVALID");
+    const header = offset || size ? { Range: `bytes=${offset}-${size ? offset + size - 1 : ""}` } : {};
+    return this.call("readFile", { path: { root: contentId(link) }, query: { path: entry }, header });
+  }
+
+  /** Returns the files that the node shares or has downloaded. */
+  async files(): Promise<File[]> {
+    return (await this.call("listFiles", {})).files;
+  }
+
+  /** Stops sharing a file or folder. Only a copy inside the data folder is deleted. */
+  async unshare(link: string): Promise<void> {
+    await this.call("unshareFile", { path: { root: contentId(link) } });
+  }
+
+  /** Ends a download and deletes its partial data. */
+  async cancelTransfer(id: number): Promise<Transfer> {
+    return this.call("cancelTransfer", { path: { id: String(id) } });
+  }
+}

@@ -1,0 +1,147 @@
+// The keys and topics of one space.
+import type { Api, RequestOf, ResponseOf } from "./api.js";
+import { type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
+import { ignoreNotFound, Incomplete, INCOMPLETE } from "./errors.js";
+import type { Schemas } from "./schema.js";
+import { Stream } from "./stream.js";
+import { type Change, Watch, type WatchOptions } from "./watch.js";
+
+export type Written = Schemas["KvWritten"];
+export type KeyInfo = ResponseOf<"listKeys">["entries"][number];
+export type Entry = Omit<KeyInfo, "size"> & { value: Uint8Array };
+/** A watch with `after: cursor` reports every change since the listing was made. */
+export type Listing<T> = T[] & { cursor: number };
+
+export interface Condition {
+  /** Throws Conflict unless the local replica has this version of the key. 0 requires a missing key. */
+  ifVersion?: number;
+}
+
+export interface Expiry {
+  /** The number of seconds until the key expires. */
+  ttl?: number;
+}
+
+export interface Replication {
+  /** Throws Timeout unless this many replicas store the write within `timeout` seconds. The write is not undone. */
+  wait?: number;
+  timeout?: number;
+}
+
+export interface ListOptions {
+  /** Lists only the keys that sort after this key. */
+  after?: string;
+  limit?: number;
+}
+
+export type Put = { key: string; value: Data; delete?: false } & Condition & Expiry;
+export type Delete = { key: string; delete: true } & Condition;
+
+type Page<T> = Omit<ResponseOf<"listEntries">, "entries"> & { entries: T[] };
+
+const PAGE_MAX = 1000;
+
+/** The node counts in whole seconds. */
+const roundUp = (seconds?: number) => seconds && Math.ceil(seconds);
+const replicationQuery = ({ wait, timeout }: Replication) => ({ wait, timeout: roundUp(timeout) });
+
+function conditionHeader({ ifVersion }: Condition): Record<string, string> {
+  if (ifVersion === undefined) return {};
+  return ifVersion ? { "If-Match": `"${ifVersion}"` } : { "If-None-Match": "*" };
+}
+
+async function readPages<T extends { key: string }>({ after, limit = Infinity }: ListOptions,
+  readPage: (range: ListOptions) => Promise<Page<T>>): Promise<Listing<T>> {
+  const found: T[] = [];
+  let cursor: number | undefined;
+  for (let more = true; more && found.length < limit;) {
+    const page = await readPage({ after: found.at(-1)?.key ?? after, limit: Math.min(limit - found.length, PAGE_MAX) });
+    if (page.damaged) throw new Incomplete(`${INCOMPLETE}, because it was damaged. See 'ghostnet doctor'`, "UNREACHABLE");
+    if (page.incomplete && !page.offline)
+      throw new Incomplete(`${INCOMPLETE}, because it has never synced. Call waitSynced or workOffline`, "UNREACHABLE");
+    cursor ??= page.cursor;
+    found.push(...page.entries);
+    more = page.more;
+  }
+  return Object.assign(found, { cursor: cursor ?? 0 });
+}
+
+/** A set of keys. Only members can read a replicated space, unless it is public. Any node of the network can read the space "own". */
+export class Space {
+  readonly #api: Api;
+
+  constructor(api: Api, readonly id: string) {
+    this.#api = api;
+  }
+
+  /** Returns a key's value and version, or throws NotFound. */
+  async entry(key: string): Promise<Entry> {
+    const { header, body } = await this.#api.read("getKey", { path: { space: this.id, key } });
+    return { key, value: body, version: Number(header("etag")?.split('"')[1]), expires: Number(header("x-ghost-expires")) };
+  }
+
+  /** Returns a key's value, or undefined if the key does not exist. */
+  async get(key: string): Promise<Uint8Array | undefined> {
+    return (await this.entry(key).catch(ignoreNotFound))?.value;
+  }
+
+  /** Sets a key, and returns when the write is on disk. */
+  async put(key: string, value: Data, options: Condition & Expiry & Replication = {}): Promise<Written> {
+    const query = { ...replicationQuery(options), ttl: roundUp(options.ttl) };
+    return this.#api.call("putKey", { path: { space: this.id, key }, query, header: conditionHeader(options), body: toBytes(value) });
+  }
+
+  /** Deletes a key. Throws NotFound if a replicated space has no such key. */
+  async delete(key: string, options: Condition & Replication = {}): Promise<Written> {
+    return this.#api.call("deleteKey", { path: { space: this.id, key }, query: replicationQuery(options), header: conditionHeader(options) });
+  }
+
+  /** Deletes all keys that start with `prefix`, which must not be empty. Returns their number. */
+  async deletePrefix(prefix: string, options: Replication = {}): Promise<number> {
+    return (await this.#api.call("deletePrefix", { path: { space: this.id }, query: { prefix, ...replicationQuery(options) } })).deleted;
+  }
+
+  /** Applies up to 4,096 operations to the local replica, either all or none. Returns the new versions. */
+  async batch(operations: Iterable<Put | Delete>, options: Replication = {}): Promise<number[]> {
+    const encoded = Array.from(operations, (operation) => ({
+      key: operation.key,
+      if_version: operation.ifVersion,
+      ...(operation.delete ? { delete: true } : { value_base64: toBase64(toBytes(operation.value)), ttl: roundUp(operation.ttl) }),
+    }));
+    const request = { path: { space: this.id }, query: replicationQuery(options), body: { operations: encoded } };
+    return (await this.#api.call("writeBatch", request)).versions;
+  }
+
+  /** Returns the keys that start with `prefix`, in sorted order. */
+  async keys(prefix = "", options: ListOptions = {}): Promise<Listing<KeyInfo>> {
+    return readPages(options, (range) => this.#api.call("listKeys", { path: { space: this.id }, query: { prefix, ...range } }));
+  }
+
+  /** Works like `keys`, but also returns the values. Requires a replicated space. */
+  async entries(prefix = "", options: ListOptions = {}): Promise<Listing<Entry>> {
+    return readPages(options, async (range) => {
+      const page = await this.#api.call("listEntries", { path: { space: this.id }, query: { prefix, ...range } });
+      return { ...page, entries: page.entries.map(({ value_base64, ...entry }) => ({ ...entry, value: fromBase64(value_base64) })) };
+    });
+  }
+
+  /** Starts to report changes to the keys that start with `prefix`. A slow or disconnected reader misses only overwritten values. */
+  async watch(prefix = "", options: WatchOptions = {}): Promise<Stream<Change>> {
+    return Stream.open(this.#api, new Watch(this.#api, this.id, prefix, options), options);
+  }
+
+  /** Waits until a joined space has completed its first sync. Throws Timeout after `timeout` seconds. */
+  async waitSynced(timeout = 60): Promise<void> {
+    await this.#api.call("waitForSpace", { path: { space: this.id }, query: { timeout: roundUp(Math.max(timeout, 1)) } });
+  }
+
+  /** Uses the replica as it is before its first sync. A conditional write can then replace a value that has not arrived. */
+  async workOffline(): Promise<void> {
+    await this.#api.call("useSpaceOffline", { path: { space: this.id } });
+  }
+
+  /** Returns a secret with which any node can join the space. `name` labels a new writer. */
+  async ticket(right: RequestOf<"createSpaceTicket">["body"]["right"] = "read", options: { name?: string } = {}): Promise<string> {
+    return (await this.#api.call("createSpaceTicket", { path: { space: this.id }, body: { ...options, right } })).ticket;
+  }
+}

@@ -1,0 +1,18 @@
+// in_node.mjs - uses the package over the Unix socket and over TCP. The process must exit by itself afterwards.
+import assert from "node:assert/strict";
+import { openAsBlob, readFileSync } from "node:fs";
+import { Client, text } from "ghostnet";
+import { perform, settings } from "./driver.mjs";
+import { checkPackage, fails, revokingEndsAWatch } from "./portable.mjs";
+
+const node = new Client({ dataDir: settings.dataDir }), [limited, other] = settings.nodes.map((options) => new Client(options));
+await checkPackage({ node, other, text, perform });
+
+await node.fetch((await other.upload("script", await openAsBlob("driver.mjs"))).link, { path: "copy" });
+assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
+assert.equal(text(await node.readFile((await node.share("portable.mjs")).link)), readFileSync("portable.mjs", "utf8"));
+assert.equal((await node.call("listPeers", {})).peers.length, 1);
+assert.throws(() => new Client({ token: "ignored" }), { name: "Invalid" });
+
+await revokingEndsAWatch(limited, perform);
+await fails(limited.upload("refused", new Blob(["x"])), "Denied");
