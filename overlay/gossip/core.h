@@ -7,6 +7,7 @@
  *
  *   gossip.c    creates the engine and its topics, and dispatches inputs
  *   view.c      membership of one topic: active view, shuffles, DHT searches
+ *   audience.c  the neighbours that lead to a subscriber
  *   passive.c   the passive view
  *   tree.c      broadcast in one topic: eager push, IHAVE and GRAFT
  *   order.c     in-order delivery for each publisher
@@ -25,7 +26,7 @@
 #define GN_GOSSIP_LINKS 12U
 #define GN_GOSSIP_KEPT_S 600U /* A message is accepted and remembered for this many seconds after its publication. */
 
-enum gn_gossip_timer { GN_GOSSIP_TIMER_PEERS, GN_GOSSIP_TIMER_VIEW, GN_GOSSIP_TIMER_TREE };
+enum gn_gossip_timer { GN_GOSSIP_TIMER_PEERS, GN_GOSSIP_TIMER_VIEW, GN_GOSSIP_TIMER_TREE, GN_GOSSIP_TIMER_AUDIENCE };
 
 struct gn_gossip_core {
     struct gn_gossip_config config;

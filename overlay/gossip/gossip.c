@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/ratelimit.h"
+#include "overlay/gossip/audience.h"
 #include "overlay/gossip/core.h"
 #include "overlay/gossip/peer.h"
 #include "overlay/gossip/view.h"
@@ -148,6 +149,8 @@ static void on_timer(struct gn_gossip *g)
     for (struct gn_timer *t; (t = gn_timer_pop(&g->core.timers, g->core.now));) {
         if (t->kind == GN_GOSSIP_TIMER_PEERS)
             gn_gossip_peers_timer(g->peers, are_all_topics_slow(g));
+        else if (t->kind == GN_GOSSIP_TIMER_AUDIENCE)
+            gn_gossip_audience_timer(t);
         else
             gn_gossip_view_timer(t);
     }
@@ -265,6 +268,19 @@ uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic)
 {
     const struct topic *t = find_tag(g, gn_load_u64(topic->b));
     return t ? gn_gossip_view_outages(t->view) : 0;
+}
+
+void gn_gossip_set_interest(struct gn_gossip *g, const struct gn_id *topic, uint64_t interest)
+{
+    const struct topic *t = find_topic(g, topic);
+    if (t)
+        gn_gossip_view_set_interest(t->view, interest);
+}
+
+struct gn_gossip_reach gn_gossip_reach(const struct gn_gossip *g, const struct gn_id *topic, uint64_t interest)
+{
+    const struct topic *t = find_topic(g, topic);
+    return t ? gn_gossip_view_reach(t->view, interest) : (struct gn_gossip_reach){0};
 }
 
 void gn_gossip_rescue(struct gn_gossip *g, const struct gn_id *topic)

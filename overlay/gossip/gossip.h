@@ -178,6 +178,18 @@ size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic
 /* Returns the number of times that the connection to the last neighbour has failed, or 0 if the topic is not joined. */
 uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic);
 
+#define GN_GOSSIP_INTEREST_ALL UINT64_MAX
+/* Reports to the topic's members which messages this node's subscribers want. `interest` is a Bloom filter, which is 0
+ * without a subscriber. Until the first call, the node neither sends nor reads such reports. */
+void gn_gossip_set_interest(struct gn_gossip *g, const struct gn_id *topic, uint64_t interest);
+
+struct gn_gossip_reach {
+    size_t neighbours; /* The neighbours through which a subscriber may be reached. */
+    bool is_pending;   /* A new neighbour has not reported yet, and is not counted. */
+};
+/* Considers the subscribers whose interest has all bits of `interest`, which must not be 0. */
+struct gn_gossip_reach gn_gossip_reach(const struct gn_gossip *g, const struct gn_id *topic, uint64_t interest);
+
 /* The effort that a topic spends on finding and checking neighbours. Each pace includes the savings of the previous
  * one. */
 enum gn_gossip_pace {

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/delay.h"
+#include "overlay/gossip/audience.h"
 #include "overlay/gossip/passive.h"
 #include "overlay/gossip/peer.h"
 #include "overlay/gossip/tree.h"
@@ -93,6 +94,7 @@ struct gn_gossip_view {
     struct gn_gossip_peers *peers;
     struct gn_gossip_passive *passive;
     struct gn_gossip_tree *tree;
+    struct gn_gossip_audience *audience; /* NULL until the driver has stated an interest. */
     struct gn_id target;
     uint64_t tag;
     struct gn_timer timer, tree_timer;
@@ -211,6 +213,8 @@ static void end_link(struct gn_gossip_view *v, struct link *l, bool notify)
     if (l->state == LINK_UP) {
         emit_link_change(v, gn_gossip_peer_contact(p), false);
         gn_gossip_peer_toggle_topic(p, v->tag);
+        if (v->audience)
+            gn_gossip_audience_set_link(v->audience, index_of(v, l), NULL);
         if (is_quiet(v))
             v->fill_at = gn_time_min(v->fill_at, gn_time_add(v->core->now, FILL_EVERY));
     }
@@ -259,6 +263,10 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
     l->since = v->core->now;
     gn_gossip_peer_toggle_topic(p, v->tag);
     gn_gossip_tree_add(v->tree, index_of(v, l), p);
+    if (v->audience) {
+        gn_gossip_audience_set_link(v->audience, index_of(v, l), p);
+        gn_gossip_audience_report(v->audience, index_of(v, l));
+    }
     v->core->counters.links_up++;
     gn_gossip_passive_remove(v->passive, &contact->id);
     if (gn_id_eq(&v->lost.id, &contact->id))
@@ -796,7 +804,8 @@ static enum gn_err from_neighbour(struct gn_gossip_view *v, struct link *l, cons
         gn_gossip_tree_on_ihave(v->tree, link, f);
         return GN_OK;
     case GN_GOSSIP_GRAFT:
-        gn_gossip_tree_on_graft(v->tree, link, f);
+        if (!v->audience || !gn_gossip_audience_on_graft(v->audience, link, f->data))
+            gn_gossip_tree_on_graft(v->tree, link, f);
         return GN_OK;
     case GN_GOSSIP_PRUNE:
         gn_gossip_tree_on_prune(v->tree, link);
@@ -851,6 +860,18 @@ enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, struct gn_slice dat
     return gn_gossip_tree_publish(v->tree, data);
 }
 
+void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest)
+{
+    if (!v->audience) {
+        v->audience = gn_gossip_audience_new(v->core, v->tag);
+        for (unsigned i = 0; v->audience && i < GN_GOSSIP_LINKS; i++)
+            if (v->links[i].state == LINK_UP)
+                gn_gossip_audience_set_link(v->audience, i, v->links[i].peer);
+    }
+    if (v->audience)
+        gn_gossip_audience_set_interest(v->audience, interest);
+}
+
 void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer)
 {
     struct link *l = find_link(v, peer);
@@ -892,6 +913,12 @@ void gn_gossip_view_timer(struct gn_timer *t)
 }
 
 /* ---- Inspection ---- */
+
+struct gn_gossip_reach gn_gossip_view_reach(const struct gn_gossip_view *v, uint64_t interest)
+{
+    return v->audience ? gn_gossip_audience_reach(v->audience, interest)
+                       : (struct gn_gossip_reach){.neighbours = count_neighbours(v)};
+}
 
 uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v)
 {
@@ -991,6 +1018,7 @@ void gn_gossip_view_free(struct gn_gossip_view *v)
     if (!v)
         return;
     gn_timer_cancel(&v->core->timers, &v->timer);
+    gn_gossip_audience_free(v->audience);
     gn_gossip_tree_free(v->tree);
     gn_gossip_passive_free(v->passive);
     gn_alloc_free(v->core->env->alloc, v);

@@ -34,6 +34,7 @@ void gn_gossip_view_drop(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_writable(struct gn_gossip_view *v, const struct gn_id *peer);
 void gn_gossip_view_net_changed(struct gn_gossip_view *v);
 void gn_gossip_view_suggest(struct gn_gossip_view *v, const struct gn_contact *member);
+void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest);
 void gn_gossip_view_set_pace(struct gn_gossip_view *v, enum gn_gossip_pace pace);
 enum gn_gossip_pace gn_gossip_view_pace(const struct gn_gossip_view *v);
 /* Handles a timer of kind GN_GOSSIP_TIMER_VIEW or GN_GOSSIP_TIMER_TREE for the view that contains it. */
@@ -42,6 +43,7 @@ void gn_gossip_view_timer(struct gn_timer *t);
 void gn_gossip_view_schedule(struct gn_gossip_view *v);
 
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out);
+struct gn_gossip_reach gn_gossip_view_reach(const struct gn_gossip_view *v, uint64_t interest);
 uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v);
 /* Writes up to `cap` neighbours to `out`, and returns the total number of neighbours. */
 size_t gn_gossip_view_neighbours(const struct gn_gossip_view *v, struct gn_gossip_neighbour *out, size_t cap);

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "overlay/gossip/audience.h"
 #include "overlay/gossip/frame.h"
 
 #define TOPICS 3U
@@ -108,6 +109,8 @@ static void odd_frame(struct world *w, uint8_t from)
     f.window = (struct gn_gossip_window){.minute = (uint32_t)(w->wall / 60U), .len = f.steps, .sum = {f.nonce}};
     for (size_t i = 0; i < 4; i++)
         gn_store_u64(ids + 8 * i, i < 3 ? w->ids[gn_reader_u8(&w->in) % GN_ARRAY_LEN(w->ids)] : gn_reader_u64(&w->in));
+    if (f.type == GN_GOSSIP_GRAFT && f.steps == 0)
+        gn_store_u64(ids, GN_GOSSIP_INTEREST_ID);
     f.data = gn_slice_of(ids, sizeof ids);
     if (f.type == GN_GOSSIP_MESSAGE) {
         uint8_t sig[64];
@@ -141,6 +144,7 @@ static void act(struct world *w)
         in.type = what & 8U ? GN_GOSSIP_IN_JOIN : GN_GOSSIP_IN_LEAVE;
         break;
     case 3:
+        gn_gossip_set_interest(w->g, &in.topic, what / 8U);
         in.type = GN_GOSSIP_IN_PUBLISH;
         in.data = gn_slice_of(&what, 1);
         break;
