@@ -66,6 +66,8 @@ static const struct {
                                        "  $ ghostnet kv del db/port --space app\n"},
     {",put,get,", "  alice$ ghostnet put 'hello, world'  # prints KEY\n"
                   "  bob$   ghostnet get KEY\n"},
+    {",provide,providers,", "  alice$ ghostnet provide thumbnails  # keeps running\n"
+                            "  bob$   ghostnet providers thumbnails\n"},
     {",publish,subscribe,", "  alice$ ghostnet subscribe news  # keeps running\n"
                             "  bob$   ghostnet publish news 'the build is ready'\n"},
     {",expose,forward,",

@@ -24,6 +24,7 @@ static const struct row {
     {"data", "put", "put, get", "store a public value that cannot change, under its hash, for 2 hours"},
     {"data", "publish", "publish, subscribe", "send messages to the current subscribers of a topic"},
     {"connect", "expose", "expose, forward", "reach a TCP port of another machine, such as ssh"},
+    {"connect", "provide", "provide, providers", "announce a name, and find the nodes that announce it"},
     {"connect", "service invite", "service", "choose who may use an exposed port"},
     {"connect", "access", "access", "list who may use what, and remove a lost device"},
     {"more", "sim run", "sim", "simulate a large network, as in 'ghostnet sim run churn'"},

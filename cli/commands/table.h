@@ -69,6 +69,8 @@
     X(token_new) \
     X(token_list) \
     X(token_revoke) \
+    X(provide) \
+    X(providers) \
     X(publish) \
     X(subscribe) \
     X(topics) \

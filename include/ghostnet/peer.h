@@ -366,7 +366,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char w
  * GN_PEER_WATCH_NEW or the cursor of an earlier change. Read the changes with gn_peer_watch_next, and end the watch
  * with gn_peer_op_free. A slow reader of a space misses only values that have since been overwritten. Returns
  * GN_E_STALE if the cursor is unknown to this replica, and GN_E_EXPIRED if it is too old. In both cases, discard your
- * copy of the keys and use GN_PEER_WATCH_ALL. Returns GN_E_LIMIT if the peer already has 16,384 watches. */
+ * copy of the keys and use GN_PEER_WATCH_ALL. Returns GN_E_LIMIT if the peer already has 16,384 watches.
+ *
+ * If `space` is the id of another node, `prefix` must be one complete key, and `after` must not be a cursor. The peer
+ * reports the key's current value, and then looks for changes every 5 seconds. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                      struct gn_peer_op **watch, const char *space, const char *prefix,
                                                      uint64_t after);
@@ -376,6 +379,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char 
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_follow(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                       struct gn_peer_op **watch, const char *space, const char *prefix,
                                                       uint64_t after);
+/* Works like gn_peer_kv_watch, but omits the renewals of held keys, which change only the expiry time. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch_values(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                            struct gn_peer_op **watch, const char *space,
+                                                            const char *prefix, uint64_t after);
 /* Returns the next change in `*change`, which the caller frees. Waits for up to `timeout_ms` milliseconds, or without
  * a limit if `timeout_ms` is negative. Returns GN_E_AGAIN if no change arrived in that time. Any other error means
  * that the watch has ended. GN_E_CLOSED is returned if the peer has left the space. */
@@ -458,10 +465,48 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_subscribe(struct gn_peer *peer, char
 /* Ends the subscription to `topic`. If its callback is running on another thread, the function waits for the callback
  * to return. Returns GN_E_NOT_FOUND if the peer is not subscribed. */
 GN_EXPORT enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic);
-/* Stores in `*count` the number of other subscribers of `topic` that this peer is directly connected to. A published
- * message reaches other nodes only if the count is above 0. The count is 0 if the peer has not joined the topic. */
+/* Stores in `*count` the number of neighbours through which a subscriber of `topic` may be reached. A published
+ * message reaches other subscribers only if the count is above 0. The count is 0 if the peer has not joined the topic.
+ */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                              size_t *count, const char *topic);
+
+/* Sends up to 15 KiB to the subscribers of a topic of `space`. Only members can read the message and the topic's name.
+ * Returns GN_E_REFUSED if the peer may not write to the space, or an error of gn_peer_publish. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                          const char *space, const char *topic, const void *data,
+                                                          size_t len);
+/* Works like gn_peer_subscribe for a topic of `space`. `topic` may be a pattern with the wildcards `*`, `?` and
+ * `[a-z]`. No further messages arrive once the peer has left the space or has been removed from it. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                            const char *space, const char *topic, gn_peer_message_fn fn,
+                                                            void *data);
+/* Works like gn_peer_unsubscribe for a subscription of gn_peer_space_subscribe. */
+GN_EXPORT enum gn_err gn_peer_space_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                                const char *topic);
+/* Works like gn_peer_topic_neighbours for a topic of `space`, and returns the errors of gn_peer_space_publish. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                                   size_t *count, const char *space, const char *topic);
+
+/* ---- Providers of a name ---- */
+
+/* Announces this peer as a provider of `name`, which is 1 to 255 bytes of UTF-8. The announcement expires within three
+ * minutes after gn_peer_op_free. The function returns after the first attempt. While no other node stores the
+ * announcement, the peer keeps trying, and `done` of gn_peer_op_progress is 0. Returns GN_E_LIMIT beyond 256
+ * announcements. Any node of the network can read the peer's id and addresses. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_provide(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                    struct gn_peer_op **announcement, const char *name);
+
+/* A node that provides a name. Later versions may add fields at the end. */
+struct gn_peer_provider {
+    char id[GN_PEER_KEY_MAX];          /* The provider's node id. */
+    char contact[GN_PEER_ADDRESS_MAX]; /* The provider's ID@HOST:PORT, for gn_peer_dial. */
+};
+/* Finds up to 64 providers of `name`. `*providers` is a NULL-terminated array of pointers that the caller frees, and
+ * starts with the most recent announcement. Any node can provide any name, and a listed node may have stopped. Returns
+ * GN_E_UNREACHABLE or GN_E_TIMEOUT if no other node responds. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_providers(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                      struct gn_peer_provider ***providers, const char *name);
 
 /* ---- Streams ----
  *
@@ -574,6 +619,10 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_fetch(struct gn_peer *peer, ch
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                           struct gn_peer_op **op, const char *topic, const void *data,
                                                           size_t len);
+/* Non-blocking version of gn_peer_providers. gn_peer_watch_next returns each provider as soon as it is found, with the
+ * id in `key` and the contact in `value`. It returns GN_E_CLOSED after the last provider. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_providers(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                            struct gn_peer_op **op, const char *name);
 /* Non-blocking version of gn_peer_dial. `*fd` can be written to immediately. If the stream cannot be opened, reading
  * ends and gn_peer_stream_result returns the error. The operation finishes when the stream has ended. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_start_dial(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
@@ -592,7 +641,7 @@ GN_EXPORT struct gn_peer_op *gn_peer_next_ready(struct gn_peer *peer);
  * if `timeout_ms` is negative. Returns GN_E_AGAIN only if the operation is still running. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_op_wait(struct gn_peer_op *op, char why[GN_PEER_WHY_MAX], int timeout_ms);
 /* Stores the bytes that a share or fetch has processed in `*done`, and the total in `*total`. The total is 0 while it
- * is unknown. Both numbers are 0 for other operations. */
+ * is unknown. Both numbers are 0 for other operations, except for gn_peer_provide. */
 GN_EXPORT void gn_peer_op_progress(struct gn_peer_op *op, uint64_t *done, uint64_t *total);
 /* Returns the key, link or path that an operation has produced, or NULL if the operation has not succeeded or has no
  * such result. The text is valid until gn_peer_op_free. */

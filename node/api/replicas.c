@@ -160,7 +160,8 @@ static struct gn_api_replica_state replica_state(void *node, const struct gn_id 
 
 static void kv_follow(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req)
 {
-    gn_spaces_follow(((struct gn_node *)node)->spaces, call, req);
+    gn_spaces_watch_with(((struct gn_node *)node)->spaces, call,
+                         &(struct gn_api_kv_watch_with){.base = *req, .marks = true});
 }
 
 static void kv_conflicts(void *node, struct gn_api_call *call, const struct gn_api_kv_conflict_list *req)

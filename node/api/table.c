@@ -23,6 +23,8 @@ extern const struct gn_api_ops gn_api_spaces_ops;
 extern const struct gn_api_ops gn_api_replicas_ops;
 extern const struct gn_api_ops gn_api_rekey_ops;
 extern const struct gn_api_ops gn_api_topics_ops;
+extern const struct gn_api_ops gn_api_providers_ops;
+extern const struct gn_api_ops gn_api_watch_ops;
 extern const struct gn_api_ops gn_api_streams_ops;
 extern const struct gn_api_ops gn_api_gateway_ops;
 extern const struct gn_api_ops gn_api_roots_ops;
@@ -60,6 +62,8 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_replicas_ops},
     {.ops = &gn_api_rekey_ops},
     {.ops = &gn_api_topics_ops},
+    {.ops = &gn_api_providers_ops},
+    {.ops = &gn_api_watch_ops},
     {.ops = &gn_api_streams_ops},
     {.ops = &gn_api_gateway_ops},
     {.ops = &gn_api_roots_ops},

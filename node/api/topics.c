@@ -3,6 +3,8 @@
 #include <time.h>
 
 #include "node/api/api.h"
+#include "node/spaces/service.h"
+#include "node/spaces/topics/space_topics.h"
 #include "node/topics/topics.h"
 #include "rpc/api/topics.h"
 
@@ -110,7 +112,7 @@ static void on_neighbour(void *data, const struct gn_contact *peer, bool up)
     (void)up;
     l->outages = count_outages(l);
     if (l->outages > reported)
-        report_trouble(l, "the connection to the last neighbour has failed, so messages may be lost");
+        report_trouble(l, GN_API_TOPIC_OUTAGE);
     else
         report_neighbours(l);
 }
@@ -171,6 +173,29 @@ static enum gn_err topic_say(void *node, struct gn_api_call *subscription, struc
     return l ? gn_topics_publish(n->topics, &l->target, data) : GN_E_CLOSED;
 }
 
+/* ---- The topics of a space ---- */
+
+static void space_publish(void *node, struct gn_api_call *call, const struct gn_api_space_publish *req)
+{
+    struct gn_space_topics *topics = gn_spaces_need_topics(((struct gn_node *)node)->spaces, call, &req->space);
+    if (topics)
+        gn_space_topics_publish(topics, call, req);
+}
+
+static void space_audience(void *node, struct gn_api_call *call, const struct gn_api_space_publish *req)
+{
+    struct gn_space_topics *topics = gn_spaces_need_topics(((struct gn_node *)node)->spaces, call, &req->space);
+    if (topics)
+        gn_space_topics_audience(topics, call, req);
+}
+
+static void space_subscribe(void *node, struct gn_api_call *call, const struct gn_api_space_subscribe *req)
+{
+    struct gn_space_topics *topics = gn_spaces_need_topics(((struct gn_node *)node)->spaces, call, &req->space);
+    if (topics)
+        gn_space_topics_subscribe(topics, call, req);
+}
+
 /* ---- Listing ---- */
 
 void gn_api_topics(void *node, struct gn_api_call *call)
@@ -215,4 +240,7 @@ const struct gn_api_ops gn_api_topics_ops = {
     .topic_publish = gn_api_topic_publish,
     .topic_subscribe = gn_api_topic_subscribe,
     .topic_say = topic_say,
+    .space_publish = space_publish,
+    .space_audience = space_audience,
+    .space_subscribe = space_subscribe,
 };

@@ -8,11 +8,12 @@
 #include "node/peer/spaces.h"
 #include "node/spaces/service.h"
 #include "rpc/api/kv_prefix.h"
+#include "rpc/api/kv_watch.h"
 
 #define LIST_MAX 1000U
 
 extern const struct gn_api_ops gn_api_kv_ops, gn_api_kv_batch_ops, gn_api_kv_prefix_ops, gn_api_hold_ops,
-    gn_api_replicas_ops;
+    gn_api_watch_ops;
 
 _Static_assert((int)GN_PEER_ALWAYS == GN_API_KV_ALWAYS && (int)GN_PEER_IF_VERSION == GN_API_KV_IF_VERSION &&
                    (int)GN_PEER_IF_EXISTS == GN_API_KV_IF_EXISTS && (int)GN_PEER_IF_ABSENT == GN_API_KV_IF_ABSENT,
@@ -295,24 +296,29 @@ enum gn_err gn_peer_kv_list(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], str
 
 /* ---- Watching ---- */
 
-static void start_watch(struct gn_peer_op *op, bool marks)
+static void start_watch(struct gn_peer_op *op, struct gn_api_kv_watch_with request)
 {
-    struct gn_api_kv_watch request = {.prefix = gn_slice_str(op->args.subject),
-                                      .resume = op->args.number != GN_PEER_WATCH_NEW,
-                                      .after = op->args.number};
-    if (gn_peer_resolve_space(op, &request.space))
-        (marks ? gn_api_replicas_ops.kv_follow : gn_api_kv_watch)(op->peer->node, &op->call, &request);
+    request.base = (struct gn_api_kv_watch){.prefix = gn_slice_str(op->args.subject),
+                                            .resume = op->args.number != GN_PEER_WATCH_NEW,
+                                            .after = op->args.number};
+    if (gn_peer_resolve_space(op, &request.base.space))
+        gn_api_watch_ops.kv_watch_with(op->peer->node, &op->call, &request);
     gn_peer_op_establish(op);
 }
 
 static void begin_watch(struct gn_peer_op *op)
 {
-    start_watch(op, false);
+    start_watch(op, (struct gn_api_kv_watch_with){0});
 }
 
 static void begin_follow(struct gn_peer_op *op)
 {
-    start_watch(op, true);
+    start_watch(op, (struct gn_api_kv_watch_with){.marks = true});
+}
+
+static void begin_watch_values(struct gn_peer_op *op)
+{
+    start_watch(op, (struct gn_api_kv_watch_with){.omits_renewals = true});
 }
 
 static void queue_change(struct gn_peer_op *op, const void *part)
@@ -352,6 +358,17 @@ enum gn_err gn_peer_kv_follow(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], s
 {
     static const struct gn_peer_op_type type = {.failure = "cannot watch the keys",
                                                 .begin = begin_follow,
+                                                .part = queue_change,
+                                                .state_size = sizeof(uint64_t)};
+    const struct gn_peer_args args = {.subject = prefix, .space = space, .number = after};
+    return gn_peer_op_open(peer, why, watch, &type, &args);
+}
+
+enum gn_err gn_peer_kv_watch_values(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], struct gn_peer_op **watch,
+                                    const char *space, const char *prefix, uint64_t after)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot watch the keys",
+                                                .begin = begin_watch_values,
                                                 .part = queue_change,
                                                 .state_size = sizeof(uint64_t)};
     const struct gn_peer_args args = {.subject = prefix, .space = space, .number = after};

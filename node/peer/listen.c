@@ -7,7 +7,10 @@
 #include "base/check.h"
 #include "base/utf8.h"
 #include "node/api/api.h"
-#include "node/peer/op.h"
+#include "node/peer/spaces.h"
+#include "rpc/api/space_topics.h"
+
+extern const struct gn_api_ops gn_api_topics_ops;
 
 /* Memory for the messages that are queued for a slow callback. It holds 1,024 messages of the maximum length, or over
  * 40,000 short messages. */
@@ -22,6 +25,7 @@ struct gn_peer_subscription {
     uint64_t dropped; /* Messages that were dropped since the last message was queued. */
     enum gn_err err;  /* The error, if the node refused the subscription. */
     char detail[GN_API_DETAIL_MAX];
+    struct gn_id space; /* The space of the topic, or zero for a public topic. */
     char topic[GN_API_TOPIC_MAX + 1U];
 };
 
@@ -63,7 +67,8 @@ static void on_event(struct gn_api_call *call, const void *part)
     if (m) {
         *m = (struct message){.to = s, .content = {.len = from->data.len, .missed = from->missed}};
         gn_id_print(m->publisher, &from->publisher);
-        memcpy(m->topic, s->topic, sizeof m->topic);
+        const struct gn_slice topic = gn_id_is_zero(&s->space) ? gn_slice_str(s->topic) : gn_api_space_topic_of(from);
+        memcpy(m->topic, topic.data, topic.len);
         if (from->data.len > 0)
             memcpy(m->data, from->data.data, from->data.len);
         m->content.topic = m->topic;
@@ -119,11 +124,12 @@ void gn_peer_free_messages(struct gn_peer *p)
 
 /* ---- Functions that run on the event loop's thread ---- */
 
-static struct gn_peer_subscription *find_subscription(const struct gn_peer *p, const char *topic)
+static struct gn_peer_subscription *find_subscription(const struct gn_peer *p, const struct gn_id *space,
+                                                      const char *topic)
 {
     GN_LIST_FOR (n, &p->subscriptions) {
         struct gn_peer_subscription *s = GN_CONTAINER_OF(n, struct gn_peer_subscription, node);
-        if (strcmp(s->topic, topic) == 0)
+        if (gn_id_eq(&s->space, space) && strcmp(s->topic, topic) == 0)
             return s;
     }
     return NULL;
@@ -143,7 +149,7 @@ static bool check_topic(struct gn_peer_op *op)
     const struct gn_slice topic = gn_slice_str(op->args.subject);
     if (topic.len > 0 && topic.len <= GN_API_TOPIC_MAX && gn_utf8_is_valid(topic.data, topic.len))
         return true;
-    gn_api_fail(&op->call, GN_E_INVALID, "invalid topic name: expected 1 to 255 bytes of UTF-8");
+    gn_api_fail(&op->call, GN_E_INVALID, GN_API_TOPIC_INVALID);
     return false;
 }
 
@@ -154,19 +160,35 @@ static void begin_publish(struct gn_peer_op *op)
         gn_api_topic_publish(op->peer->node, &op->call, &request);
 }
 
+static void begin_space_publish(struct gn_peer_op *op)
+{
+    struct gn_api_space_publish request = {.topic = gn_slice_str(op->args.subject), .data = op->args.data};
+    if (gn_peer_resolve_space(op, &request.space))
+        gn_api_topics_ops.space_publish(op->peer->node, &op->call, &request);
+}
+
 static void begin_count_neighbours(struct gn_peer_op *op)
 {
-    if (check_topic(op))
-        gn_api_topics(op->peer->node, &op->call);
+    struct gn_node *n = op->peer->node;
+    struct gn_api_space_publish request = {.topic = gn_slice_str(op->args.subject)};
+    struct gn_id target;
+    if (!check_topic(op) || !gn_peer_resolve_space(op, &request.space))
+        return;
+    if (op->args.space) {
+        gn_api_topics_ops.space_audience(n, &op->call, &request);
+        return;
+    }
+    gn_topics_target(n->topics, &target, request.topic);
+    const struct gn_gossip_reach reach = gn_gossip_reach(gn_topics_gossip(n->topics), &target, GN_GOSSIP_INTEREST_ALL);
+    gn_api_done(&op->call, &(struct gn_api_audience){.neighbours = reach.neighbours});
 }
 
 static void *copy_neighbour_count(struct gn_peer_op *op, const void *result)
 {
-    const struct gn_api_topics *topics = result;
-    size_t *count = calloc(1, sizeof *count);
-    for (size_t i = 0; count && i < topics->len; i++)
-        if (strcmp(topics->items[i].name, op->args.subject) == 0)
-            *count = topics->items[i].neighbours_len;
+    size_t *count = malloc(sizeof *count);
+    (void)op;
+    if (count)
+        *count = ((const struct gn_api_audience *)result)->neighbours;
     return count;
 }
 
@@ -174,15 +196,19 @@ static void begin_subscribe(struct gn_peer_op *op)
 {
     struct gn_peer_subscription *s = op->args.pointer;
     const struct gn_slice topic = gn_slice_str(op->args.subject);
-    if (!check_topic(op))
+    if (!check_topic(op) || !gn_peer_resolve_space(op, &s->space))
         return;
-    if (find_subscription(op->peer, op->args.subject)) {
+    if (find_subscription(op->peer, &s->space, op->args.subject)) {
         gn_api_fail(&op->call, GN_E_EXISTS, "this peer is already subscribed to the topic");
         return;
     }
     memcpy(s->topic, topic.data, topic.len);
     s->call = (struct gn_api_call){.finish = on_end, .part = on_event, .asker = s};
-    gn_api_topic_subscribe(op->peer->node, &s->call, &topic);
+    if (op->args.space)
+        gn_api_topics_ops.space_subscribe(op->peer->node, &s->call,
+                                          &(struct gn_api_space_subscribe){.space = s->space, .topic = topic});
+    else
+        gn_api_topic_subscribe(op->peer->node, &s->call, &topic);
     if (s->err) {
         gn_api_fail(&op->call, s->err, s->detail);
         return;
@@ -213,7 +239,10 @@ static void end_subscription(struct gn_peer_subscription *s)
  * with the operation. */
 static void begin_unsubscribe(struct gn_peer_op *op)
 {
-    struct gn_peer_subscription *s = find_subscription(op->peer, op->args.subject);
+    struct gn_id space;
+    if (!gn_peer_resolve_space(op, &space))
+        return;
+    struct gn_peer_subscription *s = find_subscription(op->peer, &space, op->args.subject);
     if (!s) {
         gn_api_fail(&op->call, GN_E_NOT_FOUND, "this peer is not subscribed to the topic");
         return;
@@ -250,20 +279,23 @@ enum gn_err gn_peer_start_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX
     return gn_peer_op_start(peer, why, op, &publish_op, &args);
 }
 
-enum gn_err gn_peer_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], size_t *count, const char *topic)
+/* In the next three functions, a NULL `space` selects a public topic. */
+static enum gn_err count_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], size_t *count,
+                                          const char *space, const char *topic)
 {
     static const struct gn_peer_op_type type = {.failure = "cannot count the neighbours in",
                                                 .begin = begin_count_neighbours,
                                                 .copy_result = copy_neighbour_count};
     void *result = NULL;
-    const enum gn_err err = gn_peer_op_run(peer, why, &result, &type, &(struct gn_peer_args){.subject = topic});
+    const enum gn_err err =
+        gn_peer_op_run(peer, why, &result, &type, &(struct gn_peer_args){.subject = topic, .space = space});
     *count = result ? *(const size_t *)result : 0;
     free(result);
     return err;
 }
 
-enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic, gn_peer_message_fn fn,
-                              void *data)
+static enum gn_err subscribe_to_topic(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                      const char *topic, gn_peer_message_fn fn, void *data)
 {
     static const struct gn_peer_op_type type = {.failure = "cannot subscribe to", .begin = begin_subscribe};
     if (!fn)
@@ -273,17 +305,19 @@ enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], c
         return gn_peer_explain(why, GN_E_NO_MEMORY, type.failure, topic, gn_err_text(GN_E_NO_MEMORY));
     *s = (struct gn_peer_subscription){.peer = peer, .fn = fn, .data = data};
     const enum gn_err err =
-        gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.subject = topic, .pointer = s});
+        gn_peer_op_run(peer, why, NULL, &type, &(struct gn_peer_args){.subject = topic, .space = space, .pointer = s});
     if (err)
         free(s);
     return err;
 }
 
-enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic)
+static enum gn_err unsubscribe_from_topic(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                          const char *topic)
 {
     static const struct gn_peer_op_type type = {.failure = "cannot unsubscribe from", .begin = begin_unsubscribe};
     struct gn_peer_op *op = NULL;
-    enum gn_err err = gn_peer_op_start_private(peer, why, &op, &type, &(struct gn_peer_args){.subject = topic});
+    enum gn_err err =
+        gn_peer_op_start_private(peer, why, &op, &type, &(struct gn_peer_args){.subject = topic, .space = space});
     if (err)
         return err;
     err = gn_peer_op_wait(op, why, -1);
@@ -295,4 +329,54 @@ enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
     gn_peer_unlock(peer);
     gn_peer_op_free(op);
     return err;
+}
+
+enum gn_err gn_peer_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], size_t *count, const char *topic)
+{
+    return count_topic_neighbours(peer, why, count, NULL, topic);
+}
+
+enum gn_err gn_peer_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic, gn_peer_message_fn fn,
+                              void *data)
+{
+    return subscribe_to_topic(peer, why, NULL, topic, fn, data);
+}
+
+enum gn_err gn_peer_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *topic)
+{
+    return unsubscribe_from_topic(peer, why, NULL, topic);
+}
+
+/* ---- The topics of a space ---- */
+
+/* Turns NULL into an invalid name, so that a missing space never selects a public topic. */
+static const char *required_space(const char *space)
+{
+    return space ? space : "";
+}
+
+enum gn_err gn_peer_space_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space, const char *topic,
+                                  const void *data, size_t len)
+{
+    static const struct gn_peer_op_type type = {.failure = "cannot publish to", .begin = begin_space_publish};
+    const struct gn_peer_args args = {.subject = topic, .space = required_space(space), .data = gn_slice_of(data, len)};
+    return gn_peer_op_run(peer, why, NULL, &type, &args);
+}
+
+enum gn_err gn_peer_space_topic_neighbours(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], size_t *count,
+                                           const char *space, const char *topic)
+{
+    return count_topic_neighbours(peer, why, count, required_space(space), topic);
+}
+
+enum gn_err gn_peer_space_subscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                    const char *topic, gn_peer_message_fn fn, void *data)
+{
+    return subscribe_to_topic(peer, why, required_space(space), topic, fn, data);
+}
+
+enum gn_err gn_peer_space_unsubscribe(struct gn_peer *peer, char why[GN_PEER_WHY_MAX], const char *space,
+                                      const char *topic)
+{
+    return unsubscribe_from_topic(peer, why, required_space(space), topic);
 }

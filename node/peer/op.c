@@ -550,8 +550,8 @@ enum gn_err gn_peer_watch_next(struct gn_peer_op *watch, char why[GN_PEER_WHY_MA
         return explain_op(watch, why, GN_OK, "");
     if (!finished)
         return gn_peer_explain(why, GN_E_AGAIN, "no change yet", NULL, "the watch is still running");
-    return watch->err ? explain_op(watch, why, watch->err, watch->detail)
-                      : explain_op(watch, why, GN_E_CLOSED, "this node has left the space");
+    const char *ended = watch->type->ended ? watch->type->ended : "this node has left the space";
+    return watch->err ? explain_op(watch, why, watch->err, watch->detail) : explain_op(watch, why, GN_E_CLOSED, ended);
 }
 
 int gn_peer_fd(struct gn_peer *peer)

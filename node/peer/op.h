@@ -30,6 +30,7 @@ enum gn_peer_result_kind { GN_PEER_RESULT_OTHER, GN_PEER_RESULT_TEXT, GN_PEER_RE
 /* The behaviour of one type of operation. The functions run on the event loop's thread. Only `begin` is required. */
 struct gn_peer_op_type {
     const char *failure; /* The start of an error message, such as "cannot fetch". */
+    const char *ended;   /* The message of gn_peer_watch_next after a normal end. NULL selects that of a watch. */
     /* Starts the operation by passing `op->call` to the node's API. */
     void (*begin)(struct gn_peer_op *op);
     /* Copies the node's result into one block from malloc. Returns NULL if memory has run out. */

@@ -9,6 +9,7 @@
 #include "node/spaces/spaces.h"
 #include "rpc/api/kv_conflicts.h"
 #include "rpc/api/kv_replica.h"
+#include "rpc/api/kv_watch.h"
 #include "rpc/api/rekey.h"
 #include "rpc/api/replicas.h"
 
@@ -56,9 +57,12 @@ bool gn_spaces_owner_has_removed(const struct gn_spaces *s, const struct gn_id *
 /* Returns true if gn_rekeying_exposes_member is true for any space or folder. */
 bool gn_spaces_expose_member(const struct gn_spaces *s, const struct gn_id *peer, const struct gn_id *lost, size_t len);
 
-/* Works like gn_spaces_watch, and reports one change with an empty key when the watch has caught up. That waits for the
- * first sync of a joined space. Fails with GN_E_UNSUPPORTED for the node's own space. */
-void gn_spaces_follow(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req);
+/* Works like gn_spaces_watch. A mark waits for the first sync of a joined space, and causes GN_E_UNSUPPORTED for the
+ * node's own space. */
+void gn_spaces_watch_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_with *req);
+
+/* Returns the space's module of space_topics.h. If this node cannot read the space, fails `call` and returns NULL. */
+struct gn_space_topics *gn_spaces_need_topics(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 
 /* These two functions work as gn_conflicts_list and gn_conflicts_dismiss do. */
 void gn_spaces_list_conflicts(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_conflict_list *req);

@@ -39,6 +39,7 @@
 #include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/sync.h"
 #include "node/spaces/tickets.h"
+#include "node/spaces/topics/space_topics.h"
 #include "node/spaces/write/announce.h"
 #include "node/spaces/write/push.h"
 #include "node/spaces/write/writes.h"
@@ -62,6 +63,7 @@ struct space {
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
     struct gn_writes_space *writes;
+    struct gn_space_topics *topics;
     struct gn_repair repair;
     gn_time_us opened_at; /* When the space was created, joined or loaded from disk. */
     struct {
@@ -414,27 +416,30 @@ void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data)
 
 /* ---- Watching ---- */
 
-static void begin_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req, bool marks)
+void gn_spaces_watch_with(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch_with *req)
 {
-    const bool own = gn_id_is_zero(&req->space) || gn_id_eq(&req->space, gn_host_id(s->env.host));
-    const struct space *sp = own ? NULL : need_open_space(s, call, &req->space);
+    const bool own = gn_id_is_zero(&req->base.space) || gn_id_eq(&req->base.space, gn_host_id(s->env.host));
+    const struct space *sp = own ? NULL : need_open_space(s, call, &req->base.space);
     if (own || sp)
-        gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req, marks);
+        gn_announce_watch(s->announce, own ? NULL : sp->announce, call, req);
 }
 
 void gn_spaces_watch(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
 {
-    begin_watch(s, call, req, false);
-}
-
-void gn_spaces_follow(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_watch *req)
-{
-    begin_watch(s, call, req, true);
+    gn_spaces_watch_with(s, call, &(struct gn_api_kv_watch_with){.base = *req});
 }
 
 void gn_spaces_tell_own(struct gn_spaces *s, const struct gn_api_kv_change *change)
 {
     gn_announce_own(s->announce, change);
+}
+
+/* ---- Topics ---- */
+
+struct gn_space_topics *gn_spaces_need_topics(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
+{
+    const struct space *sp = need_usable_space(s, call, space);
+    return sp ? sp->topics : NULL;
 }
 
 /* ---- Listing spaces ---- */
@@ -605,6 +610,7 @@ bool gn_spaces_reserved_at(struct gn_spaces *s, struct gn_id *space, struct gn_s
 static void free_space(struct space *sp)
 {
     struct gn_spaces *s = sp->spaces;
+    gn_space_topics_free(sp->topics);
     gn_writes_remove(sp->writes);
     if (sp->announce)
         gn_announce_remove(sp->announce);
@@ -627,6 +633,7 @@ static void on_rekeyed(void *owner)
     gn_sync_interrupt(sp->sync);
     gn_pushes_close(sp->pushes);
     gn_announce_rekeyed(sp->announce);
+    gn_space_topics_attach(sp->topics, gn_announce_topic(sp->announce));
 }
 
 /* Creates the modules for a replica. Takes ownership of `replica`, even on an error. */
@@ -651,10 +658,12 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->sync = sp->rekeying ? gn_sync_add(s->sync, replica, sp->members, sp->revocations, sp->rekeying) : NULL;
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
     sp->writes = sp->announce ? gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce) : NULL;
-    if (!sp->writes) {
+    sp->topics = sp->writes ? gn_space_topics_new(&s->env, replica, sp->members) : NULL;
+    if (!sp->topics) {
         free_space(sp);
         return GN_E_NO_MEMORY;
     }
+    gn_space_topics_attach(sp->topics, gn_announce_topic(sp->announce));
     sp->reserved = gn_replica_note(replica, &members, GN_SPACES_NOTE_RESERVED) == GN_OK;
     gn_replica_losers(replica)->is_reserved = sp->reserved;
     if (gn_replica_note(replica, &members, "members") == GN_OK)
@@ -997,6 +1006,7 @@ void gn_spaces_leave(struct gn_spaces *s, struct gn_api_call *call, const struct
 static void end_contacts(struct space *sp)
 {
     gn_page_cancel(&sp->spaces->pages, sp->replica);
+    gn_space_topics_close(sp->topics, sp->leave_call != NULL);
     gn_announce_leave(sp->announce);
     gn_writes_leave(sp->writes);
     gn_first_sync_close(sp->first_sync);
@@ -1221,6 +1231,7 @@ static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost
     note_mark(sp);
     save_members(sp);
     gn_repair_tick(&sp->repair);
+    gn_space_topics_tick(sp->topics);
     gn_first_sync_tick(sp->first_sync);
     if (sp->last_sync.call)
         leave_after_last_sync(sp);
@@ -1398,6 +1409,7 @@ void gn_spaces_close(struct gn_spaces *s, void (*closed)(void *data), void *data
             gn_api_fail(sp->last_sync.call, GN_E_CLOSED, "the node is stopping, and has not left the space");
         gn_unsent_cancel(&sp->last_sync.unsent);
         sp->last_sync.call = NULL;
+        gn_space_topics_close(sp->topics, false);
         gn_first_sync_close(sp->first_sync);
         gn_revocations_close(sp->revocations);
         gn_rekeying_close(sp->rekeying);

@@ -12,6 +12,7 @@
 #include "base/os_random.h"
 #include "base/ratelimit.h"
 #include "base/rng.h"
+#include "node/host/best_addr.h"
 #include "node/loop/loop.h"
 #include "node/topics/streams.h"
 #include "overlay/msg/record.h"
@@ -67,7 +68,7 @@ struct gn_topics_topic {
     bool searched;
     bool is_deserted;           /* The latest search succeeded, and found no other member. */
     uint64_t unheard;           /* Number of messages that were published since the topic last had a neighbour. */
-    gn_time_us published_at;    /* When this node last published a message to a named topic, or 0. */
+    gn_time_us published_at;    /* When this node last published a user's message, or 0. */
     bool has_published;         /* A post has been published since the topic was joined. */
     enum gn_topics_alone alone; /* The reason for having no neighbours that was last reported to the subscribers. */
     /* When to check why the topic has no neighbours. GN_TIME_NEVER if it has neighbours, or if no subscriber has an
@@ -102,8 +103,9 @@ struct gn_topics_post {
     struct gn_id target;
     uint8_t name[GN_TOPICS_NAME_MAX];
     size_t name_len;
-    gn_time_us due;   /* When to try publishing next. */
-    gn_time_us until; /* The deadline after which a failed attempt to publish is not retried. */
+    gn_time_us due;    /* When to try publishing next. */
+    gn_time_us until;  /* The deadline after which a failed attempt to publish is not retried. */
+    bool is_published; /* The post waits only for the number of neighbours that lead to a subscriber. */
     gn_topics_posted_fn fn;
     void *user;
     size_t len;
@@ -132,7 +134,7 @@ struct gn_topics {
     /* The group is allocated separately, because it ends after the service has been freed. */
     struct gn_group *group;
     struct gn_alarm timer;
-    gn_time_us message_at; /* When a named topic last had a message, or 0. */
+    gn_time_us message_at; /* When a topic last had a user's message, or 0. */
     /* The state of gn_topics_flush. */
     struct gn_alarm flush_timer;
     gn_time_us flush_until;
@@ -316,27 +318,6 @@ static void announce_briefly(struct gn_topics *t, struct gn_topics_topic *topic)
 
 /* ---- Searching ---- */
 
-/* Returns the member's address that is most likely to be reachable. An address in one of this node's networks is
- * preferred, then a public address, then any other. */
-static const struct gn_addr *best_addr(const struct gn_topics *t, const struct gn_record *r)
-{
-    struct gn_addr ours[GN_HOST_ADDRS_MAX];
-    size_t ours_len = gn_host_addrs(t->config.host, ours);
-    const struct gn_addr *best = NULL;
-    unsigned best_rank = 0;
-    for (size_t i = 0; i < r->addrs_len; i++) {
-        unsigned rank = gn_addr_is_private(&r->addrs[i]) ? 1U : 2U;
-        for (size_t j = 0; j < ours_len; j++)
-            if (gn_addr_group(&ours[j]) == gn_addr_group(&r->addrs[i]))
-                rank = 3U;
-        if (gn_addr_is_usable(&r->addrs[i]) && rank > best_rank) {
-            best = &r->addrs[i];
-            best_rank = rank;
-        }
-    }
-    return best;
-}
-
 /* Adds the member in a provider record to the search result. Reservoir sampling gives every member the same chance
  * of being kept. */
 static void sample_member(struct gn_topics_op *op, struct gn_slice record)
@@ -351,7 +332,7 @@ static void sample_member(struct gn_topics_op *op, struct gn_slice record)
             check_for_duplicate(t, topic, &r);
         return;
     }
-    const struct gn_addr *addr = best_addr(t, &r);
+    const struct gn_addr *addr = gn_host_best_addr(t->config.host, &r);
     if (!addr)
         return;
     for (size_t i = 0; i < op->found_len; i++) {
@@ -458,12 +439,35 @@ static bool is_still_joining(const struct gn_topics_topic *topic)
     return !topic->searched;
 }
 
+/* The time to wait for neighbours is measured from when the topic was joined. If the node joined long ago, waiting
+ * longer does not help. */
+static gn_time_us neighbour_deadline(const struct gn_topics_post *p)
+{
+    return gn_time_min(gn_time_add(p->subscription->topic->joined_at, stretch_timeout(p->topics, NEIGHBOUR_WAIT)),
+                       p->until);
+}
+
+/* Ends a published post and returns true, unless a new neighbour may still lead the message to a subscriber. */
+static bool report_if_known(struct gn_topics_post *p)
+{
+    const gn_time_us now = gn_os_clock_now();
+    const struct gn_gossip_reach reach = gn_gossip_reach(p->topics->gossip, &p->target, GN_GOSSIP_INTEREST_ALL);
+    if (reach.neighbours == 0 && now < (reach.is_pending ? p->until : neighbour_deadline(p))) {
+        p->due = gn_time_add(now, PUBLISH_RETRY);
+        return false;
+    }
+    end_post(p, GN_OK, reach.neighbours);
+    return true;
+}
+
 /* Tries to publish a waiting message. Returns true if the post has finished, successfully or not, and false if it
  * keeps waiting. */
 static bool publish_if_due(struct gn_topics_post *p)
 {
     struct gn_topics *t = p->topics;
     gn_time_us now = gn_os_clock_now();
+    if (p->is_published)
+        return report_if_known(p);
     enum gn_err err = p->subscription ? GN_OK : join_for_post(p);
     if (err == GN_E_FULL && now < p->until) {
         p->due = gn_time_add(now, POST_POLL);
@@ -474,11 +478,8 @@ static bool publish_if_due(struct gn_topics_post *p)
         return true;
     }
     size_t neighbours = gn_gossip_neighbours(t->gossip, &p->target, NULL, 0);
-    /* The time to wait for a first neighbour is measured from when the topic was joined. If the node joined long ago
-     * and has no neighbours, waiting longer does not help. */
     struct gn_topics_topic *topic = p->subscription->topic;
-    const gn_time_us alone_until =
-        gn_time_min(gn_time_add(topic->joined_at, stretch_timeout(t, NEIGHBOUR_WAIT)), p->until);
+    const gn_time_us alone_until = neighbour_deadline(p);
     if (neighbours == 0 && now < alone_until) {
         p->due = alone_until;
         return false;
@@ -497,7 +498,10 @@ static bool publish_if_due(struct gn_topics_post *p)
         p->due = gn_time_add(now, PUBLISH_RETRY);
         return false;
     }
-    end_post(p, err, neighbours);
+    p->is_published = !err;
+    if (p->is_published)
+        return report_if_known(p);
+    end_post(p, err, 0);
     return true;
 }
 
@@ -674,11 +678,8 @@ static void notify_subscribers(struct gn_topics *t, const struct gn_gossip_effec
     struct gn_topics_topic *topic = topics_find(t, &fx->topic);
     if (!topic)
         return;
-    if (fx->type == GN_GOSSIP_FX_DELIVER && topic->listeners > 0 && topic->name[0]) {
-        t->counters.delivered++;
-        t->counters.missed += fx->message.missed;
-        t->counters.late += fx->message.late && t->counters.late < t->counters.missed;
-    }
+    if (fx->type == GN_GOSSIP_FX_DELIVER && topic->listeners > 0 && topic->name[0])
+        gn_topics_note_delivered(t, fx->message.missed, fx->message.late);
     if (fx->type == GN_GOSSIP_FX_DELIVER && topic->name[0])
         t->message_at = gn_os_clock_now();
     if (fx->type == GN_GOSSIP_FX_UP && topic->unheard > 0) { /* The neighbour needs time to request the messages. */
@@ -941,6 +942,12 @@ static enum gn_err ensure_topic(struct gn_topics *t, struct gn_topics_topic **ou
     return GN_OK;
 }
 
+static void update_named_interest(struct gn_topics *t, const struct gn_topics_topic *topic)
+{
+    if (topic->name[0])
+        gn_gossip_set_interest(t->gossip, &topic->target, topic->listeners > 0 ? GN_GOSSIP_INTEREST_ALL : 0);
+}
+
 enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscription **out, const struct gn_id *target,
                                 struct gn_slice name, const struct gn_topics_listener *listener, void *data)
 {
@@ -961,20 +968,26 @@ enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_topics_subscripti
     gn_list_push_back(&topic->subscriptions, &s->node);
     topic->subscribers++;
     topic->listeners += listener != &post_listener;
+    update_named_interest(t, topic);
     *out = s;
     if (listener != &post_listener && topic->announcement != ANNOUNCED_AS_MEMBER) {
         if (name.len > 0)
             topics_announce(t, topic);
         else
             defer_announcement(topic, DEFER_FIRST);
-        topics_arm(t);
     }
     if (listener->alone) {
         topic->alone = GN_TOPICS_NOT_ALONE; /* Reset the reason, so that it is reported to the new subscriber too. */
         topic->check_at = gn_time_add(gn_os_clock_now(), ISOLATION_CHECK_INTERVAL);
-        topics_arm(t);
     }
+    topics_arm(t);
     return GN_OK;
+}
+
+void gn_topics_set_interest(struct gn_topics_subscription *s, uint64_t interest)
+{
+    gn_gossip_set_interest(s->topics->gossip, &s->topic->target, interest);
+    topics_arm(s->topics);
 }
 
 void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pace)
@@ -1008,6 +1021,7 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     struct gn_topics *t = s->topics;
     topic->subscribers--;
     topic->listeners -= s->listener != &post_listener;
+    update_named_interest(t, topic);
     topic->keep_until = gn_time_add(gn_os_clock_now(), LINGER);
     s->topic = NULL;
     if (!t->notifying)
@@ -1015,26 +1029,43 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     topics_arm(t);
 }
 
-enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data)
+static enum gn_err publish_data(struct gn_topics *t, const struct gn_id *target, struct gn_slice data, bool is_for_user)
 {
     struct gn_gossip_input in = {.type = GN_GOSSIP_IN_PUBLISH, .topic = *target, .data = data};
     const gn_time_us now = gn_os_clock_now();
     if (gn_ratelimit_level(&t->published, now) == 0)
         return GN_E_AGAIN;
-    struct gn_topics_topic *topic = topics_find(t, target);
-    const bool is_named = topic && topic->name[0], is_alone = gn_gossip_neighbours(t->gossip, target, NULL, 0) == 0;
+    const bool is_alone = gn_gossip_neighbours(t->gossip, target, NULL, 0) == 0;
     const enum gn_err err = topics_step(t, &in);
     if (err)
         return err;
     (void)gn_ratelimit_take(&t->published, 1, now);
-    t->counters.published += is_named;
-    t->counters.unheard += is_named && is_alone;
-    topic = is_named ? topics_find(t, target) : NULL; /* A subscriber's callback may have run in the step. */
+    t->counters.published += is_for_user;
+    t->counters.unheard += is_for_user && is_alone;
+    struct gn_topics_topic *topic = is_for_user ? topics_find(t, target) : NULL;
     if (topic) {
         topic->unheard += is_alone;
-        topic->published_at = now;
+        topic->published_at = t->message_at = now;
     }
     return GN_OK;
+}
+
+enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data)
+{
+    const struct gn_topics_topic *topic = topics_find(t, target);
+    return publish_data(t, target, data, topic && topic->name[0]);
+}
+
+enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data)
+{
+    return publish_data(s->topics, &s->topic->target, data, true);
+}
+
+void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late)
+{
+    t->counters.delivered++;
+    t->counters.missed += missed;
+    t->counters.late += late && t->counters.late < t->counters.missed;
 }
 
 void gn_topics_note_dropped(struct gn_topics *t)

@@ -61,7 +61,7 @@ struct gn_topics_info {
     struct gn_gossip_topic_info gossip;
 };
 
-/* Message counts of the named topics since the service was created. */
+/* Counts of the users' messages since the service was created. */
 struct gn_topics_counters {
     uint64_t published, unheard;      /* `unheard` counts the messages that were published without a neighbour. */
     uint64_t delivered, missed, late; /* These count only while the topic has a subscriber on this node. */
@@ -86,6 +86,8 @@ GN_MUST_CHECK enum gn_err gn_topics_subscribe(struct gn_topics *t, struct gn_top
                                               const struct gn_id *target, struct gn_slice name,
                                               const struct gn_topics_listener *listener, void *data);
 void gn_topics_unsubscribe(struct gn_topics_subscription *s);
+/* Works like gn_gossip_set_interest for a topic without a name. The service sets the interest of a named topic. */
+void gn_topics_set_interest(struct gn_topics_subscription *s, uint64_t interest);
 /* Sets the pace of the subscribed topic. Only some members of a slow topic are listed in the DHT. */
 void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pace);
 /* All announcements of a topic are sent to the same few nodes, so most members of a large topic skip theirs. */
@@ -101,9 +103,11 @@ void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact
  * that case, try again shortly.
  */
 GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data);
+/* Works like gn_topics_publish, and counts and flushes the message even if the subscribed topic has no name. */
+GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data);
 
 /* Receives the result of gn_topics_post, exactly once, from the event loop. `neighbours` is the number of neighbours
- * that the topic had when the message was published. `err` is GN_E_CANCELLED if the service was closed first. */
+ * through which a subscriber may be reached. `err` is GN_E_CANCELLED if the service was closed first. */
 typedef void (*gn_topics_posted_fn)(void *data, enum gn_err err, size_t neighbours);
 struct gn_topics_post;
 /* Publishes a copy of `data` to the topic `name`, without needing a subscription. Joins the topic if necessary, and
@@ -119,6 +123,8 @@ GN_MUST_CHECK enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_p
 /* Discards a post that is still waiting. Its message is not published and its callback is not called. */
 void gn_topics_post_cancel(struct gn_topics_post *post);
 
+/* Counts a user's message that has arrived in a topic without a name. */
+void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late);
 /* Counts a message that a subscriber had to discard, because its client read too slowly. */
 void gn_topics_note_dropped(struct gn_topics *t);
 void gn_topics_network_changed(struct gn_topics *t);

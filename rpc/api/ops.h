@@ -215,7 +215,18 @@
     /* Works like `kv_del_prefix` for all keys of a space. */ \
     REQUEST(kv_clear, struct gn_id, struct gn_api_kv_deleted) \
     /* Sets `*out` to a number that changes when the key is written or deleted, and when it expires. */ \
-    DIRECT(kv_revision, enum gn_err, (void *self, uint64_t *out, const struct gn_api_kv_key *key))
+    DIRECT(kv_revision, enum gn_err, (void *self, uint64_t *out, const struct gn_api_kv_key *key)) \
+    /* Announces a name until the call is cancelled. Reports a struct gn_api_provided after the first attempt, and \
+     * whenever the attempts start or stop failing. */ \
+    REQUEST(provide, struct gn_slice, void) \
+    /* Reports each struct gn_api_provider as soon as it is found. */ \
+    REQUEST(providers, struct gn_slice, struct gn_api_providers) \
+    /* node/spaces/topics/space_topics.h describes these three operations. */ \
+    REQUEST(space_publish, struct gn_api_space_publish, struct gn_api_published) \
+    REQUEST(space_audience, struct gn_api_space_publish, struct gn_api_audience) \
+    REQUEST(space_subscribe, struct gn_api_space_subscribe, void) \
+    /* Works like `kv_watch`, and can also follow one key of another node. */ \
+    REQUEST(kv_watch_with, struct gn_api_kv_watch_with, void)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -17,7 +17,7 @@ struct gn_api_publish {
 };
 #define GN_API_TOPIC_MAX 255U
 struct gn_api_published {
-    size_t neighbours; /* Nodes that the message was sent to. 0 if no other node is subscribed. */
+    size_t neighbours; /* The neighbours through which a subscriber may be reached. */
 };
 /* Reports a message, or a change in the number of neighbours. */
 struct gn_api_topic_event {

@@ -103,6 +103,16 @@ function form(onStart) {
   return h("form", { class: "line", onsubmit: act(go, find) }, field("Key or id", target), go, random);
 }
 
+function providersForm() {
+  const name = h("input", { type: "text", autocomplete: "off", required: true }), find = h("button", {}, "Find providers");
+  const summary = h("p", { class: "note", role: "status" }), list = h("ul", { class: "neighbours" });
+  return h("details", {}, h("summary", {}, "Providers of a name"), h("form", { class: "line", onsubmit: act(find, async () => {
+    const { providers } = await api.get(`/v1/providers/${api.part(name.value)}`);
+    text(summary, `Found ${count(providers.length, "provider")}.`);
+    list.replaceChildren(...providers.map((p) => h("li", {}, peerName(p.id), h("span", {}, p.addresses.join(", ")))));
+  }) }, field("Provided name", name), find), summary, list);
+}
+
 export default {
   path: "/lookup",
   title: "Lookup",
@@ -136,7 +146,7 @@ export default {
     main.append(h("h1", {}, "Lookup"), form((id) => {
       wanted = id;
       chosen = false;
-    }), none, picture);
+    }), none, picture, providersForm());
     const end = watch("lookups node", update);
     return () => {
       end();

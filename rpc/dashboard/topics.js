@@ -1,9 +1,9 @@
 // topics.js - the Topics page, which subscribes to topics and publishes messages.
 
 import * as api from "./api.js";
-import { h, text, attribute, keyed, act, field, toast } from "./dom.js";
+import { h, text, attribute, keyed, act, field, options, toast } from "./dom.js";
 import { clock, count, ms } from "./format.js";
-import { peerName } from "./names.js";
+import { nameOf, peerName } from "./names.js";
 import { state, repeat } from "./state.js";
 import { Table } from "./table.js";
 
@@ -12,10 +12,18 @@ const rooms = new Map(); // Subscriptions continue when the user switches pages.
 let redraw = () => {};
 
 const sizeOf = (words) => new TextEncoder().encode(words).length;
+const pathOf = (topic, space) => `/v1${space ? `/spaces/${space}` : ""}/topics/${api.part(topic)}`;
+
+// Creates the choice between a public topic and a topic of one of the node's spaces.
+function spaceChoice() {
+  const select = h("select", {}, ...options([["", "The whole network"]]));
+  api.get("/v1/spaces").then(({ spaces }) => select.append(...options(spaces.map((s) => [s.id, `Members of ${s.name ?? nameOf(s.id)}`]))), () => {});
+  return select;
+}
 
 function leave(room) {
   room.feed.end();
-  rooms.delete(room.name);
+  rooms.delete(room.path);
   redraw();
 }
 
@@ -32,37 +40,38 @@ function hear(room, event) {
   redraw();
 }
 
-function subscribe(name) {
+function subscribe(name, space) {
   if (sizeOf(name) > NAME_MAX) throw new Error(`the topic name is longer than the limit of ${NAME_MAX} bytes`);
-  const path = `/v1/topics/${api.part(name)}`;
-  if (rooms.has(name)) return;
-  const room = { name, messages: [], last: 0, neighbours: 0, open: false };
-  rooms.set(name, room);
+  const path = pathOf(name, space);
+  if (rooms.has(path)) return;
+  const room = { name, space, path, messages: [], last: 0, neighbours: 0, open: false };
+  rooms.set(path, room);
   room.feed = api.listen(() => path, (event) => hear(room, event), () => {
     room.open = false;
     redraw();
   });
 }
 
-function publish(room, words) {
+async function publish(room, words) {
   if (sizeOf(words) > MESSAGE_MAX) throw new Error("the message is larger than the limit of 16 KiB. Share it as a file instead");
-  room.feed.send(words);
+  if (room.space) await api.ask("POST", room.path, new TextEncoder().encode(words));
+  else room.feed.send(words);
 }
 
 // Creates the form that publishes a message without subscribing to the topic.
 function onceForm() {
   const topic = h("input", { type: "text", required: true, autocomplete: "off" }), words = h("input", { type: "text", required: true, autocomplete: "off" });
-  const send = h("button", {}, "Send once");
+  const send = h("button", {}, "Send once"), space = spaceChoice();
   return h("details", {}, h("summary", {}, "Send a message without subscribing"), h("form", { class: "line", onsubmit: act(send, async () => {
     if (sizeOf(words.value) > MESSAGE_MAX) throw new Error("the message is larger than the limit of 16 KiB. Share it as a file instead");
-    const { neighbours } = await api.ask("POST", `/v1/topics/${api.part(topic.value)}`, new TextEncoder().encode(words.value));
+    const { neighbours } = await api.ask("POST", pathOf(topic.value, space.value), new TextEncoder().encode(words.value));
     toast(neighbours ? `Sent to ${topic.value}, through ${count(neighbours, "neighbour")}.` : `No other node is subscribed to ${topic.value}.`, !neighbours);
     words.value = "";
-  }) }, field("To topic", topic), field("Message text", words), send));
+  }) }, field("To topic", topic), field("Recipients", space), field("Message text", words), send));
 }
 
 const line = (m) => h("li", {}, h("time", {}, clock(m.at)), m.publisher && m.publisher !== state.node?.id ? peerName(m.publisher) : h("code", {}, m.publisher ? "this node" : ""),
-  h("span", {}, m.text ?? `${m.hex.length / 2} bytes of binary data`));
+  h("span", {}, m.topic ? `${m.topic}: ` : "", m.text ?? `${m.hex.length / 2} bytes of binary data`));
 
 export default {
   path: "/topics",
@@ -70,7 +79,7 @@ export default {
   title: "Topics",
   show(main) {
     let chosen = rooms.keys().next().value ?? null;
-    const name = h("input", { type: "text", required: true, autocomplete: "off" }), button = h("button", {}, "Subscribe");
+    const name = h("input", { type: "text", required: true, autocomplete: "off" }), button = h("button", {}, "Subscribe"), space = spaceChoice();
     const list = h("ul", { class: "tabs", "aria-label": "Subscribed topics" });
     const none = h("p", { class: "empty" }, "No subscriptions yet. A message that is published to a topic reaches every subscribed node. Subscribe here, then run ghostnet publish on another node.");
     const messages = h("ol", { class: "messages", tabindex: "0" }), quiet = h("p", { class: "empty" }, "No messages since this page subscribed.");
@@ -78,8 +87,8 @@ export default {
     const note = h("p", { class: "note" }), table = h("ul", { class: "neighbours" });
     const unsubscribe = h("button", { type: "button", class: "quiet", onclick: () => leave(rooms.get(chosen)) }, "Unsubscribe");
     const room = h("section", { "aria-label": "Subscription", hidden: true }, h("div", { class: "columns" },
-      h("div", {}, h("div", { role: "log", "aria-label": "Messages" }, messages, quiet), h("form", { class: "line", onsubmit: act(send, () => {
-        publish(rooms.get(chosen), say.value);
+      h("div", {}, h("div", { role: "log", "aria-label": "Messages" }, messages, quiet), h("form", { class: "line", onsubmit: act(send, async () => {
+        await publish(rooms.get(chosen), say.value);
         say.value = "";
       }) }, field("Message", say), send)),
       h("section", { "aria-label": "Neighbours" }, h("h2", {}, "Neighbours"), note, table, unsubscribe)));
@@ -89,10 +98,10 @@ export default {
       const at = rooms.get(chosen);
       none.hidden = rooms.size > 0;
       room.hidden = !at;
-      keyed(list, [...rooms.values()], (r) => r.name, (r) => h("li", {}, h("button", { type: "button", onclick: () => {
-        chosen = r.name;
+      keyed(list, [...rooms.values()], (r) => r.path, (r) => h("li", {}, h("button", { type: "button", onclick: () => {
+        chosen = r.path;
         redraw();
-      } }, r.name)), (li, r) => attribute(li.firstChild, "aria-pressed", r.name === chosen));
+      } }, r.space ? `${r.name} in ${nameOf(r.space)}` : r.name)), (li, r) => attribute(li.firstChild, "aria-pressed", r.path === chosen));
       if (!at) return;
       const atEnd = messages.scrollHeight - messages.scrollTop - messages.clientHeight < 40;
       keyed(messages, at.messages, (m) => `${chosen} ${m.number}`, line);
@@ -107,22 +116,22 @@ export default {
       { name: "Received", kind: "number extra", sort: (t) => -t.received, cell: (t) => t.received.toLocaleString("en") },
       { name: "Missed", kind: "number extra", sort: (t) => -t.missed, cell: (t) => t.missed.toLocaleString("en") },
     ], (t) => t.name);
-    const others = h("section", { "aria-label": "Topics of this node", hidden: true }, h("h2", {}, "All topics of this node"), h("p", { class: "note" }, "This list includes subscriptions from the command line and from other programs."), all.element);
+    const others = h("section", { "aria-label": "Topics of this node", hidden: true }, h("h2", {}, "Public topics of this node"), h("p", { class: "note" }, "This list includes subscriptions from the command line and from other programs."), all.element);
     async function look() {
       const { topics } = await api.get("/v1/topics");
-      const topic = topics.find((t) => t.name === chosen);
+      const at = rooms.get(chosen), topic = topics.find((t) => t.name === at?.name && !at.space);
       all.show(topics);
       others.hidden = topics.length === 0;
       keyed(table, topic?.neighbours ?? [], (n) => n.id, (n) => h("li", {}, peerName(n.id), h("span")),
         (li, n) => text(li.lastChild, `${ms(n.rtt_ms)}${n.eager ? "" : ", standby"}`));
     }
     main.append(h("h1", {}, "Topics"), h("form", { class: "line", onsubmit: act(button, () => {
-      subscribe(name.value);
-      chosen = name.value;
+      subscribe(name.value, space.value);
+      chosen = pathOf(name.value, space.value);
       name.value = "";
       redraw();
       say.focus();
-    }) }, field("Topic", name), button), list, none, room, others, onceForm());
+    }) }, field("Topic", name), field("Readers", space), button), list, none, room, others, onceForm());
     redraw();
     look().catch(() => {});
     const stop = repeat(look, 2000);

@@ -28,6 +28,9 @@ void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api
         ADOPT(kv_timed_batch);
         ADOPT(kv_count_replicas);
         ADOPT(kv_watch);
+        ADOPT(space_publish);
+        ADOPT(space_audience);
+        ADOPT(space_subscribe);
     }
 }
 

@@ -12,7 +12,7 @@ static const struct {
     {"eval* script fcall* function", "a space runs no scripts"},
     {"[gs]etbit bitcount bitfield* bitop bitpos copy dump lcs migrate object randomkey reset restore",
      "that command is not implemented"},
-    {"publish spublish ssubscribe pubsub", "its channels carry only keyspace notifications. Use 'ghostnet publish'"},
+    {"spublish ssubscribe pubsub", "a space has no shards, and a member knows only its own subscribers"},
     {"acl bgsave bgrewriteaof debug failover lastsave monitor move psync replicaof save shutdown slaveof "
      "swapdb sync",
      "the node is managed with the ghostnet program"},

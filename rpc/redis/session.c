@@ -6,6 +6,7 @@
 #include "rpc/redis/session.h"
 
 #include "base/os_clock.h"
+#include "rpc/redis/publisher.h"
 #include "rpc/redis/subscriber.h"
 #include "rpc/redis/watched.h"
 
@@ -32,6 +33,7 @@ struct gn_redis_session {
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
     struct gn_api_call call;
     struct gn_buffer input;
+    struct gn_buffer messages; /* The queue of publisher.h, which is sent after the group's commit. */
     struct gn_resp_writer output;
     size_t group_len, group_size; /* The group's commands, and their bytes at the start of `input`. */
     size_t repeats;               /* The number of commands of a failed group that have yet to run alone. */
@@ -199,6 +201,11 @@ static void run_select(struct gn_redis_context *c)
     gn_resp_status(&c->reply, "OK");
 }
 
+static void run_publish(struct gn_redis_context *c)
+{
+    gn_redis_publisher_add(c, &session_of(c)->messages);
+}
+
 static void run_subscribe(struct gn_redis_context *c)
 {
     gn_redis_subscriber_add(&session_of(c)->subscriber);
@@ -239,6 +246,7 @@ static const struct gn_redis_command session_commands[] = {
     {"flushall", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES},
     {"command", run_command, 1, 0, GN_REDIS_NO_DATABASE},
     {"select", run_select, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
+    {"publish", run_publish, 3, 3, GN_REDIS_BATCHED | GN_REDIS_WRITES},
     {"subscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED},
     {"psubscribe", run_subscribe, 2, 0, GN_REDIS_WHILE_SUBSCRIBED | GN_REDIS_PATTERNS},
     {"unsubscribe", run_unsubscribe, 1, 0, GN_REDIS_WHILE_SUBSCRIBED},
@@ -368,8 +376,10 @@ static bool extend_group(struct gn_redis_session *s)
     const enum gn_err err =
         gn_resp_parse(request, gn_slice_of(next, s->input.len - s->group_size), request_size_max(s));
     const struct gn_redis_command *command = !err && request->len > 0 ? find_command(request->args[0]) : NULL;
-    /* SELECT runs alone, because it would affect the earlier commands of a group that is repeated. */
-    const bool is_batched = command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select;
+    /* SELECT runs alone, because it would affect the earlier commands of a group that is repeated. PUBLISH runs alone,
+     * because it can fail after the commit. */
+    const bool is_batched =
+        command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select && command->run != run_publish;
     if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched))
         return false;
     if (err) {
@@ -431,6 +441,7 @@ static void finish_group(struct gn_redis_session *s)
     s->group_len = s->group_size = 0;
     c->reply.overflow = false;
     gn_buffer_clear(&c->reply.bytes, NULL);
+    gn_buffer_clear(&s->messages, NULL);
     gn_redis_batch_clear(&c->batch);
     if (s->transaction.state == NO_TRANSACTION)
         gn_buffer_clear(&s->transaction.requests, NULL);
@@ -461,6 +472,10 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
             gn_redis_continue_listing(&s->context, begin_call(s, GN_REDIS_COMMITTING));
             if (c->listing && gn_os_clock_now() > turn_end)
                 break; /* The end of the page wakes the owner. */
+            continue;
+        }
+        if (s->messages.len > 0 && !c->batch.error[0]) {
+            gn_redis_publisher_send(c, &s->messages, begin_call(s, GN_REDIS_COMMITTING));
             continue;
         }
         if (s->group_len > 0)
@@ -555,5 +570,6 @@ void gn_redis_session_free(struct gn_redis_session *s)
     gn_redis_watched_clear(&s->transaction.watched);
     gn_buffer_fini(&s->output.bytes, NULL);
     gn_buffer_fini(&s->input, NULL);
+    gn_buffer_fini(&s->messages, NULL);
     gn_alloc_free(NULL, s);
 }

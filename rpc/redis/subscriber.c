@@ -6,13 +6,17 @@
 
 #include "base/array.h"
 #include "rpc/api/kv_conflicts.h"
+#include "rpc/api/space_topics.h"
 #include "rpc/redis/pattern.h"
+#include "rpc/redis/publisher.h"
 
 #define KEYSPACE "__keyspace@0__:"
 #define KEYEVENT "__keyevent@0__:"
-#define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
+#define UNSENT_MAX 65536U             /* The watch pauses while the client has this much output to read. */
+#define BACKLOG_MAX ((size_t)8 << 20) /* Messages cannot pause, so a client with this much output is disconnected. */
 
 struct gn_redis_channel {
+    struct gn_api_call topic; /* The subscription to the topics of the space. It is running if `cancel` is set. */
     bool is_pattern;
     size_t len;
     uint8_t name[GN_REDIS_PATTERN_MAX];
@@ -21,6 +25,57 @@ struct gn_redis_channel {
 static struct gn_slice channel_name(const struct gn_redis_channel *channel)
 {
     return gn_slice_of(channel->name, channel->len);
+}
+
+static void push_message(struct gn_redis_subscriber *s, const struct gn_redis_channel *channel, struct gn_slice name,
+                         struct gn_slice message)
+{
+    gn_resp_push(s->output, channel->is_pattern ? 4U : 3U);
+    gn_resp_text(s->output, channel->is_pattern ? "pmessage" : "message");
+    if (channel->is_pattern)
+        gn_resp_string(s->output, channel_name(channel));
+    gn_resp_string(s->output, name);
+    gn_resp_string(s->output, message);
+    s->wake(s->owner);
+}
+
+static void end_connection(struct gn_redis_subscriber *s, enum gn_err err, const char *detail)
+{
+    if (s->len == 0) /* The error is the reply to SUBSCRIBE. Otherwise the client expects none. */
+        gn_resp_error(s->output, "NOPERM cannot subscribe: %s", detail ? detail : gn_err_text(err));
+    s->has_ended = true;
+    s->wake(s->owner);
+}
+
+/* ---- The topics ---- */
+
+static void on_topic_event(struct gn_api_call *call, const void *part)
+{
+    struct gn_redis_subscriber *s = call->asker;
+    const struct gn_api_message *message = ((const struct gn_api_topic_event *)part)->message;
+    if (!message || s->has_ended || gn_redis_publisher_is_reserved(gn_api_space_topic_of(message)) ||
+        !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
+        return;
+    if (s->output->bytes.len >= BACKLOG_MAX)
+        end_connection(s, GN_E_FULL, NULL);
+    else
+        push_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), gn_api_space_topic_of(message),
+                     message->data);
+}
+
+static void on_topic_ended(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    (void)result;
+    if (!call->gone)
+        end_connection(call->asker, err, detail);
+}
+
+static void free_channel(struct gn_redis_channel *channel)
+{
+    channel->topic.gone = true;
+    if (channel->topic.cancel)
+        channel->topic.cancel(&channel->topic);
+    gn_alloc_free(NULL, channel);
 }
 
 /* ---- The watch ---- */
@@ -32,16 +87,9 @@ static void notify_channel(struct gn_redis_subscriber *s, const char *prefix, st
     (void)snprintf(text, sizeof text, "%s%.*s", prefix, (int)suffix.len, (const char *)suffix.data);
     const struct gn_slice name = gn_slice_str(text);
     for (size_t i = 0; i < s->len; i++) {
-        const struct gn_redis_channel *channel = &s->channels[i];
-        if (!(channel->is_pattern ? gn_redis_pattern_matches : gn_slice_eq)(channel_name(channel), name))
-            continue;
-        gn_resp_push(s->output, channel->is_pattern ? 4U : 3U);
-        gn_resp_text(s->output, channel->is_pattern ? "pmessage" : "message");
-        if (channel->is_pattern)
-            gn_resp_string(s->output, channel_name(channel));
-        gn_resp_string(s->output, name);
-        gn_resp_string(s->output, message);
-        s->wake(s->owner);
+        const struct gn_redis_channel *channel = s->channels[i];
+        if ((channel->is_pattern ? gn_redis_pattern_matches : gn_slice_eq)(channel_name(channel), name))
+            push_message(s, channel, name, message);
     }
 }
 
@@ -63,12 +111,8 @@ static void on_watch_ended(struct gn_api_call *call, enum gn_err err, const char
     (void)result;
     GN_CHECK(s->is_watching);
     s->is_watching = false;
-    if (call->gone)
-        return;
-    if (s->len == 0) /* The error is the reply to SUBSCRIBE. Otherwise the client expects none. */
-        gn_resp_error(s->output, "ERR cannot watch the space: %s", detail ? detail : gn_err_text(err));
-    s->has_ended = true;
-    s->wake(s->owner);
+    if (!call->gone)
+        end_connection(s, err, detail);
 }
 
 static void start_watching(struct gn_redis_subscriber *s)
@@ -93,6 +137,8 @@ void gn_redis_subscriber_clear(struct gn_redis_subscriber *s)
     if (s->is_watching)
         s->watch.cancel(&s->watch);
     GN_CHECK(!s->is_watching);
+    for (size_t i = 0; i < s->len; i++)
+        free_channel(s->channels[i]);
     gn_alloc_free(NULL, s->channels);
     s->channels = NULL;
     s->len = s->cap = 0;
@@ -109,8 +155,8 @@ static bool uses_patterns(const struct gn_redis_subscriber *s)
 static size_t find_channel(const struct gn_redis_subscriber *s, const struct gn_slice *name)
 {
     for (size_t i = 0; i < s->len; i++)
-        if (s->channels[i].is_pattern == uses_patterns(s) &&
-            (!name || gn_slice_eq(channel_name(&s->channels[i]), *name)))
+        if (s->channels[i]->is_pattern == uses_patterns(s) &&
+            (!name || gn_slice_eq(channel_name(s->channels[i]), *name)))
             return i;
     return s->len;
 }
@@ -126,7 +172,6 @@ static void confirm_channel(struct gn_redis_context *c, const struct gn_slice *n
     gn_resp_integer(&c->reply, (int64_t)remaining);
 }
 
-/* Returns false for a channel on which the client would wait forever. */
 static bool can_notify(struct gn_slice name, bool is_pattern)
 {
     const size_t literal = is_pattern ? gn_redis_pattern_prefix(name).len : name.len;
@@ -134,32 +179,56 @@ static bool can_notify(struct gn_slice name, bool is_pattern)
     return name.len > len && (memcmp(name.data, KEYSPACE, len) == 0 || memcmp(name.data, KEYEVENT, len) == 0);
 }
 
+static bool can_be_topic(struct gn_slice name)
+{
+    return gn_api_space_topic_is_valid(name) && !gn_redis_publisher_is_reserved(name);
+}
+
+static void add_channel(struct gn_redis_subscriber *s, struct gn_slice name)
+{
+    const struct gn_redis_context *c = s->context;
+    const struct gn_api_space_subscribe req = {.space = c->login.space, .topic = name, .is_literal = !uses_patterns(s)};
+    struct gn_redis_channel *channel = gn_alloc_zeroed(NULL, 1, sizeof *channel);
+    if (!channel) {
+        end_connection(s, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    channel->topic = (struct gn_api_call){.finish = on_topic_ended, .part = on_topic_event, .asker = s};
+    channel->is_pattern = uses_patterns(s);
+    channel->len = name.len;
+    memcpy(channel->name, name.data, name.len);
+    if (!s->is_watching && can_notify(name, channel->is_pattern))
+        start_watching(s);
+    if (!s->has_ended && can_be_topic(name))
+        c->backend->ops.space_subscribe(c->backend->node, &channel->topic, &req);
+    s->channels[s->len++] = channel;
+}
+
 void gn_redis_subscriber_add(struct gn_redis_subscriber *s)
 {
     struct gn_redis_context *c = s->context;
     for (size_t i = 1; i < c->len; i++) {
-        if (c->args[i].len <= GN_REDIS_PATTERN_MAX && can_notify(c->args[i], uses_patterns(s)))
+        if (can_be_topic(c->args[i]) ||
+            (c->args[i].len <= GN_REDIS_PATTERN_MAX && can_notify(c->args[i], uses_patterns(s))))
             continue;
         gn_resp_error(&c->reply,
-                      "ERR invalid channel '%.*s': expected " KEYSPACE "KEY or " KEYEVENT
-                      "EVENT, with at most 512 bytes",
+                      "NOPERM invalid channel '%.*s': expected 1 to 255 bytes of UTF-8, " KEYSPACE "KEY or " KEYEVENT
+                      "EVENT",
                       GN_RESP_QUOTE(c->args[i]));
         return;
     }
     const enum gn_err err =
         GN_ARRAY_RESERVE(NULL, &s->channels, &s->cap, s->len + c->len - 1U, 2, GN_REDIS_CHANNELS_MAX);
     if (err) {
-        gn_resp_error(&c->reply, "ERR %s",
+        gn_resp_error(&c->reply, "NOPERM %s",
                       err == GN_E_FULL ? "a connection can subscribe to at most 256 channels" : gn_err_text(err));
         return;
     }
-    if (!s->is_watching)
-        start_watching(s);
-    for (size_t i = 1; i < c->len && s->is_watching; i++) {
-        if (find_channel(s, &c->args[i]) == s->len) {
-            s->channels[s->len] = (struct gn_redis_channel){.is_pattern = uses_patterns(s), .len = c->args[i].len};
-            memcpy(s->channels[s->len++].name, c->args[i].data, c->args[i].len);
-        }
+    for (size_t i = 1; i < c->len; i++) {
+        if (find_channel(s, &c->args[i]) == s->len)
+            add_channel(s, c->args[i]);
+        if (s->has_ended)
+            return;
         confirm_channel(c, &c->args[i], s->len);
     }
 }
@@ -171,9 +240,10 @@ static void remove_channel(struct gn_redis_subscriber *s, const struct gn_slice 
         confirm_channel(s->context, name, s->len);
         return;
     }
-    const struct gn_slice found = channel_name(&s->channels[at]);
+    const struct gn_slice found = channel_name(s->channels[at]);
     confirm_channel(s->context, &found, --s->len);
-    memmove(&s->channels[at], &s->channels[at + 1U], (s->len - at) * sizeof *s->channels);
+    free_channel(s->channels[at]);
+    memmove(&s->channels[at], &s->channels[at + 1U], (s->len - at) * sizeof(void *));
 }
 
 void gn_redis_subscriber_remove(struct gn_redis_subscriber *s)

@@ -1,4 +1,5 @@
-/* rpc/redis/subscriber.h - turns a watch of a space into the keyspace notifications of one session. */
+/* rpc/redis/subscriber.h - the subscriptions of one session to keyspace notifications and to the topics of its space.
+ */
 #ifndef GN_RPC_REDIS_SUBSCRIBER_H
 #define GN_RPC_REDIS_SUBSCRIBER_H
 
@@ -12,11 +13,11 @@ struct gn_redis_subscriber {
     struct gn_resp_writer *output;
     void (*wake)(void *owner); /* Called when `output` has grown or `has_ended` is set. */
     void *owner;
-    struct gn_redis_channel *channels;
+    struct gn_redis_channel **channels;
     size_t len, cap;
     struct gn_api_call watch;
     bool is_watching;
-    bool has_ended; /* The node has ended the watch, and the error is in `output`. */
+    bool has_ended; /* The node has ended a subscription, or the client is too slow. The connection must be closed. */
 };
 
 /* These two functions run the context's (P)SUBSCRIBE and (P)UNSUBSCRIBE commands. */
@@ -24,7 +25,7 @@ void gn_redis_subscriber_add(struct gn_redis_subscriber *s);
 void gn_redis_subscriber_remove(struct gn_redis_subscriber *s);
 /* Continues a watch that has paused because the client was slow. No change is lost meanwhile. */
 void gn_redis_subscriber_resume(struct gn_redis_subscriber *s);
-/* Ends the watch, and frees the channels. */
+/* Ends all subscriptions, and frees the channels. */
 void gn_redis_subscriber_clear(struct gn_redis_subscriber *s);
 
 #endif

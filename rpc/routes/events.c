@@ -73,6 +73,12 @@ static void on_event(struct gn_rpc_task *t, const void *part)
     gn_rpc_feed_send(t, types[e->type].name, e->at_ms, doc);
 }
 
+static void on_peer_event(struct gn_rpc_task *t, const void *part)
+{
+    if (((const struct gn_api_event *)part)->type <= GN_API_PEER_REMOVED)
+        on_event(t, part);
+}
+
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
 {
     (void)err;
@@ -80,12 +86,14 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
     gn_rpc_feed_end(t);
 }
 
-static void begin_events(struct gn_rpc_task *t, void *request)
+static GN_JSON_TABLE(events_json, bool, NULL, GN_FIELD_SELF("peers", GN_IN_QUERY));
+
+static void begin_events(struct gn_rpc_task *t, void *only_peers)
 {
     if (!gn_rpc_feed_open(t, NULL))
         return;
     t->on_fail = on_failed;
-    GN_RPC_CALL(t, events, request, gn_rpc_feed_on_result, on_event);
+    GN_RPC_CALL(t, events, NULL, gn_rpc_feed_on_result, *(const bool *)only_peers ? on_peer_event : on_event);
 }
 
 static json_t *write_interval(const void *object)
@@ -100,8 +108,8 @@ static GN_JSON_TABLE(history_json, struct gn_api_history, NULL,
 
 const struct gn_rpc_route gn_rpc_events_routes[] = {
     {GN_HTTP_GET, "/v1/events", "watchEvents", "Stream the node's events over a WebSocket or as JSON lines",
-     .right = GN_RPC_RIGHT_READ, .op = GN_RPC_OP(events), .status = 101, .feed = gn_rpc_event_json,
-     .begin = begin_events},
+     .right = GN_RPC_RIGHT_READ, .op = GN_RPC_OP(events), .request = events_json, .status = 101,
+     .feed = gn_rpc_event_json, .begin = begin_events},
     {GN_HTTP_GET, "/v1/history", "getHistory", "Get traffic, lookup and peer statistics for the last hour",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(history, gn_json_none, history_json)},
     {.pattern = NULL},

@@ -46,7 +46,8 @@ static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HE
                      GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_IN_QUERY),
                      GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_IN_QUERY),
                      GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("mark", GN_TYPE_BOOL, GN_IN_QUERY));
+                     GN_FIELD_COMPUTED("mark", GN_TYPE_BOOL, GN_IN_QUERY),
+                     GN_FIELD_COMPUTED("renewals", GN_TYPE_BOOL, GN_IN_QUERY));
 
 static GN_JSON_TABLE(put_json, struct write_request, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
                      GN_FIELD(hold, GN_IN_QUERY), GN_FIELD(holder, GN_IN_QUERY),

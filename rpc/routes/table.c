@@ -29,6 +29,7 @@ extern const struct gn_rpc_route gn_rpc_folders_routes[];
 extern const struct gn_rpc_route gn_rpc_roots_routes[];
 extern const struct gn_rpc_route gn_rpc_codes_routes[];
 extern const struct gn_rpc_route gn_rpc_topics_routes[];
+extern const struct gn_rpc_route gn_rpc_providers_routes[];
 extern const struct gn_rpc_route gn_rpc_streams_routes[];
 extern const struct gn_rpc_route gn_rpc_gateway_routes[];
 extern const struct gn_rpc_route gn_rpc_metrics_routes[];
@@ -64,6 +65,7 @@ const struct gn_rpc_subject gn_rpc_subjects[] = {
     {"directories", gn_rpc_roots_routes},
     {"codes", gn_rpc_codes_routes},
     {"topics", gn_rpc_topics_routes},
+    {"providers", gn_rpc_providers_routes},
     {"streams", gn_rpc_streams_routes},
     {"monitoring", gn_rpc_metrics_routes},
     {"dashboard", gn_rpc_qr_routes},

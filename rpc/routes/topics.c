@@ -3,6 +3,7 @@
 
 #include "base/hex.h"
 #include "base/utf8.h"
+#include "rpc/api/space_topics.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
 #include "rpc/server/lasting.h"
@@ -11,7 +12,7 @@ static const char *check_topic(const void *member)
 {
     const struct gn_slice *name = member;
     const bool valid = name->len >= 1 && name->len <= GN_API_TOPIC_MAX && gn_utf8_is_valid(name->data, name->len);
-    return valid ? NULL : "invalid topic name: expected 1 to 255 bytes of UTF-8";
+    return valid ? NULL : GN_API_TOPIC_INVALID;
 }
 
 static GN_JSON_TABLE(neighbour_json, struct gn_api_topic_neighbour, NULL, GN_RPC_CONTACT_FIELDS(contact),
@@ -29,7 +30,11 @@ static GN_JSON_TABLE(publish_json, struct gn_api_publish, NULL, GN_FIELD(topic, 
 
 static GN_JSON_TABLE(published_json, struct gn_api_published, NULL, GN_FIELD(neighbours));
 
+static GN_JSON_TABLE(space_publish_json, struct gn_api_space_publish, NULL, GN_FIELD(space, GN_IN_PATH),
+                     GN_FIELD(topic, GN_IN_PATH), GN_FIELD(data, GN_IN_BYTES));
+
 struct subscribe_request {
+    struct gn_id space;
     struct gn_slice topic;
     uint64_t heartbeat;
 };
@@ -37,8 +42,12 @@ struct subscribe_request {
 static GN_JSON_TABLE(subscribe_json, struct subscribe_request, NULL, GN_FIELD(topic, GN_IN_PATH, .check = check_topic),
                      GN_FIELD(heartbeat, GN_IN_QUERY));
 
+static GN_JSON_TABLE(space_subscribe_json, struct subscribe_request, NULL, GN_FIELD(space, GN_IN_PATH),
+                     GN_FIELD(topic, GN_IN_PATH), GN_FIELD(heartbeat, GN_IN_QUERY));
+
 GN_JSON_TABLE(gn_rpc_message_json, struct gn_api_message, "Message", GN_FIELD(id), GN_FIELD(publisher),
               GN_FIELD(session), GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed), GN_FIELD(late),
+              GN_FIELD_COMPUTED("topic", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("text", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("hex", GN_TYPE_STRING, GN_OPTIONAL));
 
@@ -56,6 +65,11 @@ static void set_payload(struct gn_json *j, struct gn_slice data)
     free(hex);
 }
 
+static bool is_in_space(const struct gn_rpc_task *t)
+{
+    return t->route->op == GN_RPC_OP(space_subscribe);
+}
+
 static void on_client_message(struct gn_rpc_task *t, struct gn_slice text);
 
 /* The response starts with the first event, so that a refused subscription gets a normal HTTP error. */
@@ -67,6 +81,8 @@ static void on_event(struct gn_rpc_task *t, const void *part)
     struct gn_json j = {.object = e->message ? gn_json_write(gn_rpc_message_json, e->message) : json_object()};
     if (e->message) {
         set_payload(&j, e->message->data);
+        if (is_in_space(t))
+            gn_json_set(&j, "topic", gn_json_bytes(gn_api_space_topic_of(e->message)));
     } else if (e->neighbours == GN_API_TOPIC_ALONE) {
         gn_json_set(&j, "count", gn_json_u64(0));
         gn_json_set(&j, "trouble", gn_json_text(GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
@@ -97,6 +113,10 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
 static void on_client_message(struct gn_rpc_task *t, struct gn_slice text)
 {
     void *self;
+    if (is_in_space(t)) {
+        send_refusal(t, GN_E_UNSUPPORTED, "a subscription in a space cannot publish. Use POST on the same path");
+        return;
+    }
     if (!gn_rpc_access_allows(t, GN_RPC_RIGHT_TOPIC_WRITE)) {
         send_refusal(t, GN_E_PERMISSION, "this token may not publish to the topic");
         return;
@@ -114,7 +134,11 @@ static void begin_subscribe(struct gn_rpc_task *t, void *request)
         return;
     t->on_fail = on_failed;
     t->feed.has_backlog = true;
-    GN_RPC_CALL(t, topic_subscribe, &req->topic, gn_rpc_feed_on_result, on_event);
+    const struct gn_api_space_subscribe in_space = {.space = req->space, .topic = req->topic};
+    if (is_in_space(t))
+        GN_RPC_CALL(t, space_subscribe, &in_space, gn_rpc_feed_on_result, on_event);
+    else
+        GN_RPC_CALL(t, topic_subscribe, &req->topic, gn_rpc_feed_on_result, on_event);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, on_client_message);
 }
@@ -130,6 +154,13 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
      "Subscribe to a topic as JSON lines, or over a WebSocket that can also publish. Any node of the network can read "
      "the messages",
      .right = GN_RPC_RIGHT_TOPIC_READ, .op = GN_RPC_OP(topic_subscribe), .request = subscribe_json,
+     .response = gn_json_none, .status = 101, .feed = gn_rpc_event_json, .begin = begin_subscribe},
+    {GN_HTTP_POST, "/v1/spaces/{space}/topics/{topic}", "publishToSpace",
+     "Publish a message to a topic of a space. Only members can read the message", .right = GN_RPC_RIGHT_SPACE_WRITE,
+     GN_RPC_PLAIN(space_publish, space_publish_json, published_json)},
+    {GN_HTTP_GET, "/v1/spaces/{space}/topics/{topic}", "subscribeToSpace",
+     "Subscribe to the topics of a space that match a name or a pattern, as JSON lines or over a WebSocket",
+     .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(space_subscribe), .request = space_subscribe_json,
      .response = gn_json_none, .status = 101, .feed = gn_rpc_event_json, .begin = begin_subscribe},
     {.pattern = NULL},
 };

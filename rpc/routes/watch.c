@@ -2,6 +2,7 @@
 #include "base/os_clock.h"
 #include "base/utf8.h"
 #include "rpc/api/kv_conflicts.h"
+#include "rpc/api/kv_watch.h"
 #include "rpc/json/problem.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/lasting.h"
@@ -24,14 +25,15 @@ static json_t *write_conflict(const void *object)
 struct watch_request {
     struct gn_api_kv_watch watch;
     uint64_t heartbeat;
-    bool mark;
+    bool mark, renewals;
 };
 
 static GN_JSON_TABLE(watch_json, struct watch_request, NULL,
                      GN_FIELD_AS("space", watch.space, GN_IN_PATH, .zero_word = "own"),
                      GN_FIELD_AS("prefix", watch.prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
                      GN_FIELD_AS("after", watch.after, GN_IN_QUERY, .default_number = UINT64_MAX),
-                     GN_FIELD(heartbeat, GN_IN_QUERY), GN_FIELD(mark, GN_IN_QUERY));
+                     GN_FIELD(heartbeat, GN_IN_QUERY), GN_FIELD(mark, GN_IN_QUERY),
+                     GN_FIELD(renewals, GN_IN_QUERY, .default_number = 1));
 
 static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor), GN_FIELD(key), GN_FIELD(deleted),
                      GN_FIELD(version), GN_FIELD(expires), GN_FIELD(writer), GN_FIELD_AS("size", value.len),
@@ -78,10 +80,9 @@ static void start_watch(struct gn_rpc_task *t, void *request)
         return;
     req->watch.resume = req->watch.after != UINT64_MAX;
     t->on_fail = on_failed;
-    if (req->mark)
-        GN_RPC_CALL(t, kv_follow, &req->watch, gn_rpc_feed_on_result, on_change);
-    else
-        GN_RPC_CALL(t, kv_watch, &req->watch, gn_rpc_feed_on_result, on_change);
+    const struct gn_api_kv_watch_with watch = {
+        .base = req->watch, .marks = req->mark, .omits_renewals = !req->renewals};
+    GN_RPC_CALL(t, kv_watch_with, &watch, gn_rpc_feed_on_result, on_change);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, NULL);
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # tests/bench/gossip.sh - 50 nodes in one topic, 256-byte messages at 20 a second, then the same with HashiCorp's memberlist.
+# topic_rate.py then compares the rate of a public topic with that of a space's topic.
 # ./dev bench gossip [--json] [NODES]
 # apt: iproute2 python3 golang-go golang-github-hashicorp-memberlist-dev
 set -euo pipefail
@@ -22,6 +23,7 @@ for program in "$GN_BUILD_DIR/bench_gossip" "$peer"; do
     # A network namespace of its own: nothing else counts as traffic, and no port is taken.
     unshare -Urn sh -c 'ip link set lo up && exec "$@"' sh "$program" "$nodes" 20 600 >>"$out"
 done
+GN_PROGRAM=$GN_BUILD_DIR/ghostnet python3 -B tests/bench/topic_rate.py >>"$out"
 if [ $json = 1 ]; then
     cat "$out"
     exit
@@ -38,5 +40,6 @@ quoted = {"p50": 11.1, "p95": 349, "p99": 837, "delivered": 84.4, "bytes_per_pay
 print(f"{sys.argv[2]} nodes, 256-byte messages at 20/s; js gossipsub is no part of this run: its figures are from another day")
 print(f"{'metric':26} {'unit':8} {'aim':>6} {'ghostnet':>10} {'memberlist':>11} {'gossipsub':>10}")
 for metric, row in rows.items():
-    print(f"{metric:26} {units[metric]:8} {target.get(metric, ''):>6} {row['ghostnet']:10.2f} {row['memberlist']:11.2f} {quoted.get(metric, ''):>10}")
+    rival = f"{row['memberlist']:.2f}" if "memberlist" in row else ""
+    print(f"{metric:26} {units[metric]:8} {target.get(metric, ''):>6} {row['ghostnet']:10.2f} {rival:>11} {quoted.get(metric, ''):>10}")
 PY

@@ -209,6 +209,17 @@ async function aTopicCarriesWords() {
   await page.getByLabel("Message text").fill("hello?");
   await button("Send once").click();
   await sees("No other node is subscribed to nobody-there.");
+  await page.getByLabel("Topic", { exact: true }).fill("plans");
+  await page.getByLabel("Readers").selectOption({ index: 1 });
+  await button("Subscribe").click();
+  await page.getByLabel("Message", { exact: true }).fill("private");
+  await button("Publish").click();
+  await sees("plans: private");
+  await open("Lookup");
+  await page.getByText("Providers of a name").click();
+  await page.getByLabel("Provided name").fill("jobs");
+  await button("Find providers").click();
+  await sees("Found 0 providers.");
 }
 
 async function filesGoInAndOut() {

@@ -17,12 +17,12 @@ SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 READERS = re.compile(r"\b(any node|anyone|only|every member)\b[^.]*\bcan (then |also )?(read|fetch|download|connect|join)\b", re.I)
 
 COMMANDS = {
-    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, folder offer, folder accept, publish, pair, service invite",
+    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, folder offer, folder accept, publish, provide, pair, service invite",
     "NEEDS_OPTION": "run, expose, pipe",
     "LOCAL": """stop, status, limits, id, peers, ping, connect, find, crawl, get, republish, kv get, kv del, kv list, kv watch, kv export, kv conflicts,
         receive, ls, files, folder list, folder status, folder pause, folder resume, folder confirm, folder restore, folder revoke,
         folder rekey, folder conflicts, folder revert, folder members, service members, service revoke, service leave,
-        folder offers, folder decline, folder check, folder trash, folder set, folder leave, dashboard, access*, token *, subscribe, topics, forward, streams, doctor, top, logs, backup, restore,
+        folder offers, folder decline, folder check, folder trash, folder set, folder leave, dashboard, access*, token *, subscribe, topics, providers, forward, streams, doctor, top, logs, backup, restore,
         demo, swarm *, secrets, network *, config *, version, help, sim *""",
 }
 ROUTES = {
@@ -30,7 +30,8 @@ ROUTES = {
         post /v1/files, post /v1/bundles, post /v1/files/{root}/public, post /v1/transfers, post /v1/folders,
         post /v1/codes, post /v1/codes/{id}/answer,
         post /v1/folders/{folder}/tickets, post /v1/topics/{topic}, get /v1/topics/{topic}, post /v1/services/{service}/tickets,
-        post /v1/invitations, post /v1/folders/{folder}/offers, post /v1/offers/{offer}""",
+        post /v1/invitations, put /v1/providers/{name}, post /v1/spaces/{space}/topics/{topic},
+        post /v1/folders/{folder}/offers, post /v1/offers/{offer}""",
     "NEEDS_OPTION": "post /v1/services",
     "LOCAL": """get *, delete *, post /v1/dht/*, post /v1/limits, put /v1/names/{name}, post /v1/node/*, post /v1/config/reload,
         post /v1/backup, post /v1/passes, post /v1/peers*, post /v1/connect, post /v1/qr, post /v1/files/{root}/pin, post /v1/storage/*,
@@ -42,17 +43,19 @@ ROUTES = {
         post /v1/folders/{folder}/rekey, post /v1/spaces/{space}/rekey, post /v1/folders/{folder}/conflicts""",
 }
 FUNCTIONS = {
-    "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, listen, service_ticket""",
+    "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, space_publish, provide, listen, service_ticket""",
     "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, space_rekey*, space_members, set_name, kv_get, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
+        kv_watch_values, providers, space_subscribe, space_unsubscribe, space_topic_neighbours,
         kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
-    "TELLS": """Client.accept_offer, Folder.offer,
+    "TELLS": """Client.accept_offer, Client.provide, Space.publish, Folder.offer,
         Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
         Client.create_space, Client.add_folder, Client.join_folder, Client.start_server, Client.service_ticket, Space.put, Space.hold,
         Space.batch, Space.ticket, Folder.ticket""",
-    "LOCAL": """Client.cancel_transfer, Client.close, Client.create_token, Client.file_peers, Client.files, Client.folder, Client.folders,
+    "LOCAL": """Client.events, Client.providers, Space.subscribe,
+        Client.cancel_transfer, Client.close, Client.create_token, Client.file_peers, Client.files, Client.folder, Client.folders,
         Client.get, Client.join, Client.join_space, Client.list_folder, Client.names, Client.open_stream, Client.peers, Client.pin,
         Client.read_file, Client.remove_name, Client.revoke_*, Client.set_name, Client.space, Client.spaces, Client.status,
         Client.subscribe, Client.tokens, Client.topics, Client.transfer, Client.transfers, Client.unshare, Space.delete, Space.delete_prefix, Space.entries,

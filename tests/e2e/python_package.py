@@ -32,7 +32,7 @@ import ghostnet  # noqa: E402
 from ghostnet import Delete, Put, _http, aio  # noqa: E402
 
 # The package has a method for every route in these areas.
-COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics", "folders", "offers")
+COVERED_AREAS = ("kv", "spaces", "names", "tokens", "records", "files", "transfers", "topics", "folders", "offers", "providers")
 # For each model, the route whose response contains it, and the path to the object inside the response.
 MODELS = {
     ghostnet.SpaceInfo: ("get", "/v1/spaces", "spaces"),

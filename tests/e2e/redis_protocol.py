@@ -233,7 +233,7 @@ def bad_commands_fail_alone_and_give_the_reason() -> None:
         client.refuses("CLUSTER NODES", "ERR unknown command")
         client.expect("UNWATCH", OK)
         client.refuses("HSET n a 1", "only strings")
-        client.refuses("SUBSCRIBE chat", "invalid channel")
+        client.refuses("SUBSCRIBE __keyspace@1__:k", "invalid channel")
         client.refuses([b"no\r\n+OK"], "'no??+OK'")
         client.refuses(["SET", "k" * 256, 1], "the limit is 255")
         client.refuses(["MSET", "n", 1, b"\xff", 1], "UTF-8")

@@ -10,7 +10,7 @@ from . import aio
 from ._channel import Channel, Server, background_loop, in_threads, run_on
 from ._http import AsyncioWaiter, BlockingWaiter, run_blocking
 from ._native import Options
-from .models import Change, Message
+from .models import Change, Message, PeerEvent, Provider
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -76,6 +76,30 @@ class Hold:
         self._aio.close()
 
     def __enter__(self) -> Hold:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+class Announcement:
+    __doc__ = aio.Announcement.__doc__
+
+    def __init__(self, announcement: aio.Announcement) -> None:
+        self._aio = announcement
+
+    wait = _blocking(aio.Announcement.wait)
+
+    @property
+    def stored(self) -> bool:
+        """True if another node has stored the latest renewal. While the announcement is open, the node keeps trying."""
+        return self._aio.stored
+
+    def close(self) -> None:
+        """Ends the announcement, which then expires within three minutes."""
+        self._aio.close()
+
+    def __enter__(self) -> Announcement:
         return self
 
     def __exit__(self, *exception: object) -> None:
@@ -157,6 +181,8 @@ class Space:
     keys = _blocking(aio.Space.keys)
     entries = _blocking(aio.Space.entries)
     watch = _wrapping(aio.Space.watch, Stream[Change])
+    publish = _blocking(aio.Space.publish)
+    subscribe = _wrapping(aio.Space.subscribe, Stream[Message])
     conflicts = _blocking(aio.Space.conflicts)
     dismiss = _blocking(aio.Space.dismiss)
     wait_synced = _blocking(aio.Space.wait_synced)
@@ -240,6 +266,9 @@ class Client:
     status = _blocking(aio.Client.status)
     join = _blocking(aio.Client.join)
     peers = _blocking(aio.Client.peers)
+    events = _wrapping(aio.Client.events, Stream[PeerEvent])
+    provide = _wrapping(aio.Client.provide, Announcement)
+    providers = _wrapping(aio.Client.providers, Stream[Provider])
     put = _blocking(aio.Client.put)
     get = _blocking(aio.Client.get)
     create_space = _wrapping(aio.Client.create_space, Space)
@@ -278,12 +307,13 @@ class Client:
     revoke_service_ticket = _blocking(aio.Client.revoke_service_ticket)
     revoke_service_peer = _blocking(aio.Client.revoke_service_peer)
 
-    def open_stream(self, peer: str, service: str | None = None) -> Channel:
+    def open_stream(self, peer: str, service: str | None = None, *, timeout: float | None = None) -> Channel:
         """Opens a stream to a service. `peer` is an id, a name or ID@HOST:PORT, or a ticket, which names its service.
 
-        Raises Denied if the peer has no such service or does not admit this node.
+        Raises Denied if the peer has no such service or does not admit this node. Raises Timeout if the stream is not
+        open after `timeout` seconds, which replaces the client's timeout.
         """
-        return Channel(*run_on(background_loop(), _for_background(self._aio).open_stream(peer, service)))
+        return Channel(*run_on(background_loop(), _for_background(self._aio).open_stream(peer, service, timeout=timeout)))
 
     def start_server(self, handler: Callable[[Channel], object], service: str, *, allow: list[str] | None = None,
                      tickets: bool = False, anyone: bool = False) -> Server:

@@ -1,11 +1,11 @@
-"""Held keys, and the heartbeats that keep them alive over TCP."""
+"""Held keys and provided names, and the heartbeats that keep held keys alive over TCP."""
 from __future__ import annotations
 
 import os
 import secrets
 import threading
 import time
-from typing import ClassVar
+from typing import Any, ClassVar, TypeVar
 
 from . import errors
 from ._http import WAIT_TIMED_OUT, BlockingWaiter, Connection, Request, Transport, deadline_after, run_blocking
@@ -13,25 +13,28 @@ from .models import Written
 
 DEFAULT_TTL = 15
 HEARTBEATS_PER_TTL = 5  # The node ends a hold after three quarters of its time to live without a heartbeat.
+LeaseT = TypeVar("LeaseT", bound="Lease")
 
 
-class Hold:
-    """A key that the node renews until `close` is called or the process ends. A held key is not a lock."""
+class Lease:
+    """A record that the node renews while a connection is open."""
 
-    _open: ClassVar[set[Hold]] = set()  # These references keep a key held although the program has dropped its Hold.
+    _open: ClassVar[set[Lease]] = set()  # These references keep a record alive although the program has dropped its Lease.
     _sweep_at = 64
 
-    def __init__(self, connection: Connection, written: Written, client: object) -> None:
+    def __init__(self, connection: Connection, client: object) -> None:
         self._connection = connection
         self._client = client  # The reference keeps an embedded peer running.
         self._error: errors.Error | None = None
         self._reading = threading.Lock()
-        self.written = written
-        Hold._open.add(self)
-        if len(Hold._open) >= Hold._sweep_at:  # Close the holds that have ended without anybody waiting for them.
-            for hold in Hold._open.copy():
-                hold._poll()
-            Hold._sweep_at = 2 * len(Hold._open) + 64
+        Lease._open.add(self)
+        if len(Lease._open) >= Lease._sweep_at:  # Close the leases that have ended without anybody waiting for them.
+            for lease in Lease._open.copy():
+                lease._poll()
+            Lease._sweep_at = 2 * len(Lease._open) + 64
+
+    def _receive(self, line: dict[str, Any]) -> None:
+        """Handles a further line of the response."""
 
     def _fail(self, error: errors.Error) -> None:
         if not self._connection.closed:
@@ -39,21 +42,22 @@ class Hold:
         self.close()
 
     def _poll(self) -> None:
-        """Records the end of the hold if the node has reported it. Does not wait."""
+        """Records the end of the lease if the node has reported it. Does not wait."""
         if self._connection.closed:
             self.close()
             return
         with self._reading:
             try:
-                run_blocking(self._connection.read_object(0))
+                while True:
+                    self._receive(run_blocking(self._connection.read_object(0)))
             except errors.Error as error:
                 if str(error) != WAIT_TIMED_OUT:
                     self._fail(error)
 
     async def wait(self, timeout: float | None = None) -> None:
-        """Returns when the hold is closed or `timeout` seconds have passed. Several tasks or threads can wait.
+        """Returns when `close` is called or `timeout` seconds have passed. Several tasks or threads can wait.
 
-        Raises Conflict if another write has replaced the key, and Unavailable if the node has stopped.
+        Raises Conflict if another write has replaced a held key, and Unavailable if the node has stopped.
         """
         deadline = deadline_after(timeout)
         while True:
@@ -66,15 +70,40 @@ class Hold:
             await self._connection.wait_ready(False, seconds)
 
     def close(self) -> None:
-        """Releases the key, which the node then deletes."""
+        """Ends the renewals. The node deletes a held key, and an announcement expires within three minutes."""
         self._connection.close()
-        Hold._open.discard(self)
+        Lease._open.discard(self)
 
-    async def __aenter__(self) -> Hold:
+    async def __aenter__(self: LeaseT) -> LeaseT:
         return self
 
     async def __aexit__(self, *exception: object) -> None:
         self.close()
+
+
+class Hold(Lease):
+    """A key that the node renews until `close` is called or the process ends. A held key is not a lock."""
+
+    def __init__(self, connection: Connection, written: Written, client: object) -> None:
+        self.written = written
+        super().__init__(connection, client)
+
+
+class Announcement(Lease):
+    """A name that the node provides until `close` is called or the process ends."""
+
+    def __init__(self, connection: Connection, first: dict[str, Any], client: object) -> None:
+        self._receive(first)
+        super().__init__(connection, client)
+
+    def _receive(self, line: dict[str, Any]) -> None:
+        self._stored = bool(line["provided"]["replicas"])
+
+    @property
+    def stored(self) -> bool:
+        """True if another node has stored the latest renewal. While the announcement is open, the node keeps trying."""
+        self._poll()
+        return self._stored and not self._connection.closed
 
 
 class Holder:

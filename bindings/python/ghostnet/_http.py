@@ -24,7 +24,7 @@ T = TypeVar("T")
 REQUESTS_MAX = 32  # The number of requests that an asyncio client sends concurrently.
 IDLE_MAX = 4  # The number of connections that a client keeps while it has no request in progress.
 IDLE_SECONDS = 30  # The node closes a connection that has been idle for 60 seconds.
-LINE_MAX = 8 << 20  # JSON can need six bytes for each byte of a value of 1 MiB.
+LINE_MAX = 1 << 20
 WAIT_TIMED_OUT = "timed out while waiting for the node"
 HEARTBEAT_SECONDS = 5  # The interval at which the node sends heartbeats on an event stream over TCP.
 SILENCE_SECONDS = 20  # A node that has sent nothing for this long is considered dead.
@@ -345,7 +345,7 @@ class Transport:
         self._headers = {"Host": "localhost"}
         self._tls: ssl.SSLContext | None = None
         self._host: str | None = None
-        self._name = url or os.path.abspath(os.path.join(data_dir or default_data_dir(), "api.sock"))
+        self._name = url or os.path.abspath(os.path.join(os.path.expanduser(data_dir or default_data_dir()), "api.sock"))
         self._addresses: list[tuple[int, Any]] = [(socket.AF_UNIX, self._name)]
         if url:
             self._use_url(url, ssl_context)

@@ -10,16 +10,16 @@ import urllib.parse
 from typing import Any, Callable, Generic, Iterable, Literal, TypeVar
 
 from . import _streams, errors
-from ._holds import DEFAULT_TTL, Hold, Holder
+from ._holds import DEFAULT_TTL, Announcement, Hold, Holder
 from ._http import Connection, Request, Transport, deadline_after, whole_seconds, without_none
 from ._mirror import Mirror
 from ._native import NativePeer, Options
 from ._streams import Server
 from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
-                     Message, Name, Offer, PeerInfo, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo, TopicInfo, Transfer, TrashedFile,
-                     Writer, Written, decode)
+                     Message, Name, Offer, PeerEvent, PeerInfo, Provider, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo,
+                     TopicInfo, Transfer, TrashedFile, Writer, Written, decode)
 
-__all__ = ["Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
+__all__ = ["Announcement", "Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
 
 T = TypeVar("T")
 KeyT = TypeVar("KeyT", KeyInfo, Entry)
@@ -80,9 +80,9 @@ async def _invite(http: Transport, body: dict[str, Any], ttl: float | None) -> s
 
 
 class Stream(Generic[T]):
-    """The changes of a watch or the messages of a subscription. Iterate over the stream, and close it afterwards.
+    """A sequence of changes, messages, events or providers. Iterate over the stream, and close it afterwards.
 
-    Iteration ends only when the stream is closed. If the node ends the stream or stops, an error is raised.
+    Iteration ends only when the stream is closed, or after the last provider. If the node ends the stream or stops, an error is raised.
     """
 
     def __init__(self, connection: Connection) -> None:
@@ -159,7 +159,10 @@ class _Watch(Stream[Change]):
 
 
 class _Subscription(Stream[Message]):
-    _dropped = 0  # Events that the node has dropped since the last message, because the stream was read too slowly.
+    def __init__(self, connection: Connection, topic: str) -> None:
+        super().__init__(connection)
+        self._topic = topic
+        self._dropped = 0  # Events that the node has dropped since the last message, because the stream was read too slowly.
 
     async def _read(self, deadline: float | None) -> Message:
         while True:
@@ -169,7 +172,38 @@ class _Subscription(Stream[Message]):
             elif kind == "message":
                 missed, self._dropped = data["missed"] + self._dropped, 0
                 payload = data["text"].encode() if "text" in data else bytes.fromhex(data["hex"])
-                return decode(Message, data, data=payload, missed=missed)
+                return decode(Message, data, data=payload, missed=missed, topic=data.get("topic", self._topic))
+
+
+class _PeerEvents(Stream[PeerEvent]):
+    def __init__(self, connection: Connection) -> None:
+        super().__init__(connection)
+        self._present: set[str] = set()
+
+    def _update(self, peer: PeerInfo, is_listed: bool) -> PeerEvent | None:
+        """A routing table keeps a silent peer until it has a replacement, so silence counts as leaving."""
+        is_present = is_listed and peer.state != "silent"
+        if is_present == (peer.id in self._present):
+            return None
+        self._present ^= {peer.id}
+        return PeerEvent("joined" if is_present else "left", peer)
+
+    async def _read(self, deadline: float | None) -> PeerEvent:
+        while True:
+            kind, data = await self._read_event(deadline)
+            if kind == "dropped":
+                raise errors.Error(f"the events were read too slowly, and {data['events']} were lost", "FULL")
+            if kind.startswith("peer.") and (event := self._update(decode(PeerInfo, data), kind != "peer.removed")):
+                return event
+
+
+class _Providers(Stream[Provider]):
+    async def _read(self, deadline: float | None) -> Provider:
+        line = await self._connection.read_object(deadline)
+        if "provider" in line:
+            return decode(Provider, line["provider"])
+        self.close()
+        raise errors.Unavailable("the lookup has found no further provider", "CLOSED")
 
 
 class Space:
@@ -292,16 +326,31 @@ class Space:
         return await self._list("/v1/spaces/{space}/entries", prefix, after, limit,
                                 lambda item: decode(Entry, item, value=base64.b64decode(item["value_base64"])))
 
-    async def watch(self, prefix: str = "", *, after: int | None = None, mark: bool = False) -> Stream[Change]:
+    async def watch(self, prefix: str = "", *, after: int | None = None, mark: bool = False, renewals: bool = True) -> Stream[Change]:
         """Starts to report changes to the keys that start with `prefix`.
 
         By default, only future changes are reported. `after=0` reports all existing keys first. The `cursor` of an
         earlier change or of a listing resumes there, or raises Stale. A slow reader misses only overwritten values.
         With `mark`, one item whose `caught_up` is true follows the changes that happened before the watch started.
+        `renewals=False` omits the renewals of held keys, which change only the expiry time.
+
+        For another node's keys, `prefix` must be one complete key. The watch reports its current value, and then polls every 5 seconds.
         """
         request = Request("GET", "/v1/kv/{space}/{key}", self.id, "watch",
-                          query={"prefix": prefix or None, "after": after, "mark": 1 if mark else None})
+                          query={"prefix": prefix or None, "after": after, "mark": 1 if mark else None, "renewals": None if renewals else 0})
         return _Watch(await self._http.events(request), self)
+
+    async def publish(self, topic: str, data: bytes | str) -> int:
+        """Sends up to 15 KiB to a topic of this space, and returns the same count as Client.publish. Requires permission to write.
+
+        Only members can read the message.
+        """
+        request = Request("POST", "/v1/spaces/{space}/topics/{topic}", self.id, topic, body=_to_bytes(data))
+        return int((await self._http.call(request))["neighbours"])
+
+    async def subscribe(self, topic: str) -> Stream[Message]:
+        """Starts to receive the messages of a topic of this space. `topic` may be a pattern, such as "sensors/*"."""
+        return _Subscription(await self._http.events(Request("GET", "/v1/spaces/{space}/topics/{topic}", self.id, topic)), topic)
 
     async def conflicts(self, prefix: str = "") -> list[LostWrite]:
         """Returns the writes that lost against a concurrent write, for the keys that start with `prefix`.
@@ -569,6 +618,35 @@ class Client:
         """Returns the nodes that are in the routing table or connected."""
         return [decode(PeerInfo, peer) for peer in (await self._http.call(Request("GET", "/v1/peers")))["peers"]]
 
+    async def events(self) -> Stream[PeerEvent]:
+        """Starts to report the nodes that join and leave `peers`. A crashed peer leaves when it misses a request, which can take minutes."""
+        events = _PeerEvents(await self._http.stream(Request("GET", "/v1/events", query={"peers": 1})))
+        try:
+            for peer in await self.peers():
+                events._update(peer, True)
+        except BaseException:
+            events.close()
+            raise
+        return events
+
+    # ---- Providers of a name ----
+
+    async def provide(self, name: str) -> Announcement:
+        """Announces this node as a provider of `name` until the result is closed or the process ends. Returns after the first attempt.
+
+        Any node of the network can read this node's id and addresses.
+        """
+        connection = await self._http.stream(Request("PUT", "/v1/providers/{name}", name))
+        try:
+            return Announcement(connection, await connection.read_object(deadline_after(self._http.timeout)), self)
+        except BaseException:
+            connection.close()
+            raise
+
+    async def providers(self, name: str) -> Stream[Provider]:
+        """Reports up to 64 providers of `name` as they are found. Any node can provide any name, and a listed node may have stopped."""
+        return _Providers(await self._http.stream(Request("GET", "/v1/providers/{name}", name)))
+
     # ---- Values ----
 
     async def put(self, value: bytes | str, *, ttl: float | None = None, wait: int | None = None) -> str:
@@ -818,7 +896,7 @@ class Client:
     # ---- Topics ----
 
     async def publish(self, topic: str, data: bytes | str) -> int:
-        """Sends up to 16 KiB to a topic. Returns the number of neighbours that received it, or 0 if none is subscribed.
+        """Sends up to 16 KiB to a topic. Returns the number of neighbours through which a subscriber may be reached.
 
         Any node of the network can read the message.
         """
@@ -826,7 +904,7 @@ class Client:
 
     async def subscribe(self, topic: str) -> Stream[Message]:
         """Starts to receive the messages of a topic, including those that this node publishes."""
-        return _Subscription(await self._http.events(Request("GET", "/v1/topics/{topic}", topic)))
+        return _Subscription(await self._http.events(Request("GET", "/v1/topics/{topic}", topic)), topic)
 
     async def topics(self) -> list[TopicInfo]:
         """Returns the topics that the node has joined."""
@@ -834,14 +912,17 @@ class Client:
 
     # ---- Byte streams ----
 
-    async def open_stream(self, peer: str, service: str | None = None) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    async def open_stream(self, peer: str, service: str | None = None, *,
+                          timeout: float | None = None) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
         """Opens a stream to a service. `peer` is an id, a name or ID@HOST:PORT, or a ticket, which names its service.
 
         Raises Denied if the peer has no such service or does not admit this node. Reading reaches end of file only if the
         peer has ended its direction normally. `writer.wait_closed` returns only if both directions were complete.
+        Raises Timeout if the stream is not open after `timeout` seconds, which replaces the client's timeout.
         """
         request = _streams.dial_request(peer, service)
-        return await _streams.attach(await self._http.stream(request), {"peername": request.segments[0]}, self._http.timeout)
+        timeout = self._http.timeout if timeout is None else timeout
+        return await _streams.attach(await self._http.stream(request), {"peername": request.segments[0]}, timeout)
 
     async def start_server(self, handler: _streams.Handler, service: str, *, allow: list[str] | None = None,
                            tickets: bool = False, anyone: bool = False) -> Server:
@@ -883,7 +964,7 @@ class Peer(Client):
     def __init__(self, data_dir: Path, *, listen: str | None = None, options: Options | None = None,
                  timeout: float | None = 60) -> None:
         super().__init__(data_dir, timeout=timeout)
-        self._arguments = (os.path.abspath(data_dir), listen, options or {})
+        self._arguments = (os.path.abspath(os.path.expanduser(data_dir)), listen, options or {})
         self._native: NativePeer | None = None
 
     def _start(self) -> None:

@@ -356,7 +356,7 @@ class Offer:
 
 @dataclass(frozen=True)
 class TopicInfo:
-    """A topic that the node has joined. `neighbours` lists the subscribers that the node is connected to."""
+    """A topic that the node has joined. `neighbours` lists the members that the node is connected to."""
     name: str
     id: str
     subscribers: int
@@ -378,3 +378,20 @@ class Message:
     at: int
     missed: int
     late: bool = False
+    topic: str = ""
+
+
+@dataclass(frozen=True)
+class Provider:
+    """A node that provides a name. `contact` is its ID@HOST:PORT, which Client.open_stream accepts."""
+    id: str
+    contact: str
+    addresses: list[str]
+    expires: int
+
+
+@dataclass(frozen=True)
+class PeerEvent:
+    """A change among the node's peers. `kind` is "joined" or "left"."""
+    kind: str
+    peer: PeerInfo

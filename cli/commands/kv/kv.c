@@ -17,6 +17,7 @@
 #include "cli/term/table.h"
 #include "node/names/names.h"
 #include "overlay/spaces/entry.h"
+#include "rpc/api/kv_watch.h"
 #include "rpc/json/kv_file.h"
 
 #define TICKET "ghostspace:"
@@ -602,6 +603,27 @@ static enum gn_err on_change(void *data, struct gn_slice line)
     return gn_cli_end_line(cli);
 }
 
+/* The node cannot distinguish another node from a space that it has not joined, so the user must see its choice. */
+static int explain_polling(struct gn_cli *cli, const char *target)
+{
+    json_auto_t *spaces = NULL, *node = NULL;
+    const char *id = strrchr(target, '/') + 1;
+    if (cli->args_len == 0 || strcmp(id, "own") == 0)
+        return GN_EXIT_DONE;
+    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"},
+                              GN_CLI_LOOKUP_TIMEOUT, NULL, &spaces);
+    const json_t *joined = json_object_get(spaces, "spaces");
+    for (size_t i = 0; i < json_array_size(joined); i++)
+        if (strcmp(gn_cli_text(json_array_get(joined, i), "id"), id) == 0)
+            return GN_EXIT_DONE;
+    if (!code)
+        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"},
+                              GN_CLI_LOOKUP_TIMEOUT, NULL, &node);
+    if (!code && strcmp(gn_cli_text(node, "id"), id) != 0)
+        gn_cli_say(cli, "%.8s is not a space of this node, so one key is looked up every %u s", id, GN_API_KV_POLL_S);
+    return code;
+}
+
 static int cmd_kv_watch(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
@@ -613,6 +635,8 @@ static int cmd_kv_watch(struct gn_cli *cli)
     int code = split_prefix_argument(cli);
     if (!code)
         code = kv_target(cli, &target, NULL);
+    if (!code)
+        code = explain_polling(cli, target.text);
     if (code)
         return code;
     gn_rpc_target_raw(&target, "/watch");
@@ -620,6 +644,8 @@ static int cmd_kv_watch(struct gn_cli *cli)
         gn_rpc_target_query(&target, "prefix", gn_slice_str(cli->args[0]));
     if (after)
         gn_rpc_target_query(&target, "after", gn_slice_str(after));
+    if (gn_cli_value(cli, "no-renewals"))
+        gn_rpc_target_query(&target, "renewals", gn_slice_str("0"));
     if (gn_cli_value(cli, "mark"))
         gn_rpc_target_query(&target, "mark", gn_slice_str("1"));
     struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
@@ -634,8 +660,9 @@ static int cmd_kv_watch(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option kv_watch_options[] = {
-    {"space", 0, "SPACE", "watch this replicated space instead of this node's own keys"},
+    {"space", 0, "SPACE", "watch this replicated space or node instead of this node's own keys"},
     {"after", 0, "CURSOR", "resume after this cursor; 0 prints all existing keys first"},
+    {"no-renewals", 0, NULL, "omit the renewals of held keys, which change only the expiry time"},
     {"mark", 0, NULL, "print a cursor and 'caught up' when all earlier changes have been printed"},
     {0},
 };
@@ -645,7 +672,9 @@ const struct gn_cli_command gn_cli_cmd_kv_watch = {
     .args = "[PREFIX]",
     .summary = "print changes to keys as they happen",
     .help = "Prints one line for each change to a key that starts with PREFIX, until you press Ctrl-C.\n"
-            "Each line starts with a cursor, which you can pass to --after to resume later.",
+            "Each line starts with a cursor, which you can pass to --after to resume later.\n\n"
+            "If SPACE is another node, PREFIX must be one complete key. The command prints the current value,\n"
+            "and then looks for changes every 5 seconds.",
     .options = kv_watch_options,
     .args_max = 1,
     .run = cmd_kv_watch,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/spaces/replica/renewal_filter.h"
 #include "node/spaces/replica/repair.h"
 #include "rpc/api/kv_conflicts.h"
 
@@ -48,6 +49,7 @@ struct watch {
     bool paused;     /* True if the watch stopped reading before the last change. */
     bool over;       /* True if the watch has ended. It is freed as soon as `busy` is false. */
     bool busy;
+    struct gn_renewal_filter renewals;
     size_t prefix_len;
     uint8_t prefix[];
 };
@@ -61,6 +63,7 @@ static void watch_free(struct watch *w)
     gn_list_remove(&w->node);
     gn_list_remove(&w->queue_node);
     gn_spaces_store_set_watched(shared->store, --shared->len > 0);
+    gn_renewal_filter_fini(&w->renewals);
     gn_alloc_free(shared->env->alloc, w);
 }
 
@@ -137,9 +140,11 @@ static bool send_change(struct watch *w, const struct gn_api_kv_event *change)
     w->reported = w->turn == w->all->turn ? w->reported : 0;
     w->turn = w->all->turn;
     w->all->work++;
-    gn_api_part(w->call, change);
+    if (!gn_renewal_filter_omits(&w->renewals, &change->base))
+        gn_api_part(w->call, change);
     if (w->over || w->call->full)
         return false;
+    gn_renewal_filter_record(&w->renewals, &change->base);
     w->cursor = change->base.cursor > w->cursor ? change->base.cursor : w->cursor;
     return ++w->reported < WATCH_TURN;
 }
@@ -320,8 +325,10 @@ void gn_watches_report_own(struct gn_watches *all, const struct gn_api_kv_change
         return;
     GN_LIST_FOR_SAFE (n, after, &all->watches) {
         struct watch *w = GN_CONTAINER_OF(n, struct watch, node);
-        if (has_prefix_of(w, change->key))
-            gn_api_part(w->call, &(struct gn_api_kv_event){.base = *change});
+        if (!has_prefix_of(w, change->key) || gn_renewal_filter_omits(&w->renewals, change))
+            continue;
+        gn_renewal_filter_record(&w->renewals, change);
+        gn_api_part(w->call, &(struct gn_api_kv_event){.base = *change});
     }
 }
 
@@ -342,10 +349,27 @@ static enum gn_err prepare_replica(struct gn_watches *all, uint64_t *horizon, co
     return all->buckets ? GN_OK : GN_E_NO_MEMORY;
 }
 
-void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch *req, bool marks)
+struct known_keys {
+    struct watch *watch;
+    size_t work;
+};
+
+/* The watcher knows the entries up to its cursor, so their first renewals are omitted too. */
+static bool record_known_key(void *data, const struct gn_space_entry *row)
 {
+    struct known_keys *scan = data;
+    struct gn_api_kv_event change;
+    if (row->change <= scan->watch->cursor && read_change(scan->watch->all, &change, row))
+        gn_renewal_filter_record(&scan->watch->renewals, &change.base);
+    scan->work += 1U + row->bytes.len / BYTES_PER_WORK;
+    return scan->work < GN_RENEWAL_FILTER_MAX;
+}
+
+void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_with *with)
+{
+    const struct gn_api_kv_watch *req = &with->base;
     struct gn_watches_shared *shared = all->shared;
-    if (!all->replica && (req->resume || marks)) {
+    if (!all->replica && (req->resume || with->marks)) {
         gn_api_fail(call, GN_E_UNSUPPORTED,
                     "this node's own space has no history. Only a replicated space can be watched from a cursor");
         return;
@@ -365,9 +389,11 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
         gn_api_fail(call, err ? err : GN_E_NO_MEMORY, why_watch_fails(err));
         return;
     }
-    *w = (struct watch){.all = all, .call = call, .horizon = horizon, .marks = marks, .prefix_len = req->prefix.len};
+    *w = (struct watch){
+        .all = all, .call = call, .horizon = horizon, .marks = with->marks, .prefix_len = req->prefix.len};
     if (req->prefix.len > 0)
         memcpy(w->prefix, req->prefix.data, req->prefix.len);
+    gn_renewal_filter_init(&w->renewals, shared->env->alloc, with->omits_renewals);
     gn_list_push_back(&all->watches, &w->node);
     shared->len++;
     gn_spaces_store_set_watched(shared->store, true);
@@ -376,6 +402,9 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
     if (!all->replica)
         return;
     w->cursor = req->resume ? req->after : gn_spaces_store_last_change(shared->store);
+    if (with->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
+        (void)!gn_replica_list(all->replica, req->prefix, gn_slice_str(""), record_known_key,
+                               &(struct known_keys){.watch = w});
     call->on_room = on_watch_writable;
     fall_behind(w);
 }

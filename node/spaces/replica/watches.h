@@ -9,7 +9,7 @@
 
 #include "node/spaces/replica/store.h"
 #include "node/spaces/sync/first_sync.h"
-#include "rpc/api/spaces.h"
+#include "rpc/api/kv_watch.h"
 
 #define GN_WATCHES_MAX 16384U /* Maximum number of watches on all spaces together. */
 
@@ -29,9 +29,9 @@ struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_re
                                   const struct gn_first_sync *first_sync);
 void gn_watches_free(struct gn_watches *all); /* `all` may be NULL. All watches must have ended. */
 
-/* Starts a watch as gn_spaces_watch describes, and takes ownership of `call`. If `marks` is true, the watch also
+/* Starts a watch as gn_spaces_watch describes, and takes ownership of `call`. With `marks`, the watch also
  * reports one change with an empty key when it has caught up with a replica that is complete or used offline. */
-void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch *req, bool marks);
+void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_with *with);
 /* Reports the committed changes of the replica. No write batch may be open in the store. */
 void gn_watches_report(struct gn_watches *all);
 /* Reports a change of the node's own keys. */

@@ -351,6 +351,11 @@ void gn_announce_rekeyed(struct gn_announce_space *sp)
     join_topic(sp);
 }
 
+const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp)
+{
+    return &sp->topic;
+}
+
 void gn_announce_wrote(struct gn_announce_space *sp)
 {
     GN_CHECK(!sp->leaving);
@@ -569,9 +574,9 @@ uint64_t gn_announce_published(const struct gn_announce_space *sp)
 }
 
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
-                       const struct gn_api_kv_watch *req, bool marks)
+                       const struct gn_api_kv_watch_with *req)
 {
-    gn_watches_add(sp ? sp->watches : a->own_watches, call, req, marks);
+    gn_watches_add(sp ? sp->watches : a->own_watches, call, req);
 }
 
 /* ---- The node's own space ---- */

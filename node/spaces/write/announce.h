@@ -14,7 +14,7 @@
 #include "node/spaces/replica/store.h"
 #include "node/spaces/sync/first_sync.h"
 #include "rpc/api/api.h"
-#include "rpc/api/spaces.h"
+#include "rpc/api/kv_watch.h"
 
 struct gn_announce;
 struct gn_rekeying;
@@ -45,6 +45,7 @@ void gn_announce_remove(struct gn_announce_space *sp); /* Frees `sp`, for which 
 
 /* Moves to the gossip topic of the replica's new read key. */
 void gn_announce_rekeyed(struct gn_announce_space *sp);
+const struct gn_id *gn_announce_topic(const struct gn_announce_space *sp); /* Returns the id of the gossip topic. */
 /* Records a local write, which is sent to the members after it has been committed. */
 void gn_announce_wrote(struct gn_announce_space *sp);
 /* Excludes the writes of the open batch from gossip. The caller must deliver all of them to the members. */
@@ -59,7 +60,7 @@ GN_MUST_CHECK enum gn_err gn_announce_end_entry(struct gn_announce_space *sp, co
 
 /* Starts a watch as gn_watches_add does. If `sp` is NULL, the watch is on the node's own space. */
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
-                       const struct gn_api_kv_watch *req, bool marks);
+                       const struct gn_api_kv_watch_with *req);
 /* Reports a change in the node's own space to its watches. See gn_spaces_tell_own. */
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change);
 

@@ -1,0 +1,420 @@
+/* node/spaces/topics/space_topics.c - queues this node's messages, and admits the messages of other writers. */
+#include "node/spaces/topics/space_topics.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "base/map.h"
+#include "base/os_clock.h"
+#include "node/spaces/rekey/rekey.h"
+#include "node/spaces/topics/envelope.h"
+#include "node/spaces/topics/subscribers.h"
+
+#define WAITING_MAX 1024U
+#define PUBLISHERS_MAX 4096U      /* A full cache of publishers is emptied. */
+#define JOIN_WAIT GN_SECONDS(4)   /* For this long after joining the gossip topic, a message waits for a subscriber. */
+#define SEND_WAIT GN_SECONDS(18)  /* This is less than the timeout of `ghostnet publish`. */
+#define LINK_PAUSE GN_SECONDS(30) /* The pause after link_members has suggested a member. */
+#define NEIGHBOURS_MIN 3U
+
+/* A node whose permit has been verified. */
+struct publisher {
+    struct gn_id writer;
+    uint64_t number; /* The number of its latest message, or 0. */
+};
+
+/* A waiting message is not encrypted yet, so that it uses the key of any rekey in the meantime. */
+struct waiting_message {
+    struct gn_list_node node;
+    struct gn_space_topics *topics;
+    struct gn_api_call *call;
+    struct gn_api_space_publish req;
+    gn_time_us since;
+    uint8_t bytes[]; /* The topic, followed by the data. */
+};
+
+struct gn_space_topics {
+    const struct gn_spaces_env *env;
+    struct gn_replica *replica;
+    struct gn_members *members;
+    struct gn_id target;
+    struct gn_topics_subscription *gossip; /* NULL unless the gossip topic is joined. */
+    gn_time_us joined_at, link_at;
+    uint64_t outages; /* The outages of the gossip topic that have been reported. */
+
+    struct gn_subscribers subscribers;
+    struct gn_alarm subscribers_changed;
+    struct gn_map publishers; /* Maps a node id to struct publisher. */
+
+    struct gn_envelope_permit permit;
+    uint64_t published;
+    struct gn_list waiting;
+    size_t waiting_len;
+    struct gn_alarm send;
+};
+
+static const struct gn_id *space_id_of(const struct gn_space_topics *t)
+{
+    return &gn_replica_ticket(t->replica)->space;
+}
+
+static void derive_topic_key(const struct gn_space_topics *t, struct gn_id *out)
+{
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(t->replica);
+    gn_envelope_key(out, &ticket->space, gn_replica_traffic_key(t->replica, NULL),
+                    gn_slice_of(ticket->seal_key, ticket->seal ? sizeof ticket->seal_key : 0));
+}
+
+/* A message has no trustworthy date, so its writer's grant must have no end. */
+static enum gn_err check_writer(const struct gn_space_topics *t, const struct gn_id *writer)
+{
+    return gn_kv_writers_check(gn_replica_writers(t->replica), writer, GN_KV_VERSION_MAX);
+}
+
+/* Returns the reason why this node can neither publish nor subscribe, or NULL. */
+static const char *why_excluded(const struct gn_space_topics *t)
+{
+    if (gn_replica_key_state(t->replica) == GN_REPLICA_KEY_WITHHELD)
+        return GN_REKEYING_REMOVED;
+    return t->gossip ? NULL : "this node is stopping, or could not join the gossip topic of the space";
+}
+
+/* ---- Neighbours ---- */
+
+static size_t count_neighbours(const struct gn_space_topics *t)
+{
+    return gn_gossip_neighbours(gn_topics_gossip(t->env->topics), &t->target, NULL, 0);
+}
+
+/* Gossip finds neighbours in the DHT, which members that have joined by a ticket need not share. A sync delivers their
+ * writes, but not their messages. */
+static void link_members(struct gn_space_topics *t)
+{
+    const gn_time_us now = gn_os_clock_now();
+    size_t links = now < t->link_at ? NEIGHBOURS_MIN : count_neighbours(t);
+    for (size_t i = 0; i < gn_members_len(t->members) && links < NEIGHBOURS_MIN; i++) {
+        const struct gn_member *m = gn_members_at(t->members, i);
+        if (m->is_neighbour || m->reach != GN_MEMBER_REACHED || m->synced_at < t->joined_at)
+            continue;
+        gn_topics_suggest(t->gossip, &(struct gn_contact){.id = m->id, .addr = m->addr});
+        t->link_at = now + LINK_PAUSE;
+        links++;
+    }
+}
+
+static void on_gossip_neighbour(void *data, const struct gn_contact *peer, bool up)
+{
+    struct gn_space_topics *t = data;
+    const uint64_t outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), &t->target);
+    const struct gn_api_topic_alone report = {
+        .event = {.at_ms = gn_os_clock_wall_ms(),
+                  .neighbours = outages > t->outages ? GN_API_TOPIC_ALONE : count_neighbours(t)},
+        .why = GN_API_TOPIC_OUTAGE};
+    (void)peer;
+    (void)up;
+    t->outages = outages;
+    t->link_at = 0;
+    gn_subscribers_notify(&t->subscribers, &report.event);
+}
+
+/* ---- Receiving ---- */
+
+/* Returns NULL unless a current writer has permitted `node` to publish. */
+static struct publisher *admit_publisher(struct gn_space_topics *t, const struct gn_id *node,
+                                         const struct gn_envelope_permit *permit)
+{
+    const enum gn_err err = gn_replica_refuses(t->replica, node) ? GN_E_PERMISSION : check_writer(t, &permit->writer);
+    if (err == GN_E_NOT_FOUND) /* A sync delivers the grant of a new writer. */
+        gn_members_want(t->members, node, false);
+    if (err)
+        return NULL;
+    struct publisher *known = gn_map_get(&t->publishers, node);
+    if (known && gn_id_eq(&known->writer, &permit->writer))
+        return known;
+    if (!gn_envelope_verify(permit, space_id_of(t), node, gn_replica_crypto(t->replica)))
+        return NULL;
+    const struct publisher verified = {.writer = permit->writer, .number = known ? known->number : 0};
+    if (gn_map_len(&t->publishers) == PUBLISHERS_MAX)
+        gn_map_fini(&t->publishers);
+    return gn_map_set(&t->publishers, node, &verified) ? NULL : gn_map_get(&t->publishers, node);
+}
+
+static void on_gossip_message(void *data, const struct gn_gossip_message *m)
+{
+    struct gn_space_topics *t = data;
+    uint8_t plain[GN_GOSSIP_MESSAGE_MAX];
+    struct gn_envelope e;
+    struct gn_id key;
+    if (t->subscribers.len == 0)
+        return;
+    derive_topic_key(t, &key);
+    const bool is_envelope = gn_envelope_open(&e, plain, m->data, &key); /* Gossiped writes have another key. */
+    sodium_memzero(&key, sizeof key);
+    struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
+    if (!p)
+        return;
+    const bool follows = !m->late && p->number > 0 && e.number > p->number;
+    const struct gn_api_message message = {.id = m->id,
+                                           .publisher = m->publisher,
+                                           .number = e.number,
+                                           .session = m->session,
+                                           .at = m->at,
+                                           .missed = follows ? e.number - p->number - 1U : 0,
+                                           .late = m->late,
+                                           .data = e.data};
+    if (!m->late)
+        p->number = e.number;
+    gn_topics_note_delivered(t->env->topics, message.missed, message.late);
+    gn_subscribers_deliver(&t->subscribers, &(struct gn_api_space_message){.base = message, .topic = e.topic});
+}
+
+static void update_interest(struct gn_space_topics *t)
+{
+    struct gn_id key;
+    if (!t->gossip)
+        return;
+    derive_topic_key(t, &key);
+    gn_topics_set_interest(t->gossip, gn_subscribers_interest(&t->subscribers, &key));
+    sodium_memzero(&key, sizeof key);
+}
+
+static void on_subscribers_changed(void *data)
+{
+    struct gn_space_topics *t = data;
+    gn_subscribers_sweep(&t->subscribers);
+    if (t->subscribers.len == 0) /* Otherwise the next subscriber would have missed all messages until then. */
+        gn_map_fini(&t->publishers);
+    update_interest(t);
+    gn_space_topics_tick(t);
+}
+
+void gn_space_topics_subscribe(struct gn_space_topics *t, struct gn_api_call *call,
+                               const struct gn_api_space_subscribe *req)
+{
+    if (why_excluded(t))
+        gn_api_fail(call, GN_E_REFUSED, why_excluded(t));
+    else if (gn_subscribers_add(&t->subscribers, call, req))
+        gn_api_part(call,
+                    &(struct gn_api_topic_event){.at_ms = gn_os_clock_wall_ms(), .neighbours = count_neighbours(t)});
+}
+
+/* ---- Publishing ---- */
+
+static const char *why_not_publish(const struct gn_space_topics *t)
+{
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(t->replica);
+    if (why_excluded(t))
+        return why_excluded(t);
+    if (!ticket->can_write && !ticket->is_owner)
+        return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space invite --write'";
+    if (check_writer(t, gn_replica_writer(t->replica)))
+        return "this node's write permission was revoked by the owner of the space";
+    return NULL;
+}
+
+/* Fails the call if it returns false. */
+static bool admit_message(const struct gn_space_topics *t, struct gn_api_call *call,
+                          const struct gn_api_space_publish *req)
+{
+    if (!gn_api_space_topic_is_valid(req->topic))
+        gn_api_fail(call, GN_E_INVALID, GN_API_TOPIC_INVALID);
+    else if (req->data.len > GN_API_SPACE_MESSAGE_MAX)
+        gn_api_fail(call, GN_E_LIMIT, "the message is larger than the limit of 15 KiB for the topics of a space");
+    else if (why_not_publish(t))
+        gn_api_fail(call, GN_E_REFUSED, why_not_publish(t));
+    else if (t->waiting_len == WAITING_MAX)
+        gn_api_fail(call, GN_E_FULL, "1024 messages are waiting to be published, which is the limit. Try again later");
+    else
+        return true;
+    return false;
+}
+
+static struct gn_gossip_reach reach_of_topic(const struct gn_space_topics *t, struct gn_slice topic)
+{
+    struct gn_id key;
+    derive_topic_key(t, &key);
+    const uint64_t interest = gn_envelope_interest(&key, topic);
+    sodium_memzero(&key, sizeof key);
+    return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, interest);
+}
+
+static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_space_publish *req)
+{
+    uint8_t buffer[GN_GOSSIP_MESSAGE_MAX];
+    struct gn_id key;
+    if (!gn_id_eq(&t->permit.writer, gn_replica_writer(t->replica))) {
+        t->permit.writer = *gn_replica_writer(t->replica);
+        gn_envelope_sign(&t->permit, space_id_of(t), gn_host_id(t->env->host), gn_replica_crypto(t->replica));
+    }
+    const struct gn_envelope e = {
+        .permit = t->permit, .number = t->published + 1U, .topic = req->topic, .data = req->data};
+    derive_topic_key(t, &key);
+    const struct gn_slice sealed = gn_envelope_seal(buffer, &e, &key, t->env->rng);
+    sodium_memzero(&key, sizeof key);
+    const enum gn_err err = gn_topics_publish_for_user(t->gossip, sealed);
+    t->published += !err;
+    return err;
+}
+
+/* Frees the message, and returns its call, which the caller must finish. */
+static struct gn_api_call *dequeue_message(struct waiting_message *m)
+{
+    struct gn_api_call *call = m->call;
+    call->cancel = NULL;
+    gn_list_remove(&m->node);
+    m->topics->waiting_len--;
+    gn_alloc_free(m->topics->env->alloc, m);
+    return call;
+}
+
+static void on_message_cancel(struct gn_api_call *call)
+{
+    gn_api_fail(dequeue_message(call->work), GN_E_CANCELLED, NULL);
+}
+
+/* Returns true if no subscriber is known, but the neighbours are so new that one may still be reported. */
+static bool awaits_subscriber(const struct waiting_message *m, struct gn_gossip_reach reach)
+{
+    const struct gn_space_topics *t = m->topics;
+    const gn_time_us since = reach.is_pending ? m->since : t->joined_at;
+    return !m->req.is_prompt && reach.neighbours == 0 && gn_members_len(t->members) > 0 &&
+           gn_os_clock_now() - since < JOIN_WAIT;
+}
+
+/* Returns false if the message must keep waiting. */
+static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
+{
+    const bool has_key = gn_replica_key_state(t->replica) == GN_REPLICA_KEY_CURRENT;
+    if (why_not_publish(t)) {
+        gn_api_fail(dequeue_message(m), GN_E_REFUSED, why_not_publish(t));
+        return true;
+    }
+    link_members(t);
+    const struct gn_gossip_reach reach = reach_of_topic(t, m->req.topic);
+    m->call->cancel = NULL; /* The callback of a local subscriber must not free the message. */
+    const enum gn_err err = !has_key || awaits_subscriber(m, reach) ? GN_E_AGAIN : send_envelope(t, &m->req);
+    m->call->cancel = on_message_cancel;
+    if (!err)
+        gn_api_done(dequeue_message(m), &(struct gn_api_published){.neighbours = reach.neighbours});
+    else if (err != GN_E_AGAIN)
+        gn_api_fail(dequeue_message(m), err, NULL);
+    else if (gn_os_clock_now() - m->since >= SEND_WAIT)
+        gn_api_fail(dequeue_message(m), err,
+                    has_key ? "the message was not published within 18 s, because a member is slow or unreachable, or "
+                              "this node publishes too fast. Try again later"
+                            : "the message was not published, because this node has not received the key of a rekey");
+    else
+        return false;
+    return true;
+}
+
+static void send_waiting_messages(void *data)
+{
+    struct gn_space_topics *t = data;
+    for (struct gn_list_node *n; (n = gn_list_first(&t->waiting));) {
+        if (!try_to_send(t, GN_CONTAINER_OF(n, struct waiting_message, node))) {
+            gn_alarm_after(&t->send, GN_SPACES_SOON);
+            return;
+        }
+    }
+}
+
+void gn_space_topics_publish(struct gn_space_topics *t, struct gn_api_call *call,
+                             const struct gn_api_space_publish *req)
+{
+    if (!admit_message(t, call, req))
+        return;
+    struct waiting_message *m = gn_alloc_zeroed(t->env->alloc, 1, sizeof *m + req->topic.len + req->data.len);
+    if (!m) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *m = (struct waiting_message){.topics = t, .call = call, .req = *req, .since = gn_os_clock_now()};
+    m->req.topic.data = memcpy(m->bytes, req->topic.data, req->topic.len);
+    if (req->data.len > 0)
+        m->req.data.data = memcpy(m->bytes + req->topic.len, req->data.data, req->data.len);
+    gn_list_push_back(&t->waiting, &m->node);
+    t->waiting_len++;
+    call->work = m;
+    call->cancel = on_message_cancel;
+    gn_alarm_soon(&t->send);
+}
+
+void gn_space_topics_audience(struct gn_space_topics *t, struct gn_api_call *call,
+                              const struct gn_api_space_publish *req)
+{
+    if (admit_message(t, call, req))
+        gn_api_done(call, &(struct gn_api_audience){.subscribers = gn_subscribers_count(&t->subscribers, req->topic),
+                                                    .neighbours = reach_of_topic(t, req->topic).neighbours});
+}
+
+/* ---- Startup and shutdown ---- */
+
+void gn_space_topics_tick(struct gn_space_topics *t)
+{
+    if (why_excluded(t))
+        gn_subscribers_fail(&t->subscribers, GN_E_REFUSED, why_excluded(t));
+    else if (t->subscribers.len > 0)
+        link_members(t);
+}
+
+static void detach_gossip(struct gn_space_topics *t)
+{
+    if (!t->gossip)
+        return;
+    gn_topics_set_interest(t->gossip, 0);
+    gn_topics_unsubscribe(t->gossip);
+    t->gossip = NULL;
+}
+
+void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *target)
+{
+    static const struct gn_topics_listener listener = {.message = on_gossip_message, .neighbour = on_gossip_neighbour};
+    detach_gossip(t);
+    t->target = *target;
+    t->joined_at = t->link_at = gn_os_clock_now();
+    if (!t->env->topics || gn_topics_subscribe(t->env->topics, &t->gossip, target, gn_slice_str(""), &listener, t))
+        return; /* why_excluded reports the failure to each caller. */
+    t->outages = gn_gossip_outages(gn_topics_gossip(t->env->topics), target);
+    update_interest(t);
+}
+
+struct gn_space_topics *gn_space_topics_new(const struct gn_spaces_env *env, struct gn_replica *replica,
+                                            struct gn_members *members)
+{
+    struct gn_space_topics *t = gn_alloc_zeroed(env->alloc, 1, sizeof *t);
+    if (!t)
+        return NULL;
+    t->env = env;
+    t->replica = replica;
+    t->members = members;
+    t->subscribers = (struct gn_subscribers){.env = env, .changed = &t->subscribers_changed};
+    gn_list_init(&t->subscribers.list);
+    gn_list_init(&t->waiting);
+    gn_map_init(&t->publishers, env->alloc, GN_ID_BYTES, sizeof(struct publisher), PUBLISHERS_MAX);
+    gn_alarm_init(&t->subscribers_changed, env->group, on_subscribers_changed, t);
+    gn_alarm_init(&t->send, env->group, send_waiting_messages, t);
+    return t;
+}
+
+void gn_space_topics_close(struct gn_space_topics *t, bool has_left)
+{
+    const enum gn_err err = has_left ? GN_E_NOT_FOUND : GN_E_CLOSED;
+    const char *detail = has_left ? "this node has left the space" : NULL;
+    detach_gossip(t);
+    gn_subscribers_fail(&t->subscribers, err, detail);
+    for (struct gn_list_node *n; (n = gn_list_first(&t->waiting));)
+        gn_api_fail(dequeue_message(GN_CONTAINER_OF(n, struct waiting_message, node)), err, detail);
+}
+
+void gn_space_topics_free(struct gn_space_topics *t)
+{
+    if (!t)
+        return;
+    gn_space_topics_close(t, false);
+    gn_subscribers_sweep(&t->subscribers);
+    gn_alarm_stop(&t->subscribers_changed);
+    gn_alarm_stop(&t->send);
+    gn_map_fini(&t->publishers);
+    gn_alloc_free(t->env->alloc, t);
+}

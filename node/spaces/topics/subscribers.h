@@ -1,0 +1,33 @@
+/* node/spaces/topics/subscribers.h - the subscriptions of this node to the topics of one space.
+ *
+ * The callback of a subscription may cancel any subscription. All functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_SPACES_TOPICS_SUBSCRIBERS_H
+#define GN_NODE_SPACES_TOPICS_SUBSCRIBERS_H
+
+#include "node/spaces/env.h"
+#include "rpc/api/call.h"
+#include "rpc/api/space_topics.h"
+
+/* The owner initializes `env`, `changed` and `list`. */
+struct gn_subscribers {
+    const struct gn_spaces_env *env;
+    struct gn_alarm *changed; /* The owner must call gn_subscribers_sweep when this alarm fires. */
+    struct gn_list list;
+    size_t len;
+    uint64_t missed; /* The number of lost messages so far. */
+};
+
+/* Takes `call`. Returns false if the call has failed, because the topic is invalid or a limit is reached. */
+bool gn_subscribers_add(struct gn_subscribers *all, struct gn_api_call *call, const struct gn_api_space_subscribe *req);
+void gn_subscribers_fail(struct gn_subscribers *all, enum gn_err err, const char *detail);
+void gn_subscribers_sweep(struct gn_subscribers *all); /* Frees the subscriptions that have ended. */
+
+void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_space_message *message);
+void gn_subscribers_notify(struct gn_subscribers *all, const struct gn_api_topic_event *event);
+
+size_t gn_subscribers_count(const struct gn_subscribers *all, struct gn_slice topic);
+/* Returns the argument for gn_gossip_set_interest. `key` is the result of gn_envelope_key. */
+uint64_t gn_subscribers_interest(const struct gn_subscribers *all, const struct gn_id *key);
+
+#endif

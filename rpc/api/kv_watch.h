@@ -1,0 +1,15 @@
+/* rpc/api/kv_watch.h - a request to watch keys, with all of its options. */
+#ifndef GN_RPC_API_KV_WATCH_H
+#define GN_RPC_API_KV_WATCH_H
+
+#include "rpc/api/spaces.h"
+
+#define GN_API_KV_POLL_S 5U /* Seconds between two lookups of another node's key. */
+
+struct gn_api_kv_watch_with {
+    struct gn_api_kv_watch base;
+    bool marks;          /* The watch reports one change with an empty key when it has caught up. */
+    bool omits_renewals; /* The watch omits a write that changes only the expiry time of an expiring key. */
+};
+
+#endif

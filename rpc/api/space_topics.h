@@ -1,0 +1,43 @@
+/* rpc/api/space_topics.h - requests, results and events for the topics that belong to a space. */
+#ifndef GN_RPC_API_SPACE_TOPICS_H
+#define GN_RPC_API_SPACE_TOPICS_H
+
+#include "base/utf8.h"
+#include "rpc/api/topics.h"
+
+#define GN_API_SPACE_MESSAGE_MAX 15360U /* The rest of a gossip message holds the topic's name and the permit. */
+#define GN_API_TOPIC_INVALID "invalid topic name: expected 1 to 255 bytes of UTF-8"
+#define GN_API_TOPIC_OUTAGE "the connection to the last neighbour has failed, so messages may be lost"
+
+struct gn_api_space_publish {
+    struct gn_id space;
+    struct gn_slice topic, data;
+    bool is_prompt; /* The message does not wait for a subscriber, even if the node has just joined the space. */
+};
+struct gn_api_space_subscribe {
+    struct gn_id space;
+    struct gn_slice topic; /* A name, or a pattern of rpc/redis/pattern.h. A pattern also matches its own text. */
+    bool is_literal;       /* `topic` is not a pattern, even if it has special characters. */
+};
+/* The `message` of a struct gn_api_topic_event points to `base`, whose `number` and `missed` cover all topics of the
+ * space. */
+struct gn_api_space_message {
+    struct gn_api_message base;
+    struct gn_slice topic;
+};
+struct gn_api_audience {
+    size_t subscribers; /* The matching subscriptions on this node. */
+    size_t neighbours;  /* The neighbours through which a subscriber may be reached. */
+};
+
+static inline bool gn_api_space_topic_is_valid(struct gn_slice topic)
+{
+    return topic.len > 0 && topic.len <= GN_API_TOPIC_MAX && gn_utf8_is_text(topic.data, topic.len);
+}
+
+static inline struct gn_slice gn_api_space_topic_of(const struct gn_api_message *message)
+{
+    return ((const struct gn_api_space_message *)message)->topic;
+}
+
+#endif

@@ -1,0 +1,54 @@
+/* rpc/redis/publisher.c - checks, queues and sends the messages of PUBLISH. */
+#include "rpc/redis/publisher.h"
+
+#include "rpc/api/space_topics.h"
+#include "rpc/redis/pattern.h"
+
+bool gn_redis_publisher_is_reserved(struct gn_slice channel)
+{
+    return gn_redis_pattern_matches(gn_slice_str("__keyspace@*"), channel) ||
+           gn_redis_pattern_matches(gn_slice_str("__keyevent@*"), channel);
+}
+
+/* The number of subscribers on other members is unknown, but a reply of 0 must mean that there is no subscriber. */
+static void reply_with_audience(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    struct gn_redis_context *c = call->asker;
+    const struct gn_api_audience *audience = result;
+    if (err)
+        gn_redis_batch_fail(&c->batch, err, detail);
+    else
+        gn_resp_integer(&c->reply,
+                        audience->subscribers > 0 ? (int64_t)audience->subscribers : audience->neighbours > 0);
+}
+
+static bool append_field(struct gn_buffer *queue, struct gn_slice field)
+{
+    uint8_t len[2];
+    gn_store_u16(len, (uint16_t)field.len);
+    return gn_buffer_append(queue, NULL, len, sizeof len) && gn_buffer_append(queue, NULL, field.data, field.len);
+}
+
+void gn_redis_publisher_add(struct gn_redis_context *c, struct gn_buffer *queue)
+{
+    const struct gn_api_space_publish req = {.space = c->login.space, .topic = c->args[1], .data = c->args[2]};
+    struct gn_api_call check = {.finish = reply_with_audience, .asker = c};
+    if (gn_redis_publisher_is_reserved(req.topic))
+        gn_redis_batch_fail(&c->batch, GN_E_REFUSED, "cannot publish to a channel of keyspace notifications");
+    else
+        c->backend->ops.space_audience(c->backend->node, &check, &req);
+    if (!c->batch.error[0] && !(append_field(queue, req.topic) && append_field(queue, req.data)))
+        gn_redis_batch_fail(&c->batch, GN_E_NO_MEMORY, NULL);
+}
+
+void gn_redis_publisher_send(const struct gn_redis_context *c, struct gn_buffer *queue, struct gn_api_call *call)
+{
+    struct gn_api_space_publish req = {.space = c->login.space, .is_prompt = true};
+    struct gn_reader in;
+    gn_reader_init(&in, gn_buffer_slice(queue));
+    req.topic = gn_reader_take(&in, gn_reader_u16(&in));
+    req.data = gn_reader_take(&in, gn_reader_u16(&in));
+    GN_CHECK(!in.failed);
+    c->backend->ops.space_publish(c->backend->node, call, &req);
+    gn_buffer_consume(queue, queue->len - gn_reader_left(&in));
+}

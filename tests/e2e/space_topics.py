@@ -1,0 +1,80 @@
+"""space_topics.py - the topics of a space through the command line, Python and Redis, and the count that `publish` reports."""
+import subprocess
+
+from libredis import OK, QUEUED, Client, is_error, serve, token_of
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
+from providers import WAIT, ghostnet, raises, running
+
+
+def join(node, ticket):
+    space = ghostnet.Client(node.dir).join_space(ticket)
+    space.wait_synced()
+    return space
+
+
+def members_talk_without_a_common_dht():
+    with Swarm() as one, Swarm() as other:
+        a, b = one.start(1)[0], other.start(1)[0]
+        owner = ghostnet.Client(a.dir).create_space("team", sealed=True)
+        reader = join(b, owner.ticket())
+        with running(PROGRAM, "--data-dir", b.dir, "subscribe", "--space", "team", "log/*") as command:
+            wait_for("the subscriber", lambda: owner.publish("other", "") == 1, 60)
+            result = a.cli("publish", "--space", "team", "log/a", "--lines", stdin=b"one\r\n\ntwo")
+            check(result.returncode == 0 and result.stderr.count(b"\n") == 1, result.stderr)
+            owner.publish("log/b", "three\n")
+            for text in "log/a one", "log/a ", "log/a two", "log/b three":
+                check(command.stdout.readline() == f"{a.id[:8]} {text}\n", f"{text!r} is missing")
+        with reader.subscribe("x" * 255) as messages:
+            owner.publish("x" * 255, bytes(15360))
+            check(messages.next(WAIT).data == bytes(15360), "the largest message has changed")
+            result = a.cli("publish", "--space", "team", "t", "--lines", stdin=b"x" * 15361)
+            check(result.returncode != 0 and b"15 KiB" in result.stderr and b"line 1" in result.stderr, result.stderr)
+            raises(ghostnet.Denied, reader.publish, "t", "x")
+            reader.leave()
+            raises(ghostnet.NotFound, messages.next, WAIT)
+        raises(ghostnet.Denied, join(b, owner.ticket("keep")).subscribe, "t")
+        with owner.subscribe("t"):
+            one.drain()
+        other.drain()
+
+
+@extended
+def publish_counts_only_neighbours_that_lead_to_a_subscriber():
+    with Swarm() as swarm:
+        nodes = swarm.start(3)
+        clients = [ghostnet.Client(node.dir) for node in nodes]
+        space = clients[0].create_space()
+        for group in clients, [space] + [join(node, space.ticket("write")) for node in nodes[1:]]:
+            with group[0].subscribe("news"):
+                wait_for("paths to the subscriber", lambda group=group: all(x.publish("news", "") > 0 for x in group[1:]), 30)
+            wait_for("the end of the paths", lambda group=group: all(x.publish("news", "") == 0 for x in group), 30)
+        with running(PROGRAM, "--data-dir", nodes[0].dir, "subscribe", "sensors/#", stderr=subprocess.STDOUT) as command:
+            check("no wildcards" in command.stdout.readline(), "the warning is missing")
+
+
+def redis_clients_of_two_members_notify_each_other():
+    with Swarm() as swarm:
+        a, b = serve(swarm), swarm.start(1, ["--redis", "127.0.0.1:0"])[0]
+        space = join(b, ghostnet.Client(a.dir).space("app").ticket())
+        publisher, local, remote = (Client(node.redis, "app", token_of(node)) for node in (a, a, b))
+        publisher.expect("PUBLISH nobody x", 0)
+        publisher.refuses("PUBLISH __keyspace@0__:k set", "keyspace notifications")
+        remote.refuses("PUBLISH chat x", "read-only")
+        remote.expect("PSUBSCRIBE chat.*", [b"psubscribe", b"chat.*", 1])
+        wait_for("the subscriber", lambda: publisher.call("PUBLISH nobody x") == 1, 60)
+        for count, channel in enumerate([b"chat.?", b"chat.1"], 1):
+            local.expect(["SUBSCRIBE", channel], [b"subscribe", channel, count])
+        check(is_error(publisher.pipeline("MULTI", "PUBLISH chat.1 no", ["SET", "k" * 300, 1], "EXEC")[-1]), "the key is too long")
+        with space.subscribe("chat.1") as messages:
+            replies = publisher.pipeline("MULTI", ["PUBLISH", "chat.1", b"\xff"], "SET k 1", "EXEC", ["PUBLISH", "chat.1", ""])
+            check(replies == [OK, QUEUED, QUEUED, [1, OK], 1], replies)
+            for data in b"\xff", b"":
+                check(local.read() == [b"message", b"chat.1", data], "the local subscriber has a wrong message")
+                check(remote.read() == [b"pmessage", b"chat.*", b"chat.1", data], "the remote subscriber has a wrong message")
+                check(messages.next(WAIT).data == data, "Python has a wrong message")
+        local.expect("UNSUBSCRIBE chat.1", [b"unsubscribe", b"chat.1", 1])
+        swarm.drain()
+
+
+main(members_talk_without_a_common_dht, publish_counts_only_neighbours_that_lead_to_a_subscriber,
+     redis_clients_of_two_members_notify_each_other)
