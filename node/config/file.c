@@ -230,7 +230,7 @@ static void report_name(struct parser *r, const char *name)
         const struct gn_config_row *row = gn_config_row((enum gn_config_key)i);
         if (strcmp(row->section, r->section) == 0)
             gn_similar_try(&similar, row->name);
-        else if (strcmp(row->name, name) == 0)
+        else if (!home && strcmp(row->name, name) == 0)
             home = row->section;
     }
     if (home)
@@ -245,7 +245,7 @@ static void report_no_section(struct parser *r, const char *name)
 {
     char label[160];
     const char *home = "node";
-    for (size_t i = 0; i < GN_CONF_KEYS; i++)
+    for (size_t i = GN_CONF_KEYS; i-- > 0;) /* If several sections have the name, the first one is suggested. */
         if (strcmp(gn_config_row((enum gn_config_key)i)->name, name) == 0)
             home = gn_config_row((enum gn_config_key)i)->section;
     (void)snprintf(label, sizeof label, "'%.64s' is not in a section. Add [%s] above it", name, home);
