@@ -35,7 +35,7 @@ struct repair {
     enum gn_space_table table; /* The old table that is being read. */
     enum gn_err err;           /* The error that has stopped the reading. */
     uint64_t rows, searched_bytes;
-    uint8_t key[GN_SPACE_ROW_KEY_MAX + 1U], *value; /* The copy of a row. Only a rebuild allocates `value`. */
+    uint8_t key[GN_SPACE_ROW_KEY_MAX + 1U], *value; /* The copy of a row. start_rows allocates `value`. */
 };
 
 static const char *path_of(const struct repair *r, char out[PATH_MAX], const char *name)
@@ -81,6 +81,14 @@ static enum gn_err count_row(struct repair *r)
         return GN_OK;
     const enum gn_err err = gn_lmdb_space_commit(r->to);
     return err ? err : gn_lmdb_space_begin(r->to, false);
+}
+
+/* Opens the first batch of r->to. The buffer is large, and the audit of an intact store does not need it. */
+static enum gn_err start_rows(struct repair *r)
+{
+    if (!r->value)
+        r->value = gn_alloc_resize(r->alloc, NULL, GN_SPACE_VALUE_MAX);
+    return r->value ? gn_lmdb_space_begin(r->to, false) : GN_E_NO_MEMORY;
 }
 
 typedef enum gn_err (*row_fn)(struct repair *r, struct gn_slice key, struct gn_slice value);
@@ -347,8 +355,7 @@ static enum gn_err write_new_database(struct repair *r)
     if (err)
         return err;
     r->tables = gn_lmdb_space_tables(r->to);
-    r->value = gn_alloc_resize(r->alloc, r->value, GN_SPACE_VALUE_MAX);
-    err = r->value ? gn_lmdb_space_begin(r->to, false) : GN_E_NO_MEMORY;
+    err = start_rows(r);
     if (!err)
         err = copy_database_rows(r);
     if (!err)
@@ -511,7 +518,7 @@ static enum gn_err settle_differences(struct repair *r, struct gn_space_store *s
 {
     r->to = s;
     r->tables = gn_lmdb_space_tables(s);
-    enum gn_err err = gn_lmdb_space_begin(s, false);
+    enum gn_err err = start_rows(r);
     if (!err && r->audit.names_differ)
         err = each_row(r, GN_SPACE_ENTRIES, 0, check_name);
     if (!err && r->audit.mirror_differs)
