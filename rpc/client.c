@@ -12,7 +12,7 @@
 #include "transport/http/fields.h"
 #include "transport/http/uri.h"
 
-#define LINE_MAX_BYTES ((size_t)8 << 20U) /* JSON can need six bytes for each byte of a value of 1 MiB. */
+#define LINE_MAX_BYTES ((size_t)1024 * 1024)
 #define EXTRA_HEADERS 2U
 #define HEADERS_MAX 16U
 

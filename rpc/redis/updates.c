@@ -1,7 +1,6 @@
 /* rpc/redis/updates.c - the commands that derive a new value from a stored value, and keep its expiry. */
 #include <float.h>
 #include <inttypes.h>
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,7 +44,7 @@ static bool parse_float(long double *out, struct gn_slice word)
     memcpy(text, word.data, word.len);
     text[word.len] = '\0';
     *out = strtold(text, &end);
-    return end == text + word.len && !isnan(*out);
+    return end == text + word.len && !__builtin_isnan(*out);
 }
 
 static struct gn_slice format_float(char out[FLOAT_TEXT_MAX], long double number)
@@ -64,7 +63,7 @@ static void run_incrbyfloat(struct gn_redis_context *c)
     char text[FLOAT_TEXT_MAX];
     if ((old.exists && !parse_float(&number, old.bytes)) || !parse_float(&step, c->args[2])) {
         gn_resp_error(&c->reply, "ERR value is not a valid float");
-    } else if (!isfinite(number + step)) {
+    } else if (!__builtin_isfinite(number + step)) {
         gn_resp_error(&c->reply, "ERR increment would produce NaN or Infinity");
     } else {
         const struct gn_slice sum = format_float(text, number + step);

@@ -20,6 +20,7 @@
  * the last number in the range (u64). */
 #define GAP_BYTES 16U
 #define HORIZON_KEY 11U
+#define LARGE_ROW 73728U /* Only a space with large values has longer entries. */
 #define MARGIN_MIN (UINT64_C(2) << 20U)
 
 _Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_VALUE_MAX, "a row must fit into the scratch buffer");
@@ -37,6 +38,7 @@ struct gn_space_store {
     struct cached_head head;
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
+    bool skips_large_values;           /* See unwrap_entry. */
     bool skips_hashes;                 /* True during a read whose caller needs no hashes. */
     uint8_t expanded[GN_SPACE_SMALL_MAX]; /* The entry of the last compact row that was read. */
 };
@@ -104,13 +106,23 @@ static bool load_head(struct gn_space_store *s, MDB_txn *txn, size_t len, uint32
     return true;
 }
 
+/* A sync compares only the hashes and versions in a range, and must not read megabytes of values for their checksums.
+ * A damaged hash or version makes the sync transfer the entry, and that step verifies the row. */
+static enum gn_err unwrap_entry(const struct gn_space_store *s, struct gn_slice *row, MDB_val key, MDB_val value)
+{
+    if (!s->skips_large_values || value.mv_size <= LARGE_ROW)
+        return gn_lmdb_format_unwrap(row, slice_of(key), slice_of(value));
+    *row = gn_slice_of(slice_of(value).data + GN_LMDB_FORMAT_SUM, value.mv_size - GN_LMDB_FORMAT_SUM);
+    return GN_OK;
+}
+
 /* Decodes an entry in the GN_SPACE_CHANGES table. The slices in `*out` point into the row or into s->expanded. */
 static enum gn_err decode_entry(struct gn_space_store *s, MDB_txn *txn, struct gn_space_entry *out, MDB_val key,
                                 MDB_val value)
 {
     struct gn_slice row;
     uint16_t head = 0;
-    if (key.mv_size != 4U + CHANGE_BYTES || gn_lmdb_format_unwrap(&row, slice_of(key), slice_of(value)))
+    if (key.mv_size != 4U + CHANGE_BYTES || unwrap_entry(s, &row, key, value))
         return space_damaged(s, "an entry");
     const size_t head_len = gn_space_row_head_of(&head, row);
     out->removed = (gn_load_u32(key.mv_data) & GN_SPACE_REMOVALS) != 0;
@@ -221,7 +233,9 @@ enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space, const 
     while (rc == 0 && key.mv_size == from.len && memcmp(key.mv_data, from.bytes, 4) == 0 &&
            has_same_digits((const uint8_t *)key.mv_data + 4, place, depth)) {
         struct gn_space_entry e = {0};
+        s->skips_large_values = true;
         err = follow_place_row(s, txn, &e, key, value);
+        s->skips_large_values = false;
         if (err || !visit(data, &e))
             break;
         rc = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);

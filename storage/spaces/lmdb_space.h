@@ -131,7 +131,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_next(struct gn_space_store *s, struct gn
  * the visit, but e->bytes does not. */
 typedef bool (*gn_space_visit_fn)(void *data, const struct gn_space_entry *e);
 /* Visits, in order, the entries whose key hashes start with the first `depth` hex digits of `place`. The remaining
- * digits of `place` must be 0. */
+ * digits of `place` must be 0. The visitor must not use the bytes of an entry, because large entries are not verified.
+ */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_range(struct gn_space_store *s, uint32_t space,
                                               const uint8_t place[GN_SPACE_PLACE], unsigned depth,
                                               gn_space_visit_fn visit, void *data);

@@ -96,6 +96,19 @@ static void a_late_loser_needs_a_valid_signature_and_is_kept_once(void **state)
     assert_int_equal(count_listed(), 0);
 }
 
+static void an_ordinary_space_keeps_no_large_value_as_winner_or_loser(void **state)
+{
+    static uint8_t value[GN_KV_ENTRY_VALUE_MAX + 1U];
+    struct gn_kv_entry e = earlier_entry();
+    (void)state;
+    e.value = gn_slice_of(value, sizeof value);
+    for (e.version = winner_version - 2U; e.version <= winner_version + 2U; e.version += 4U) {
+        assert_int_equal(gn_kv_entry_sign(&e, buffer, sizeof buffer, &space, gn_replica_crypto(replica())), GN_OK);
+        assert_int_equal(gn_replica_take(replica(), e.bytes, false), GN_E_MALFORMED);
+    }
+    assert_int_equal(count_listed(), 0);
+}
+
 static uint64_t dismiss(uint64_t version)
 {
     uint64_t count = 0;
@@ -311,6 +324,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_sync_in_which_this_node_refused_entries_confirms_no_write, start, end),
         cmocka_unit_test_setup_teardown(a_late_loser_needs_a_valid_signature_and_is_kept_once, start, end),
+        cmocka_unit_test_setup_teardown(an_ordinary_space_keeps_no_large_value_as_winner_or_loser, start, end),
         cmocka_unit_test_setup_teardown(a_key_keeps_a_limited_number_of_losers_and_always_the_local_one, start, end),
         cmocka_unit_test_setup_teardown(conflicts_can_be_listed_on_a_full_disk, start, end),
         cmocka_unit_test_setup_teardown(leaving_saves_a_conflict_that_only_the_local_clock_hides, start, end),
