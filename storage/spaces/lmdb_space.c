@@ -21,7 +21,7 @@
 #define GAP_BYTES 16U
 #define HORIZON_KEY 11U
 #define LARGE_ROW 73728U /* Only a space with large values has longer entries. */
-#define MARGIN_MIN (UINT64_C(2) << 20U)
+#define MARGIN_MIN (UINT64_C(8) << 20U)
 
 _Static_assert(GN_SPACE_ROW_MAX <= GN_SPACE_VALUE_MAX, "a row must fit into the scratch buffer");
 
@@ -651,7 +651,7 @@ bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s)
 bool gn_lmdb_space_is_crowded(struct gn_space_store *s)
 {
     const struct gn_lmdb_env *env = &s->db.env;
-    const uint64_t most = env->limit - gn_time_max(env->limit / 4U, gn_time_min(MARGIN_MIN, env->limit / 2U));
+    const uint64_t most = env->limit - gn_time_max(env->limit / 4U, gn_time_min(MARGIN_MIN, env->limit / 3U * 2U));
     MDB_txn *txn = NULL;
     return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_tables_read(&s->db, &txn) == GN_OK &&
                               gn_lmdb_env_occupied(env, txn) > most);

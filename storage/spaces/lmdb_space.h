@@ -81,7 +81,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool rem
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
 /* Returns true if the disk was full when the last batch began. */
 bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s);
-/* Returns true if the disk is full, or if the rows leave less than a quarter of the limit, or less than 2 MiB. */
+/* Returns true if the disk is full, or if the rows leave less than a quarter of the limit, or less than 8 MiB. A third
+ * of the limit is always available. */
 bool gn_lmdb_space_is_crowded(struct gn_space_store *s);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
