@@ -10,6 +10,7 @@ void gn_kv_purge_write(struct gn_writer *out, const struct gn_kv_purge *dates)
     gn_writer_u64(out, dates->purged);
     gn_writer_bytes(out, dates->signer.b, GN_ID_BYTES);
     gn_writer_bytes(out, dates->sig, sizeof dates->sig);
+    gn_writer_u64(out, dates->complete);
 }
 
 void gn_kv_purge_read(struct gn_kv_purge *out, struct gn_reader *in)
@@ -19,6 +20,7 @@ void gn_kv_purge_read(struct gn_kv_purge *out, struct gn_reader *in)
     out->purged = gn_reader_u64(in);
     gn_reader_copy(in, out->signer.b, GN_ID_BYTES);
     gn_reader_copy(in, out->sig, sizeof out->sig);
+    out->complete = gn_reader_u64(in);
 }
 
 static struct gn_slice encode_purge_message(uint8_t out[PURGE_MESSAGE], const struct gn_id *space, uint64_t purged)

@@ -6,7 +6,7 @@
 #include "base/slice.h"
 #include "overlay/env.h"
 
-#define GN_KV_PURGE_BYTES 120U
+#define GN_KV_PURGE_BYTES 128U
 
 /* Each date is a version, or 0. The fields are encoded in this order. */
 struct gn_kv_purge {
@@ -14,7 +14,8 @@ struct gn_kv_purge {
     uint64_t confirmed; /* The replica has no value that was deleted up to this date. */
     uint64_t purged;    /* The members discard the deletions up to this date. */
     struct gn_id signer;
-    uint8_t sig[64]; /* Ed25519(signer, "ghostnet/1 D" | space | purged) */
+    uint8_t sig[64];   /* Ed25519(signer, "ghostnet/1 D" | space | purged) */
+    uint64_t complete; /* The latest date that the replica had confirmed at a time when it lacked no entries. */
 };
 
 void gn_kv_purge_write(struct gn_writer *out, const struct gn_kv_purge *dates);

@@ -254,10 +254,13 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
     (void)!gn_replica_set_urgent_note(r, NOTE_ABSENCE, encode_absence(note, a)); /* A later sync saves it again. */
 }
 
-/* Returns true if `e` is an expired value, and no member is expected to have an older entry for its key. */
+/* Returns true if `e` is an expired value, and no member is expected to have an older entry for its key. A
+ * replica discards such a value on its own only while it waits for a purge, which makes the replicas equal again. */
 static bool is_dispensable(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall)
 {
-    return !(e->flags & GN_KV_TOMBSTONE) && !gn_kv_entry_is_live(e, wall) &&
+    const bool is_waiting = gn_replica_purge(r)->dates.proposed > 0 || gn_replica_purge(r)->is_wanted ||
+                            gn_spaces_store_is_full(gn_replica_store(r));
+    return is_waiting && !(e->flags & GN_KV_TOMBSTONE) && !gn_kv_entry_is_live(e, wall) &&
            ((e->is_grouped && e->seen_len == 0) || e->expires <= gn_replica_absence(r)->oldest_contact);
 }
 

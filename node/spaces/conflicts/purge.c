@@ -7,6 +7,7 @@
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "node/spaces/replica/repair.h"
+#include "node/spaces/sync/first_sync.h"
 #include "node/spaces/write/author.h"
 
 /* The note is: format u8 | the body of a PURGE frame. Format 1 has an unsigned date, and two unused numbers. */
@@ -153,13 +154,15 @@ void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t pu
         p->next_at = p->changed_at + gn_members_known_len(members) * PAUSE_PER_MEMBER;
     }
     if (p->dates.confirmed > 0 && gn_repair_is_marked(r)) /* Any member must be able to refill a damaged replica. */
-        p->dates.confirmed = 0;
+        p->dates.confirmed = p->dates.complete = 0;
     const bool may_confirm = p->dates.proposed > 0 && !(is_incomplete && gn_members_known_len(members) == 0);
     uint64_t date = may_confirm ? collect_dates(p, members, false) : 0;
     if (date > p->dates.purged) {
         confirm_date(r, date);
         date = may_sign ? collect_dates(p, members, true) : 0;
     }
+    if (p->dates.complete < p->dates.confirmed && !gn_first_sync_lacks_entries(r, members))
+        p->dates.complete = p->dates.confirmed;
     struct gn_kv_purge dates = p->dates;
     dates.purged = gn_time_max(date, dates.purged);
     dates.signer = *gn_replica_writer(r);
@@ -179,6 +182,7 @@ void gn_purge_receive(struct gn_replica *r, struct gn_purge_sync *sync, const st
     struct gn_kv_purge dates = sync->peer = gn_kv_session_peer_purge(session);
     dates.proposed = p->dates.proposed;
     dates.confirmed = p->dates.confirmed;
+    dates.complete = p->dates.complete;
     if (needs_signature(r, dates.purged) && !gn_kv_version_is_ahead(dates.purged, gn_os_clock_wall_ms()) &&
         is_valid_writer(r, &dates.signer) &&
         gn_kv_purge_verify(&dates, &gn_replica_ticket(r)->space, gn_replica_crypto(r)))
@@ -193,8 +197,7 @@ static uint64_t missed_date(const struct gn_replica_purge *p, const struct gn_pu
     return p->dates.confirmed < date && date <= sync->peer.confirmed ? date : 0;
 }
 
-enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes,
-                            bool is_peer_complete)
+enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
     const uint64_t date = missed_date(p, sync);
@@ -206,8 +209,8 @@ enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, st
     if (e.author == gn_replica_author_id(r) && gn_kv_version_is_ahead(e.version, p->synced_ms))
         return GN_OK;
     sync->has_doubted = true;
-    if (!is_peer_complete)
-        return GN_OK; /* The peer refuses the value. */
+    if (sync->peer.complete < date)
+        return GN_OK; /* The peer may have had no room for the value, and refuses it for now. */
     p->is_unsettled = true;
     e.key.data = memcpy(key, e.key.data, e.key.len);
     const enum gn_err err = gn_undo_store_keep_withdrawn(r, e.key, &p->dates.signer);
@@ -231,8 +234,7 @@ enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *syn
     p->is_unsettled |= p->dates.confirmed < purged;
     if (p->dates.confirmed < purged)
         return GN_OK; /* gn_purge_screen examines the value before any replica that has confirmed accepts it. */
-    const bool is_screened =
-        sync->is_complete && sync->own.confirmed >= purged && sync->own.purged == purged && sync->peer.purged == purged;
+    const bool is_screened = sync->own.complete >= purged && sync->own.purged == purged && sync->peer.purged == purged;
     return (sync->peer.confirmed >= purged || is_screened) && is_valid_writer(r, &sync->writer) ? GN_OK
                                                                                                 : GN_E_NOT_FOUND;
 }
@@ -243,8 +245,8 @@ bool gn_purge_synced(struct gn_replica *r, struct gn_member *member, const struc
     struct gn_replica_purge *p = gn_replica_purge(r);
     const uint64_t missed = missed_date(p, sync);
     if (missed > 0 && (sync->has_doubted || has_overlapped))
-        return !member->last.is_incomplete;
-    if (missed > 0 && !member->last.is_incomplete && is_valid_writer(r, &sync->writer))
+        return sync->peer.complete >= missed;
+    if (missed > 0 && sync->peer.complete >= missed && is_valid_writer(r, &sync->writer))
         confirm_date(r, missed);
     if (p->dates.confirmed >= p->dates.purged)
         p->synced_ms = gn_os_clock_wall_ms();

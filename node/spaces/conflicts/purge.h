@@ -26,15 +26,13 @@ struct gn_purge_sync {
     struct gn_kv_purge own, peer; /* The dates that the two sides state. gn_purge_receive sets `peer`. */
     struct gn_id writer;          /* The key that the peer has proved, or zero. */
     uint64_t replacing;           /* The value in struct gn_replica_purge when the session was opened. */
-    bool is_complete;             /* False if this replica states that it lacks entries. */
     bool has_doubted;             /* True if the peer lacks a value that may have been deleted. */
 };
 
 /* Adopts the peer's signed date, and joins its proposal. Call this after each read from the session. */
 void gn_purge_receive(struct gn_replica *r, struct gn_purge_sync *sync, const struct gn_kv_session *session);
 /* Examines an entry that the peer lacks. Returns GN_E_STALE if the entry has become a conflict. */
-GN_MUST_CHECK enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes,
-                                          bool is_peer_complete);
+GN_MUST_CHECK enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, struct gn_slice bytes);
 /* Returns GN_OK if `e`, whose key this replica lacks, may be stored. `sync` is NULL for a push and for gossip. */
 GN_MUST_CHECK enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *sync,
                                          const struct gn_kv_entry *e);

@@ -919,6 +919,7 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
 
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
 {
+    enum gn_kv_refusal why = GN_KV_REFUSALS;
     gn_time_us equal_at = 0;
     for (size_t i = 0; i < ms->len; i++)
         if (!ms->active[i]->last.is_incomplete)
@@ -927,9 +928,9 @@ enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
         const struct gn_member *m = ms->active[i];
         /* Ignore an unreachable member's last sync if a later sync with a complete member found the replicas equal. */
         if (m->last.refused_here != GN_KV_REFUSALS && (m->failures == 0 || m->synced_at > equal_at))
-            return m->last.refused_here;
+            why = why == GN_KV_REFUSALS || why == GN_KV_REFUSED_WRITER ? m->last.refused_here : why;
     }
-    return GN_KV_REFUSALS;
+    return why;
 }
 
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change)

@@ -82,6 +82,7 @@ struct gn_spaces_store {
     enum gn_err why_lost;
     gn_time_us full_until, log_full_after;
     bool is_crowded;
+    char why_failed[GN_LMDB_STORE_WHY_MAX]; /* The details of a failed batch, until its waiters have been notified. */
     char why_full[GN_LMDB_STORE_WHY_MAX];
     enum gn_err why_last; /* Result of the last batch. */
     /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
@@ -105,6 +106,8 @@ static void on_commit_alarm(void *owner)
     gn_alarm_stop(&s->commit);
     gn_spaces_checkpoint_step(&s->checkpoint, &s->commit, s->db, s->env);
     s->listener.committed(s->listener.owner);
+    if (gn_list_is_empty(&s->decided))
+        s->why_failed[0] = '\0';
 }
 
 static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
@@ -131,14 +134,15 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
         gn_conflict_store_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
     }
     s->why_lost = err;
+    const char *why = gn_spaces_store_error(s);
+    memmove(s->why_failed, why, strlen(why) + 1U);
     if (err == GN_E_NO_SPACE) {
         s->full_until = gn_os_clock_now() + FULL_FOR;
         if (gn_os_clock_now() < s->log_full_after)
             return;
         s->log_full_after = gn_os_clock_now() + FULL_LOG_INTERVAL;
     }
-    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
-           GN_F_STR("why", gn_spaces_store_error(s)));
+    GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err), GN_F_STR("why", why));
 }
 
 enum gn_err gn_spaces_store_fail_on(struct gn_spaces_store *s, enum gn_err err)
@@ -1156,7 +1160,7 @@ const char *gn_spaces_store_error(struct gn_spaces_store *s)
                        why, space, member);
         return s->why_full;
     }
-    return why;
+    return *why ? why : s->why_failed;
 }
 
 void gn_spaces_store_trim(struct gn_spaces_store *s)

@@ -436,7 +436,7 @@ static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s
 {
     struct exchange *m = exchange;
     struct gn_replica *r = m->space->replica;
-    const enum gn_err err = gn_purge_screen(r, &m->purge, bytes, !gn_kv_session_is_peer_incomplete(m->session));
+    const enum gn_err err = gn_purge_screen(r, &m->purge, bytes);
     return err || forgotten == 0 ? err : gn_absence_screen(r, bytes, forgotten);
 }
 
@@ -470,7 +470,6 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     gn_replica_absence(sp->replica)->syncs += !m->is_push;
     m->taken_before = sp->taken;
     m->purge.replacing = gn_replica_purge(sp->replica)->replacing;
-    m->purge.is_complete = !config->is_incomplete;
     sp->held++;
     return GN_OK;
 }

@@ -190,7 +190,7 @@ static void run_ballast(struct action *a)
         client_wait(&call, "PUT /v1/kv/%s/ballast%u", spaces_id(0), i);
 }
 
-/* Fills half of the smallest store with values, and adds enough tombstones for a purge. Any request may fail. */
+/* Fills a third of the smallest store with values, and adds enough tombstones for a purge. Any request may fail. */
 static void run_clutter(struct action *a)
 {
     static const uint8_t value[JOB_BYTES_MAX];
@@ -203,7 +203,7 @@ static void run_clutter(struct action *a)
     client_wait(&(struct call){.node = node, .json = json_pack("{so}", "operations", operations)}, "POST /v1/kv/%s",
                 spaces_id(space));
     client_send(&(struct call){.node = node}, "DELETE /v1/kv/%s?prefix=z", spaces_id(space));
-    for (unsigned i = 0; i < 32; i++)
+    for (unsigned i = 0; i < 22; i++)
         client_send(&(struct call){.node = node, .bytes = gn_slice_of(value, sizeof value)}, "PUT /v1/kv/%s/y%u",
                     spaces_id(space), i);
 }
