@@ -668,6 +668,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_old_releases_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
     m->authenticated_at = gn_os_clock_now();
+    m->lost = gn_spaces_store_lost(m->sync->store); /* A batch that failed during the dial is irrelevant. */
 }
 
 /* A sync that ended later would list the member again. */
