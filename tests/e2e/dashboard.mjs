@@ -361,9 +361,10 @@ async function aTokenIsCreatedAndRevoked() {
   await open("Tokens");
   await page.getByLabel("Name", { exact: true }).fill("viewer");
   await page.getByLabel("Expires", { exact: true }).selectOption("86400");
+  await page.getByLabel("Origins", { exact: true }).fill("http://localhost:8000/");
   await page.getByRole("button", { name: "Create a token" }).click();
   await page.getByText(/^gnt_[a-z2-7]{52}$/).waitFor();
-  await page.getByRole("cell", { name: "the entire node" }).waitFor();
+  await page.getByRole("cell", { name: "the entire node, for pages of http://localhost:8000" }).waitFor();
   await page.getByRole("cell", { name: /in \d/ }).waitFor();
   await page.getByRole("button", { name: "Revoke viewer" }).click();
   await page.getByText("No limited tokens yet.").waitFor();

@@ -32,6 +32,7 @@ const present = (fields: Fields = {}) =>
   Object.entries(fields).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)] as const]));
 
 function encode(id: OperationId, { path = {}, query, header, body }: AnyRequest): HttpRequest {
+  if (!Object.hasOwn(routes, id)) throw new Invalid(`unknown operation '${id}': expected an operationId of /openapi.json`, "INVALID");
   const [method, pattern] = routes[id];
   const resource = pattern.replace(/\{(\w+)\}/g, (_, name: string) => {
     const segment = encodeURIComponent(path[name] ?? "");

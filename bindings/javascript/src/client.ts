@@ -4,11 +4,20 @@ import { type Data, toBytes } from "./bytes.js";
 import { fromProblem, Invalid, Timeout } from "./errors.js";
 import type { Schemas } from "./schema.js";
 import { Space } from "./space.js";
-import { HEARTBEAT_SECONDS, Stream, type StreamOptions } from "./stream.js";
+import { Stream, type StreamOptions } from "./stream.js";
 import { type Message, Subscription } from "./subscription.js";
 
 export type File = Schemas["File"];
 export type Transfer = Schemas["Transfer"];
+
+export interface SpaceOptions {
+  /** Also publishes the keys in the DHT. */
+  public?: boolean;
+  /** Encrypts the keys. */
+  sealed?: boolean;
+  /** Allows values of 1 MiB instead of 64 KiB. */
+  largeValues?: boolean;
+}
 
 export interface ShareOptions {
   /** The names or ids of the only peers that may download the content. By default, anyone who has the link may download it. */
@@ -55,9 +64,9 @@ export class BaseClient {
     return new Space(this.api, id);
   }
 
-  /** Creates a replicated space. `public` also publishes its keys in the DHT, and `sealed` encrypts them. */
-  async createSpace(name?: string, options: { public?: boolean; sealed?: boolean } = {}): Promise<Space> {
-    return this.space((await this.call("addSpace", { body: { ...options, name } })).id);
+  /** Creates a replicated space. Only members can read the space, unless it is public. */
+  async createSpace(name?: string, { largeValues, ...options }: SpaceOptions = {}): Promise<Space> {
+    return this.space((await this.call("addSpace", { body: { ...options, name, large_values: largeValues } })).id);
   }
 
   /** Joins a space and gives it the local `name`. The keys arrive in the background. */
@@ -73,15 +82,14 @@ export class BaseClient {
 
   // ---- Topics ----
 
-  /** Sends up to 16 KiB to a topic, which any node of the network can read. Returns the number of neighbours that were sent the message. */
+  /** Sends up to 16 KiB to a topic, which any node of the network can read. Returns the number of neighbours that may lead to a subscriber. */
   async publish(topic: string, data: Data): Promise<number> {
     return (await this.call("publish", { path: { topic }, body: toBytes(data) })).neighbours;
   }
 
   /** Starts to receive the messages of a topic, including those that this node publishes. */
   async subscribe(topic: string, options: StreamOptions = {}): Promise<Stream<Message>> {
-    const request = { path: { topic }, query: { heartbeat: HEARTBEAT_SECONDS } };
-    return Stream.open(this.api, new Subscription((exchange) => this.api.events(exchange, "subscribe", request)), options);
+    return Stream.open(this.api, new Subscription(this.api, topic), options);
   }
 
   /** Returns the topics that the node has joined. */

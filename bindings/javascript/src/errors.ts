@@ -3,30 +3,31 @@ import type { Schemas } from "./schema.js";
 
 /** The base class of all errors. `code` is the node's error code, such as "NOT_FOUND". */
 export class GhostnetError extends Error {
+  override name = "GhostnetError";
+
   constructor(message: string, readonly code: string, options?: { cause: unknown }) {
     super(message, options);
-    this.name = new.target.name;
   }
 }
 
 /** An argument is malformed or exceeds a limit. */
-export class Invalid extends GhostnetError {}
+export class Invalid extends GhostnetError { override name = "Invalid"; }
 /** The key, space or file does not exist. */
-export class NotFound extends GhostnetError {}
+export class NotFound extends GhostnetError { override name = "NotFound"; }
 /** A file or name is already in use. */
-export class Exists extends GhostnetError {}
+export class Exists extends GhostnetError { override name = "Exists"; }
 /** The condition of a write does not hold. */
-export class Conflict extends GhostnetError {}
+export class Conflict extends GhostnetError { override name = "Conflict"; }
 /** The token or the node lacks the required permission. */
-export class Denied extends GhostnetError {}
+export class Denied extends GhostnetError { override name = "Denied"; }
 /** A watch cannot resume without losing changes. Discard your copy of the keys, and read them again. */
-export class Stale extends GhostnetError {}
+export class Stale extends GhostnetError { override name = "Stale"; }
 /** The operation did not finish in time. A write may still have taken effect. */
-export class Timeout extends GhostnetError {}
+export class Timeout extends GhostnetError { override name = "Timeout"; }
 /** The node is not running, has closed the connection, or cannot reach a peer. A write may still have taken effect. */
-export class Unavailable extends GhostnetError {}
+export class Unavailable extends GhostnetError { override name = "Unavailable"; }
 /** A joined space has never synced, so its replica cannot tell which keys exist. Nothing was written. */
-export class Incomplete extends Unavailable {}
+export class Incomplete extends Unavailable { override name = "Incomplete"; }
 
 /** The node's message for Incomplete starts with this text. */
 export const INCOMPLETE = "this replica is incomplete";

@@ -59,7 +59,9 @@ class NodeTransport implements Transport {
     return new Promise((respond, fail) => {
       const request = http.request({ ...this.#options, method, path: target, headers: { ...headers, ...this.#authorization } });
       signal.addEventListener("abort", () => request.destroy());
-      request.on("error", fail).on("response", (response) => {
+      request.on("error", (cause: NodeJS.ErrnoException) =>
+        fail(cause.code === "ENOENT" ? new Error("the node is not running. Start it with 'ghostnet run'", { cause }) : cause));
+      request.on("response", (response) => {
         // The node can refuse an upload before the upload has ended.
         response.on("end", () => request.writableEnded || request.destroy());
         respond({ status: response.statusCode ?? 0, header: (name) => response.headers[name]?.toString(), body: response });

@@ -3,7 +3,8 @@ import type { Api, RequestOf, ResponseOf } from "./api.js";
 import { type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
 import { ignoreNotFound, Incomplete, INCOMPLETE } from "./errors.js";
 import type { Schemas } from "./schema.js";
-import { Stream } from "./stream.js";
+import { Stream, type StreamOptions } from "./stream.js";
+import { type Message, Subscription } from "./subscription.js";
 import { type Change, Watch, type WatchOptions } from "./watch.js";
 
 export type Written = Schemas["KvWritten"];
@@ -128,6 +129,16 @@ export class Space {
   /** Starts to report changes to the keys that start with `prefix`. A slow or disconnected reader misses only overwritten values. */
   async watch(prefix = "", options: WatchOptions = {}): Promise<Stream<Change>> {
     return Stream.open(this.#api, new Watch(this.#api, this.id, prefix, options), options);
+  }
+
+  /** Sends up to 15 KiB to a topic of this space, which only members can read. Returns the same count as Client.publish. */
+  async publish(topic: string, data: Data): Promise<number> {
+    return (await this.#api.call("publishToSpace", { path: { space: this.id, topic }, body: toBytes(data) })).neighbours;
+  }
+
+  /** Starts to receive the messages of a topic of this space. `topic` may be a pattern, such as "sensors/*". */
+  async subscribe(topic: string, options: StreamOptions = {}): Promise<Stream<Message>> {
+    return Stream.open(this.#api, new Subscription(this.#api, topic, this.id), options);
   }
 
   /** Waits until a joined space has completed its first sync. Throws Timeout after `timeout` seconds. */

@@ -1,11 +1,12 @@
 // Turns the events of a topic into messages, and reports the gaps between them.
-import type { FeedEvent } from "./api.js";
+import type { Api, FeedEvent } from "./api.js";
 import { fromHex, toBytes } from "./bytes.js";
 import type { Schemas } from "./schema.js";
-import type { Source } from "./stream.js";
+import { HEARTBEAT_SECONDS, type Source } from "./stream.js";
 import type { Exchange } from "./transport.js";
 
 export interface Message extends Omit<Schemas["Message"], "text" | "hex"> {
+  topic: string;
   data: Uint8Array;
   /** True if messages may have been lost before this message. `missed` counts the known losses, but not those of an outage. */
   gap: boolean;
@@ -15,11 +16,13 @@ export class Subscription implements Source<Message> {
   #dropped = 0;
   #wasInterrupted = false;
 
-  constructor(private readonly open: (exchange: Exchange) => Promise<AsyncIterable<FeedEvent>>) {}
+  constructor(private readonly api: Api, private readonly topic: string, private readonly space?: string) {}
 
   connect(exchange: Exchange, isReconnect: boolean): Promise<AsyncIterable<FeedEvent>> {
     this.#wasInterrupted = isReconnect;
-    return this.open(exchange);
+    const { space, topic } = this, query = { heartbeat: HEARTBEAT_SECONDS };
+    if (space === undefined) return this.api.events(exchange, "subscribe", { path: { topic }, query });
+    return this.api.events(exchange, "subscribeToSpace", { path: { space, topic }, query });
   }
 
   convert(event: FeedEvent): Message | undefined {
@@ -30,6 +33,6 @@ export class Subscription implements Source<Message> {
     const gap = this.#wasInterrupted || missed > 0;
     this.#dropped = 0;
     this.#wasInterrupted = false;
-    return { ...fields, data: hex ? fromHex(hex) : toBytes(text), missed, gap };
+    return { topic: this.topic, ...fields, data: hex ? fromHex(hex) : toBytes(text), missed, gap };
   }
 }

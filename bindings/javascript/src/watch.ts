@@ -20,6 +20,8 @@ export interface WatchOptions extends StreamOptions {
   after?: number;
   /** Adds one item whose `caught_up` is true after the changes that happened before the watch started. */
   mark?: boolean;
+  /** If false, omits the renewals of held keys, which change only the expiry time. */
+  renewals?: boolean;
 }
 
 const MARK = { key: "", value: new Uint8Array(), deleted: false, version: 0, expires: 0, writer: "", size: 0, conflict: false, caught_up: true };
@@ -28,10 +30,12 @@ export class Watch implements Source<Change> {
   /** The cursor stays undefined for a node's own keys, which have no history. */
   #cursor: number | undefined;
   #owesMark: boolean;
+  readonly #renewals: boolean;
 
   constructor(private readonly api: Api, private readonly space: string, private readonly prefix: string, options: WatchOptions) {
     this.#cursor = options.after;
     this.#owesMark = options.mark ?? false;
+    this.#renewals = options.renewals ?? true;
   }
 
   async #currentCursor(): Promise<number | undefined> {
@@ -47,7 +51,9 @@ export class Watch implements Source<Change> {
     if (isReconnect && this.#cursor === undefined)
       throw new Stale("the watch lost its connection, and can resume only in a replicated space", "STALE");
     this.#cursor ??= await this.#currentCursor(); // The connection may be lost before the first event has arrived.
-    const query = { prefix: this.prefix, after: this.#cursor, mark: Number(this.#owesMark), heartbeat: HEARTBEAT_SECONDS };
+    const query = {
+      prefix: this.prefix, after: this.#cursor, mark: Number(this.#owesMark), renewals: Number(this.#renewals), heartbeat: HEARTBEAT_SECONDS,
+    };
     return this.api.events(exchange, "getKey", { path: { space: this.space, key: "watch" }, query });
   }
 

@@ -12,6 +12,9 @@ await node.fetch((await other.upload("script", await openAsBlob("driver.mjs"))).
 assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
 assert.equal(text(await node.readFile((await node.share("portable.mjs")).link)), readFileSync("portable.mjs", "utf8"));
 assert.equal((await node.call("listPeers", {})).peers.length, 1);
+const large = await node.createSpace("large", { largeValues: true });
+await large.put("key", new Uint8Array(100000));
+assert.equal((await large.get("key")).length, 100000);
 assert.throws(() => new Client({ token: "ignored" }), { name: "Invalid" });
 
 await revokingEndsAWatch(limited, perform);

@@ -44,6 +44,17 @@ async function filesTravelBetweenNodes({ node, other }) {
   await fails(node.fetch(`ghost:${"b".repeat(51)}a?size=5`, { timeout: 0.3 }), "Timeout");
 }
 
+async function membersReceiveTheTopicsOfASpace({ node, other, text }) {
+  const messages = await other.space("notes").subscribe("sensors/*"), arrival = next(messages);
+  let message;
+  while (!message) { // A message is lost until the two nodes have become neighbours.
+    await node.space("notes").publish("sensors/attic", "21");
+    message = await Promise.race([arrival, new Promise((resolve) => setTimeout(resolve, 500))]);
+  }
+  equal([message.topic, text(message.data)], ["sensors/attic", "21"]);
+  messages.close();
+}
+
 async function streamsSurviveACrash({ node, other, text, perform }) {
   const space = node.space("notes"), states = [];
   await space.put("w/old", BINARY);
@@ -58,7 +69,7 @@ async function streamsSurviveACrash({ node, other, text, perform }) {
   });
   await node.publish("news", BINARY);
   const first = await next(messages);
-  equal([first.data, first.gap], [BINARY, false]);
+  equal([first.topic, first.data, first.gap], ["news", BINARY, false]);
 
   const pending = [next(all), next(messages)], ends = idle.map((stream) => stream.next());
   idle[0].close();
@@ -83,7 +94,7 @@ async function streamsSurviveACrash({ node, other, text, perform }) {
 }
 
 export async function checkPackage(context) {
-  for (const step of [keysAndBatchesWork, filesTravelBetweenNodes, streamsSurviveACrash]) await step(context);
+  for (const step of [keysAndBatchesWork, filesTravelBetweenNodes, membersReceiveTheTopicsOfASpace, streamsSurviveACrash]) await step(context);
 }
 
 export async function revokingEndsAWatch(node, perform) {
