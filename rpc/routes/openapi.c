@@ -169,10 +169,6 @@ static void begin_openapi(struct gn_rpc_task *t, void *request)
     gn_rpc_task_json(t, 200, gn_json_end(&j), NULL, 0);
 }
 
-GN_JSON_TABLE(gn_rpc_problem_json, char, "Problem", GN_FIELD_COMPUTED("type", GN_TYPE_STRING),
-              GN_FIELD_COMPUTED("title", GN_TYPE_STRING, GN_OPTIONAL), GN_FIELD_COMPUTED("status", GN_TYPE_UINT),
-              GN_FIELD_COMPUTED("detail", GN_TYPE_STRING, GN_OPTIONAL), GN_FIELD_COMPUTED("code", GN_TYPE_STRING));
-
 const struct gn_rpc_route gn_rpc_openapi_routes[] = {
     {GN_HTTP_GET, "/openapi.json", "getOpenApi", "Get this OpenAPI description", .right = GN_RPC_RIGHT_NONE,
      .media = "application/json", .begin = begin_openapi},
