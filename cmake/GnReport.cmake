@@ -34,6 +34,8 @@ endfunction()
 file(READ ${FROM}/report.html page)
 file(READ ${FROM}/report.css style)
 file(READ ${FROM}/report.js script)
+file(READ ${FROM}/timeline.js timeline)
+string(PREPEND script "${timeline}") # Both files form one module.
 hash_of(style_hash "${style}")
 hash_of(script_hash "${script}")
 string(REPLACE "style-src 'self'" "style-src ${style_hash}" page "${page}")

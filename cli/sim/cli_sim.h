@@ -6,6 +6,7 @@
  *   common.c        options, interrupts and violations
  *   output.c        output files that are replaced atomically
  *   settings.c      the option --set, and the fields that identify a result
+ *   program.c       finds and hashes the files of a user's program
  *   scenario.c      loads scenarios; `sim list` and `sim show`
  *   plan.c          reads and writes plan files
  *   digest.c        writes digest files (--ladder)
@@ -14,6 +15,7 @@
  *   pass.c          the pass criteria of a scenario
  *   figures.c       prints the metrics of one run
  *   threads.c       the thread pool for the shards
+ *   timeline.c      collects the events of whole nodes for the report
  *   whole.c         runs whole nodes in the program ghostnet-world
  *   run.c           runs a simulation and reports its outcome
  *   gossip.c, spaces.c, traversal.c   the scenarios for topics, spaces and NAT traversal
@@ -24,6 +26,7 @@
  *   study_folder.c  the folder of `sim sweep --out`
  *   runner.c        runs a sweep in child processes
  *   plot.c, summary.c   the plots, tables and CSV files of a study
+ *   speculation.c   runs the shrinker's candidates in parallel
  *   replay.c, shrink.c, diff.c, sweep.c, merge.c, fork.c, compare.c   the commands; merge.c also has `sim report`
  *   commands.c      the command table and help texts
  */
@@ -61,6 +64,8 @@ bool gn_cli_sim_parse_fidelity(const struct gn_cli *cli, uint32_t *out);
 bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out);
 /* Prints an error and returns false if an option was given that only DHT scenarios support. */
 bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario);
+struct gn_cli_sim_input;
+__attribute__((format(printf, 2, 3))) void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...);
 /* Prints the first invariant violations to stderr. */
 void gn_cli_sim_print_violations(const struct gn_sim_claims *c);
 /* Returns a new JSON object for the "invariants" field of a result, or NULL if allocation fails. */
@@ -81,6 +86,8 @@ struct gn_cli_sim_output {
 /* Checks that the command's options name different output files, none of which is the file `input`. `input` may be
  * NULL. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_check_outputs(const struct gn_cli *cli, const char *input);
+/* Returns true if both files can be read, and are equal. */
+bool gn_cli_sim_have_same_bytes(const char *a, const char *b);
 /* Opens an output file. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path);
 /* Closes an output file. If `err` is GN_OK, the file is renamed to its final path, and otherwise it is deleted.
@@ -126,6 +133,13 @@ struct gn_cli_sim_pace {
 
 #define GN_CLI_SIM_WARNINGS 32U
 
+/* The values that the programs of all machines have recorded under one name. */
+struct gn_cli_sim_quantity {
+    char name[GN_PLAN_NAME_MAX];
+    bool is_counter; /* False for a gauge. */
+    double sum, least, most;
+};
+
 /* The result of a run. */
 struct gn_cli_sim_outcome {
     struct gn_sim_report report;
@@ -134,11 +148,16 @@ struct gn_cli_sim_outcome {
     struct gn_cli_sim_pace measured;
     enum gn_err err;
     bool interrupted;
+    bool is_debugged;             /* A program has reached a breakpoint, so the terminal is in use. */
     bool aborted;                 /* An exception or a crash has ended a run of whole nodes. */
     struct gn_scenario_pass pass; /* The scenario's pass criteria, or all zero if it has none. */
     /* The distinct warnings of a run of whole nodes. gn_cli_sim_figures_json adds those that follow from `report`. */
     char warnings[GN_CLI_SIM_WARNINGS][GN_SIM_FAILURE_TEXT];
     size_t warnings_len;
+    struct gn_cli_sim_quantity quantities[GN_SIM_NAMES_MAX];
+    size_t quantities_len;
+    json_t
+        *timeline; /* Only a run of whole nodes with a recorder sets this field. gn_cli_sim_execute frees the object. */
 };
 
 /* Runs a simulation until it ends, fails or is interrupted, and prints its metrics and violations. Shows progress on
@@ -219,6 +238,9 @@ struct gn_cli_sim_input {
     struct gn_latency_matrix matrix; /* The latency table. `spots` is 0 if the scenario has none. */
     struct gn_churn_trace trace;     /* The churn trace, which is empty if the scenario has none. */
     struct gn_cli_sim_source matrix_source, trace_source, program_source;
+    /* In a study, the path of the program below inputs/, and an object that maps such paths to the files to copy. */
+    char program_copy[GN_PLAN_PATH_MAX];
+    json_t *program_files;
     json_t *warnings; /* An object whose keys are the warnings about the scenario. May be NULL. */
 };
 
@@ -228,7 +250,6 @@ bool gn_cli_sim_is_standalone(const char *name);
  * the exit code. Call gn_cli_sim_free_input in either case. */
 int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *name);
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in);
-__attribute__((format(printf, 2, 3))) void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...);
 void gn_cli_sim_print_warnings(json_t *warnings);
 /* Loads a latency table. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_load_matrix(struct gn_latency_matrix *out, const char *path);
@@ -240,7 +261,8 @@ int gn_cli_sim_show(struct gn_cli *cli);
 /* Returns the build id, which consists of the version and a fingerprint of the simulated code. */
 const char *gn_cli_sim_build(void);
 /* Loads a plan, which the caller must free with gn_plan_fini. A plan from a different build is rejected without
- * --force. Returns -1 on success, or prints an error and returns the exit code. */
+ * --force, and --program replaces the plan's program. Returns -1 on success, or prints an error and returns the exit
+ * code. */
 int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const char *path);
 /* Writes the plan for these options to `file`, including the run's result unless `outcome` is NULL. */
 GN_MUST_CHECK enum gn_err gn_cli_sim_write_plan(FILE *file, const struct gn_sim_options *options,

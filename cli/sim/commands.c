@@ -20,6 +20,7 @@ static const struct gn_cli_option sim_options[] = {
     {"record", 0, "FILE", "write the run's plan (its list of actions) to this file, for `sim replay`"},
     {"failed-plan", 0, "FILE",
      "file to which the plan is written if the run fails (default: a new file in the current folder)"},
+    {"keep-folders", 0, NULL, "keep the folders of whole nodes after the run, and print their location"},
     {"only-plan", 0, NULL, "write the plan to the --record file without running it"},
     {"ladder", 0, "FILE", "write a digest file for `sim diff`, with one state hash per virtual second"},
     {"events-of", 0, "SECOND", "also write every event of this second to the --ladder file"},
@@ -32,6 +33,8 @@ static const struct gn_cli_option sim_options[] = {
 };
 
 static const struct gn_cli_option replay_options[] = {
+    {"program", 0, "FILE", "run this Python program instead of the one that the plan names"},
+    {"keep-folders", 0, NULL, "keep the folders of whole nodes after the run, and print their location"},
     {"threads", 0, "N", "number of threads (default: one per CPU for 20000 nodes or more, otherwise one)"},
     {"memory", 0, "SIZE", "stop the run if the simulation needs more memory than this"},
     {"latency", 0, "FILE", "file with the latency table, which is required if the recorded run used one"},
@@ -51,6 +54,8 @@ static const struct gn_cli_option replay_options[] = {
 static const struct gn_cli_option shrink_options[] = {
     {"output", 'o', "FILE", "write the reduced plan to this file"},
     {"budget", 0, "T", "stop after this much real time (default 10m)"},
+    {"jobs", 'j', "N", "runs to do in parallel, 1 to 64 (default: one per CPU)"},
+    {"program", 0, "FILE", "run this Python program instead of the one that the plan names"},
     {"runs", 0, "N", "stop after this many runs"},
     {"memory", 0, "SIZE", "memory limit for each run; a run that exceeds it is treated as not failing"},
     {"latency", 0, "FILE", "file with the latency table, which is required if the recorded run used one"},
@@ -158,7 +163,8 @@ const struct gn_cli_command gn_cli_sim_commands[] = {
      "the plans of the Nth combination are named SCENARIO-N-SEED.plan. A different earlier plan with\n"
      "such a name is kept as NAME.plan.1, NAME.plan.2 and so on.\n"
      "With --out, an interrupted sweep continues when you repeat the command. The folder has copies of all\n"
-     "inputs, so `sim sweep --out DIR` without a scenario continues the sweep on any machine.",
+     "inputs, so `sim sweep --out DIR` without a scenario continues the sweep on any machine.\n"
+     "To extend a sweep, repeat the command with more seeds or values.",
      sweep_options, 0, 1, gn_cli_sim_sweep},
     {"sim report", "DIR", "write the tables and plots of a sweep",
      "Reads the folder of `sim sweep --out`, and prints the mean of each metric with its 95% confidence\n"

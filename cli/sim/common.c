@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -103,9 +104,9 @@ bool gn_cli_sim_parse_jobs(const struct gn_cli *cli, uint64_t *out)
 }
 
 /* Options that only DHT scenarios support. */
-static const char *const others[] = {"fidelity",  "threads",      "warm",      "record", "failed-plan",
-                                     "only-plan", "ladder",       "events-of", "report", "baseline",
-                                     "copies",    "copies-every", NULL};
+static const char *const others[] = {"fidelity",  "threads",      "warm",         "record", "failed-plan",
+                                     "only-plan", "ladder",       "events-of",    "report", "baseline",
+                                     "copies",    "copies-every", "keep-folders", NULL};
 
 bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenario)
 {
@@ -117,7 +118,19 @@ bool gn_cli_sim_has_no_dht_options(const struct gn_cli *cli, const char *scenari
     return true;
 }
 
-/* ---- Violations ---- */
+/* ---- Warnings and violations ---- */
+
+void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...)
+{
+    char text[PATH_MAX];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    in->warnings = in->warnings ? in->warnings : json_object();
+    (void)json_object_set_new_nocheck(in->warnings, text, json_null());
+}
 
 void gn_cli_sim_print_violations(const struct gn_sim_claims *c)
 {

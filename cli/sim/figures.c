@@ -27,6 +27,11 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
             (void)json_array_append_new(list, json_sprintf("%s never affected a packet", faults[i].name));
         }
     }
+    if (r->is_recovery_untested && !gn_cli_sim_ended_early(o)) {
+        (void)json_array_append_new(
+            list,
+            json_string("[scenario] recover was not tested, because no lookup ran that long after the last fault"));
+    }
     if (r->not_started > 0) {
         (void)json_array_append_new(
             list, json_sprintf("%" PRIu64 " operations of a burst or on keys never started: their node had stopped, "
@@ -166,6 +171,17 @@ static void print_workload(const struct gn_sim_report *r)
     }
 }
 
+static void print_quantities(const struct gn_cli_sim_outcome *o)
+{
+    for (const struct gn_cli_sim_quantity *q = o->quantities; q < o->quantities + o->quantities_len; q++) {
+        if (q->is_counter) {
+            (void)printf("  counter     %s: %.12g\n", q->name, q->sum);
+        } else {
+            (void)printf("  gauge       %s: min %.12g, max %.12g\n", q->name, q->least, q->most);
+        }
+    }
+}
+
 static void print_warnings(const struct gn_cli_sim_outcome *o)
 {
     json_t *list = list_warnings(o);
@@ -251,6 +267,7 @@ void gn_cli_sim_print_figures(const struct gn_cli_sim_outcome *o)
     print_sealing(r);
     print_streams(r);
     print_workload(r);
+    print_quantities(o);
     print_warnings(o);
     if (gn_cli_sim_ended_early(o)) {
         (void)printf("  incomplete  the run has ended early: %s\n", gn_cli_sim_ended_early(o));
@@ -346,9 +363,24 @@ static json_t *metrics_json(const struct gn_sim_metric list[GN_SIM_NAMES_MAX], b
     return object;
 }
 
-/* Adds the operations and checks of whole nodes, and removes the metrics that only a testbed can observe. */
-static bool add_workload(json_t *doc, const struct gn_sim_report *r)
+static json_t *quantities_json(const struct gn_cli_sim_outcome *o, bool are_counters)
 {
+    json_t *object = json_object();
+
+    for (const struct gn_cli_sim_quantity *q = o->quantities; q < o->quantities + o->quantities_len; q++) {
+        if (q->is_counter == are_counters) {
+            (void)json_object_set_new(object, q->name,
+                                      are_counters ? json_real(q->sum)
+                                                   : json_pack("{s:f,s:f}", "min", q->least, "max", q->most));
+        }
+    }
+    return object;
+}
+
+/* Adds the operations and checks of whole nodes, and removes the metrics that only a testbed can observe. */
+static bool add_workload(json_t *doc, const struct gn_cli_sim_outcome *o)
+{
+    const struct gn_sim_report *r = &o->report;
     json_t *workload = metric_json(&r->measured, true);
 
     (void)json_object_del(doc, "streams");
@@ -358,6 +390,8 @@ static bool add_workload(json_t *doc, const struct gn_sim_report *r)
     (void)json_object_del(json_object_get(doc, "values"), "overlap_percent");
     return json_object_set_new(doc, "workload", workload) == 0 &&
            json_object_set_new(workload, "operations", metrics_json(r->operations, true)) == 0 &&
+           json_object_set_new(workload, "counters", quantities_json(o, true)) == 0 &&
+           json_object_set_new(workload, "gauges", quantities_json(o, false)) == 0 &&
            json_object_set_new(workload, "checks", metrics_json(r->checks, false)) == 0;
 }
 
@@ -419,7 +453,7 @@ json_t *gn_cli_sim_figures_json(const struct gn_cli_sim_outcome *o)
         (json_int_t)o->measured.events, "threads", (int)r->shards);
     bool whole = doc && more && json_object_update(doc, more) == 0 && add_named_losses(doc, o) &&
                  json_object_set_new(doc, "warnings", list_warnings(o)) == 0 &&
-                 (r->fidelity != GN_TESTBED_WHOLE || add_workload(doc, r));
+                 (r->fidelity != GN_TESTBED_WHOLE || add_workload(doc, o));
     json_decref(more);
     if (!whole) {
         json_decref(doc);

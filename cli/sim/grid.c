@@ -2,6 +2,7 @@
 #include "cli/sim/grid.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/check.h"
 #include "cli/sim/scenario_run.h"
@@ -24,6 +25,7 @@ static bool parse_points(struct gn_grid *g)
     size_t len = json_array_size(g->points);
     char chain[2U * GN_CLI_SIM_HASH_MAX];
 
+    g->distinct_len = 0;
     gn_cli_sim_hash(g->hash, gn_slice_str(g->build));
     for (size_t i = 0; i < len; i++) {
         const json_t *point = json_array_get(g->points, i);
@@ -61,9 +63,33 @@ bool gn_grid_parse(struct gn_grid *g, json_t *manifest)
     g->seeds = (uint64_t)(last - first) + 1U;
     g->runs = g->seeds * json_array_size(g->points);
     /* The name and the hashes become parts of paths. */
-    return consists_of(g->name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_",
-                       GN_SCENARIO_NAME_MAX) &&
-           (g->has_file || gn_cli_sim_is_standalone(g->name)) && parse_points(g);
+    return gn_scenario_is_name(g->name) && (g->has_file || gn_cli_sim_is_standalone(g->name)) && parse_points(g);
+}
+
+const char *gn_grid_extend(struct gn_grid *g, const struct gn_grid *stored)
+{
+    static const char *const fields[] = {"build", "scenario", "model", "options"};
+
+    for (size_t i = 0; i < GN_ARRAY_LEN(fields); i++) {
+        if (!json_equal(json_object_get(g->manifest, fields[i]), json_object_get(stored->manifest, fields[i]))) {
+            return fields[i];
+        }
+    }
+    if (g->first_seed > stored->first_seed || g->first_seed + g->seeds < stored->first_seed + stored->seeds) {
+        return "seeds";
+    }
+    for (size_t i = 0; i < json_array_size(stored->points); i++) {
+        json_t *point = json_array_get(stored->points, i);
+        size_t at = i;
+        while (at < json_array_size(g->points) && !json_equal(json_array_get(g->points, at), point)) {
+            at++;
+        }
+        if (json_array_remove(g->points, at) != 0 || json_array_insert(g->points, i, point) != 0) {
+            return "program, settings or input files";
+        }
+    }
+    (void)parse_points(g);
+    return NULL;
 }
 
 void gn_grid_fini(struct gn_grid *g)
@@ -156,7 +182,7 @@ static int split_values(const struct gn_cli *cli, json_t *list, const char *argu
     struct gn_slice name = {0}, value, rest = gn_slice_str(argument);
     char change[CHANGE_MAX];
 
-    if (!equals || !strchr(equals, ',') || strncmp(argument, "regions.places", 14) == 0) {
+    if (!equals || !strchr(equals, ',') || strncasecmp(argument, "regions.places", 14) == 0) {
         return json_array_append_new(list, json_string_nocheck(argument)) == 0
                    ? -1
                    : gn_cli_fail(GN_EXIT_FAILED, "out of memory");
@@ -216,7 +242,7 @@ static void select_point(const struct maker *m, struct gn_cli *run, json_t *set,
             json_t *change = json_array_get(list, point / stride % json_array_size(list));
             (void)json_array_append(set, change);
             run->given[run->given_len++].value = json_string_value(change);
-        } else if (json_object_get(m->options, name)) {
+        } else if (json_object_get(m->options, name) || strcmp(name, "out") == 0) {
             run->given_len++;
         }
     }
@@ -242,7 +268,10 @@ static int add_point(struct maker *m, size_t point)
     int code = gn_cli_sim_set_up(&run, setup, m->grid->scenario);
     code = code < 0 ? add_source(m, &setup->input.matrix_source) : code;
     code = code < 0 ? add_source(m, &setup->input.trace_source) : code;
-    code = code < 0 ? add_source(m, &setup->input.program_source) : code;
+    if (code < 0 && setup->input.program_source.path[0]) {
+        (void)json_object_update(m->grid->sources, setup->input.program_files);
+        code = gn_cli_sim_check_outputs(m->cli, setup->input.program_source.path);
+    }
     (void)snprintf(file, sizeof file, "%s.ini", setup->hash);
     (void)json_object_set_new(m->grid->texts, file, json_string(setup->settings));
     (void)json_array_append_new(m->points, json_pack("{s:o,s:s}", "set", set, "settings_hash", setup->hash));

@@ -28,7 +28,7 @@ struct gn_grid {
     /* Only gn_grid_make sets the remaining fields. */
     const char *scenario; /* The scenario as the command line names it. */
     json_t *texts;        /* Maps the file name of each resolved scenario to its text. */
-    json_t *sources;      /* Maps the names of the latency tables and traces in those texts to their paths. */
+    json_t *sources;      /* Maps the names of the input files to their paths. */
     size_t distinct_len;  /* The number of different points. A --set option may repeat a value. */
 };
 
@@ -38,6 +38,9 @@ int gn_grid_make(struct gn_grid *g, const struct gn_cli *cli, const char *scenar
 /* Takes `manifest`, and fills the zeroed grid `g` from it. Returns false if the manifest is invalid. Call gn_grid_fini
  * in either case. */
 bool gn_grid_parse(struct gn_grid *g, json_t *manifest);
+/* Reorders the points of `g`, so that the points of `stored` keep their numbers. Returns NULL, or names the part in
+ * which `g` does not include `stored`. */
+const char *gn_grid_extend(struct gn_grid *g, const struct gn_grid *stored);
 void gn_grid_fini(struct gn_grid *g);
 
 static inline size_t gn_grid_point(const struct gn_grid *g, uint64_t run)

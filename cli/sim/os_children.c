@@ -54,7 +54,7 @@ void gn_children_signal(const struct gn_children *c, int signal_number)
 }
 
 /* Prepares a new child process. Unblocks all signals, ties the child's lifetime to its parent, and redirects its
- * output. */
+ * output. The child gets no input, because nobody would see a debugger's prompt. */
 static bool become_child(int out, int err, pid_t parent)
 {
     sigset_t none;
@@ -62,7 +62,8 @@ static bool become_child(int out, int err, pid_t parent)
     (void)sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    return getppid() == parent && dup2(out, STDOUT_FILENO) >= 0 && dup2(err, STDERR_FILENO) >= 0;
+    return getppid() == parent && freopen("/dev/null", "r", stdin) && dup2(out, STDOUT_FILENO) >= 0 &&
+           dup2(err, STDERR_FILENO) >= 0;
 }
 
 static struct gn_child *free_child(struct gn_children *c)

@@ -10,11 +10,11 @@
 #include "base/os_file.h"
 
 #include "cli/sim/cli_sim.h"
+#include "cli/sim/program.h"
 #include "sim/replay/plan_parse.h"
 #include "sim/replay/plan_text.h"
 #include "sim/run/expand.h"
 
-#define OLD_PLAN_MAX ((size_t)1 << 30U)
 #define NAMES_MAX 100U /* Number of file names to try for the same scenario and seed. */
 
 const char *gn_cli_sim_build(void)
@@ -121,7 +121,7 @@ static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
         }
         (void)snprintf(path, PATH_MAX, "ghostnet-%s-%" PRIu64 "%s.plan", scenario, seed, number);
         for (char *c = path; *c != '\0'; c++) {
-            *c = *c == '/' ? '_' : *c;
+            *c = *c == '/' || *c == ' ' ? '_' : *c;
         }
         FILE *file = fopen(path, "wxe");
         if (file || errno != EEXIST) {
@@ -129,19 +129,6 @@ static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
         }
     }
     return NULL;
-}
-
-static bool have_same_bytes(const char *a, const char *b)
-{
-    uint8_t *x = NULL, *y = NULL;
-    size_t x_len = 0, y_len = 0;
-    const bool is_same = gn_os_file_read(gn_alloc_default(), &x, &x_len, a, OLD_PLAN_MAX) == GN_OK &&
-                         gn_os_file_read(gn_alloc_default(), &y, &y_len, b, OLD_PLAN_MAX) == GN_OK &&
-                         gn_slice_eq(gn_slice_of(x, x_len), gn_slice_of(y, y_len));
-
-    gn_alloc_free(gn_alloc_default(), x);
-    gn_alloc_free(gn_alloc_default(), y);
-    return is_same;
 }
 
 /* Renames a file to the first unused name PATH.N. */
@@ -173,7 +160,7 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
     const bool has_created = is_new && to.file;
     enum gn_err err = to.file ? gn_cli_sim_write_plan(to.file, options, outcome) : gn_err_from_errno(errno);
     /* The user may have edited an earlier plan with this name. */
-    if (err == GN_OK && to.part[0] != '\0' && access(path, F_OK) == 0 && !have_same_bytes(path, to.part)) {
+    if (err == GN_OK && to.part[0] != '\0' && access(path, F_OK) == 0 && !gn_cli_sim_have_same_bytes(path, to.part)) {
         err = set_aside(path);
     }
     err = gn_cli_sim_close_output(&to, err);
@@ -203,6 +190,21 @@ int gn_cli_sim_make_plan_folder(const char *folder)
 static bool is_forced(const struct gn_cli *cli)
 {
     return gn_cli_value(cli, "force") != NULL;
+}
+
+static int choose_program(const struct gn_cli *cli, char program[GN_PLAN_PATH_MAX], const char *plan)
+{
+    const char *chosen = gn_cli_value(cli, "program");
+
+    if (chosen) {
+        return program[0] ? gn_program_resolve(cli, program, chosen)
+                          : gn_cli_fail(GN_EXIT_USAGE, "--program does not apply to %s, which runs no program", plan);
+    }
+    if (gn_program_is_copy(program)) {
+        gn_cli_say(cli, "running the study's copy of the program, %s. To run your current code, add --program FILE",
+                   program);
+    }
+    return -1;
 }
 
 int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const char *path)
@@ -237,7 +239,11 @@ int gn_cli_sim_load_plan(const struct gn_cli *cli, struct gn_plan *out, const ch
         gn_plan_fini(out);
         return gn_cli_fail(GN_EXIT_USAGE, "%s is a plan for whole nodes, which `%s` does not support", path, command);
     }
-    return -1;
+    int code = choose_program(cli, out->head.workload.program, path);
+    if (code >= 0) {
+        gn_plan_fini(out);
+    }
+    return code;
 }
 
 int gn_cli_sim_load_plan_matrix(const struct gn_cli *cli, struct gn_sim_options *options,

@@ -125,6 +125,54 @@ static const char *first_value(const struct gn_study *s, size_t point)
                              : gn_cli_sim_text_at(s->points[point].settings, "scenario");
 }
 
+/* The lengths of the words with which all values of the first varied setting begin and end. */
+struct common_words {
+    size_t prefix, suffix;
+};
+
+static struct common_words find_common_words(const struct gn_study *s)
+{
+    const char *first = first_value(s, 0);
+    const size_t len = s->varied_len > 0 ? strlen(first) : 0;
+    struct common_words w = {len, len};
+
+    for (size_t i = 0; i < s->len; i++) {
+        while (w.prefix > 0 && (first[w.prefix - 1U] != ' ' || strncmp(first, first_value(s, i), w.prefix) != 0)) {
+            w.prefix--;
+        }
+    }
+    for (size_t i = 0; i < s->len; i++) {
+        const char *rest = first_value(s, i) + w.prefix;
+        while (w.suffix > 0 && (w.suffix >= strlen(rest) || first[len - w.suffix] != ' ' ||
+                                strcmp(first + len - w.suffix, rest + strlen(rest) - w.suffix) != 0)) {
+            w.suffix--;
+        }
+    }
+    return w;
+}
+
+/* Writes the part of a value that varies, such as "5m" of "exponential mean 5m", and returns `out`. */
+static const char *short_value(char out[GN_STUDY_LABEL_MAX], const struct gn_study *s, struct common_words w,
+                               size_t point)
+{
+    const char *rest = first_value(s, point) + w.prefix;
+
+    (void)snprintf(out, GN_STUDY_LABEL_MAX, "%.*s", (int)(strlen(rest) - w.suffix), rest);
+    return out;
+}
+
+/* Writes the name of the first varied setting, followed by the words that short_value omits. */
+static void name_setting(char out[GN_STUDY_LABEL_MAX], const struct gn_study *s, struct common_words w)
+{
+    const char *first = first_value(s, 0);
+
+    gn_study_name(s, out, 0);
+    if (w.prefix + w.suffix > 0) {
+        (void)snprintf(out + strlen(out), GN_STUDY_LABEL_MAX - strlen(out), " = %.*s...%s", (int)w.prefix, first,
+                       first + strlen(first) - w.suffix);
+    }
+}
+
 /* Parses a value such as "8", "5%/h" or "90s". Returns its unit, which is the same for all values of one
  * dimension, or NULL if the value is not a number. */
 static const char *parse_quantity(double *out, const char *text)
@@ -163,13 +211,14 @@ static const char *parse_quantity(double *out, const char *text)
 }
 
 /* Fills an axis with the first varied setting. Its values are evenly spaced, unless they are numbers with one unit. */
-static void measure_setting(struct axis *a, const struct gn_study *s)
+static void measure_setting(struct axis *a, const struct gn_study *s, struct common_words w)
 {
-    const char *unit = parse_quantity(&a->of[0].mean, first_value(s, 0));
+    char first[GN_STUDY_LABEL_MAX], value[GN_STUDY_LABEL_MAX];
+    const char *unit = parse_quantity(&a->of[0].mean, short_value(first, s, w, 0));
     size_t categories = 0, longest = 0;
 
     for (size_t i = 1; unit && i < s->len; i++) {
-        const char *other = parse_quantity(&a->of[i].mean, first_value(s, i));
+        const char *other = parse_quantity(&a->of[i].mean, short_value(value, s, w, i));
         unit = other && strcmp(unit, other) == 0 ? unit : NULL;
     }
     for (size_t i = 0; i < s->len; i++) {
@@ -179,7 +228,7 @@ static void measure_setting(struct axis *a, const struct gn_study *s)
         }
         double x = unit || same < i ? a->of[same].mean : (double)categories++;
         a->of[i] = (struct estimate){.is_known = true, .low = x, .mean = x, .high = x};
-        longest = strlen(first_value(s, i)) > longest ? strlen(first_value(s, i)) : longest;
+        longest = strlen(short_value(value, s, w, i)) > longest ? strlen(value) : longest;
     }
     a->numbered = (double)(categories * (longest + 1U)) * LETTER_WIDTH > a->to - a->from ? categories : 0;
     fit_axis(a, s->len);
@@ -205,6 +254,7 @@ struct picture {
     const struct gn_study *study;
     struct gn_plot plot;
     struct axis x, y;
+    struct common_words words;
     size_t order[GN_STUDY_POINTS_MAX];  /* The points, sorted by the first varied setting. */
     size_t series[GN_STUDY_POINTS_MAX]; /* The number of each point's line. */
     size_t series_len;
@@ -267,9 +317,9 @@ static void put_setting_ticks(const struct picture *p)
     double free_from = 0;
 
     for (size_t i = 0; i < p->study->len; i++) {
-        char number[24];
+        char number[24], text[GN_STUDY_LABEL_MAX];
         (void)snprintf(number, sizeof number, "%g", p->x.of[p->order[i]].mean + 1);
-        const char *label = p->x.numbered > 0 ? number : first_value(p->study, p->order[i]);
+        const char *label = p->x.numbered > 0 ? number : short_value(text, p->study, p->words, p->order[i]);
         double value = p->x.of[p->order[i]].mean, half = (double)(strlen(label) + 1U) * LETTER_WIDTH / 2;
         if (i == 0 || position_of(&p->x, value) - half >= free_from) {
             put_tick(p, &p->x, value, label);
@@ -346,11 +396,13 @@ static void put_dot_label(const struct picture *p, struct label_box *last, size_
     if (p->plot.x == GN_PLOT_SETTING || p->study->varied_len == 0) {
         return;
     }
-    const char *label = first_value(p->study, point);
-    const double left = x - (double)strlen(label) * LETTER_WIDTH;
-    if (left >= last->right || x <= last->left || y >= last->y + LINE_HEIGHT || y <= last->y - LINE_HEIGHT) {
-        put_text(p->file, x - 5, y - 6, "end", label);
-        *last = (struct label_box){.left = left, .right = x, .y = y};
+    char label[GN_STUDY_LABEL_MAX];
+    const double width = (double)strlen(short_value(label, p->study, p->words, point)) * LETTER_WIDTH + 5;
+    const bool fits_left = x - width >= LEFT;
+    const double left = fits_left ? x - width : x + width <= WIDTH ? x : LEFT;
+    if (left >= last->right || left + width <= last->left || y >= last->y + LINE_HEIGHT || y <= last->y - LINE_HEIGHT) {
+        put_text(p->file, fits_left ? x - 5 : left + 5, y - 6, fits_left ? "end" : "start", label);
+        *last = (struct label_box){.left = left, .right = left + width, .y = y};
     }
 }
 
@@ -430,6 +482,7 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     struct picture p = {.file = file,
                         .study = s,
                         .plot = plot,
+                        .words = find_common_words(s),
                         .x = {.from = LEFT + PADDING, .to = RIGHT - PADDING},
                         .y = {.from = BOTTOM - PADDING, .to = TOP + PADDING}};
     const struct gn_study_counts counts = gn_study_count(s->points, s->len);
@@ -438,17 +491,17 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     char setting[GN_STUDY_LABEL_MAX] = "scenario", text[GN_STUDY_LABEL_MAX + 96U];
 
     if (s->varied_len > 0) {
-        gn_study_name(s, setting, 0);
+        name_setting(setting, s, p.words);
     }
     measure_metric(&p.y, s, plot.y);
-    measure_setting(&p.x, s);
+    measure_setting(&p.x, s, p.words);
     arrange_points(&p);
     if (plot.x != GN_PLOT_SETTING) {
         measure_metric(&p.x, s, plot.x);
         p.x.numbered = 0;
     }
     const double names = LEGEND + (p.series_len > 1U ? LINE_HEIGHT * (double)p.series_len : 0),
-                 notes = names + LINE_HEIGHT * (double)p.x.numbered,
+                 notes = names + LINE_HEIGHT * (double)(p.x.numbered + has_labels),
                  height = notes + (has_crosses ? LINE_HEIGHT : 0) + 10;
     (void)fprintf(
         file,
@@ -461,11 +514,13 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
     for (size_t i = 0; i < p.series_len; i++) {
         put_series(&p, i);
     }
-    (void)snprintf(text, sizeof text, "%s%s%s",
-                   counts.complete > s->len ? "Means with 95% confidence intervals"
-                                            : "Too few runs for confidence intervals",
-                   has_labels ? "; labels show " : "", has_labels ? setting : "");
-    put_text(file, LEFT, notes, "start", text);
+    if (has_labels) {
+        (void)snprintf(text, sizeof text, "Labels show %s", setting);
+        put_text(file, LEFT, names, "start", text);
+    }
+    put_text(file, LEFT, notes, "start",
+             counts.complete > s->len ? "Means with 95% confidence intervals"
+                                      : "Too few runs for confidence intervals");
     if (has_crosses) {
         (void)snprintf(text, sizeof text, "Of %zu runs, %zu failed and %zu are missing", counts.runs, counts.failed,
                        counts.missing);

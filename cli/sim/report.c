@@ -105,7 +105,7 @@ int gn_cli_sim_report_open(struct gn_cli_sim_report *r, const struct gn_cli *cli
 /* Returns true for the options, other than --nodes, --seed and --duration, that affect the result of a run. */
 static bool changes_a_run(const char *option)
 {
-    static const char *const names[] = {"warm", "latency", "fidelity", "memory", "set"};
+    static const char *const names[] = {"warm", "latency", "fidelity", "memory", "set", "program"};
     bool found = false;
 
     for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
@@ -175,6 +175,7 @@ static json_t *make_document(const struct gn_cli_sim_report *r, const struct gn_
     (void)json_object_set_new(report, "version", gn_json_text("ghostnet " GN_VERSION));
     (void)json_object_set_new(report, "ended_early", gn_json_text(gn_cli_sim_ended_early(outcome)));
     (void)json_object_set(report, "baseline", r->baseline ? r->baseline : json_null());
+    (void)json_object_set(report, "timeline", outcome->timeline);
     gn_json_set(&whole, "report", report);
     return gn_json_end(&whole);
 }

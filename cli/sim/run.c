@@ -27,7 +27,7 @@ struct progress {
 
 static bool is_progress_due(const struct progress *p)
 {
-    return p->is_shown && gn_os_clock_now() - p->shown >= SHOW_EVERY;
+    return p->is_shown && !p->out->is_debugged && gn_os_clock_now() - p->shown >= SHOW_EVERY;
 }
 
 static void show_progress(struct progress *p, const struct gn_sim_report *r)
@@ -107,6 +107,9 @@ static int run_testbed(const struct gn_cli *cli, struct gn_sim_options recorded,
     struct gn_cli_sim_threads *threads;
     struct gn_sim *s = NULL;
 
+    if (gn_cli_value(cli, "keep-folders")) {
+        return gn_cli_fail(GN_EXIT_USAGE, "--keep-folders applies only to whole nodes");
+    }
     if (sodium_init() < 0) { /* This selects libsodium's fastest implementations for the CPU. */
         return gn_cli_fail(GN_EXIT_FAILED, "cannot initialize libsodium");
     }
@@ -186,6 +189,8 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     code = code < 0 ? other : code;
     other = gn_cli_sim_close_digest(&digest, out->took > 0 ? &out->report : NULL);
     gn_cli_sim_report_close(&report);
+    json_decref(out->timeline);
+    out->timeline = NULL;
     return code < 0 ? other : code;
 }
 

@@ -1,12 +1,12 @@
 /* cli/sim/scenario.c - loads scenarios and the files that they refer to, and implements `sim list` and `sim show`. */
 #include <inttypes.h>
 #include <jansson.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/os_file.h"
 #include "cli/sim/cli_sim.h"
+#include "cli/sim/program.h"
 #include "cli/sim/scenario_names.h"
 #include "rpc/json/json.h"
 #include "sim/models/gossip/trial.h"
@@ -89,35 +89,22 @@ static bool resolve_scenario_path(char out[PATH_MAX], const char *scenario, cons
     return n > 0 && n < PATH_MAX;
 }
 
-/* Makes the path of the workload absolute, so that a plan can be replayed from any folder. */
 static int load_program(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *scenario)
 {
-    char *program = in->scenario.workload.program, path[PATH_MAX], absolute[PATH_MAX];
-    const char *type = strrchr(program, '.');
-    uint8_t *text = NULL;
-    size_t len = 0;
+    char *program = in->scenario.workload.program, *path = in->program_source.path;
 
     if (!program[0] || strcmp(program, "space") == 0 || strcmp(program, "folder") == 0 ||
         strcmp(program, "files") == 0) {
         return -1;
     }
-    if (!type || strcmp(type, ".py") != 0) {
+    if (!gn_program_is_python(program)) {
         return gn_cli_fail(GN_EXIT_USAGE, "%s: invalid program '%s': expected space, folder, files or FILE.py",
                            scenario, program);
     }
-    enum gn_err err = resolve_scenario_path(path, scenario, program)
-                          ? gn_os_file_read_text(gn_alloc_default(), &text, &len, path, GN_CLI_SIM_SOURCE_MAX)
-                          : GN_E_LIMIT;
-    if (err != GN_OK) {
-        return fail_unreadable(path, err, "Expected a Python file that defines main(node, machine)");
-    }
-    describe_source(&in->program_source, path, "py", gn_slice_of(text, len));
-    gn_alloc_free(gn_alloc_default(), text);
-    if (!realpath(path, absolute) || strlen(absolute) >= GN_PLAN_PATH_MAX) {
-        return fail_unreadable(path, GN_E_LIMIT, "Expected a file whose absolute path has at most 255 bytes");
-    }
-    memcpy(program, absolute, strlen(absolute) + 1U);
-    return gn_cli_sim_check_outputs(cli, path);
+    int code = resolve_scenario_path(path, scenario, program)
+                   ? gn_program_resolve(cli, program, path)
+                   : fail_unreadable(scenario, GN_E_LIMIT, "The path of the program is too long");
+    return code < 0 ? gn_program_identify(in, gn_cli_value(cli, "out")) : code;
 }
 
 static int load_named(const struct gn_cli *cli, struct gn_cli_sim_input *in, const char *scenario)
@@ -186,18 +173,6 @@ static int check_sites(const struct gn_cli_sim_input *in)
         }
     }
     return -1;
-}
-
-void gn_cli_sim_add_warning(struct gn_cli_sim_input *in, const char *format, ...)
-{
-    char text[PATH_MAX];
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    in->warnings = in->warnings ? in->warnings : json_object();
-    (void)json_object_set_new_nocheck(in->warnings, text, json_null());
 }
 
 void gn_cli_sim_print_warnings(json_t *warnings)
@@ -287,7 +262,8 @@ int gn_cli_sim_load_scenario(const struct gn_cli *cli, struct gn_cli_sim_input *
         in->scenario = *s;
         return -1;
     }
-    return len > 4 && strcmp(name + len - 4U, ".ini") == 0 ? load_file(cli, in, name) : no_scenario(name);
+    return len > 4 && gn_text_is_keyword(gn_slice_str(name + len - 4U), ".ini") ? load_file(cli, in, name)
+                                                                                : no_scenario(name);
 }
 
 void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
@@ -295,6 +271,7 @@ void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
     gn_latency_matrix_free(&in->matrix);
     gn_churn_trace_free(&in->trace);
     json_decref(in->warnings);
+    json_decref(in->program_files);
 }
 
 /* ---- Commands ---- */

@@ -71,7 +71,7 @@ const char *gn_cli_sim_overriding_option(const struct gn_cli *cli, const char *c
 
     for (size_t i = 0; i < GN_ARRAY_LEN(settings); i++) {
         const char *option = strchr(settings[i], '.') + 1;
-        if (gn_text_is(name, settings[i]) && gn_cli_value(cli, option)) {
+        if (gn_text_is_keyword(name, settings[i]) && gn_cli_value(cli, option)) {
             return option;
         }
     }
@@ -82,19 +82,17 @@ const char *gn_cli_sim_overriding_option(const struct gn_cli *cli, const char *c
 static int check_whole_faults(const struct gn_scenario *s, const char *name)
 {
     struct gn_text_error late;
-    const char *why =
-        gn_scenario_find_late(s, &late) ? late.why
-        : gn_scenario_has_nats(s) && s->nodes <= GN_SIM_PUBLIC_NODES_MIN
-            ? "[nat] requires at least 5 nodes, because the first 4 are never behind a NAT"
-        : s->cluster_percent > 0 && s->nodes * s->cluster_percent < 100U ? "[churn] crowd is less than one node"
-        : s->cluster_over > s->duration - gn_scenario_when(&s->cluster_at, s->duration)
-            ? "the measurement ends before the crowd has joined"
-        : s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration)
-            ? "the measurement ends before the rolling restart does"
-        : s->suspend_for >= s->duration ? "[clock] suspend_for must be shorter than the duration"
-        : !s->cut_varies && gn_scenario_longest_cut(s, s->duration) < s->cut_for
-            ? "[partition] for must be at most a quarter of the duration, so that the run includes the recovery"
-            : NULL;
+    const char *why = gn_scenario_find_late(s, &late) ? late.why
+                      : gn_scenario_has_nats(s) && s->nodes <= GN_SIM_PUBLIC_NODES_MIN
+                          ? "[nat] requires at least 5 nodes, because the first 4 are never behind a NAT"
+                      : s->cluster_percent > 0 && s->nodes * s->cluster_percent < 100U
+                          ? "[churn] crowd is less than one node"
+                      : s->cluster_over > s->duration - gn_scenario_when(&s->cluster_at, s->duration)
+                          ? "the measurement ends before the crowd has joined"
+                      : s->restart_over > s->duration - gn_scenario_when(&s->restart_at, s->duration)
+                          ? "the measurement ends before the rolling restart does"
+                      : s->suspend_for >= s->duration ? "[clock] suspend_for must be shorter than the duration"
+                                                      : NULL;
 
     return why ? gn_cli_fail(GN_EXIT_USAGE, "%s: %s", name, why) : -1;
 }
@@ -144,6 +142,10 @@ static void resolve_settings(struct gn_cli_sim_setup *setup)
     }
     (void)gn_scenario_print(setup->settings + len, sizeof setup->settings - len, &s);
     gn_cli_sim_hash(setup->hash, gn_slice_str(setup->settings));
+    if (setup->input.program_copy[0]) { /* The hash does not depend on the location of the program. */
+        memcpy(s.workload.program, setup->input.program_copy, sizeof s.workload.program);
+        (void)gn_scenario_print(setup->settings + len, sizeof setup->settings - len, &s);
+    }
 }
 
 /* Loads the scenario `name`, and selects its model. */

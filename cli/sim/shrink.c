@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/sim/cli_sim.h"
+#include "cli/sim/speculation.h"
 #include "rpc/json/json.h"
 #include "sim/replay/reproduce.h"
 #include "sim/replay/shrink.h"
@@ -20,7 +21,7 @@
 
 struct task {
     struct gn_trial trial;
-    uint64_t runs_max;
+    struct gn_speculation search;
     gn_time_us began, deadline, shown;
     bool show, interrupted;
     bool is_unrepeatable; /* The reduced plan of whole nodes passed its final run. */
@@ -28,20 +29,21 @@ struct task {
     enum gn_err stop; /* The reason for stopping the latest run of whole nodes. */
 };
 
-/* Updates the progress line. Returns GN_E_CANCELLED on Ctrl-C, or when the time budget or the run limit is reached. */
+/* Updates the progress line. Returns GN_E_CANCELLED on Ctrl-C, or when the time budget is used up. */
 static enum gn_err check_shrink_budget(void *ctx, const struct gn_plan *candidate, gn_time_us at)
 {
     struct task *t = ctx;
     gn_time_us now = gn_os_clock_now();
 
+    (void)at;
     t->interrupted |= gn_cli_sim_is_interrupted();
-    if (t->interrupted || now >= t->deadline || (at == 0 && t->runs_max > 0 && t->trial.runs == t->runs_max)) {
+    if (t->interrupted || now >= t->deadline) {
         return GN_E_CANCELLED;
     }
-    if (t->show && now - t->shown >= SHOW_EVERY) {
-        (void)fprintf(stderr, "\r\033[Krun %" PRIu64 ", %.0f s: %zu nodes, %zu entries, %.0f of %.0f virtual seconds",
-                      t->trial.runs, (double)(now - t->began) / 1e6, gn_plan_places(candidate), candidate->len,
-                      (double)at / 1e6, (double)candidate->head.end / 1e6);
+    if (t->show && now - t->shown >= SHOW_EVERY && isatty(STDERR_FILENO)) {
+        (void)fprintf(stderr, "\r\033[Krun %" PRIu64 ", %.0f s: %zu nodes, %zu entries, %.0f virtual seconds",
+                      t->search.runs, (double)(now - t->began) / 1e6, gn_plan_places(candidate), candidate->len,
+                      (double)candidate->head.end / 1e6);
         (void)fflush(stderr);
         t->shown = now;
     }
@@ -78,7 +80,7 @@ static bool on_candidate_tick(void *ctx, const struct gn_sim_report *r)
 {
     struct task *t = ctx;
 
-    t->stop = check_shrink_budget(t, t->trial.options.plan, r->virtual_us + 1U);
+    t->stop = check_shrink_budget(t, t->trial.options.plan, r->virtual_us);
     return t->stop == GN_OK && !find_violation(t, &r->claims);
 }
 
@@ -90,7 +92,6 @@ static enum gn_err try_whole_nodes(void *ctx, bool *same, gn_time_us *at, const 
     t->trial.options.plan = candidate;
     t->stop = check_shrink_budget(t, candidate, 0);
     if (t->stop == GN_OK) {
-        t->trial.runs++;
         t->broken_code = gn_cli_sim_run_whole(NULL, &outcome, &t->trial.options, on_candidate_tick, t);
     }
     t->interrupted |= outcome.interrupted;
@@ -109,7 +110,7 @@ static int print_result(const struct gn_cli *cli, const struct gn_plan *was, con
     if (!cli->json) {
         (void)printf("%s: %zu nodes, %zu entries, %.6g s, after %" PRIu64
                      " runs in %.1f s; reduced from %zu nodes, %zu entries, %.6g s\n",
-                     path, gn_plan_places(p), p->len, (double)p->head.end / 1e6, t->trial.runs, took,
+                     path, gn_plan_places(p), p->len, (double)p->head.end / 1e6, t->search.runs, took,
                      gn_plan_places(was), was->len, (double)was->head.end / 1e6);
         (void)printf("violated: %s: %s\n", t->trial.wanted.invariant, t->trial.wanted.text);
         return GN_EXIT_DONE;
@@ -117,7 +118,7 @@ static int print_result(const struct gn_cli *cli, const struct gn_plan *was, con
     json_t *doc = json_pack(
         "{s:s,s:I,s:I,s:f,s:s,s:s,s:I,s:f,s:{s:I,s:I,s:f}}", "plan", path, "nodes", (json_int_t)gn_plan_places(p),
         "entries", (json_int_t)p->len, "virtual_s", (double)p->head.end / 1e6, "invariant", t->trial.wanted.invariant,
-        "text", t->trial.wanted.text, "runs", (json_int_t)t->trial.runs, "wall_s", took, "was", "nodes",
+        "text", t->trial.wanted.text, "runs", (json_int_t)t->search.runs, "wall_s", took, "was", "nodes",
         (json_int_t)gn_plan_places(was), "entries", (json_int_t)was->len, "virtual_s", (double)was->head.end / 1e6);
     char *text = doc ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
     json_decref(doc);
@@ -196,23 +197,16 @@ static int report_shrink_end(const struct task *t, enum gn_err err, const char *
     return GN_EXIT_DONE;
 }
 
-static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task *t, struct gn_cli_sim_output *to)
+static int shrink_plan(const struct gn_cli *cli, const struct gn_plan *was, struct task *t,
+                       struct gn_cli_sim_output *to)
 {
-    const struct gn_plan *plan = p;
-    struct gn_plan was;
-    enum gn_err err;
+    struct gn_plan small, *p = &small;
 
-    gn_plan_init(&was, gn_alloc_default());
-    was.head = p->head;
-    for (size_t i = 0; i < plan->len; i++) {
-        if (gn_plan_add(&was, &plan->entries[i]) != GN_OK) {
-            gn_plan_fini(&was);
-            return gn_cli_fail(GN_EXIT_FAILED, "out of memory: the plan is too large");
-        }
-    }
-    err = gn_shrink(p, p->head.net.fidelity == GN_TESTBED_WHOLE
-                           ? &(struct gn_shrink_oracle){.ctx = t, .fails = try_whole_nodes}
-                           : &(struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails});
+    gn_plan_init(p, gn_alloc_default());
+    t->search.oracle = was->head.net.fidelity == GN_TESTBED_WHOLE
+                           ? (struct gn_shrink_oracle){.ctx = t, .fails = try_whole_nodes}
+                           : (struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails};
+    enum gn_err err = gn_speculation_shrink(&t->search, p, was);
     if (p->head.workload.program[0]) {
         p->head.end = gn_time_min(p->head.end + MARGIN, p->head.work_end + p->head.workload.settle);
     }
@@ -225,6 +219,8 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
             gn_cli_fail(GN_EXIT_FAILED,
                         "%s does not fail, so there is nothing to shrink. The [pass] criteria do not apply to a plan",
                         cli->args[0]);
+    } else if (err == GN_E_NO_MEMORY && t->search.runs == 0) {
+        code = gn_cli_fail(GN_EXIT_FAILED, "out of memory: the plan is too large");
     } else if (!t->trial.wanted.invariant[0]) {
         code = t->interrupted ? GN_EXIT_INTERRUPTED
                : t->broken_code >= 0
@@ -237,11 +233,11 @@ static int shrink_plan(const struct gn_cli *cli, struct gn_plan *p, struct task 
         }
     }
     if (code < 0) {
-        code = print_result(cli, &was, p, t, to->path);
+        code = print_result(cli, was, p, t, to->path);
         int end = report_shrink_end(t, err, cli->args[0]);
         code = code == GN_EXIT_DONE ? end : code;
     }
-    gn_plan_fini(&was);
+    gn_plan_fini(p);
     return code;
 }
 
@@ -266,8 +262,10 @@ int gn_cli_sim_shrink(struct gn_cli *cli)
     struct gn_latency_matrix matrix = {0};
     struct gn_plan p;
 
+    t.search = (struct gn_speculation){.on_progress = check_shrink_budget, .ctx = &t, .runs_max = UINT64_MAX};
     if (!gn_cli_sim_parse_limits(cli, &t.trial.options.memory_max) ||
-        !gn_cli_sim_parse_number(cli, "runs", &t.runs_max, 1, INT64_MAX)) {
+        !gn_cli_sim_parse_number(cli, "runs", &t.search.runs_max, 1, INT64_MAX) ||
+        !gn_cli_sim_parse_jobs(cli, &t.search.jobs)) {
         return GN_EXIT_USAGE;
     }
     if (budget && (gn_units_parse_duration(&within, budget, strlen(budget)) != GN_OK || within == 0)) {

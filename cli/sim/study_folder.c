@@ -23,12 +23,12 @@ static int check_written(const char *path, enum gn_err err)
     return err == GN_OK ? -1 : gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, gn_err_text(err));
 }
 
-static int write_bytes(const char *path, struct gn_slice bytes)
+static int write_bytes(const char *path, struct gn_slice bytes, mode_t mode)
 {
     mode_t mask = umask(0);
 
     (void)umask(mask);
-    return check_written(path, gn_os_file_write(path, bytes.data, bytes.len, 0666 & ~mask));
+    return check_written(path, gn_os_file_write(path, bytes.data, bytes.len, mode & ~mask));
 }
 
 static int write_json(const char *path, const json_t *doc, size_t flags)
@@ -40,7 +40,7 @@ static int write_json(const char *path, const json_t *doc, size_t flags)
     }
     size_t len = strlen(text);
     text[len] = '\n';
-    int code = write_bytes(path, gn_slice_of(text, len + 1U));
+    int code = write_bytes(path, gn_slice_of(text, len + 1U), 0666);
     free(text);
     return code;
 }
@@ -113,18 +113,21 @@ int gn_study_folder_open(const char *folder, struct gn_grid *g)
     return check_limits(folder, g);
 }
 
-static int check_same_sweep(const char *folder, const struct gn_grid *g)
+/* Sets *is_new if `g` adds runs to the folder's sweep. */
+static int extend_sweep(const char *folder, struct gn_grid *g, bool *is_new)
 {
     struct gn_grid stored = {0};
     int code = gn_study_folder_open(folder, &stored);
+    const char *difference = code < 0 ? gn_grid_extend(g, &stored) : NULL;
 
-    for (void *at = json_object_iter(g->manifest); code < 0 && at; at = json_object_iter_next(g->manifest, at)) {
-        const char *field = json_object_iter_key(at);
-        if (!json_equal(json_object_iter_value(at), json_object_get(stored.manifest, field))) {
-            code = gn_cli_fail(GN_EXIT_USAGE, "%s holds a sweep that differs in its %s. Choose a new folder for --out",
-                               folder, strcmp(field, "points") == 0 ? "settings or input files" : field);
-        }
+    if (difference) {
+        code = gn_cli_fail(GN_EXIT_USAGE,
+                           "%s holds a sweep that differs in its %s, and a sweep can only gain seeds and values. "
+                           "Choose a new folder for --out",
+                           folder, difference);
     }
+    code = code < 0 ? check_limits(folder, g) : code;
+    *is_new = g->runs > stored.runs;
     gn_grid_fini(&stored);
     return code;
 }
@@ -148,14 +151,20 @@ static int check_same_results(const char *folder, const struct gn_grid *g)
     return code;
 }
 
+/* The copy of a private file stays private. */
 static int copy_source(const char *to, const char *from)
 {
+    char parent[PATH_MAX];
+    struct stat st;
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err = gn_os_file_read_text(gn_alloc_default(), &text, &len, from, GN_CLI_SIM_SOURCE_MAX);
-    int code = err == GN_OK ? write_bytes(to, gn_slice_of(text, len))
-                            : gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", from, gn_err_text(err));
+    const mode_t mode = stat(from, &st) == 0 ? st.st_mode & 0666 : 0600;
+    enum gn_err err = gn_os_file_read(gn_alloc_default(), &text, &len, from, GN_CLI_SIM_SOURCE_MAX);
 
+    (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(to, '/') - to), to);
+    int code = err == GN_OK ? check_written(parent, gn_os_file_mkdirs(parent, 0777))
+                            : gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", from, gn_err_text(err));
+    code = code < 0 ? write_bytes(to, gn_slice_of(text, len), mode) : code;
     gn_alloc_free(gn_alloc_default(), text);
     return code;
 }
@@ -170,23 +179,23 @@ static int write_inputs(const char *folder, json_t *files, bool are_paths)
         const char *name = json_object_iter_key(at), *value = gn_cli_sim_text_at(files, name);
         (void)snprintf(path, sizeof path, "%s/inputs/%s", folder, name);
         if (access(path, F_OK) != 0) {
-            code = are_paths ? copy_source(path, value) : write_bytes(path, gn_slice_str(value));
+            code = are_paths ? copy_source(path, value) : write_bytes(path, gn_slice_str(value), 0666);
         }
     }
     return code;
 }
 
-int gn_study_folder_create(const char *folder, const struct gn_grid *g)
+int gn_study_folder_create(const char *folder, struct gn_grid *g)
 {
     char path[PATH_MAX];
-    bool exists = gn_study_folder_exists(folder);
-    int code = exists ? check_same_sweep(folder, g) : check_same_results(folder, g);
+    bool is_new = true;
+    int code = gn_study_folder_exists(folder) ? extend_sweep(folder, g, &is_new) : check_same_results(folder, g);
 
     code = code < 0 ? make_subfolder(folder, "inputs") : code;
     code = code < 0 ? write_inputs(folder, g->sources, true) : code;
     code = code < 0 && g->has_file ? write_inputs(folder, g->texts, false) : code;
     (void)snprintf(path, sizeof path, "%s/" MANIFEST, folder);
-    return code < 0 && !exists ? write_json(path, g->manifest, JSON_INDENT(2)) : code;
+    return code < 0 && is_new ? write_json(path, g->manifest, JSON_INDENT(2)) : code;
 }
 
 int gn_study_folder_check_writable(const char *folder, const struct gn_grid *g)

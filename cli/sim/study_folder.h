@@ -11,8 +11,9 @@
 
 /* Returns true if `folder` has a manifest. */
 bool gn_study_folder_exists(const char *folder);
-/* Writes the inputs and the manifest of a grid from gn_grid_make. Rejects a folder that holds a different sweep. */
-int gn_study_folder_create(const char *folder, const struct gn_grid *g);
+/* Writes the inputs and the manifest of a grid from gn_grid_make. If the folder holds a sweep, `g` must include that
+ * sweep, and is reordered. */
+int gn_study_folder_create(const char *folder, struct gn_grid *g);
 /* Reads the manifest into the zeroed grid `g`. Call gn_grid_fini in any case. */
 int gn_study_folder_open(const char *folder, struct gn_grid *g);
 /* Checks that this program can add results to the folder. */

@@ -13,6 +13,7 @@
 #include "base/os_clock.h"
 #include "cli/os_compat.h"
 #include "cli/sim/cli_sim.h"
+#include "cli/sim/timeline.h"
 #include "sim/report/recorder.h"
 #include "sim/run/action.h"
 #include "sim/run/expand.h"
@@ -23,7 +24,8 @@ struct run {
     const struct gn_sim_options *options;
     struct gn_cli_sim_outcome *out;
     struct gn_whole_job job;
-    bool is_partitioned;
+    struct gn_timeline timeline;
+    bool is_partitioned, has_first_stopped;
 };
 
 /* ---- Warnings ---- */
@@ -100,6 +102,11 @@ static void warn_of_untested(const struct run *run)
         (s->severed_region > 0 || (s->cut_for > 0 && s->cut_kind != GN_GROUPS_CLOGGED && !s->cut_varies))) {
         add_warning(run->out, "the partition never affected a packet");
     }
+    if (s && head->workload.program[0] && r->stops > 0 && !run->has_first_stopped) {
+        (void)snprintf(text, sizeof text, "machine 0 never stopped, so the run has not tested its failure%s",
+                       s->spares_none || s->trace_file[0] ? "" : ". Set [churn] spare = none");
+        add_warning(run->out, text);
+    }
     if (r->claims.checked == 0) {
         add_warning(run->out, "the run made no check");
     }
@@ -156,10 +163,13 @@ static FILE *start_world(struct run *r, pid_t *pid, const char *path)
     if (job && write_job(r, job) && pipe2(ends, O_CLOEXEC) == 0) {
         *pid = fork();
         if (*pid == 0) {
+            char number[16];
+            const int fd = fcntl(fileno(job), F_DUPFD, STDERR_FILENO + 1);
+            (void)snprintf(number, sizeof number, "%d", fd);
             (void)sigemptyset(&none);
             (void)sigprocmask(SIG_SETMASK, &none, NULL);
-            if (dup2(fileno(job), STDIN_FILENO) >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0) {
-                (void)execl(path, path, "--job", (char *)NULL);
+            if (fd >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0) {
+                (void)execl(path, path, "--job", number, (char *)NULL);
             }
             _exit(GN_EXIT_FAILED);
         }
@@ -221,6 +231,29 @@ static void record_operation(const struct run *r, const struct gn_whole_event *e
     }
 }
 
+/* Returns false if the run has too many names. */
+static bool record_quantity(struct gn_cli_sim_outcome *out, const struct gn_whole_event *e)
+{
+    const bool is_counter = e->kind == GN_WHOLE_COUNTER;
+    struct gn_cli_sim_quantity *q = out->quantities, *end = q + out->quantities_len;
+
+    while (q < end && (q->is_counter != is_counter || strcmp(q->name, e->name) != 0)) {
+        q++;
+    }
+    if (q == out->quantities + GN_SIM_NAMES_MAX) {
+        return false;
+    }
+    if (q == end) {
+        *q = (struct gn_cli_sim_quantity){.is_counter = is_counter, .least = e->value, .most = e->value};
+        memcpy(q->name, e->name, sizeof q->name);
+        out->quantities_len++;
+    }
+    q->sum += e->value;
+    q->least = e->value < q->least ? e->value : q->least;
+    q->most = e->value > q->most ? e->value : q->most;
+    return true;
+}
+
 static int record_end(const struct run *r, const struct gn_whole_event *e)
 {
     struct gn_cli_sim_outcome *out = r->out;
@@ -247,14 +280,22 @@ static int read_events(struct run *r, FILE *events, gn_cli_sim_tick_fn tick, voi
     struct gn_whole_event e;
 
     while (fread(&e, sizeof e, 1, events) == 1) {
+        gn_timeline_add(&r->timeline, &e);
+        r->out->is_debugged |= e.kind == GN_WHOLE_DEBUGGER;
         if (e.kind == GN_WHOLE_END) {
             return record_end(r, &e);
+        }
+        if ((e.kind == GN_WHOLE_COUNTER || e.kind == GN_WHOLE_GAUGE) && !record_quantity(r->out, &e)) {
+            return gn_cli_fail(GN_EXIT_USAGE, "cannot record '%s': expected at most %u counters and gauges", e.name,
+                               GN_SIM_NAMES_MAX);
         }
         if (e.kind == GN_WHOLE_OPERATION) {
             record_operation(r, &e);
         } else if (e.kind == GN_WHOLE_WARNING) {
             add_warning(r->out, e.text);
-        } else if (fread(&r->out->report, sizeof r->out->report, 1, events) == 1) {
+        } else if (e.kind == GN_WHOLE_STATE && e.node == 0) {
+            r->has_first_stopped |= strcmp(e.name, "crash") == 0 || strcmp(e.name, "shutdown") == 0;
+        } else if (e.kind == GN_WHOLE_TICK && fread(&r->out->report, sizeof r->out->report, 1, events) == 1) {
             if (r->options->recorder) {
                 record_tick(r, r->options->recorder, &e);
             }
@@ -288,10 +329,15 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
                            "cannot find " PROGRAM ", which runs whole nodes on 64-bit Linux. Install the package or "
                            "the tarball, or build the target ghostnet-world");
     }
+    r.job.keeps_folders = cli && gn_cli_value(cli, "keep-folders");
     gn_cli_sim_hold_interrupts();
     FILE *events = start_world(&r, &pid, path);
     if (!events) {
         return gn_cli_fail(GN_EXIT_FAILED, "cannot start %s: %s", path, strerror(errno));
+    }
+    if (options->recorder) {
+        gn_timeline_init(&r.timeline, &r.job.head);
+        out->timeline = r.timeline.json;
     }
     int code = read_events(&r, events, tick, ctx);
     (void)fclose(events);

@@ -314,6 +314,7 @@ bool gn_sim_judge(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_
     gn_sim_record_lookup(s, event->elapsed_us, count_hops(s, op, event));
     gn_sim_keep_time(s, &s->latencies, event->elapsed_us);
     if (calm) {
+        s->is_recovery_checked = true;
         (void)gn_sim_holds(s, right, "lookup.right",
                            "node %u did not find the node closest to the target (lookup result: %s)", op->place,
                            gn_err_text(event->err));

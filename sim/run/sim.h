@@ -97,6 +97,7 @@ struct gn_sim_report {
     uint64_t lookups_unjoined; /* Lookups that were skipped because the node had not joined yet. */
     uint64_t lookups_early;    /* Lookups during the warm-up, which no other metric includes. */
     uint64_t lookups_exact;    /* Lookups that returned all 16 closest nodes. */
+    bool is_recovery_untested; /* The plan sets `recover`, but no lookup was checked after the latest fault. */
     gn_time_us p50_us, p95_us;
     /* Median and p95 of the time that a read took to receive the first copy of its value. */
     gn_time_us read_p50_us, read_p95_us;

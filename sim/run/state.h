@@ -205,6 +205,7 @@ struct gn_sim {
     gn_time_us origin;             /* Testbed time at which the run started. */
     gn_time_us end;                /* Testbed time at which the run ends. */
     gn_time_us calm_from;          /* Testbed time of the latest fault. */
+    bool is_recovery_checked;      /* A lookup has been required to succeed since that fault. */
     bool cut;                      /* True during a partition. */
     bool healing;                  /* True from the end of a partition until the network has reconnected. */
     gn_time_us healed_at;          /* Testbed time at which the latest partition ended. */

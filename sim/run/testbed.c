@@ -62,4 +62,5 @@ uint32_t gn_sim_random_node(struct gn_sim *s, uint32_t except, bool listed)
 void gn_sim_disturbed(struct gn_sim *s)
 {
     s->calm_from = gn_testbed_now(s->testbed);
+    s->is_recovery_checked = false;
 }

@@ -91,7 +91,7 @@ static bool parse_name(struct gn_slice *rest, const char *name)
 {
     struct gn_slice word;
 
-    return gn_text_word(&word, rest) && gn_text_is(word, name);
+    return gn_text_word(&word, rest) && gn_text_is_keyword(word, name);
 }
 
 static bool parse_shaped(struct gn_distribution *out, struct gn_slice *rest, const char *first, const char *scale)
@@ -109,10 +109,10 @@ static bool parse_exponential(struct gn_distribution *out, struct gn_slice *rest
 {
     struct gn_slice word;
 
-    if (!gn_text_word(&word, rest) || (!gn_text_is(word, "mean") && !gn_text_is(word, "median"))) {
+    if (!gn_text_word(&word, rest) || (!gn_text_is_keyword(word, "mean") && !gn_text_is_keyword(word, "median"))) {
         return false;
     }
-    bool median = gn_text_is(word, "median");
+    bool median = gn_text_is_keyword(word, "median");
     /* A distribution that was given by its median is printed with its mean, which is larger. The limit for a mean is
      * therefore higher, so that the printed text can be parsed again. */
     bool whole =
@@ -130,23 +130,23 @@ enum gn_err gn_distribution_parse(struct gn_distribution *out, const char **why,
     struct gn_distribution s = {.kind = GN_DISTRIBUTION_NEVER};
     bool known = gn_text_word(&word, &rest), whole;
 
-    if (known && gn_text_is(word, "fixed")) {
+    if (known && gn_text_is_keyword(word, "fixed")) {
         s.kind = GN_DISTRIBUTION_FIXED;
         whole = parse_time(&s.scale, &rest, GN_DISTRIBUTION_SCALE_MAX);
-    } else if (known && gn_text_is(word, "exponential")) {
+    } else if (known && gn_text_is_keyword(word, "exponential")) {
         s.kind = GN_DISTRIBUTION_EXPONENTIAL;
         whole = parse_exponential(&s, &rest);
-    } else if (known && gn_text_is(word, "weibull")) {
+    } else if (known && gn_text_is_keyword(word, "weibull")) {
         s.kind = GN_DISTRIBUTION_WEIBULL;
         whole = parse_shaped(&s, &rest, "shape", "scale");
-    } else if (known && gn_text_is(word, "pareto")) {
+    } else if (known && gn_text_is_keyword(word, "pareto")) {
         s.kind = GN_DISTRIBUTION_PARETO;
         whole = parse_shaped(&s, &rest, "shape", "least");
-    } else if (known && gn_text_is(word, "lognormal")) {
+    } else if (known && gn_text_is_keyword(word, "lognormal")) {
         s.kind = GN_DISTRIBUTION_LOGNORMAL;
         whole = parse_shaped(&s, &rest, "sigma", "median");
     } else {
-        whole = known && gn_text_is(word, "never");
+        whole = known && gn_text_is_keyword(word, "never");
     }
     *why = allowed;
     if (!whole || gn_text_word(&word, &rest)) {

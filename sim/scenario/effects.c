@@ -45,6 +45,7 @@ static const char *check_churn_effect(const struct gn_scenario *s, const struct 
     const struct rule rules[] = {
         {"churn", " model rate session offline warm_up core new_identity day ", !trace,
          "together with trace, which decides when nodes leave and return"},
+        {"churn", " spare ", s->net.fidelity == GN_TESTBED_WHOLE, "without --fidelity whole"},
         {"churn", " trace_from ", trace, "without trace"},
         {"churn", " offline warm_up core new_identity day ", leave, "without session, rate or model"},
         {"churn", " warm_up new_identity day ", s->churn.offline.kind != GN_DISTRIBUTION_NEVER, "without offline"},

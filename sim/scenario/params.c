@@ -17,6 +17,7 @@ static const char *const renew_words[] = {[GN_SCENARIO_RENEW] = "yes", [GN_SCENA
 static const char *const then_words[] = {
     [GN_SCENARIO_STAY] = "stay", [GN_SCENARIO_STOP] = "stop", [GN_SCENARIO_CRASH] = "crash", NULL};
 static const char *const unless_words[] = {"yes", "no", NULL}; /* For a field that is 1 if its feature is off. */
+static const char *const spare_words[] = {"first", "none", NULL};
 static const char *const cut_words[] = {"islands", "one-way", "flapping", "clogged", "chain", NULL};
 static const char *const hostile_words[] = {"dropper", "eclipse", "poison", "replay", "flood", NULL};
 
@@ -71,6 +72,7 @@ const struct gn_param gn_params[] = {
     {"churn", "offline", GN_PARAM_SPAN, AT(churn.offline), 0, 0, NULL},
     {"churn", "warm_up", GN_PARAM_AUTO, AT(warm_up), 0, DAYS(14), NULL},
     {"churn", "core", GN_PARAM_WHOLE, AT(churn.core_percent), 0, 100, NULL},
+    {"churn", "spare", GN_PARAM_CHOICE, AT(spares_none), 0, 0, spare_words},
     {"churn", "graceful", GN_PARAM_WHOLE, AT(churn.graceful_percent), 0, 100, NULL},
     {"churn", "new_identity", GN_PARAM_WHOLE, AT(churn.fresh_percent), 0, 100, NULL},
     {"churn", "day", GN_PARAM_WHOLE, AT(churn.day_percent), 0, 100, NULL},
@@ -292,7 +294,7 @@ static void describe_param(struct words *w, const struct gn_param *k)
 {
     switch (k->shape) {
     case GN_PARAM_NAME:
-        append(w, "a name of letters, digits, - and _, at most %u bytes long", (unsigned)k->most - 1U);
+        append(w, "a name of letters, digits, spaces, dots, - and _, at most %u bytes long", (unsigned)k->most - 1U);
         break;
     case GN_PARAM_TEXT:
         append(w, "text of at most %u bytes", (unsigned)k->most - 1U);

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "base/utf8.h"
 #include "overlay/msg/record.h"
 #include "sim/run/sim.h"
 #include "sim/scenario/params.h"
@@ -117,7 +118,7 @@ static bool parse_turnover(struct gn_distribution *to, struct gn_slice v)
         return false;
     }
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (gn_text_is(gn_text_trim(v), units[i].name)) {
+        if (gn_text_is_keyword(gn_text_trim(v), units[i].name)) {
             *to = (struct gn_distribution){.kind = ppm > 0 ? GN_DISTRIBUTION_EXPONENTIAL : GN_DISTRIBUTION_NEVER,
                                            .scale = ppm > 0 ? units[i].span * 1000U / ppm * 1000U : 0};
             return ppm == 0 || (to->scale >= TURN_LEAST && to->scale <= GN_DISTRIBUTION_SCALE_MAX);
@@ -136,21 +137,21 @@ static bool parse_text(char *to, struct gn_slice v, size_t cap)
     return true;
 }
 
-static bool parse_name(char *to, struct gn_slice v, size_t cap)
+bool gn_scenario_is_name(const char *name)
 {
-    for (size_t i = 0; i < v.len; i++) {
-        uint8_t c = v.data[i];
-        if (!(c >= 'a' && c <= 'z') && !(c >= 'A' && c <= 'Z') && !(c >= '0' && c <= '9') && c != '-' && c != '_') {
+    for (const char *c = name; *c; c++) {
+        const bool is_letter = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') || (uint8_t)*c >= 0x80;
+        if (!is_letter && !strchr("0123456789-_. ", *c)) {
             return false;
         }
     }
-    return v.len > 0 && parse_text(to, v, cap);
+    return name[0] != '\0' && strlen(name) < GN_SCENARIO_NAME_MAX && gn_utf8_is_printable(name);
 }
 
 static bool parse_choice(void *to, struct gn_slice v, const char *const *words)
 {
     for (uint32_t i = 0; words[i]; i++) {
-        if (gn_text_is(v, words[i])) {
+        if (gn_text_is_keyword(v, words[i])) {
             memcpy(to, &i, sizeof i);
             return true;
         }
@@ -179,11 +180,7 @@ static bool is_table_file(struct gn_slice path)
     static const char *const ends[] = {".csv", ".tsv", ".txt"};
 
     for (size_t i = 0; path.len > 4 && i < sizeof ends / sizeof *ends; i++) {
-        size_t same = 0;
-        while (same < 4 && (path.data[path.len - 4U + same] | 0x20U) == (uint8_t)(ends[i][same] | 0x20)) {
-            same++;
-        }
-        if (same == 4) {
+        if (gn_text_is_keyword(gn_slice_of(path.data + path.len - 4U, 4), ends[i])) {
             return true;
         }
     }
@@ -205,7 +202,7 @@ static uint32_t find_city(struct gn_slice name)
     if (is_site(name) && gn_text_decimal(&row, gn_slice_of(name.data + 4, name.len - 4U), 0) == GN_OK) {
         return row >= 1 && row <= GN_CITIES ? (uint32_t)row - 1U : GN_CITIES;
     }
-    while (city < GN_CITIES && !gn_text_is(name, gn_cities_names[city])) {
+    while (city < GN_CITIES && !gn_text_is_keyword(name, gn_cities_names[city])) {
         city++;
     }
     return city;
@@ -292,7 +289,7 @@ static bool parse_latency(struct gn_scenario *s, struct gn_slice v, const struct
 static bool parse_preset(struct gn_churn *to, struct gn_slice v)
 {
     for (const struct gn_churn_preset *p = gn_churn_presets; p->name; p++) {
-        if (gn_text_is(v, p->name)) {
+        if (gn_text_is_keyword(v, p->name)) {
             *to = p->churn;
             return true;
         }
@@ -318,13 +315,13 @@ static void copy_topic(struct gn_scenario *s, const struct gn_gtrial_scenario *t
 static bool parse_like(struct reader *r, struct gn_slice v)
 {
     for (const struct gn_gtrial_scenario *topic = gn_gtrial_scenarios; !r->any && topic->name; topic++) {
-        if (gn_text_is(v, topic->name)) {
+        if (gn_text_is_keyword(v, topic->name)) {
             copy_topic(r->s, topic);
             return true;
         }
     }
     for (const struct gn_scenario *s = gn_scenarios; !r->any && s->name[0] != '\0'; s++) {
-        if (gn_text_is(v, s->name)) {
+        if (gn_text_is_keyword(v, s->name)) {
             *r->s = *s;
             describe_as_modified(r->s, s->name);
             return true;
@@ -341,7 +338,7 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
 
     switch (k->shape) {
     case GN_PARAM_NAME:
-        return parse_name(to, v, (size_t)k->most);
+        return parse_text(to, v, (size_t)k->most) && gn_scenario_is_name(to);
     case GN_PARAM_TEXT:
         return parse_text(to, v, (size_t)k->most);
     case GN_PARAM_COUNT:
@@ -366,7 +363,7 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
         return parse_time(&x, v, k) && x % GN_SECONDS(1) == 0 && parse_u32(to, x / GN_SECONDS(1), k);
     case GN_PARAM_AUTO:
         *(gn_time_us *)to = GN_SCENARIO_AUTO;
-        return gn_text_is(v, "auto") || parse_time(to, v, k);
+        return gn_text_is_keyword(v, "auto") || parse_time(to, v, k);
     case GN_PARAM_TURNOVER:
         return parse_turnover(to, v);
     case GN_PARAM_REGIONS:
@@ -378,16 +375,16 @@ static bool parse_param_value(struct reader *r, const struct gn_param *k, struct
     case GN_PARAM_WHEN:
         return parse_when(to, v, k);
     case GN_PARAM_YES:
-        x = gn_text_is(v, "yes");
-        return (x == 1U || gn_text_is(v, "no")) && parse_u32(to, x, k);
+        x = gn_text_is_keyword(v, "yes");
+        return (x == 1U || gn_text_is_keyword(v, "no")) && parse_u32(to, x, k);
     case GN_PARAM_CALM:
-        *(bool *)to = gn_text_is(v, "yes");
-        return *(bool *)to || gn_text_is(v, "no");
+        *(bool *)to = gn_text_is_keyword(v, "yes");
+        return *(bool *)to || gn_text_is_keyword(v, "no");
     case GN_PARAM_CHOICE:
         return parse_choice(to, v, k->words);
     case GN_PARAM_RECOVER:
         *(gn_time_us *)to = GN_TIME_NEVER;
-        return gn_text_is(v, "never") || parse_time(to, v, k);
+        return gn_text_is_keyword(v, "never") || parse_time(to, v, k);
     case GN_PARAM_LATENCY:
         return parse_latency(r->s, v, k);
     case GN_PARAM_PRESET:
@@ -409,7 +406,7 @@ static enum gn_err read_section(struct reader *r, struct gn_slice line)
     r->section = NULL;
     for (size_t i = 0; i < gn_params_len; i++) {
         const char *section = gn_params[i].section;
-        if (line.data[line.len - 1U] == ']' && gn_text_is(name, section)) {
+        if (line.data[line.len - 1U] == ']' && gn_text_is_keyword(name, section)) {
             r->section = section;
             /* A [topic] section selects the model, unless `like` has already selected it. */
             r->s->is_topic |= strcmp(section, "topic") == 0 && r->line != BY_CHANGE && r->given[LIKE_PARAM] == 0;
@@ -509,7 +506,7 @@ static enum gn_err read_line(struct reader *r, struct gn_slice line)
         return gn_text_fail(r->e, GN_E_INVALID, r->line, "a [section] must come before the first setting");
     }
     for (size_t i = 0; i < gn_params_len; i++) {
-        if (strcmp(gn_params[i].section, r->section) == 0 && gn_text_is(name, gn_params[i].name)) {
+        if (strcmp(gn_params[i].section, r->section) == 0 && gn_text_is_keyword(name, gn_params[i].name)) {
             return read_param(r, i, value);
         }
     }

@@ -298,5 +298,8 @@ gn_time_us gn_scenario_when(const struct gn_scenario_time *t, gn_time_us duratio
 
 gn_time_us gn_scenario_longest_cut(const struct gn_scenario *s, gn_time_us duration)
 {
+    if (s->net.fidelity == GN_TESTBED_WHOLE && !s->cut_varies) {
+        return s->cut_for; /* A program recovers after the measurement. */
+    }
     return gn_time_min(s->cut_for, s->cut_varies ? duration / 4U * 3U : duration / 4U);
 }

@@ -95,6 +95,7 @@ struct gn_scenario {
     gn_time_us warm_up; /* How long churn runs before the measurement. GN_SCENARIO_AUTO uses gn_churn_warm_up. */
     char trace_file[GN_SCENARIO_PATH_MAX]; /* Path of the churn trace, which the caller must load. */
     gn_time_us trace_from;                 /* The time in the trace at which the measurement starts. */
+    uint32_t spares_none;                  /* 1 if churn can also stop the bootstrap node of whole nodes. */
     uint32_t cluster_percent;              /* Percentage of nodes that join late, as a flash crowd at `cluster_at`. */
     struct gn_scenario_time cluster_at;
     gn_time_us cluster_over; /* The flash crowd joins within this time. */
@@ -104,9 +105,7 @@ struct gn_scenario {
     struct gn_scenario_time restart_at;
     gn_time_us restart_down; /* How long each node is down during the rolling restart. */
 
-    /* Duration of the partition, or 0 for no partition. It is capped at a quarter of the measurement's duration, or
-     * at three quarters if `cut_varies` is set. */
-    gn_time_us cut_for;
+    gn_time_us cut_for; /* Duration of the partition, or 0 for none. gn_scenario_longest_cut applies a limit. */
     struct gn_scenario_time cut_at;
     uint32_t cut_kind;   /* An enum gn_groups_kind. */
     uint32_t cut_groups; /* Number of groups in the partition, 2 to GN_GROUPS_MAX. */
@@ -162,6 +161,8 @@ extern const struct gn_scenario gn_scenarios[]; /* The built-in scenarios. The l
 
 /* Returns the built-in scenario with this name, or NULL if the name is unknown. */
 const struct gn_scenario *gn_scenario_find(const char *name);
+/* Returns true for a valid name of a scenario. Such a name is safe in a path, in a terminal and in a CSV file. */
+bool gn_scenario_is_name(const char *name);
 /* Returns the settings of a topic scenario. The result borrows the name and the description from `s`. */
 struct gn_gtrial_scenario gn_scenario_topic(const struct gn_scenario *s);
 /* Returns true if the scenario puts values or provider records. */
@@ -170,11 +171,11 @@ static inline bool gn_scenario_has_values(const struct gn_scenario *s)
     return s->put_every > 0 || s->burst.puts > 0;
 }
 /* Returns the number of nodes that drive bursts and keys. The writers have the lowest indexes. They are followed by the
- * reader, and then by the owner of the keys. Among whole nodes, the only such node is the bootstrap node. */
+ * reader, and then by the owner of the keys. Among whole nodes, the only such node is a spared bootstrap node. */
 static inline uint32_t gn_scenario_drivers(const struct gn_scenario *s)
 {
     return (s->burst.puts > 0 ? s->burst.writers : 0U) + (s->burst.gets > 0) + (s->keys.count > 0) +
-           (s->net.fidelity == GN_TESTBED_WHOLE);
+           (s->net.fidelity == GN_TESTBED_WHOLE && !s->spares_none);
 }
 bool gn_scenario_has_nats(const struct gn_scenario *s);
 /* Converts `t` to a time since the start of a measurement that lasts `duration`. The result is at most `duration`. */

@@ -32,6 +32,10 @@ bool gn_text_piece(struct gn_slice *piece, struct gn_slice *rest, char separator
 bool gn_text_is(struct gn_slice text, const char *word);
 /* Returns true if the two strings are equal, ignoring ASCII case. */
 bool gn_text_same(struct gn_slice a, struct gn_slice b);
+static inline bool gn_text_is_keyword(struct gn_slice text, const char *keyword)
+{
+    return gn_text_same(text, gn_slice_str(keyword));
+}
 /* Parses a number such as "12" or "0.5" and stores it multiplied by 10^places. `places` is at most 9. Returns
  * GN_E_INVALID for other text or too many decimal places, and GN_E_LIMIT if the result exceeds UINT64_MAX. */
 GN_MUST_CHECK enum gn_err gn_text_decimal(uint64_t *out, struct gn_slice text, unsigned places);

@@ -21,6 +21,13 @@
 
 #define FOLDER_MAX 80U /* The paths of the Unix sockets in the folder must fit into 108 bytes. */
 
+static bool keeps_folder;
+
+void process_keep_folder(void)
+{
+    keeps_folder = true;
+}
+
 static void prepare_process(enum verbosity verbosity)
 {
     struct rlimit files = {0};
@@ -90,7 +97,10 @@ double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbos
     GN_CHECK(child > 0 && wait4(child, &status, 0, &usage) == child);
     while (wait(NULL) > 0) { /* The user's programs end when the child has ended. */
     }
-    disk_remove_tree(folder);
+    if (keeps_folder)
+        fprintf(stderr, "ghostnet: the machines' folders are kept in %s\n", folder);
+    else
+        disk_remove_tree(folder);
     sigprocmask(SIG_SETMASK, &previous, NULL);
     if (!outcome->finished) {
         snprintf(outcome->invariant, sizeof outcome->invariant, "crash");

@@ -16,6 +16,8 @@ enum verbosity {
  * of the child violates the invariant "crash". Returns the child's CPU time in seconds. */
 double process_run(struct outcome *outcome, uint64_t seed, enum verbosity verbosity, void (*run)(void *context),
                    void *context);
+/* Makes process_run print the path of its folder instead of removing the folder. */
+void process_keep_folder(void);
 /* Returns zeroed memory that stays shared with the children. */
 void *process_share(size_t size) __attribute__((returns_nonnull));
 

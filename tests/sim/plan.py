@@ -125,6 +125,9 @@ check(one_line(sim("shrink", "broken.plan"), 1, "broken.small.plan", "-o"), "a s
 run = sim("shrink", "broken.plan", "-o", "x.plan", "--runs", "3")
 check(run.returncode == 0 and "limit was reached" in run.stderr and sim("replay", "x.plan").returncode == 1,
       "a budget that is used up leaves the smallest so far")
+for jobs in "13":
+    sim("shrink", "broken.plan", "-o", f"j{jobs}.plan", "--runs", "12", "-j", jobs)
+check(open("j1.plan").read() == open("j3.plan").read(), "the reduced plan does not depend on the number of processes")
 run = sim("shrink", "broken.plan", "-o", "y.plan", "--budget", "1ms")
 check(run.returncode == 1 and "budget" in run.stderr and not os.path.exists("y.plan"), "too small a budget is told")
 check(one_line(sim("shrink", "a.plan"), 1, "does not fail") and not os.path.exists("a.small.plan"),

@@ -63,6 +63,14 @@ async function see(path) {
   seen.read = await page.locator(".read").allTextContents();
   await page.locator("#c-nodes svg").hover({ position: { x: 260, y: 90 } });
   seen.pointed = await page.locator("#c-nodes .read").textContent();
+  if (seen.sections.includes("timeline")) {
+    const labels = () => page.locator(".lane").evaluateAll((lanes) => lanes.map((lane) => [...lane.querySelectorAll("text")].map((text) => text.textContent)));
+    await page.getByText("The minute before the failure").click();
+    seen.lastMinute = await labels();
+    const lanes = page.locator("#c-timeline svg").first();
+    await lanes.dragTo(lanes, { sourcePosition: { x: 1000, y: 20 }, targetPosition: { x: 1090, y: 20 } });
+    seen.dragged = await labels();
+  }
   await page.setViewportSize({ width: 360, height: 740 });
   seen.tooWide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
   for (const colorScheme of ["light", "dark"]) {

@@ -330,6 +330,22 @@ if full_device("full"):
         check(run.returncode == 1 and "no space left" in run.stderr and "trace hash" in run.stdout,
               f"a full disk is told ({kind}), and the figures are printed all the same")
 
+with open("p.py", "w", encoding="utf-8") as file:
+    file.write("import asyncio\nasync def main(node, machine):\n    machine.gauge('queue', -1.5); machine.counter('starts')\n"
+               "    await asyncio.sleep(180 - machine.now); print('<b>late</b>')\n"
+               "    await asyncio.sleep(20); machine.check('first', machine.number == 0, 'no')\n")
+with open("p.ini", "w", encoding="utf-8") as file:
+    file.write("[scenario]\nnodes = 2\nduration = 1m\n[network]\nfidelity = whole\n[partition]\nfor = 10s\n[workload]\nprogram = p.py\n")
+sim("run", "p.ini", "--report", "p.html")
+check_file("p.html", "timeline")
+if seen := browser.see("p.html"):
+    first, second = map(set, seen["lastMinute"])
+    check(not seen["problems"] and seen["tooWide"] <= 0 and not any(c["outside"] for c in seen["charts"])
+          and "Gauge queue" in seen["text"] and "Counter starts" in seen["text"], f"timeline: the page has the program's charts {seen['problems']}")
+    check(first ^ second == {"machine 0", "machine 1", "is on side A", "is on side B", "\u2717 first: no"}
+          and first & second == {"<b>late</b>", "the program ends"}, f"timeline: the last minute has the sides, the output and the failure {first} {second}")
+    check(seen["dragged"][0] == ["machine 0", "the program ends"], f"timeline: dragging zooms in {seen['dragged']}")
+
 with subprocess.Popen([PROGRAM, "sim", "run", "churn", "--nodes", "100", "--duration", "300h", "--report", "i.html"],
                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
     caught = 0

@@ -4,6 +4,7 @@ import csv
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import statistics
 import subprocess
@@ -18,7 +19,7 @@ GRID = "--set overlay.k=2,4,16 --set overlay.alpha=1,3 --seeds 1..3"
 
 def sim(words: str, code: int = 0, message: str = "", absent: str = "") -> str:
     """Runs a command, checks its exit code and a part of its stderr, and returns its stdout."""
-    done = subprocess.run([PROGRAM, "sim", *words.split()], capture_output=True, text=True, timeout=300)
+    done = subprocess.run([PROGRAM, "sim", *shlex.split(words)], capture_output=True, text=True, timeout=300)
     assert done.returncode == code and message in done.stderr, f"sim {words}: exit code {done.returncode}: {done.stderr}"
     assert not absent or absent not in done.stderr, done.stderr
     return done.stdout
@@ -84,6 +85,19 @@ def a_plot_names_every_category() -> None:
     sim("sweep s.ini --seeds 1 --set overlay.replicas=4,8 --svg . --plot memory-per-node:traffic-per-node")
     plot = read("memory-per-node-vs-traffic-per-node.svg")
     assert ">4<" in plot and ">8<" not in plot, "the labels of two equal dots overlap"
+
+
+def a_study_gains_seeds_and_values_and_plots_its_session_times() -> None:
+    write("S.INI", SMALL.replace("small", "caf\u00e9 2") + "[CHURN]\nOffline = FIXED 1m\nwarm_up = 0s\n")
+    sweep = "sweep S.INI --out d --seeds {} --set 'churn.session={}exponential mean 5m,exponential mean 20m'"
+    sim(sweep.format("2", ""))
+    sim(sweep.format("1..2", "exponential mean 10m,"), 0, "reused 2 stored results")
+    sim(sweep.format("1..2", ""), 2, "can only gain")
+    sim(sweep.format("2..3", "exponential mean 10m,"), 2, "differs in its seeds")
+    sim("report d --plot lookup-latency-p50:traffic-per-node")
+    assert len(rows("d/runs.csv")) == 6 and "caf\u00e9 2" in read("d/report.html")
+    x = {text.text: float(text.attrib["x"]) for text in ElementTree.parse("d/plots/traffic-per-node.svg").findall(".//{*}text")}
+    assert round((x["20m"] - x["10m"]) / (x["10m"] - x["5m"])) == 2 and "churn.session = exponential mean ..." in x
 
 
 def a_slip_does_not_overwrite_a_study() -> None:
@@ -173,6 +187,8 @@ def settings_without_an_effect_are_reported() -> None:
     late = "run s.ini --set churn.crash=50% --set churn.crash_at=10m"
     sim(late, 0, "crash_at = 10m is after the end")
     sim(late + " --set pass.lookups_right=1%", 2, "would not test")
+    for recover, is_untested in ("10m", True), ("1s", False):
+        assert ("recover was not tested" in sim(f"run s.ini --set scenario.recover={recover}")) == is_untested
     sim("run s.ini --set partition.for=1m", 0, "shortened to 15 s")
     sim("sweep s.ini --nodes 20 --set scenario.nodes=20,40", 2, "no effect together with --nodes")
     sim("sweep s.ini --seeds 1 --set overlay.replicas=4,8", 0, "exactly the same runs")
@@ -191,7 +207,8 @@ def a_run_reports_regions_and_unmeasured_fields() -> None:
 for test in (a_moved_folder_resumes_to_the_results_of_a_plain_sweep, a_folder_accepts_only_its_own_build_and_inputs,
              runs_that_died_have_no_metrics_and_are_repeated, an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison,
              a_slip_does_not_overwrite_a_study, partial_results_are_reported, rates_with_different_units_share_an_axis,
-             settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields, a_plot_names_every_category):
+             settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields, a_plot_names_every_category,
+             a_study_gains_seeds_and_values_and_plots_its_session_times):
     if test.__name__ in sys.argv[1:] or len(sys.argv) == 1:
         with tempfile.TemporaryDirectory(prefix="gn-study-") as folder:
             os.chdir(folder)

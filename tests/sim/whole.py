@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -17,11 +18,12 @@ sys.path.insert(0, str(ROOT / "tests/e2e"))
 from libswarm import check, extended, main  # noqa: E402 - The import needs the path above.
 
 PROGRAM = os.path.abspath(os.environ["GN_PROGRAM"])
+FAIL = "async def fail(t, e): await asyncio.sleep(t); raise e\n"
 RESTART = "[churn]\nrestart_within = 10s\nrestart_down = 5s\n"
 
 
-def sim(*arguments: str, code: int = 0) -> subprocess.CompletedProcess[str]:
-    done = subprocess.run([PROGRAM, "sim", *arguments], capture_output=True, text=True, timeout=800)
+def sim(*arguments: str, code: int = 0, typed: str = "") -> subprocess.CompletedProcess[str]:
+    done = subprocess.run([PROGRAM, "sim", *arguments], capture_output=True, text=True, input=typed, timeout=800)
     check(done.returncode == code, f"sim {arguments} exited with {done.returncode}: {done.stderr[-1500:]}")
     return done
 
@@ -46,7 +48,7 @@ def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
     first = result("run", str(folder / "registry.ini"), "--nodes", "3", "--set=nat.port_restricted=0%", "--record", "a.plan", code=1)
     check(first["invariants"]["failures"][0]["invariant"] == "no-dead-service", first["invariants"])
     check(result("replay", "a.plan", code=1)["trace_hash"] == first["trace_hash"], "the replay differs")
-    check(result("shrink", "a.plan", "--runs", "12")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())
+    check(result("shrink", "a.plan", "--runs", "12", "-j1")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())
     check("differs" not in sim("replay", "a.small.plan", code=1).stderr, "the reduced plan has another hash")
     program = folder / "registry.py"
     program.write_text(program.read_text().replace("silence < 90", "silence < 100"))
@@ -164,8 +166,8 @@ def a_clean_exit_closes_generators_and_finalizes_globals() -> None:
             global LOG, NOTE
             if machine.starts > 1:
                 machine.check("clean", not pathlib.Path("lock").exists() and LAST.exists() and gzip.open("log").read() == b"x")
-            LOG, NOTE, queue = gzip.open("log", "wb"), Note(), jobs()
-            LOG.write(b"x")
+            LOG, NOTE, queue = gzip.open("log", "wt"), Note(), jobs()
+            LOG.write("x")
             async for _ in queue:
                 await asyncio.sleep(1000)
         """))
@@ -194,8 +196,7 @@ def packages_may_catch_and_raise_exceptions() -> None:
         pathlib.Path(path).parent.mkdir()
         pathlib.Path(path).write_text(text)
     imports = "sys.path.append(sys.path[0] + '/site-packages')\nimport app.core, retry\n"
-    warnings = result("run", scenario(imports + "await retry.attempt(asyncio.create_task(app.core.fail()))"))["warnings"]
-    check(any("KeyError from core.py:2" in text for text in warnings), warnings)
+    sim("run", scenario(imports + "await retry.attempt(asyncio.create_task(app.core.fail()))"))
     check("core.py:2: KeyError" in sim("run", scenario(imports + "await app.core.fail()"), code=1).stderr, "the violation names the caller")
 
 
@@ -299,29 +300,13 @@ def operations_that_hang_or_are_cancelled_are_counted() -> None:
 
 
 @extended
-def a_stop_excuses_only_a_recent_and_expected_exception() -> None:
-    collect = "gather(*tasks, return_exceptions=True)"
-    for call, error, age, code in (("wait(tasks)", "ConnectionError", 50, 0), ("wait(tasks)", "ConnectionError", 70, 1),
-                                   (collect, "KeyError", 50, 0), (collect, "KeyError", 70, 1), ("wait(tasks)", "Refused", 50, 0),
-                                   ("wait(tasks)", "KeyError", 1, 1), ("wait(tasks)", "Invalid", 1, 1)):
-        errors = sim("run", scenario(f"""
-            class Refused(Exception): pass
-            async def fail():
-                await asyncio.sleep(machine.end + 10 - {age} - machine.now)
-                raise {"ghostnet.Invalid('invalid name')" if error == "Invalid" else error}
-            tasks = [asyncio.create_task(fail()), asyncio.create_task(asyncio.sleep(999))]
-            await asyncio.{call}""", "settle = 10s"), code=code).stderr
-        check(f"has not retrieved {error}" in errors, errors)
-
-
-@extended
 def the_shrinker_keeps_the_line_of_an_exception() -> None:
     sim("run", scenario("""
         machine.shared[str(machine.number)] = True
         await asyncio.sleep(40)
         machine.shared["1"]
         {}[machine.starts] if machine.starts == 2 else None""", RESTART), "--record", "b.plan", code=1)
-    check("p.py:7:" in result("shrink", "b.plan", "--runs", "8")["text"], pathlib.Path("b.small.plan").read_text())
+    check("p.py:7:" in result("shrink", "b.plan", "--runs", "8", "-j1")["text"], pathlib.Path("b.small.plan").read_text())
 
 
 @extended
@@ -336,15 +321,7 @@ def an_incomplete_cleanup_or_finish_is_reported() -> None:
             await asyncio.sleep(3)
             (machine.folder / "lock").unlink()""", RESTART + "graceful = 100%")
     check(not result("run", "s.ini", "--set=churn.restart_down=0s")["warnings"], "an immediate restart has cut the cleanup short")
-    scenario("""
-        async def fail():
-            raise ConnectionError
-        task = asyncio.create_task(fail())
-        await asyncio.sleep(1)
-        task.cancel()""")
-    check("ConnectionError" in sim("run", "s.ini", code=1).stderr, "a late cancel has hidden the exception")
-    for body, code, text in (("sys.exit()", 1, "SystemExit"), ("asyncio.create_task(main(0, 0))", 1, "program.unfinished"),
-                             ("asyncio.create_task(main(0, 0)).cancel()", 0, "")):
+    for body, code, text in (("sys.exit()", 1, "SystemExit"), ("asyncio.create_task(main(0, 0)); asyncio.create_task(main(0, 0)).cancel()", 0, "")):
         scenario("while True: await asyncio.wait_for(asyncio.gather(asyncio.sleep(9)), 30)", RESTART + "graceful = 100%")
         with open("p.py", "a") as file:
             file.write(f"async def finish(machines): {body}\n")
@@ -418,105 +395,6 @@ def a_stored_failure_is_a_failure_whatever_its_name() -> None:
 
 
 @extended
-def python_discards_no_check_or_exception() -> None:
-    helpers = "async def fail(t, e): await asyncio.sleep(t); raise e\n"
-    os.environ.update(PYTHONOPTIMIZE="1", PYTHONWARNINGS="ignore")
-    try:
-        for body, code, text in (("assert False", 1, "exception.AssertionError"),
-                                 ("asyncio.create_task(fail(9, KeyError))", 1, "main has returned before"),
-                                 ("g = asyncio.gather(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
-                                 ("t = asyncio.Task(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
-                                 ("for f in asyncio.gather, asyncio.shield: await asyncio.wait([g := f(fail(1, KeyError))]); g.exception()", 0, "no check"),
-                                 ("asyncio.create_task(fail(1, KeyError)).add_done_callback(asyncio.Task.exception); await asyncio.sleep(9)", 0, "no check"),
-                                 ("asyncio.Future().set_exception(e := KeyError())\ntry: raise e\nexcept KeyError: pass", 0, "no check"),
-                                 ("global f; (f := asyncio.Future()).set_exception(KeyError())", 1, "exception.KeyError"),
-                                 ("import weakref; global dead; dead = sys.dead = weakref.proxy(set())", 0, "no check"),
-                                 ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
-                                 ("import atexit; atexit.register(exec, 'assert False')", 1, "exception.AssertionError"),
-                                 ("eval('1 +')", 1, "exception.SyntaxError"),
-                                 ("fail(1, KeyError)", 0, "'main.<locals>.fail' was never awaited"),
-                                 ("with machine.measure('m'): await asyncio.gather(fail(1, TimeoutError), fail(2, KeyError))\n"
-                                  "await asyncio.sleep(9)", 1, "exception.KeyError"),
-                                 ("async def clean():\n  try: await asyncio.sleep(9)\n  finally: await asyncio.sleep(1)\n"
-                                  "t = asyncio.create_task(clean()); await asyncio.sleep(1); t.cancel()", 0, "no check")):
-            output = sim("run", scenario(helpers + body, "settle = 1s"), "--json", code=code).stdout
-            check(text in output, f"{body}: {output}")
-    finally:
-        del os.environ["PYTHONOPTIMIZE"], os.environ["PYTHONWARNINGS"]
-
-
-@extended
-def cleanup_code_hides_no_exception() -> None:
-    helpers = ("async def fail(e): await asyncio.sleep(1); raise e\n"
-               "async def slow():\n  try: await asyncio.sleep(9)\n  finally: await asyncio.sleep(1e5)\n")
-    bodies = ["try: assert False\nexcept Exception: pass",
-              "with machine.measure('m'):\n  try: {}[1]\n  finally: await fail(ghostnet.Timeout('late', 'TIMEOUT'))",
-              "try:\n  try: {}[1]\n  except Exception: await fail(ConnectionError); raise\nexcept ConnectionError: pass",
-              "try: {}[1]\nfinally: await slow()",
-              "try: {}[1]\nfinally: return",
-              "try:\n  try: {}[1]\n  finally: await slow()\nexcept Exception: pass",
-              "asyncio.get_running_loop().set_exception_handler(lambda *_: None); asyncio.create_task(fail(ConnectionError)); await slow()"]
-    if sys.version_info >= (3, 11):
-        bodies.append("async with asyncio.TaskGroup() as group: group.create_task(fail(KeyError)); group.create_task(slow())")
-    for body in bodies:
-        expected = "AssertionError" if "assert" in body else "ConnectionError" if "handler" in body else "KeyError"
-        check(f"exception.{expected}" in sim("run", scenario(helpers + body, "settle = 1s"), code=1).stderr, body)
-    sim("run", scenario(helpers + textwrap.dedent("""
-        import collections.abc, contextlib
-        class Table:
-            def __getitem__(self, key):
-                with contextlib.nullcontext(): return {}[key]
-        collections.abc.Mapping.get(Table(), 1)
-        with contextlib.suppress(KeyError), contextlib.nullcontext():
-            await asyncio.gather(fail(KeyError))
-        await asyncio.wait([task := asyncio.create_task(fail(KeyError))])
-        task.exception()
-        await asyncio.gather(fail(KeyError), return_exceptions=True)
-        with machine.measure("m"):
-            try: await asyncio.wait_for(fail(KeyError), 5)
-            except KeyError: await fail(asyncio.TimeoutError)
-        try:
-            try: {}[1]
-            finally: await asyncio.sleep(1e5)
-        except KeyError: pass"""), "settle = 1s"))
-
-
-@extended
-def an_exception_that_python_discards_in_a_correct_program_only_warns() -> None:
-    helpers = "async def fail(t, e): await asyncio.sleep(t); raise e\nmachine.check('x', True)\n"
-    bodies = ["try: await asyncio.gather(fail(1, ValueError), fail(2, ValueError))\nexcept ValueError: await asyncio.sleep(9)",
-              "async def call():\n  try: await fail(machine.end - machine.now, KeyError)\n  finally: await asyncio.sleep(9)\n"
-              "try: await asyncio.create_task(call())\nexcept KeyError: pass",
-              "async def handle(reader, writer): await fail(1, TimeoutError)\n"
-              "if machine.number == 0:\n  await node.start_server(handle, 's', anyone=True); machine.shared['id'] = (await node.status()).id\n"
-              "else: stream = await node.open_stream(await machine.shared.wait('id'), 's')\nawait asyncio.sleep(999)"]
-    for body, name in zip(bodies, ("ValueError", "KeyError", "TimeoutError")):
-        warnings = result("run", scenario(helpers + body, "settle = 1s"))["warnings"]
-        check(any(name in text for text in warnings), f"{body}: {warnings}")
-    if sys.version_info >= (3, 11):
-        body = ("async def slow():\n  try: await asyncio.sleep(999)\n  finally: await asyncio.sleep(9)\ntry:\n  async with asyncio.TaskGroup() as group:\n"
-                "    group.create_task(fail(machine.end - machine.now, KeyError)); group.create_task(slow())\nexcept Exception: pass")
-        check("KeyError" in result("run", scenario(helpers + body, "settle = 1s"))["warnings"][0], "the interrupted group is silent")
-        body = "with machine.measure('m'):\n  async with asyncio.TaskGroup() as group: group.create_task(fail(1, TimeoutError))"
-        check(result("run", scenario(helpers + body, "settle = 1s"))["workload"]["operations"]["m"]["ok"] == 0, "a timeout has succeeded")
-
-
-@extended
-def a_shield_ignores_a_timeout_and_no_library_or_future_hides_a_mistake() -> None:
-    helpers = "import contextlib\nasync def fail(t, e): await asyncio.sleep(t); raise e\nmachine.check('x', True)\n"
-    shielded = "try: await asyncio.wait_for(asyncio.shield(fail(2, {})), 1)\nexcept asyncio.TimeoutError: await asyncio.sleep(9)"
-    stack = "async with contextlib.AsyncExitStack() as s: s.push_async_callback(fail, 1, TimeoutError); s.callback(lambda: {}['k'])\n"
-    forwarded = "f = asyncio.get_running_loop().create_future()\ntry: {}['k']\nexcept KeyError as error: f.set_exception(error)\n"
-    for body, code, name in ((shielded.format("TimeoutError"), 0, None), (shielded.format("ValueError"), 0, "ValueError"),
-                             (shielded.format("KeyError"), 1, None), (f"try:\n  {stack}except TimeoutError: pass", 0, "KeyError"),
-                             (f"with machine.measure('m'):\n  {stack}", 0, "KeyError"),
-                             ("with contextlib.suppress(Exception): {}['k']", 0, "KeyError"), ("with contextlib.suppress(KeyError): {}['k']", 0, None),
-                             (forwarded, 0, "KeyError"), (forwarded + "del f", 0, "KeyError"), (forwarded + "f.exception()", 0, None)):
-        warnings = [text for text in result("run", scenario(helpers + body, "settle = 1s"), code=code)["warnings"] if "Error" in text]
-        check(name in warnings[0] if name and warnings else not name and not warnings, f"{body}: {warnings}")
-
-
-@extended
 def a_caught_exception_keeps_no_variable_alive() -> None:
     sim("run", scenario("""
         import contextlib, gc, weakref
@@ -566,12 +444,6 @@ def open_generators_close_in_the_order_of_their_start() -> None:
             await anext(generator)
         """, "settle = 1s"))
     check(run["workload"]["checks"] == {"in-order": {"count": 40, "ok": 40}}, run["workload"])
-
-
-@extended
-def a_module_that_cannot_be_rewritten_is_refused() -> None:
-    for body in "with " + ", ".join(["open(os.devnull)"] * 12) + ": pass", "if not node: pass\n" + "elif not node: pass\n" * 600:
-        check("nested too deeply" in sim("run", scenario(body), code=2).stderr, body[:40])
 
 
 @extended
@@ -634,23 +506,20 @@ def crashes_do_not_accumulate_memory() -> None:
 @extended
 def faulty_programs_are_reported() -> None:
     for body, *expected in (("await asyncio.sleep(7); {}[1]", "machine 0 failed at 7.000 s", 'p.py", line 3', "exception.KeyError"),
-                            ("await asyncio.sleep(325); t = asyncio.create_task(asyncio.sleep('')); await asyncio.sleep(99)", "at 325.000 s", "TypeError"),
+                            ("await asyncio.sleep(325); asyncio.create_task(asyncio.sleep('')); await asyncio.sleep(99)", "at 325.000 s", "TypeError"),
                             ("time.sleep(1)", "p.py:3: time.sleep blocks"),
                             ("import threading; threading.Event().wait(2)", "p.py:3: a wait for a thread"),
                             ("machine.check('x', [True, False])", "p.py:3: invalid condition: expected True or False, got list"),
                             ("try: machine.check('x y', False)\nexcept Exception: pass", "invalid name", "exception.ValueError"),
-                            ("try: machine.record('x')\nexcept Exception: pass", "exception.TypeError"),
-                            ("return False", "has returned False"),
+                            ("machine.record('x')", "exception.TypeError"),
                             ("ghostnet.Client().status()", "ghostnet.Client blocks"),
                             ("await ghostnet.aio.Client('elsewhere').status()", "real network"),
-                            ("while True: await asyncio.sleep(0)", "p.py:3: the program has "),
+                            ("import _signal as s; assert 4 < s.setitimer(s.ITIMER_PROF, 0.1)[0] < 5.1\n"  # This shortens the watchdog's time.
+                             "while True: await asyncio.sleep(0)", "p.py:4: the program has computed"),
                             ("machine.check('x', node.status())", "got coroutine"),
-                            ("async def fail(t, e): await asyncio.sleep(t); raise e\n"
-                             "with machine.measure('m'): await asyncio.gather(fail(1, asyncio.TimeoutError), fail(2, AssertionError))\n"
-                             "await asyncio.sleep(9)", "exception.AssertionError"),
                             ("import signal; signal.alarm(1)", "timer signal"),
                             ("import signal; signal.setitimer(signal.ITIMER_REAL, 1)", "timer signal"),
-                            ("return node.status()", "instead of awaiting it"),
+                            ("import select; sys.stdout._simulator.turn_ticks = 29; select.select([], [], [])", "p.py:3: the program has blocked"),
                             ("machine.measure('m')(main)", "not a decorator"),
                             ("os._exit(0)", "program.died")):
         errors = sim("run", scenario(body), code=1).stderr
@@ -666,12 +535,11 @@ def faulty_programs_are_reported() -> None:
         items.append(1)
         machine.measure('m')
         import logging; logging.captureWarnings(True); node.status()
-        try: machine.check('x', undefined)
-        except (OSError, Exception): pass""")
+        return node.status() if machine.number else False""")
     with open("p.py", "a") as file:
         file.write("async def finalize(machines): pass\n")
     warnings = str(result("run", "s.ini")["warnings"])
-    check(all(word in warnings for word in ("'assigned'", "without `with`", "caught a program's NameError", "finalize(machines)", "never awaited")), warnings)
+    check(all(word in warnings for word in ("'assigned'", "without `with`", "returned False", "instead of awaiting it", "finalize(machines)", "never awaited")), warnings)
     scenario("machine.shared['nested'] = {'n': [0]}\nmachine.shared['nested']['n'][0] += 1\nmachine.shared['read'] = {'a', 1.5}\nmachine.shared['read']")
     with open("p.py", "a") as file:
         file.write("async def finish(machines):\n    with machines[0].measure('m'): raise asyncio.TimeoutError\n")
@@ -699,8 +567,6 @@ def a_program_keeps_its_files_on_its_machine() -> None:
     program = "log = open('log', 'w')\nasync def main(node, machine): print('line', file=log, flush=True)\n"
     pathlib.Path("p.py").write_text(program)
     sim("run", "s.ini")
-    pathlib.Path("p.py").write_text(program + "async def finish(machines): pass\n")
-    check("erases" in sim("run", "s.ini", code=2).stderr, "finish has emptied a machine's file")
 
 
 @extended
@@ -727,12 +593,172 @@ def settings_that_have_no_effect_are_reported() -> None:
     check("program has no effect" in sim("run", "s.ini", "--nodes=20", "--fidelity", "model", "-q").stderr, "no warning")
     for more, text in (("[pass]\noperation_p95 = 0s", "above zero"), ("[pass]\ntraffic = 0", "above zero"), ("[nat]\nsymmetric = 100%", "at least 5 nodes"),
                        ("[churn]\ncrowd = 50%\ncrowd_within = 1m", "crowd has joined"), ("[churn]\ncrowd = 10%", "less than one node"),
-                       ("[churn]\ncrash = 50%\ncrash_at = 2m", "after the end"), ("[partition]\nfor = 30s", "a quarter"),
+                       ("[churn]\ncrash = 50%\ncrash_at = 2m", "after the end"),
                        ("[clock]\nsuspend_every = 1s\nsuspend_for = 1m", "suspend_for"), ("[churn]\ngraceful = 50%", "graceful has no effect"),
                        ("[scenario]\nrecover = 10s", "recover has no effect"),
                        ("[burst]\nconcurrency = 4", "concurrency has no effect"), ("[disk]\nspare_last_copy = no", "spare_last_copy has no effect")):
         check(text in sim("run", scenario("space", more), code=2).stderr, more)
     sim("show", scenario("space", "[churn]\ncrash = 0%\ncrash_at = 10s"))  # This is the control run of an experiment.
+
+
+@extended
+def the_timeline_of_the_election_shows_the_failover_bug() -> None:
+    for name in "election.py", "election.ini":
+        shutil.copy(ROOT / "examples/sim/whole" / name, name)
+    sim("run", "election.ini", "--duration=2m", "--set=workload.settle=1s", "--record", "e.plan", "--report", "e.json", code=1)
+    output = json.loads(pathlib.Path("e.json").read_text())["report"]["timeline"]["output"]
+    failure = next(event for event in output if event["event"] == "failure")
+    check(failure["text"].startswith("one-leader") and any("as saved on disk" in event["text"] for event in output[:output.index(failure)]), output)
+    pathlib.Path("fixed.py").write_text(pathlib.Path("election.py").read_text().replace("saved.exists()", "False"))
+    sim("replay", "e.plan", "--program", "fixed.py")
+
+
+def a_program_causes_faults_and_the_report_records_them() -> None:
+    run = result("run", scenario("""
+        machine.counter("program.starts")
+        await node.start_server(lambda reader, writer: asyncio.sleep(1), "s", anyone=True)
+        machine.shared[str(machine.number)] = (await node.status()).id
+        if (machine.number, machine.starts) == (0, 1):
+            await asyncio.sleep(30)
+            for length in 3, 17, 5:
+                machine.gauge("queue", length)
+            machine.isolate(1, 40)
+            for name in "cut", "connected":
+                with machine.measure(name):
+                    await asyncio.wait_for(node.open_stream(machine.shared["1"], "s"), 10)
+                await asyncio.sleep(100 - machine.now)
+            print("last", "words")
+            machine.crash(0, 7)
+        await asyncio.sleep(machine.end - machine.now)
+        machine.crash(1, 1)""", "settle = 1s\n[partition]\nfor = 40s"), "--report", "t.json")
+    work, timeline = run["workload"], json.loads(pathlib.Path("t.json").read_text())["report"]["timeline"]
+    check((work["counters"], work["gauges"]) == ({"program.starts": 3}, {"queue": {"min": 3, "max": 17}}), work)
+    check([work["operations"][name]["ok"] for name in ("cut", "connected")] == [0, 1], work)
+    states = [(int(event["at_s"]), event["machine"], event["event"]) for event in timeline["states"]]
+    check(states[2:9] == [(30, 1, "isolate"), (70, 1, "reconnect"), (100, 0, "crash"), (107, 0, "start"),
+                          (165, 0, "partition"), (165, 1, "partition"), (205, None, "heal")], states)
+    check({event["text"] for event in timeline["states"][6:8]} == {"A", "B"} and timeline["output"][0]["text"] == "last words", timeline)
+    check(timeline["gauges"]["queue"]["0"][0][1:] == [5, 3, 17], timeline["gauges"])
+    check("no effect after machine.end" in str(run["warnings"]) and "never stopped" not in str(run["warnings"]), run["warnings"])
+
+
+@extended
+def churn_spares_machine_0_only_by_default() -> None:
+    scenario("machine.counter(str(machine.number))", "settle = 1s\n[churn]\nsession = fixed 40s\noffline = fixed 5s\nwarm_up = 0s")
+    for spare, starts in ("first", 1), ("none", 2):
+        run = result("run", "s.ini", f"--set=churn.spare={spare}")
+        check(run["workload"]["counters"]["0"] == starts and ("machine 0 never stopped" in str(run["warnings"])) == (starts == 1), run)
+
+
+@extended
+def a_study_runs_its_copy_of_the_programs_folder() -> None:
+    os.chdir(tempfile.mkdtemp(dir="."))
+    os.mkdir("app")
+    for name, text in ("app/logic.py", "ANSWER = 41"), ("answer.txt", "42"), (".env", "secret"):
+        pathlib.Path(name).write_text(text)
+    scenario("import app.logic\nmachine.check('answer', app.logic.ANSWER == int(open(sys.path[0] + '/answer.txt').read()))", "settle = 1s")
+
+    def copied(study):
+        return {path.name for path in pathlib.Path(study).glob("inputs/*/**/*.*")}
+
+    sim("sweep", "s.ini", "--out=other", "--prepare")
+    sweep = "sweep", "s.ini", "--seeds=1", "--out=study"
+    plan = result(*sweep, code=1)["plan"]
+    check(copied("study") == {"p.py", "s.ini", "logic.py", "answer.txt"}, copied("study"))
+    pathlib.Path("analysis.py").touch()
+    pathlib.Path("answer.txt").write_text("43")
+    errors = sim(*sweep, code=1).stderr
+    check(all(text in errors for text in ("ran nothing", "analysis.py", "answer.txt")), errors)
+    pathlib.Path("app/logic.py").write_text("ANSWER = 43")
+    check("differs in its program" in sim(*sweep, code=2).stderr, "the study has reused a result of other code")
+    errors = sim("replay", plan, code=1).stderr
+    check("the study's copy" in errors and "violated: answer" in errors, errors)
+    sim("replay", plan, "--program", "p.py")
+    os.truncate("answer.txt", 17 << 20)
+    check("only its Python files" in sim("sweep", "s.ini", "--out=large", "--prepare").stderr, "no warning")
+    check(copied("large") == {"p.py", "logic.py", "analysis.py"}, copied("large"))
+
+
+@extended
+def a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders() -> None:
+    scenario("""
+        total, sys.stdout._simulator.turn_ticks = 123000, 29  # The watchdog would now end this turn after one second.
+        open("note", "w").close()
+        breakpoint()
+        machine.check("fails", False)""", "settle = 1s")
+    first = result("run", "s.ini", "--record", "f.plan", code=1)  # The debugger continues at the end of its input.
+    replay = sim("replay", "f.plan", "--json", "--keep-folders", code=1, typed="import select; select.select([], [], [], 2)\np total + 456\nn\nc\n")
+    folder = pathlib.Path(re.findall(r"are kept in (.*)", replay.stderr)[0])
+    has_note = (folder / "01/home/note").exists()
+    shutil.rmtree(folder)
+    check(has_note and "123456" in replay.stderr and json.loads(replay.stdout)["trace_hash"] == first["trace_hash"], replay.stderr)
+
+
+@extended
+def a_program_that_gets_no_cpu_is_not_blocked() -> None:
+    scenario("""
+        if machine.number == 0:
+            sys.stdout._simulator.turn_ticks = 29
+            print(os.getpid())
+            os.kill(os.getpid(), __import__("signal").SIGSTOP)""", "settle = 1s")
+    with subprocess.Popen([PROGRAM, "sim", "run", "s.ini"], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
+        pid = int(run.stderr.readline().split()[-1])
+        while ") T " not in pathlib.Path(f"/proc/{pid}/stat").read_text():
+            time.sleep(0.05)
+        time.sleep(2.5)
+        os.kill(pid, signal.SIGCONT)
+        errors = run.stderr.read()
+    check(run.returncode == 0, errors)
+
+
+@extended
+def an_uncaught_or_unretrieved_exception_fails_the_run() -> None:
+    os.environ.update(PYTHONOPTIMIZE="1", PYTHONWARNINGS="ignore")
+    try:
+        for body, code, text in (("assert False", 1, "exception.AssertionError"),
+                                 ("asyncio.gather(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
+                                 ("global t; t = asyncio.Task(fail(1, KeyError)); await asyncio.sleep(9)", 1, "exception.KeyError"),
+                                 ("t = asyncio.Task(fail(1, AssertionError)); await asyncio.sleep(999)", 1, "exception.AssertionError"),
+                                 ("asyncio.get_running_loop().set_exception_handler(lambda *_: None)\n"
+                                  "asyncio.create_task(fail(1, ConnectionError)); await asyncio.sleep(9)", 1, "exception.ConnectionError"),
+                                 ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
+                                 ("eval('1 +')", 1, "exception.SyntaxError"),
+                                 ("fail(1, KeyError)", 0, "'main.<locals>.fail' was never awaited")):
+            output = sim("run", scenario(FAIL + body, "settle = 1s"), "--json", code=code).stdout
+            check(text in output, f"{body}: {output}")
+    finally:
+        del os.environ["PYTHONOPTIMIZE"], os.environ["PYTHONWARNINGS"]
+
+
+@extended
+def correct_python_passes() -> None:
+    """Each machine runs one program, and gives the stated warning or none."""
+    shielded = "try: await asyncio.wait_for(asyncio.shield(fail(2, {})), 1)\nexcept asyncio.TimeoutError: await asyncio.sleep(9)"
+    forwarded = "f = asyncio.get_running_loop().create_future()\ntry: {}['k']\nexcept KeyError as error: f.set_exception(error)\n"
+    programs = {
+        "async def handle(reader, writer): await fail(1, TimeoutError)\nawait node.start_server(handle, 's', anyone=True)\n"
+        "machine.shared['id'] = (await node.status()).id; await asyncio.sleep(999)": "TimeoutError",
+        "stream = await node.open_stream(await machine.shared.wait('id'), 's'); await asyncio.sleep(999)": "",
+        "try: assert False\nexcept Exception: pass\nwith contextlib.suppress(Exception): {}[1]\nasyncio.create_task(fail(9, KeyError))": "",
+        "try: await asyncio.gather(fail(1, KeyError), fail(2, KeyError))\nexcept KeyError: await asyncio.sleep(9)": "",
+        "for f in asyncio.gather, asyncio.shield, asyncio.Task: await asyncio.wait([g := f(fail(1, KeyError))]); g.exception()": "",
+        "asyncio.create_task(fail(1, KeyError)).add_done_callback(asyncio.Task.exception); await asyncio.sleep(9)": "",
+        "import weakref; sys.dead = weakref.proxy(set()); t = asyncio.create_task(slow()); await asyncio.sleep(1); t.cancel()": "",
+        "with " + ", ".join(["open(os.devnull)"] * 12) + ": sys.exit()": "",
+        "try:\n  try: {}[1]\n  finally: await asyncio.sleep(1e5)\nexcept KeyError: pass": "",
+        "await asyncio.wait([asyncio.create_task(fail(1, ConnectionError)), asyncio.create_task(slow())])": "ConnectionError",
+        "await asyncio.gather(fail(1, KeyError), slow(), return_exceptions=True)": "KeyError",
+        shielded.format("TimeoutError"): "", shielded.format("ValueError"): "ValueError",
+        forwarded: "KeyError", forwarded + "del f": "KeyError", forwarded + "f.exception()": ""}
+    if sys.version_info >= (3, 11):
+        programs["with machine.measure('m'):\n  async with asyncio.TaskGroup() as group: group.create_task(fail(1, TimeoutError))"] = ""
+    body = FAIL + "import contextlib\nasync def slow():\n  try: await asyncio.sleep(999)\n  finally: await asyncio.sleep(1)\n"
+    body += "".join(f"if machine.number == {number}:\n{textwrap.indent(text, '  ')}\n" for number, text in enumerate(programs))
+    done = sim("run", scenario(body, "settle = 1s", len(programs)), "--json")
+    check(json.loads(done.stdout)["workload"]["ok"] == 0, "a timeout has succeeded")
+    for number, (text, expected) in enumerate(programs.items()):
+        warnings = re.findall(rf"machine {number}: warning: (.*)", done.stderr)
+        check(expected in str(warnings) and bool(warnings) == bool(expected), f"{text}: {warnings}")
 
 
 # Each run starts Python twice, so the start should neither pass through a version manager's wrapper nor compile the modules.
@@ -742,17 +768,20 @@ for modules in "sim/world/workloads", "bindings/python/ghostnet":
 with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
     os.chdir(temporary)
     main(the_registry_fails_shrinks_and_passes_when_corrected, the_workload_of_the_guide_runs_in_a_sweep, the_built_in_workloads_are_repeatable,
+         the_timeline_of_the_election_shows_the_failover_bug, a_program_causes_faults_and_the_report_records_them,
+         churn_spares_machine_0_only_by_default, a_study_runs_its_copy_of_the_programs_folder,
+         a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders, a_program_that_gets_no_cpu_is_not_blocked,
+         an_uncaught_or_unretrieved_exception_fails_the_run, correct_python_passes,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
-         a_stored_failure_is_a_failure_whatever_its_name, python_discards_no_check_or_exception, items_that_are_lost_everywhere_are_reported,
-         cleanup_code_hides_no_exception, an_exception_that_python_discards_in_a_correct_program_only_warns,
-         a_caught_exception_keeps_no_variable_alive, garbage_is_collected_at_the_same_time_whatever_was_allocated, a_module_that_cannot_be_rewritten_is_refused,
+         a_stored_failure_is_a_failure_whatever_its_name, items_that_are_lost_everywhere_are_reported,
+         a_caught_exception_keeps_no_variable_alive, garbage_is_collected_at_the_same_time_whatever_was_allocated,
          open_generators_close_in_the_order_of_their_start, wrong_clocks_end_with_the_other_faults, datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early, the_order_of_a_set_of_tasks_is_not_the_order_of_creation,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
-         the_program_sees_only_its_own_tasks_and_can_pickle_a_clock, a_shield_ignores_a_timeout_and_no_library_or_future_hides_a_mistake,
+         the_program_sees_only_its_own_tasks_and_can_pickle_a_clock,
          a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,
-         every_option_of_the_guide_runs, public_nodes_need_no_relay, a_stop_excuses_only_a_recent_and_expected_exception, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
+         every_option_of_the_guide_runs, public_nodes_need_no_relay, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)

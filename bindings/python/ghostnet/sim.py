@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import asyncio
-import functools
 import itertools
 import os
 import pathlib
@@ -11,7 +10,7 @@ import re
 import urllib.parse
 from dataclasses import dataclass
 from random import Random
-from typing import Any, Callable, ContextManager, Iterator, MutableMapping, NoReturn, Protocol, TypeVar, cast
+from typing import Any, Callable, ContextManager, Iterator, MutableMapping, NoReturn, Protocol
 
 from . import aio, errors
 
@@ -19,7 +18,6 @@ __all__ = ["Machine", "Shared"]
 
 _operation_ids = itertools.count()
 _running: dict[int, tuple[str, float]] = {}  # The name and start time of each measured block that has not ended.
-_Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
 class _Simulator(Protocol):
@@ -31,26 +29,25 @@ class _Simulator(Protocol):
 
     def send(self, verb: str, name: str, number: int, text: str) -> None: ...
 
-    def excuse(self, error: BaseException) -> None: ...
-
     def refusal(self, text: str, name: str) -> Callable[..., NoReturn]: ...
 
 
-def _strict(method: _Method) -> _Method:
-    """Ends the run if the method fails. An except clause of the program could otherwise hide a check that never counted."""
-    @functools.wraps(method)
-    def call(self: Any, *arguments: Any, **keywords: Any) -> Any:
-        try:
-            return method(self, *arguments, **keywords)
-        except Exception as error:
-            self._simulator.refusal(str(error), f"exception.{type(error).__name__}")()
-    return cast(_Method, call)
-
-
 def _checked(name: str) -> str:
-    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_-]{1,31}", name):
-        raise ValueError(f"invalid name {name!r}: expected 1 to 31 letters, digits, - or _")
+    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_.-]{1,31}", name):
+        raise ValueError(f"invalid name {name!r}: expected 1 to 31 letters, digits, dots, - or _")
     return name
+
+
+def _microseconds(seconds: float) -> int:
+    if not 0 <= seconds < 1e9:
+        raise ValueError(f"invalid duration {seconds!r}: expected 0 to 1e9 seconds")
+    return round(seconds * 1e6)
+
+
+def _number_text(value: float) -> str:
+    if not abs(value) <= 1e18:
+        raise ValueError(f"invalid value {value!r}: expected a number from -1e18 to 1e18")
+    return repr(float(value))
 
 
 def _has_changed(value: Any, data: bytes) -> bool:
@@ -141,11 +138,9 @@ class _Measurement:
         if not self._is_used:
             self._simulator.warn(f"measure('{self._name}') has recorded nothing, because it was called without `with`")
 
-    @_strict
     def __call__(self, function: object) -> NoReturn:
         raise TypeError("measure is not a decorator: write `with machine.measure(name):` inside the function")
 
-    @_strict
     def __enter__(self) -> None:
         if self._operation is not None:
             raise TypeError("this measurement is already running: call machine.measure(name) for each operation")
@@ -164,8 +159,6 @@ class _Measurement:
         is_fault = all(isinstance(cause, (errors.Error, asyncio.TimeoutError, TimeoutError)) for cause in causes)
         result = getattr(causes[0], "code", "TIMEOUT") if is_fault else type(error).__name__
         is_caught = is_fault and not any(isinstance(cause, errors.Invalid) for cause in causes)  # No fault causes Invalid.
-        if is_caught:
-            self._simulator.excuse(error)
         if is_caught and self._simulator.label == "finish":
             self._simulator.warn(f"{result} has ended the operation '{self._name}' in finish, so any later check in its block was skipped")
         if operation not in _running:  # The simulator treats a shutdown like a crash.
@@ -192,25 +185,47 @@ class Machine:
         """The true time, which wrong clocks and suspension do not affect."""
         return self._simulator.now
 
-    @_strict
     def check(self, name: str, condition: object, detail: object = "the condition is false") -> bool:
         """Counts one check of an invariant. If `condition` is false, the run continues, but fails."""
-        holds = bool(condition)
-        if holds and type(condition).__name__ not in ("bool", "bool_"):  # NumPy has its own class.
-            raise TypeError(f"invalid condition: expected True or False, got {type(condition).__name__}. Use a comparison, all() or bool()")
-        self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")
+        try:
+            holds = bool(condition)
+            if holds and type(condition).__name__ not in ("bool", "bool_"):  # NumPy has its own class.
+                raise TypeError(f"invalid condition: expected True or False, got {type(condition).__name__}. Use a comparison, all() or bool()")
+            self._simulator.send("check", _checked(name), int(holds), "" if holds else f"machine {self.number}: {detail}")
+        except Exception as error:  # An except clause of the program could hide a check that never counted.
+            self._simulator.refusal(str(error), f"exception.{type(error).__name__}")()
         return holds
 
-    @_strict
     def record(self, name: str, seconds: float, result: str = "ok") -> None:
         """Records an operation that has just ended. Any result other than "ok" counts as a failure."""
-        if not 0 <= seconds < 1e9:
-            raise ValueError(f"invalid duration {seconds!r}: expected 0 to 1e9 seconds")
         if not isinstance(result, str):
             raise TypeError(f"invalid result {result!r}: expected 'ok' or the name of a failure")
-        self._simulator.send("record", _checked(name), round(seconds * 1e6), _checked(result))
+        self._simulator.send("record", _checked(name), _microseconds(seconds), _checked(result))
 
-    @_strict
     def measure(self, name: str) -> ContextManager[None]:
         """Records the block as an operation. A timeout, or a ghostnet.Error other than Invalid, is caught and becomes the result."""
         return _Measurement(self._simulator, _checked(name))
+
+    def counter(self, name: str, amount: float = 1) -> None:
+        """Adds to a counter, which survives restarts. The report plots the sum of all machines."""
+        self._simulator.send("counter", _checked(name), self.number, _number_text(amount))
+
+    def gauge(self, name: str, value: float) -> None:
+        """Records a current value, such as the length of a queue. The report plots one line for each machine."""
+        self._simulator.send("gauge", _checked(name), self.number, _number_text(value))
+
+    def crash(self, number: int, seconds: float) -> None:
+        """Crashes a running machine as soon as this program waits, and starts that machine again after `seconds`."""
+        self._request_fault("crash", number, seconds)
+
+    def isolate(self, number: int, seconds: float) -> None:
+        """Cuts a machine off from all other machines for `seconds`."""
+        self._request_fault("isolate", number, seconds)
+
+    def _request_fault(self, fault: str, number: int, seconds: float) -> None:
+        if number not in range(self.count):
+            raise ValueError(f"invalid machine {number!r}: expected a number from 0 to {self.count - 1}")
+        if self.now < self.end:
+            self._simulator.send(fault, "", _microseconds(seconds), str(int(number)))
+        else:
+            self._simulator.warn(f"machine.{fault} has no effect after machine.end")

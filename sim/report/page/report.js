@@ -688,7 +688,7 @@ function draw(json) {
   doc.virtual_s = Math.max(doc.virtual_s, 1e-6); // The time axes divide by this value.
   windows = windowsOf();
   document.title = `${doc.scenario}, seed ${doc.seed} - ghostnet sim`;
-  document.body.prepend(head(), h("main", {}, glance(), report.baseline && baseline(),
+  document.body.prepend(head(), h("main", {}, glance(), report.timeline && timeline(), report.baseline && baseline(),
     report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),
     happened(), doc.workload ? workload() : [doc.lookups.judged > 0 && lookups(), doc.values.puts > 0 && stored(), traffic(),
     doc.sealing.fidelity === "quic" && streams(), tables()], report.settings && settings(), checks()), foot());

@@ -43,6 +43,7 @@ void dht_init(const struct gn_plan_head *head)
 void dht_note_fault(void)
 {
     dht.fault_at = scheduler_now();
+    results_report()->is_recovery_untested = !dht.head->calm && dht.head->recover != GN_TIME_NEVER;
 }
 
 /* Records the operation, unless its node has stopped, and frees it. */
@@ -90,8 +91,10 @@ static void on_found(void *context, const struct response *r)
         report->lookups_succeeded += is_ok;
         report->lookups_failed += !*found;
         snprintf(detail, sizeof detail, "node %u did not find node %u", r->node, o->closest);
-        if (dht.head->calm || (!links_are_partitioned() && o->began >= gn_time_add(dht.fault_at, dht.head->recover)))
+        if (dht.head->calm || (!links_are_partitioned() && o->began >= gn_time_add(dht.fault_at, dht.head->recover))) {
             results_add_check("lookup.right", is_ok, detail);
+            report->is_recovery_untested = false;
+        }
     }
     report->lookups_died += o->began >= dht.head->begin && r->status == 0;
     end_operation(o, r, "dht.lookup", is_ok);

@@ -1,6 +1,7 @@
 /* sim/world/scenario/links.c - applies the models of sim/testbed to the packets of whole nodes. */
 #include "sim/world/scenario/links.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "sim/world/system/memory.h"
 #include "sim/world/system/network.h"
 
+#define SIDE_MAX 32U
 #define HEADER_BYTES 28U
 #define REORDER_MAX_US 50000U
 #define JITTER_PERIOD GN_MS(131)
@@ -26,6 +28,7 @@ static struct {
         uint16_t spot, access_us;
         unsigned group;
         uint64_t draws;
+        struct event reconnection; /* Scheduled while the site is isolated. */
     } sites[SITES_MAX];
 } links;
 
@@ -74,11 +77,17 @@ static void on_downlink(struct event *e)
     network_arrive(p, cross_link(p->site, &links.sites[p->site].path.down_free, links.config.net.down_kbit, p));
 }
 
+static bool is_isolated(unsigned site)
+{
+    return links.sites[site].reconnection.sequence != 0;
+}
+
 static bool is_lost(unsigned from, unsigned to)
 {
     const struct gn_testbed_net *net = &links.config.net;
     struct link *l = &links.sites[from];
-    if (gn_groups_is_shut(&links.groups, l->group, links.sites[to].group, scheduler_now()))
+    if (is_isolated(from) || is_isolated(to) ||
+        gn_groups_is_shut(&links.groups, l->group, links.sites[to].group, scheduler_now()))
         results_report()->cut++;
     else if (net->burst_gap_us > 0 && net->burst_us > 0 &&
              gn_path_is_bad(&l->path, links.config.seed, from, net->burst_gap_us, net->burst_us, scheduler_now()) &&
@@ -133,14 +142,45 @@ void links_init(const struct gn_plan_head *head, const struct gn_latency_matrix 
     network_set_carrier(carry);
 }
 
+/* Names a group's side of the partition, as in "A" or "B, one-way". Returns false for a region that is not affected. */
+static bool name_side(char out[SIDE_MAX], const struct gn_plan_entry *e, unsigned group)
+{
+    const bool is_regional = e->act == GN_ACTION_SEVER, has_kind = e->act == GN_ACTION_SPLIT;
+    const int side = is_regional ? group + 1 != e->args[0] : (int)group;
+    snprintf(out, SIDE_MAX, "%c%s%s", 'A' + side, has_kind ? ", " : "",
+             has_kind ? gn_actions[e->act].words[e->word] : "");
+    return !is_regional || links.groups.shut[group] != 0;
+}
+
 void links_partition(const struct gn_plan_entry *e)
 {
     const struct gn_testbed_config *c = &links.config;
+    char side[SIDE_MAX];
+    if (links_are_partitioned())
+        results_add_event(GN_WHOLE_STATE, GN_WHOLE_NO_NODE, "heal", "");
     links.groups = gn_action_groups(e, scheduler_now());
-    for (unsigned i = 0; i < c->places; i++)
+    for (unsigned i = 0; i < c->places; i++) {
         links.sites[i].group = links.groups.regions
                                    ? gn_regions_of(c->net.regions, c->seed, i, c->places)
                                    : gn_groups_of(&links.groups, gn_draw_rank(gn_draw_mix(c->seed), i, c->places));
+        if (links_are_partitioned() && name_side(side, e, links.sites[i].group))
+            results_add_event(GN_WHOLE_STATE, i, "partition", side);
+    }
+}
+
+static void on_reconnection(struct event *e)
+{
+    const struct link *l = GN_CONTAINER_OF(e, struct link, reconnection);
+    results_add_event(GN_WHOLE_STATE, (unsigned)(l - links.sites), "reconnect", "");
+}
+
+void links_isolate(unsigned site, gn_time_us until)
+{
+    struct event *e = &links.sites[site].reconnection;
+    results_add_event(GN_WHOLE_STATE, site, "isolate", "");
+    scheduler_cancel(e);
+    e->run = on_reconnection;
+    scheduler_add(e, until);
 }
 
 bool links_are_partitioned(void)

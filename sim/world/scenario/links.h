@@ -14,6 +14,8 @@
 void links_init(const struct gn_plan_head *head, const struct gn_latency_matrix *matrix);
 /* Executes an entry that starts or ends a partition. */
 void links_partition(const struct gn_plan_entry *e);
+/* Drops all packets from and to a site until the time `until`, whatever the partition is. */
+void links_isolate(unsigned site, gn_time_us until);
 bool links_are_partitioned(void);
 /* Returns the bytes that all sites have sent, including the IP and UDP headers. */
 uint64_t links_bytes(void);

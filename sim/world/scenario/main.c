@@ -38,6 +38,10 @@ static struct {
     enum gn_nat_kind nats[MACHINES_MAX];
     struct event resumptions[MACHINES_MAX];
     struct event restarts[MACHINES_MAX]; /* These starts wait for the end of a graceful shutdown. */
+    struct crash {
+        struct event event;
+        gn_time_us restart_at;
+    } crashes[MACHINES_MAX]; /* The crashes that programs have requested. */
     bool is_fresh[MACHINES_MAX];
 } run;
 
@@ -90,6 +94,7 @@ static void start_machine(unsigned node)
         nodes_erase(node);
     run.is_on[node] = true;
     results_report()->starts++;
+    results_add_event(GN_WHOLE_STATE, node, "start", run.is_fresh[node] ? "with an empty disk" : "");
     faults_start(node);
     programs_start(node, run.is_fresh[node]);
     run.is_fresh[node] = false;
@@ -115,9 +120,12 @@ static void run_start(const struct gn_plan_entry *e)
 
 static void run_stop(const struct gn_plan_entry *e)
 {
+    const bool is_crash = e->act == GN_ACTION_CRASH || machine_at(e->place)->suspended;
     results_report()->stops += run.is_on[e->place];
     scheduler_cancel(&run.restarts[e->place]);
-    if (e->act == GN_ACTION_CRASH || machine_at(e->place)->suspended)
+    if (run.is_on[e->place])
+        results_add_event(GN_WHOLE_STATE, e->place, is_crash ? "crash" : "shutdown", "");
+    if (is_crash)
         kill_machine(e->place);
     else if (run.is_on[e->place])
         programs_stop(e->place);
@@ -136,13 +144,18 @@ static void run_nat(const struct gn_plan_entry *e)
 
 static void run_jump(const struct gn_plan_entry *e)
 {
-    machine_at(e->place)->wall_offset_s += (int64_t)e->args[0] / 1000000;
+    const int64_t seconds = (int64_t)e->args[0] / 1000000;
+    char text[32];
+    machine_at(e->place)->wall_offset_s += seconds;
+    snprintf(text, sizeof text, "by %+lld s", (long long)seconds);
+    results_add_event(GN_WHOLE_STATE, e->place, "clock", text);
 }
 
 static void on_resumption(struct event *e)
 {
     const unsigned node = (unsigned)(e - run.resumptions);
     machine_set_suspended(machine_at(node), false);
+    results_add_event(GN_WHOLE_STATE, node, "resume", "");
     programs_resume(node);
     dht_note_fault();
 }
@@ -152,6 +165,7 @@ static void run_suspend(const struct gn_plan_entry *e)
     if (!run.is_on[e->place])
         return;
     machine_set_suspended(machine_at(e->place), true);
+    results_add_event(GN_WHOLE_STATE, e->place, "suspend", "");
     run.resumptions[e->place].run = on_resumption;
     scheduler_add(&run.resumptions[e->place], gn_time_min(e->at + e->args[0], run.job.head.work_end));
 }
@@ -172,6 +186,32 @@ static void execute(const struct gn_plan_entry *e)
     if (gn_actions[e->act].kind != GN_ACTION_WORK)
         dht_note_fault();
     actions[e->act](e);
+}
+
+/* ---- Faults that a program requests ---- */
+
+static void on_crash(struct event *e)
+{
+    const struct crash *c = GN_CONTAINER_OF(e, struct crash, event);
+    const unsigned node = (unsigned)(c - run.crashes);
+    if (!run.is_on[node])
+        return;
+    execute(&(struct gn_plan_entry){.act = GN_ACTION_CRASH, .place = node});
+    scheduler_add(&run.restarts[node], c->restart_at);
+}
+
+/* A crash waits for the end of the turn, because a program may crash its own machine. */
+static void on_program_fault(enum program_fault fault, unsigned node, gn_time_us duration)
+{
+    const gn_time_us until = gn_time_min(gn_time_add(scheduler_now(), duration), run.job.head.work_end);
+    if (fault == PROGRAM_ISOLATE) {
+        links_isolate(node, until);
+        dht_note_fault();
+        return;
+    }
+    run.crashes[node].restart_at = until;
+    run.crashes[node].event.run = on_crash;
+    scheduler_add(&run.crashes[node].event, scheduler_now());
 }
 
 /* ---- The run ---- */
@@ -255,7 +295,7 @@ static void run_plan(void *environment)
         world_fail(GN_WHOLE_SETUP, "expected at most %u whole nodes, got %u", MACHINES_MAX, head->nodes);
     if (heals && run.job.entries > 0 && run.entries[run.job.entries - 1].at > head->work_end)
         world_fail(GN_WHOLE_SETUP, "a plan with a program cannot have an entry after work-end");
-    programs_init(head, environment);
+    programs_init(head, environment, on_program_fault);
     links_init(head, &run.matrix);
     dht_init(head);
     faults_init(no_users);
@@ -279,23 +319,29 @@ static void run_plan(void *environment)
     world_pass();
 }
 
-static void *read_array(uint64_t count, size_t size)
+static void *read_array(FILE *job, uint64_t count, size_t size)
 {
     void *array = calloc((size_t)count + 1, size);
-    GN_CHECK(array && fread(array, size, (size_t)count, stdin) == count);
+    GN_CHECK(array && fread(array, size, (size_t)count, job) == count);
     return array;
 }
 
 int main(int argc, char **argv)
 {
-    if (argc != 2 || strcmp(argv[1], "--job") != 0 || fread(&run.job, sizeof run.job, 1, stdin) != 1 ||
+    FILE *job = argc == 3 && strcmp(argv[1], "--job") == 0 ? fdopen((int)strtol(argv[2], NULL, 10), "r") : NULL;
+    if (!job || fread(&run.job, sizeof run.job, 1, job) != 1 ||
         strncmp(run.job.build, GN_VERSION "-" GN_FINGERPRINT, sizeof run.job.build) != 0) {
         fputs("ghostnet-world: expected a job from `ghostnet sim run --fidelity whole` of the same build\n", stderr);
         return 2;
     }
-    run.entries = read_array(run.job.entries, sizeof *run.entries);
+    run.entries = read_array(job, run.job.entries, sizeof *run.entries);
     run.matrix.spots = run.job.spots;
-    run.matrix.one_way_us = read_array((uint64_t)run.job.spots * run.job.spots, sizeof(uint32_t));
+    run.matrix.one_way_us = read_array(job, (uint64_t)run.job.spots * run.job.spots, sizeof(uint32_t));
+    fclose(job);
+    if (run.job.silent) /* Nobody would see the debugger's prompt. */
+        GN_CHECK(freopen("/dev/null", "r", stdin));
+    if (run.job.keeps_folders)
+        process_keep_folder();
     run.outcome = process_share(sizeof *run.outcome);
     results_init(&run.job.head, fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
     dup2(STDERR_FILENO, STDOUT_FILENO);

@@ -17,15 +17,16 @@
 #include "sim/world/nodes.h"
 #include "sim/world/scenario/bridges.h"
 #include "sim/world/scenario/results.h"
+#include "sim/world/scenario/watchdog.h"
 #include "sim/world/system/volume.h"
 
 #define FINISHER MACHINES_MAX /* The number of the process that runs the final checks. */
 #define LAUNCHERS 2U /* Each has its own seed for the hashes of strings, which a forked process cannot change. */
 #define READY_POLL GN_MS(100)
 #define STOP_TIMEOUT GN_SECONDS(5)
-#define SILENCE_MAX_S 90 /* In real time. A program's own watchdog normally reports first, with a traceback. */
 #define UNFINISHED_MIN GN_SECONDS(10) /* A younger operation is not counted if its program or the run ends. */
 #define MESSAGE_MAX 16384U
+#define INPUT_MAX 2048U /* A longer line for the debugger is sent in parts. */
 
 struct operation {
     char name[GN_PLAN_NAME_MAX];
@@ -43,6 +44,7 @@ struct program {
 
 static struct {
     const struct gn_plan_head *head;
+    program_fault_fn on_fault;
     int launchers[LAUNCHERS]; /* The sockets of the processes that fork the programs, or 0 without a program. */
     struct program list[MACHINES_MAX + 1];
 } programs;
@@ -102,26 +104,74 @@ static void send_message(int fd, json_t *message, int attached)
     json_decref(message);
 }
 
-/* A program's output blocks while a pager is not reading, so the time limit applies only if the output has room.
- * Seconds are counted instead of measured, so that a pause of all processes counts only once. */
-static void await_message(const struct program *p, unsigned node)
+/* This process reads for the debugger, because the programs' process group cannot read from the terminal. */
+static void send_input(const struct program *p)
 {
-    for (int seconds = 0; poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, 1000) == 0;) {
-        seconds += poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, 0) != 0;
-        if (seconds == SILENCE_MAX_S)
-            world_fail("program.blocked", "machine %u: the program has not yielded for %d real seconds", node,
-                       SILENCE_MAX_S);
-    }
+    char line[INPUT_MAX];
+    results_add_event(GN_WHOLE_DEBUGGER, node_of(p), "", "");
+    const char *text = fgets(line, sizeof line, stdin) ? line : "continue\n";
+    clearerr(stdin);
+    send(p->fd, text, *text ? strlen(text) : 1, MSG_NOSIGNAL);
+}
+
+static void request_fault(enum program_fault fault, const char *machine, json_int_t duration)
+{
+    const unsigned long node = strtoul(machine, NULL, 10);
+    if (node < programs.head->nodes)
+        programs.on_fault(fault, (unsigned)node, (gn_time_us)duration);
+}
+
+/* Handles the messages that do not enter the trace hash, so that a user can add them to a replay. Returns false for
+ * any other message. */
+static bool observe(struct program *p, const char *verb, const char *name, json_int_t number, const char *text)
+{
+    const unsigned node = p == &programs.list[FINISHER] ? GN_WHOLE_NO_NODE : node_of(p);
+    if (strcmp(verb, "start") == 0)
+        p->pid = (pid_t)number;
+    else if (strcmp(verb, "fail") == 0)
+        world_fail(name, "%s", text);
+    else if (strcmp(verb, "input") == 0)
+        send_input(p);
+    else if (strcmp(verb, "print") == 0)
+        results_add_event(GN_WHOLE_OUTPUT, node, "", text);
+    else if (strcmp(verb, "counter") == 0)
+        results_add_event(GN_WHOLE_COUNTER, (unsigned)number, name, text);
+    else if (strcmp(verb, "gauge") == 0)
+        results_add_event(GN_WHOLE_GAUGE, (unsigned)number, name, text);
+    else
+        return false;
+    return true;
+}
+
+static void apply(struct program *p, const char *verb, const char *name, json_int_t number, const char *text)
+{
+    world_hash(&number, sizeof number);
+    if (strcmp(verb, "record") == 0)
+        results_add_operation(node_of(p), name, (gn_time_us)number, text);
+    else if (strcmp(verb, "begin") == 0)
+        begin_operation(p, number, name);
+    else if (strcmp(verb, "end") == 0)
+        end_operation(p, number, text);
+    else if (strcmp(verb, "check") == 0)
+        results_add_check(name, number != 0, text);
+    else if (strcmp(verb, "warn") == 0)
+        results_add_warning(node_of(p), text);
+    else if (strcmp(verb, "crash") == 0)
+        request_fault(PROGRAM_CRASH, text, number);
+    else if (strcmp(verb, "isolate") == 0)
+        request_fault(PROGRAM_ISOLATE, text, number);
 }
 
 /* Handles the messages of a process until it waits or exits. Returns the duration of its wait, or -1 after an exit. */
 static int64_t serve_turn(struct program *p, unsigned node)
 {
-    for (;;) {
+    for (bool is_debugged = false;;) {
         char bytes[MESSAGE_MAX];
         const char *verb = "", *name = "", *text = "";
         json_int_t number = 0;
-        await_message(p, node);
+        if (p->pid > 0 && !is_debugged && !watchdog_await(p->fd, p->pid))
+            world_fail("program.blocked", "machine %u: the program has not yielded for %d seconds", node,
+                       WATCHDOG_SECONDS);
         const ssize_t len = recv(p->fd, bytes, sizeof bytes, 0);
         json_t *message = len > 0 ? json_loadb(bytes, (size_t)len, 0, NULL) : NULL;
         if (!message && p->pid == 0)
@@ -129,22 +179,9 @@ static int64_t serve_turn(struct program *p, unsigned node)
         if (json_unpack(message, "[ssIs]", &verb, &name, &number, &text) != 0)
             world_fail("program.died", "machine %u: the program's process has died", node);
         const bool has_ended = strcmp(verb, "wait") == 0;
-        if (strcmp(verb, "start") == 0)
-            p->pid = (pid_t)number;
-        else if (strcmp(verb, "fail") == 0)
-            world_fail(name, "%s", text);
-        else
-            world_hash(&number, sizeof number);
-        if (strcmp(verb, "record") == 0)
-            results_add_operation(node, name, (gn_time_us)number, text);
-        else if (strcmp(verb, "begin") == 0)
-            begin_operation(p, number, name);
-        else if (strcmp(verb, "end") == 0)
-            end_operation(p, number, text);
-        else if (strcmp(verb, "check") == 0)
-            results_add_check(name, number != 0, text);
-        else if (strcmp(verb, "warn") == 0)
-            results_add_warning(node, text);
+        is_debugged |= strcmp(verb, "input") == 0;
+        if (!observe(p, verb, name, number, text))
+            apply(p, verb, name, number, text);
         json_decref(message);
         if (has_ended)
             return number;
@@ -165,7 +202,7 @@ static void await_previous_exit(const struct program *p)
 {
     struct pollfd process = {.fd = (int)syscall(SYS_pidfd_open, p->previous_pid, 0), .events = POLLIN};
     if (process.fd >= 0) {
-        poll(&process, 1, SILENCE_MAX_S * 1000);
+        poll(&process, 1, -1);
         close(process.fd);
     }
 }
@@ -253,13 +290,20 @@ static void on_turn(struct event *e)
     }
     if (is_stopping)
         nodes_stop(node);
+    else
+        results_add_event(GN_WHOLE_STATE, node, "exit", "");
 }
 
-/* The launcher leads a process group, which it kills when its socket is closed. */
+/* The launcher leads a process group, which it kills when its socket is closed. Python starts only when the first order
+ * has arrived, because the start costs more than a short run. */
 static _Noreturn void become_launcher(int fd, uint32_t hash_seed, char **environment)
 {
     const struct gn_plan_workload *w = &programs.head->workload;
     char own[PATH_MAX] = "", script[PATH_MAX + 32], folder[DISK_PATH_MAX], seed[16];
+    for (unsigned i = 0; i < LAUNCHERS && programs.launchers[i] > 0; i++)
+        close(programs.launchers[i]);
+    if (recv(fd, &(char){0}, 1, MSG_PEEK) <= 0)
+        _exit(EXIT_SUCCESS);
     GN_CHECK(readlink("/proc/self/exe", own, sizeof own - 1) > 0);
     snprintf(script, sizeof script, "%.*s/workloads/launcher.py", (int)(strrchr(own, '/') - own), own);
     nodes_path(folder, SEED_NODE, "..");
@@ -276,10 +320,11 @@ static _Noreturn void become_launcher(int fd, uint32_t hash_seed, char **environ
     _exit(EXIT_FAILURE);
 }
 
-void programs_init(const struct gn_plan_head *head, char **environment)
+void programs_init(const struct gn_plan_head *head, char **environment, program_fault_fn on_fault)
 {
     int ends[2];
     programs.head = head;
+    programs.on_fault = on_fault;
     for (struct program *p = programs.list; p <= programs.list + FINISHER; p++) {
         gn_map_init(&p->operations, gn_alloc_default(), sizeof(json_int_t), sizeof(struct operation), 0);
         gn_list_init(&p->bridges.list);
@@ -290,10 +335,10 @@ void programs_init(const struct gn_plan_head *head, char **environment)
     volume_share_all();
     for (unsigned i = 0; i < LAUNCHERS; i++) {
         open_pair(ends);
+        programs.launchers[i] = ends[0];
         if (fork() == 0)
             become_launcher(ends[1], (uint32_t)(head->seed * LAUNCHERS + i), environment);
         close(ends[1]);
-        programs.launchers[i] = ends[0];
     }
 }
 

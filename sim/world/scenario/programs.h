@@ -7,8 +7,12 @@
 
 #include "sim/run/plan.h"
 
+enum program_fault { PROGRAM_CRASH, PROGRAM_ISOLATE };
+/* Receives a program's request for a fault, during that program's turn. */
+typedef void (*program_fault_fn)(enum program_fault fault, unsigned node, gn_time_us duration);
+
 /* Borrows `head`, and starts Python with `environment` if the plan has a program. */
-void programs_init(const struct gn_plan_head *head, char **environment);
+void programs_init(const struct gn_plan_head *head, char **environment, program_fault_fn on_fault);
 /* Starts the machine's program as soon as its node is ready. With `is_fresh`, the program's folder is emptied. */
 void programs_start(unsigned node, bool is_fresh);
 /* Asks the program to end, kills it after five seconds, and then stops the node. */

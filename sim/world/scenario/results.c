@@ -88,20 +88,28 @@ void results_add_operation(unsigned node, const char *name, gn_time_us took, con
     send_bytes(&e, sizeof e);
 }
 
+void results_add_event(enum gn_whole_kind kind, unsigned node, const char *name, const char *text)
+{
+    struct gn_whole_event e = {.kind = kind, .at = scheduler_now(), .node = node, .value = strtod(text, NULL)};
+    snprintf(e.name, sizeof e.name, "%s", name);
+    snprintf(e.text, sizeof e.text, "%s", text);
+    send_bytes(&e, sizeof e);
+}
+
 void results_add_check(const char *name, bool holds, const char *detail)
 {
     struct gn_sim_metric *t = find_metric(results.report.checks, name);
     t->count++;
     t->ok += holds;
     gn_sim_claims_add(&results.report.claims, scheduler_now(), holds, name, detail);
+    if (!holds)
+        results_add_event(GN_WHOLE_FAILURE, GN_WHOLE_NO_NODE, name, detail);
 }
 
 void results_add_warning(unsigned node, const char *text)
 {
-    struct gn_whole_event e = {.kind = GN_WHOLE_WARNING};
-    snprintf(e.text, sizeof e.text, "%s", text);
     fprintf(stderr, "%9.3f machine %u: warning: %s\n", (double)scheduler_now() / 1e6, node, text);
-    send_bytes(&e, sizeof e);
+    results_add_event(GN_WHOLE_WARNING, node, "", text);
 }
 
 static int by_duration(const void *a, const void *b)

@@ -12,6 +12,8 @@ struct gn_sim_report *results_report(void) __attribute__((returns_nonnull));
 /* Records an operation that has just ended. Only the result "ok" is a success. */
 void results_add_operation(unsigned node, const char *name, gn_time_us took, const char *result);
 void results_add_check(const char *name, bool holds, const char *detail);
+/* Sends an event for the timeline. The text of a counter or a gauge is its value. */
+void results_add_event(enum gn_whole_kind kind, unsigned node, const char *name, const char *text);
 /* Adds a warning to the run's report, and logs it with the machine and the time. */
 void results_add_warning(unsigned node, const char *text);
 /* Sends `tick` and the report. The percentiles can lag by a tenth of the operations, unless `is_last` is true. */

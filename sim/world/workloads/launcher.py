@@ -2,10 +2,13 @@
 
 The standard input is a socket to ghostnet-world. docs/design/whole-node-simulator.md describes the messages.
 """
+import gc
+
+gc.disable()  # The imports below create many objects, and no garbage.
+
 import asyncio
 import atexit
 import contextlib
-import gc
 import importlib.util
 import inspect
 import io
@@ -23,11 +26,13 @@ from typing import Any
 
 HERE = pathlib.Path(__file__).parent
 sys.path.insert(1, str(HERE.parent))  # The simulator's copy of the package precedes any installed copy.
+sys.dont_write_bytecode = HERE.is_relative_to("/usr")  # A package manager would not remove the caches.
 
 from ghostnet import aio, sim
-from virtual_time import SETUP, Loop, Simulator, finalize_modules, isolate
+from virtual_time import SETUP, Loop, Simulator, isolate
 
 FINISH_SECONDS = 600
+FILES = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 HANG_SECONDS = 60
 UPTIME_US, REBOOT_US = (60_000_000, 86_400_000_000), (5_000_000, 60_000_000)  # The monotonic clock at a first and at a later start.
 
@@ -37,14 +42,9 @@ def load(simulator: Simulator, path: pathlib.Path) -> Any:
     if not spec or not spec.loader or not path.is_file():
         simulator.fail(SETUP, f"cannot read the program {path}")
     sys.path[0] = str(path.parent)
-    del sys.modules["uncaught"], sys.modules["virtual_time"]  # The program may have modules with these names.
+    del sys.modules["virtual_time"]  # The program may have a module with this name.
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
-    try:
-        spec.loader.exec_module(module)
-    except ModuleNotFoundError as error:
-        if path.parent.name == "inputs":  # `sim sweep --out` has copied only the program.
-            simulator.fail(SETUP, f"{path.name}: cannot import {error.name} beside the sweep's copy. Put the module's folder on PYTHONPATH")
-        raise
+    spec.loader.exec_module(module)
     if not inspect.iscoroutinefunction(getattr(module, "main", None)):
         simulator.fail(SETUP, f"{path.name}: expected `async def main(node, machine)`")
     if hasattr(module, "finish") and not inspect.iscoroutinefunction(module.finish):
@@ -118,6 +118,20 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
         loop.run_program(program.finish(machines))
 
 
+def clean_up() -> None:
+    """Does the visible work of Python's exit for the objects that were created after the fork."""
+    def layer(item: object) -> int:
+        """A finalizer may write to a text file, which may write through a compressor to a binary file."""
+        kind = type(item)  # isinstance would evaluate a proxy.
+        return 1 if issubclass(kind, io.TextIOWrapper) else 3 if issubclass(kind, FILES) else 2 if issubclass(kind, io.IOBase) else 0
+
+    atexit._run_exitfuncs()
+    items = [item for item in gc.get_objects() if hasattr(type(item), "__del__") and not hasattr(type(item), "__await__")]
+    for item in sorted(items, key=layer):
+        with contextlib.suppress(Exception):
+            (item.flush if isinstance(item, FILES) else item.__del__)()
+
+
 def become_program(fd: int, order: dict[str, Any], label: str) -> None:
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)
@@ -129,15 +143,8 @@ def become_program(fd: int, order: dict[str, Any], label: str) -> None:
         is_exit = isinstance(error, SystemExit) and not error.code and not order["finish"]  # finish must reach all of its checks.
         if not is_stop and not is_exit:
             simulator.fail_with(error)
-        simulator.excuse(error)
     simulator.on_exit()
-    atexit._run_exitfuncs()
-    finalize_modules()
-    simulator.report_notes()
-    for item in gc.get_objects():
-        if issubclass(type(item), (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)):  # isinstance would evaluate a proxy.
-            with contextlib.suppress(ValueError):  # The file is closed.
-                item.flush()
+    clean_up()
     simulator.wait(-1)
 
 
@@ -145,6 +152,8 @@ def serve() -> None:
     orders = socket.socket(fileno=0)
     processes: dict[str, int] = {}
     gc.freeze()  # The collector would otherwise copy the shared pages into every process.
+    gc.enable()
+    sys.dont_write_bytecode = True  # The user's folders stay unchanged.
     while (received := socket.recv_fds(orders, 1 << 16, 1))[0]:
         order, (fd,) = json.loads(received[0]), received[1]
         label = "finish" if order["finish"] else f"machine {order['machines'][0][0]}"

@@ -1,21 +1,22 @@
 """Runs the asyncio code of one process in the simulator's time, and keeps the real clock and network away from it."""
 import asyncio
-import builtins
+import contextlib
 import datetime
 import functools
 import gc
 import hashlib
+import importlib.machinery
 import io
 import itertools
 import json
 import logging
+import marshal
 import math
 import os
 import pathlib
 import random
 import selectors
 import signal
-import socket
 import sys
 import threading
 import time
@@ -23,40 +24,39 @@ import traceback
 import warnings
 import weakref
 from signal import setitimer  # isolate() refuses the module's function to the program.
-from typing import Any, Callable, Coroutine, NoReturn
+from typing import Any, Callable, Coroutine, NoReturn, cast
 
-from ghostnet import _http, aio, sim
-from uncaught import CAUGHT, EXPECTED, HOOKS, Ledger, has_ended_in_package, is_installed, is_io_error, is_mistake, members
+from ghostnet import _http, aio, errors, sim
 
 SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
+TEXT_MAX = 239  # GN_SIM_FAILURE_TEXT in sim/report/invariants.h includes a NUL.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
 WRITE_RETRY_SECONDS = 0.002
 FULL_COLLECTION_TURNS = 256
 TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
-AWAIT_SECONDS = 60  # A stop excuses an expected exception that is younger, because the program might have handled it.
-HIDDEN = (__file__, sim.__file__, os.path.join(os.path.dirname(__file__), "uncaught.py"), sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
+HIDDEN = (__file__, sim.__file__, sys.argv[0], os.path.dirname(asyncio.__file__), "<frozen")
 HANDLER_WARNING = "a signal handler never runs, because a graceful shutdown cancels main instead"
-LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(asyncio.__file__) + os.sep)
-STANDARD = os.path.dirname(os.__file__) + os.sep
+LIBRARIES = (os.path.dirname(aio.__file__) + os.sep, os.path.dirname(os.__file__) + os.sep)
+IO_ERRORS = (errors.Error, asyncio.TimeoutError, TimeoutError, ConnectionError, asyncio.IncompleteReadError)
+
+
+def _is_library(path: str) -> bool:
+    return path.startswith((*HIDDEN, *LIBRARIES)) or not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep))
 
 
 def _is_own(path: str) -> bool:
     """Returns true for a module in or below the program's folder, which may also contain Python or the simulator."""
-    return path.startswith(os.path.join(sys.path[0], "")) and not path.startswith((*HIDDEN, *LIBRARIES, STANDARD)) and not is_installed(path)
+    return path.startswith(os.path.join(sys.path[0], "")) and not _is_library(path)
 
 
-def finalize_modules() -> None:
-    """Releases the globals of the program's modules, as Python does at its exit. Finalizers may use the other globals."""
-    def rank(value: object) -> int:
-        return 0 if hasattr(type(value), "__del__") else 2 if callable(value) or type(value) is type(sys) else 1
+def _members(error: BaseException) -> list[BaseException]:
+    is_group = type(error).__name__.endswith("ExceptionGroup")
+    return [leaf for member in getattr(error, "exceptions") for leaf in _members(member)] if is_group else [error]
 
-    modules = [vars(module) for module in reversed(sys.modules.values()) if _is_own(getattr(module, "__dict__", {}).get("__file__") or "")]
-    for turn in range(3):
-        for names in modules:
-            for name in [name for name in reversed(names) if not name.startswith("__") and rank(names[name]) == turn]:
-                names[name] = None
-        gc.collect()
+
+def _is_io_error(error: BaseException) -> bool:
+    return all(isinstance(one, IO_ERRORS) and not isinstance(one, errors.Invalid) for one in _members(error))  # No fault causes Invalid.
 
 
 def _program_frames(report: traceback.TracebackException) -> list[traceback.FrameSummary]:
@@ -68,25 +68,12 @@ def _describe(error: BaseException) -> str:
     return type(error).__name__ + (f" from {os.path.basename(own[-1].filename)}:{own[-1].lineno}" if own else "")
 
 
-def _is_abandoned(task: asyncio.Task[Any]) -> bool:
-    """Returns true if a pending task runs the program's own code, and has not been cancelled."""
-    if type(task.get_coro()).__name__ == "async_generator_athrow":  # asyncio is closing a generator that the program has left.
-        return False
-    is_cancelled = getattr(task, "was_cancelled", False) and getattr(task, "cancelling", lambda: 1)()  # asyncio.timeout undoes its cancel.
-    return not is_cancelled and not any(frame.f_code.co_filename.startswith(LIBRARIES) for frame in task.get_stack())
-
-
 def _write_output(text: str) -> None:
-    """Writes to the standard error. A reader that pauses or has left, as a pager does, is no fault of the program."""
-    timer = setitimer(signal.ITIMER_REAL, 0)
+    """Writes to the standard error. A reader that has left, as a pager does, is no fault of the program."""
     data = text.encode(errors="backslashreplace")
-    try:
+    with contextlib.suppress(BrokenPipeError):
         while data:
             data = data[os.write(2, data):]
-    except BrokenPipeError:
-        pass
-    finally:
-        setitimer(signal.ITIMER_REAL, *timer)
 
 
 class Simulator:
@@ -97,24 +84,24 @@ class Simulator:
         self.now = 0.0
         self.monotonic_offset_us = 0  # The program's monotonic clock has a new origin at each start.
         self.is_loaded = False  # True after the program's file has been imported.
-        self._socket = socket.socket(fileno=fd)
+        self._fd = fd
         self._busy_turns = self.turn_ticks = 0
         self.loop: asyncio.AbstractEventLoop | None = None
         self.exit_checks: list[Callable[[], None]] = []
-        self.uncaught = Ledger(lambda: self.now, self.fail_with, self._warn_of_hidden)
+        _take_over_signals(self)
         self.send("start", "", os.getpid(), "")
         self._begin_turn()
 
     def send(self, verb: str, name: str, number: int, text: str) -> None:
-        printable = "".join(c if c.isprintable() else " " for c in text[:239]).encode()[:239].decode(errors="ignore")
+        printable = "".join(c if c.isprintable() else " " for c in text[:TEXT_MAX]).encode()[:TEXT_MAX].decode(errors="ignore")
         try:
-            self._socket.send(json.dumps([verb, name, number, printable]).encode())
+            os.write(self._fd, json.dumps([verb, name, number, printable]).encode())
         except OSError:
             os._exit(0)
 
     def _begin_turn(self) -> None:
         try:
-            now_us, monotonic_us, self.wall_us, order = json.loads(self._socket.recv(256))
+            now_us, monotonic_us, self.wall_us, order = json.loads(os.read(self._fd, 256))
         except (OSError, ValueError):
             os._exit(0)
         self.monotonic_us: int = monotonic_us + self.monotonic_offset_us
@@ -125,48 +112,24 @@ class Simulator:
             self.wait(-1)
         setitimer(signal.ITIMER_PROF, TURN_CPU_SECONDS)
         self.turn_ticks = 0
-        setitimer(signal.ITIMER_REAL, 1, 1)
         if self._busy_turns > BUSY_TURNS_MAX:
             self.refusal(f"the program has woken {BUSY_TURNS_MAX} times without a pause. Add `await asyncio.sleep(0.001)` to its loop")()
 
     def on_exit(self) -> None:
         for check in self.exit_checks:
             check()
-        self.report_notes()
 
-    def report_notes(self) -> None:
-        for note in list(self.uncaught.notes.values()):
-            if not self.is_excused_by_stop(note.error, note.time, may_be_expected=True):
-                self._report_uncaught(note.error, note.time)
-
-    def _report_uncaught(self, error: BaseException, raised_at: float) -> None:
-        """Ends the run for a programming error. Python also discards other exceptions of a correct program."""
-        if is_mistake(error) and not has_ended_in_package(error):
-            print(f"no except clause of the program has caught {error!r}. If the exception is expected, catch it inside its task")
-            self.now = raised_at
-            self.fail_with(error)
-        self.uncaught.forget([error])
-        self.warn(f"no except clause of a program has caught {_describe(error)}")
-
-    def _warn_of_hidden(self, cause: str, error: BaseException) -> None:
-        self.warn(f"{cause} a program's {_describe(error)}")
-
-    def is_excused_by_stop(self, error: BaseException, raised_at: float, may_be_expected: bool) -> bool:
-        """Returns true, and warns, if the machine has stopped while the program could still have handled the exception."""
-        is_excused = self.is_stopping and self.now < raised_at + AWAIT_SECONDS and may_be_expected
-        if is_excused:
-            self.uncaught.forget([error])
-            self.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
-        return is_excused
-
-    def excuse(self, error: BaseException) -> None:
-        """Reports the uncaught exceptions that an error has replaced, before that error is ignored."""
-        for replaced in self.uncaught.replaced_by(error):
-            self._report_uncaught(replaced, self.now)
+    def readline(self) -> str:
+        """Returns the user's next command for the debugger, and stops the watchdog for the rest of the turn."""
+        setitimer(signal.ITIMER_PROF, 0)
+        line = b""
+        while not line.endswith(b"\n"):
+            self.send("input", "", 0, "")
+            line += os.read(self._fd, 4096) or os._exit(0)
+        return line.decode(errors="replace")
 
     def wait(self, microseconds: int) -> None:
         """Ends the turn, and returns when the next one begins. A negative time ends the process."""
-        setitimer(signal.ITIMER_REAL, 0)
         self.send("wait", "", microseconds, "")
         if microseconds < 0:
             os._exit(0)
@@ -187,7 +150,7 @@ class Simulator:
         self.fail(name, f"{self.label}: " + (f"{os.path.basename(own[-1].filename)}:{own[-1].lineno}: " if own else "") + text)
 
     def fail_with(self, error: BaseException) -> NoReturn:
-        error = max(members(error), key=is_mistake)  # The cause of a TaskGroup's error is its first mistake, or else its first member.
+        error = min(_members(error), key=_is_io_error)  # An I/O error is the least likely cause of a TaskGroup's failure.
         kind = type(error).__name__
         name = SETUP if isinstance(error, (SyntaxError, ImportError)) and not self.is_loaded else f"exception.{kind}".encode("ascii", "replace").decode()
         self._report(name, traceback.TracebackException.from_exception(error), f"{kind}: {error}")
@@ -217,36 +180,16 @@ def _seeded_hash(self: Any) -> int:
     return int(self._address)
 
 
-def _exception(self: Any) -> BaseException | None:
-    """Replaces Future.exception. A call by the program, or as a callback, counts as an except clause."""
-    error: BaseException | None = asyncio.Future.exception(self)
-    caller, ledger = sys._getframe(1), getattr(builtins, HOOKS)
-    if ledger.is_program(caller) or caller.f_code is asyncio.Handle._run.__code__:
-        ledger.forget([error])
-    return error
-
-
 class Task(asyncio.Task[Any]):
-    __hash__, exception = _seeded_hash, _exception
-    was_cancelled = False
+    __hash__ = _seeded_hash
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self.add_done_callback(getattr(self.get_loop(), "on_task_done"))
 
-    def cancel(self, msg: Any = None) -> bool:
-        if self.done():  # asyncio would mark the task's exception as retrieved.
-            return False
-        self.was_cancelled = True
-        return super().cancel(msg)
-
 
 class Future(asyncio.Future[Any]):
-    __hash__, exception = _seeded_hash, _exception
-
-    def set_exception(self, exception: Any) -> None:
-        super().set_exception(exception)
-        getattr(self.get_loop(), "failed_futures").add(self)
+    __hash__ = _seeded_hash
 
 
 class Timer(asyncio.TimerHandle):
@@ -295,10 +238,8 @@ class Loop(asyncio.SelectorEventLoop):
         self._simulator, self._turns = simulator, Selector(simulator)
         super().__init__(self._turns)
         self._clock_resolution, self._asyncgens = 1e-7, Generators()
-        self._failed: weakref.WeakSet[Any] = weakref.WeakSet()
-        self.failed_futures: weakref.WeakSet[Any] = weakref.WeakSet()
         simulator.loop = self
-        simulator.exit_checks.append(self._check_failed_tasks)
+        simulator.exit_checks.append(self._report_unretrieved)
         asyncio.set_event_loop(self)
 
     def call_at(self, when: float, callback: Any, *args: Any, context: Any = None) -> asyncio.TimerHandle:
@@ -314,41 +255,14 @@ class Loop(asyncio.SelectorEventLoop):
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         return Task(coro, loop=self, **options)
 
-    def watch_gather(self, outer: Any, returns_exceptions: bool) -> Any:
-        """Treats the future of asyncio.gather like a task. The exceptions that it returns as results count as caught."""
-        def on_done(outer: Any) -> None:
-            if not outer.cancelled() and outer._exception is None:
-                self._simulator.uncaught.forget([result for result in outer.result() if isinstance(result, BaseException)])
-
-        def on_child_done(child: Any) -> None:
-            if child._exception is not None:
-                self._simulator.uncaught.expect(child._exception)
-
-        for child in getattr(outer, "_children", ()) if returns_exceptions else ():
-            child.add_done_callback(on_child_done)
-        outer.add_done_callback(on_done)
-        outer.add_done_callback(self.on_task_done)
-        return outer
-
     def on_task_done(self, task: Any) -> None:
-        if task._exception is not None:
-            self._simulator.uncaught.note_task(task._exception, not task._log_traceback)
-        if task._log_traceback and not getattr(task, "is_shielded", False):
-            task.failed_at = self._simulator.now
-            self._failed.add(task)
+        task.ended_at = self._simulator.now
 
-    def _check_failed_tasks(self) -> None:
-        for task in self._failed:
-            if task._log_traceback:
-                self.default_exception_handler({"message": "", "future": task, "exception": task.exception()})
-        for future in sorted(self.failed_futures, key=hash):
-            if future._log_traceback:
-                self._warn_of_unretrieved(future._exception)
-
-    def _warn_of_unretrieved(self, error: BaseException) -> None:
-        """Also reports an exception that the program has caught, because the program has passed that exception to a future."""
-        if not is_io_error(error):
-            self._simulator.warn(f"a program has not retrieved a future's {_describe(error)}")
+    def _report_unretrieved(self) -> None:
+        """Reports the exceptions that asyncio would log if Python released all futures now."""
+        for item in gc.get_objects():
+            if issubclass(type(item), asyncio.Future) and item._log_traceback:  # isinstance would evaluate a proxy.
+                self.default_exception_handler({"message": "", "future": item, "exception": item.exception()})
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Applies the simulator's rules first, so that a handler of the program cannot hide an exception."""
@@ -357,26 +271,25 @@ class Loop(asyncio.SelectorEventLoop):
             super().call_exception_handler(context)
 
     def default_exception_handler(self, context: dict[str, Any]) -> None:
-        """Ends the run, unless the machine has stopped while the program could still have handled the exception."""
-        simulator, task, error = self._simulator, context.get("future"), context.get("exception") or RuntimeError(context["message"])
-        simulator.excuse(error)
-        if isinstance(error, asyncio.CancelledError):  # A cancelled asyncio.gather stores the cancellation as its exception.
+        """Ends the run for an exception of a task or a callback. A correct program can cause asyncio's other reports."""
+        simulator, future, error, message = self._simulator, context.get("future"), context.get("exception"), context.get("message", "")
+        if isinstance(error, (asyncio.CancelledError, SystemExit)):  # A future can store these exceptions although they have propagated.
             return
-        if context.get("message") == "a stream handler failed" and all(map(is_io_error, members(error))):
-            simulator.warn(f"a stream handler has ended with {_describe(members(error)[0])}")
-            return
-        if task and (not hasattr(task, "failed_at") or context["message"].endswith("in shielded future")):
-            simulator.uncaught.add(error)  # asyncio only logs such an exception, which the program may catch elsewhere.
-            if CAUGHT in vars(error) and isinstance(task, Future):
-                self._warn_of_unretrieved(error)
-            return
-        if task:
-            print(f"the program has not retrieved {error!r}, which a task raised at {task.failed_at:.3f} s")
-            if simulator.is_excused_by_stop(error, task.failed_at, EXPECTED in vars(error) or not is_mistake(error)):
-                return
-            print("if the exception is expected, catch it inside that task")
-            simulator.now = task.failed_at
-        simulator.fail_with(error)
+        if error is None:
+            simulator.warn(f"asyncio reports: {message}")
+        elif message == "a stream handler failed" and _is_io_error(error):
+            simulator.warn(f"a stream handler has ended with {_describe(_members(error)[0])}")
+        elif future is None:
+            simulator.fail_with(error)
+        elif not hasattr(future, "ended_at") or hasattr(future, "is_shielded"):  # Such a future may outlive its waiter.
+            if not _is_io_error(error):
+                simulator.warn(f"a program has not retrieved a future's {_describe(error)}")
+        else:
+            print(f"the program has not retrieved {error!r}, which a task raised at {future.ended_at:.3f} s")
+            if not simulator.is_stopping or isinstance(error, AssertionError):
+                simulator.now = future.ended_at
+                simulator.fail_with(error)
+            simulator.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
         """Runs the function without a thread, and in no virtual time."""
@@ -396,11 +309,9 @@ class Loop(asyncio.SelectorEventLoop):
         self._run_until_done(main)
         name = "finish" if self._simulator.label == "finish" else "main"
         if not main.cancelled() and hasattr(main.result(), "__await__"):
-            self._simulator.refusal(f"{name} has returned a coroutine or task instead of awaiting it", "program.unfinished")()
+            self._simulator.warn(f"{name} has returned a coroutine or task instead of awaiting it")
         if not main.cancelled() and main.result() is False:
-            self._simulator.refusal(f"{name} has returned False. Use machine.check to report a failure", "program.unfinished")()
-        if not self._simulator.is_stopping and not main.cancelled() and any(map(_is_abandoned, asyncio.all_tasks(self))):
-            self._simulator.refusal(f"{name} has returned before one of its tasks. Await or cancel each task", "program.unfinished")()
+            self._simulator.warn(f"{name} has returned False. Use machine.check to report a failure")
         others = [task for task in asyncio.all_tasks(self) if task.cancel()]
         for task in others:
             self._run_until_done(task)
@@ -414,16 +325,20 @@ class Loop(asyncio.SelectorEventLoop):
 # ---- The rest of the standard library ----
 
 class Output(io.TextIOWrapper):
-    """Writes to the standard error, and starts each line with the virtual time and the machine."""
+    """Writes to the standard error, with the virtual time and the machine before each line, and to the timeline."""
 
     def __init__(self, simulator: Simulator) -> None:
         super().__init__(open(2, "wb", 0, closefd=False), "utf-8", "backslashreplace", write_through=True)
-        self._simulator, self._is_in_line = simulator, False
+        self._simulator, self._line = simulator, ""
+        self._erase = "\r\033[K" if self.isatty() else ""  # The terminal may show the progress line.
 
     def write(self, text: str) -> int:
         for line in text.splitlines(keepends=True):
-            _write_output(line if self._is_in_line else f"{self._simulator.now:9.3f} {self._simulator.label}: {line}")
-            self._is_in_line = not line.endswith("\n")
+            _write_output(line if self._line else f"{self._erase}{self._simulator.now:9.3f} {self._simulator.label}: {line}")
+            self._line = (self._line + line)[:TEXT_MAX]
+            if line.endswith("\n"):
+                self._simulator.send("print", "", 0, self._line.rstrip())
+                self._line = ""
         return len(text)
 
 
@@ -498,30 +413,27 @@ def _report_discarded_errors(simulator: Simulator) -> None:
         simulator.warn(f"{os.path.basename(filename)}:{lineno}: {category.__name__}: {message}")
 
     def shield(arg: Any, real: Any = asyncio.shield) -> Any:
-        """A shielded task may outlive its waiter, so its exception counts as unnoticed and not as unretrieved."""
         inner = asyncio.ensure_future(arg)
         setattr(inner, "is_shielded", True)
         return real(inner)
 
-    def on_unraisable(event: Any) -> None:
-        if isinstance(event.exc_value, AssertionError):
-            simulator.fail_with(event.exc_value)
-        simulator.warn(f"Python has ignored a finalizer's {_describe(event.exc_value)}")
+    def gather(*tasks: Any, real: Any = asyncio.gather, **options: Any) -> Any:
+        """Treats the future of asyncio.gather like a task."""
+        outer = real(*tasks, **options)
+        outer.add_done_callback(getattr(simulator.loop, "on_task_done"))
+        return outer
 
     setattr(warnings, "showwarning", on_warning)
     _replace(logging, "captureWarnings", lambda capture: None)  # The original would replace on_warning.
-    sys.unraisablehook = on_unraisable
     setattr(asyncio, "Task", Task)
     _replace(asyncio, "shield", shield)
-    setattr(getattr(asyncio.tasks, "_GatheringFuture"), "exception", _exception)
-    _replace(asyncio, "gather", lambda *tasks, real=asyncio.gather, return_exceptions=False:
-             getattr(simulator.loop, "watch_gather")(real(*tasks, return_exceptions=return_exceptions), return_exceptions))
+    _replace(asyncio, "gather", gather)
 
 
 def _take_over_signals(simulator: Simulator) -> None:
     """Installs the watchdogs, and keeps the program away from the timer signals, which use real time."""
     def count_tick(*arguments: object) -> None:
-        """Counts seconds instead of reading a clock, so that a pause of all processes counts only once."""
+        """ghostnet-world sends a signal for each real second in which this process has slept."""
         simulator.turn_ticks += 1
         if simulator.turn_ticks >= TURN_REAL_SECONDS:
             simulator.refusal(f"the program has blocked for {TURN_REAL_SECONDS} real seconds")()
@@ -539,22 +451,28 @@ def _take_over_signals(simulator: Simulator) -> None:
     _replace(signal, "setitimer", lambda which, seconds, interval=0.0: refuse() if seconds else (0.0, 0.0))
 
 
-def _read_once(sources: pathlib.Path, path: str) -> bytes:
-    """Returns the bytes that a module had at its first import in this run, because the user may edit it meanwhile."""
-    if path.startswith(f"{sources.parent}/"):  # A module on a simulated machine belongs to the run.
-        return pathlib.Path(path).read_bytes()
-    copy = sources / hashlib.sha256(os.fsencode(path)).hexdigest()
-    if not copy.exists():
-        sources.mkdir(exist_ok=True)
-        copy.write_bytes(pathlib.Path(path).read_bytes())
-    return copy.read_bytes()
+def _compile_once(sources: pathlib.Path) -> None:
+    """Gives every process the code that a module had at its first import in this run, because the user may edit it meanwhile."""
+    def get_code(loader: Any, name: str, real: Any = importlib.machinery.SourceFileLoader.get_code) -> Any:
+        if _is_library(loader.path) or loader.path.startswith(f"{sources.parent}/"):  # A module on a simulated machine belongs to the run.
+            return real(loader, name)
+        copy = sources / hashlib.sha256(os.fsencode(loader.path)).hexdigest()
+        if not copy.exists():
+            sources.mkdir(exist_ok=True)
+            copy.write_bytes(marshal.dumps(loader.source_to_code(loader.get_data(loader.path), loader.path)))
+        return marshal.loads(copy.read_bytes())
+
+    setattr(importlib.machinery.SourceFileLoader, "get_code", get_code)
 
 
-def _erases_file(event: str, arguments: tuple[Any, ...]) -> bool:
-    if event not in ("os.remove", "shutil.rmtree") and not (event == "open" and arguments[2] & os.O_TRUNC):
-        return False
-    path = "" if isinstance(arguments[0], int) else os.path.abspath(os.fsdecode(arguments[0]))
-    return path.startswith(os.environ["HOME"] + "/") and os.path.exists(path) and os.path.getsize(path) > 0
+def _start_debugger(simulator: Simulator, header: str = "") -> None:
+    """Replaces sys.breakpointhook. Virtual time stands still, because the turn does not end."""
+    import pdb  # Most runs do not need this slow import.
+
+    debugger = pdb.Pdb(stdin=cast(Any, simulator), stdout=sys.__stderr__, nosigint=True, readrc=False)
+    setattr(debugger, "set_quit", lambda: simulator.fail(SETUP, "the debugger has ended the run"))
+    print(header or "stopped at a breakpoint")
+    debugger.set_trace(sys._getframe(1))
 
 
 def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], sources: pathlib.Path) -> None:
@@ -563,17 +481,16 @@ def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], 
         if event.startswith("socket.") and event not in ("socket.__new__", "socket.gethostname"):
             if event != "socket.connect" or arguments[1] not in sockets:
                 simulator.refusal(f"{event} would use the real network. Use the node's streams instead")()
-        elif simulator.label == "finish" and not simulator.is_loaded and _erases_file(event, arguments):
-            simulator.fail(SETUP, f"the program's top-level code erases {arguments[0]}, but also runs before finish. Move that code into main")
         elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
             simulator.refusal("another process would run in real time")()
 
     gc.set_threshold(0)  # The Selector collects by turns, because the number of allocations depends on bytecode caches.
     _replace_clocks(simulator, uptime_us)
-    _take_over_signals(simulator)
     _replace_randomness(seed)
     _report_discarded_errors(simulator)
-    simulator.uncaught.install(lambda path: _read_once(sources, path))
+    _compile_once(sources)
+    if not os.environ.get("PYTHONBREAKPOINT"):
+        sys.breakpointhook = functools.partial(_start_debugger, simulator)
     sys.stdout = sys.stderr = Output(simulator)
     sys.addaudithook(audit)
     _replace(time, "sleep", simulator.refusal("time.sleep blocks the simulation. Use `await asyncio.sleep`"))

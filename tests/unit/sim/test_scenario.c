@@ -154,7 +154,7 @@ static void what_is_wrong_is_told_with_its_line_and_what_is_allowed(void **state
         {"[network]\nfidelity = real\n", 2, "one of model, sealed, quic"},
         {"[scenario]\nnodes = 19\n", 2, "a number from 20 to 1048576"},
         {"[scenario]\nnodes = 1048577\n", 2, "a number from 2 to 1048576"},
-        {"[scenario]\nname = a b\n", 2, "a name of letters"},
+        {"[scenario]\nname = a/b\n", 2, "a name of letters"},
         {"[scenario]\nduration = 30s\n", 2, "from 1m to 31d"},
         {"[scenario]\nnodes = 50\nlike = churn\n", 3, "must be the first setting"},
         {"[scenario]\nlike = chrun\n", 2, "one of lookup, churn"},
