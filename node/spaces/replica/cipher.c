@@ -18,7 +18,7 @@ _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_NAME_MAX + 1U <= GN_KV_ENTRY_KEY_MAX,
 _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_VALUE_MAX + 1U + TAG <= GN_KV_ENTRY_VALUE_MAX,
                "an encrypted value must fit into an entry");
 _Static_assert(GN_CIPHER_NONCE + GN_CIPHER_BLOCK + TAG == GN_CIPHER_OVERHEAD &&
-                   GN_KV_LARGE_VALUE_MAX + GN_CIPHER_OVERHEAD <= GN_KV_LARGE_STORED_MAX,
+                   GN_CIPHER_OVERHEAD <= GN_KV_LARGE_STORED_MAX - GN_KV_LARGE_VALUE_MAX,
                "an encrypted large value must fit into an entry");
 
 static void derive_seal_key(uint8_t out[32], const char *label, const struct gn_id *space, const uint8_t key[32])
