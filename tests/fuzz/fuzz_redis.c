@@ -4,13 +4,14 @@
 
 #include "rpc/api/kv_conflicts.h"
 #include "rpc/api/kv_replica.h"
+#include "rpc/api/space_topics.h"
 #include "rpc/redis/session.h"
 #include "tests/support/fuzz.h"
 
 struct rig {
     struct gn_redis_session *session;
     struct gn_api_call *pending, *watch;
-    unsigned calls, failure_period;
+    unsigned calls, failure_period, subscriptions;
     bool is_woken;
 };
 
@@ -111,6 +112,36 @@ static void kv_watch(void *self, struct gn_api_call *call, const struct gn_api_k
     defer(self, &((struct rig *)self)->watch, call);
 }
 
+static void space_audience(void *self, struct gn_api_call *call, const struct gn_api_space_publish *req)
+{
+    if (req->topic.len + req->data.len > 1000U)
+        gn_api_fail(call, GN_E_LIMIT, NULL);
+    else if (!fails(self, call))
+        gn_api_done(call, &(struct gn_api_audience){.subscribers = ((struct rig *)self)->subscriptions});
+}
+
+static void space_publish(void *self, struct gn_api_call *call, const struct gn_api_space_publish *req)
+{
+    GN_CHECK(req->space.b[0] == 1);
+    defer(self, &((struct rig *)self)->pending, call);
+}
+
+static void on_unsubscribe(struct gn_api_call *call)
+{
+    ((struct rig *)call->work)->subscriptions--;
+    gn_api_fail(call, GN_E_CANCELLED, NULL);
+}
+
+static void space_subscribe(void *self, struct gn_api_call *call, const struct gn_api_space_subscribe *req)
+{
+    GN_CHECK(req->space.b[0] == 1);
+    if (fails(self, call))
+        return;
+    ((struct rig *)self)->subscriptions++;
+    call->work = self;
+    call->cancel = on_unsubscribe;
+}
+
 static void on_wake(void *owner)
 {
     ((struct rig *)owner)->is_woken = true;
@@ -159,7 +190,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           .kv_scan = kv_scan,
                                           .kv_timed_batch = kv_timed_batch,
                                           .kv_count_replicas = kv_count_replicas,
-                                          .kv_watch = kv_watch};
+                                          .kv_watch = kv_watch,
+                                          .space_audience = space_audience,
+                                          .space_publish = space_publish,
+                                          .space_subscribe = space_subscribe};
     static const struct gn_api_service services[] = {{.ops = &ops}, {.ops = NULL}};
     static struct gn_redis_backend backend;
     if (size == 0)
@@ -178,7 +212,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     gn_redis_session_end(r.session);
     run_session(&r);
-    GN_CHECK(!r.watch);
+    GN_CHECK(!r.watch && r.subscriptions == 0);
     gn_redis_session_free(r.session);
     return 0;
 }
