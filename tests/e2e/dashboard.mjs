@@ -19,7 +19,8 @@ const DESKTOP = { width: 1280, height: 720 }, PHONE = { width: 375, height: 812 
 
 const browser = await chromium.launch({
   executablePath: process.env.GN_CHROMIUM,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
+  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+    "--disable-software-rasterizer", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,SpareRendererForSitePerProcess,RenderDocument"],
 });
 const context = await browser.newContext({ acceptDownloads: true });
 context.setDefaultTimeout(30000); // a busy machine is slow, not wrong

@@ -6,7 +6,8 @@ import { axeProblems, layoutProblems } from "./dashboard_layout.mjs";
 const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core");
 const browser = await chromium.launch({
   executablePath: process.env.GN_CHROMIUM,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
+  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+    "--disable-software-rasterizer", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,SpareRendererForSitePerProcess,RenderDocument"],
 });
 try {
   const page = await browser.newPage();

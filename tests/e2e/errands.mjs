@@ -9,7 +9,8 @@ const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core"
 const width = Number(process.argv[2]), problems = [];
 const browser = await chromium.launch({
   executablePath: process.env.GN_CHROMIUM,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
+  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+    "--disable-software-rasterizer", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,SpareRendererForSitePerProcess,RenderDocument"],
 });
 
 async function openSide({ link, data, root }, colorScheme) {

@@ -20,7 +20,8 @@ assert.equal(words.signed(0.5, ""), "+0.5");
 const { chromium } = createRequire(`${process.env.GN_TOOLS}/`)("playwright-core");
 const browser = await chromium.launch({
   executablePath: process.env.GN_CHROMIUM,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
+  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+    "--disable-software-rasterizer", "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,SpareRendererForSitePerProcess,RenderDocument"],
 });
 
 // Runs inside of the page.
