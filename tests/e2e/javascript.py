@@ -87,7 +87,8 @@ def npm_pack_builds_the_package_with_strict_types():
 
 
 def eslint_accepts_the_package():
-    run("node_modules/.bin/eslint", "--max-warnings", "0", "dist", "tools", cwd=PACKAGE)
+    run(f"{PACKAGE}/node_modules/.bin/eslint", "--max-warnings", "0", "--config", f"{PACKAGE}/eslint.config.js",
+        "bindings/javascript", "tests/e2e/javascript", cwd=SOURCE)
 
 
 def the_methods_have_the_names_of_the_python_package():
