@@ -359,6 +359,12 @@ bool gn_files_next_listed(struct gn_files *f, struct gn_api_file *out, uint32_t 
     return item != NULL;
 }
 
+bool gn_files_is_restricted(struct gn_files *f, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_get(f->catalog, id);
+    return item ? (item->flags & GN_BLOB_RESTRICTED) != 0 : gn_files_download_is_restricted(f->download, id);
+}
+
 bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root)
 {
     const struct gn_files_item *item = gn_files_item_get(f->catalog, root);

@@ -90,6 +90,8 @@ GN_MUST_CHECK enum gn_err gn_files_remove_peer(struct gn_files *f, const struct 
 /* Sets `root`, `name`, `path`, `is_public` and `restricted` of `out` to those of the next shared or fetched content.
  * `*cursor` starts at 0. Returns false at the end. The strings are valid until the event loop continues. */
 bool gn_files_next_listed(struct gn_files *f, struct gn_api_file *out, uint32_t *cursor);
+/* Returns true if the node has or is downloading the content, and does not serve it to every holder of its id. */
+bool gn_files_is_restricted(struct gn_files *f, const struct gn_id *id);
 /* Sets *peers to the peers of the restricted share `root`. The array is valid until the event loop continues. Returns
  * false if there is no such share. */
 bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root);

@@ -188,6 +188,8 @@ static void begin_download(struct gn_rpc_task *t, void *request)
 {
     const struct gn_api_entry_open *req = request;
     t->lines = false;
+    if (!gn_rpc_file_check(t, &req->root, NULL))
+        return;
     t->on_free = close_file;
     t->x->handler = &download_handler;
     t->route_state = gn_alloc_zeroed(t->server->config.alloc, 1, sizeof(struct fields));

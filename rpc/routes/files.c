@@ -3,6 +3,7 @@
 
 #include "base/utf8.h"
 #include "rpc/routes/common.h"
+#include "rpc/server/access.h"
 #include "rpc/server/state.h"
 
 #define NAME_MAX_BYTES 255U
@@ -63,6 +64,23 @@ static GN_JSON_TABLE(entry_json, struct gn_api_entry, "Entry", GN_FIELD(path),
 
 static GN_JSON_TABLE(entries_json, struct gn_api_entries, NULL, GN_FIELD_LIST("entries", items, len, entry_json),
                      GN_FIELD(count), GN_FIELD(size), GN_FIELD(next, GN_NULL_IF_ZERO));
+
+bool gn_rpc_file_check(struct gn_rpc_task *t, const struct gn_id *id, const char *link)
+{
+    void *self;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(file_is_restricted));
+    if (gn_rpc_access_allows(t, GN_RPC_RIGHT_READ) || (ops && !ops->file_is_restricted(self, id, link)))
+        return true;
+    gn_rpc_task_fail(t, GN_E_PERMISSION, "this token cannot use content that is restricted to named peers");
+    return false;
+}
+
+static void begin_entries(struct gn_rpc_task *t, void *request)
+{
+    const struct gn_api_entries_request *req = request;
+    if (gn_rpc_file_check(t, &req->root, NULL))
+        gn_rpc_request_run(t, req, false);
+}
 
 /* An upload passes one piece at a time to the node. The request is paused until that piece has been written, so the
  * client cannot send faster than the disk writes. */
@@ -191,7 +209,9 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
     const struct gn_api_share plain = {.path = name};
     const struct gn_api_share_to req = {
         .path = name, .to = restricted ? peers : NULL, .to_len = split_peers(peers, upload->to)};
-    if (bundle)
+    if (restricted && t->limited)
+        on_fail(t, GN_E_PERMISSION, "a limited token cannot share with named peers");
+    else if (bundle)
         GN_RPC_CALL(t, upload_open_bundle, &req, on_opened, NULL);
     else if (restricted)
         GN_RPC_CALL(t, upload_open_to, &req, on_opened, NULL);
@@ -261,7 +281,8 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
      "List the peers that may download a restricted file or folder", .right = GN_RPC_RIGHT_READ,
      GN_RPC_PLAIN(file_peers, root_json, file_peers_json)},
     {GN_HTTP_GET, "/v1/files/{root}/entries", "listFileEntries", "List the entries of a folder",
-     .right = GN_RPC_RIGHT_FILE_READ, GN_RPC_PLAIN(entries, entries_request_json, entries_json)},
+     .right = GN_RPC_RIGHT_FILE_READ, GN_RPC_PLAIN(entries, entries_request_json, entries_json),
+     .begin = begin_entries},
     {GN_HTTP_DELETE, "/v1/files/{root}", "unshareFile",
      "Stop sharing a file, and delete the file if it is stored in the data folder",
      GN_RPC_PLAIN(unshare, root_json, gn_json_none), .status = 204},

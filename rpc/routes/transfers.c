@@ -79,6 +79,8 @@ static void begin_fetch(struct gn_rpc_task *t, void *request)
     char buffer[GN_RPC_PATH_MAX];
     if (req->target.path && !gn_rpc_path_decode(t, &part.fetch.path, buffer, &req->target, GN_RPC_PATH_CONTENT))
         return;
+    if (!gn_rpc_file_check(t, NULL, part.fetch.link))
+        return;
     /* After a final slash, the link would choose the last name, which was not checked and may be a symbolic link. */
     if (part.fetch.path && !t->x->request.from_unix && (part.fetch.overwrite || !strrchr(part.fetch.path, '/')[1]))
         gn_rpc_task_fail(t, GN_E_PERMISSION,

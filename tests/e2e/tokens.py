@@ -217,7 +217,29 @@ def a_token_for_files_cannot_use_local_paths():
             check(response.status == 403 and b"local paths" in response.read(), f"{target} accepts a path")
 
 
+def a_token_for_files_cannot_use_restricted_shares():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        folder, peer, pending, unknown = os.path.join(swarm.dir, "folder"), *(letter * 51 + "a" for letter in "bcd")
+        os.mkdir(folder)
+        with open(os.path.join(folder, "f"), "w") as file:
+            file.write("secret")
+        root = node.json("POST", "/v1/files", {"path": folder, "to": [peer]})["root"]
+        member = node.json("GET", f"/v1/files/{root}/entries")["entries"][0]["id"]
+        node.json("POST", "/v1/transfers", {"link": f"ghost:{pending}/restricted"})
+        token, reader = new_token(node, "files", "--files"), new_token(node, "reader", "--read-only")
+        for target in (root, f"{root}?path=f", f"{root}/entries", member):
+            statuses = [request(node, secret, "GET", f"/v1/files/{target}").status for secret in (token, reader)]
+            check(statuses == [403, 200], f"{target} gives {statuses}")
+        path = f"/v1/files/{member}"
+        check(request(node, None, "GET", f"{path}?pass={new_pass(node, token, 'path', path=path)}").status == 403, "a pass can read the file")
+        for link in (root, member, pending, f"{unknown}/restricted"):
+            check(request(node, token, "POST", "/v1/transfers", {"link": f"ghost:{link}"}).status == 403, f"{link} can be fetched")
+        response = request(node, token, "POST", f"/v1/files?name=f&to={peer}", b"x", {"Content-Type": "application/octet-stream"})
+        check(response.status == 403, "the token can name peers")
+
+
 if __name__ == "__main__":
     main(every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
          revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions,
-         only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths)
+         only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths, a_token_for_files_cannot_use_restricted_shares)

@@ -20,7 +20,7 @@ export interface SpaceOptions {
 }
 
 export interface ShareOptions {
-  /** The names or ids of the only peers that may download the content. By default, anyone who has the link may download it. */
+  /** The names or ids of the only peers that may download the content, instead of anyone who has the link. A limited token cannot set them. */
   to?: string[];
 }
 

@@ -38,7 +38,7 @@ async function filesTravelBetweenNodes({ node, other }) {
   equal(await node.readFile(link, { offset: 495000, size: 5000 }), BINARY);
   await fails(node.readFile(link, { offset: 500000 }), "Invalid");
   equal((await node.readFile((await node.upload("empty", "")).link)).length, 0);
-  await fails(node.upload("secret", "x", { to: [] }), "Invalid");
+  await fails(other.upload("secret", "x", { to: [] }), "Denied");
   await fails(other.files(), "Denied");
   await fails(other.subscribe("forbidden"), "Denied");
   await fails(node.fetch(`ghost:${"b".repeat(51)}a?size=5`, { timeout: 0.3 }), "Timeout");
