@@ -2,8 +2,10 @@
 
 #define NS_PER_US 1000U
 #define US_PER_MS 1000U
-#define RELAY_ROOM 576U /* Space for relay headers: 9 bytes for each of 64 packets. */
-#define ROUNDS_MAX 64U  /* Maximum rounds of events and sends before control returns to the event loop. */
+#define RELAY_ROOM 576U        /* Space for relay headers: 9 bytes for each of 64 packets. */
+#define ROUNDS_MAX 64U         /* Maximum rounds of events and sends before control returns to the event loop. */
+#define FULL_PACKET_MIN 1201U  /* Handshakes and path validations are padded to 1,200 bytes. */
+#define UNDELIVERED_MAX 15000U /* The data of the packets up to this size fits into one receive chunk. */
 
 struct gn_uv_quic {
     struct gn_uv_quic_config config;
@@ -12,6 +14,7 @@ struct gn_uv_quic {
     /* True if `now` has been updated since gn_uv_quic_pump last ran. All packets of one received batch use that same
      * time. */
     bool now_is_fresh;
+    size_t undelivered; /* Bytes that were received since events were last delivered. */
     bool pumping, closing;
     void (*closed)(void *data);
     void *closed_data;
@@ -83,6 +86,7 @@ static bool deliver_quic_events(struct gn_uv_quic *g)
     struct gn_quic_event event;
     bool any = false;
 
+    g->undelivered = 0;
     while (!g->closing && gn_quic_next_event(g->config.quic, &event)) {
         g->config.event(g->config.owner, &event);
         any = true;
@@ -118,19 +122,35 @@ void gn_uv_quic_pump(struct gn_uv_quic *g)
     }
 }
 
+static void deliver_between_packets(struct gn_uv_quic *g)
+{
+    if (!g->pumping && !g->closing) {
+        g->pumping = true;
+        (void)deliver_quic_events(g);
+        g->pumping = false;
+    }
+}
+
+/* Consecutive full packets are bulk data, and share one event. The event does not wait for the end of the batch, so
+ * that the data is still in the CPU cache and the same few chunks are reused. */
 void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet)
 {
+    const bool is_full = packet->len >= FULL_PACKET_MIN;
+
+    if (!is_full && g->undelivered > 0) {
+        deliver_between_packets(g); /* This packet may reset a stream, which would discard the stream's data. */
+    }
+    if (g->closing) {
+        return;
+    }
     if (!g->now_is_fresh) {
         g->now = gn_uv_quic_now();
         g->now_is_fresh = true;
     }
     gn_quic_receive(g->config.quic, packet, g->now);
-    /* Deliver events after each packet instead of after the batch, so that the data is still in the CPU cache and
-     * the same few chunks are reused. */
-    if (!g->pumping && !g->closing) {
-        g->pumping = true;
-        (void)deliver_quic_events(g);
-        g->pumping = false;
+    g->undelivered += packet->len;
+    if (!is_full || g->undelivered >= UNDELIVERED_MAX) {
+        deliver_between_packets(g);
     }
 }
 

@@ -31,7 +31,8 @@ struct gn_uv_quic_config {
 };
 
 GN_MUST_CHECK enum gn_err gn_uv_quic_new(struct gn_uv_quic **out, const struct gn_uv_quic_config *config);
-/* Processes a datagram that gn_demux_classify has identified as QUIC, and delivers the resulting events. */
+/* Processes a datagram that gn_demux_classify has identified as QUIC. The resulting events are delivered during this
+ * call, or at the latest by the next gn_uv_quic_pump. */
 void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet);
 /* Delivers events, sends packets and sets the timer. Call this function from the port's `received` and `writable`
  * callbacks, and after any gn_quic call that is made outside the `event` callback. */
