@@ -125,6 +125,7 @@ struct gn_files_channel {
      * A proof covers a whole group, so consecutive requests within a group need it only once. */
     struct group requested, proved;
     struct gn_merkle_hash *proof; /* The Merkle proof for the group of leaves in `proved`, or NULL. */
+    bool is_proof_verified;
 };
 
 static void send_channel_event(struct gn_files_channel *c, struct gn_files_channel_event ev)
@@ -346,10 +347,32 @@ static enum gn_err new_range(struct range **out, struct gn_files_channel *c, con
     return GN_OK;
 }
 
+static size_t proof_bytes(const struct range *r)
+{
+    return (r->uncles + (size_t)r->group_count) * sizeof r->hashes[0];
+}
+
+static bool has_remembered_proof(const struct range *r)
+{
+    const struct gn_files_channel *c = r->channel;
+    return c->proof && c->proved.serial == r->serial && c->proved.number == r->first / GN_MERKLE_GROUP_LEAVES &&
+           memcmp(c->proof, r->hashes, proof_bytes(r)) == 0;
+}
+
+/* Returns true if the same proof has been verified and stored for an earlier range. */
+static bool has_verified_proof(const struct range *r, const struct gn_files_part *g)
+{
+    const struct gn_merkle_hash *kept = gn_files_part_proof(g, r->first);
+    return kept ? memcmp(kept, r->hashes, proof_bytes(r)) == 0
+                : r->channel->is_proof_verified && has_remembered_proof(r);
+}
+
 static void on_proof_accepted(struct gn_files_accept *a)
 {
     struct range *r = GN_CONTAINER_OF(a, struct range, accept);
     r->accepted = true;
+    if (!a->err && has_remembered_proof(r))
+        r->channel->is_proof_verified = true;
     if (a->err && !r->err)
         r->err = a->err;
     for (struct gn_list_node *n; (n = gn_list_pop_front(&r->waiting));)
@@ -373,9 +396,9 @@ static void accept_proof(struct range *r)
                                          .uncles_len = r->uncles,
                                          .done = on_proof_accepted};
     r->is_short = gn_files_part_is_short(g);
-    r->accepting = !r->is_short;
-    r->accepted = r->is_short;
-    if (!r->is_short)
+    r->accepted = r->is_short || has_verified_proof(r, g);
+    r->accepting = !r->accepted;
+    if (r->accepting)
         gn_files_part_accept(g, &r->accept);
 }
 
@@ -450,11 +473,6 @@ static enum gn_err receive_referral(struct gn_files_channel *c)
     return GN_OK;
 }
 
-static size_t proof_bytes(const struct range *r)
-{
-    return (r->uncles + (size_t)r->group_count) * sizeof r->hashes[0];
-}
-
 /* Keeps the Merkle proof that has just arrived, because later requests in the same 4 MiB group of leaves need it
  * too. */
 static void remember_proof(struct gn_files_channel *c)
@@ -462,6 +480,7 @@ static void remember_proof(struct gn_files_channel *c)
     const struct range *r = c->range;
     gn_alloc_free(c->all->env->alloc, c->proof);
     c->proof = r->count < r->group_count ? gn_alloc_zeroed(c->all->env->alloc, 1, proof_bytes(r)) : NULL;
+    c->is_proof_verified = false;
     c->proved = (struct group){.serial = c->proof ? r->serial : 0, .number = r->first / GN_MERKLE_GROUP_LEAVES};
     if (c->proof)
         memcpy(c->proof, r->hashes, proof_bytes(r));

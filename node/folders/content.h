@@ -20,6 +20,7 @@
 #define GN_FOLDER_COPIES_MAX 4U /* Maximum number of local copies of one content that are tried. */
 
 struct gn_budget;
+struct gn_group_cache;
 struct gn_links;
 struct gn_workers;
 
@@ -29,6 +30,7 @@ struct gn_folder_transfer_env {
     struct gn_workers *workers;
     struct gn_links *links;
     struct gn_budget *budget; /* The bandwidth limits of the connections, or NULL. */
+    struct gn_group_cache *group_cache;
     struct gn_id self;
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     const struct gn_log *log;

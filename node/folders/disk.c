@@ -15,8 +15,6 @@
 #include "base/os_io.h"
 #include "node/system/own_files.h"
 #include "overlay/folder/path.h"
-#include "storage/blob/merkle.h"
-#include "storage/blob/sha256_pair.h"
 
 #define NS_PER_S INT64_C(1000000000)
 #define FINE_STEP_NS \
@@ -165,40 +163,18 @@ static enum gn_err read_fully(int fd, uint8_t *out, size_t cap, size_t *len)
     return errno == ENOENT ? GN_E_IO : gn_os_tree_error(errno);
 }
 
-static enum gn_err hash_bytes(struct gn_folders_disk *d, struct gn_folder_root *root, int fd, uint64_t length)
-{
-    struct gn_merkle_hash leaves[GN_FOLDERS_DISK_BUFFER / GN_MERKLE_LEAF], top = {0};
-    struct gn_merkle_fold fold;
-    if (length > GN_MERKLE_LENGTH_MAX)
-        return GN_E_LIMIT;
-    gn_merkle_fold_init(&fold);
-    for (uint64_t left = length; left > 0;) {
-        const size_t wanted = left < sizeof d->buffer ? (size_t)left : sizeof d->buffer;
-        size_t len = 0;
-        const enum gn_err err = atomic_load(d->cancel) ? GN_E_CANCELLED : read_fully(fd, d->buffer, wanted, &len);
-        if (err || len < wanted)
-            return err ? err : GN_E_CHANGED;
-        gn_merkle_leaf_hashes(leaves, gn_slice_of(d->buffer, len), d->hashes_pairs);
-        for (uint64_t i = 0; i < gn_merkle_leaves(len); i++)
-            gn_merkle_fold_add(&fold, &leaves[i], 0);
-        left -= len;
-    }
-    if (length > 0)
-        gn_merkle_fold_root(&fold, &top, gn_merkle_height(length));
-    memcpy(root->b, top.b, sizeof root->b);
-    return GN_OK;
-}
-
 static enum gn_err disk_hash(void *ctx, const char *path, struct gn_folder_root *root, struct gn_folder_stat *st)
 {
     struct gn_folders_disk *d = ctx;
     struct stat before, after;
+    struct gn_merkle_hash hash;
     int fd = -1;
     enum gn_err err = open_regular(d, &fd, &before, path, O_RDONLY);
     if (err)
         return err == GN_E_INVALID ? GN_E_CHANGED : err;
     *st = convert_stat(&before);
-    err = hash_bytes(d, root, fd, st->size);
+    err = gn_folders_hasher_run(&d->hasher, &hash, fd, st->size);
+    memcpy(root->b, hash.b, sizeof root->b);
     if (!err && (fstat(fd, &after) != 0 || after.st_size != before.st_size || to_ns(after.st_mtim) != st->mtime_ns ||
                  to_ns(after.st_ctim) != st->ctime_ns))
         err = GN_E_CHANGED;
@@ -447,7 +423,6 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
     d->watch = watch;
     d->cancel = cancel;
     d->umask = read_umask();
-    d->hashes_pairs = gn_sha256_pair_supported();
     return (struct gn_folder_disk){.ctx = d,
                                    .attach = disk_attach,
                                    .clock_ns = disk_clock,

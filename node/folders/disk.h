@@ -4,13 +4,14 @@
 
 #include <stdatomic.h>
 
+#include "node/folders/hasher.h"
 #include "node/folders/watch.h"
 #include "overlay/folder/disk.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/folder/os_access.h"
 #include "storage/folder/os_tree.h"
 
-#define GN_FOLDERS_DISK_BUFFER 262144U /* A multiple of the size of a Merkle leaf. */
+#define GN_FOLDERS_DISK_BUFFER 262144U
 
 struct gn_folders_disk {
     struct gn_os_tree tree;
@@ -18,7 +19,7 @@ struct gn_folders_disk {
     const atomic_bool *cancel;   /* Another thread sets this flag to interrupt hashing, copying and listing. */
     struct gn_blob_guard *guard; /* The node's secret files, which appear as special files. May be NULL. */
     mode_t umask;
-    bool hashes_pairs;
+    struct gn_folders_hasher hasher; /* The owner fills this struct. */
     /* The access of new files in the directory `like_dir`, which is cached until the next `attach`. */
     bool has_like_dir;
     char like_dir[GN_FOLDER_PATH_MAX + 1U];

@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
+#include <uv.h>
 
 #include "base/buffer.h"
 #include "base/map.h"
@@ -13,6 +14,7 @@
 #include "node/folders/db.h"
 #include "node/folders/disk.h"
 #include "overlay/folder/path.h"
+#include "storage/blob/os_sha256.h"
 
 #define RETRY GN_SECONDS(2)      /* Pause before a batch that the engine could not store is offered again. */
 #define ROOT_CHECK GN_SECONDS(5) /* Mounting over the root, or renaming one of its parents, causes no event. */
@@ -546,6 +548,11 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     d->alloc = config->alloc;
     d->commands_due = GN_TIME_NEVER;
     d->disk.guard = config->guard;
+    d->disk.hasher = (struct gn_folders_hasher){.alloc = config->alloc,
+                                                .group_cache = config->group_cache,
+                                                .cancel = cancel,
+                                                .sha256 = gn_os_sha256_choose(),
+                                                .has_second_core = uv_available_parallelism() > 1};
     d->is_paused = config->is_paused;
     d->expects_loss = config->expects_loss;
     gn_list_init(&d->backlog);

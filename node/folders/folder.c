@@ -1036,6 +1036,7 @@ static void start_worker(struct gn_synced_folder *f)
     const struct gn_folders_driver_config config = {
         .alloc = env->alloc,
         .guard = env->guard,
+        .group_cache = env->group_cache,
         .root = f->worker_settings.root,
         .db_path = f->db_path,
         .folder = f->id,

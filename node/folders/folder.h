@@ -22,6 +22,7 @@ struct gn_folders_env {
     /* Writes a warning about private files under `root`, or leaves `out` empty. May be NULL. */
     void (*warn)(void *owner, char *out, size_t cap, const char *root);
     void *owner;
+    struct gn_group_cache *group_cache;
     struct gn_folder_server *server;
     struct gn_folder_puller *puller;
     struct gn_probe_server *probes;

@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/folders/folder.h"
+#include "node/folders/group_cache.h"
 #include "node/folders/place.h"
 #include "node/loop/loop.h"
 #include "node/spaces/replica/store.h"
@@ -64,10 +65,13 @@ static struct gn_synced_folder *need_folder(const struct gn_folders *all, struct
 static enum gn_err start_services(struct gn_folders *all)
 {
     struct gn_folders_env *env = &all->env;
+    if (!env->group_cache && !(env->group_cache = gn_group_cache_new(env->alloc)))
+        return GN_E_NO_MEMORY;
     const struct gn_folder_transfer_env transfer = {.loop = env->loop,
                                                     .workers = all->workers,
                                                     .links = gn_host_links(env->host),
                                                     .budget = all->budget,
+                                                    .group_cache = env->group_cache,
                                                     .self = *gn_host_id(env->host),
                                                     .alloc = env->alloc,
                                                     .log = env->log};
@@ -505,6 +509,7 @@ static void destroy_folders(void *data)
 {
     struct gn_folders *all = data;
     GN_CHECK(gn_list_is_empty(&all->slots));
+    gn_group_cache_free(all->env.group_cache);
     gn_probe_server_free(all->env.probes);
     gn_alloc_free(all->env.alloc, all);
 }

@@ -25,25 +25,30 @@ size_t gn_folder_content_group_leaves(uint64_t length, uint64_t group)
     return left < GN_MERKLE_GROUP_LEAVES ? (size_t)left : GN_MERKLE_GROUP_LEAVES;
 }
 
+static unsigned group_level(uint64_t length)
+{
+    return length > GN_FOLDER_CONTENT_GROUP ? GN_MERKLE_GROUP_LEVEL : gn_merkle_height(length);
+}
+
 void gn_folder_content_group_hash(struct gn_merkle_hash *out, uint64_t length, const struct gn_merkle_hash *leaves,
-                                  size_t count)
+                                  size_t count, enum gn_sha256_variant variant)
+{
+    gn_merkle_subtree(out, group_level(length), leaves, count, variant);
+}
+
+void gn_folder_content_root(struct gn_merkle_hash *out, uint64_t length, const struct gn_merkle_hash *groups)
 {
     struct gn_merkle_fold fold;
     gn_merkle_fold_init(&fold);
-    for (size_t i = 0; i < count; i++)
-        gn_merkle_fold_add(&fold, &leaves[i], 0);
-    gn_merkle_fold_root(&fold, out,
-                        length > GN_FOLDER_CONTENT_GROUP ? GN_MERKLE_GROUP_LEVEL : gn_merkle_height(length));
+    for (uint64_t i = 0; i < gn_folder_content_groups(length); i++)
+        gn_merkle_fold_add(&fold, &groups[i], group_level(length));
+    gn_merkle_fold_root(&fold, out, gn_merkle_height(length));
 }
 
 bool gn_folder_content_has_root(const struct gn_merkle_hash *root, uint64_t length, const struct gn_merkle_hash *groups)
 {
-    struct gn_merkle_fold fold;
     struct gn_merkle_hash found;
-    gn_merkle_fold_init(&fold);
-    for (uint64_t i = 0; i < gn_folder_content_groups(length); i++)
-        gn_merkle_fold_add(&fold, &groups[i], GN_MERKLE_GROUP_LEVEL);
-    gn_merkle_fold_root(&fold, &found, gn_merkle_height(length));
+    gn_folder_content_root(&found, length, groups);
     return gn_merkle_hash_eq(root, &found);
 }
 
@@ -97,6 +102,17 @@ enum gn_err gn_folder_content_reserve(int fd, uint64_t *size, uint64_t length)
     return ftruncate(fd, (off_t)*size) == 0 ? err : gn_err_from_errno(errno);
 }
 
+void gn_folder_content_start_writeback(int fd, uint64_t group)
+{
+#if GN_LINUX
+    /* This call does not wait for the result, so the later sync still reports a failed write. */
+    (void)sync_file_range(fd, (off_t)(group * GN_FOLDER_CONTENT_GROUP), GN_FOLDER_CONTENT_GROUP, SYNC_FILE_RANGE_WRITE);
+#else
+    (void)fd;
+    (void)group;
+#endif
+}
+
 enum gn_err gn_folder_content_hash_leaves(struct gn_folder_content_source *source, struct gn_merkle_hash *out,
                                           uint64_t first, size_t count)
 {
@@ -108,7 +124,7 @@ enum gn_err gn_folder_content_hash_leaves(struct gn_folder_content_source *sourc
         const enum gn_err err = gn_blob_tree_pread(source->fd, buf, len, offset);
         if (err)
             return err;
-        gn_merkle_leaf_hashes(out + done, gn_slice_of(buf, len), source->pairs);
+        gn_merkle_leaf_hashes(out + done, gn_slice_of(buf, len), source->sha256);
         if (source->copy_fd >= 0)
             source->copy_err = gn_os_io_write_at(source->copy_fd, buf, len, offset);
         if (source->copy_err)
@@ -126,7 +142,7 @@ enum gn_err gn_folder_content_hash_groups(struct gn_folder_content_source *sourc
         const enum gn_err err = gn_folder_content_hash_leaves(source, leaves, *next * GN_MERKLE_GROUP_LEAVES, count);
         if (err)
             return err;
-        gn_folder_content_group_hash(&groups[*next], source->length, leaves, count);
+        gn_folder_content_group_hash(&groups[*next], source->length, leaves, count, source->sha256);
     }
     return GN_OK;
 }

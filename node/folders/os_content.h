@@ -12,9 +12,9 @@
 /* A file that is hashed, and optionally copied at the same time. */
 struct gn_folder_content_source {
     int fd;
-    int copy_fd;          /* The file that receives the bytes at the same offsets, or -1. */
-    uint64_t length;      /* Length of the content, which determines the size of its last leaf. */
-    bool pairs;           /* The result of gn_sha256_pair_supported. */
+    int copy_fd;     /* The file that receives the bytes at the same offsets, or -1. */
+    uint64_t length; /* Length of the content, which determines the size of its last leaf. */
+    enum gn_sha256_variant sha256;
     enum gn_err copy_err; /* Set if an operation has failed because `copy_fd` could not be written. */
 };
 
@@ -24,8 +24,10 @@ uint64_t gn_folder_content_groups(uint64_t length);
 size_t gn_folder_content_group_leaves(uint64_t length, uint64_t group);
 /* Computes a group's hash from its `count` leaf hashes. If the content has only one group, this is the root. */
 void gn_folder_content_group_hash(struct gn_merkle_hash *out, uint64_t length, const struct gn_merkle_hash *leaves,
-                                  size_t count);
-/* Returns true if the hashes of all groups produce `root`. The content must have at least two groups. */
+                                  size_t count, enum gn_sha256_variant variant);
+/* Computes the root from the hashes of all groups. */
+void gn_folder_content_root(struct gn_merkle_hash *out, uint64_t length, const struct gn_merkle_hash *groups);
+/* Returns true if the hashes of all groups produce `root`. */
 bool gn_folder_content_has_root(const struct gn_merkle_hash *root, uint64_t length,
                                 const struct gn_merkle_hash *groups);
 
@@ -39,6 +41,8 @@ GN_MUST_CHECK enum gn_err gn_folder_content_close(int fd, enum gn_err err);
 /* Prepares the open staging file for `length` bytes, and sets `*size` to the number of bytes that it already has.
  * Reserves the disk space if the file system can. Returns GN_E_NO_SPACE, and reserves nothing, if it does not fit. */
 GN_MUST_CHECK enum gn_err gn_folder_content_reserve(int fd, uint64_t *size, uint64_t length);
+/* Lets the disk write a group of a staging file while later groups are built, which shortens the final sync. */
+void gn_folder_content_start_writeback(int fd, uint64_t group);
 
 /* Hashes `count` leaves, starting at leaf `first`. Returns GN_E_CHANGED if the file ends early, or a system error. */
 GN_MUST_CHECK enum gn_err gn_folder_content_hash_leaves(struct gn_folder_content_source *source,

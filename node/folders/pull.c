@@ -12,7 +12,7 @@
 #include "base/os_clock.h"
 #include "node/folders/channel.h"
 #include "node/folders/os_content.h"
-#include "storage/blob/sha256_pair.h"
+#include "storage/blob/os_sha256.h"
 
 #define TICK GN_MS(100)
 #define LARGE_ACTIVE_MAX 8U /* Maximum number of large files that share a lane's stream. */
@@ -464,7 +464,7 @@ enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, const struct gn_
     *out = NULL;
     if (!puller)
         return GN_E_NO_MEMORY;
-    puller->shared = (struct gn_folder_shared){.env = *env, .pairs = gn_sha256_pair_supported()};
+    puller->shared = (struct gn_folder_shared){.env = *env, .sha256 = gn_os_sha256_choose()};
     gn_group_init(&puller->shared.group, env->loop, env->workers, destroy_puller, puller);
     puller->shared.group.after_jobs = on_wake;
     gn_alarm_init(&puller->wake, &puller->shared.group, on_wake, puller);

@@ -5,12 +5,13 @@
  */
 #include "node/folders/serve.h"
 
+#include "node/folders/group_cache.h"
 #include "node/folders/os_content.h"
 #include "node/transfer/server.h"
 #include "overlay/folder/wire.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
-#include "storage/blob/sha256_pair.h"
+#include "storage/blob/os_sha256.h"
 #include "transport/link/link_admission.h"
 
 #define STREAMS_MAX 128U /* Maximum number of admitted streams. */
@@ -19,15 +20,12 @@
 #define COPY_MAX ((size_t)65536) /* Replies up to this total size are copied to QUIC, which frees their block. */
 #define BATCH_MAX 256U           /* Maximum number of requests that one job answers. */
 #define BATCH_PATH_BYTES ((size_t)32768)
-#define TREES_MAX 16U               /* Maximum number of contents whose group hashes are cached. */
-#define TREES_GROUPS_MAX 131072U    /* Maximum number of cached hashes (4 MiB), apart from those of the newest tree. */
 #define WAIT_INTERVAL GN_SECONDS(2) /* Interval of WAIT messages while a reply is being prepared. */
 
 _Static_assert(GN_FOLDER_WIRE_REPLY + GN_FOLDER_WIRE_BODY_MAX <= BLOCK_BYTES, "a reply must fit into a block");
 
 /* The hashes of all groups of one content. */
 struct tree {
-    struct gn_list_node node;
     struct gn_merkle_hash root;
     uint64_t length;
     uint64_t hashed; /* Number of groups that have been hashed. */
@@ -67,9 +65,8 @@ struct gn_folder_server {
     struct gn_group group;
     struct gn_transfer_buffers blocks;
     struct gn_link_admission admission;
-    bool pairs;
+    enum gn_sha256_variant sha256;
     struct gn_list folders;
-    struct gn_list trees; /* The cache of complete trees, with the most recently used tree first. */
 };
 
 static struct stream *stream_of(struct gn_transfer_stream *base)
@@ -112,37 +109,6 @@ static bool locate_copy(const struct stream *s, char *path, const struct gn_fold
     return nth < GN_FOLDER_COPIES_MAX && copies->locate(copies->data, path, &root, is_sample, nth);
 }
 
-/* ---- the cache of group hashes ---- */
-
-static struct tree *find_tree(struct gn_folder_server *server, const struct gn_folder_wire_request *r)
-{
-    GN_LIST_FOR (n, &server->trees) {
-        struct tree *t = GN_CONTAINER_OF(n, struct tree, node);
-        if (t->length == r->length && memcmp(t->root.b, r->root, sizeof r->root) == 0) {
-            gn_list_remove(n);
-            gn_list_push_front(&server->trees, n);
-            return t;
-        }
-    }
-    return NULL;
-}
-
-/* Adds a verified tree to the cache. It never becomes stale, because the root determines all of its hashes. */
-static void cache_tree(struct gn_folder_server *server, struct tree *newest)
-{
-    uint64_t trees = 1, groups = 0;
-    GN_CHECK(newest->hashed == gn_folder_content_groups(newest->length));
-    GN_LIST_FOR_SAFE (n, after, &server->trees) {
-        struct tree *t = GN_CONTAINER_OF(n, struct tree, node);
-        groups += t->hashed;
-        if (++trees > TREES_MAX || groups > TREES_GROUPS_MAX) {
-            gn_list_remove(n);
-            gn_alloc_free(server->env.alloc, t);
-        }
-    }
-    gn_list_push_front(&server->trees, &newest->node);
-}
-
 /* ---- jobs ---- */
 
 static enum gn_err read_body(const struct stream *s, uint8_t *out, const struct gn_folder_wire_request *r, int fd)
@@ -150,7 +116,7 @@ static enum gn_err read_body(const struct stream *s, uint8_t *out, const struct 
     if (r->op == GN_FOLDER_WIRE_DATA)
         return gn_blob_tree_pread(fd, out, gn_folder_wire_body_len(r), (uint64_t)r->first * GN_MERKLE_LEAF);
     struct gn_folder_content_source source = {
-        .fd = fd, .copy_fd = -1, .length = r->length, .pairs = server_of(s)->pairs};
+        .fd = fd, .copy_fd = -1, .length = r->length, .sha256 = server_of(s)->sha256};
     return gn_folder_content_hash_leaves(&source, (struct gn_merkle_hash *)out, r->first, r->count);
 }
 
@@ -186,7 +152,7 @@ static void run_tree_step(struct gn_job *w)
 {
     struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
     struct tree *t = s->tree;
-    struct gn_folder_content_source source = {.copy_fd = -1, .length = t->length, .pairs = server_of(s)->pairs};
+    struct gn_folder_content_source source = {.copy_fd = -1, .length = t->length, .sha256 = server_of(s)->sha256};
     s->err = open_served_file(s, &source.fd, t->length, s->paths);
     if (!s->err)
         s->err = gn_folder_content_close(source.fd, gn_folder_content_hash_groups(&source, t->groups, &t->hashed));
@@ -216,8 +182,7 @@ static void on_job_done(struct gn_transfer_stream *base)
     if (s->err) {
         skip_failed_copy(s);
     } else if (s->tree && s->tree->hashed == gn_folder_content_groups(s->tree->length)) {
-        cache_tree(server_of(s), s->tree);
-        s->tree = NULL;
+        gn_group_cache_put(server_of(s)->env.group_cache, &s->tree->root, s->tree->length, s->tree->groups);
     }
     if (s->err && s->tree)
         s->tree->hashed = 0;
@@ -250,12 +215,25 @@ static void append_reply(struct stream *s, enum gn_folder_wire_status status, st
     s->tree = NULL;
 }
 
-/* Answers a GROUPS request from the cache, or starts to hash the next part of the file. */
+static bool serve_cached_groups(struct stream *s, const struct gn_folder_wire_request *r)
+{
+    const struct gn_folder_transfer_env *env = &server_of(s)->env;
+    const struct gn_merkle_hash root = root_of(r);
+    struct gn_merkle_hash *groups = gn_alloc_zeroed(env->alloc, r->count, sizeof *groups);
+    const bool is_cached = groups && gn_group_cache_get(env->group_cache, groups, &root, r->length, r->first, r->count);
+    if (is_cached)
+        append_reply(s, GN_FOLDER_WIRE_OK, gn_slice_of(groups, gn_folder_wire_body_len(r)));
+    gn_alloc_free(env->alloc, groups);
+    return is_cached;
+}
+
+/* Answers a GROUPS request if the hashes are known, or starts to hash the next part of the file. */
 static void serve_groups(struct stream *s, const struct gn_folder_wire_request *r)
 {
-    const struct tree *cached = find_tree(server_of(s), r);
-    if (cached) {
-        append_reply(s, GN_FOLDER_WIRE_OK, gn_slice_of(&cached->groups[r->first], gn_folder_wire_body_len(r)));
+    if (serve_cached_groups(s, r))
+        return;
+    if (s->tree && s->tree->hashed == gn_folder_content_groups(r->length)) {
+        append_reply(s, GN_FOLDER_WIRE_OK, gn_slice_of(&s->tree->groups[r->first], gn_folder_wire_body_len(r)));
         return;
     }
     const size_t bytes = sizeof *s->tree + (size_t)gn_folder_content_groups(r->length) * sizeof s->tree->groups[0];
@@ -388,8 +366,6 @@ static void destroy_server(void *data)
 {
     struct gn_folder_server *server = data;
     GN_CHECK(gn_list_is_empty(&server->base.streams) && server->base.bufs_lent == 0);
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&server->trees));)
-        gn_alloc_free(server->env.alloc, GN_CONTAINER_OF(n, struct tree, node));
     gn_transfer_buffers_fini(&server->blocks);
     gn_alloc_free(server->env.alloc, server);
 }
@@ -400,7 +376,7 @@ enum gn_err gn_folder_server_new(struct gn_folder_server **out, const struct gn_
     *out = server;
     if (!server)
         return GN_E_NO_MEMORY;
-    *server = (struct gn_folder_server){.env = *env, .pairs = gn_sha256_pair_supported()};
+    *server = (struct gn_folder_server){.env = *env, .sha256 = gn_os_sha256_choose()};
     server->base = (struct gn_transfer_server){.protocol = &protocol,
                                                .group = &server->group,
                                                .buffers = &server->blocks,
@@ -411,7 +387,6 @@ enum gn_err gn_folder_server_new(struct gn_folder_server **out, const struct gn_
     gn_transfer_buffers_init(&server->blocks, &server->group, env->alloc, BLOCK_BYTES);
     gn_transfer_server_init(&server->base);
     gn_list_init(&server->folders);
-    gn_list_init(&server->trees);
     if (env->links)
         gn_link_admission_start(&server->admission, env->links, &greetings, server);
     return GN_OK;

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #include "base/os_io.h"
+#include "node/folders/group_cache.h"
 #include "node/folders/os_content.h"
 #include "storage/blob/os_blob_folder.h"
 
@@ -194,7 +195,7 @@ static void on_opened(struct gn_job *w)
 static bool has_group_hash(const struct group *g, const struct gn_merkle_hash *leaves)
 {
     struct gn_merkle_hash hash;
-    gn_folder_content_group_hash(&hash, g->staging->config.length, leaves, g->count);
+    gn_folder_content_group_hash(&hash, g->staging->config.length, leaves, g->count, g->staging->shared->sha256);
     return gn_merkle_hash_eq(&hash, &g->staging->groups[g->number]);
 }
 
@@ -221,7 +222,7 @@ static size_t leaves_within(const struct group *g, uint64_t size)
 static enum gn_err copy_old_leaves(struct group *g, int fd, size_t from)
 {
     const struct gn_folder_staging *s = g->staging;
-    struct gn_folder_content_source old = {.copy_fd = fd, .length = s->config.length, .pairs = s->shared->pairs};
+    struct gn_folder_content_source old = {.copy_fd = fd, .length = s->config.length, .sha256 = s->shared->sha256};
     const size_t end = leaves_within(g, s->old_size);
     uint64_t size;
     if (end <= from || gn_folder_content_open(&old.fd, &size, s->config.folder, s->config.old))
@@ -235,13 +236,15 @@ static void run_prefill(struct gn_job *w)
 {
     struct group *g = GN_CONTAINER_OF(w, struct group, work);
     struct gn_folder_staging *s = g->staging;
-    struct gn_folder_content_source own = {.copy_fd = -1, .length = s->config.length, .pairs = s->shared->pairs};
+    struct gn_folder_content_source own = {.copy_fd = -1, .length = s->config.length, .sha256 = s->shared->sha256};
     const size_t staged = leaves_within(g, s->staged_size);
     enum gn_err err = open_staging(s, &own.fd, O_RDWR);
     if (!err)
         err = gn_folder_content_hash_leaves(&own, g->leaves, g->number * GN_MERKLE_GROUP_LEAVES, staged);
     if (!err)
         err = copy_old_leaves(g, own.fd, staged);
+    if (!err && s->groups_len > 1)
+        gn_folder_content_start_writeback(own.fd, g->number);
     g->err = gn_folder_content_close(own.fd, err);
 }
 
@@ -374,9 +377,9 @@ static void run_write(struct gn_job *w)
     const struct gn_folder_wire_request *r = &p->reply.request;
     struct gn_merkle_hash all[GN_FOLDER_WIRE_DATA_LEAVES], root;
     struct gn_merkle_hash *leaves = p->group ? &p->group->leaves[r->first % GN_MERKLE_GROUP_LEAVES] : all;
-    gn_merkle_leaf_hashes(leaves, gn_slice_of(p->reply.body, p->reply.len), s->shared->pairs);
+    gn_merkle_leaf_hashes(leaves, gn_slice_of(p->reply.body, p->reply.len), s->shared->sha256);
     if (!p->group) {
-        gn_folder_content_group_hash(&root, r->length, all, r->count);
+        gn_folder_content_group_hash(&root, r->length, all, r->count, s->shared->sha256);
         if (!gn_merkle_hash_eq(&root, &s->config.root)) {
             p->err = GN_E_AUTH;
             return;
@@ -386,6 +389,8 @@ static void run_write(struct gn_job *w)
     enum gn_err err = open_staging(s, &fd, O_WRONLY | (p->group ? 0 : O_CREAT | O_TRUNC));
     if (!err)
         err = gn_os_io_write_at(fd, p->reply.body, p->reply.len, (uint64_t)r->first * GN_MERKLE_LEAF);
+    if (!err && p->group && (r->first + r->count) % GN_MERKLE_GROUP_LEAVES == 0)
+        gn_folder_content_start_writeback(fd, p->group->number);
     p->err = gn_folder_content_close(fd, err);
 }
 
@@ -424,7 +429,11 @@ static void receive_group_hashes(struct gn_folder_staging *s, const struct gn_fo
     GN_CHECK(reply->request.first == s->hashes_len && s->hashes_len + reply->request.count <= s->groups_len);
     memcpy(&s->groups[reply->request.first], reply->body, reply->len);
     s->hashes_len += reply->request.count;
-    if (s->hashes_len == s->groups_len && !gn_folder_content_has_root(&s->config.root, s->config.length, s->groups)) {
+    if (s->hashes_len < s->groups_len)
+        return;
+    if (gn_folder_content_has_root(&s->config.root, s->config.length, s->groups)) {
+        gn_group_cache_put(s->shared->env.group_cache, &s->config.root, s->config.length, s->groups);
+    } else {
         s->hashes_len = 0;
         end_attempt(s, GN_FOLDER_STAGING_MISMATCH, GN_E_AUTH);
     }

@@ -15,7 +15,7 @@ struct gn_folder_shared {
     struct gn_folder_transfer_env env;
     struct gn_group group;
     struct gn_transfer_buffers buffers;
-    bool pairs;     /* The result of gn_sha256_pair_supported. */
+    enum gn_sha256_variant sha256;
     size_t backlog; /* Received bytes that wait for worker threads. */
 };
 

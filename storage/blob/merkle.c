@@ -7,7 +7,6 @@
 #include "base/hash.h"
 #include "base/nettle_digest.h"
 #include "base/slice.h"
-#include "storage/blob/sha256_pair.h"
 
 static const char file_label[] = "ghostnet/1 file";
 
@@ -96,37 +95,19 @@ size_t gn_merkle_uncles(uint64_t length, uint64_t first, uint64_t count)
 
 void gn_merkle_leaf_hash(struct gn_merkle_hash *out, const uint8_t *data, size_t len)
 {
-    struct sha256_ctx sha;
-    sha256_init(&sha);
-    sha256_update(&sha, len, data);
-    GN_NETTLE_DIGEST(sha256_digest, &sha, sizeof out->b, out->b);
+    gn_sha256_one(out->b, gn_slice_of(data, len));
 }
 
-void gn_merkle_leaf_hashes(struct gn_merkle_hash *out, struct gn_slice data, bool pairs)
+void gn_merkle_leaf_hashes(struct gn_merkle_hash *out, struct gn_slice data, enum gn_sha256_variant variant)
 {
-    const uint8_t *at = data.data;
-    size_t left = data.len;
-    for (; pairs && left >= (size_t)2 * GN_MERKLE_LEAF; left -= (size_t)2 * GN_MERKLE_LEAF) {
-        gn_sha256_pair(out[0].b, out[1].b, at, at + GN_MERKLE_LEAF, GN_MERKLE_LEAF);
-        out += 2;
-        at += (size_t)2 * GN_MERKLE_LEAF;
-    }
-    while (left > 0) {
-        const size_t len = left < GN_MERKLE_LEAF ? left : GN_MERKLE_LEAF;
-        gn_merkle_leaf_hash(out++, at, len);
-        at += len;
-        left -= len;
-    }
+    gn_sha256_many(variant, (uint8_t *)out, data, GN_MERKLE_LEAF);
 }
 
 void gn_merkle_zero_leaf_hash(struct gn_merkle_hash *out)
 {
-    static const uint8_t zeros[512];
-    struct sha256_ctx sha;
-    sha256_init(&sha);
-    for (size_t i = 0; i < GN_MERKLE_LEAF / sizeof zeros; i++)
-        sha256_update(&sha, sizeof zeros, zeros);
-    GN_NETTLE_DIGEST(sha256_digest, &sha, sizeof out->b, out->b);
+    *out = (struct gn_merkle_hash){{0x4f, 0xe7, 0xb5, 0x9a, 0xf6, 0xde, 0x3b, 0x66, 0x5b, 0x67, 0x78,
+                                    0x8c, 0xc2, 0xf9, 0x98, 0x92, 0xab, 0x82, 0x7e, 0xfa, 0xe3, 0xa4,
+                                    0x67, 0x34, 0x2b, 0x3b, 0xb4, 0xe3, 0xbc, 0x8e, 0x5b, 0xfe}};
 }
 
 void gn_merkle_node_hash(struct gn_merkle_hash *out, const struct gn_merkle_hash *left,
@@ -211,6 +192,36 @@ void gn_merkle_fold_root(const struct gn_merkle_fold *f, struct gn_merkle_hash *
     *out = right;
 }
 
+/* Hashes a complete group one level at a time, because the nodes of a level are independent. */
+static void hash_full_group(struct gn_merkle_hash *out, const struct gn_merkle_hash *leaves,
+                            enum gn_sha256_variant variant)
+{
+    struct gn_merkle_hash nodes[GN_MERKLE_GROUP_LEAVES]; /* A level of n nodes starts at index n. */
+    const struct gn_merkle_hash *children = leaves;
+    for (size_t n = GN_MERKLE_GROUP_LEAVES / 2U; n > 0; n /= 2U) {
+        gn_sha256_many(variant, (uint8_t *)&nodes[n], gn_slice_of(children, 2U * n * sizeof *children),
+                       2U * sizeof *children);
+        children = &nodes[n];
+    }
+    *out = nodes[1];
+}
+
+void gn_merkle_subtree(struct gn_merkle_hash *out, unsigned level, const struct gn_merkle_hash *leaves, size_t count,
+                       enum gn_sha256_variant variant)
+{
+    struct gn_merkle_fold fold;
+    size_t i = 0;
+    gn_merkle_fold_init(&fold);
+    for (; count - i >= GN_MERKLE_GROUP_LEAVES; i += GN_MERKLE_GROUP_LEAVES) {
+        struct gn_merkle_hash group;
+        hash_full_group(&group, &leaves[i], variant);
+        gn_merkle_fold_add(&fold, &group, GN_MERKLE_GROUP_LEVEL);
+    }
+    for (; i < count; i++)
+        gn_merkle_fold_add(&fold, &leaves[i], 0);
+    gn_merkle_fold_root(&fold, out, level);
+}
+
 /* ---- Hashing a stream of bytes ---- */
 
 void gn_merkle_builder_init(struct gn_merkle_builder *b, gn_merkle_leaf_fn leaf, void *leaf_data)
@@ -271,20 +282,16 @@ void gn_merkle_builder_end(struct gn_merkle_builder *b, struct gn_merkle_hash *r
 
 enum gn_err gn_merkle_verify(const struct gn_merkle_hash *root, struct gn_merkle_range range,
                              const struct gn_merkle_hash *leaves, const struct gn_merkle_hash *uncles,
-                             size_t uncles_len)
+                             size_t uncles_len, enum gn_sha256_variant variant)
 {
     if (!gn_merkle_range_ok(range.length, range.first, range.count))
         return GN_E_INVALID;
     if (uncles_len != gn_merkle_uncles(range.length, range.first, range.count))
         return GN_E_MALFORMED;
-    struct gn_merkle_fold fold;
-    gn_merkle_fold_init(&fold);
-    for (uint64_t i = 0; i < range.count; i++)
-        gn_merkle_fold_add(&fold, &leaves[i], 0);
     unsigned level = ceil_log2(range.count);
     struct gn_merkle_hash h;
     struct gn_merkle_hash pad;
-    gn_merkle_fold_root(&fold, &h, level);
+    gn_merkle_subtree(&h, level, leaves, (size_t)range.count, variant);
     gn_merkle_pad_hash(&pad, level);
     const uint64_t all = gn_merkle_leaves(range.length);
     const unsigned height = gn_merkle_height(range.length);
@@ -300,16 +307,6 @@ enum gn_err gn_merkle_verify(const struct gn_merkle_hash *root, struct gn_merkle
         gn_merkle_node_hash(&pad, &pad, &pad);
     }
     return gn_merkle_hash_eq(&h, root) ? GN_OK : GN_E_AUTH;
-}
-
-enum gn_err gn_merkle_verify_leaf(const struct gn_merkle_hash *leaf, uint64_t length, uint64_t index,
-                                  const uint8_t *data, size_t len)
-{
-    if (len == 0 || len != gn_merkle_leaf_len(length, index))
-        return GN_E_MALFORMED;
-    struct gn_merkle_hash h;
-    gn_merkle_leaf_hash(&h, data, len);
-    return gn_merkle_hash_eq(&h, leaf) ? GN_OK : GN_E_AUTH;
 }
 
 enum gn_err gn_merkle_verify_id(const struct gn_id *id, uint64_t length, const struct gn_merkle_hash *root)

@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/id.h"
 #include "base/slice.h"
+#include "storage/blob/sha256.h"
 
 #define GN_MERKLE_LEAF 16384U
 #define GN_MERKLE_LENGTH_MAX (UINT64_C(1) << 44)
@@ -71,10 +72,9 @@ size_t gn_merkle_uncles(uint64_t length, uint64_t first, uint64_t count);
 
 /* Hashes one leaf of up to GN_MERKLE_LEAF bytes. */
 void gn_merkle_leaf_hash(struct gn_merkle_hash *out, const uint8_t *data, size_t len);
-/* Splits `data` into leaves and writes one hash for each leaf to `out`. Pass the result of gn_sha256_pair_supported
- * as `pairs`, which enables hashing two leaves at once at twice the speed. */
-void gn_merkle_leaf_hashes(struct gn_merkle_hash *out, struct gn_slice data, bool pairs);
-/* Computes the hash of a full leaf of zero bytes, so that the holes of a sparse file need not be read. */
+/* Splits `data` into leaves and writes one hash for each leaf to `out`. */
+void gn_merkle_leaf_hashes(struct gn_merkle_hash *out, struct gn_slice data, enum gn_sha256_variant variant);
+/* Returns the hash of a full leaf of zero bytes, so that the holes of a sparse file need not be read. */
 void gn_merkle_zero_leaf_hash(struct gn_merkle_hash *out);
 void gn_merkle_node_hash(struct gn_merkle_hash *out, const struct gn_merkle_hash *left,
                          const struct gn_merkle_hash *right);
@@ -98,6 +98,10 @@ void gn_merkle_fold_add(struct gn_merkle_fold *f, const struct gn_merkle_hash *h
 /* Computes the root at `level` over all added leaves, padded on the right. 2^level must be at least the number of
  * leaves. */
 void gn_merkle_fold_root(const struct gn_merkle_fold *f, struct gn_merkle_hash *out, unsigned level);
+
+/* Computes the root at `level` over `count` leaf hashes, padded on the right. 2^level must be at least `count`. */
+void gn_merkle_subtree(struct gn_merkle_hash *out, unsigned level, const struct gn_merkle_hash *leaves, size_t count,
+                       enum gn_sha256_variant variant);
 
 /* ---- Hashing a file that arrives as a stream of bytes ---- */
 
@@ -126,11 +130,7 @@ void gn_merkle_builder_end(struct gn_merkle_builder *b, struct gn_merkle_hash *r
  * the hashes do not produce the root. */
 GN_MUST_CHECK enum gn_err gn_merkle_verify(const struct gn_merkle_hash *root, struct gn_merkle_range range,
                                            const struct gn_merkle_hash *leaves, const struct gn_merkle_hash *uncles,
-                                           size_t uncles_len);
-/* Verifies `data` against `leaf`, the already verified hash of leaf `index` in a file of `length` bytes. Returns
- * GN_E_MALFORMED if `len` is wrong for that leaf, or GN_E_AUTH if the hash does not match. */
-GN_MUST_CHECK enum gn_err gn_merkle_verify_leaf(const struct gn_merkle_hash *leaf, uint64_t length, uint64_t index,
-                                                const uint8_t *data, size_t len);
+                                           size_t uncles_len, enum gn_sha256_variant variant);
 /* Verifies that `id` is the content id for `length` and `root`. Returns GN_E_AUTH if it is not, or GN_E_LIMIT if
  * `length` exceeds GN_MERKLE_LENGTH_MAX. */
 GN_MUST_CHECK enum gn_err gn_merkle_verify_id(const struct gn_id *id, uint64_t length,

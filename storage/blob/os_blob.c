@@ -14,7 +14,7 @@
 #include "base/os_file.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_tree.h"
-#include "storage/blob/sha256_pair.h"
+#include "storage/blob/os_sha256.h"
 
 #define KEEP_MAX ((size_t)64 * 1024U * 1024U)
 
@@ -83,7 +83,7 @@ enum gn_err gn_blob_dir_open(struct gn_blob_dir **out, const struct gn_alloc *al
         return GN_E_NO_MEMORY;
     d->alloc = alloc;
     d->inotify_fd = -1;
-    d->sha_pairs = gn_sha256_pair_supported();
+    d->sha256 = gn_os_sha256_choose();
     (void)pthread_mutex_init(&d->sync_lock, NULL);
     (void)pthread_mutex_init(&d->disks_lock, NULL);
     d->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -123,7 +123,7 @@ void gn_blob_dir_close(struct gn_blob_dir *d)
 
 struct gn_blob {
     const struct gn_alloc *alloc;
-    bool sha_pairs;
+    enum gn_sha256_variant sha256;
     int fd;
     struct gn_blob_tree tree;
     struct gn_merkle_hash root;
@@ -178,7 +178,7 @@ enum gn_err gn_blob_open(struct gn_blob **out, struct gn_blob_dir *d, const stru
     if (!b)
         return GN_E_NO_MEMORY;
     b->alloc = d->alloc;
-    b->sha_pairs = d->sha_pairs;
+    b->sha256 = d->sha256;
     b->root = entry->root;
     b->length = entry->length;
     b->mtime_ns = entry->mtime_ns;
@@ -248,7 +248,7 @@ static enum gn_err hash_small_file(struct gn_blob *b, struct gn_merkle_hash leav
     uint8_t *bytes = gn_alloc_resize(b->alloc, NULL, (size_t)b->length);
     enum gn_err e = bytes ? gn_blob_read(b, bytes, 0, (size_t)b->length) : GN_E_NO_MEMORY;
     if (e == GN_OK)
-        gn_merkle_leaf_hashes(leaves, gn_slice_of(bytes, (size_t)b->length), b->sha_pairs);
+        gn_merkle_leaf_hashes(leaves, gn_slice_of(bytes, (size_t)b->length), b->sha256);
     gn_alloc_free(b->alloc, bytes);
     return e;
 }
@@ -284,7 +284,7 @@ enum gn_err gn_blob_prove(struct gn_blob *b, struct gn_merkle_hash *leaves,
     if (e != GN_OK)
         return e;
     /* Verify the proof, so that a damaged tree or file never causes wrong hashes to be sent. */
-    e = gn_merkle_verify(&b->root, gn_merkle_range_of(b->length, first, count), leaves, uncles, *uncles_len);
+    e = gn_merkle_verify(&b->root, gn_merkle_range_of(b->length, first, count), leaves, uncles, *uncles_len, b->sha256);
     return e == GN_OK ? GN_OK : GN_E_CORRUPT;
 }
 

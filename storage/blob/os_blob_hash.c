@@ -31,8 +31,6 @@ struct gn_blob_hash {
     bool finished;
     uint64_t length;
     uint64_t groups;
-    struct gn_merkle_hash zero_leaf; /* Precomputed hash of an all-zero leaf, used for holes. */
-    struct gn_merkle_hash zero_group;
     _Atomic uint64_t next_group; /* Index of the next group of 256 leaves that no thread has claimed. */
     _Atomic uint64_t done_groups;
     _Atomic uint64_t done_bytes;
@@ -65,7 +63,7 @@ static enum gn_err open_tmp(struct gn_blob_hash *h)
         (void)snprintf(h->tmp, sizeof h->tmp, "hash-%u.tmp", i);
         int fd = openat(h->dir->fd, h->tmp, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (fd >= 0) {
-            h->tree = (struct gn_blob_tree){.fd = fd, .length = h->length};
+            h->tree = (struct gn_blob_tree){.fd = fd, .length = h->length, .sha256 = h->dir->sha256};
             return GN_OK;
         }
         if (errno != EEXIST)
@@ -88,10 +86,6 @@ enum gn_err gn_blob_hash_open(struct gn_blob_hash **out, struct gn_blob_dir *d, 
     h->fd = -1;
     h->tree.fd = -1;
     h->expected.fd = -1;
-    gn_merkle_zero_leaf_hash(&h->zero_leaf);
-    h->zero_group = h->zero_leaf;
-    for (unsigned i = 0; i < GN_MERKLE_GROUP_LEVEL; i++)
-        gn_merkle_node_hash(&h->zero_group, &h->zero_group, &h->zero_group);
     h->path = gn_alloc_zeroed(d->alloc, 1, len + 1U);
     enum gn_err e = h->path ? GN_OK : GN_E_NO_MEMORY;
     if (e == GN_OK) {
@@ -152,7 +146,7 @@ static enum gn_err hash_leaves(const struct gn_blob_hash *h, struct gn_merkle_ha
         enum gn_err e = gn_blob_tree_pread(h->fd, buf, n, offset + at);
         if (e != GN_OK)
             return e;
-        gn_merkle_leaf_hashes(leaves, gn_slice_of(buf, n), h->dir->sha_pairs);
+        gn_merkle_leaf_hashes(leaves, gn_slice_of(buf, n), h->dir->sha256);
         leaves += gn_merkle_leaves(n);
         at += n;
     }
@@ -177,17 +171,15 @@ static enum gn_err hash_group(struct gn_blob_hash *h, uint8_t *buf, uint64_t gro
     enum gn_err e = GN_OK;
     if (len == GROUP_BYTES && is_hole(h, offset, len)) {
         for (size_t i = 0; i < count; i++)
-            leaves[i] = h->zero_leaf;
-        root = h->zero_group;
+            gn_merkle_zero_leaf_hash(&leaves[i]);
+        gn_merkle_zero_leaf_hash(&root);
+        for (unsigned level = 0; level < GN_MERKLE_GROUP_LEVEL; level++)
+            gn_merkle_node_hash(&root, &root, &root);
     } else {
         e = hash_leaves(h, leaves, buf, offset, len);
         if (e != GN_OK)
             return e;
-        struct gn_merkle_fold fold;
-        gn_merkle_fold_init(&fold);
-        for (size_t i = 0; i < count; i++)
-            gn_merkle_fold_add(&fold, &leaves[i], 0);
-        gn_merkle_fold_root(&fold, &root, GN_MERKLE_GROUP_LEVEL);
+        gn_merkle_subtree(&root, GN_MERKLE_GROUP_LEVEL, leaves, count, h->dir->sha256);
     }
     if (!is_expected(h, leaves, group, count))
         return GN_E_CHANGED;
@@ -213,7 +205,7 @@ static enum gn_err keep_first_error(struct gn_blob_hash *h, enum gn_err e)
 enum gn_err gn_blob_hash_step(struct gn_blob_hash *h, uint64_t bytes_max)
 {
     enum gn_err e = GN_OK;
-    uint8_t *buf = gn_alloc_zeroed(h->dir->alloc, READ_LEAVES, GN_MERKLE_LEAF);
+    uint8_t *buf = gn_alloc_resize(h->dir->alloc, NULL, READ_LEAVES * GN_MERKLE_LEAF);
     if (!buf)
         return keep_first_error(h, GN_E_NO_MEMORY);
     for (uint64_t done = 0; e == GN_OK && done < bytes_max; done += GROUP_BYTES) {

@@ -45,8 +45,9 @@ struct gn_blob_part {
     /* Number of times that written data was lost, through a failed sync or a truncation of the file. */
     _Atomic uint32_t losses;
     _Atomic uint32_t lost_in_a_row;
-    _Atomic int lost_err; /* The error of the last failed sync. */
-    atomic_bool no_holes; /* True if the file system cannot punch holes. */
+    _Atomic int lost_err;    /* The error of the last failed sync. */
+    atomic_bool no_holes;    /* True if the file system cannot punch holes. */
+    atomic_bool was_damaged; /* True if stored leaves or hashes have turned out to be wrong. */
     atomic_bool is_cancelled;
     int watch; /* Detects that another program opens the part file, or is -1. */
     _Atomic uint64_t done;
@@ -96,12 +97,9 @@ static enum gn_err store_inner_nodes(struct gn_blob_part *p, uint64_t first, uin
     if (height < GN_MERKLE_GROUP_LEVEL || first % GN_MERKLE_GROUP_LEAVES != 0 ||
         (count < GN_MERKLE_GROUP_LEAVES && first + count < p->leaves))
         return GN_OK;
-    for (uint64_t i = 0; i < count; n++) {
-        struct gn_merkle_fold fold;
-        gn_merkle_fold_init(&fold);
-        for (unsigned j = 0; j < GN_MERKLE_GROUP_LEAVES && i < count; j++, i++)
-            gn_merkle_fold_add(&fold, &leaves[i], 0);
-        gn_merkle_fold_root(&fold, &row[n], GN_MERKLE_GROUP_LEVEL);
+    for (uint64_t i = 0; i < count; i += GN_MERKLE_GROUP_LEAVES) {
+        const size_t len = (size_t)(count - i < GN_MERKLE_GROUP_LEAVES ? count - i : GN_MERKLE_GROUP_LEAVES);
+        gn_merkle_subtree(&row[n++], GN_MERKLE_GROUP_LEVEL, &leaves[i], len, p->dir->sha256);
     }
     for (unsigned level = GN_MERKLE_GROUP_LEVEL; e == GN_OK && n > 0; level++) {
         if (gn_merkle_stored_at(&pos, p->what.length, level, first >> level))
@@ -145,8 +143,8 @@ enum gn_err gn_blob_part_accept(struct gn_blob_part *p, uint64_t first, uint64_t
                                 const struct gn_merkle_hash *leaves, const struct gn_merkle_hash *uncles,
                                 size_t uncles_len)
 {
-    enum gn_err e =
-        gn_merkle_verify(&p->what.root, gn_merkle_range_of(p->what.length, first, count), leaves, uncles, uncles_len);
+    enum gn_err e = gn_merkle_verify(&p->what.root, gn_merkle_range_of(p->what.length, first, count), leaves, uncles,
+                                     uncles_len, p->dir->sha256);
     if (p->small)
         return e;
     if (e == GN_OK)
@@ -183,7 +181,7 @@ static enum gn_err verify_some(const struct gn_blob_part *p, uint64_t *bad, uint
     const struct gn_merkle_hash *want = leaves ? leaves : stored;
     if (e != GN_OK)
         return e;
-    gn_merkle_leaf_hashes(got, data, p->dir->sha_pairs);
+    gn_merkle_leaf_hashes(got, data, p->dir->sha256);
     for (size_t i = 0; i < count; i++) {
         if (!leaves && gn_merkle_hash_is_zero(&want[i]))
             return GN_E_AGAIN;
@@ -282,6 +280,9 @@ enum gn_err gn_blob_part_write(struct gn_blob_part *p, uint64_t *bad, uint64_t f
     if (e == GN_OK)
         e = repair_truncation(p);
     const uint32_t losses = atomic_load(&p->losses);
+    /* A proof is accepted only once, but the event that made leaves missing again may have destroyed their hashes. */
+    if (e == GN_OK && leaves && (losses > 0 || atomic_load(&p->was_damaged)))
+        e = gn_blob_tree_write(&p->tree, first, leaves, (size_t)count);
     if (e == GN_OK)
         e = write_leaves(p, data, first * GN_MERKLE_LEAF);
     for (uint64_t i = 0; e == GN_OK && i < count; i++)
@@ -316,7 +317,7 @@ static enum gn_err read_part_tree(void *data, uint64_t pos, struct gn_merkle_has
         return gn_blob_tree_read(&p->tree, pos, out, count);
     if (!gn_blob_part_complete(p))
         return GN_E_AGAIN;
-    gn_merkle_leaf_hashes(small, gn_slice_of(p->small, (size_t)p->what.length), p->dir->sha_pairs);
+    gn_merkle_leaf_hashes(small, gn_slice_of(p->small, (size_t)p->what.length), p->dir->sha256);
     memcpy(out, small + pos, count * sizeof *out);
     return GN_OK;
 }
@@ -333,7 +334,8 @@ enum gn_err gn_blob_part_prove(struct gn_blob_part *p, struct gn_merkle_hash *le
         e = gn_merkle_prove(uncles, uncles_len, gn_merkle_range_of(p->what.length, first, count), read_part_tree, p);
     if (e != GN_OK)
         return e;
-    e = gn_merkle_verify(&p->what.root, gn_merkle_range_of(p->what.length, first, count), leaves, uncles, *uncles_len);
+    e = gn_merkle_verify(&p->what.root, gn_merkle_range_of(p->what.length, first, count), leaves, uncles, *uncles_len,
+                         p->dir->sha256);
     return e == GN_OK ? GN_OK : GN_E_AGAIN;
 }
 
@@ -422,15 +424,30 @@ enum gn_err gn_blob_part_checkpoint(struct gn_blob_part *p)
 
 /* ---- Verifying the leaves of a resumed download ---- */
 
-static enum gn_err recheck_leaf(struct gn_blob_part *p, uint8_t *buf, const struct gn_merkle_hash *hash, uint64_t leaf)
+/* Verifies up to GN_SHA256_LANES_MAX stored leaves against `hashes`. */
+static enum gn_err recheck_leaves(struct gn_blob_part *p, uint8_t *buf, const struct gn_merkle_hash *hashes,
+                                  uint64_t first, size_t count)
 {
-    size_t len = gn_merkle_leaf_len(p->what.length, leaf);
-    enum gn_err e = gn_blob_tree_pread(p->fd, buf, len, leaf * GN_MERKLE_LEAF);
-    if (e == GN_OK && gn_merkle_verify_leaf(hash, p->what.length, leaf, buf, len) == GN_OK)
-        (void)blob_part_mark(p, leaf);
-    else
-        blob_part_unmark(p, leaf);
-    return e == GN_E_IO ? GN_OK : e; /* An unreadable leaf stays missing and is downloaded again. */
+    struct gn_merkle_hash found[GN_SHA256_LANES_MAX];
+    bool is_readable[GN_SHA256_LANES_MAX];
+    for (size_t i = 0; i < count; i++) { /* Each leaf is read alone, so that a bad sector costs only one leaf. */
+        const size_t len = gn_merkle_leaf_len(p->what.length, first + i);
+        const enum gn_err e = gn_blob_tree_pread(p->fd, buf + i * GN_MERKLE_LEAF, len, (first + i) * GN_MERKLE_LEAF);
+        is_readable[i] = e == GN_OK;
+        if (e != GN_OK && e != GN_E_IO) {
+            blob_part_unmark(p, first + i);
+            return e;
+        }
+    }
+    gn_merkle_leaf_hashes(found, gn_slice_of(buf, (size_t)gn_merkle_range_len(p->what.length, first, count)),
+                          p->dir->sha256);
+    for (size_t i = 0; i < count; i++) {
+        if (is_readable[i] && gn_merkle_hash_eq(&found[i], &hashes[i]))
+            (void)blob_part_mark(p, first + i);
+        else
+            blob_part_unmark(p, first + i);
+    }
+    return GN_OK;
 }
 
 /* Verifies up to RECHECK_HASHES leaves that may have been written, and adds the number of
@@ -442,11 +459,15 @@ static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *
     size_t n = (size_t)(p->leaves - first < RECHECK_HASHES ? p->leaves - first : RECHECK_HASHES);
     enum gn_err e = gn_blob_tree_read(&p->tree, first, hashes, n);
     *bytes += n * sizeof hashes[0];
-    for (size_t i = 0; e == GN_OK && i < n; i++) {
-        if (!gn_blob_part_have(p, first + i) && gn_merkle_hash_is_zero(&hashes[i]))
+    for (size_t i = 0; e == GN_OK && i < n; i += GN_SHA256_LANES_MAX) {
+        const size_t count = n - i < GN_SHA256_LANES_MAX ? n - i : GN_SHA256_LANES_MAX;
+        bool may_be_written = false;
+        for (size_t j = i; j < i + count; j++)
+            may_be_written = may_be_written || gn_blob_part_have(p, first + j) || !gn_merkle_hash_is_zero(&hashes[j]);
+        if (!may_be_written)
             continue;
-        e = recheck_leaf(p, buf, &hashes[i], first + i);
-        *bytes += GN_MERKLE_LEAF;
+        e = recheck_leaves(p, buf, &hashes[i], first + i, count);
+        *bytes += count * GN_MERKLE_LEAF;
     }
     if (e == GN_OK)
         p->recheck_at += n;
@@ -456,7 +477,7 @@ static enum gn_err recheck_some(struct gn_blob_part *p, uint8_t *buf, uint64_t *
 enum gn_err gn_blob_part_recheck(struct gn_blob_part *p, bool *done, uint64_t bytes_max)
 {
     enum gn_err e = GN_OK;
-    uint8_t *buf = gn_alloc_zeroed(p->dir->alloc, 1, GN_MERKLE_LEAF);
+    uint8_t *buf = gn_alloc_resize(p->dir->alloc, NULL, (size_t)GN_SHA256_LANES_MAX * GN_MERKLE_LEAF);
     *done = false;
     if (!buf)
         return GN_E_NO_MEMORY;
@@ -490,6 +511,7 @@ static enum gn_err recheck_all(struct gn_blob_part *p)
 /* Saves the bitmap after leaves have been marked as missing. Returns GN_E_CORRUPT, or the checkpoint's error. */
 static enum gn_err save_damage(struct gn_blob_part *p)
 {
+    atomic_store(&p->was_damaged, true);
     enum gn_err e = gn_blob_part_checkpoint(p);
     return e == GN_OK ? GN_E_CORRUPT : e;
 }

@@ -38,6 +38,7 @@ enum gn_err gn_blob_tree_pread(int fd, void *buf, size_t len, uint64_t offset)
 enum gn_err gn_blob_tree_create(struct gn_blob_tree *t, const struct gn_blob_dir *d, const char *name, uint64_t length)
 {
     t->length = length;
+    t->sha256 = d->sha256;
     t->fd = openat(d->fd, name, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     return t->fd < 0 ? gn_err_from_errno(errno) : GN_OK;
 }
@@ -84,6 +85,7 @@ enum gn_err gn_blob_tree_open(struct gn_blob_tree *t, const struct gn_blob_dir *
                               const struct gn_blob_tree_of *of, bool complete)
 {
     t->length = of->length;
+    t->sha256 = d->sha256;
     t->fd = openat(d->fd, name, (complete ? O_RDONLY : O_RDWR) | O_CLOEXEC | O_NOFOLLOW);
     if (t->fd < 0)
         return gn_err_from_errno(errno);
@@ -121,18 +123,14 @@ enum gn_err gn_blob_tree_write(const struct gn_blob_tree *t, uint64_t pos, const
 enum gn_err gn_blob_tree_group(const struct gn_blob_tree *t, struct gn_merkle_hash *out, uint64_t index)
 {
     struct gn_merkle_hash leaves[GN_MERKLE_GROUP_LEAVES];
-    struct gn_merkle_fold fold;
     uint64_t first = index * GN_MERKLE_GROUP_LEAVES;
     uint64_t left = gn_merkle_leaves(t->length) - first;
     size_t n = (size_t)(left < GN_MERKLE_GROUP_LEAVES ? left : GN_MERKLE_GROUP_LEAVES);
     enum gn_err e = gn_blob_tree_read(t, first, leaves, n);
     if (e != GN_OK)
         return e;
-    gn_merkle_fold_init(&fold);
-    for (size_t i = 0; i < n; i++)
-        gn_merkle_fold_add(&fold, &leaves[i], 0);
     unsigned height = gn_merkle_height(t->length);
-    gn_merkle_fold_root(&fold, out, height < GN_MERKLE_GROUP_LEVEL ? height : GN_MERKLE_GROUP_LEVEL);
+    gn_merkle_subtree(out, height < GN_MERKLE_GROUP_LEVEL ? height : GN_MERKLE_GROUP_LEVEL, leaves, n, t->sha256);
     return GN_OK;
 }
 

@@ -27,7 +27,7 @@ struct gn_blob_dir {
     int fd;
     char *path;
     struct gn_blob_guard *guard; /* The node's own files, or NULL. */
-    bool sha_pairs;              /* Cached result of gn_sha256_pair_supported. */
+    enum gn_sha256_variant sha256;
     /* Bytes that downloads to the tmpfs `tmpfs_dev` still need and have not preallocated. */
     _Atomic uint64_t tmpfs_pending;
     uint64_t tmpfs_dev; /* Device number of the tmpfs that `tmpfs_pending` refers to. Protected by `disks_lock`. */
@@ -52,6 +52,7 @@ GN_MUST_CHECK enum gn_err gn_blob_tree_pread(int fd, void *buf, size_t len, uint
 struct gn_blob_tree {
     int fd;          /* Descriptor of the tree file, or -1 if it is closed. */
     uint64_t length; /* Length in bytes of the file that the tree describes. */
+    enum gn_sha256_variant sha256;
 };
 
 /* Identifies the content that a tree file must describe. The pointers are borrowed. */

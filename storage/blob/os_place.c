@@ -13,6 +13,7 @@
 #include "base/os_io.h"
 #include "base/utf8.h"
 #include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_sha256.h"
 
 #define KEPT_NAME_MAX 230U /* This length leaves space for ".before-repair" and a number. */
 #define KEPT_FILES_MAX 999U
@@ -22,31 +23,40 @@
 
 /* ---- Existing files ---- */
 
-static enum gn_err hash_descriptor(struct gn_merkle_builder *hash, int fd, gn_place_cancel_fn cancel, void *data)
+static enum gn_err hash_descriptor(struct gn_id *out, int fd, gn_place_cancel_fn cancel, void *data)
 {
-    uint8_t buffer[4U * GN_MERKLE_LEAF];
-    enum gn_err err = GN_OK;
-    for (size_t len = sizeof buffer; !err && len == sizeof buffer;) {
-        err = cancel && cancel(data) ? GN_E_CANCELLED : gn_os_io_read(fd, buffer, sizeof buffer, &len);
-        err = err ? err : gn_merkle_builder_add(hash, buffer, len);
+    uint8_t buffer[GN_SHA256_LANES_MAX * GN_MERKLE_LEAF];
+    struct gn_merkle_hash leaves[GN_SHA256_LANES_MAX], root;
+    struct gn_merkle_fold fold;
+    enum gn_sha256_variant sha256 = GN_SHA256_NETTLE;
+    uint64_t length = 0;
+    gn_merkle_fold_init(&fold);
+    for (size_t len = sizeof buffer; len == sizeof buffer; length += len) {
+        const enum gn_err err =
+            cancel && cancel(data) ? GN_E_CANCELLED : gn_os_io_read(fd, buffer, sizeof buffer, &len);
+        if (err || length + len > GN_MERKLE_LENGTH_MAX)
+            return err ? err : GN_E_LIMIT;
+        if (length == 0 && len == sizeof buffer) /* A small file does not justify the cost of the choice. */
+            sha256 = gn_os_sha256_choose();
+        gn_merkle_leaf_hashes(leaves, gn_slice_of(buffer, len), sha256);
+        for (uint64_t i = 0; i < gn_merkle_leaves(len); i++)
+            gn_merkle_fold_add(&fold, &leaves[i], 0);
     }
-    return err;
+    gn_merkle_fold_root(&fold, &root, gn_merkle_height(length));
+    gn_merkle_content_id(out, length, &root);
+    return GN_OK;
 }
 
 enum gn_err gn_place_identify(struct gn_id *out, int folder, const char *name, gn_place_cancel_fn cancel, void *data)
 {
-    struct gn_merkle_builder hash;
     struct stat st;
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(st.st_mode))
         return GN_E_INVALID;
     const int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
     if (fd < 0)
         return gn_err_from_errno(errno);
-    gn_merkle_builder_init(&hash, NULL, NULL);
-    const enum gn_err err = hash_descriptor(&hash, fd, cancel, data);
+    const enum gn_err err = hash_descriptor(out, fd, cancel, data);
     (void)close(fd);
-    if (!err)
-        gn_merkle_builder_end(&hash, NULL, out);
     return err;
 }
 

@@ -2,10 +2,8 @@
 #include "storage/blob/sha256_pair.h"
 
 #include "base/check.h"
-#include "base/nettle_digest.h"
 #include "base/slice.h"
-
-#define BLOCK 64U
+#include "storage/blob/sha256_constants.h"
 
 #if defined(__x86_64__)
 
@@ -14,19 +12,6 @@
 
 #define WITH_SHA __attribute__((target("sha,sse4.1,ssse3")))
 #define INLINE_SHA static inline __attribute__((always_inline, target("sha,sse4.1,ssse3")))
-
-/* The round constants and the initial hash value (FIPS 180-4, sections 4.2.2 and 5.3.3). */
-static const _Alignas(16) uint32_t round_keys[64] = {
-    0x428a2f98U, 0x71374491U, 0xb5c0fbcfU, 0xe9b5dba5U, 0x3956c25bU, 0x59f111f1U, 0x923f82a4U, 0xab1c5ed5U,
-    0xd807aa98U, 0x12835b01U, 0x243185beU, 0x550c7dc3U, 0x72be5d74U, 0x80deb1feU, 0x9bdc06a7U, 0xc19bf174U,
-    0xe49b69c1U, 0xefbe4786U, 0x0fc19dc6U, 0x240ca1ccU, 0x2de92c6fU, 0x4a7484aaU, 0x5cb0a9dcU, 0x76f988daU,
-    0x983e5152U, 0xa831c66dU, 0xb00327c8U, 0xbf597fc7U, 0xc6e00bf3U, 0xd5a79147U, 0x06ca6351U, 0x14292967U,
-    0x27b70a85U, 0x2e1b2138U, 0x4d2c6dfcU, 0x53380d13U, 0x650a7354U, 0x766a0abbU, 0x81c2c92eU, 0x92722c85U,
-    0xa2bfe8a1U, 0xa81a664bU, 0xc24b8b70U, 0xc76c51a3U, 0xd192e819U, 0xd6990624U, 0xf40e3585U, 0x106aa070U,
-    0x19a4c116U, 0x1e376c08U, 0x2748774cU, 0x34b0bcb5U, 0x391c0cb3U, 0x4ed8aa4aU, 0x5b9cca4fU, 0x682e6ff3U,
-    0x748f82eeU, 0x78a5636fU, 0x84c87814U, 0x8cc70208U, 0x90befffaU, 0xa4506cebU, 0xbef9a3f7U, 0xc67178f2U};
-static const _Alignas(16) uint32_t start[8] = {0x6a09e667U, 0xbb67ae85U, 0x3c6ef372U, 0xa54ff53aU,
-                                               0x510e527fU, 0x9b05688cU, 0x1f83d9abU, 0x5be0cd19U};
 
 /* The hash state of one message in SHA-NI register order, and the last 16 words of its message schedule. */
 struct lane {
@@ -49,8 +34,8 @@ INLINE_SHA __m128i load_words(const void *at)
 
 INLINE_SHA void lane_start(struct lane *l)
 {
-    const __m128i cdab = _mm_shuffle_epi32(load_words(start), 0xb1);
-    const __m128i efgh = _mm_shuffle_epi32(load_words(start + 4), 0x1b);
+    const __m128i cdab = _mm_shuffle_epi32(load_words(gn_sha256_initial), 0xb1);
+    const __m128i efgh = _mm_shuffle_epi32(load_words(gn_sha256_initial + 4), 0x1b);
     l->abef = _mm_alignr_epi8(cdab, efgh, 8);
     l->cdgh = _mm_blend_epi16(efgh, cdab, 0xf0);
 }
@@ -87,8 +72,8 @@ INLINE_SHA void pair_first(struct lane *x, struct lane *y, size_t i, const uint8
 {
     x->w[i] = _mm_shuffle_epi8(load_words(a + 16 * i), swap);
     y->w[i] = _mm_shuffle_epi8(load_words(b + 16 * i), swap);
-    four_rounds(x, i, round_keys + 4 * i);
-    four_rounds(y, i, round_keys + 4 * i);
+    four_rounds(x, i, gn_sha256_round_keys + 4 * i);
+    four_rounds(y, i, gn_sha256_round_keys + 4 * i);
 }
 
 INLINE_SHA void pair_next(struct lane *x, struct lane *y, size_t i, const uint32_t *keys)
@@ -107,10 +92,10 @@ INLINE_SHA void pair_block(struct lane *x, struct lane *y, const uint8_t *a, con
     pair_first(x, y, 2, a, b, swap);
     pair_first(x, y, 3, a, b, swap);
     for (unsigned round = 16; round < 64U; round += 16U) {
-        pair_next(x, y, 0, round_keys + round);
-        pair_next(x, y, 1, round_keys + round);
-        pair_next(x, y, 2, round_keys + round);
-        pair_next(x, y, 3, round_keys + round);
+        pair_next(x, y, 0, gn_sha256_round_keys + round);
+        pair_next(x, y, 1, gn_sha256_round_keys + round);
+        pair_next(x, y, 2, gn_sha256_round_keys + round);
+        pair_next(x, y, 3, gn_sha256_round_keys + round);
     }
     x->abef = _mm_add_epi32(x->abef, x_abef);
     x->cdgh = _mm_add_epi32(x->cdgh, x_cdgh);
@@ -123,41 +108,17 @@ WITH_SHA void gn_sha256_pair(uint8_t out_a[32], uint8_t out_b[32], const uint8_t
     /* Shuffle mask that converts big-endian message words to little-endian. */
     const __m128i swap = _mm_set_epi8(12, 13, 14, 15, 8, 9, 10, 11, 4, 5, 6, 7, 0, 1, 2, 3);
     /* The padding is a separate block, because `len` is a multiple of 64 (section 5.1.1). */
-    uint8_t end[BLOCK] = {0x80};
+    uint8_t end[GN_SHA256_BLOCK] = {0x80};
     struct lane x, y;
-    GN_CHECK(len % BLOCK == 0);
-    gn_store_u64(end + BLOCK - 8U, (uint64_t)len * 8U);
+    GN_CHECK(len % GN_SHA256_BLOCK == 0);
+    gn_store_u64(end + GN_SHA256_BLOCK - 8U, (uint64_t)len * 8U);
     lane_start(&x);
     lane_start(&y);
-    for (size_t at = 0; at < len; at += BLOCK)
+    for (size_t at = 0; at < len; at += GN_SHA256_BLOCK)
         pair_block(&x, &y, a + at, b + at, swap);
     pair_block(&x, &y, end, end, swap);
     lane_store(out_a, &x, swap);
     lane_store(out_b, &y, swap);
-}
-
-#else
-
-#include <nettle/sha2.h>
-
-bool gn_sha256_pair_supported(void)
-{
-    return false;
-}
-
-static void sha256_single(uint8_t out[32], const uint8_t *data, size_t len)
-{
-    struct sha256_ctx sha;
-    sha256_init(&sha);
-    sha256_update(&sha, len, data);
-    GN_NETTLE_DIGEST(sha256_digest, &sha, 32, out);
-}
-
-void gn_sha256_pair(uint8_t out_a[32], uint8_t out_b[32], const uint8_t *a, const uint8_t *b, size_t len)
-{
-    GN_CHECK(len % BLOCK == 0);
-    sha256_single(out_a, a, len);
-    sha256_single(out_b, b, len);
 }
 
 #endif

@@ -1,7 +1,7 @@
 /* storage/blob/sha256_pair.h - computes SHA-256 (FIPS 180-4) of two equally long messages at once with SHA-NI.
  *
  * A SHA instruction has a latency of four cycles, but a new one can start every two cycles. One message therefore
- * leaves the execution unit half idle, and two interleaved messages fill it. See docs/design/storage-and-files.md.
+ * leaves the execution unit half idle, and two interleaved messages fill it. The functions exist only on x86-64.
  */
 #ifndef GN_STORAGE_BLOB_SHA256_PAIR_H
 #define GN_STORAGE_BLOB_SHA256_PAIR_H

@@ -94,7 +94,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         claimed = n;
     bool changed = scribble(uncles, n, &r);
     changed = scribble(leaves, count, &r) || changed;
-    enum gn_err e = gn_merkle_verify(&root, gn_merkle_range_of(length, first, count), leaves, uncles, claimed);
+    enum gn_err e =
+        gn_merkle_verify(&root, gn_merkle_range_of(length, first, count), leaves, uncles, claimed, GN_SHA256_NETTLE);
     bool right = proved == GN_OK && claimed == n && !changed;
     if ((e == GN_OK) != right)
         abort();

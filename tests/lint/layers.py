@@ -29,7 +29,7 @@ LIBRARIES = {
     "overlay": r"msgpack\.h|msgpack/.*",
     "overlay/sodium_crypto.c": r"sodium\.h",
     "storage": r"nettle/.*",
-    "storage/blob/sha256_pair.c": r"nettle/.*|cpuid\.h|immintrin\.h",  # the compiler's: instructions, no system
+    "storage/blob/sha256_pair.c": r"cpuid\.h|immintrin\.h",  # the compiler's: instructions, no system
     # the socket headers are there for the address types in ngtcp2's interface
     "transport": r"sodium\.h|ngtcp2/.*|gnutls/.*|nettle/.*|nghttp[23]/.*|zlib\.h|brotli/.*|zstd\.h|libpsl\.h|sys/types\.h|sys/socket\.h|netinet/in\.h",
     "rpc": r"jansson\.h",

@@ -231,6 +231,12 @@ uint64_t uv_hrtime(void)
     return machine_monotonic(machine_caller()) * 1000U;
 }
 
+/* Only one thread runs at a time. */
+unsigned uv_available_parallelism(void)
+{
+    return 1;
+}
+
 /* ---- Handles and requests ---- */
 
 struct watcher *loop_add_handle(uv_handle_t *handle, uv_handle_type type, enum phase phase,

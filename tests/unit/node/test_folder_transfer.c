@@ -9,9 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/folders/hasher.h"
 #include "node/folders/pull.h"
 #include "node/folders/serve.h"
 #include "overlay/folder/wire.h"
+#include "storage/blob/os_sha256.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"
 #include "transport/quic/state.h"
@@ -144,6 +146,7 @@ static int start(void **state)
         m->env = (struct gn_folder_transfer_env){.loop = &w.loop,
                                                  .workers = &w.nodes[i].workers,
                                                  .links = gn_host_links(w.nodes[i].host),
+                                                 .group_cache = gn_group_cache_new(NULL),
                                                  .self = *gn_host_id(w.nodes[i].host)};
         const struct gn_folder_copies copies = copies_of(i, 1);
         assert_int_equal(gn_folder_server_new(&m->server, &m->env), GN_OK);
@@ -165,6 +168,8 @@ static int finish(void **state)
         gn_folder_server_close(t.members[i].server, on_closed, NULL);
     }
     assert_true(world_run_until(&w, is_zero, &t.closing));
+    for (unsigned i = 0; i < NODES; i++)
+        gn_group_cache_free(t.members[i].env.group_cache);
     world_end(&w);
     return 0;
 }
@@ -324,6 +329,72 @@ static void a_file_that_changes_after_it_was_hashed_never_yields_a_mixture(void 
     flip_byte(path_of(1, "file", 0), 4 * MIB + 9);
     (void)fetch_all(false);
     assert_all_ended_with(GN_FOLDER_PULL_UNAVAILABLE, GN_E_CHANGED);
+}
+
+/* Hashes the author's file as a scan does. */
+static enum gn_err scan_file(unsigned i, bool has_second_core, bool is_cancelled)
+{
+    atomic_bool cancel = is_cancelled;
+    const struct gn_folders_hasher hasher = {.group_cache = t.members[1].env.group_cache,
+                                             .cancel = &cancel,
+                                             .sha256 = gn_os_sha256_choose(),
+                                             .has_second_core = has_second_core};
+    struct gn_merkle_hash root;
+    const int fd = open(path_of(1, "file", i), O_RDONLY);
+    const enum gn_err err = gn_folders_hasher_run(&hasher, &root, fd, t.files[i].length);
+    assert_int_equal(close(fd), 0);
+    assert_true(err || gn_merkle_hash_eq(&root, &t.files[i].root));
+    return err;
+}
+
+static void a_scan_finds_the_root_on_one_thread_and_on_two(void **state)
+{
+    static const uint64_t sizes[] = {0, 1, 16385, MIB + 1, 4 * MIB, 16 * MIB + 16385};
+    (void)state;
+    for (size_t n = 0; n < GN_ARRAY_LEN(sizes); n++) {
+        const unsigned i = add_file(sizes[n], false);
+        assert_int_equal(scan_file(i, false, false), GN_OK);
+        assert_int_equal(scan_file(i, true, false), GN_OK);
+    }
+    assert_int_equal(scan_file(4, true, true), GN_E_CANCELLED);
+    assert_int_equal(truncate(path_of(1, "file", 4), 3 * MIB), 0);
+    assert_int_equal(scan_file(4, true, false), GN_E_CHANGED);
+}
+
+static void scanned_hashes_are_served_without_a_read_and_damage_is_still_found(void **state)
+{
+    (void)state;
+    assert_int_equal(scan_file(add_file(5 * MIB, true), true, false), GN_OK);
+    flip_byte(path_of(1, "file", 0), 2 * MIB);
+    world_file(path_of(0, "old", 0), 5 * MIB, 1);
+    (void)fetch_all(true); /* The old version is equal, so only the group hashes are requested. */
+    assert_all_staged_like(2);
+    assert_int_equal(t.members[1].changed, 0);
+    assert_int_equal(gn_folder_serve_bytes(t.members[2].served), 0);
+
+    assert_int_equal(unlink(path_of(0, "staged", 0)), 0);
+    (void)fetch_all(false);
+    assert_all_staged_like(2);
+    assert_true(t.members[1].changed > 0);
+}
+
+static void the_group_cache_evicts_the_least_recently_used_content(void **state)
+{
+    static struct gn_merkle_hash groups[50000]; /* The cache has space for two such contents and the newest one. */
+    const struct gn_merkle_hash roots[] = {{{0}}, {{1}}, {{2}}, {{3}}};
+    const uint64_t length = 4 * MIB * GN_ARRAY_LEN(groups);
+    struct gn_group_cache *cache = t.members[0].env.group_cache;
+    struct gn_merkle_hash got;
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(roots); i++) {
+        groups[7] = roots[i];
+        gn_group_cache_put(cache, &roots[i], length, groups);
+        assert_true(gn_group_cache_get(cache, &got, &roots[0], length, 7, 1));
+    }
+    assert_false(gn_group_cache_get(cache, &got, &roots[1], length, 7, 1));
+    assert_false(gn_group_cache_get(cache, &got, &roots[2], length + 1, 7, 1));
+    assert_true(gn_group_cache_get(cache, &got, &roots[2], length, 7, 1));
+    assert_memory_equal(&got, &roots[2], sizeof got);
 }
 
 static void missing_content_is_unavailable(void **state)
@@ -536,6 +607,9 @@ int main(void)
         TEST(a_transfer_resumes_and_distrusts_the_staging_file),
         TEST(a_modified_file_is_reported_and_fetched_from_another_member),
         TEST(a_file_that_changes_after_it_was_hashed_never_yields_a_mixture),
+        TEST(a_scan_finds_the_root_on_one_thread_and_on_two),
+        TEST(scanned_hashes_are_served_without_a_read_and_damage_is_still_found),
+        TEST(the_group_cache_evicts_the_least_recently_used_content),
         TEST(missing_content_is_unavailable),
         TEST(a_symbolic_link_in_place_of_a_file_is_not_served),
         TEST(a_node_without_the_seal_key_gets_nothing),

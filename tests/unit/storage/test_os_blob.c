@@ -301,8 +301,9 @@ static void ranges_are_served_with_proofs_that_verify(void **state)
         uint64_t count = gn_merkle_range_at(&first, len, gn_rng_below(&rng, gn_merkle_leaves(len)),
                                             UINT64_C(1) << gn_rng_below(&rng, 11));
         assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, first, count), GN_OK);
-        assert_int_equal(gn_merkle_verify(&entry.root, gn_merkle_range_of(len, first, count), leaves, uncles, n),
-                         GN_OK);
+        assert_int_equal(
+            gn_merkle_verify(&entry.root, gn_merkle_range_of(len, first, count), leaves, uncles, n, GN_SHA256_NETTLE),
+            GN_OK);
         size_t bytes = (size_t)gn_merkle_range_len(len, first, count);
         assert_int_equal(gn_blob_read(b, buf, first * GN_MERKLE_LEAF, bytes), GN_OK);
         assert_memory_equal(buf, data + first * GN_MERKLE_LEAF, bytes);
@@ -365,11 +366,12 @@ static void a_small_file_is_served_without_a_tree(void **state)
         assert_int_equal(gn_blob_open(&b, w->blobs, &entry), GN_OK);
         for (size_t first = 0; first < count; first++) {
             assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, first, 1), GN_OK);
-            assert_int_equal(gn_merkle_verify(&entry.root, gn_merkle_range_of(len, first, 1), leaves, uncles, n),
-                             GN_OK);
             assert_int_equal(
-                gn_merkle_verify_leaf(leaves, len, first, data + first * 16384U, gn_merkle_leaf_len(len, first)),
+                gn_merkle_verify(&entry.root, gn_merkle_range_of(len, first, 1), leaves, uncles, n, GN_SHA256_NETTLE),
                 GN_OK);
+            struct gn_merkle_hash expected;
+            gn_merkle_leaf_hash(&expected, data + first * 16384U, gn_merkle_leaf_len(len, first));
+            assert_true(gn_merkle_hash_eq(leaves, &expected));
         }
         assert_int_equal(gn_blob_prove(b, leaves, uncles, &n, 0, count), GN_OK);
         /* a disk that changes bytes behind the system's back makes us send no false hashes */

@@ -152,8 +152,9 @@ static void what_is_here_can_be_served_before_the_rest_comes(void **state)
     assert_int_equal(gn_blob_part_read(p, buf, LENGTH, 0), GN_OK);
     for (uint64_t width = 1; width <= 256; width *= 4) {
         assert_int_equal(gn_blob_part_prove(p, leaves, uncles, &n, 256, width), GN_OK);
-        assert_int_equal(gn_merkle_verify(&w->src.root, gn_merkle_range_of(LENGTH, 256, width), leaves, uncles, n),
-                         GN_OK);
+        assert_int_equal(
+            gn_merkle_verify(&w->src.root, gn_merkle_range_of(LENGTH, 256, width), leaves, uncles, n, GN_SHA256_NETTLE),
+            GN_OK);
     }
     assert_int_equal(gn_blob_part_prove(p, leaves, uncles, &n, 257, 2), GN_E_INVALID);
     assert_int_equal(accept(p, &w->src, 0, 1024), GN_OK); /* all of it in one range */

@@ -79,7 +79,9 @@ static void damage_on_the_disk_is_found_before_the_file_gets_its_name(void **sta
     assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_E_CORRUPT);
     assert_int_equal(gn_blob_part_leaves_done(p), 0);
     assert_int_equal(gn_blob_part_bytes(p), 0);
-    complete(p, &w->src);
+    /* The writes repair the stored hashes, although no proof is accepted again. */
+    assert_int_equal(gn_blob_part_write(p, NULL, 0, LEAVES, w->src.hashes, gn_slice_of(w->src.data, w->src.length)),
+                     GN_OK);
     assert_int_equal(gn_blob_part_finish(p, &entry, GN_PLACE_REFUSE), GN_OK);
     gn_blob_part_close(p);
     (void)close(fd);

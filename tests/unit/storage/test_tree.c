@@ -216,9 +216,9 @@ static void every_range_of_a_file_can_be_proved(void **state)
                     gn_merkle_prove(uncles, &n, gn_merkle_range_of(s.length, first, count), stored_read, &s), GN_OK);
                 assert_int_equal(n, gn_merkle_uncles(s.length, first, count));
                 assert_true(s.reads <= n);
-                assert_int_equal(
-                    gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, first, count), s.hashes + first, uncles, n),
-                    GN_OK);
+                assert_int_equal(gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, first, count), s.hashes + first,
+                                                  uncles, n, GN_SHA256_NETTLE),
+                                 GN_OK);
             }
         }
         free(s.hashes);
@@ -248,8 +248,9 @@ static void a_proof_with_any_bit_wrong_is_refused(void **state)
                                      : which < count + n ? &uncles[which - count]
                                                          : &root;
         hit->b[gn_rng_below(&rng, 32)] ^= (uint8_t)(1U << gn_rng_below(&rng, 8));
-        assert_int_equal(gn_merkle_verify(&root, gn_merkle_range_of(s.length, first, count), leaves, uncles, n),
-                         GN_E_AUTH);
+        assert_int_equal(
+            gn_merkle_verify(&root, gn_merkle_range_of(s.length, first, count), leaves, uncles, n, GN_SHA256_NETTLE),
+            GN_E_AUTH);
     }
     free(s.hashes);
 }
@@ -262,14 +263,18 @@ static void a_proof_is_bound_to_its_place_and_its_size(void **state)
     size_t n = 0;
     stored_make(&s, 77 * GN_MERKLE_LEAF);
     assert_int_equal(gn_merkle_prove(uncles, &n, gn_merkle_range_of(s.length, 16, 8), stored_read, &s), GN_OK);
-    assert_int_equal(gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 24, 8), s.hashes + 16, uncles, n),
-                     GN_E_AUTH);
-    assert_int_equal(gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 16, 8), s.hashes + 16, uncles, n - 1U),
-                     GN_E_MALFORMED);
-    assert_int_equal(gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 16, 8), s.hashes + 16, uncles, n + 1U),
-                     GN_E_MALFORMED);
-    assert_int_equal(gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 16, 7), s.hashes + 16, uncles, n),
-                     GN_E_INVALID);
+    assert_int_equal(
+        gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 24, 8), s.hashes + 16, uncles, n, GN_SHA256_NETTLE),
+        GN_E_AUTH);
+    assert_int_equal(
+        gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 16, 8), s.hashes + 16, uncles, n - 1U, GN_SHA256_NETTLE),
+        GN_E_MALFORMED);
+    assert_int_equal(
+        gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 16, 8), s.hashes + 16, uncles, n + 1U, GN_SHA256_NETTLE),
+        GN_E_MALFORMED);
+    assert_int_equal(
+        gn_merkle_verify(&s.root, gn_merkle_range_of(s.length, 16, 7), s.hashes + 16, uncles, n, GN_SHA256_NETTLE),
+        GN_E_INVALID);
     assert_int_equal(gn_merkle_prove(uncles, &n, gn_merkle_range_of(s.length, 16, 7), stored_read, &s), GN_E_INVALID);
     for (s.fail_at = 1; s.fail_at < 4; s.fail_at++) {
         s.reads = 0;
@@ -296,24 +301,18 @@ static void an_inner_node_passes_for_a_leaf_only_under_another_id(void **state)
     gn_merkle_fold_root(&fold, &node, 3);
     assert_int_equal(gn_merkle_prove(uncles, &n, gn_merkle_range_of(s.length, 16, 8), stored_read, &s), GN_OK);
     /* the shape of a file of 8 leaves would accept it: this is why the id binds the length */
-    assert_int_equal(gn_merkle_verify(&s.root, gn_merkle_range_of(8 * GN_MERKLE_LEAF, 2, 1), &node, uncles, n), GN_OK);
+    assert_int_equal(
+        gn_merkle_verify(&s.root, gn_merkle_range_of(8 * GN_MERKLE_LEAF, 2, 1), &node, uncles, n, GN_SHA256_NETTLE),
+        GN_OK);
     assert_int_equal(gn_merkle_verify_id(&id, 8 * GN_MERKLE_LEAF, &s.root), GN_E_AUTH);
     assert_int_equal(gn_merkle_verify_id(&id, s.length, &s.root), GN_OK);
     free(s.hashes);
 }
 
-static void a_leaf_is_checked_by_hash_and_length(void **state)
+static void the_constant_for_holes_is_the_hash_of_a_leaf_of_zeros(void **state)
 {
     (void)state;
-    uint8_t *data = pattern_file(40001);
     struct gn_merkle_hash h;
-    gn_merkle_leaf_hash(&h, data + 32768, 40000 - 32768);
-    assert_int_equal(gn_merkle_verify_leaf(&h, 40000, 2, data + 32768, 40000 - 32768), GN_OK);
-    assert_int_equal(gn_merkle_verify_leaf(&h, 40000, 2, data + 32768, 40001 - 32768), GN_E_MALFORMED);
-    assert_int_equal(gn_merkle_verify_leaf(&h, 40000, 3, data + 32768, 0), GN_E_MALFORMED);
-    data[32768] ^= 1;
-    assert_int_equal(gn_merkle_verify_leaf(&h, 40000, 2, data + 32768, 40000 - 32768), GN_E_AUTH);
-    free(data);
     uint8_t zeros[GN_MERKLE_LEAF] = {0};
     struct gn_merkle_hash z;
     gn_merkle_leaf_hash(&h, zeros, sizeof zeros);
@@ -396,7 +395,7 @@ int main(void)
         cmocka_unit_test(a_proof_with_any_bit_wrong_is_refused),
         cmocka_unit_test(a_proof_is_bound_to_its_place_and_its_size),
         cmocka_unit_test(an_inner_node_passes_for_a_leaf_only_under_another_id),
-        cmocka_unit_test(a_leaf_is_checked_by_hash_and_length),
+        cmocka_unit_test(the_constant_for_holes_is_the_hash_of_a_leaf_of_zeros),
         cmocka_unit_test(subtrees_fold_into_the_same_root_as_leaves),
         cmocka_unit_test(the_stored_tree_has_leaves_and_levels_from_eight),
         cmocka_unit_test(a_file_longer_than_the_limit_is_refused),
