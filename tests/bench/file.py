@@ -2,6 +2,10 @@
 
 Source and sink are in TMPDIR, which should be a tmpfs, with both ends on this machine. CPU seconds are those of both ends. ghostnet's hashing of the
 source (`share`) is measured apart: it happens once, however often the file is fetched.
+`share` is compared with the program in GN_OLD_PROGRAM, or else with this program when it hashes one leaf at a time. --no-scp omits scp.
+
+With --mtu, ghostnet and nginx run in a new network namespace, whose loopback interface has an MTU of 1,500 bytes and a public address.
+Both use segmentation offload, as they do on most network cards.
 
 With --folder: seconds and CPU seconds of moving a folder of small files, beside rsync and tar | nc.
 
@@ -9,6 +13,7 @@ With --fetchers: five nodes fetch the same file at once, in turn with one alone:
 per GiB of one copy, how many cores they keep busy, and what is sent for each byte that is wanted: by all, by the source.
 The same as fetchers_narrow where the source's line is the limit, and not the processor.
 """
+import contextlib
 import filecmp
 import itertools
 import json
@@ -23,6 +28,8 @@ import sys
 import tempfile
 import time
 
+from libtable import better, gain
+
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
 import libswarm  # noqa: E402
 
@@ -30,6 +37,8 @@ args = [a for a in sys.argv[1:] if not a.startswith("--")]
 AS_JSON = "--json" in sys.argv
 FOLDER = "--folder" in sys.argv
 FETCHERS = "--fetchers" in sys.argv
+MTU = "--mtu" in sys.argv
+HOST = "81.61.45.1" if MTU else "127.0.0.1"
 MIB = int(args[0]) if args and not FOLDER else 256 if FETCHERS else 1024
 FILES = int(args[0]) if args else 10000
 RUNS = int(args[1]) if len(args) > 1 else 3
@@ -47,7 +56,11 @@ def children_of(pid):
 
 
 def tree_cpu(pid):
-    return cpu_of(pid) + sum(cpu_of(child) for child in children_of(pid))
+    """The time of a child that exits moves to its parent, so the reading is then repeated."""
+    while True:
+        children = children_of(pid)
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            return cpu_of(pid) + sum(tree_cpu(child) for child in children)
 
 
 def timed(command, pids, **options):
@@ -77,18 +90,29 @@ def free_port():
         return s.getsockname()[1]
 
 
+def timed_share(node, source):
+    """Returns the link, and the elapsed and CPU seconds."""
+    before, began = cpu_of(node.process.pid), time.monotonic()
+    link = node.json("POST", "/v1/files", {"path": str(source)})["link"]
+    return link, (time.monotonic() - began, cpu_of(node.process.pid) - before)
+
+
+def baseline_share(source):
+    old = os.environ.get("GN_OLD_PROGRAM")
+    with libswarm.Swarm() as swarm:
+        node = libswarm.Node(swarm, 0, env=None if old else os.environ | {"GHOSTNET_SHA256": "nettle"},
+                             launcher=lambda program, *words, **options: libswarm.launch_here(old or program, *words, **options))
+        return {"old ghostnet" if old else "one leaf at a time": timed_share(node.start().wait_ready(), source)[1]}
+
+
 class Ghostnet:
     name = "ghostnet"
 
     def __init__(self, folder, source):
         self.source = source
         self.swarm = libswarm.Swarm()
-        self.a, self.b = self.swarm.start(2, ["--log-level", "warn"])
-        before = cpu_of(self.a.process.pid)
-        began = time.monotonic()
-        answer = self.a.json("POST", "/v1/files", {"path": str(source)})
-        self.share = time.monotonic() - began, cpu_of(self.a.process.pid) - before
-        self.link = answer["link"]
+        self.a, self.b = self.swarm.start(2, ["--log-level", "warn", "--listen", f"{HOST}:0", "--no-mdns", "--no-portmap"])
+        self.link, self.share = timed_share(self.a, source)
         self.sink = folder / "ghostnet.out"
 
     def run(self):
@@ -121,7 +145,7 @@ http {{ access_log off; sendfile on; client_body_temp_path {folder}/t1; proxy_te
   server {{ listen 127.0.0.1:{port} ssl; ssl_certificate {folder}/cert.pem; ssl_certificate_key {folder}/key.pem;
     root {source.parent}; }} }}
 """)
-        self.server = subprocess.Popen(["nginx", "-c", str(conf)], stderr=subprocess.DEVNULL)
+        self.server = subprocess.Popen(["nginx", "-e", "stderr", "-c", str(conf)], stderr=subprocess.DEVNULL)
         self.url = f"https://127.0.0.1:{port}/{source.name}"
         self.cert = folder / "cert.pem"
         libswarm.wait_for("nginx", lambda: subprocess.run(
@@ -259,12 +283,17 @@ def make_source(folder):
         return source
     source = folder / "source.bin"
     with open(source, "wb") as f:
-        for _ in range(MIB):
-            f.write(os.urandom(1 << 20))
+        pool = os.urandom(2 << 20)
+        for i in range(MIB):
+            f.write(pool[i:i + (1 << 20)])
     return source
 
 
 def main():
+    if MTU and "--in-namespace" not in sys.argv:
+        os.execvp("unshare", ["unshare", "-rn" if os.geteuid() else "-n", "sh", "-c",
+                              f'ip link set lo mtu 1500 up && ip address add {HOST}/32 dev lo && exec "$@" --in-namespace',
+                              "sh", sys.executable, *sys.argv])
     folder = pathlib.Path(tempfile.mkdtemp(prefix="gn-bench-"))
     systems = []
     try:
@@ -272,21 +301,23 @@ def main():
         if FETCHERS:
             run_fetchers(folder, source)
             return
-        systems = [kind(folder, source) for kind in ((Ghostnet, Rsync, TarNc) if FOLDER else (Ghostnet, Nginx, Scp))]
+        peers = (Rsync, TarNc) if FOLDER else (Nginx,) if MTU or "--no-scp" in sys.argv else (Nginx, Scp)
+        for kind in Ghostnet, *peers:
+            systems.append(kind(folder, source))
         runs = {s.name: [] for s in systems}
         for turn in range(RUNS + 1):
             for s in systems:
                 took = s.run()
                 if turn > 0:  # the first is a warm-up
                     runs[s.name].append(took)
-        report(runs, systems[0].share)
+        report(runs, {} if MTU else {"ghostnet": systems[0].share} | baseline_share(source))
     finally:
         for s in systems:
             s.close()
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def report(runs, share):
+def report(runs, shares):
     rows = []
     for name, took in runs.items() if FOLDER else ():
         rows.append((name, "folder_time", [wall for wall, _ in took], "s"))
@@ -294,12 +325,13 @@ def report(runs, share):
     for name, took in () if FOLDER else runs.items():
         rows.append((name, "throughput", [MIB * 1.048576 / wall for wall, _ in took], "MB/s"))
         rows.append((name, "cpu", [cpu * 1024 / MIB for _, cpu in took], "CPU-s/GiB"))
-    if FOLDER:
-        rows.append(("ghostnet", "folder_share", [share[0]], "s"))
-    else:
-        rows.append(("ghostnet", "share", [MIB * 1.048576 / share[0]], "MB/s"))
-        rows.append(("ghostnet", "share_cpu", [share[1] * 1024 / MIB], "CPU-s/GiB"))
-    print_rows(rows)
+    for name, (wall, cpu) in shares.items():
+        if FOLDER:
+            rows.append((name, "folder_share", [wall], "s"))
+        else:
+            rows.append((name, "share", [MIB * 1.048576 / wall], "MB/s"))
+            rows.append((name, "share_cpu", [cpu * 1024 / MIB], "CPU-s/GiB"))
+    print_rows([(name, "mtu1500_" * MTU + metric, values, unit) for name, metric, values, unit in rows])
     if not AS_JSON:
         what = f"{FILES} files of 1 KiB" if FOLDER else f"{MIB} MiB"
         print(f"{what}, median of {RUNS} runs after a warm-up; ghostnet verifies content, the others do not")
@@ -311,7 +343,9 @@ def print_rows(rows):
             for value in values:
                 print(json.dumps({"bench": "file", "system": name, "metric": metric, "value": round(value, 3), "unit": unit}))
         else:
-            print(f"{name:18} {metric:28} {statistics.median(values):9.2f} {unit}")
+            own = next(row[2] for row in rows if row[:2] == ("ghostnet", metric))
+            ratio = name != "ghostnet" and gain(better(metric, unit), statistics.median(own), statistics.median(values))
+            print(f"{name:18} {metric:28} {statistics.median(values):9.2f} {unit}" + (f" (ghostnet's ratio: {ratio:.2f})" if ratio else ""))
 
 
 main()

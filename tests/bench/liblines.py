@@ -51,7 +51,8 @@ class Lab:
         self.processes: list[subprocess.Popen[str]] = []
         self.made: list[Node] = []
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="lines-"))
-        self.env = {"HOME": str(self.folder), "PATH": f"{TOOLS}/usr/sbin:{TOOLS}/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
+        self.env = {"HOME": str(self.folder), "PATH": f"{TOOLS}/usr/sbin:{TOOLS}/usr/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                    "GHOSTNET_SHA256": os.environ.get("GHOSTNET_SHA256", "")}
 
     def __enter__(self) -> "Lab":
         try:

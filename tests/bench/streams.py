@@ -161,6 +161,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench streams", description=__doc__)
     parser.add_argument("lines", nargs="*", metavar="LINE", help="loopback or 40ms (default: both)")
     parser.add_argument("--rounds", type=int, default=1, help="how often each row is measured (default: 1)")
+    parser.add_argument("--system", action="append", choices=SYSTEMS, help="measure only this program; may be repeated")
     parser.add_argument("--json", action="store_true")
     arguments = parser.parse_args()
     for name in set(arguments.lines) - LINES.keys():
@@ -169,7 +170,7 @@ def main() -> None:
     figures = []
     for name in arguments.lines or LINES:
         line = LINES[name]
-        for system in [*SYSTEMS] * arguments.rounds:
+        for system in (arguments.system or [*SYSTEMS]) * arguments.rounds:
             print(f"{name}: {system}", file=sys.stderr, flush=True)
             with Lab(a=Line(), b=line, c=Line()) if line else Lab(a=Line()) as lab:
                 for (metric, unit), value in measure(Site(lab), system).items():
