@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "storage/spaces/entry_cache.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "storage/spaces/lmdb_names.h"
 #include "storage/spaces/lmdb_tables.h"
@@ -36,6 +37,7 @@ struct cached_head {
 struct gn_space_store {
     struct gn_space_tables db;
     struct cached_head head;
+    struct gn_entry_cache cache;       /* Serves gn_lmdb_space_peek between batches. */
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
     bool skips_large_values;           /* See unwrap_entry. */
@@ -200,9 +202,14 @@ enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *o
 enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                const uint8_t place[GN_SPACE_PLACE])
 {
+    const bool uses_cache = !s->db.in_batch && !s->db.env.is_damaged;
+    if (uses_cache && gn_entry_cache_get(&s->cache, out, space, place))
+        return GN_OK;
     s->skips_hashes = true;
     const enum gn_err err = gn_lmdb_space_get(s, out, space, place);
     s->skips_hashes = false;
+    if (uses_cache && !err)
+        gn_entry_cache_add(&s->cache, space, out);
     return err;
 }
 
@@ -579,6 +586,7 @@ enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STO
         (void)snprintf(why, GN_LMDB_STORE_WHY_MAX, "%s", gn_err_text(GN_E_NO_MEMORY));
         return GN_E_NO_MEMORY;
     }
+    gn_entry_cache_init(&s->cache, alloc);
     enum gn_err err = gn_lmdb_tables_open(&s->db, alloc, options);
     gn_list_init(&s->db.name_counts);
     if (!err)
@@ -608,6 +616,7 @@ enum gn_err gn_lmdb_space_reopen(struct gn_space_store *s, uint64_t last_change)
 {
     s->change = s->committed_change = last_change;
     s->head.len = 0;
+    gn_entry_cache_clear(&s->cache);
     gn_lmdb_names_outdate(&s->db);
     return gn_lmdb_tables_reopen(&s->db);
 }
@@ -617,6 +626,7 @@ void gn_lmdb_space_close(struct gn_space_store *s)
     if (!s)
         return;
     const struct gn_alloc *alloc = s->db.env.alloc;
+    gn_entry_cache_clear(&s->cache);
     gn_lmdb_tables_close(&s->db);
     gn_alloc_free(alloc, s);
 }
@@ -628,6 +638,7 @@ const char *gn_lmdb_space_error(const struct gn_space_store *s)
 
 void gn_lmdb_space_trim(struct gn_space_store *s)
 {
+    gn_entry_cache_clear(&s->cache);
     gn_lmdb_env_trim(&s->db.env);
 }
 
@@ -861,6 +872,7 @@ enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct g
 {
     const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
     uint8_t change[CHANGE_BYTES];
+    gn_entry_cache_remove(&s->cache, space, e->place);
     e->change = ++s->change;
     gn_store_u64(change, e->change);
     gn_lmdb_tables_require(&s->db, gn_space_row_format(e));
@@ -891,6 +903,7 @@ enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const
     enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
     if (err || !found)
         return err ? err : GN_E_NOT_FOUND;
+    gn_entry_cache_remove(&s->cache, space, old.place);
     int rc = unindex_entry(s, space, &old, true);
     if (rc == 0)
         rc = gn_lmdb_tables_delete(&s->db, GN_SPACE_ENTRIES, space_key_val(&at));

@@ -1,4 +1,5 @@
 /* tests/unit/storage/test_lmdb_space.c - entries of spaces on disk: indexes and sums always say what is there. */
+#include <fcntl.h>
 #include <lmdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 
 #include "base/hash.h"
 #include "base/rng.h"
+#include "storage/spaces/entry_cache.h"
 #include "storage/spaces/lmdb_aux.h"
 #include "storage/spaces/lmdb_space.h"
 #include "storage/store/lmdb_format.h"
@@ -684,6 +686,64 @@ static void auxiliary_records_are_listed_until_they_expire_or_their_space_is_dro
     assert_aux(8, "", "", "b4 ");
 }
 
+/* Reads key 1 so often that it is cached. Version 0 means that the key is absent. */
+static void expect_frequent_reads(uint32_t space, uint64_t version)
+{
+    char text[16];
+    const struct gn_space_entry want = entry_of(1, version, text);
+    for (unsigned i = 0; i < GN_ENTRY_CACHE_IGNORED + 2U; i++) {
+        struct gn_space_entry got;
+        assert_int_equal(gn_lmdb_space_peek(s, &got, space, want.place), version ? GN_OK : GN_E_NOT_FOUND);
+        assert_true(!version || (got.version == version && gn_slice_eq(got.bytes, want.bytes)));
+    }
+}
+
+static void frequent_reads_follow_commits_rollbacks_and_removals(void **state)
+{
+    char text[16];
+    struct gn_space_entry e = entry_of(1, 0, text);
+    (void)state;
+    for (e.version = 1; e.version <= 3; e.version++) {
+        assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+        assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+        if (e.version < 3)
+            assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+        expect_frequent_reads(7, e.version);
+    }
+    gn_lmdb_space_rollback(s);
+    expect_frequent_reads(7, 2);
+    expect_frequent_reads(8, 0);
+    assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
+    assert_int_equal(gn_lmdb_space_remove(s, 7, e.place), GN_OK);
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    expect_frequent_reads(7, 0);
+}
+
+static void damage_to_a_cached_entry_is_found_after_a_trim(void **state)
+{
+    char text[16];
+    struct gn_space_entry e = entry_of(1, 1, text), got;
+    char path[64];
+    static char file[1U << 20U];
+    (void)state;
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_int_equal(gn_lmdb_space_checkpoint(s, false), GN_OK);
+    expect_frequent_reads(7, 1);
+
+    (void)snprintf(path, sizeof path, "%s/data.mdb", folder);
+    const int fd = open(path, O_RDWR);
+    const ssize_t len = read(fd, file, sizeof file);
+    for (ssize_t at = 0; at + 4 <= len; at++)
+        if (memcmp(file + at, "key1", 4) == 0)
+            assert_int_equal(pwrite(fd, "K", 1, at), 1);
+    assert_int_equal(close(fd), 0);
+    expect_frequent_reads(7, 1);
+    gn_lmdb_space_trim(s);
+    assert_int_equal(gn_lmdb_space_peek(s, &got, 7, e.place), GN_E_CORRUPT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -703,6 +763,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_store_of_format_2_opens_whole_and_is_upgraded_by_the_first_write, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(frequent_reads_follow_commits_rollbacks_and_removals, setup, teardown),
+        cmocka_unit_test_setup_teardown(damage_to_a_cached_entry_is_found_after_a_trim, setup, teardown),
         cmocka_unit_test_setup_teardown(compact_rows_read_back_unchanged, setup, teardown),
         cmocka_unit_test_setup_teardown(auxiliary_records_are_listed_until_they_expire_or_their_space_is_dropped, setup,
                                         teardown),
