@@ -86,8 +86,6 @@ struct gn_cli_sim_output {
 /* Checks that the command's options name different output files, none of which is the file `input`. `input` may be
  * NULL. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_check_outputs(const struct gn_cli *cli, const char *input);
-/* Returns true if both files can be read, and are equal. */
-bool gn_cli_sim_have_same_bytes(const char *a, const char *b);
 /* Opens an output file. Returns -1 on success, or prints an error and returns the exit code. */
 int gn_cli_sim_open_output(struct gn_cli_sim_output *o, const char *path);
 /* Closes an output file. If `err` is GN_OK, the file is renamed to its final path, and otherwise it is deleted.
@@ -156,8 +154,9 @@ struct gn_cli_sim_outcome {
     size_t warnings_len;
     struct gn_cli_sim_quantity quantities[GN_SIM_NAMES_MAX];
     size_t quantities_len;
-    json_t
-        *timeline; /* Only a run of whole nodes with a recorder sets this field. gn_cli_sim_execute frees the object. */
+    /* Only whole nodes set these objects, which gn_cli_sim_execute frees. */
+    json_t *timeline;       /* NULL without a recorder. */
+    json_t *program_hashes; /* The files that the programs have read, or NULL outside a study. */
 };
 
 /* Runs a simulation until it ends, fails or is interrupted, and prints its metrics and violations. Shows progress on
@@ -241,7 +240,8 @@ struct gn_cli_sim_input {
     /* In a study, the path of the program below inputs/, and an object that maps such paths to the files to copy. */
     char program_copy[GN_PLAN_PATH_MAX];
     json_t *program_files;
-    json_t *warnings; /* An object whose keys are the warnings about the scenario. May be NULL. */
+    json_t *program_hashes; /* In a study, maps the files of the program's folder to their current hashes. */
+    json_t *warnings;       /* An object whose keys are the warnings about the scenario. May be NULL. */
 };
 
 /* Returns true for the space and NAT traversal scenarios, which have their own models and no settings or plans. */

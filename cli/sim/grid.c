@@ -97,6 +97,7 @@ void gn_grid_fini(struct gn_grid *g)
     json_decref(g->manifest);
     json_decref(g->texts);
     json_decref(g->sources);
+    json_decref(g->programs);
     *g = (struct gn_grid){0};
 }
 
@@ -134,6 +135,14 @@ int gn_grid_add_points(const struct gn_grid *g, struct gn_study *study)
     GN_CHECK(study->len == 0);
     for (uint64_t run = 0; code < 0 && run < g->runs; run += g->seeds) {
         code = gn_study_add_point(study, gn_grid_set(g, run));
+        for (size_t j = 0; code < 0 && j < json_array_size(g->programs); j++) {
+            const struct gn_study_point *p = &study->points[study->len - 1U];
+            const json_t *program = json_array_get(g->programs, j);
+            if (json_equal(json_object_get(program, "set"), p->set)) {
+                (void)json_object_update(json_object_get(p->settings, "program_hashes"),
+                                         json_object_get(program, "program_hashes"));
+            }
+        }
     }
     return code;
 }
@@ -270,6 +279,8 @@ static int add_point(struct maker *m, size_t point)
     code = code < 0 ? add_source(m, &setup->input.trace_source) : code;
     if (code < 0 && setup->input.program_source.path[0]) {
         (void)json_object_update(m->grid->sources, setup->input.program_files);
+        (void)json_array_append_new(m->grid->programs,
+                                    json_pack("{s:O,s:O*}", "set", set, "program_hashes", setup->input.program_hashes));
         code = gn_cli_sim_check_outputs(m->cli, setup->input.program_source.path);
     }
     (void)snprintf(file, sizeof file, "%s.ini", setup->hash);
@@ -300,7 +311,8 @@ int gn_grid_make(struct gn_grid *g, const struct gn_cli *cli, const char *scenar
                       .warnings = json_object()};
     int code = parse_seeds(&m);
 
-    *g = (struct gn_grid){.scenario = scenario, .texts = json_object(), .sources = json_object()};
+    *g = (struct gn_grid){
+        .scenario = scenario, .texts = json_object(), .sources = json_object(), .programs = json_array()};
     for (size_t i = 0; code < 0 && i < GN_GRID_OPTIONS; i++) {
         const char *value = gn_cli_value(cli, gn_grid_options[i]);
         if (value && json_object_set_new(m.options, gn_grid_options[i], json_string_nocheck(value)) != 0) {

@@ -29,6 +29,7 @@ struct gn_grid {
     const char *scenario; /* The scenario as the command line names it. */
     json_t *texts;        /* Maps the file name of each resolved scenario to its text. */
     json_t *sources;      /* Maps the names of the input files to their paths. */
+    json_t *programs;     /* An array with the `set` and the `program_hashes` of each point that has a program. */
     size_t distinct_len;  /* The number of different points. A --set option may repeat a value. */
 };
 

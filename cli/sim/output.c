@@ -5,11 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_file.h"
 #include "cli/sim/cli_sim.h"
 
 #define TRIES 100U
-#define COMPARED_MAX ((size_t)1 << 30U)
 
 /* ---- Conflicting paths ---- */
 
@@ -33,19 +31,6 @@ static bool is_same_file(const char *a, const char *b)
     }
     const char *name_a = stat_parent(&x, a), *name_b = stat_parent(&y, b);
     return name_a && name_b && x.st_dev == y.st_dev && x.st_ino == y.st_ino && strcmp(name_a, name_b) == 0;
-}
-
-bool gn_cli_sim_have_same_bytes(const char *a, const char *b)
-{
-    uint8_t *x = NULL, *y = NULL;
-    size_t x_len = 0, y_len = 0;
-    const bool is_same = gn_os_file_read(gn_alloc_default(), &x, &x_len, a, COMPARED_MAX) == GN_OK &&
-                         gn_os_file_read(gn_alloc_default(), &y, &y_len, b, COMPARED_MAX) == GN_OK &&
-                         gn_slice_eq(gn_slice_of(x, x_len), gn_slice_of(y, y_len));
-
-    gn_alloc_free(gn_alloc_default(), x);
-    gn_alloc_free(gn_alloc_default(), y);
-    return is_same;
 }
 
 static bool is_output_option(const char *name)

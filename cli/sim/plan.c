@@ -15,6 +15,7 @@
 #include "sim/replay/plan_text.h"
 #include "sim/run/expand.h"
 
+#define OLD_PLAN_MAX ((size_t)1 << 30U)
 #define NAMES_MAX 100U /* Number of file names to try for the same scenario and seed. */
 
 const char *gn_cli_sim_build(void)
@@ -131,6 +132,19 @@ static FILE *open_new(char path[PATH_MAX], const char *scenario, uint64_t seed)
     return NULL;
 }
 
+static bool have_same_bytes(const char *a, const char *b)
+{
+    uint8_t *x = NULL, *y = NULL;
+    size_t x_len = 0, y_len = 0;
+    const bool is_same = gn_os_file_read(gn_alloc_default(), &x, &x_len, a, OLD_PLAN_MAX) == GN_OK &&
+                         gn_os_file_read(gn_alloc_default(), &y, &y_len, b, OLD_PLAN_MAX) == GN_OK &&
+                         gn_slice_eq(gn_slice_of(x, x_len), gn_slice_of(y, y_len));
+
+    gn_alloc_free(gn_alloc_default(), x);
+    gn_alloc_free(gn_alloc_default(), y);
+    return is_same;
+}
+
 /* Renames a file to the first unused name PATH.N. */
 static enum gn_err set_aside(const char *path)
 {
@@ -160,7 +174,7 @@ void gn_cli_sim_keep_plan(char path[PATH_MAX], const struct gn_sim_options *opti
     const bool has_created = is_new && to.file;
     enum gn_err err = to.file ? gn_cli_sim_write_plan(to.file, options, outcome) : gn_err_from_errno(errno);
     /* The user may have edited an earlier plan with this name. */
-    if (err == GN_OK && to.part[0] != '\0' && access(path, F_OK) == 0 && !gn_cli_sim_have_same_bytes(path, to.part)) {
+    if (err == GN_OK && to.part[0] != '\0' && access(path, F_OK) == 0 && !have_same_bytes(path, to.part)) {
         err = set_aside(path);
     }
     err = gn_cli_sim_close_output(&to, err);

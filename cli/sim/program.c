@@ -1,4 +1,4 @@
-/* cli/sim/program.c - lists the folder of a program, and compares it with a study's copy. */
+/* cli/sim/program.c - lists and hashes the folder of a program. */
 #include "cli/sim/program.h"
 
 #include <dirent.h>
@@ -12,7 +12,8 @@
 
 #define MIB_MAX 16U
 #define FILES_MAX 1000U
-#define ENTRIES_MAX 100000U /* This limit ends the search in a large home folder, or in a cycle of links. */
+#define HASHES_JSON_MAX 32768U /* A result must fit into GN_CHILDREN_OUT_MAX. */
+#define ENTRIES_MAX 100000U    /* This limit ends the search in a large home folder, or in a cycle of links. */
 
 /* ---- Paths ---- */
 
@@ -80,7 +81,7 @@ int gn_program_resolve(const struct gn_cli *cli, char out[GN_PLAN_PATH_MAX], con
 
 struct file_search {
     const char *root, *program;
-    const char *study; /* This folder is skipped, even before it has a manifest. May be NULL. */
+    const char *study; /* This folder is skipped, even before it has a manifest. */
     bool only_python;
     json_t *folders, *files; /* Both are arrays of paths relative to `root`. */
     uint64_t entries, bytes;
@@ -95,7 +96,7 @@ static bool is_study_or_venv(const struct file_search *s, const char *path, cons
 {
     struct stat study;
 
-    return (s->study && stat(s->study, &study) == 0 && study.st_dev == st->st_dev && study.st_ino == st->st_ino) ||
+    return (stat(s->study, &study) == 0 && study.st_dev == st->st_dev && study.st_ino == st->st_ino) ||
            (has_entry(path, "manifest.json") && has_entry(path, "inputs")) || has_entry(path, "pyvenv.cfg");
 }
 
@@ -141,80 +142,33 @@ static json_t *search_files(struct file_search s)
 
 /* ---- Hashing ---- */
 
-static int hash_source(char out[GN_CLI_SIM_HASH_MAX], const char *folder, const char *name)
+/* Returns `out`, which is empty if the file cannot be read. */
+static const char *hash_file(char out[GN_CLI_SIM_HASH_MAX], const char *folder, const char *name)
 {
     char path[PATH_MAX];
     uint8_t *text = NULL;
     size_t len = 0;
-    enum gn_err err =
-        gn_os_file_read(gn_alloc_default(), &text, &len, join_path(path, folder, name), GN_CLI_SIM_SOURCE_MAX);
 
-    if (err != GN_OK) {
-        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, gn_err_text(err));
+    out[0] = '\0';
+    if (gn_os_file_read(gn_alloc_default(), &text, &len, join_path(path, folder, name), GN_CLI_SIM_SOURCE_MAX) ==
+        GN_OK) {
+        gn_cli_sim_hash(out, gn_slice_of(text, len));
+        gn_alloc_free(gn_alloc_default(), text);
     }
-    gn_cli_sim_hash(out, gn_slice_of(text, len));
-    gn_alloc_free(gn_alloc_default(), text);
-    return -1;
+    return out;
 }
 
-/* Hashes the program, and the paths and contents of `modules`, which may be NULL. */
-static int hash_code(char out[GN_CLI_SIM_HASH_MAX], const struct file_search *s, const json_t *modules)
+void gn_program_add_hash(json_t *hashes, const char *program, const char *name)
 {
-    char one[GN_CLI_SIM_HASH_MAX] = "", chain[2U * GN_CLI_SIM_HASH_MAX + PATH_MAX];
-    int code = hash_source(out, s->root, s->program);
+    char folder[PATH_MAX], hash[GN_CLI_SIM_HASH_MAX];
 
-    for (size_t i = 0; code < 0 && i < json_array_size(modules); i++) {
-        const char *name = json_string_value(json_array_get(modules, i));
-        code = hash_source(one, s->root, name);
-        (void)snprintf(chain, sizeof chain, "%s%s%s", out, one, name);
-        gn_cli_sim_hash(out, gn_slice_str(chain));
+    if (hashes && !json_object_get(hashes, name) && json_dumpb(hashes, NULL, 0, 0) < HASHES_JSON_MAX) {
+        (void)split_path(folder, program);
+        (void)json_object_set_new(hashes, name, json_string(hash_file(hash, folder, name)));
     }
-    return code;
 }
 
 /* ---- The study's copy ---- */
-
-static bool equals_copy(const struct file_search *s, const char *copy, const char *name)
-{
-    char a[PATH_MAX], b[PATH_MAX];
-
-    return gn_cli_sim_have_same_bytes(join_path(a, s->root, name), join_path(b, copy, name));
-}
-
-/* Returns true if `copy` is complete, and the program's folder still has the code that gave the copy its `hash`. */
-static bool is_current_copy(const struct file_search *s, const char *copy, const char *hash)
-{
-    char actual[GN_CLI_SIM_HASH_MAX] = "";
-    json_t *modules = search_files((struct file_search){.root = copy, .program = s->program, .only_python = true});
-    bool is_current = has_entry(copy, s->program);
-
-    for (size_t i = 0; is_current && i < json_array_size(modules); i++) {
-        is_current = equals_copy(s, copy, json_string_value(json_array_get(modules, i)));
-    }
-    is_current = is_current && hash_code(actual, s, modules) < 0 && strcmp(actual, hash) == 0;
-    json_decref(modules);
-    return is_current;
-}
-
-/* Looks for the copy with `hash`, or else for a current copy, so that a new script beside the program does not end a
- * study. Writes the path and the hash of that copy. */
-static bool find_copy(const struct file_search *s, char copy[PATH_MAX], char hash[GN_CLI_SIM_HASH_MAX])
-{
-    char inputs[PATH_MAX];
-    struct dirent **entries = NULL;
-    const int len = scandir(join_path(inputs, s->study, "inputs"), &entries, is_listed, alphasort);
-    bool is_found = has_entry(join_path(copy, inputs, hash), s->program);
-
-    for (int i = 0; i < len; i++) {
-        if (!is_found && is_current_copy(s, join_path(copy, inputs, entries[i]->d_name), entries[i]->d_name)) {
-            memcpy(hash, entries[i]->d_name, GN_CLI_SIM_HASH_MAX);
-            is_found = true;
-        }
-        free(entries[i]);
-    }
-    free(entries);
-    return is_found;
-}
 
 static void add_program_file(struct gn_cli_sim_input *in, const char *hash, const char *folder, const char *name)
 {
@@ -224,49 +178,50 @@ static void add_program_file(struct gn_cli_sim_input *in, const char *hash, cons
                                       json_string_nocheck(join_path(from, folder, name)));
 }
 
-static void plan_copy(struct gn_cli_sim_input *in, char hash[GN_CLI_SIM_HASH_MAX], struct file_search s,
-                      const json_t *modules)
+static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file_search s)
 {
-    char copy[PATH_MAX];
-    const bool exists = find_copy(&s, copy, hash);
+    char inputs[PATH_MAX], copy[PATH_MAX], current[GN_CLI_SIM_HASH_MAX], copied[GN_CLI_SIM_HASH_MAX];
+    const bool exists = has_entry(join_path(copy, join_path(inputs, s.study, "inputs"), hash), s.program);
+    json_t *names = search_files((struct file_search){.root = copy, .program = s.program, .study = s.study});
+    json_t *files = search_files(s);
 
-    s.only_python = false;
-    json_t *all = search_files(s);
-    const json_t *files = all ? all : modules;
-    if (!all) {
+    if (!files) {
+        s.only_python = true;
+        files = search_files(s);
         gn_cli_sim_add_warning(in, "the folder of %s exceeds %u MiB or %u files, so the study copies only %s",
-                               s.program, MIB_MAX, FILES_MAX, modules ? "its Python files" : "the program");
+                               s.program, MIB_MAX, FILES_MAX, files ? "its Python files" : "the program");
     }
+    files = files ? files : json_array();
+    (void)json_array_extend(files, exists ? names : NULL); /* A copied file may have been deleted. */
     in->program_files = json_object();
+    in->program_hashes = json_object();
     for (size_t i = 0; i < json_array_size(files); i++) {
         const char *name = json_string_value(json_array_get(files, i));
+        (void)json_object_set_new(in->program_hashes, name, json_string(hash_file(current, s.root, name)));
         if (!exists) {
             add_program_file(in, hash, s.root, name);
-        } else if ((gn_program_is_python(name) || has_entry(copy, name)) && !equals_copy(&s, copy, name)) {
-            gn_cli_sim_add_warning(in,
-                                   "the study ignores the new version of %s. If the program reads that file, choose a "
-                                   "new folder for --out",
-                                   name);
+        } else if (strcmp(current, hash_file(copied, copy, name)) != 0) {
+            gn_cli_sim_add_warning(in, "the study's copy of the program's folder lacks your change of %s", name);
         }
     }
     add_program_file(in, hash, s.root, s.program); /* The program is copied last, and so marks a complete copy. */
     (void)snprintf(in->program_copy, sizeof in->program_copy, "%s/%.230s", hash, s.program);
-    json_decref(all);
+    json_decref(names);
+    json_decref(files);
 }
 
 int gn_program_identify(struct gn_cli_sim_input *in, const char *study)
 {
-    char folder[PATH_MAX], hash[GN_CLI_SIM_HASH_MAX] = "";
-    const char *path = in->scenario.workload.program;
-    const struct file_search s = {
-        .root = folder, .program = split_path(folder, path), .study = study, .only_python = true};
-    json_t *modules = study || gn_program_is_copy(path) ? search_files(s) : NULL;
-    int code = hash_code(hash, &s, modules);
+    char folder[PATH_MAX], hash[GN_CLI_SIM_HASH_MAX];
+    const char *path = in->scenario.workload.program, *name = split_path(folder, path);
 
-    if (code < 0 && study) {
-        plan_copy(in, hash, s, modules);
+    if (!hash_file(hash, folder, name)[0]) {
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: expected a readable file of at most %zu MiB", path,
+                           GN_CLI_SIM_SOURCE_MAX >> 20U);
+    }
+    if (study) {
+        plan_copy(in, hash, (struct file_search){.root = folder, .program = name, .study = study});
     }
     (void)snprintf(in->program_source.name, sizeof in->program_source.name, "%s.py", hash);
-    json_decref(modules);
-    return code;
+    return -1;
 }

@@ -154,6 +154,7 @@ static int set_up_and_run(const struct gn_cli *cli, const struct gn_sim_options 
         return code;
     }
     json_t *document = gn_cli_sim_figures_json(out);
+    (void)json_object_set(document, "program_hashes", out->program_hashes);
     gn_cli_sim_label_result(document, cli, settings_hash, gn_cli_sim_ended_early(out));
     if (cli->json) {
         code = gn_cli_sim_put_json(document);
@@ -190,7 +191,8 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
     other = gn_cli_sim_close_digest(&digest, out->took > 0 ? &out->report : NULL);
     gn_cli_sim_report_close(&report);
     json_decref(out->timeline);
-    out->timeline = NULL;
+    json_decref(out->program_hashes);
+    out->timeline = out->program_hashes = NULL;
     return code < 0 ? other : code;
 }
 

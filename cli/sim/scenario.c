@@ -272,6 +272,7 @@ void gn_cli_sim_free_input(struct gn_cli_sim_input *in)
     gn_churn_trace_free(&in->trace);
     json_decref(in->warnings);
     json_decref(in->program_files);
+    json_decref(in->program_hashes);
 }
 
 /* ---- Commands ---- */

@@ -54,7 +54,7 @@ static void find_varied(struct gn_study *s)
 int gn_study_add_point(struct gn_study *s, json_t *set)
 {
     enum gn_err err = GN_ARRAY_RESERVE(gn_alloc_default(), &s->points, &s->cap, s->len + 1U, 8U, GN_STUDY_POINTS_MAX);
-    json_t *settings = err == GN_OK && set ? json_object() : NULL;
+    json_t *settings = err == GN_OK && set ? json_pack("{s:{}}", "program_hashes") : NULL;
 
     if (!settings) {
         return err == GN_E_FULL
@@ -90,6 +90,18 @@ static void add_planned(struct gn_study *s, struct gn_study_point *p, json_t *sw
     s->planned_len = (size_t)points > s->planned_len ? (size_t)points : s->planned_len;
 }
 
+/* Adds the hashes of a result to the `known` hashes of its point. Returns the name of a file that differs, or NULL. */
+static const char *merge_hashes(json_t *known, json_t *hashes)
+{
+    (void)json_object_update_missing(known, hashes);
+    for (void *at = json_object_iter(hashes); at; at = json_object_iter_next(hashes, at)) {
+        if (!json_equal(json_object_get(known, json_object_iter_key(at)), json_object_iter_value(at))) {
+            return json_object_iter_key(at);
+        }
+    }
+    return NULL;
+}
+
 int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
 {
     static const char *const shared[] = {"scenario", "build",     "nodes",        "duration_s",
@@ -102,6 +114,15 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
             return reject_mixture(p, doc, shared[i]);
         }
         (void)json_object_set(p->settings, shared[i], value);
+    }
+    const char *changed =
+        merge_hashes(json_object_get(p->settings, "program_hashes"), json_object_get(doc, "program_hashes"));
+    if (changed) {
+        return gn_cli_fail(
+            GN_EXIT_FAILED,
+            "seed %" JSON_INTEGER_FORMAT
+            " ran with a different version of %s. Each version of a program needs its own folder for --out",
+            json_integer_value(json_object_get(doc, "seed")), changed);
     }
     (void)json_object_set(p->settings, "grid_hash", json_object_get(doc, "grid_hash"));
     if (!doc || GN_ARRAY_RESERVE(gn_alloc_default(), &p->runs, &p->cap, p->len + 1U, 8U, RESULTS_MAX) != GN_OK) {

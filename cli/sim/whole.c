@@ -13,6 +13,7 @@
 #include "base/os_clock.h"
 #include "cli/os_compat.h"
 #include "cli/sim/cli_sim.h"
+#include "cli/sim/program.h"
 #include "cli/sim/timeline.h"
 #include "sim/report/recorder.h"
 #include "sim/run/action.h"
@@ -291,6 +292,8 @@ static int read_events(struct run *r, FILE *events, gn_cli_sim_tick_fn tick, voi
         }
         if (e.kind == GN_WHOLE_OPERATION) {
             record_operation(r, &e);
+        } else if (e.kind == GN_WHOLE_READ) {
+            gn_program_add_hash(r->out->program_hashes, r->job.head.workload.program, e.text);
         } else if (e.kind == GN_WHOLE_WARNING) {
             add_warning(r->out, e.text);
         } else if (e.kind == GN_WHOLE_STATE && e.node == 0) {
@@ -339,6 +342,7 @@ int gn_cli_sim_run_whole(const struct gn_cli *cli, struct gn_cli_sim_outcome *ou
         gn_timeline_init(&r.timeline, &r.job.head);
         out->timeline = r.timeline.json;
     }
+    out->program_hashes = cli && gn_program_is_copy(r.job.head.workload.program) ? json_object() : NULL;
     int code = read_events(&r, events, tick, ctx);
     (void)fclose(events);
     (void)waitpid(pid, NULL, 0);

@@ -34,6 +34,7 @@ enum gn_whole_kind {
     GN_WHOLE_FAILURE, /* The check `name` has failed. */
     GN_WHOLE_COUNTER, /* A program has added `value` to the counter `name`. */
     GN_WHOLE_GAUGE,   /* A program has set the gauge `name` to `value`. */
+    GN_WHOLE_READ,    /* A program has opened the file `text` of its own folder for reading. */
     GN_WHOLE_DEBUGGER, /* A debugger waits for a command. */
     GN_WHOLE_END,      /* The last event. Unless `name` is empty, that violation has ended the run early. */
 };

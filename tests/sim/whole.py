@@ -623,6 +623,7 @@ def a_program_causes_faults_and_the_report_records_them() -> None:
             for length in 3, 17, 5:
                 machine.gauge("queue", length)
             machine.isolate(1, 40)
+            machine.isolate(1, 1)
             for name in "cut", "connected":
                 with machine.measure(name):
                     await asyncio.wait_for(node.open_stream(machine.shared["1"], "s"), 10)
@@ -635,9 +636,9 @@ def a_program_causes_faults_and_the_report_records_them() -> None:
     check((work["counters"], work["gauges"]) == ({"program.starts": 3}, {"queue": {"min": 3, "max": 17}}), work)
     check([work["operations"][name]["ok"] for name in ("cut", "connected")] == [0, 1], work)
     states = [(int(event["at_s"]), event["machine"], event["event"]) for event in timeline["states"]]
-    check(states[2:9] == [(30, 1, "isolate"), (70, 1, "reconnect"), (100, 0, "crash"), (107, 0, "start"),
+    check(states[3:10] == [(30, 1, "isolate"), (70, 1, "reconnect"), (100, 0, "crash"), (107, 0, "start"),
                           (165, 0, "partition"), (165, 1, "partition"), (205, None, "heal")], states)
-    check({event["text"] for event in timeline["states"][6:8]} == {"A", "B"} and timeline["output"][0]["text"] == "last words", timeline)
+    check({event["text"] for event in timeline["states"][7:9]} == {"A", "B"} and timeline["output"][0]["text"] == "last words", timeline)
     check(timeline["gauges"]["queue"]["0"][0][1:] == [5, 3, 17], timeline["gauges"])
     check("no effect after machine.end" in str(run["warnings"]) and "never stopped" not in str(run["warnings"]), run["warnings"])
 
@@ -654,7 +655,7 @@ def churn_spares_machine_0_only_by_default() -> None:
 def a_study_runs_its_copy_of_the_programs_folder() -> None:
     os.chdir(tempfile.mkdtemp(dir="."))
     os.mkdir("app")
-    for name, text in ("app/logic.py", "ANSWER = 41"), ("answer.txt", "42"), (".env", "secret"):
+    for name, text in ("app/logic.py", "ANSWER = 41"), ("answer.txt", "42"), (".env", "secret"), ("analysis.py", ""):
         pathlib.Path(name).write_text(text)
     scenario("import app.logic\nmachine.check('answer', app.logic.ANSWER == int(open(sys.path[0] + '/answer.txt').read()))", "settle = 1s")
 
@@ -664,13 +665,15 @@ def a_study_runs_its_copy_of_the_programs_folder() -> None:
     sim("sweep", "s.ini", "--out=other", "--prepare")
     sweep = "sweep", "s.ini", "--seeds=1", "--out=study"
     plan = result(*sweep, code=1)["plan"]
-    check(copied("study") == {"p.py", "s.ini", "logic.py", "answer.txt"}, copied("study"))
-    pathlib.Path("analysis.py").touch()
-    pathlib.Path("answer.txt").write_text("43")
-    errors = sim(*sweep, code=1).stderr
-    check(all(text in errors for text in ("ran nothing", "analysis.py", "answer.txt")), errors)
-    pathlib.Path("app/logic.py").write_text("ANSWER = 43")
-    check("differs in its program" in sim(*sweep, code=2).stderr, "the study has reused a result of other code")
+    check(copied("study") == {"p.py", "s.ini", "logic.py", "answer.txt", "analysis.py"}, copied("study"))
+    pathlib.Path("analysis.py").write_text("import csv")
+    again = sim(*sweep, "--json", code=1)
+    check("ran nothing" in again.stderr and "analysis.py" in again.stderr, again.stderr)
+    pathlib.Path("both.jsonl").write_text(again.stdout + sim("run", "s.ini", "--seed=2", "--json", code=1).stdout)
+    check(len(sim("merge", "both.jsonl", "--json", code=1).stdout.splitlines()) == 2, "a study and a run were not merged")
+    for name, text in ("answer.txt", "43"), ("app/logic.py", "ANSWER = 43"):
+        pathlib.Path(name).write_text(text)
+        check(f"different version of {name}" in sim(*sweep, code=1).stderr, "the study has reused a result of other code")
     errors = sim("replay", plan, code=1).stderr
     check("the study's copy" in errors and "violated: answer" in errors, errors)
     sim("replay", plan, "--program", "p.py")
@@ -718,7 +721,9 @@ def an_uncaught_or_unretrieved_exception_fails_the_run() -> None:
         for body, code, text in (("assert False", 1, "exception.AssertionError"),
                                  ("asyncio.gather(fail(1, KeyError)); await asyncio.sleep(999)", 1, "exception.KeyError"),
                                  ("global t; t = asyncio.Task(fail(1, KeyError)); await asyncio.sleep(9)", 1, "exception.KeyError"),
-                                 ("t = asyncio.Task(fail(1, AssertionError)); await asyncio.sleep(999)", 1, "exception.AssertionError"),
+                                 ("t = asyncio.Task(fail(200, AssertionError)); await asyncio.sleep(999)", 1, "exception.AssertionError"),
+                                 ("t = asyncio.Task(fail(1, NameError)); await asyncio.sleep(999)", 1, "exception.NameError"),
+                                 ("t = asyncio.Task(fail(1, NameError)); await asyncio.sleep(70); t.cancel()", 1, "exception.NameError"),
                                  ("asyncio.get_running_loop().set_exception_handler(lambda *_: None)\n"
                                   "asyncio.create_task(fail(1, ConnectionError)); await asyncio.sleep(9)", 1, "exception.ConnectionError"),
                                  ("with machine.measure('m'): raise ghostnet.Invalid('invalid name')", 1, "exception.Invalid"),
@@ -746,8 +751,9 @@ def correct_python_passes() -> None:
         "import weakref; sys.dead = weakref.proxy(set()); t = asyncio.create_task(slow()); await asyncio.sleep(1); t.cancel()": "",
         "with " + ", ".join(["open(os.devnull)"] * 12) + ": sys.exit()": "",
         "try:\n  try: {}[1]\n  finally: await asyncio.sleep(1e5)\nexcept KeyError: pass": "",
-        "await asyncio.wait([asyncio.create_task(fail(1, ConnectionError)), asyncio.create_task(slow())])": "ConnectionError",
-        "await asyncio.gather(fail(1, KeyError), slow(), return_exceptions=True)": "KeyError",
+        "await asyncio.wait([asyncio.create_task(fail(machine.end - 50 - machine.now, ConnectionError)), asyncio.create_task(slow())])": "ConnectionError",
+        "await asyncio.gather(fail(1, AssertionError), slow(), return_exceptions=True)": "AssertionError",
+        "t = asyncio.create_task(fail(1, KeyError)); await asyncio.sleep(2); t.cancel(); await asyncio.sleep(999)": "KeyError",
         shielded.format("TimeoutError"): "", shielded.format("ValueError"): "ValueError",
         forwarded: "KeyError", forwarded + "del f": "KeyError", forwarded + "f.exception()": ""}
     if sys.version_info >= (3, 11):

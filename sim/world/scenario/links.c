@@ -178,6 +178,7 @@ void links_isolate(unsigned site, gn_time_us until)
 {
     struct event *e = &links.sites[site].reconnection;
     results_add_event(GN_WHOLE_STATE, site, "isolate", "");
+    until = gn_time_max(until, e->at); /* A second call does not shorten the isolation. */
     scheduler_cancel(e);
     e->run = on_reconnection;
     scheduler_add(e, until);

@@ -134,6 +134,8 @@ static bool observe(struct program *p, const char *verb, const char *name, json_
         send_input(p);
     else if (strcmp(verb, "print") == 0)
         results_add_event(GN_WHOLE_OUTPUT, node, "", text);
+    else if (strcmp(verb, "read") == 0)
+        results_add_event(GN_WHOLE_READ, node, "", text);
     else if (strcmp(verb, "counter") == 0)
         results_add_event(GN_WHOLE_COUNTER, (unsigned)number, name, text);
     else if (strcmp(verb, "gauge") == 0)

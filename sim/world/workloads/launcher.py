@@ -108,7 +108,7 @@ def run(simulator: Simulator, order: dict[str, Any]) -> None:
     loop = Loop(simulator)
     simulator.exit_checks.append(lambda: warn_of_unfinished_work(simulator, machines[0]))
     uptime_us = random.Random(f"{seed} uptime").randrange(*(UPTIME_US if machines[0].starts == 1 else REBOOT_US))
-    isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines}, root / "sources")
+    isolate(simulator, seed, uptime_us, {str(machine.folder.parent / "ghostnet/api.sock") for machine in machines}, root / "sources", str(path.parent))
     program = load(simulator, path)
     simulator.is_loaded = True
     if not order["finish"]:

@@ -32,6 +32,7 @@ SETUP = "(setup)"  # GN_WHOLE_SETUP in sim/run/whole.h.
 TEXT_MAX = 239  # GN_SIM_FAILURE_TEXT in sim/report/invariants.h includes a NUL.
 TURN_CPU_SECONDS, TURN_REAL_SECONDS = 5, 30
 BUSY_TURNS_MAX = 20000  # A program that takes this many turns without a pause of a millisecond is polling.
+AWAIT_SECONDS = 60  # A correct program may be about to retrieve a task's exception that is younger than this.
 WRITE_RETRY_SECONDS = 0.002
 FULL_COLLECTION_TURNS = 256
 TIMER_SLACK_SECONDS = 1e-6  # This is twice the precision of time.time().
@@ -187,6 +188,11 @@ class Task(asyncio.Task[Any]):
         super().__init__(*arguments, **options)
         self.add_done_callback(getattr(self.get_loop(), "on_task_done"))
 
+    def cancel(self, msg: Any = None) -> bool:
+        if self.done():  # asyncio would mark the task's exception as retrieved.
+            self.cancelled_at = getattr(self, "cancelled_at", getattr(self.get_loop(), "_simulator").now)
+        return not self.done() and super().cancel(msg)
+
 
 class Future(asyncio.Future[Any]):
     __hash__ = _seeded_hash
@@ -286,10 +292,11 @@ class Loop(asyncio.SelectorEventLoop):
                 simulator.warn(f"a program has not retrieved a future's {_describe(error)}")
         else:
             print(f"the program has not retrieved {error!r}, which a task raised at {future.ended_at:.3f} s")
-            if not simulator.is_stopping or isinstance(error, AssertionError):
+            interrupted_at = getattr(future, "cancelled_at", simulator.now if simulator.is_stopping else math.inf)
+            if not hasattr(future, "is_collected") and (interrupted_at >= future.ended_at + AWAIT_SECONDS or isinstance(error, AssertionError)):
                 simulator.now = future.ended_at
                 simulator.fail_with(error)
-            simulator.warn(f"a program stopped before it had retrieved a task's {_describe(error)}")
+            simulator.warn(f"a program has not retrieved a task's {_describe(error)}")
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
         """Runs the function without a thread, and in no virtual time."""
@@ -421,6 +428,8 @@ def _report_discarded_errors(simulator: Simulator) -> None:
         """Treats the future of asyncio.gather like a task."""
         outer = real(*tasks, **options)
         outer.add_done_callback(getattr(simulator.loop, "on_task_done"))
+        for child in getattr(outer, "_children", ()) if options.get("return_exceptions") else ():
+            child.is_collected = True
         return outer
 
     setattr(warnings, "showwarning", on_warning)
@@ -475,7 +484,7 @@ def _start_debugger(simulator: Simulator, header: str = "") -> None:
     debugger.set_trace(sys._getframe(1))
 
 
-def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], sources: pathlib.Path) -> None:
+def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], sources: pathlib.Path, folder: str) -> None:
     """Makes the process deterministic. It may connect only to `sockets`. This catches mistakes, and is not a sandbox."""
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if event.startswith("socket.") and event not in ("socket.__new__", "socket.gethostname"):
@@ -483,6 +492,10 @@ def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], 
                 simulator.refusal(f"{event} would use the real network. Use the node's streams instead")()
         elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
             simulator.refusal("another process would run in real time")()
+        elif event == "sqlite3.connect" or (event == "open" and not isinstance(arguments[0], int) and not arguments[2] & os.O_WRONLY):
+            with contextlib.suppress(OSError):  # The working directory may have been deleted.
+                if (path := os.path.abspath(os.fsdecode(arguments[0]))).startswith(f"{folder}/"):
+                    simulator.send("read", "", 0, path[len(folder) + 1:])
 
     gc.set_threshold(0)  # The Selector collects by turns, because the number of allocations depends on bytecode caches.
     _replace_clocks(simulator, uptime_us)
