@@ -40,6 +40,7 @@ struct gn_space_store {
     struct gn_entry_cache cache;       /* Serves gn_lmdb_space_peek between batches. */
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
+    uint64_t intact_change;            /* The last large row that was written or verified since the last trim, or 0. */
     bool skips_large_values;           /* See unwrap_entry. */
     bool skips_hashes;                 /* True during a read whose caller needs no hashes. */
     uint8_t expanded[GN_SPACE_SMALL_MAX]; /* The entry of the last compact row that was read. */
@@ -109,11 +110,18 @@ static bool load_head(struct gn_space_store *s, MDB_txn *txn, size_t len, uint32
 }
 
 /* A sync compares only the hashes and versions in a range, and must not read megabytes of values for their checksums.
- * A damaged hash or version makes the sync transfer the entry, and that step verifies the row. */
-static enum gn_err unwrap_entry(const struct gn_space_store *s, struct gn_slice *row, MDB_val key, MDB_val value)
+ * A damaged hash or version makes the sync transfer the entry, and that step verifies the row. Several steps
+ * of one write read the same large row, which is verified only once. */
+static enum gn_err unwrap_entry(struct gn_space_store *s, struct gn_slice *row, MDB_val key, MDB_val value)
 {
-    if (!s->skips_large_values || value.mv_size <= LARGE_ROW)
+    const uint64_t change = gn_load_u64(slice_of(key).data + 4);
+    if (value.mv_size <= LARGE_ROW || change == 0)
         return gn_lmdb_format_unwrap(row, slice_of(key), slice_of(value));
+    if (!s->skips_large_values && change != s->intact_change) {
+        const enum gn_err err = gn_lmdb_format_unwrap(row, slice_of(key), slice_of(value));
+        s->intact_change = err ? 0 : change;
+        return err;
+    }
     *row = gn_slice_of(slice_of(value).data + GN_LMDB_FORMAT_SUM, value.mv_size - GN_LMDB_FORMAT_SUM);
     return GN_OK;
 }
@@ -639,6 +647,7 @@ const char *gn_lmdb_space_error(const struct gn_space_store *s)
 void gn_lmdb_space_trim(struct gn_space_store *s)
 {
     gn_entry_cache_clear(&s->cache);
+    s->intact_change = 0;
     gn_lmdb_env_trim(&s->db.env);
 }
 
@@ -648,6 +657,12 @@ struct gn_space_tables *gn_lmdb_space_tables(struct gn_space_store *s)
 }
 
 /* ---- Batches ---- */
+
+bool gn_lmdb_space_exceeds_limit(const struct gn_space_store *s, uint64_t margin)
+{
+    const uint64_t used = gn_lmdb_env_used(&s->db.env);
+    return used > margin && used - margin > s->db.env.limit;
+}
 
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s)
 {
@@ -855,6 +870,8 @@ static int write_row(struct gn_space_store *s, uint32_t space, const struct gn_s
     if (!row)
         return ENOMEM;
     const size_t len = gn_space_row_encode(row, e, compact);
+    if (len > LARGE_ROW)
+        s->intact_change = e->change;
     return gn_lmdb_tables_put_checked(&s->db, GN_SPACE_CHANGES, space_key_val(&at), gn_slice_of(row, len));
 }
 

@@ -79,6 +79,8 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool rem
 /* Returns true if the store is so full that a batch with `removing` set would use the disk space that is reserved
  * for deletions. */
 bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
+/* Returns true if the file exceeds the store's limit by more than `margin` bytes. */
+bool gn_lmdb_space_exceeds_limit(const struct gn_space_store *s, uint64_t margin);
 /* Returns true if the disk was full when the last batch began. */
 bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s);
 /* Returns true if the disk is full, or if the rows leave less than a quarter of the limit, or less than 8 MiB. A third

@@ -171,6 +171,15 @@ def a_missing_replica_is_not_reported_as_missing_keys() -> None:
         client.refuses("SET a 1", "read-only")
 
 
+def a_read_only_member_deletes_only_absent_keys() -> None:
+    with Swarm(LISTEN) as swarm:
+        (_, node), space = make_team(swarm, ["read"])
+        client = Client(node.redis, space, token_of(node))
+        wait_for("the first sync", lambda: client.call("GET first") == b"1", 30)
+        check(client.pipeline("DEL missing", "EXPIRE missing 0") == [0, 0], "the deletion of an absent key failed")
+        client.refuses("DEL missing first", "read-only")
+
+
 def overfill(swarm: Swarm, *options: Any) -> tuple[Client, Client]:
     """Returns a client of the writer of the keys 0 to 99, and a client of a member that has no room for all of them."""
     (a, b), space = make_team(swarm, ["write"])
@@ -194,6 +203,7 @@ def wait_for_recovery(writer: Client, reader: Client) -> None:
 def a_full_replica_serves_reads_and_catches_up_after_deletions() -> None:
     with Swarm(LISTEN) as swarm:
         writer, reader = overfill(swarm)
+        reader.expect(["DEL", *(f"{key:0200}" for key in range(100))], 0)
         writer.expect(["DEL", *range(80)], 80)
         wait_for_recovery(writer, reader)
         wait_for("the refused keys", lambda: reader.call("DBSIZE") == 22, 90)
@@ -465,5 +475,5 @@ if __name__ == "__main__":
          a_longer_expiry_that_loses_against_the_same_value_is_a_conflict,
          a_member_with_a_fast_clock_does_not_report_live_keys_as_missing,
          a_full_replica_serves_reads_and_catches_up_after_deletions,
-         a_replica_that_is_full_of_expired_values_recovers,
+         a_replica_that_is_full_of_expired_values_recovers, a_read_only_member_deletes_only_absent_keys,
          a_missing_replica_is_not_reported_as_missing_keys, express_keeps_its_sessions_when_a_member_is_killed)

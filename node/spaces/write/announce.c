@@ -210,11 +210,15 @@ struct gossip_batch {
 
 static bool select_written(void *data, const struct gn_space_entry *row)
 {
-    const struct gossip_batch *c = data;
+    struct gossip_batch *c = data;
     struct gn_kv_entry e;
-    return gn_kv_entry_decode(&e, row->bytes) == GN_OK && gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
-           /* An entry gets a new change number when it expires, but must not be published again. */
-           ((e.flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(&e, gn_os_clock_wall()));
+    const bool is_written = gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
+                            gn_id_eq(&e.writer, gn_replica_writer(c->sp->replica)) &&
+                            /* An entry gets a new change number when it expires, but must not be published again. */
+                            ((e.flags & GN_KV_TOMBSTONE) || gn_kv_entry_is_live(&e, gn_os_clock_wall()));
+    const bool is_large = is_written && row->bytes.len > PLAIN_MAX; /* Packing its group would be wasted work. */
+    c->large |= is_large;
+    return is_written && !is_large;
 }
 
 static bool add_written(void *data, struct gn_slice item, size_t entries)

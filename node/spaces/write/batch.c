@@ -17,6 +17,8 @@
 #define SIGNER_ENTRIES_MIN 32U
 #define SEAL_OVERHEAD 160U /* Upper bound on the bytes that encryption adds to a key and its value. */
 #define KEY_SHOWN 60U      /* Maximum number of bytes of a key that an error message quotes. */
+/* Deletions of absent keys free nothing, so they may exceed the limit of a full store by only this many bytes. */
+#define TOMBSTONES_MARGIN (UINT64_C(8) << 20U)
 
 struct item {
     struct gn_kv_change change;
@@ -319,7 +321,6 @@ static enum gn_err store_operation(struct item *item, struct gn_replica *replica
     return gn_replica_put_own(replica, &slot, e);
 }
 
-/* A batch that only adds tombstones gains nothing, and must not use up the reserve of a full store. */
 static size_t deletion_gain(const struct gn_batch *b, struct gn_replica *replica)
 {
     struct gn_kv_entry stored;
@@ -329,7 +330,9 @@ static size_t deletion_gain(const struct gn_batch *b, struct gn_replica *replica
             return 0;
         gain += gn_replica_deletion_gain(replica, b->items[i].entry.key);
     }
-    for (size_t i = 0; i < b->len && gain > 0; i++)
+    if (gain == 0 || !gn_lmdb_space_exceeds_limit(gn_spaces_store_db(gn_replica_store(replica)), TOMBSTONES_MARGIN))
+        return gain;
+    for (size_t i = 0; i < b->len; i++)
         if (gn_replica_find(replica, &stored, b->items[i].entry.key) == GN_OK)
             return gain;
     return 0;

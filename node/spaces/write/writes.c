@@ -518,6 +518,20 @@ static void on_batch_signed(void *data)
         store_batch(&w->waiter.node);
 }
 
+/* Returns true if a read-only member deletes only keys that it lacks. Such a batch succeeds without any effect. */
+static bool is_void_deletion(const struct gn_writes_space *sp, const struct gn_api_kv_timed_batch *timed)
+{
+    const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
+    bool is_void = timed->deletes_absent_keys && !ticket->can_write && !ticket->is_owner;
+    for (size_t i = 0; i < timed->base.len && is_void; i++) {
+        const struct gn_api_kv_operation *op = &timed->base.items[i];
+        struct gn_kv_entry e;
+        const enum gn_err err = op->del ? gn_replica_get(sp->replica, &e, op->key) : GN_E_REFUSED;
+        is_void = err == GN_E_NOT_FOUND || (!err && !gn_kv_entry_is_live(&e, gn_os_clock_wall()));
+    }
+    return is_void;
+}
+
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                            const struct gn_api_kv_timed_batch *timed)
 {
@@ -525,6 +539,10 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
     struct gn_writes *s = sp->writes;
     char why[GN_API_DETAIL_MAX];
     struct gn_batch *batch = NULL;
+    if (is_void_deletion(sp, timed)) {
+        gn_api_done(call, &(struct gn_api_kv_batch_result){0});
+        return;
+    }
     if (!admit_write(sp, call, req->wait, false) || !admit_lifetime(sp, call, shortest_lifetime(timed)))
         return;
     const enum gn_err err = gn_batch_new(&batch, why, s->env, sp->replica, timed);
