@@ -516,6 +516,8 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
         err = gn_spaces_new(&n->spaces, detail, &config);
     if (!err)
         gn_spaces_set_names(n->spaces, n->names);
+    if (!err && strcmp(gn_config_text(n->config, GN_CONF_REDIS_MODE), "primary") == 0)
+        gn_spaces_list_equal_writes(n->spaces);
     if (err)
         describe_store_error(why, err, path, detail);
     return err;

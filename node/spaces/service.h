@@ -15,6 +15,8 @@
 
 /* Borrows the named and the removed peers. Call this before the event loop runs. */
 void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
+/* Treats concurrent writes of equal values as conflicts. Call this before the event loop runs. */
+void gn_spaces_list_equal_writes(struct gn_spaces *s);
 
 /* Returns the state of the replica, without touching the store. All fields are zero if this node is not a member. */
 struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const struct gn_id *space);

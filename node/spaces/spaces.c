@@ -88,6 +88,7 @@ struct gn_spaces {
     struct gn_spaces_store *store;
     struct gn_spaces_expiry expiry;
     struct gn_pages pages;
+    bool lists_equal_writes;
     gn_time_us repair_at; /* The earliest time of the next repair of the store. */
     struct gn_sync *sync;
     struct gn_announce *announce;
@@ -666,6 +667,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     gn_space_topics_attach(sp->topics, gn_announce_topic(sp->announce));
     sp->reserved = gn_replica_note(replica, &members, GN_SPACES_NOTE_RESERVED) == GN_OK;
     gn_replica_losers(replica)->is_reserved = sp->reserved;
+    gn_replica_losers(replica)->lists_equal_writes = s->lists_equal_writes;
     if (gn_replica_note(replica, &members, "members") == GN_OK)
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
@@ -922,6 +924,13 @@ static void revoke_successors(const struct space *sp)
         else
             gn_revocations_force(sp->revocations, &successor);
     }
+}
+
+void gn_spaces_list_equal_writes(struct gn_spaces *s)
+{
+    s->lists_equal_writes = true;
+    GN_LIST_FOR (n, &s->spaces)
+        gn_replica_losers(GN_CONTAINER_OF(n, struct space, node)->replica)->lists_equal_writes = true;
 }
 
 /* ---- Rekeying ---- */

@@ -32,6 +32,7 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
         gn_buffer_fini(&b->value, NULL);
     b->len = b->cap = b->bytes = b->work = 0;
     b->has_read = false;
+    b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
 }
 
@@ -129,11 +130,15 @@ struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_sli
         return (struct gn_redis_value){!w->op.del, w->op.value, w->expiry.at};
     if (!begin_read(b, key))
         return l.value;
-    b->backend->ops.kv_get(b->backend->node, &(struct gn_api_call){.finish = on_value_read, .asker = &l},
-                           &(struct gn_api_kv_key){.space = *b->space, .key = key});
-    GN_CHECK(l.is_finished);
-    gn_redis_batch_count_work(b, l.value.bytes.len);
-    return l.value;
+    if (!gn_slice_eq(key, b->last_key)) {
+        b->backend->ops.kv_get(b->backend->node, &(struct gn_api_call){.finish = on_value_read, .asker = &l},
+                               &(struct gn_api_kv_key){.space = *b->space, .key = key});
+        GN_CHECK(l.is_finished);
+        b->last_key = key;
+        b->last_read = l.value;
+    }
+    gn_redis_batch_count_work(b, b->last_read.bytes.len);
+    return b->last_read;
 }
 
 uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key)

@@ -11,6 +11,12 @@
 
 #define GN_REDIS_BATCH_BYTES ((size_t)16 << 20)
 
+struct gn_redis_value {
+    bool exists;
+    struct gn_slice bytes; /* Valid until the next read, or the next write of the key. */
+    gn_wall_s expires;     /* 0 if the key never expires. */
+};
+
 /* The owner sets `backend` and `space`, and zeroes the other fields. */
 struct gn_redis_batch {
     const struct gn_redis_backend *backend;
@@ -21,13 +27,10 @@ struct gn_redis_batch {
     size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */
     bool has_read;          /* The writes or the replies depend on the state of the replica. */
     struct gn_buffer value; /* The last value that was read from the replica. */
+    /* The last read is reused, so a key cannot expire between SET NX EX and INCR, and return without an expiry. */
+    struct gn_slice last_key;
+    struct gn_redis_value last_read;
     char error[GN_API_DETAIL_MAX + 16U]; /* An error reply, or "". */
-};
-
-struct gn_redis_value {
-    bool exists;
-    struct gn_slice bytes; /* Valid until the next read, or the next write of the key. */
-    gn_wall_s expires;     /* 0 if the key never expires. */
 };
 
 /* Discards the writes and the error. */
@@ -40,6 +43,7 @@ void gn_redis_batch_count_work(struct gn_redis_batch *b, size_t bytes);
 /* Returns true if the replica is complete, in which case reads finish synchronously. Otherwise records a failure. */
 bool gn_redis_batch_require_replica(struct gn_redis_batch *b);
 
+/* Borrows `key` until the batch is cleared. */
 struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_slice key);
 /* Returns a number that changes with each stored write, deletion or expiry of the key. */
 uint64_t gn_redis_batch_revision(struct gn_redis_batch *b, struct gn_slice key);

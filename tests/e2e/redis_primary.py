@@ -50,6 +50,18 @@ def any_change_of_a_watched_key_cancels_the_transaction():
         swarm.drain()
 
 
+def a_counter_that_expires_during_a_transaction_keeps_an_expiry():
+    with Swarm() as swarm:
+        node = serve(swarm, mode="primary")
+        client = Client(node.redis, token_of(node))
+        expiry = int(time.time()) + 2
+        client.pipeline(["SET", "n", 0, "EXAT", expiry], "MULTI", "SET n 0 EX 900 NX", ["EXISTS", *"n" * 60000], "INCR n")
+        time.sleep(max(0, expiry - time.time() - 0.02))
+        replies, ttl = client.pipeline("EXEC", "TTL n")
+        check(replies[1:] == [60000, 1] and ttl != -1, f"the replies are {replies}, and the TTL is {ttl}")
+        swarm.drain()
+
+
 def info_and_command_describe_the_server():
     with Swarm() as swarm:
         node = serve(swarm)
@@ -86,12 +98,12 @@ def large_transactions_are_atomic():
 
 @extended
 def increments_on_two_members_are_a_counted_conflict():
-    def add(step):
-        return lambda node: Client(node.redis, space, token_of(node)).expect(["INCRBY", "first", step], 1 + step)
+    def add(node):
+        Client(node.redis, space, token_of(node)).expect("INCR first", 2)
 
     with Swarm(PRIMARY) as swarm:
         (a, b), space = make_team(swarm, ["write"])
-        write_apart([a, b], (a, add(1)), (b, add(5)))
+        write_apart([a, b], (a, add), (b, add))
         restart([a, b], space)
         wait_for("the conflict", lambda: losers(a, space) == [("first", "2")], 30)
         check(re.search(rb"\nghostnet_space_conflicts_total\S* 1\n", a.ask("GET", "/metrics")[2]), "the conflict was not counted")
@@ -153,4 +165,5 @@ def django_keeps_its_logins_when_its_member_is_killed():
 
 if __name__ == "__main__":
     main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
+         a_counter_that_expires_during_a_transaction_keeps_an_expiry,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

@@ -276,8 +276,11 @@ bool gn_conflict_store_have_equal_values(const struct gn_conflict_store *l, cons
 static bool have_different_effects(const struct gn_conflict_store *l, const struct gn_kv_entry *loser,
                                    const struct gn_kv_entry *winner)
 {
-    return gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()) &&
-           !(gn_kv_conflict_depends_on_values(loser, winner) && gn_conflict_store_have_equal_values(l, loser, winner));
+    if (!gn_kv_conflict_has_effect(loser, winner, gn_os_clock_wall()))
+        return false;
+    if (l->lists_equal_writes && gn_kv_conflict_order(loser, winner) == GN_KV_CONCURRENT)
+        return true;
+    return !gn_kv_conflict_depends_on_values(loser, winner) || !gn_conflict_store_have_equal_values(l, loser, winner);
 }
 
 /* An uncertain order is left to the replicas that have stored the loser, because duplicates often arrive late. */

@@ -21,7 +21,7 @@
 #define GN_CONFLICT_STORE_PER_KEY 64U
 #define GN_CONFLICT_STORE_COUNT_MAX 10000U
 
-/* The state of conflict_store.c for one replica. The replica sets `log`, `author` and `is_reserved`. */
+/* The state of conflict_store.c for one replica. The replica sets `log`, `author` and the two flags after them. */
 struct gn_conflict_store {
     const struct gn_alloc *alloc;
     struct gn_space_store *db;
@@ -32,6 +32,8 @@ struct gn_conflict_store {
     const struct gn_log *log;
     uint64_t author; /* An author of this node's writes. */
     bool is_reserved;
+    /* Concurrent writes of equal values are conflicts too, because two increments of a counter have the same result. */
+    bool lists_equal_writes;
 
     enum {
         GN_CONFLICT_STORE_UNKNOWN,
