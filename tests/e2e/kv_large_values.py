@@ -2,6 +2,7 @@
 import os
 import pathlib
 import random
+import shutil
 import subprocess
 
 from kv_conflicts import join, losers, restart, write_apart
@@ -77,6 +78,32 @@ def large_values_are_exported_imported_and_listed_as_conflicts():
         swarm.drain()
 
 
+@extended
+def a_backup_restores_format_6():
+    def has_format_6():
+        return b"ghostnet spaces\0\0\0\6" in pathlib.Path(node.dir, "spaces/data.mdb").read_bytes()
+
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        phrase = pathlib.Path(swarm.dir, "phrase")
+        phrase.write_text("a long test passphrase")
+        run(node, "kv", "space", "new", "--name", "small")
+        run(node, "kv", "put", "small/key", "1")
+        check(not has_format_6(), "an ordinary space has raised the format")
+        run(node, "kv", "space", "new", "--name", "large", "--large-values", "--sealed")
+        run(node, "kv", "put", "large/page", stdin=VALUE)
+        node.kill()
+        run(node, "backup", f"{swarm.dir}/backup", "--passphrase-file", phrase)
+        shutil.rmtree(node.dir)
+        run(node, "restore", f"{swarm.dir}/backup", "--passphrase-file", phrase)
+        check(has_format_6(), "the restored store does not have format 6")
+        node.start().wait_ready()
+        check(run(node, "kv", "get", "large/page") == VALUE and run(node, "kv", "get", "small/key") == b"1", "a restored value differs")
+        run(node, "kv", "put", "large/other", stdin=VALUE)
+        run(node, "kv", "put", "small/other", stdin=VALUE, code=6)
+        swarm.drain()
+
+
 if __name__ == "__main__":
     main(a_large_value_reaches_the_members_and_survives_a_crash, only_the_option_allows_large_values,
-         large_values_are_exported_imported_and_listed_as_conflicts)
+         large_values_are_exported_imported_and_listed_as_conflicts, a_backup_restores_format_6)

@@ -175,6 +175,23 @@ static void oversized_and_missing_data_is_an_error(void **state)
     RETURNS(gn_peer_put, key, NULL, 0);
 }
 
+static void a_flag_allows_large_values(void **state)
+{
+    char id[GN_PEER_KEY_MAX];
+    struct gn_peer_entry *entry = NULL;
+    struct gn_peer_space **spaces = NULL;
+    (void)state;
+    ASSERT_OK(gn_peer_space_create(peer, why, id, GN_PEER_SPACE_LARGE_VALUES));
+    ASSERT_OK(gn_peer_kv_put(peer, why, id, "page", long_text, sizeof long_text));
+    ASSERT_OK(gn_peer_kv_get(peer, why, &entry, id, "page"));
+    assert_int_equal(entry->len, sizeof long_text);
+    ASSERT_OK(gn_peer_space_list(peer, why, &spaces));
+    for (size_t i = 0; spaces[i]; i++)
+        assert_int_equal(spaces[i]->flags == GN_PEER_SPACE_LARGE_VALUES, strcmp(spaces[i]->id, id) == 0);
+    free(entry);
+    free(spaces);
+}
+
 static void helpers_clamp_or_refuse_extreme_values(void **state)
 {
     struct gn_buffer buffer = {0};
@@ -205,6 +222,7 @@ int main(void)
         cmocka_unit_test(invalid_strings_are_errors),
         cmocka_unit_test(every_kind_of_space_survives_extreme_values),
         cmocka_unit_test(oversized_and_missing_data_is_an_error),
+        cmocka_unit_test(a_flag_allows_large_values),
         cmocka_unit_test(helpers_clamp_or_refuse_extreme_values),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
