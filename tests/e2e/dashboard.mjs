@@ -137,8 +137,10 @@ async function valuesAreSetChangedAndDeleted() {
 async function aSpaceIsMadeAndFilled() {
   await open("Spaces");
   await sees(/^No spaces yet/);
+  await page.getByLabel("Size limit").selectOption("1 MiB");
   await button("New space").click();
   await page.getByRole("cell", { name: "owner", exact: true }).waitFor();
+  assert.equal((await (await ask("GET", "/v1/replicas")).json()).replicas[0].value_max, 1 << 20);
   const editor = page.locator(".editor");
   await editor.getByLabel("Key").fill("menu/monday");
   await editor.getByLabel("Value").fill("soup");
