@@ -1,10 +1,8 @@
 /* node/api/restricted.c - the operations that can share content with named peers only. */
 #include <stdio.h>
-#include <string.h>
 
 #include "node/api/api.h"
 #include "node/api/unknown_peer.h"
-#include "overlay/files/link.h"
 
 /* Converts names and complete ids to ids, or fails the call and returns false. Abbreviated ids are not accepted,
  * because anyone can generate a key whose id has a given short prefix. */
@@ -83,17 +81,7 @@ static void file_peers(void *node, struct gn_api_call *call, const struct gn_id 
     gn_api_done(call, &out);
 }
 
-static bool file_is_restricted(void *node, const struct gn_id *id, const char *link)
-{
-    const struct gn_node *n = node;
-    struct gn_file_link parsed = {.restricted = false};
-    if (!n->files || (link && gn_file_link_parse(&parsed, link, strlen(link))))
-        return false; /* The operation that uses the content reports these errors. */
-    return parsed.restricted || gn_files_is_restricted(n->files, link ? &parsed.root : id);
-}
-
 const struct gn_api_ops gn_api_restricted_ops = {.share_to = share_to,
                                                  .upload_open_to = upload_open_to,
                                                  .upload_open_bundle = upload_open_bundle,
-                                                 .file_peers = file_peers,
-                                                 .file_is_restricted = file_is_restricted};
+                                                 .file_peers = file_peers};

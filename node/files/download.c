@@ -167,15 +167,6 @@ static bool is_fetched(const struct gn_files_download *d, const struct gn_id *ro
     return false;
 }
 
-bool gn_files_download_is_restricted(const struct gn_files_download *d, const struct gn_id *root)
-{
-    GN_LIST_FOR (n, &d->transfers) {
-        if (gn_files_transfer_fetches(transfer_at(n), root) && gn_files_transfer_is_restricted(transfer_at(n)))
-            return true;
-    }
-    return false;
-}
-
 /* Removes the oldest manifest of an incomplete folder if there are too many. The manifest of `e` is kept. */
 static void limit_unlisted_manifests(const struct entry *e)
 {

@@ -32,8 +32,6 @@ void gn_files_download_close(struct gn_files_download *d); /* Ends all transfers
 void gn_files_download_free(struct gn_files_download *d);
 
 size_t gn_files_download_running(const struct gn_files_download *d);
-/* Returns true if a running transfer fetches `root` by a restricted link. */
-bool gn_files_download_is_restricted(const struct gn_files_download *d, const struct gn_id *root);
 /* Returns the bytes that were verified and written since the node started. */
 uint64_t gn_files_download_bytes(const struct gn_files_download *d);
 /* Returns the total size of the transfers that write to the data folder, plus the next transfer that awaits space. */

@@ -19,6 +19,7 @@ struct page {
     struct gn_api_entry *items;
     size_t len;
     enum gn_err err;
+    bool unrestricted_only; /* Restricted files are reported as missing. */
     char only[];
 };
 
@@ -57,7 +58,7 @@ static void on_page_read(struct gn_job *w)
     struct page *p = GN_CONTAINER_OF(w, struct page, work);
     for (size_t i = 0; i < p->len; i++) {
         const struct gn_files_item *item = gn_files_item_get(p->catalog, &p->items[i].id);
-        p->items[i].local = item && !item->lost;
+        p->items[i].local = item && !item->lost && !(p->unrestricted_only && (item->flags & GN_BLOB_RESTRICTED));
     }
     const uint64_t next = p->offset + p->len;
     const struct gn_api_entries out = {.items = p->items,
@@ -76,7 +77,7 @@ static void on_page_read(struct gn_job *w)
 }
 
 void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catalog *catalog, struct gn_api_call *call,
-                           const struct gn_api_entries_request *req)
+                           const struct gn_api_entries_request *req, bool unrestricted_only)
 {
     const struct gn_files_item *item = gn_files_item_get(catalog, &req->root);
     struct page *p = NULL;
@@ -86,6 +87,8 @@ void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catal
         gn_api_fail(call, GN_E_INVALID, "invalid query parameter \"limit\": expected a number from 1 to 10000");
     else if (req->only.len > 0 && memchr(req->only.data, '\0', req->only.len))
         gn_api_fail(call, GN_E_INVALID, "invalid query parameter \"only\": expected patterns without NUL bytes");
+    else if (unrestricted_only && (!item || (item->flags & GN_BLOB_RESTRICTED)))
+        gn_api_fail(call, GN_E_NOT_FOUND, "this node has no unrestricted folder with this id");
     else if (!item)
         gn_api_fail(call, GN_E_NOT_FOUND,
                     "this node has no folder with this id. Start a transfer with \"list\" to fetch its entries");
@@ -101,6 +104,7 @@ void gn_files_entries_list(const struct gn_files_env *env, struct gn_files_catal
     p->root = req->root;
     p->offset = req->offset;
     p->limit = req->limit;
+    p->unrestricted_only = unrestricted_only;
     if (req->only.len > 0)
         memcpy(p->only, req->only.data, req->only.len);
     gn_job_start(&p->work, env->group, GN_JOB_HEAVY, run_read_page, on_page_read);

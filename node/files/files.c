@@ -359,12 +359,6 @@ bool gn_files_next_listed(struct gn_files *f, struct gn_api_file *out, uint32_t 
     return item != NULL;
 }
 
-bool gn_files_is_restricted(struct gn_files *f, const struct gn_id *id)
-{
-    const struct gn_files_item *item = gn_files_item_get(f->catalog, id);
-    return item ? (item->flags & GN_BLOB_RESTRICTED) != 0 : gn_files_download_is_restricted(f->download, id);
-}
-
 bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root)
 {
     const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
@@ -504,7 +498,7 @@ void gn_files_api_path_stat(void *files, struct gn_api_call *call, const char *p
 
 void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_id *root)
 {
-    gn_files_reader_open(((struct gn_files *)files)->reader, call, &(struct gn_api_entry_open){.root = *root});
+    gn_files_reader_open(((struct gn_files *)files)->reader, call, &(struct gn_api_entry_open){.root = *root}, false);
 }
 
 void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct gn_api_read *req)
@@ -530,12 +524,23 @@ void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
 {
     const struct gn_files *f = files;
-    gn_files_entries_list(&f->env, f->catalog, call, req);
+    gn_files_entries_list(&f->env, f->catalog, call, req, false);
 }
 
 void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req)
 {
-    gn_files_reader_open(((struct gn_files *)files)->reader, call, req);
+    gn_files_reader_open(((struct gn_files *)files)->reader, call, req, false);
+}
+
+void gn_files_api_entries_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
+{
+    const struct gn_files *f = files;
+    gn_files_entries_list(&f->env, f->catalog, call, req, true);
+}
+
+void gn_files_api_entry_open_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req)
+{
+    gn_files_reader_open(((struct gn_files *)files)->reader, call, req, true);
 }
 
 void gn_files_api_transfers(void *files, struct gn_api_call *call)

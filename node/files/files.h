@@ -90,8 +90,6 @@ GN_MUST_CHECK enum gn_err gn_files_remove_peer(struct gn_files *f, const struct 
 /* Sets `root`, `name`, `path`, `is_public` and `restricted` of `out` to those of the next shared or fetched content.
  * `*cursor` starts at 0. Returns false at the end. The strings are valid until the event loop continues. */
 bool gn_files_next_listed(struct gn_files *f, struct gn_api_file *out, uint32_t *cursor);
-/* Returns true if the node has or is downloading the content, and does not serve it to every holder of its id. */
-bool gn_files_is_restricted(struct gn_files *f, const struct gn_id *id);
 /* Sets *peers to the peers of the restricted share `root`. The array is valid until the event loop continues. Returns
  * false if there is no such share. */
 bool gn_files_peers_of(struct gn_files *f, const struct gn_id **peers, size_t *len, const struct gn_id *root);
@@ -115,6 +113,8 @@ void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_a
 void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req);
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);
 void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req);
+void gn_files_api_entries_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);
+void gn_files_api_entry_open_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req);
 void gn_files_api_transfers(void *files, struct gn_api_call *call);
 void gn_files_api_transfer_watch(void *files, struct gn_api_call *call, uint64_t id);
 void gn_files_api_transfer_cancel(void *files, struct gn_api_call *call, uint64_t id);

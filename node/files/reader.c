@@ -43,6 +43,7 @@ struct reader {
     bool sought;  /* A scheduler has been told that this reader has jumped to its position. */
     bool
         is_patient; /* The client has chosen a timeout or received data, so it also waits while there is no provider. */
+    bool unrestricted_only;   /* The client may read only complete content that any peer may download. */
     struct gn_api_call *call; /* The open or read call that is in progress, or NULL. */
     enum reader_wait wait;
     uint64_t round; /* The last pass in which the waiting call was retried. */
@@ -327,6 +328,11 @@ static void advance_reader(struct reader *r)
         return;
     }
     const struct gn_files_item *item = gn_files_item_get(catalog, &r->id);
+    /* This check sees the folder first, and then the entry before each read, because a manifest can list any file. */
+    if (r->unrestricted_only && (!item || (item->flags & GN_BLOB_RESTRICTED))) {
+        fail_call(r, GN_E_NOT_FOUND, "this node has no complete, unrestricted copy of this file");
+        return;
+    }
     if (!r->open && (!item || item->state != GN_FILES_SHARED) && follow_download(r))
         return;
     item = gn_files_item_get(catalog, &r->id);
@@ -388,7 +394,8 @@ bool gn_files_reader_tick(struct gn_files_reader *all)
 
 /* ---- the operations ---- */
 
-void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_entry_open *req)
+void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call, const struct gn_api_entry_open *req,
+                          bool unrestricted_only)
 {
     size_t n = 0;
     GN_LIST_FOR (at, &all->readers)
@@ -406,6 +413,7 @@ void gn_files_reader_open(struct gn_files_reader *all, struct gn_api_call *call,
     r->root = r->id = req->root;
     r->timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : GN_API_READ_TIMEOUT_S);
     r->is_patient = req->timeout_s > 0;
+    r->unrestricted_only = unrestricted_only;
     r->waiter.ready = on_file_open;
     r->path_len = req->path.len;
     if (req->path.len > 0)

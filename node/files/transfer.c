@@ -1191,11 +1191,6 @@ bool gn_files_transfer_fetches(const struct gn_files_transfer *t, const struct g
     return t->fetch && gn_id_eq(&t->link.root, root);
 }
 
-bool gn_files_transfer_is_restricted(const struct gn_files_transfer *t)
-{
-    return t->link.restricted;
-}
-
 bool gn_files_transfer_is_partial(const struct gn_files_transfer *t)
 {
     return t->only || t->list;

@@ -79,7 +79,6 @@ bool gn_files_transfer_is_admitted(const struct gn_files_transfer *t);
 bool gn_files_transfer_is_running(const struct gn_files_transfer *t);
 /* Returns true if `other` is a different, running transfer of the same content. */
 bool gn_files_transfer_is_sibling(const struct gn_files_transfer *t, const struct gn_files_transfer *other);
-bool gn_files_transfer_is_restricted(const struct gn_files_transfer *t);
 /* Returns true if the transfer is running, and its link has the id `root`. */
 bool gn_files_transfer_fetches(const struct gn_files_transfer *t, const struct gn_id *root);
 bool gn_files_transfer_is_partial(const struct gn_files_transfer *t);

@@ -227,8 +227,9 @@
     REQUEST(space_subscribe, struct gn_api_space_subscribe, void) \
     /* Works like `kv_watch`, and can also follow one key of another node. */ \
     REQUEST(kv_watch_with, struct gn_api_kv_watch_with, void) \
-    /* Returns true if the content of `link`, or of `id` if `link` is NULL, is restricted to named peers. */ \
-    DIRECT(file_is_restricted, bool, (void *self, const struct gn_id *id, const char *link))
+    /* These work like `entry_open` and `entries`, but find only complete content that any peer may download. */ \
+    REQUEST(entry_open_unrestricted, struct gn_api_entry_open, struct gn_api_open_file) \
+    REQUEST(entries_unrestricted, struct gn_api_entries_request, struct gn_api_entries)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -57,10 +57,6 @@ void gn_rpc_watch_begin(struct gn_rpc_task *t);
 /* Upgrades the request to a WebSocket, and carries a stream over it. `request` is a struct gn_api_stream_open. */
 void gn_rpc_stream_socket_begin(struct gn_rpc_task *t, void *request);
 
-/* Responds with an error and returns false if the content of `link`, or of `id` if `link` is NULL, is restricted to
- * named peers, and the request's token cannot read the entire node. */
-bool gn_rpc_file_check(struct gn_rpc_task *t, const struct gn_id *id, const char *link);
-
 /* A local file path in a request. */
 struct gn_rpc_path {
     const char *path;

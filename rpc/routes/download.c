@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "rpc/routes/common.h"
+#include "rpc/server/access.h"
 #include "rpc/server/state.h"
 #include "transport/http/conditional.h"
 #include "transport/http/uri.h"
@@ -188,8 +189,6 @@ static void begin_download(struct gn_rpc_task *t, void *request)
 {
     const struct gn_api_entry_open *req = request;
     t->lines = false;
-    if (!gn_rpc_file_check(t, &req->root, NULL))
-        return;
     t->on_free = close_file;
     t->x->handler = &download_handler;
     t->route_state = gn_alloc_zeroed(t->server->config.alloc, 1, sizeof(struct fields));
@@ -197,6 +196,8 @@ static void begin_download(struct gn_rpc_task *t, void *request)
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
     else if (req->timeout_s > GN_API_READ_TIMEOUT_MAX_S)
         gn_rpc_task_fail(t, GN_E_INVALID, "invalid query parameter \"timeout\": expected at most 600 seconds");
+    else if (!gn_rpc_access_allows(t, GN_RPC_RIGHT_READ))
+        GN_RPC_CALL(t, entry_open_unrestricted, req, on_opened, NULL);
     else if (req->path.len > 0 || req->timeout_s > 0)
         GN_RPC_CALL(t, entry_open, req, on_opened, NULL);
     else

@@ -65,21 +65,13 @@ static GN_JSON_TABLE(entry_json, struct gn_api_entry, "Entry", GN_FIELD(path),
 static GN_JSON_TABLE(entries_json, struct gn_api_entries, NULL, GN_FIELD_LIST("entries", items, len, entry_json),
                      GN_FIELD(count), GN_FIELD(size), GN_FIELD(next, GN_NULL_IF_ZERO));
 
-bool gn_rpc_file_check(struct gn_rpc_task *t, const struct gn_id *id, const char *link)
-{
-    void *self;
-    const struct gn_api_ops *ops = gn_rpc_task_service(t, &self, GN_RPC_OP(file_is_restricted));
-    if (gn_rpc_access_allows(t, GN_RPC_RIGHT_READ) || (ops && !ops->file_is_restricted(self, id, link)))
-        return true;
-    gn_rpc_task_fail(t, GN_E_PERMISSION, "this token cannot use content that is restricted to named peers");
-    return false;
-}
-
 static void begin_entries(struct gn_rpc_task *t, void *request)
 {
     const struct gn_api_entries_request *req = request;
-    if (gn_rpc_file_check(t, &req->root, NULL))
+    if (gn_rpc_access_allows(t, GN_RPC_RIGHT_READ))
         gn_rpc_request_run(t, req, false);
+    else
+        GN_RPC_CALL(t, entries_unrestricted, req, gn_rpc_respond, NULL);
 }
 
 /* An upload passes one piece at a time to the node. The request is paused until that piece has been written, so the

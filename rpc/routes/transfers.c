@@ -79,8 +79,6 @@ static void begin_fetch(struct gn_rpc_task *t, void *request)
     char buffer[GN_RPC_PATH_MAX];
     if (req->target.path && !gn_rpc_path_decode(t, &part.fetch.path, buffer, &req->target, GN_RPC_PATH_CONTENT))
         return;
-    if (!gn_rpc_file_check(t, NULL, part.fetch.link))
-        return;
     /* After a final slash, the link would choose the last name, which was not checked and may be a symbolic link. */
     if (part.fetch.path && !t->x->request.from_unix && (part.fetch.overwrite || !strrchr(part.fetch.path, '/')[1]))
         gn_rpc_task_fail(t, GN_E_PERMISSION,
@@ -121,8 +119,8 @@ const struct gn_rpc_route gn_rpc_transfers_routes[] = {
     {GN_HTTP_POST, "/v1/transfers", "startTransfer",
      "Start to download a file, a folder or a part of a folder by its link. Anyone who has the link can then fetch the "
      "content from this node too, unless the link is restricted",
-     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json,
-     .status = 202, .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
+     .op = GN_RPC_OP(fetch), .request = fetch_json, .response = gn_rpc_transfer_json, .status = 202,
+     .part_name = "progress", .part = gn_rpc_transfer_json, .begin = begin_fetch},
     {GN_HTTP_GET, "/v1/transfers", "listTransfers", "List the running and recently finished downloads",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(transfers, gn_json_none, transfers_json)},
     {GN_HTTP_GET, "/v1/transfers/{id}", "getTransfer", "Get or watch a download", .right = GN_RPC_RIGHT_READ,

@@ -2,6 +2,7 @@
 import http.client
 import json
 import os
+import pathlib
 import re
 import time
 
@@ -214,32 +215,52 @@ def a_token_for_files_cannot_use_local_paths():
         link = json.load(request(node, token, "POST", "/v1/files?name=f", b"x", {"Content-Type": "application/octet-stream"}))["link"]
         for target, body in (("/v1/files", {"path": root}), ("/v1/transfers", {"link": link, "path": root + "/f"})):
             response = request(node, token, "POST", target, body)
-            check(response.status == 403 and b"local paths" in response.read(), f"{target} accepts a path")
+            check(response.status == 403 and b"a limited token cannot" in response.read(), f"{target} accepts a path")
+
+
+def share_folder(node, path, names, **options):
+    """Shares a new folder in which each file contains its own name."""
+    os.mkdir(path)
+    for name in names:
+        pathlib.Path(path, name).write_text(name)
+    return node.json("POST", "/v1/files", {"path": path, **options})
+
+
+def a_token_for_files_cannot_fetch():
+    with Swarm() as swarm:
+        node, other = swarm.start(2)
+        share = share_folder(other, f"{swarm.dir}/private", ["secret"], to=[node.id])
+        token = new_token(node, "files", "--files")
+        for link in (share["link"], share["link"].replace("/restricted", "")):
+            check(request(node, token, "POST", "/v1/transfers", {"link": link}).status == 403, f"{link} can be fetched")
+        check(node.json("GET", "/v1/transfers")["transfers"] == [], "a transfer has started")
+        check(node.cli("fetch", share["link"], "-o", f"{swarm.dir}/copy").returncode == 0, "the owner cannot fetch the share")
+        check(request(node, token, "GET", f"/v1/files/{share['root']}?path=secret").status == 404, "the token can read the owner's copy")
 
 
 def a_token_for_files_cannot_use_restricted_shares():
     with Swarm() as swarm:
-        node = swarm.start(1)[0]
-        folder, peer, pending, unknown = os.path.join(swarm.dir, "folder"), *(letter * 51 + "a" for letter in "bcd")
-        os.mkdir(folder)
-        with open(os.path.join(folder, "f"), "w") as file:
-            file.write("secret")
-        root = node.json("POST", "/v1/files", {"path": folder, "to": [peer]})["root"]
+        node, other = swarm.start(2)
+        root = share_folder(node, f"{swarm.dir}/private", ["secret"], to=[other.id])["root"]
         member = node.json("GET", f"/v1/files/{root}/entries")["entries"][0]["id"]
-        node.json("POST", "/v1/transfers", {"link": f"ghost:{pending}/restricted"})
+        crafted = share_folder(other, f"{swarm.dir}/crafted", ["open", "secret"])
+        check(node.cli("fetch", crafted["link"], "-o", f"{swarm.dir}/copy").returncode == 0, "the owner cannot fetch the folder")
         token, reader = new_token(node, "files", "--files"), new_token(node, "reader", "--read-only")
-        for target in (root, f"{root}?path=f", f"{root}/entries", member):
+        for target in (f"{crafted['root']}?path=secret", root, f"{root}?path=secret", f"{root}/entries", member):
             statuses = [request(node, secret, "GET", f"/v1/files/{target}").status for secret in (token, reader)]
-            check(statuses == [403, 200], f"{target} gives {statuses}")
-        path = f"/v1/files/{member}"
-        check(request(node, None, "GET", f"{path}?pass={new_pass(node, token, 'path', path=path)}").status == 403, "a pass can read the file")
-        for link in (root, member, pending, f"{unknown}/restricted"):
-            check(request(node, token, "POST", "/v1/transfers", {"link": f"ghost:{link}"}).status == 403, f"{link} can be fetched")
-        response = request(node, token, "POST", f"/v1/files?name=f&to={peer}", b"x", {"Content-Type": "application/octet-stream"})
+            check(statuses == [404, 200], f"{target} gives {statuses}")
+        path = f"/v1/files/{crafted['root']}"
+        check(request(node, token, "GET", f"{path}?path=open").read() == b"open", "the token cannot read an unrestricted entry")
+        entries = json.load(request(node, token, "GET", f"{path}/entries"))["entries"]
+        check([entry["local"] for entry in entries] == [True, False], "the list reveals that the node has the file")
+        secret = new_pass(node, token, "path", path=path)
+        check(request(node, None, "GET", f"{path}?path=secret&pass={secret}").status == 404, "a pass can read the file")
+        response = request(node, token, "POST", f"/v1/files?name=f&to={other.id}", b"x", {"Content-Type": "application/octet-stream"})
         check(response.status == 403, "the token can name peers")
 
 
 if __name__ == "__main__":
     main(every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
          revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions,
-         only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths, a_token_for_files_cannot_use_restricted_shares)
+         only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths, a_token_for_files_cannot_fetch,
+         a_token_for_files_cannot_use_restricted_shares)

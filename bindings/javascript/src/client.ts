@@ -105,7 +105,10 @@ export class BaseClient {
     return this.api.call("shareFile", { query: { name, to: to?.join(",") }, body }, Infinity);
   }
 
-  /** Makes the node download and verify a file or folder. The node then serves the content too, unless the link is restricted. */
+  /**
+   * Makes the node download and verify a file or folder. The node then serves the content too, unless the link is restricted.
+   * With a limited token, this method throws `Denied`.
+   */
   async fetch(link: string, { timeout = 60, progress, ...options }: FetchOptions = {}): Promise<Transfer> {
     const exchange = this.api.newExchange(timeout);
     try {
@@ -128,7 +131,10 @@ export class BaseClient {
     }
   }
 
-  /** Returns the content, or a range, of a file that the node has or is downloading. `link` may also be a content id. */
+  /**
+   * Returns the content, or a range, of a file that the node has or is downloading. `link` may also be a content id.
+   * A token with `--files` finds only complete, unrestricted files.
+   */
   async readFile(link: string, { entry, offset = 0, size }: ReadOptions = {}): Promise<Uint8Array> {
     if (![offset, (size ?? 1) - 1].every((number) => Number.isSafeInteger(number) && number >= 0))
       throw new Invalid(`invalid range: expected a whole offset of at least 0 and a size of at least 1, got ${offset} and ${size}`, "INVALID");

@@ -68,7 +68,7 @@ static const struct gn_cli_option token_new_options[] = {
     {"read-only", 0, NULL, "forbid writing and publishing"},
     {"space", 0, "SPACE", "allow access to this space (an id, a name, or 'own' for this node's keys); can be repeated"},
     {"topic", 0, "TOPIC", "allow access to this topic; can be repeated"},
-    {"files", 0, NULL, "allow uploading files, and fetching and reading unrestricted files by their links"},
+    {"files", 0, NULL, "allow uploading files, and reading this node's unrestricted files by their links"},
     {"origin", 0, "URL", "let the web pages of this origin use the token; can be repeated"},
     {"if-missing", 0, NULL, "print no token and succeed if NAME exists; save the output with >>, not >"},
     {"ttl", 0, "T", "time until the token expires, from 1s to 3650d (default: never)"},

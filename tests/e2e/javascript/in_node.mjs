@@ -8,6 +8,11 @@ import { checkPackage, fails, revokingEndsAWatch } from "./portable.mjs";
 const node = new Client({ dataDir: settings.dataDir }), [limited, other] = settings.nodes.map((options) => new Client(options));
 await checkPackage({ node, other, text, perform });
 
+const { link } = await other.upload("é 2.bin", new Uint8Array(500000));
+let reported;
+assert.equal((await node.fetch(link, { progress: ({ have }) => (reported = have) })).name, "é 2.bin");
+assert.deepEqual([reported, (await limited.readFile(link)).length], [500000, 500000]);
+await fails(node.fetch(`ghost:${"b".repeat(51)}a?size=5`, { timeout: 0.3 }), "Timeout");
 await node.fetch((await other.upload("script", await openAsBlob("driver.mjs"))).link, { path: "copy" });
 assert.deepEqual(readFileSync("copy"), readFileSync("driver.mjs"));
 assert.equal(text(await node.readFile((await node.share("portable.mjs")).link)), readFileSync("portable.mjs", "utf8"));

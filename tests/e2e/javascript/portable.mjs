@@ -30,18 +30,16 @@ async function keysAndBatchesWork({ node, text }) {
   equal(await space.deletePrefix("n/"), 1001);
 }
 
-async function filesTravelBetweenNodes({ node, other }) {
-  const { link } = await other.upload("é 1.bin", new Blob(Array(100).fill(BINARY)));
-  let reported;
-  equal((await node.fetch(link, { progress: ({ have }) => (reported = have) })).name, "é 1.bin");
-  equal([reported, (await node.readFile(link)).length], [500000, 500000]);
+async function uploadsCanBeRead({ node, other }) {
+  const { link } = await node.upload("é 1.bin", new Blob(Array(100).fill(BINARY)));
+  equal((await node.readFile(link)).length, 500000);
   equal(await node.readFile(link, { offset: 495000, size: 5000 }), BINARY);
   await fails(node.readFile(link, { offset: 500000 }), "Invalid");
   equal((await node.readFile((await node.upload("empty", "")).link)).length, 0);
   await fails(other.upload("secret", "x", { to: [] }), "Denied");
   await fails(other.files(), "Denied");
   await fails(other.subscribe("forbidden"), "Denied");
-  await fails(node.fetch(`ghost:${"b".repeat(51)}a?size=5`, { timeout: 0.3 }), "Timeout");
+  await fails(other.fetch(link), "Denied");
 }
 
 async function membersReceiveTheTopicsOfASpace({ node, other, text }) {
@@ -94,7 +92,7 @@ async function streamsSurviveACrash({ node, other, text, perform }) {
 }
 
 export async function checkPackage(context) {
-  for (const step of [keysAndBatchesWork, filesTravelBetweenNodes, membersReceiveTheTopicsOfASpace, streamsSurviveACrash]) await step(context);
+  for (const step of [keysAndBatchesWork, uploadsCanBeRead, membersReceiveTheTopicsOfASpace, streamsSurviveACrash]) await step(context);
 }
 
 export async function revokingEndsAWatch(node, perform) {
