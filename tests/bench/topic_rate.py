@@ -2,6 +2,7 @@
 
 Three nodes each publish a burst of 256-byte messages with `publish --lines`, and all ten nodes subscribe. The bursts stay below the rate
 limit, which would make both rates equal. The rounds alternate between the topics, and the medians are printed as JSON lines.
+An optional argument sets the number of rounds.
 """
 import contextlib
 import json
@@ -57,7 +58,7 @@ def main() -> None:
         lines = pathlib.Path(swarm.dir, "lines")
         lines.write_bytes(LINE * BURST)
         results: dict[str, list[tuple[float, float]]] = {topic: [] for topic in TOPICS}
-        for topic in [*TOPICS] * ROUNDS:
+        for topic in [*TOPICS] * (int(sys.argv[1]) if sys.argv[1:] else ROUNDS):
             results[topic].append(measure(nodes, topic, lines))
             time.sleep(1)  # The rate limit recovers.
     for topic, rounds in results.items():
