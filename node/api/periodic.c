@@ -11,24 +11,24 @@ static void free_periodic(void *data)
     free(p);
 }
 
-static void end_periodic(struct gn_api_periodic *p, enum gn_err err)
+void gn_api_periodic_fail(struct gn_api_periodic *p, enum gn_err err, const char *detail)
 {
     gn_list_remove(&p->activity.node);
     gn_group_close(&p->group, NULL, NULL);
     if (p->running)
         gn_host_cancel(p->node->host, p->running);
     p->call->cancel = NULL;
-    gn_api_fail(p->call, err, NULL);
+    gn_api_fail(p->call, err, detail);
 }
 
 static void on_periodic_cancel(struct gn_api_call *call)
 {
-    end_periodic(call->work, GN_E_CANCELLED);
+    gn_api_periodic_fail(call->work, GN_E_CANCELLED, NULL);
 }
 
 static void on_periodic_close(struct gn_node_activity *activity)
 {
-    end_periodic(GN_CONTAINER_OF(activity, struct gn_api_periodic, activity), GN_E_CLOSED);
+    gn_api_periodic_fail(GN_CONTAINER_OF(activity, struct gn_api_periodic, activity), GN_E_CLOSED, NULL);
 }
 
 static void on_command_event(void *data, const struct gn_op_event *event)

@@ -5,6 +5,7 @@
 #include "base/buffer.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/api/api.h"
 #include "node/api/periodic.h"
 #include "node/spaces/replica/cipher.h"
 #include "node/spaces/replica/renewal_filter.h"
@@ -15,6 +16,7 @@ struct polled_key {
     struct gn_renewal_filter renewals;
     struct gn_buffer newest;      /* The newest record that the running lookup has found. */
     struct gn_api_kv_change last; /* The latest known state of the key, without its value. */
+    bool has_polled;
     uint8_t key[GN_RECORD_SALT_MAX];
 };
 
@@ -38,6 +40,17 @@ static struct gn_api_kv_change polled_state(const struct polled_key *k)
     return state;
 }
 
+static bool is_listed_peer(struct gn_node *n, const struct gn_id *id)
+{
+    size_t len = 0;
+    bool is_listed = false;
+    struct gn_api_peer *peers = gn_api_list_peers(n, &len);
+    for (size_t i = 0; peers && i < len; i++)
+        is_listed |= gn_id_eq(&peers[i].contact.id, id);
+    free(peers);
+    return is_listed;
+}
+
 static void on_poll_event(struct gn_api_periodic *p, const struct gn_op_event *event)
 {
     struct polled_key *k = (struct polled_key *)p;
@@ -47,6 +60,14 @@ static void on_poll_event(struct gn_api_periodic *p, const struct gn_op_event *e
     }
     if (event->type != GN_OPEV_DONE)
         return;
+    /* The id may be mistyped, or belong to a space that was never joined. Such a watch would stay silent forever. */
+    if (!k->has_polled && k->newest.len == 0 && !is_listed_peer(p->node, &k->last.writer)) {
+        gn_api_periodic_fail(p, GN_E_NOT_FOUND,
+                             "this node is not a member of that space, and found neither a peer with that id nor the "
+                             "key. Join the space, or connect to the node");
+        return;
+    }
+    k->has_polled = true;
     const struct gn_api_kv_change state = polled_state(k);
     const bool has_changed = state.deleted != k->last.deleted || (!state.deleted && state.version != k->last.version);
     if (has_changed && !gn_renewal_filter_omits(&k->renewals, &state)) {

@@ -674,7 +674,7 @@ const struct gn_cli_command gn_cli_cmd_kv_watch = {
     .help = "Prints one line for each change to a key that starts with PREFIX, until you press Ctrl-C.\n"
             "Each line starts with a cursor, which you can pass to --after to resume later.\n\n"
             "If SPACE is another node, PREFIX must be one complete key. The command prints the current value,\n"
-            "and then looks for changes every 5 seconds.",
+            "and then looks for changes every 5 seconds. The key must exist, or 'ghostnet peers' must list the node.",
     .options = kv_watch_options,
     .args_max = 1,
     .run = cmd_kv_watch,
