@@ -369,7 +369,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_list(struct gn_peer *peer, char w
  * copy of the keys and use GN_PEER_WATCH_ALL. Returns GN_E_LIMIT if the peer already has 16,384 watches.
  *
  * If `space` is the id of another node, `prefix` must be one complete key, and `after` must not be a cursor. The peer
- * reports the key's current value, and then looks for changes every 5 seconds. */
+ * reports the key's current value, and then looks for changes every 5 seconds. The watch ends with GN_E_NOT_FOUND if
+ * the first lookup finds no key and the node is not among this node's peers. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                      struct gn_peer_op **watch, const char *space, const char *prefix,
                                                      uint64_t after);
@@ -383,6 +384,11 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_follow(struct gn_peer *peer, char
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_kv_watch_values(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                             struct gn_peer_op **watch, const char *space,
                                                             const char *prefix, uint64_t after);
+/* Starts to watch this node's peers. gn_peer_watch_next returns each current peer and then each peer that joins, with
+ * the id in `key` and ID@HOST:PORT in `value`. `deleted` is true if the peer has left. A crashed peer leaves when it
+ * misses a request, which can take minutes. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_watch_peers(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
+                                                        struct gn_peer_op **watch);
 /* Returns the next change in `*change`, which the caller frees. Waits for up to `timeout_ms` milliseconds, or without
  * a limit if `timeout_ms` is negative. Returns GN_E_AGAIN if no change arrived in that time. Any other error means
  * that the watch has ended. GN_E_CLOSED is returned if the peer has left the space. */

@@ -1,6 +1,7 @@
 /* rpc/routes/events.c - routes for the live event feed and for the statistics of the last hour. */
 #include "rpc/api/events.h"
 
+#include "base/os_clock.h"
 #include "rpc/routes/common.h"
 
 GN_JSON_TABLE(gn_rpc_event_json, char, "Event", GN_RPC_FEED_FIELDS, GN_FIELD_COMPUTED("data", GN_TYPE_OBJECT));
@@ -86,12 +87,27 @@ static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail
     gn_rpc_feed_end(t);
 }
 
+static void send_current_peers(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
+{
+    const struct gn_api_peers *peers = result;
+    struct gn_api_event event = {.type = GN_API_PEER_ADDED, .at_ms = gn_os_clock_wall_ms()};
+    (void)detail;
+    for (size_t i = 0; !err && i < peers->len; i++) {
+        event.u.peer = peers->items[i];
+        on_event(call->asker, &event);
+    }
+}
+
 static GN_JSON_TABLE(events_json, bool, NULL, GN_FIELD_SELF("peers", GN_IN_QUERY));
 
 static void begin_events(struct gn_rpc_task *t, void *only_peers)
 {
+    void *node = NULL;
+    const struct gn_api_ops *ops = gn_rpc_task_service(t, &node, GN_RPC_OP(peers));
     if (!gn_rpc_feed_open(t, NULL))
         return;
+    if (ops && *(const bool *)only_peers) /* The node lists its peers synchronously. */
+        ops->peers(node, &(struct gn_api_call){.finish = send_current_peers, .asker = t});
     t->on_fail = on_failed;
     GN_RPC_CALL(t, events, NULL, gn_rpc_feed_on_result, *(const bool *)only_peers ? on_peer_event : on_event);
 }

@@ -62,13 +62,20 @@ def a_watch_follows_the_key_of_another_node():
         own, remote = ghostnet.Client(a.dir).space(), ghostnet.Client(b.dir).space(a.id)
         own.put("state", "one")
         raises(ghostnet.NotFound, remote.watch)
-        with remote.watch("state") as changes, \
+        unjoined = ghostnet.Client(a.dir).create_space().id
+        result = b.cli("kv", "watch", "state", "--space", unjoined)
+        check(result.returncode == 3 and b"connect to the node" in result.stderr, result)
+        with ghostnet.Client(b.dir).space(unjoined).watch("state") as changes:
+            raises(ghostnet.NotFound, changes.next, WAIT)
+        with remote.watch("state") as changes, remote.watch("later") as later, \
                 running(PROGRAM, "--data-dir", b.dir, "kv", "watch", "state", "--space", a.id, stderr=subprocess.STDOUT) as command:
             check("every 5 s" in command.stdout.readline() and "put state = one" in command.stdout.readline(), "the command is silent")
             check(changes.next(WAIT).value == b"one", "the current value is missing")
             own.put("state", b"\xff")
             check(changes.next(WAIT).value == b"\xff", "the change is missing")
             own.delete("state")
+            own.put("later", "new")
+            check(later.next(WAIT).value == b"new", "the new key of a peer is missing")
             check(changes.next(WAIT).deleted, "the deletion is missing")
             swarm.drain()
 
@@ -90,7 +97,12 @@ def events_report_a_peer_that_joins_and_leaves():
     with Swarm() as swarm, ghostnet.Client(swarm.start(1)[0].dir).events() as events:
         other = swarm.start(1)[0]
         joined = events.next(WAIT)
-        other.stop()
+        with running(PROGRAM, "--data-dir", swarm.nodes[0].dir, "peers", "--follow") as command:
+            check(command.stdout.readline() == f"joined {other.address}\n", "the current peer is missing")
+            third = swarm.start(1)[0]
+            check(command.stdout.readline() == f"joined {third.address}\n" and events.next(WAIT).peer.id == third.id, "the new peer is missing")
+            other.stop()
+            check(command.stdout.readline() == f"left {other.address}\n", "the stopped peer has not left")
         check([(e.kind, e.peer.id) for e in (joined, events.next(WAIT))] == [("joined", other.id), ("left", other.id)], joined)
 
 

@@ -59,6 +59,7 @@ def redis_clients_of_two_members_notify_each_other():
         publisher, local, remote = (Client(node.redis, "app", token_of(node)) for node in (a, a, b))
         publisher.expect("PUBLISH nobody x", 0)
         publisher.refuses("PUBLISH __keyspace@0__:k set", "keyspace notifications")
+        publisher.refuses(["PUBLISH", "chat", bytes(15361)], "NOPERM the message is larger than the limit of 15 KiB")
         remote.refuses("PUBLISH chat x", "read-only")
         remote.expect("PSUBSCRIBE chat.*", [b"psubscribe", b"chat.*", 1])
         wait_for("the subscriber", lambda: publisher.call("PUBLISH nobody x") == 1, 60)

@@ -258,6 +258,39 @@ static void a_provider_is_listed_and_streamed(void **state)
     gn_peer_op_free(announcement);
 }
 
+static void await_presence(struct gn_peer_op *watch, const char *address, bool has_left)
+{
+    for (bool is_found = false; !is_found;) {
+        struct gn_peer_entry *change = NULL;
+        ASSERT_OK(gn_peer_watch_next(watch, NULL, &change, 60000));
+        is_found = strncmp(change->key, address, GN_ID_TEXT_LEN) == 0 && change->deleted == has_left;
+        free(change);
+    }
+}
+
+static void a_watch_reports_a_peer_that_leaves(void **state)
+{
+    struct gn_peer_op *watch = NULL;
+    char address[GN_PEER_ADDRESS_MAX];
+    (void)state;
+    ASSERT_OK(gn_peer_address(nodes[nodes_len - 1U].peer, NULL, address));
+    ASSERT_OK(gn_peer_watch_peers(nodes[OWNER].peer, NULL, &watch));
+    await_presence(watch, address, false);
+    ASSERT_OK(gn_peer_close(nodes[--nodes_len].peer));
+    await_presence(watch, address, true);
+    gn_peer_op_free(watch);
+}
+
+static void a_watch_of_an_unjoined_space_fails(void **state)
+{
+    struct gn_peer_op *watch = NULL;
+    struct gn_peer_entry *change = NULL;
+    (void)state;
+    const enum gn_err err = gn_peer_kv_watch(nodes[STRANGER].peer, NULL, &watch, space, "key", GN_PEER_WATCH_NEW);
+    assert_int_equal(err ? err : gn_peer_watch_next(watch, NULL, &change, 60000), GN_E_NOT_FOUND);
+    gn_peer_op_free(watch);
+}
+
 int main(void)
 {
     const char *count = getenv("GN_NODES");
@@ -267,6 +300,8 @@ int main(void)
         cmocka_unit_test(a_revoked_writer_is_ignored),
         cmocka_unit_test(a_removed_member_reads_nothing_after_the_rekey),
         cmocka_unit_test(a_provider_is_listed_and_streamed),
+        cmocka_unit_test(a_watch_of_an_unjoined_space_fails),
+        cmocka_unit_test(a_watch_reports_a_peer_that_leaves),
     };
     nodes_len = count ? strtoul(count, NULL, 10) : nodes_len;
     GN_CHECK(nodes_len > READER && nodes_len <= GN_ARRAY_LEN(nodes));

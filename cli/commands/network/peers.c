@@ -84,6 +84,55 @@ static int list_peers(struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+struct peer_follower {
+    struct gn_cli *cli;
+    json_t *present; /* The keys are the ids of the peers that have joined. */
+};
+
+/* A routing table keeps a silent peer until it has a replacement, so silence counts as leaving. */
+static enum gn_err print_presence(struct peer_follower *f, json_t *peer, bool is_listed)
+{
+    const char *id = gn_cli_text(peer, "id");
+    const bool is_present = is_listed && strcmp(gn_cli_text(peer, "state"), "silent") != 0;
+    const char *kind = is_present ? "joined" : "left";
+    if (is_present == (json_object_get(f->present, id) != NULL))
+        return GN_OK;
+    json_auto_t *event = json_pack("{s:s,s:O}", "kind", kind, "peer", peer);
+    if (!event || (is_present ? json_object_set_new(f->present, id, json_true()) : json_object_del(f->present, id)))
+        return GN_E_NO_MEMORY;
+    if (f->cli->json)
+        gn_cli_print_json(event);
+    else
+        (void)printf("%s %s@%s\n", kind, id, gn_cli_text(peer, "address"));
+    return gn_cli_end_line(f->cli);
+}
+
+static enum gn_err on_peer_line(void *data, struct gn_slice line)
+{
+    struct peer_follower *f = data;
+    json_auto_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
+    const char *type = gn_cli_text(event, "type");
+    if (strncmp(type, "peer.", 5) == 0)
+        return print_presence(f, json_object_get(event, "data"), strcmp(type, "peer.removed") != 0);
+    if (strcmp(type, "dropped") == 0)
+        gn_cli_say(f->cli, "events were lost because the output was read too slowly");
+    return event ? GN_OK : GN_E_MALFORMED;
+}
+
+static int follow_peers(struct gn_cli *cli)
+{
+    json_auto_t *present = json_object();
+    struct peer_follower follower = {.cli = cli, .present = present};
+    const struct gn_http_header accept = gn_http_header_of("accept", "application/x-ndjson");
+    struct gn_rpc_request request = {.method = "GET",
+                                     .target = "/v1/events?peers=1",
+                                     .headers = &accept,
+                                     .headers_len = 1,
+                                     .on_line = on_peer_line,
+                                     .data = &follower};
+    return gn_cli_listen(cli, &request);
+}
+
 static int name_peer(struct gn_cli *cli, const char *name, char *peer)
 {
     char id[GN_ID_TEXT_LEN + 1];
@@ -96,7 +145,7 @@ static int name_peer(struct gn_cli *cli, const char *name, char *peer)
 static int cmd_peers(struct gn_cli *cli)
 {
     if (cli->args_len == 0)
-        return list_peers(cli);
+        return gn_cli_value(cli, "follow") ? follow_peers(cli) : list_peers(cli);
     if (cli->args_len == 3 && strcmp(cli->args[0], "name") == 0)
         return name_peer(cli, cli->args[1], cli->args[2]);
     if (cli->args_len == 2 && strcmp(cli->args[0], "unname") == 0)
@@ -108,6 +157,11 @@ static int cmd_peers(struct gn_cli *cli)
         "peers: unexpected argument '%.40s': expected 'name NAME ID', 'unname NAME', 'names' or no argument",
         cli->args[0]);
 }
+
+static const struct gn_cli_option peers_options[] = {
+    {"follow", 'f', NULL, "print the current peers, and then each peer that joins or leaves"},
+    {0},
+};
 
 const struct gn_cli_command gn_cli_cmd_peers = {
     .name = "peers",
@@ -123,6 +177,7 @@ const struct gn_cli_command gn_cli_cmd_peers = {
             "  name NAME ID   give the peer with this id a name\n"
             "  unname NAME    remove a name\n"
             "  names          list the names of all peers, including peers that are offline",
+    .options = peers_options,
     .args_max = 3,
     .run = cmd_peers,
 };
