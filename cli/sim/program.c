@@ -178,6 +178,14 @@ static void add_program_file(struct gn_cli_sim_input *in, const char *hash, cons
                                       json_string_nocheck(join_path(from, folder, name)));
 }
 
+/* The simulator often writes such files beside the program. A CSV or JSON file may also be an input. */
+static bool is_report_or_plan(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+
+    return dot && (strcmp(dot, ".html") == 0 || strcmp(dot, ".svg") == 0 || strcmp(dot, ".plan") == 0);
+}
+
 static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file_search s)
 {
     char inputs[PATH_MAX], copy[PATH_MAX], current[GN_CLI_SIM_HASH_MAX], copied[GN_CLI_SIM_HASH_MAX];
@@ -200,8 +208,8 @@ static void plan_copy(struct gn_cli_sim_input *in, const char *hash, struct file
         (void)json_object_set_new(in->program_hashes, name, json_string(hash_file(current, s.root, name)));
         if (!exists) {
             add_program_file(in, hash, s.root, name);
-        } else if (strcmp(current, hash_file(copied, copy, name)) != 0) {
-            gn_cli_sim_add_warning(in, "the study's copy of the program's folder lacks your change of %s", name);
+        } else if (!is_report_or_plan(name) && strcmp(current, hash_file(copied, copy, name)) != 0) {
+            gn_cli_sim_add_warning(in, "the study's copy of the program's folder lacks the current %s", name);
         }
     }
     add_program_file(in, hash, s.root, s.program); /* The program is copied last, and so marks a complete copy. */

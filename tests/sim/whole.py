@@ -667,8 +667,9 @@ def a_study_runs_its_copy_of_the_programs_folder() -> None:
     plan = result(*sweep, code=1)["plan"]
     check(copied("study") == {"p.py", "s.ini", "logic.py", "answer.txt", "analysis.py"}, copied("study"))
     pathlib.Path("analysis.py").write_text("import csv")
+    pathlib.Path("why.html").touch()
     again = sim(*sweep, "--json", code=1)
-    check("ran nothing" in again.stderr and "analysis.py" in again.stderr, again.stderr)
+    check("ran nothing" in again.stderr and "analysis.py" in again.stderr and "why.html" not in again.stderr, again.stderr)
     pathlib.Path("both.jsonl").write_text(again.stdout + sim("run", "s.ini", "--seed=2", "--json", code=1).stdout)
     check(len(sim("merge", "both.jsonl", "--json", code=1).stdout.splitlines()) == 2, "a study and a run were not merged")
     for name, text in ("answer.txt", "43"), ("app/logic.py", "ANSWER = 43"):
@@ -687,7 +688,7 @@ def a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders() -> None:
     scenario("""
         total, sys.stdout._simulator.turn_ticks = 123000, 29  # The watchdog would now end this turn after one second.
         open("note", "w").close()
-        breakpoint()
+        breakpoint() if machine.number == 0 else __import__("pdb").set_trace()
         machine.check("fails", False)""", "settle = 1s")
     first = result("run", "s.ini", "--record", "f.plan", code=1)  # The debugger continues at the end of its input.
     replay = sim("replay", "f.plan", "--json", "--keep-folders", code=1, typed="import select; select.select([], [], [], 2)\np total + 456\nn\nc\n")

@@ -475,7 +475,7 @@ def _compile_once(sources: pathlib.Path) -> None:
 
 
 def _start_debugger(simulator: Simulator, header: str = "") -> None:
-    """Replaces sys.breakpointhook. Virtual time stands still, because the turn does not end."""
+    """Replaces sys.breakpointhook and pdb.set_trace. Virtual time stands still, because the turn does not end."""
     import pdb  # Most runs do not need this slow import.
 
     debugger = pdb.Pdb(stdin=cast(Any, simulator), stdout=sys.__stderr__, nosigint=True, readrc=False)
@@ -492,6 +492,8 @@ def isolate(simulator: Simulator, seed: str, uptime_us: int, sockets: set[str], 
                 simulator.refusal(f"{event} would use the real network. Use the node's streams instead")()
         elif event in ("subprocess.Popen", "os.system", "os.fork", "os.exec", "os.posix_spawn"):
             simulator.refusal("another process would run in real time")()
+        elif event == "import" and arguments[0] == "pdb":  # import_module does not raise this event again.
+            setattr(importlib.import_module("pdb"), "set_trace", functools.partial(_start_debugger, simulator))
         elif event == "sqlite3.connect" or (event == "open" and not isinstance(arguments[0], int) and not arguments[2] & os.O_WRONLY):
             with contextlib.suppress(OSError):  # The working directory may have been deleted.
                 if (path := os.path.abspath(os.fsdecode(arguments[0]))).startswith(f"{folder}/"):
