@@ -690,10 +690,10 @@ static enum gn_err handle_history(struct gn_kv_session *s, struct gn_reader *bod
 
 static enum gn_err handle_purge(struct gn_kv_session *s, struct gn_reader *body)
 {
-    if (!s->config.screen || s->records > 0 || gn_reader_left(body) != GN_KV_PURGE_BYTES)
+    if (!s->config.screen || s->records > 0)
         return GN_E_MALFORMED;
     gn_kv_purge_read(&s->peer_purge, body);
-    return GN_OK;
+    return body->failed || gn_reader_left(body) > 0 ? GN_E_MALFORMED : GN_OK;
 }
 
 static void queue_task(struct gn_kv_session *s, const struct gn_ranges_task *task)

@@ -191,6 +191,37 @@ def a_member_that_has_left_delays_no_purge():
         wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 36, 120)
 
 
+@extended
+def a_purge_during_a_partition_keeps_the_writes_of_the_other_side():
+    with Swarm() as swarm:
+        nodes = owner, other, alone = swarm.start(3, env={**os.environ, "GHOSTNET_SET_SPACES_MAX": "4MiB"})
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        join(owner, space, other)
+        join(owner, space, alone)
+        put(owner, space, "job", "1")
+        wait_equal(nodes, space)
+        alone.stop()
+        put(owner, space, "key1", "1")
+        put(other, space, "key2", "1")
+        wait_equal([owner, other], space)
+        owner.stop()
+        other.stop()
+        restart(alone)
+        for i in range(28):
+            put(alone, space, f"ballast{i}", "x" * 60000)
+        alone.json("POST", f"/v1/kv/{space}", {"operations": [{"key": f"job{i:0240}", "value": ""} for i in range(300)]})
+        alone.json("DELETE", f"/v1/kv/{space}?prefix=job")
+        for node in owner, other:
+            alone.ask("DELETE", f"/v1/spaces/{space}/members/{node.id}")
+        wait_for("the purge", lambda: alone.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 28, 60)
+        for node in owner, other:
+            node.options = ["--bootstrap", alone.address]
+            restart(node)
+        wait_equal(nodes, space)
+        keys = [entry["key"] for entry in owner.json("GET", f"/v1/kv/{space}?after=c")["entries"]]
+        check(keys == ["key1", "key2"], f"{keys}")
+
+
 def a_purge_is_remembered_after_a_restart():
     check_forgotten_member(None, lambda owner: None)
 
@@ -291,6 +322,7 @@ if __name__ == "__main__":
          an_absent_member_delays_a_purge_and_revives_no_key, a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key,
          a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them,
          a_member_that_has_left_delays_no_purge, a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
+         a_purge_during_a_partition_keeps_the_writes_of_the_other_side,
          leaving_in_several_steps_saves_each_write_once,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)

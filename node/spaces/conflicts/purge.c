@@ -16,6 +16,7 @@
 #define ROW_OVERHEAD 256U /* An estimate of the bytes that an entry needs in the indexes. */
 #define GAIN_DIVISOR 32U  /* Only a full store requests a purge that frees less than this fraction of its limit. */
 #define PAUSE_PER_MEMBER GN_MS(250)
+#define SCAN_ROW_COST (GN_REPLICA_STEP_BYTES / 4096U) /* This limits the number of small rows in one step. */
 #define RETRY_MAX GN_MINUTES(5)
 
 /* ---- The dates ---- */
@@ -31,7 +32,7 @@ void gn_purge_load(struct gn_replica *r)
     if (gn_reader_u8(&in) == PURGE_FORMAT)
         gn_kv_purge_read(dates, &in);
     else
-        dates->purged = dates->confirmed = gn_reader_u64(&in);
+        dates->purged = dates->confirmed = dates->scope.floor = gn_reader_u64(&in);
     gn_replica_see(r, gn_time_max(dates->purged, dates->confirmed));
 }
 
@@ -40,14 +41,15 @@ static void save_purge_dates(struct gn_replica *r, struct gn_kv_purge dates)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
     const bool is_new_purge = dates.purged > p->dates.purged;
-    uint8_t note[1U + GN_KV_PURGE_BYTES] = {PURGE_FORMAT};
+    uint8_t note[1U + GN_KV_PURGE_MAX] = {PURGE_FORMAT};
     struct gn_writer out;
     dates.proposed = is_new_purge ? 0 : dates.proposed;
-    gn_writer_init(&out, note + 1, GN_KV_PURGE_BYTES);
+    gn_writer_init(&out, note + 1, GN_KV_PURGE_MAX);
     gn_kv_purge_write(&out, &dates);
-    if (gn_replica_set_urgent_note(r, NOTE_PURGE, gn_slice_of(note, sizeof note)) ||
+    if (gn_replica_set_urgent_note(r, NOTE_PURGE, gn_slice_of(note, 1U + out.len)) ||
         gn_spaces_store_commit(gn_replica_store(r)))
         return;
+    gn_kv_purge_scope_merge(&p->scope, &p->dates.scope); /* The signer may have missed the previous purge. */
     p->dates = dates;
     p->changed_at = gn_os_clock_now();
     gn_replica_request_sync(r);
@@ -133,6 +135,36 @@ static uint64_t collect_dates(struct gn_replica_purge *p, struct gn_members *mem
     return earliest;
 }
 
+struct scope_scan {
+    struct gn_replica_purge *purge;
+    size_t cost;
+};
+
+static bool add_row_to_scope(void *data, const struct gn_space_entry *row)
+{
+    struct scope_scan *scan = data;
+    struct gn_kv_entry e;
+    if (gn_kv_entry_decode(&e, row->bytes) == GN_OK)
+        gn_kv_purge_scope_add(&scan->purge->scope, &e);
+    scan->purge->scanned = row->change;
+    scan->cost += row->bytes.len + SCAN_ROW_COST;
+    return scan->cost < GN_REPLICA_STEP_BYTES;
+}
+
+/* Reads one step of the new entries. Returns true if the scope includes all stored and purged deletions. */
+static bool update_scope(struct gn_replica *r)
+{
+    struct gn_replica_purge *p = gn_replica_purge(r);
+    struct scope_scan scan = {.purge = p};
+    const enum gn_err err = gn_replica_changes(r, p->scanned, add_row_to_scope, &scan);
+    /* The change numbers of a failed batch are reused. */
+    p->scanned = gn_time_min(p->scanned, gn_spaces_store_last_durable(gn_replica_store(r)));
+    gn_kv_purge_scope_merge(&p->scope, &p->dates.scope);
+    if (scan.cost >= GN_REPLICA_STEP_BYTES)
+        gn_alarm_within(gn_replica_author(r)->env->tick, GN_SPACES_SOON);
+    return !err && scan.cost < GN_REPLICA_STEP_BYTES;
+}
+
 void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t published)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
@@ -164,7 +196,10 @@ void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t pu
     if (p->dates.complete < p->dates.confirmed && !gn_first_sync_lacks_entries(r, members))
         p->dates.complete = p->dates.confirmed;
     struct gn_kv_purge dates = p->dates;
-    dates.purged = gn_time_max(date, dates.purged);
+    if (may_sign && may_confirm && update_scope(r) && date > dates.purged) {
+        dates.purged = date;
+        dates.scope = p->scope;
+    }
     dates.signer = *gn_replica_writer(r);
     if (may_sign && needs_signature(r, dates.purged)) {
         gn_kv_purge_sign(&dates, &gn_replica_ticket(r)->space, gn_replica_crypto(r));
@@ -203,9 +238,10 @@ enum gn_err gn_purge_screen(struct gn_replica *r, struct gn_purge_sync *sync, st
     const uint64_t date = missed_date(p, sync);
     uint8_t key[GN_KV_ENTRY_KEY_MAX];
     struct gn_kv_entry e;
-    if (date == 0 || gn_kv_entry_decode(&e, bytes) || e.version > date || !gn_kv_entry_is_live(&e, gn_os_clock_wall()))
+    if (date == 0 || gn_kv_entry_decode(&e, bytes) || e.version > date || !gn_kv_purge_doubts(&p->dates, &e) ||
+        !gn_kv_entry_is_live(&e, gn_os_clock_wall()))
         return GN_OK;
-    /* No member can have deleted a value that this run of the node has written while it was alone. */
+    /* The scope's floor can include the values that this run of the node has written while it was alone. */
     if (e.author == gn_replica_author_id(r) && gn_kv_version_is_ahead(e.version, p->synced_ms))
         return GN_OK;
     sync->has_doubted = true;
@@ -222,13 +258,15 @@ enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *syn
     struct gn_replica_purge *p = gn_replica_purge(r);
     const struct gn_spaces_store *store = gn_replica_store(r);
     const uint64_t purged = p->dates.purged;
-    if (purged == 0 || e->version > purged) {
+    if (purged > 0 && gn_purge_covers(e, purged))
+        return GN_E_EXPIRED;
+    if (gn_purge_covers(e, p->dates.proposed)) /* A full store confirms this deletion without storing it. */
+        gn_kv_purge_scope_add(&p->scope, e);
+    if (!gn_kv_purge_doubts(&p->dates, e)) {
         /* A full store may have refused the deletion of this value in a sync on which its confirmation relies. */
         const bool has_refused = gn_spaces_store_is_full(store) && gn_spaces_store_lost(store) != p->lost;
         return has_refused && e->version < p->dates.proposed ? GN_E_NO_SPACE : GN_OK;
     }
-    if (gn_purge_covers(e, purged))
-        return GN_E_EXPIRED;
     if (!sync)
         return GN_E_NOT_FOUND; /* This error causes a sync. */
     p->is_unsettled |= p->dates.confirmed < purged;

@@ -4,8 +4,9 @@
  * confirmed, a writer signs the date, and every replica discards those deletions.
  *
  * A replica that learns a signed date which it has not confirmed has missed the purge, for example because it was
- * restored or forgotten. Its older values that a peer lacks become conflicts. The space of a synced folder has no
- * conflicts, and is never purged. See docs/protocol/spaces.md, "Purges".
+ * restored or forgotten. Its values that a peer lacks become conflicts if they are in the signed scope, which has only
+ * the versions that the deletions can have replaced. The space of a synced folder has no conflicts, and is never
+ * purged. See docs/protocol/spaces.md, "Purges".
  */
 #ifndef GN_NODE_SPACES_CONFLICTS_PURGE_H
 #define GN_NODE_SPACES_CONFLICTS_PURGE_H

@@ -329,6 +329,8 @@ struct gn_replica_absence {
 /* The state of purge.c for one replica. */
 struct gn_replica_purge {
     struct gn_kv_purge dates;
+    struct gn_kv_purge_scope scope; /* The scope of the next purge that this node signs. */
+    uint64_t scanned;               /* That scope includes the entries up to this change number. */
     uint64_t last_change;           /* An entry with a higher change number waits for the next purge. */
     uint64_t published;             /* See gn_purge_tick. */
     uint64_t lost;                  /* The value of gn_spaces_store_lost at the time of the proposal. */

@@ -594,12 +594,58 @@ static void a_purge_keeps_the_writes_of_a_member_that_was_alone(void **state)
         assert_int_equal(spaces_put(&sw, i, &a, &space, keys[i], "3"), GN_OK);
         spaces_member_start(&sw, 1U - i);
         struct gn_kv_purge *dates = &gn_replica_purge(replica(1U - i))->dates;
-        dates->purged = dates->confirmed = gn_replica_next_version(replica(i));
+        dates->purged = dates->confirmed = dates->scope.floor = gn_replica_next_version(replica(i));
         dates->signer = *gn_replica_writer(replica(1U - i));
         gn_kv_purge_sign(dates, &space, gn_replica_crypto(replica(1U - i)));
         assert_true(world_run_until(&sw.w, has_spread_or_is_withdrawn, keys[i]));
         assert_int_equal(count_conflicts(0) + count_conflicts(1), 0);
     }
+}
+
+static bool is_refilled_or_withdrawn(void *data)
+{
+    return is_restored(data) || count_conflicts(0) > 0;
+}
+
+static void a_false_date_removes_nothing_even_after_a_restart(void **state)
+{
+    struct gn_kv_purge *dates = &gn_replica_purge(replica(1))->dates;
+    (void)state;
+    spaces_member_stop(&sw, 0);
+    assert_int_equal(gn_absence_withdraw(replica(1), gn_slice_str("of the owner")), GN_E_STALE);
+    *dates = (struct gn_kv_purge){.confirmed = between, .purged = between, .signer = writer, .complete = between};
+    gn_kv_purge_sign(dates, &space, gn_replica_crypto(replica(1)));
+    spaces_member_start(&sw, 0);
+    assert_true(world_run_until(&sw.w, is_refilled_or_withdrawn, NULL));
+    assert_int_equal(count_conflicts(0), 0);
+}
+
+static void a_full_scope_still_includes_every_deleted_value(void **state)
+{
+    struct gn_kv_purge dates = {.purged = 100}, copy;
+    uint8_t bytes[GN_KV_PURGE_MAX + 16U] = {0};
+    struct gn_writer out;
+    struct gn_reader in;
+    (void)state;
+    for (uint64_t i = 1; i <= GN_KV_PURGE_AUTHORS + 2U; i++) {
+        const struct gn_kv_entry e = {.is_grouped = true, .author = i << 32U, .version = i, .expires = 1};
+        gn_kv_purge_scope_add(&dates.scope, &e);
+    }
+    gn_writer_init(&out, bytes, sizeof bytes);
+    gn_kv_purge_write(&out, &dates);
+    assert_int_equal(out.len, GN_KV_PURGE_MAX);
+    gn_reader_init(&in, gn_slice_of(bytes, out.len));
+    gn_kv_purge_read(&copy, &in);
+    for (uint64_t i = 1; i <= GN_KV_PURGE_AUTHORS + 2U; i++) {
+        struct gn_kv_entry e = {.is_grouped = true, .author = i << 32U, .version = i};
+        assert_true(gn_kv_purge_doubts(&copy, &e));
+        e.version++;
+        assert_int_equal(gn_kv_purge_doubts(&copy, &e), i == 1); /* The floor is 2. */
+    }
+    bytes[GN_KV_PURGE_MAX - 16U * GN_KV_PURGE_AUTHORS - 1U]++;
+    gn_reader_init(&in, gn_slice_of(bytes, sizeof bytes));
+    gn_kv_purge_read(&copy, &in);
+    assert_true(in.failed);
 }
 
 int main(void)
@@ -625,6 +671,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_owner_learns_a_missed_purge_from_a_reader, start, end),
         cmocka_unit_test_setup_teardown(erasing_a_writer_undoes_its_false_purge, start, end),
         cmocka_unit_test_setup_teardown(a_purge_keeps_the_writes_of_a_member_that_was_alone, start, end),
+        cmocka_unit_test_setup_teardown(a_false_date_removes_nothing_even_after_a_restart, start, end),
+        cmocka_unit_test(a_full_scope_still_includes_every_deleted_value),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
