@@ -178,6 +178,7 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     step->removed++;
     gn_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
     enum gn_err err = gn_groups_release(&groups, row->group, &row->hash);
+    err = err ? err : gn_groups_close(&groups);
     if (!err && r)
         err = is_early ? gn_undo_store_keep_purged(r, row->place) : gn_absence_forget(r, row);
     if (!err && is_early && !(e.flags & GN_KV_TOMBSTONE) && row->ends > x->cursor.ends)

@@ -36,15 +36,20 @@ static enum gn_err read_group_record(struct gn_groups *g, struct gn_groups_recor
     return r.failed ? GN_E_CORRUPT : GN_OK;
 }
 
+static void narrow_record(struct gn_groups_record *record, uint64_t keep, const struct gn_id *leaves)
+{
+    struct gn_crypto crypto;
+    gn_sodium_crypto_init(&crypto, NULL);
+    gn_kv_proof_narrow(&record->proof, keep, leaves, &crypto);
+}
+
 /* Reduces the record to the entries in `keep`, and writes it. */
 static enum gn_err write_group_record(struct gn_groups *g, struct gn_groups_record *record, uint64_t number,
                                       uint64_t keep, const struct gn_id *leaves)
 {
     uint8_t key[8], bytes[RECORD_MAX];
     struct gn_writer w;
-    struct gn_crypto crypto;
-    gn_sodium_crypto_init(&crypto, NULL);
-    gn_kv_proof_narrow(&record->proof, keep, leaves, &crypto);
+    narrow_record(record, keep, leaves);
     gn_writer_init(&w, bytes, sizeof bytes);
     gn_kv_proof_encode(&w, &record->proof);
     for (unsigned i = 0; i < record->proof.size; i++)
@@ -54,6 +59,23 @@ static enum gn_err write_group_record(struct gn_groups *g, struct gn_groups_reco
     const struct gn_space_aux aux = {
         .id = record_id(g, key, number), .value = gn_slice_of(bytes, w.len), .ends = UINT64_MAX};
     return gn_lmdb_aux_put(gn_lmdb_space_tables(g->db), &aux);
+}
+
+static enum gn_err write_releases(struct gn_groups *g)
+{
+    const uint64_t number = g->released.group, entries = g->released.entries;
+    struct gn_groups_record record;
+    uint8_t key[8];
+    if (number == 0)
+        return GN_OK;
+    g->released.group = g->released.entries = 0;
+    const enum gn_err err = read_group_record(g, &record, number);
+    if (err) /* A damaged record must not prevent the replacement of its entries, because that repairs the replica. */
+        return err == GN_E_CORRUPT ? GN_OK : err;
+    const uint64_t keep = record.proof.present & ~entries;
+    const struct gn_space_aux_id id = record_id(g, key, number);
+    return keep ? write_group_record(g, &record, number, keep, g->released.leaves)
+                : gn_lmdb_aux_remove(gn_lmdb_space_tables(g->db), &id);
 }
 
 enum gn_err gn_groups_release(struct gn_groups *g, uint64_t reference, const struct gn_id *hash)
@@ -66,17 +88,11 @@ enum gn_err gn_groups_release(struct gn_groups *g, uint64_t reference, const str
         g->stored &= ~gn_kv_group_bit(index);
         return GN_OK;
     }
-    struct gn_groups_record record;
-    struct gn_id leaves[GN_KV_GROUP_MAX];
-    uint8_t key[8];
-    const enum gn_err err = read_group_record(g, &record, number);
-    if (err) /* A damaged record must not prevent the replacement of its entries, because that repairs the replica. */
-        return err == GN_E_CORRUPT ? GN_OK : err;
-    const uint64_t keep = record.proof.present & ~gn_kv_group_bit(index);
-    const struct gn_space_aux_id id = record_id(g, key, number);
-    leaves[index] = *hash;
-    return keep ? write_group_record(g, &record, number, keep, leaves)
-                : gn_lmdb_aux_remove(gn_lmdb_space_tables(g->db), &id);
+    const enum gn_err err = number == g->released.group ? GN_OK : write_releases(g);
+    g->released.group = number;
+    g->released.entries |= gn_kv_group_bit(index);
+    g->released.leaves[index] = *hash;
+    return err;
 }
 
 /* ---- The open group ---- */
@@ -88,7 +104,7 @@ void gn_groups_init(struct gn_groups *g, struct gn_space_store *db, uint32_t num
 
 void gn_groups_forget(struct gn_groups *g)
 {
-    g->open = g->stored = 0;
+    g->open = g->stored = g->released.group = g->released.entries = 0;
     g->bytes = 0;
     g->record.proof.size = 0;
     gn_sodium_crypto_wipe(&g->signer);
@@ -97,13 +113,14 @@ void gn_groups_forget(struct gn_groups *g)
 enum gn_err gn_groups_close(struct gn_groups *g)
 {
     struct gn_crypto crypto;
-    if (g->open == 0)
-        return GN_OK;
+    enum gn_err err = write_releases(g);
+    if (err || g->open == 0)
+        return err;
     if (g->stored && !g->is_signed) {
         gn_sodium_crypto_init(&crypto, &g->signer);
         gn_kv_proof_sign(&g->record.proof, g->leaves, g->record.proof.size, &g->space, &crypto);
     }
-    const enum gn_err err = g->stored ? write_group_record(g, &g->record, g->open, g->stored, g->leaves) : GN_OK;
+    err = g->stored ? write_group_record(g, &g->record, g->open, g->stored, g->leaves) : GN_OK;
     gn_groups_forget(g);
     return err;
 }
@@ -207,6 +224,12 @@ enum gn_err gn_groups_pack(struct gn_groups *g, struct gn_writer *out, struct gn
     enum gn_err err = read_group_record(g, &record, number);
     if (err)
         return err;
+    if (number == g->released.group) {
+        const uint64_t keep = record.proof.present & ~g->released.entries;
+        if (keep == 0)
+            return GN_E_CORRUPT;
+        narrow_record(&record, keep, g->released.leaves);
+    }
     struct packing p = {
         .out = out, .packed = packed, .first_reference = number * GN_KV_GROUP_MAX, .missing = record.proof.present};
     gn_kv_group_begin(out, &record.proof);

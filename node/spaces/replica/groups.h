@@ -29,6 +29,11 @@ struct gn_groups {
     struct gn_space_store *db;
     uint32_t number; /* The number that identifies the space in `db`. */
     struct gn_id space;
+    /* Consecutive releases from one closed group rewrite its record only once. */
+    struct {
+        uint64_t group, entries; /* The group's number or 0, and one bit for each released entry. */
+        struct gn_id leaves[GN_KV_GROUP_MAX];
+    } released;
     /* The remaining fields describe the open group. */
     uint64_t open;                    /* The group's number, or 0 if no group is open. */
     bool is_signed;                   /* True if the group was received. Otherwise `signer` signs it when it closes. */
@@ -45,9 +50,9 @@ static inline uint64_t gn_groups_number_of(uint64_t reference)
 }
 
 void gn_groups_init(struct gn_groups *g, struct gn_space_store *db, uint32_t number, const struct gn_id *space);
-/* Forgets the open group. Call this after a rollback, and before `g` is freed. */
+/* Forgets the unwritten changes. Call this after a rollback, and before `g` is freed. */
 void gn_groups_forget(struct gn_groups *g);
-/* Signs the open group if necessary, and writes its record. Call this before a commit, and before a group is read. */
+/* Signs the open group if necessary, and writes all records. Call this before a commit, or to read that group. */
 GN_MUST_CHECK enum gn_err gn_groups_close(struct gn_groups *g);
 
 /* Adds a local entry of `len` bytes to the open group, or to a new group if the entry does not fit. Sets `*index` to

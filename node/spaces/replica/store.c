@@ -31,6 +31,7 @@
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
 #define SMALL_BATCH_BYTES 65536U /* The `committing` callback is called only for batches of up to this size. */
+#define LARGE_BATCH 2048U        /* Storing this many entries fills one turn of the event loop. */
 
 /* Names of the metadata values that are stored for each space. */
 #define NOTE_TICKET "ticket" /* This node's ticket. An empty value means that the node is leaving the space. */
@@ -307,8 +308,12 @@ void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched)
 void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w)
 {
     GN_CHECK(gn_spaces_store_in_batch(s));
+    /* The loop serves other requests between a large batch and its commit, which also publishes the entries. */
+    if (gn_list_is_empty(&s->waiting) && s->batch_is_atomic && s->batch_len >= LARGE_BATCH)
+        gn_alarm_at(&s->commit, gn_time_max(s->commit_after, gn_os_clock_now() + GN_MS(1)));
+    else
+        arm_commit(s, true);
     gn_list_push_back(&s->waiting, &w->node);
-    arm_commit(s, true);
 }
 
 struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s)

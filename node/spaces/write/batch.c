@@ -288,7 +288,6 @@ static enum gn_err check_condition(const struct gn_batch *b, bool *writes, char 
     const struct item *item = &b->items[i];
     struct gn_kv_entry old;
     char problem[GN_KV_CONFLICT_MAX];
-    *writes = true;
     if (item->change.cond == GN_KV_ALWAYS && (!item->change.del || b->deletes_absent_keys))
         return GN_OK;
     const enum gn_err err = gn_replica_find(replica, &old, item->entry.key);
@@ -303,8 +302,8 @@ static enum gn_err check_condition(const struct gn_batch *b, bool *writes, char 
     return GN_E_CONFLICT;
 }
 
-/* Writes the entry of one operation to the reserved batch, and rolls the batch back on an error. */
-static enum gn_err store_operation(struct item *item, struct gn_replica *replica)
+/* Writes the entry of one operation, if it needs one, to the reserved batch. Rolls the batch back on an error. */
+static enum gn_err store_operation(const struct gn_batch *b, struct item *item, struct gn_replica *replica)
 {
     struct gn_kv_entry *e = &item->entry;
     struct gn_replica_slot slot;
@@ -313,6 +312,10 @@ static enum gn_err store_operation(struct item *item, struct gn_replica *replica
         gn_spaces_store_fail(gn_replica_store(replica), err);
         return err;
     }
+    item->writes = !item->change.del || b->deletes_absent_keys ||
+                   gn_kv_write_current(slot.found ? &slot.entry : NULL, gn_os_clock_wall()) != 0;
+    if (!item->writes)
+        return GN_OK;
     slot.is_seen = true;
     /* An entry that was signed in advance needs a later version if the other members would prefer the stored entry. */
     if (e->bytes.len > 0 && !item->change.is_renewal && (!slot.found || slot.entry.version < e->version))
@@ -349,14 +352,19 @@ enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *writt
         return GN_E_AGAIN;
     }
     const unsigned flags = gn_replica_make_room(replica, b->len, deletion_gain(b, replica));
+    size_t most = 0;
     for (size_t i = 0; i < b->len && !err; i++) {
-        err = check_condition(b, &b->items[i].writes, why, replica, i);
-        *written += b->items[i].writes;
+        /* Once the batch is known to write, only a condition needs an additional lookup. */
+        b->items[i].writes = true;
+        if (most == 0 || b->items[i].change.cond != GN_KV_ALWAYS)
+            err = check_condition(b, &b->items[i].writes, why, replica, i);
+        most += b->items[i].writes;
     }
-    if (!err && *written > 0)
-        err = gn_replica_reserve(replica, *written, flags | (*written > 1U ? GN_REPLICA_ATOMIC : 0U));
+    if (!err && most > 0)
+        err = gn_replica_reserve(replica, most, flags | (most > 1U ? GN_REPLICA_ATOMIC : 0U));
     for (size_t i = 0; i < b->len && !err; i++) {
-        err = b->items[i].writes ? store_operation(&b->items[i], replica) : GN_OK;
+        err = b->items[i].writes ? store_operation(b, &b->items[i], replica) : GN_OK;
+        *written += b->items[i].writes;
         versions[i] = b->items[i].writes ? b->items[i].entry.version : 0;
     }
     return err;

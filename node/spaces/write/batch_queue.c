@@ -9,7 +9,9 @@
 static void on_turn_alarm(void *data)
 {
     struct gn_batch_queue *t = data;
-    if (gn_os_clock_now() >= t->until || !t->is_sending(t->owner)) {
+    if (t->must_yield) {
+        t->must_yield = false;
+    } else if (gn_os_clock_now() >= t->until || !t->is_sending(t->owner)) {
         t->begin(gn_list_pop_front(&t->waiting));
         t->until = gn_os_clock_now() + WAIT_MAX;
     }
@@ -28,14 +30,15 @@ void gn_batch_queue_init(struct gn_batch_queue *t, struct gn_group *group, bool 
 void gn_batch_queue_add(struct gn_batch_queue *t, struct gn_list_node *batch)
 {
     const bool is_first = gn_list_is_empty(&t->waiting);
-    if (gn_group_is_closing(t->alarm.group) || (is_first && !t->is_sending(t->owner))) {
+    if (gn_group_is_closing(t->alarm.group)) {
         t->begin(batch);
         return;
     }
     gn_list_push_back(&t->waiting, batch);
     if (is_first) {
         t->until = gn_os_clock_now() + WAIT_MAX;
-        gn_alarm_after(&t->alarm, POLL_INTERVAL);
+        t->must_yield = true;
+        gn_alarm_soon(&t->alarm);
     }
 }
 

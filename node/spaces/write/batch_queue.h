@@ -14,6 +14,7 @@ struct gn_batch_queue {
     struct gn_list waiting;
     struct gn_alarm alarm;
     gn_time_us until; /* When the first waiting batch begins at the latest. */
+    bool must_yield;  /* True until the loop has finished the turn that has prepared the first batch. */
     bool (*is_sending)(void *owner);
     void (*begin)(struct gn_list_node *batch);
     void *owner;
@@ -21,7 +22,7 @@ struct gn_batch_queue {
 
 void gn_batch_queue_init(struct gn_batch_queue *t, struct gn_group *group, bool (*is_sending)(void *owner),
                          void (*begin)(struct gn_list_node *batch), void *owner);
-/* Calls `begin` when the batch may be stored, which can be before this function returns. */
+/* Calls `begin` when the batch may be stored. That is in a later turn of the loop, unless the group is closing. */
 void gn_batch_queue_add(struct gn_batch_queue *t, struct gn_list_node *batch);
 /* Calls `begin` for all waiting batches. The group must be closing. */
 void gn_batch_queue_close(struct gn_batch_queue *t);

@@ -45,11 +45,13 @@ static int tear_down(void **state)
     return uv_loop_close(&f.loop);
 }
 
-static void a_batch_waits_only_for_the_network_and_for_earlier_batches(void **state)
+static void a_batch_waits_for_one_turn_the_network_and_earlier_batches(void **state)
 {
     (void)state;
     f.is_sending = false;
     gn_batch_queue_add(&f.turns, &f.batches[0]);
+    assert_int_equal(f.begun, 0);
+    assert_int_equal(uv_run(&f.loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(f.begun, 1);
     f.is_sending = true;
     gn_batch_queue_add(&f.turns, &f.batches[1]);
@@ -85,7 +87,7 @@ static void no_batch_waits_after_the_shutdown_has_begun(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_batch_waits_only_for_the_network_and_for_earlier_batches, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_batch_waits_for_one_turn_the_network_and_earlier_batches, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stalled_network_delays_each_batch_but_blocks_none, set_up, tear_down),
         cmocka_unit_test_setup_teardown(no_batch_waits_after_the_shutdown_has_begun, set_up, tear_down),
     };
