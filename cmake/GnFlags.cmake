@@ -28,7 +28,7 @@ endfunction()
 
 add_library(gn_flags INTERFACE)
 target_include_directories(gn_flags INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
-if(PROJECT_IS_TOP_LEVEL OR GN_WERROR)
+if((PROJECT_IS_TOP_LEVEL AND NOT GN_QUICK) OR GN_WERROR)
     target_compile_options(gn_flags INTERFACE
         -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes -Wvla
         -Wcast-qual -Wformat=2 -Wswitch-enum -Wnull-dereference)
@@ -98,6 +98,10 @@ if(GN_SANITIZE)
     set(GN_SANITIZE_FLAGS -fsanitize=${GN_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
     target_compile_options(gn_flags INTERFACE ${GN_SANITIZE_FLAGS})
     target_link_options(gn_flags INTERFACE ${GN_SANITIZE_FLAGS})
+endif()
+if(GN_PRESET STREQUAL "asan")
+    # The sanitizers' tables contain 400,000 addresses, which a position-independent program would relocate at every start.
+    target_link_options(gn_flags INTERFACE -no-pie)
 endif()
 if(GN_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES "Clang")

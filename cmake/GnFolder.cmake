@@ -44,6 +44,11 @@ function(gn_folder name)
     if(GN_QUICK)
         target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},rpc;node;cli>:-O1>")
     endif()
+    # Reading the system's headers is a quarter of the work in these folders. The other builds still find a missing #include.
+    if((GN_QUICK OR GN_PRESET STREQUAL "asan") AND name MATCHES "^(node|cli)$")
+        target_compile_definitions(gn_${name} PRIVATE _GNU_SOURCE)
+        target_precompile_headers(gn_${name} PRIVATE <inttypes.h> <jansson.h> <sodium.h> <string.h> <uv.h>)
+    endif()
     # Only the main program links this folder, so its files need not be compiled to machine code before the program's link.
     if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND name STREQUAL "cli")
         set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -fno-fat-lto-objects)
