@@ -57,6 +57,7 @@ await bob.context().grantPermissions([], { origin: publicSite });
 await openList(bob, publicSite, nodes[1]);
 await canDoNothing(bob);
 await bob.context().grantPermissions(["local-network-access"], { origin: publicSite });
+await bob.reload(); // Chromium may keep the earlier refusal for the lifetime of the page.
 await says(bob, "Connected");
 
 // The guide's page shows a key, and the package passes the same checks as in Node.js.
