@@ -145,7 +145,7 @@ static const char *why_refused(const struct gn_rpc_task *t)
         return "a limited token cannot make this request. It requires the token in api.token";
     if (token->read_only &&
         (right == GN_RPC_RIGHT_SPACE_WRITE || right == GN_RPC_RIGHT_TOPIC_WRITE || right == GN_RPC_RIGHT_FILE_WRITE))
-        return "this token is read-only";
+        return "this limited token is read-only";
     if (right == GN_RPC_RIGHT_FILE_READ || right == GN_RPC_RIGHT_FILE_WRITE)
         return "this token cannot use files, because it was created without --files";
     return "this token is restricted to certain spaces and topics, and does not permit this request";
