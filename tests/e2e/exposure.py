@@ -46,7 +46,7 @@ FUNCTIONS = {
     "TELLS": """put, kv_put, kv_write, kv_batch, kv_hold, space_create, space_ticket, share, fetch, publish, space_publish, provide, listen, service_ticket""",
     "LOCAL": """new, close, join, address, get, get_status, space_join, space_leave, space_list, space_revoke, space_rekey*, space_members, set_name, kv_get, kv_delete,
         kv_list, kv_watch, watch_next, unshare, subscribe, unsubscribe, topic_neighbours, dial, accept, stream_result, service_revoke_*,
-        kv_watch_values, providers, space_subscribe, space_unsubscribe, space_topic_neighbours,
+        kv_watch_values, watch_peers, providers, space_subscribe, space_unsubscribe, space_topic_neighbours,
         kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
