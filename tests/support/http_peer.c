@@ -10,6 +10,7 @@
 
 #include "transport/http/uv_http_socket.h"
 
+#define SPIN_MS 20U /* A longer wait sleeps while the loop has no events. */
 #define PATIENCE_MS 5000U
 
 static uint64_t now_ms(void)
@@ -64,10 +65,13 @@ static void receive(struct gn_http_peer *p)
 
 bool gn_http_peer_run(uv_loop_t *loop, bool (*condition)(void *data), void *data)
 {
-    uint64_t end = now_ms() + PATIENCE_MS;
+    const uint64_t start = now_ms();
     while (!condition(data)) {
-        if (now_ms() > end)
+        const uint64_t waited = now_ms() - start;
+        if (waited > PATIENCE_MS)
             return false;
+        if (waited > SPIN_MS && uv_backend_timeout(loop) != 0)
+            (void)poll(&(struct pollfd){.fd = uv_backend_fd(loop), .events = POLLIN}, 1, 1);
         (void)uv_run(loop, UV_RUN_NOWAIT);
     }
     return true;
