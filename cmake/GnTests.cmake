@@ -119,7 +119,8 @@ string(JOIN "|" extended_tests
     # They need more than the plain build.
     "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|mutants|report)" "e2e_javascript"
     # They are long variants or further seeds of other tests.
-    "world_(plan_.*|fleet|sweep_long)" "sim_(attack|cli|fresh|idle|plan|replay|scenarios|sealed|shards|streams|workloads)")
+    "step_swarm_(merge|rejoin|sizes|trouble)" "world_(plan_.*|fleet|history|sweep_long)"
+    "sim_(attack|cli|experiments|fresh|idle|plan|replay|scenarios|sealed|shards|streams|workloads)")
 
 # gn_register(NAME LABEL TIMEOUT COMMAND...) adds a test. Exit code 77 marks the test as skipped.
 function(gn_register name label timeout)

@@ -226,6 +226,7 @@ def a_purge_is_remembered_after_a_restart():
     check_forgotten_member(None, lambda owner: None)
 
 
+@extended
 def a_purge_is_remembered_after_a_backup_and_restore():
     def restore(owner):
         with open(owner.dir + ".phrase", "w") as f:

@@ -274,6 +274,7 @@ def a_stream_has_the_bandwidth_of_the_scenario() -> None:
     check(16000 < run["workload"]["p50_ms"] < 24000, run["workload"])
 
 
+@extended
 def a_partition_fails_the_pass_criteria() -> None:
     more = "[users]\nlookup_every = 2s\nput_every = 20s\nget_every = 10s\n[pass]\noperations_ok = 100%\nvalues_kept = 100%\n"
     check(result("run", scenario("pass\n", more, 6))["lookups"]["succeeded"] > 100, "too few lookups")
