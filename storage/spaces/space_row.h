@@ -20,8 +20,8 @@
 
 #include "storage/spaces/lmdb_space.h"
 
-#define GN_SPACE_ROW_EXTRA (GN_SPACE_PLACE + 60U + GN_SPACE_KEY_MAX) /* The most bytes that a row adds to its entry. \
-                                                                      */
+/* The most bytes that a row adds to its entry. */
+#define GN_SPACE_ROW_EXTRA (GN_SPACE_PLACE + 60U + GN_SPACE_KEY_MAX)
 #define GN_SPACE_ROW_MAX (GN_SPACE_ROW_EXTRA + GN_SPACE_BYTES_MAX)
 #define GN_SPACE_HEAD 34U                      /* Size of a head, which holds the entry's format, flags and writer. */
 #define GN_SPACE_HEAD_MAX (GN_SPACE_HEAD + 8U) /* Size of a head with an author. */
