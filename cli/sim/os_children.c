@@ -54,7 +54,7 @@ void gn_children_signal(const struct gn_children *c, int signal_number)
 }
 
 /* Prepares a new child process. Unblocks all signals, ties the child's lifetime to its parent, and redirects its
- * output. The child gets no input, because nobody would see a debugger's prompt. */
+ * output. The child gets no input, because a debugger's prompt would be hidden. */
 static bool become_child(int out, int err, pid_t parent)
 {
     sigset_t none;

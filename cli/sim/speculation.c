@@ -26,7 +26,7 @@ struct speculator {
     struct verdict *verdicts; /* The candidates in the shrinker's order. The first options->runs are final. */
     size_t len, cap;
     size_t next;   /* The index of the candidate that the shrinker proposes next. */
-    bool is_wrong; /* The last candidate in `verdicts` has not passed, although the shrinker was told so. */
+    bool is_wrong; /* The last candidate in `verdicts` has not passed, although the shrinker assumed so. */
     enum gn_err err;
 };
 

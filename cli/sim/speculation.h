@@ -1,6 +1,6 @@
 /* cli/sim/speculation.h - runs the candidates of gn_shrink in parallel processes.
  *
- * Most candidates pass, so the shrinker is told that each one does while a child still runs it. When a candidate turns
+ * Most candidates pass, so the shrinker assumes that each one does while a child still runs it. When a candidate turns
  * out to fail, the later runs are discarded, and the shrinker starts again with the known verdicts. The result
  * therefore does not depend on the number of processes.
  */

@@ -338,7 +338,7 @@ int main(int argc, char **argv)
     run.matrix.spots = run.job.spots;
     run.matrix.one_way_us = read_array(job, (uint64_t)run.job.spots * run.job.spots, sizeof(uint32_t));
     fclose(job);
-    if (run.job.silent) /* Nobody would see the debugger's prompt. */
+    if (run.job.silent) /* The debugger's prompt would be hidden. */
         GN_CHECK(freopen("/dev/null", "r", stdin));
     if (run.job.keeps_folders)
         process_keep_folder();
