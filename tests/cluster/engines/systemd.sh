@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # systemd.sh - boots machines that run systemd and the shipped unit. The function `ssh` enters their namespaces.
-# apt: curl systemd systemd-container
+# apt: ansible-core curl openssh-client openssh-server systemd systemd-container
 # shellcheck source=../libimage.sh
 . /run/source/tests/cluster/libimage.sh
 
