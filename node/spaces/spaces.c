@@ -534,8 +534,8 @@ struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len
         out->id = gn_replica_ticket(sp->replica)->space;
         out->state = replica_state_of(sp);
         out->entries = gn_replica_count(sp->replica, &mark);
-        out->conflicts = gn_conflict_store_count(gn_replica_losers(sp->replica));
-        out->conflicts_total = gn_replica_losers(sp->replica)->total;
+        out->conflicts = gn_conflict_store_count(gn_replica_conflicts(sp->replica));
+        out->conflicts_total = gn_replica_conflicts(sp->replica)->total;
         out->is_full = out->state.is_full;
         gn_old_releases_list(out, sp->members);
         gn_health_describe_members(out, sp->members, gn_replica_writers(sp->replica));
@@ -587,7 +587,7 @@ enum gn_err gn_spaces_reserve(struct gn_spaces *s, const struct gn_id *space, st
     if (!err)
         sp->reserved = gn_replica_older(sp->replica)->avoids_groups = true;
     if (!err)
-        gn_replica_losers(sp->replica)->is_reserved = true;
+        gn_replica_conflicts(sp->replica)->is_reserved = true;
     return err;
 }
 
@@ -666,8 +666,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     }
     gn_space_topics_attach(sp->topics, gn_announce_topic(sp->announce));
     sp->reserved = gn_replica_note(replica, &members, GN_SPACES_NOTE_RESERVED) == GN_OK;
-    gn_replica_losers(replica)->is_reserved = sp->reserved;
-    gn_replica_losers(replica)->lists_equal_writes = s->lists_equal_writes;
+    gn_replica_conflicts(replica)->is_reserved = sp->reserved;
+    gn_replica_conflicts(replica)->lists_equal_writes = s->lists_equal_writes;
     if (gn_replica_note(replica, &members, "members") == GN_OK)
         gn_members_load(sp->members, members);
     if (gn_replica_note(replica, &members, "member-writers") == GN_OK)
@@ -930,7 +930,7 @@ void gn_spaces_list_equal_writes(struct gn_spaces *s)
 {
     s->lists_equal_writes = true;
     GN_LIST_FOR (n, &s->spaces)
-        gn_replica_losers(GN_CONTAINER_OF(n, struct space, node)->replica)->lists_equal_writes = true;
+        gn_replica_conflicts(GN_CONTAINER_OF(n, struct space, node)->replica)->lists_equal_writes = true;
 }
 
 /* ---- Rekeying ---- */

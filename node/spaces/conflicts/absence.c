@@ -48,7 +48,7 @@ static void estimate_history(struct gn_replica *r, const struct gn_members *memb
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     struct latest_dates dates = {.writer = gn_replica_writer(r)};
-    if (gn_members_known_len(members) == 0 || gn_members_is_incomplete(members) || gn_replica_losers(r)->is_reserved)
+    if (gn_members_known_len(members) == 0 || gn_members_is_incomplete(members) || gn_replica_conflicts(r)->is_reserved)
         return;
     for (size_t i = 0; i < gn_members_known_len(members); i++)
         dates.received = gn_time_max(dates.received, gn_members_record_at(members, i)->last_ms / 1000U);
@@ -122,7 +122,7 @@ enum gn_err gn_absence_screen(struct gn_replica *r, struct gn_slice bytes, gn_wa
     struct gn_kv_entry e;
     if (informed == 0 || informed > forgotten + MARGIN_S || gn_kv_entry_decode(&e, bytes))
         return GN_OK;
-    if (gn_replica_losers(r)->is_reserved)
+    if (gn_replica_conflicts(r)->is_reserved)
         return GN_OK;
     /* The entry would have won against the deletion, or its key was created while no member could see it. */
     if (date_of(e.version) > forgotten || first_date_of(&e) > informed + MARGIN_S)
@@ -152,7 +152,7 @@ bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *ses
 void gn_absence_configure(struct gn_kv_session_config *config, struct gn_replica *r)
 {
     const struct gn_replica_absence *a = gn_replica_absence(r);
-    if (!gn_replica_losers(r)->is_reserved)
+    if (!gn_replica_conflicts(r)->is_reserved)
         config->history = (struct gn_kv_history){.forgotten = gn_absence_claim(r), .informed = informed_until(a)};
     config->history.shared = gn_replica_author(r)->shared_date;
     config->history.grace_ends = a->grace_ends;
@@ -214,9 +214,9 @@ static void update_grace(struct gn_replica *r, const struct gn_members *members,
         a->doubt_ends = now + GRACE_S;
         save_grace(r, a->doubt_ends);
     }
-    if (gn_replica_losers(r)->doubts_clock != gn_absence_doubts_clock(r))
-        gn_conflict_store_invalidate(gn_replica_losers(r));
-    gn_replica_losers(r)->doubts_clock = gn_absence_doubts_clock(r);
+    if (gn_replica_conflicts(r)->doubts_clock != gn_absence_doubts_clock(r))
+        gn_conflict_store_invalidate(gn_replica_conflicts(r));
+    gn_replica_conflicts(r)->doubts_clock = gn_absence_doubts_clock(r);
     if (now > a->oldest_contact + LONG_ABSENCE_S)
         gn_absence_extend_grace(r, now - now % DAY_S + GRACE_S);
 }

@@ -72,7 +72,7 @@ static enum gn_err add_current_versions(struct conflict_page *p, struct gn_repli
 enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *replica,
                               const struct gn_api_kv_conflict_list *req)
 {
-    struct gn_conflict_store *losers = gn_replica_losers(replica);
+    struct gn_conflict_store *losers = gn_replica_conflicts(replica);
     const struct gn_alloc *alloc = losers->alloc;
     const bool is_exact = req->key.len > 0;
     (void)gn_spaces_store_commit(gn_replica_store(replica));
@@ -101,7 +101,7 @@ enum gn_err gn_conflicts_dismiss(struct gn_api_call *call, struct gn_replica *re
     if (!err)
         err = gn_spaces_store_fail_on(
             gn_replica_store(replica),
-            gn_conflict_store_dismiss(gn_replica_losers(replica), &result.dismissed, req->key, req->version));
+            gn_conflict_store_dismiss(gn_replica_conflicts(replica), &result.dismissed, req->key, req->version));
     if (!err)
         err = gn_spaces_store_commit(gn_replica_store(replica));
     if (!err && result.dismissed == 0)
@@ -113,7 +113,7 @@ enum gn_err gn_conflicts_dismiss(struct gn_api_call *call, struct gn_replica *re
 
 enum gn_err gn_conflicts_keep(struct gn_replica *replica, const struct gn_kv_entry *loser)
 {
-    struct gn_conflict_store *losers = gn_replica_losers(replica);
+    struct gn_conflict_store *losers = gn_replica_conflicts(replica);
     struct gn_spaces_store *store = gn_replica_store(replica);
     struct gn_space_entry winner;
     uint8_t place[GN_KV_PLACE];
@@ -141,7 +141,7 @@ enum gn_err gn_conflicts_reveal(struct gn_replica *replica)
     while (!err && gn_spaces_store_lost(store) == lost) {
         err = gn_replica_reserve_urgent(replica);
         if (!err)
-            err = gn_conflict_store_reveal_next(gn_replica_losers(replica));
+            err = gn_conflict_store_reveal_next(gn_replica_conflicts(replica));
     }
     if (gn_spaces_store_fail_on(store, err == GN_E_NOT_FOUND ? GN_OK : err) == GN_OK)
         (void)gn_spaces_store_commit(store);

@@ -98,7 +98,7 @@ bool gn_purge_examine(struct gn_replica *r, const struct gn_kv_entry *e, uint64_
     struct gn_replica_purge *p = gn_replica_purge(r);
     const struct gn_spaces_store *store = gn_replica_store(r);
     /* A check may be about to remove the tombstone of a revoked writer, and to restore the value. */
-    if (gn_kv_entry_is_live(e, wall) || gn_replica_losers(r)->is_reserved || gn_replica_is_checking(r) ||
+    if (gn_kv_entry_is_live(e, wall) || gn_replica_conflicts(r)->is_reserved || gn_replica_is_checking(r) ||
         change > p->published)
         return false;
     const bool is_covered = gn_purge_covers(e, p->dates.purged);
@@ -212,7 +212,7 @@ void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t pu
 void gn_purge_receive(struct gn_replica *r, struct gn_purge_sync *sync, const struct gn_kv_session *session)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
-    if (sync->peer.purged > 0 || sync->peer.proposed > 0 || gn_replica_losers(r)->is_reserved)
+    if (sync->peer.purged > 0 || sync->peer.proposed > 0 || gn_replica_conflicts(r)->is_reserved)
         return;
     struct gn_kv_purge dates = sync->peer = gn_kv_session_peer_purge(session);
     dates.proposed = p->dates.proposed;

@@ -72,7 +72,7 @@ static bool is_same_write(const struct gn_kv_entry *a, const struct gn_kv_entry 
 static bool replaces_other_node(struct gn_replica *r, const struct gn_replica_slot *slot, const struct gn_kv_entry *e)
 {
     const struct gn_kv_entry *old = &slot->entry;
-    return slot->found && !gn_replica_losers(r)->is_reserved && !is_same_write(e, old) &&
+    return slot->found && !gn_replica_conflicts(r)->is_reserved && !is_same_write(e, old) &&
            (old->is_grouped && e->is_grouped ? !gn_kv_conflict_is_same_node(old->author, e->author)
                                              : !gn_id_eq(&old->writer, &e->writer));
 }
@@ -238,6 +238,6 @@ enum gn_err gn_undo_store_list_other(struct gn_replica *r, const uint8_t place[G
         if (removed->seen[i].version > old.version && removed->seen[i].version < removed->version &&
             !gn_kv_conflict_is_same_node(removed->seen[i].author, removed->author))
             return GN_OK; /* Another node's write had replaced the kept entry. */
-    const enum gn_err err = gn_conflict_store_add(gn_replica_losers(r), &old);
+    const enum gn_err err = gn_conflict_store_add(gn_replica_conflicts(r), &old);
     return err == GN_E_STALE ? GN_OK : err;
 }

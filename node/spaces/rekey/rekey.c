@@ -122,7 +122,7 @@ static void on_epochs_changed(void *owner, const struct gn_kv_epochs *fresh, boo
     gn_roster_apply(r->roster, gn_epochs_records(r->epochs), fresh, is_new_key);
     /* If this commit is lost, gn_rekeying_resume applies the records again. */
     (void)gn_spaces_store_commit(gn_replica_store(r->replica));
-    gn_conflict_store_invalidate(gn_replica_losers(r->replica));
+    gn_conflict_store_invalidate(gn_replica_conflicts(r->replica));
     gn_epoch_exchange_ask_all(r->exchange);
 }
 

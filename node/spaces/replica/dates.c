@@ -19,7 +19,7 @@ void gn_dates_load(struct gn_replica *r)
         return;
     gn_replica_author(r)->shared_date = gn_load_u64(note.data + 1);
     gn_replica_author(r)->agreed_date = gn_load_u64(note.data + 9);
-    gn_replica_losers(r)->member_time = gn_replica_author(r)->agreed_date;
+    gn_replica_conflicts(r)->member_time = gn_replica_author(r)->agreed_date;
 }
 
 static bool advance_date(struct gn_replica *r, gn_wall_s *field, gn_wall_s date)

@@ -93,7 +93,7 @@ static enum gn_err sign_with_current_key(struct gn_replica *r, struct gn_kv_entr
  * soon as it has a valid key. A folder ignores dates, so it publishes the writes after a removal again by itself. */
 static enum fault unlisted_fault(struct gn_replica *r, const struct gn_kv_entry *e)
 {
-    if (!gn_undo_store_is_own(r, e) || (gn_replica_losers(r)->is_reserved && removal_before(r, e) != 0) ||
+    if (!gn_undo_store_is_own(r, e) || (gn_replica_conflicts(r)->is_reserved && removal_before(r, e) != 0) ||
         !gn_kv_writers_may_keep(gn_replica_writers(r), &e->writer, e->version))
         return REVOKED;
     return gn_kv_writers_check(gn_replica_writers(r), gn_replica_writer(r), e->version) ? INTACT : UNSENT;
@@ -147,7 +147,7 @@ static enum gn_err remove_entry(struct gn_replica *r, const struct gn_kv_entry *
         return sign_with_current_key(r, &own);
     enum gn_err err = gn_replica_retract(r, place);
     if (!err && gn_undo_store_find(r, &own, place))
-        err = gn_conflict_store_add(gn_replica_losers(r), &own);
+        err = gn_conflict_store_add(gn_replica_conflicts(r), &own);
     return err == GN_E_STALE ? GN_OK : err;
 }
 

@@ -44,7 +44,7 @@ static enum gn_err regroup_entry(struct gn_replica *r, const uint8_t place[GN_KV
         return gn_lmdb_space_remove(groups->db, groups->number, place);
     const struct gn_sodium_identity *key = gn_replica_key_of(r, &e.writer);
     if (!key) {
-        err = gn_conflict_store_add(gn_replica_losers(r), &e);
+        err = gn_conflict_store_add(gn_replica_conflicts(r), &e);
         return err && err != GN_E_STALE ? err : gn_lmdb_space_remove(groups->db, groups->number, place);
     }
     err = gn_groups_add(groups, &index, key, &row.hash, row.bytes.len);
@@ -118,7 +118,7 @@ void gn_repair_load(struct gn_repair *r, struct gn_replica *replica, struct gn_m
                     gn_slice_eq(note, gn_slice_str(GN_SPACE_DAMAGE_REWOUND));
     log_for_space(r, GN_LOG_WARN, "spaces.damaged");
     gn_replica_renew_author(replica); /* A new write has not seen the lost writes of this node. */
-    gn_conflict_store_invalidate(gn_replica_losers(replica));
+    gn_conflict_store_invalidate(gn_replica_conflicts(replica));
     gn_replica_check_again(replica); /* The lost commits may have removed the entries of a revoked writer. */
     start_refill(r);
 }

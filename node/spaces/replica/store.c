@@ -837,7 +837,7 @@ struct gn_groups *gn_replica_groups(struct gn_replica *r)
     return &r->groups;
 }
 
-struct gn_conflict_store *gn_replica_losers(struct gn_replica *r)
+struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r)
 {
     return &r->losers;
 }

@@ -350,7 +350,7 @@ struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 void gn_replica_renew_author(struct gn_replica *r);
 struct gn_replica_author *gn_replica_author(struct gn_replica *r);
 struct gn_groups *gn_replica_groups(struct gn_replica *r);
-struct gn_conflict_store *gn_replica_losers(struct gn_replica *r);
+struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r);
 struct gn_replica_older *gn_replica_older(struct gn_replica *r);
 struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);
 struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r);

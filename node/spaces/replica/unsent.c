@@ -145,7 +145,7 @@ bool gn_unsent_delays_departure(struct gn_replica *replica, const struct gn_memb
         if (!m->candidate && (m->last.began_at < since || m->last.cut))
             heard_at = gn_time_max(heard_at, gn_time_max(since, m->heard_at));
     }
-    is_safe &= gn_conflict_store_count(gn_replica_losers(replica)) == 0; /* A sync does not deliver conflicts. */
+    is_safe &= gn_conflict_store_count(gn_replica_conflicts(replica)) == 0; /* A sync does not deliver conflicts. */
     const bool is_sole_member = gn_replica_ticket(replica)->is_owner && gn_members_known_len(members) == 0;
     return !is_sole_member && (!is_safe || (heard_at && gn_os_clock_now() - heard_at < GN_UNSENT_WAIT)) &&
            !gn_unsent_is_confirmed(replica, members, since);
@@ -195,7 +195,7 @@ static bool save_conflict(void *data, const struct gn_conflict_store_item *item)
 static struct gn_unsent *start_unsent(struct gn_api_space_left *out, struct gn_replica *replica,
                                       const struct gn_members *members, gn_time_us since, const char *store_folder)
 {
-    struct gn_conflict_store *losers = gn_replica_losers(replica);
+    struct gn_conflict_store *losers = gn_replica_conflicts(replica);
     const char *slash = strrchr(store_folder, '/');
     *out = (struct gn_api_space_left){0};
     struct gn_unsent *u = gn_alloc_zeroed(losers->alloc, 1, sizeof *u);
@@ -224,7 +224,7 @@ static enum gn_err end_unsent(struct gn_unsent **pending, enum gn_err err)
     *pending = NULL;
     if (u->file)
         err = close_unsent_file(u, err);
-    gn_alloc_free(gn_replica_losers(u->replica)->alloc, u);
+    gn_alloc_free(gn_replica_conflicts(u->replica)->alloc, u);
     return err;
 }
 
@@ -242,7 +242,7 @@ enum gn_err gn_unsent_save(struct gn_unsent **pending, struct gn_api_space_left 
     if (!err && !u->err && u->passed >= UNSENT_STEP_BYTES)
         return GN_OK;
     if (!err && !u->err)
-        err = gn_conflict_store_list_stored(gn_replica_losers(replica), save_conflict, u);
+        err = gn_conflict_store_list_stored(gn_replica_conflicts(replica), save_conflict, u);
     return end_unsent(pending, err ? err : u->err);
 }
 

@@ -121,7 +121,7 @@ static bool read_change(const struct gn_watches *all, struct gn_api_kv_event *ou
         return false;
     if (err) /* Report a value that cannot be decrypted as a deletion, because listings omit such a key, too. */
         e = (struct gn_kv_entry){.flags = GN_KV_TOMBSTONE, .writer = e.writer, .version = e.version};
-    out->conflict = gn_conflict_store_exist(gn_replica_losers(all->replica), row->key);
+    out->conflict = gn_conflict_store_exist(gn_replica_conflicts(all->replica), row->key);
     out->base = (struct gn_api_kv_change){.key = row->key,
                                           .value = e.value,
                                           .deleted = !gn_kv_entry_is_live(&e, gn_os_clock_wall()),

@@ -82,7 +82,7 @@ static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const 
 static bool is_late_loser(struct gn_replica *r, const struct candidate *c, enum gn_err verdict)
 {
     return verdict == GN_E_STALE && !c->slot.is_seen &&
-           gn_conflict_store_is_conflict(gn_replica_losers(r), &c->entry, &c->slot.entry) &&
+           gn_conflict_store_is_conflict(gn_replica_conflicts(r), &c->entry, &c->slot.entry) &&
            gn_kv_writers_check(gn_replica_writers(r), &c->entry.writer, c->entry.version) == GN_OK;
 }
 

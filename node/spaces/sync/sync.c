@@ -664,7 +664,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
         gn_dates_agree(m->space->replica, gn_os_clock_wall());
     else if (event->clock_ms > 0) /* A member with a later clock accepts this node's entries too. */
         (void)gn_dates_share(m->space->replica, gn_os_clock_wall());
-    gn_conflict_store_note_clock(gn_replica_losers(m->space->replica), event->clock_ms);
+    gn_conflict_store_note_clock(gn_replica_conflicts(m->space->replica), event->clock_ms);
     gn_old_releases_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
     m->authenticated_at = gn_os_clock_now();

@@ -40,7 +40,7 @@ void gn_replica_stamp(struct gn_replica *r, struct gn_kv_entry *e, const struct 
     const gn_wall_s latest = gn_time_max(author->agreed_date, gn_kv_version_ms(e->version) / 1000U);
     if (change->del && latest > e->expires + GN_KV_DRIFT_MS / 1000U)
         e->expires = latest;
-    gn_conflict_store_resolve(gn_replica_losers(r), e);
+    gn_conflict_store_resolve(gn_replica_conflicts(r), e);
 }
 
 static enum gn_err sign_singly(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_sodium_identity *signer)

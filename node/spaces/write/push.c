@@ -346,7 +346,7 @@ static void end_notice(struct gn_writer *out)
 
 static void encode_handover(struct gn_pushes *all)
 {
-    struct gn_conflict_store *losers = gn_replica_losers(all->replica);
+    struct gn_conflict_store *losers = gn_replica_conflicts(all->replica);
     uint8_t *bytes = gn_conflict_store_count(losers) > 0 ? gn_alloc_resize(all->env->alloc, NULL, LARGE_BYTES) : NULL;
     if (bytes) {
         gn_writer_init(&all->handover, bytes, LARGE_BYTES);

@@ -293,7 +293,7 @@ static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(sp->replica);
     *err = GN_E_REFUSED;
-    if (is_left_out(sp) && !gn_replica_losers(sp->replica)->is_reserved) /* A folder reports this in its state. */
+    if (is_left_out(sp) && !gn_replica_conflicts(sp->replica)->is_reserved) /* A folder reports this in its state. */
         return LEFT_OUT ". See 'ghostnet doctor'";
     if (!ticket->can_write && !ticket->is_owner)
         return "this node has read-only access to the space. Ask the owner for a ticket from 'kv space invite --write'";

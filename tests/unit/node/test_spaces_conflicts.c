@@ -113,7 +113,7 @@ static uint64_t dismiss(uint64_t version)
 {
     uint64_t count = 0;
     assert_int_equal(gn_replica_reserve_urgent(replica()), GN_OK);
-    assert_int_equal(gn_conflict_store_dismiss(gn_replica_losers(replica()), &count, gn_slice_str("key"), version),
+    assert_int_equal(gn_conflict_store_dismiss(gn_replica_conflicts(replica()), &count, gn_slice_str("key"), version),
                      GN_OK);
     return count;
 }
@@ -122,7 +122,7 @@ static void store_record_of_release_0_2_0(gn_wall_s ends)
 {
     static const uint8_t key[] = {'k', 'e', 'y', 0, 0, 0, 0, 0, 0, 0, 0, 7};
     uint8_t value[256];
-    struct gn_conflict_store *losers = gn_replica_losers(replica());
+    struct gn_conflict_store *losers = gn_replica_conflicts(replica());
     struct gn_kv_entry e = earlier_entry();
     e.author = 7;
     assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
@@ -193,7 +193,7 @@ static void a_record_of_release_0_2_0_is_listed_and_resolved(void **state)
 static void a_key_keeps_a_limited_number_of_losers_and_always_the_local_one(void **state)
 {
     (void)state;
-    keep_loser_of(gn_replica_losers(replica())->author, 1000);
+    keep_loser_of(gn_replica_conflicts(replica())->author, 1000);
     for (uint64_t age = 100; age > 0; age--)
         keep_loser_of(1, age);
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "key", "merged"), GN_OK);
@@ -216,7 +216,7 @@ static void conflicts_can_be_listed_on_a_full_disk(void **state)
     const uint64_t listed = count_listed();
     spaces_disk_is_full(false);
     assert_int_equal(listed, 1);
-    assert_int_equal(gn_conflict_store_count(gn_replica_losers(replica())), 1);
+    assert_int_equal(gn_conflict_store_count(gn_replica_conflicts(replica())), 1);
 }
 
 static bool has_met_owner(void *data)
@@ -306,7 +306,7 @@ static void a_storage_only_member_keeps_a_dropped_entry_until_it_can_decrypt(voi
     assert_int_equal(spaces_invite(&sw, 0, &invitation, &space, GN_API_SPACE_KEEP), GN_OK);
     assert_int_equal(spaces_join(&sw, 1, &a, invitation.ticket), GN_OK);
     const struct gn_spaces_parts parts = spaces_parts(&sw, 1, &space);
-    struct gn_conflict_store *losers = gn_replica_losers(parts.replica);
+    struct gn_conflict_store *losers = gn_replica_conflicts(parts.replica);
     assert_true(world_run_until(&sw.w, is_complete, parts.members));
     assert_int_equal(spaces_invite(&sw, 0, &invitation, &space, GN_API_SPACE_READ), GN_OK);
     spaces_member_stop(&sw, 0);

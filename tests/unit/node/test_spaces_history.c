@@ -203,7 +203,7 @@ static bool is_overwritten_by_revoked(const struct write *w)
 
 static void check_writes(void)
 {
-    struct gn_conflict_store *losers = gn_replica_losers(spaces_parts(&sw, REVOKED, &h.space).replica);
+    struct gn_conflict_store *losers = gn_replica_conflicts(spaces_parts(&sw, REVOKED, &h.space).replica);
     for (size_t i = 0; i < h.writes_len; i++) {
         const struct write *w = &h.writes[i];
         const uint64_t version = version_at(OWNER, w->key);

@@ -387,9 +387,9 @@ static void a_losing_write_of_a_removed_device_remains_a_conflict(void **state)
     struct gn_kv_entry e = {.writer = writer, .version = a.version - 1U, .key = gn_slice_str("key"), .author = 1};
     assert_int_equal(gn_kv_entry_encode_grouped(&e, buffer, sizeof buffer), GN_OK);
     assert_int_equal(gn_conflicts_keep(parts(0).replica, &e), GN_OK);
-    assert_int_equal(gn_conflict_store_count(gn_replica_losers(parts(0).replica)), 1);
+    assert_int_equal(gn_conflict_store_count(gn_replica_conflicts(parts(0).replica)), 1);
     assert_int_equal(rekey_without(&lost), GN_OK);
-    assert_int_equal(gn_conflict_store_count(gn_replica_losers(parts(0).replica)), 1);
+    assert_int_equal(gn_conflict_store_count(gn_replica_conflicts(parts(0).replica)), 1);
 }
 
 static bool has_synced_since(void *time)
@@ -852,7 +852,7 @@ static void a_readmitted_node_delivers_the_writes_that_replace_no_later_one(void
     assert_int_equal(spaces_put(&sw, 1, &a, &space, "other", "removed"), GN_OK);
     spaces_member_start(&sw, 0);
     assert_true(world_run_until(&sw.w, has_merged_values, NULL));
-    assert_int_equal(gn_conflict_store_count(gn_replica_losers(parts(1).replica)), 2);
+    assert_int_equal(gn_conflict_store_count(gn_replica_conflicts(parts(1).replica)), 2);
 }
 
 static void a_stored_record_of_format_1_holds_the_version_of_a_removal(void **state)

@@ -149,7 +149,7 @@ static gn_wall_s displaced_until(const char *key)
 {
     struct gn_replica_slot slot;
     struct gn_space_aux record;
-    const struct gn_conflict_store *l = gn_replica_losers(replica(0));
+    const struct gn_conflict_store *l = gn_replica_conflicts(replica(0));
     assert_int_equal(gn_replica_lookup(replica(0), &slot, gn_slice_str(key)), GN_OK);
     const struct gn_space_aux_id id = {l->number, GN_SPACE_AUX_DISPLACED, gn_slice_of(slot.place, GN_KV_PLACE)};
     return gn_lmdb_aux_get(gn_lmdb_space_tables(l->db), &record, &id) ? 0 : record.ends;
@@ -241,7 +241,7 @@ static void strand_entry(void)
 static bool third_lists_conflict(void *data)
 {
     return has(2, "stranded", NULL) && has(2, "of the writer", "2") && !third_awaits_owner(data) &&
-           gn_conflict_store_count(gn_replica_losers(replica(2))) == 1;
+           gn_conflict_store_count(gn_replica_conflicts(replica(2))) == 1;
 }
 
 static void an_entry_that_the_owner_does_not_collect_becomes_a_conflict(void **state)
@@ -268,7 +268,7 @@ static bool count_loser(void *count, const struct gn_conflict_store_item *item)
 static unsigned count_third_losers(void)
 {
     unsigned count = 0;
-    assert_int_equal(gn_conflict_store_list(gn_replica_losers(replica(2)), gn_slice_str("of the owner"), true,
+    assert_int_equal(gn_conflict_store_list(gn_replica_conflicts(replica(2)), gn_slice_str("of the owner"), true,
                                             gn_slice_str(""), count_loser, &count),
                      GN_OK);
     return count;
@@ -485,7 +485,7 @@ static bool third_has_sent(void *data)
 
 static uint64_t count_conflicts(unsigned i)
 {
-    return gn_conflict_store_count(gn_replica_losers(replica(i)));
+    return gn_conflict_store_count(gn_replica_conflicts(replica(i)));
 }
 
 /* Gives member i a date that no member has confirmed, in format 1 of the note. A writer then signs that date. */
