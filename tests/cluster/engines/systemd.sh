@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # systemd.sh - boots machines that run systemd and the shipped unit. The function `ssh` enters their namespaces.
-# apt: ansible-core curl openssh-client openssh-server systemd systemd-container
+# apt: ansible-core curl dbus libpam-systemd openssh-client openssh-server systemd systemd-container
 # shellcheck source=../libimage.sh
 . /run/source/tests/cluster/libimage.sh
 
@@ -31,6 +31,21 @@ boot() {
     wait_for "$host" ssh "$host" systemctl is-active ghostnet
 }
 
+# start_sshd HOST: lets the real ssh program log in as root.
+start_sshd() {
+    local etc=/var/lib/machines/$1/etc
+    install -D -m 600 -t "$etc/ssh" /run/engine/{host,user.pub}
+    printf 'HostKey /etc/ssh/host\nAuthorizedKeysFile /etc/ssh/user.pub\nSubsystem sftp internal-sftp\n' >"$etc/ssh/sshd_config"
+    sed -i 's/^root:x:/root:*:/; $a sshd:*:100:65534::/run/sshd:/usr/sbin/nologin' "$etc/passwd"
+    sed -i '/^root:/d' "$etc/shadow"
+    ssh "$1" 'mkdir -p /root /run/sshd && /usr/sbin/sshd'
+}
+
+mkdir -p /etc/ssh
+for key in host user; do ssh-keygen -q -t ed25519 -N '' -f "$key"; done
+echo "host* $(cat host.pub)" >/etc/ssh/ssh_known_hosts
+printf 'IdentityFile %s/user\nKexAlgorithms curve25519-sha256\n' "$PWD" >/etc/ssh/ssh_config
+sed -i 's|:/root:|:/run/home:|' /etc/passwd # ssh and Ansible must not use the home folder of this machine.
 prepare_for_containers
 ip link add machines up type bridge
 ip address add 10.1.0.1/16 dev machines
