@@ -41,6 +41,7 @@ struct gn_rpc_client;
 struct gn_cli {
     const struct gn_cli_command *commands; /* The table of all commands. */
     const struct gn_cli_command *command;
+    const char *action; /* The name of the action as the user typed it (actions.h), or NULL. */
     const char *commit; /* The commit that the program was built from, or "unknown". */
     /* The values of the global options. */
     char data_dir[PATH_MAX];
@@ -69,14 +70,14 @@ struct gn_cli {
 };
 
 struct gn_cli_command {
-    const char *name; /* One word, or two words for a subcommand such as "kv put". */
+    const char *name; /* One to three words, such as "put", "kv put" or "kv space new". */
     const char *args; /* The arguments as the usage line shows them, such as "KEY VALUE|-". */
     const char *summary;
     const char *help; /* The description, in paragraphs with lines of up to 100 characters. */
     /* The command's options, terminated by a NULL name. NULL if the command has no options. */
     const struct gn_cli_option *options;
-    int args_min, args_max; /* The allowed number of arguments. An args_max of -1 means no limit. */
-    int (*run)(struct gn_cli *cli);
+    int args_min, args_max;         /* The allowed number of arguments. An args_max of -1 means no limit. */
+    int (*run)(struct gn_cli *cli); /* NULL if the first argument selects an action (actions.h). */
 };
 
 /* The options that every command accepts, terminated by a NULL name. */
@@ -129,26 +130,27 @@ const char *gn_cli_former_option(const struct gn_cli_command *command, const str
 const char *gn_cli_similar(const struct gn_cli_command *commands, const char *word);
 const char *gn_cli_similar_option(const struct gn_cli_command *command, const char *name);
 
-/* Returns the command that matches the first one or two words of argv, or NULL. Sets *words to the number of words
+/* Returns the number of words in `text` if argv starts with those words, and 0 otherwise. */
+int gn_cli_match_words(const char *text, int argc, char **argv);
+/* Returns the command that matches the most words at the start of argv, or NULL. Sets *words to the number of words
  * matched. */
 const struct gn_cli_command *gn_cli_find(const struct gn_cli_command *commands, int argc, char **argv, int *words);
-/* Returns true if `command` is a subcommand of `word`, as "kv put" is a subcommand of "kv". */
+/* Returns true if `command` is a direct subcommand of `word`, as "kv put" is a subcommand of "kv". */
 bool gn_cli_in_group(const struct gn_cli_command *command, const char *word);
 /* Returns the first subcommand of `word`, or NULL if `word` has no subcommands. */
 const struct gn_cli_command *gn_cli_group(const struct gn_cli_command *commands, const char *word);
+/* Returns the last word of the command's name. */
+const char *gn_cli_last_word(const struct gn_cli_command *command);
+/* Returns true if `options`, which may be NULL, contains the long option `name`. */
+bool gn_cli_has_option(const struct gn_cli_option *options, const char *name);
 
 /* These functions print plain-text help for all commands, a group of subcommands, or one command. */
 void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands);
 void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const char *word);
-/* If `action` is an action of `kv space`, prints only that action and its options. `action` may be NULL. */
-void gn_cli_help_command(FILE *out, const struct gn_cli_command *command, const char *action);
+void gn_cli_help_command(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *command);
 /* Returns the paragraph that introduces the group of subcommands `word`, or NULL. */
 const char *gn_cli_help_introduction(const char *word);
 void gn_cli_help_settings(FILE *out); /* Prints the documentation of all settings in config.ini. */
-/* Returns the name of the action of `kv space` at `index`, or NULL if `index` is past the last action. */
-const char *gn_cli_space_action(size_t index);
-/* Returns the names of that action's options, separated by spaces, or NULL if there is no such action. */
-const char *gn_cli_space_options(const char *action);
 /* Prints the man page of `command` in roff format, or ghostnet(1) if `command` is NULL. */
 void gn_cli_help_man(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *command);
 /* Prints the man page of a group of subcommands, such as ghostnet-kv(1). */

@@ -22,7 +22,7 @@ static void put_second_words(FILE *out, const struct gn_cli_command *commands)
     const char *group = "";
     for (const struct gn_cli_command *c = commands; c->name; c++) {
         const char *space = strchr(c->name, ' ');
-        if (!space)
+        if (!space || strchr(space + 1, ' '))
             continue;
         size_t len = (size_t)(space - c->name);
         if (strncmp(group, c->name, len + 1) != 0) {
@@ -34,10 +34,18 @@ static void put_second_words(FILE *out, const struct gn_cli_command *commands)
     (void)fputs(*group ? "' ;;\n" : "", out);
 }
 
-static void put_space_actions(FILE *out)
+/* Prints the bash code that completes an action of `parent`, or appends the typed action to the command's name. */
+static void put_actions(FILE *out, const struct gn_cli_command *commands, const char *parent)
 {
-    for (size_t i = 0; gn_cli_space_action(i); i++)
-        (void)fprintf(out, "%s%s", i ? " " : "", gn_cli_space_action(i));
+    (void)fprintf(out,
+                  "    if [ \"$first\" = '%s' ] && [[ ${COMP_WORDS[at+2]-} != -* ]]; then\n"
+                  "        first=\"$first ${COMP_WORDS[at+2]-}\"\n"
+                  "        [ \"$position\" = 3 ] && mapfile -t COMPREPLY < <(compgen -W '",
+                  parent);
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (gn_cli_in_group(c, parent))
+            (void)fprintf(out, " %s", gn_cli_last_word(c));
+    (void)fputs("' -- \"$word\") && return\n    fi\n", out);
 }
 
 static void put_options(FILE *out, const struct gn_cli_option *o)
@@ -108,16 +116,12 @@ void gn_cli_help_completion(FILE *out, const struct gn_cli_command *commands)
                 "        mapfile -t COMPREPLY < <(compgen -W \"$seconds\" -- \"$word\")\n"
                 "        return\n"
                 "    fi\n"
-                "    [ -n \"$seconds\" ] && first=\"$first $second\"\n"
-                "    if [ \"$position $first\" = '3 kv space' ] && [ \"${word:0:1}\" != - ]; then\n"
-                "        mapfile -t COMPREPLY < <(compgen -W '",
+                "    [ -n \"$seconds\" ] && first=\"$first $second\"\n",
                 out);
-    put_space_actions(out);
-    (void)fputs("' -- \"$word\")\n"
-                "        return\n"
-                "    fi\n"
-                "    case $first in\n",
-                out);
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (!c->run)
+            put_actions(out, commands, c->name);
+    (void)fputs("    case $first in\n", out);
     for (const struct gn_cli_command *c = commands; c->name; c++) {
         (void)fprintf(out, "    '%s') options='", c->name);
         put_options(out, c->options);
@@ -231,6 +235,16 @@ static void put_zsh_commands(FILE *out, const struct gn_cli_command *commands, c
     }
 }
 
+/* Prints the case that completes a subcommand of `group`, or appends the typed subcommand to the name. */
+static void put_zsh_group(FILE *out, const struct gn_cli_command *commands, const char *group)
+{
+    (void)fprintf(out, "    '%s')\n        if (( CURRENT == 3 )); then\n            words_of=(\n", group);
+    put_zsh_commands(out, commands, group);
+    (void)fputs("            )\n            _describe command words_of\n            return\n        fi\n"
+                "        command=\"$command $words[3]\"\n        shift words\n        (( CURRENT-- ));;\n",
+                out);
+}
+
 void gn_cli_help_zsh(FILE *out, const struct gn_cli_command *commands)
 {
     const char *group = "";
@@ -255,22 +269,17 @@ void gn_cli_help_zsh(FILE *out, const struct gn_cli_command *commands)
             continue;
         group = c->name;
         (void)snprintf(word, sizeof word, "%.*s", (int)len, c->name);
-        (void)fprintf(out, "    %s)\n        if (( CURRENT == 3 )); then\n            words_of=(\n", word);
-        put_zsh_commands(out, commands, word);
-        (void)fputs("            )\n            _describe command words_of\n            return\n        fi\n"
-                    "        command=\"$command $words[3]\"\n        shift words\n        (( CURRENT-- ));;\n",
-                    out);
+        put_zsh_group(out, commands, word);
     }
+    (void)fputs("    esac\n    [[ $words[3] == -* ]] || case $command in\n", out);
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (!c->run)
+            put_zsh_group(out, commands, c->name);
     (void)fputs("    esac\n    shift words\n    (( CURRENT-- ))\n    case $command in\n", out);
     for (const struct gn_cli_command *c = commands; c->name; c++) {
         (void)fprintf(out, "    '%s')\n        _arguments -s \\\n", c->name);
         put_zsh_options(out, c->options);
         put_zsh_options(out, gn_cli_globals);
-        if (strcmp(c->name, "kv space") == 0) {
-            (void)fputs("            '1:action:(", out);
-            put_space_actions(out);
-            (void)fputs(")' \\\n", out);
-        }
         (void)fprintf(out, "            '*:argument:%s';;\n", takes_files(c) ? "_files" : "");
     }
     (void)fputs("    esac\n}\nif [ \"$funcstack[1]\" = _ghostnet ]; then _ghostnet \"$@\"; else compdef _ghostnet "
@@ -332,18 +341,15 @@ void gn_cli_help_fish(FILE *out, const struct gn_cli_command *commands)
         }
         group = c->name[len] ? c->name : group;
         if (c->name[len]) {
-            (void)fprintf(out, "complete -c ghostnet -n '__ghostnet_at %.*s' -a %s -d '", (int)len, c->name,
-                          c->name + len + 1);
+            (void)fprintf(out, "complete -c ghostnet -n '__ghostnet_at %.*s' -a %s -d '",
+                          (int)(gn_cli_last_word(c) - c->name - 1), c->name, gn_cli_last_word(c));
             put_quoted(out, c->summary, 200, "\\");
             (void)fputs("'\n", out);
         }
-        (void)snprintf(condition, sizeof condition, " -n '__ghostnet_in %s'", c->name);
+        (void)snprintf(condition, sizeof condition, " -n '__ghostnet_%s %s'", c->run ? "in" : "at", c->name);
         put_fish_options(out, condition, c->options);
         if (takes_files(c))
             (void)fprintf(out, "complete -c ghostnet%s -F\n", condition);
     }
-    (void)fputs("complete -c ghostnet -n '__ghostnet_at kv space' -a '", out);
-    put_space_actions(out);
-    (void)fputs("'\n", out);
     put_fish_options(out, "", gn_cli_globals);
 }

@@ -51,14 +51,15 @@ static const struct {
      "  alice$ ghostnet folder members Notes\n"
      "  alice$ ghostnet folder revoke Notes bob\n"
      "  bob$   ghostnet folder leave Notes\n"},
-    {",kv,kv space,", "  alice$ ghostnet kv space new --name team\n"
-                      "  alice$ ghostnet kv space invite team --write --name bob  # prints TICKET\n"
-                      "  bob$   ghostnet kv space join 'TICKET'\n"
-                      "  bob$   ghostnet kv put db/port 5432 --space team --wait 2\n"
-                      "  alice$ ghostnet kv get db/port --space team\n"
-                      "  alice$ ghostnet kv space members team\n"
-                      "  alice$ ghostnet kv space revoke team bob\n"
-                      "  bob$   ghostnet kv space leave team\n"},
+    {",kv,kv space,kv space new,kv space invite,kv space join,kv space members,kv space revoke,kv space leave,",
+     "  alice$ ghostnet kv space new --name team\n"
+     "  alice$ ghostnet kv space invite team --write --name bob  # prints TICKET\n"
+     "  bob$   ghostnet kv space join 'TICKET'\n"
+     "  bob$   ghostnet kv put db/port 5432 --space team --wait 2\n"
+     "  alice$ ghostnet kv get db/port --space team\n"
+     "  alice$ ghostnet kv space members team\n"
+     "  alice$ ghostnet kv space revoke team bob\n"
+     "  bob$   ghostnet kv space leave team\n"},
     {",kv put,kv get,kv list,kv del,", "  $ ghostnet kv space new --name app\n"
                                        "  $ ghostnet kv put db/port 5432 --space app\n"
                                        "  $ ghostnet kv get db/port --space app\n"

@@ -35,15 +35,19 @@ static void print_command(FILE *out, const struct gn_cli_command *c)
     print_entry(out, TEXT_COLUMN, text, c->summary);
 }
 
-/* Prints only the options in `names`, unless `names` is NULL. */
-static void print_options(FILE *out, const char *title, const struct gn_cli_option *o, const char *names)
+static void print_subcommands(FILE *out, const struct gn_cli_command *commands, const char *group)
 {
-    if (o && o->name && (!names || *names))
+    for (const struct gn_cli_command *c = commands; c->name; c++)
+        if (gn_cli_in_group(c, group))
+            print_command(out, c);
+}
+
+static void print_options(FILE *out, const char *title, const struct gn_cli_option *o)
+{
+    if (o && o->name)
         (void)fprintf(out, "\n%s:\n", title);
     for (; o && o->name; o++) {
         char text[64];
-        if (names && !strstr(names, o->name))
-            continue;
         (void)snprintf(text, sizeof text, "%s%c%s--%s%s%s", o->letter ? "-" : "", o->letter ? o->letter : ' ',
                        o->letter ? ", " : "   ", o->name, o->metavar ? " " : "", o->metavar ? o->metavar : "");
         print_entry(out, TEXT_COLUMN, text, o->help);
@@ -59,7 +63,7 @@ void gn_cli_help_all(FILE *out, const struct gn_cli_command *commands)
                   GN_VERSION);
     for (const struct gn_cli_command *c = commands; c->name; c++)
         print_command(out, c);
-    print_options(out, "global options", gn_cli_globals, NULL);
+    print_options(out, "global options", gn_cli_globals);
     (void)fprintf(
         out,
         "\n"
@@ -102,9 +106,7 @@ void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const c
     if (gn_cli_help_introduction(word))
         (void)fprintf(out, "%s\n\n", gn_cli_help_introduction(word));
     (void)fputs("commands:\n", out);
-    for (const struct gn_cli_command *c = commands; c->name; c++)
-        if (gn_cli_in_group(c, word))
-            print_command(out, c);
+    print_subcommands(out, commands, word);
     print_examples(out, word);
     (void)fprintf(out,
                   "\n"
@@ -112,33 +114,16 @@ void gn_cli_help_group(FILE *out, const struct gn_cli_command *commands, const c
                   word);
 }
 
-/* Prints the entry of `action` from the list in the command's help, with its continuation lines. */
-static void print_action(FILE *out, const struct gn_cli_command *c, const char *action)
+void gn_cli_help_command(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *c)
 {
-    char start[32];
-    (void)snprintf(start, sizeof start, "\n  %s ", action);
-    const char *line = strstr(c->help, start);
-    GN_CHECK(line);
-    (void)fprintf(out, "usage: ghostnet %s [OPTIONS] %s\n", c->name, c->args);
-    do {
-        const size_t len = 1U + strcspn(line + 1, "\n");
-        (void)fprintf(out, "%.*s", (int)len, line);
-        line += len;
-    } while (strncmp(line, "\n   ", 4) == 0);
-    (void)fputc('\n', out);
-}
-
-void gn_cli_help_command(FILE *out, const struct gn_cli_command *c, const char *action)
-{
-    const char *names = action && strcmp(c->name, "kv space") == 0 ? gn_cli_space_options(action) : NULL;
-    if (names) {
-        print_action(out, c, action);
-    } else {
-        (void)fprintf(out, "usage: ghostnet %s [OPTIONS]%s%s\n\n%s\n", c->name, *c->args ? " " : "", c->args, c->help);
-        print_examples(out, c->name);
+    (void)fprintf(out, "usage: ghostnet %s [OPTIONS]%s%s\n\n%s\n", c->name, *c->args ? " " : "", c->args, c->help);
+    if (!c->run) {
+        (void)fputs("\nactions:\n", out);
+        print_subcommands(out, commands, c->name);
     }
-    print_options(out, "options", c->options, names);
-    print_options(out, "global options", gn_cli_globals, NULL);
+    print_examples(out, c->name);
+    print_options(out, "options", c->options);
+    print_options(out, "global options", gn_cli_globals);
 }
 
 void gn_cli_help_settings(FILE *out)

@@ -110,7 +110,7 @@ static void put_exit_status(FILE *out)
                 out);
 }
 
-static void put_command_page(FILE *out, const struct gn_cli_command *c)
+static void put_command_page(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *c)
 {
     char name[64];
     (void)snprintf(name, sizeof name, "ghostnet %s", c->name);
@@ -119,6 +119,8 @@ static void put_command_page(FILE *out, const struct gn_cli_command *c)
     put_text(out, c->args);
     (void)fputs("\n.SH DESCRIPTION\n", out);
     put_paragraphs(out, c->help);
+    if (!c->run)
+        put_commands(out, commands, c->name);
     (void)fputs(".SH OPTIONS\n", out);
     put_options(out, c->options);
     put_options(out, gn_cli_globals);
@@ -206,7 +208,7 @@ static void put_first_page(FILE *out, const struct gn_cli_command *commands)
 void gn_cli_help_man(FILE *out, const struct gn_cli_command *commands, const struct gn_cli_command *command)
 {
     if (command)
-        put_command_page(out, command);
+        put_command_page(out, commands, command);
     else
         put_first_page(out, commands);
     put_exit_status(out);

@@ -75,7 +75,6 @@ int gn_cli_misplaced_argument(const struct gn_cli *cli)
         {"share", 0, 0, "a path"},
         {"folder add", 0, 0, "a directory"},
         {"folder join", 0, GN_CLI_FOLDER_TICKET, "a folder ticket"},
-        {"kv space", 0, 0, "an action"},
         {"connect", 0, GN_CLI_LINK, "a peer"},
         {"ping", 0, GN_CLI_LINK, "a peer"},
         {"forward", 0, 0, "a port"},

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/os_compat.h"
 #include "base/units.h"
+#include "cli/args/actions.h"
 #include "cli/args/cli.h"
 #include "cli/args/misplaced.h"
 #include "cli/args/overview.h"
@@ -271,15 +272,17 @@ static int run_command(struct gn_cli *cli, int argc, char **argv)
     int code = parse_options(cli, argc, argv, &help);
     if (code >= 0)
         return code;
-    if (help) {
-        gn_cli_help_command(stdout, cli->command, optind < argc ? argv[optind] : NULL);
-        return gn_cli_flush(GN_EXIT_DONE);
-    }
     cli->args = argv + optind;
     cli->args_len = argc - optind;
-    if (gn_cli_misplaced_argument(cli))
+    const bool has_action = !cli->command->run && cli->args_len > 0;
+    if (help) {
+        gn_cli_help_command(stdout, cli->commands,
+                            has_action ? gn_cli_actions_find(cli->commands, cli->command, cli->args[0]) : cli->command);
+        return gn_cli_flush(GN_EXIT_DONE);
+    }
+    if ((has_action && gn_cli_actions_select(cli)) || gn_cli_misplaced_argument(cli))
         return GN_EXIT_USAGE;
-    if (cli->args_len < cli->command->args_min)
+    if (!cli->command->run || cli->args_len < cli->command->args_min)
         return gn_cli_fail(GN_EXIT_USAGE, "%s: missing argument: expected %s. See 'ghostnet help %s'",
                            cli->command->name, cli->command->args, cli->command->name);
     for (int i = 0; i < cli->args_len && cli->args_len > cli->command->args_max; i++)
@@ -330,7 +333,8 @@ int gn_cli_main(int argc, char **argv, const struct gn_cli_command *commands, co
     code = gn_cli_expand_alias(&typed, commands, argc - at, argv + at);
     if (code >= 0)
         return code;
-    cli.command = gn_cli_find(commands, typed.len, typed.at, &words);
+    /* A third word is an action, which run_command selects after parsing the options. */
+    cli.command = gn_cli_find(commands, typed.len > 2 ? 2 : typed.len, typed.at, &words);
     if (!cli.command)
         return report_unknown_command(commands, typed.len, typed.at);
     /* Pass the last word of the command as argv[0], because getopt skips it as the program name. */

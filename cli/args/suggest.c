@@ -145,22 +145,11 @@ static const struct alias aliases[] = {
     {"sync", NULL, "Use 'ghostnet folder add {FOLDER}' to sync a directory, or 'ghostnet kv space new' to sync keys"},
 };
 
-/* Returns the number of words in `text` if argv starts with those words, and 0 otherwise. */
-static int match_words(const char *text, int argc, char **argv)
-{
-    const size_t first = strcspn(text, " ");
-    if (argc < 1 || strlen(argv[0]) != first || strncmp(argv[0], text, first) != 0)
-        return 0;
-    if (text[first] == '\0')
-        return 1;
-    return argc >= 2 && strcmp(argv[1], text + first + 1) == 0 ? 2 : 0;
-}
-
 /* Returns true for `receive` with a link or a content id, which means `fetch`. */
 static bool is_receive_with_link(int argc, char **argv)
 {
     struct gn_file_link link;
-    if (!match_words("receive", argc, argv) && !match_words("recv", argc, argv))
+    if (!gn_cli_match_words("receive", argc, argv) && !gn_cli_match_words("recv", argc, argv))
         return false;
     for (int i = 1; i < argc; i++) {
         if (strncmp(argv[i], "ghost:", 6) == 0 || gn_file_link_parse(&link, argv[i], strlen(argv[i])) == GN_OK)
@@ -198,7 +187,7 @@ static const struct alias *find_alias(const struct gn_cli_command *commands, int
     const bool command = gn_cli_find(commands, argc, argv, &taken) || (argc > 0 && gn_cli_group(commands, argv[0]));
     *words = command && taken == 0 ? 1 : taken; /* A group name such as "kv" counts as one matched word. */
     for (size_t i = 0; i < GN_ARRAY_LEN(aliases); i++) {
-        const int n = match_words(aliases[i].typed, argc, argv);
+        const int n = gn_cli_match_words(aliases[i].typed, argc, argv);
         if (n > *words) {
             *words = n;
             found = &aliases[i];
@@ -286,13 +275,6 @@ const char *gn_cli_similar(const struct gn_cli_command *commands, const char *wo
 
 /* ---- Options --------------------------------------------------------------------------------------------------- */
 
-static bool has_option(const struct gn_cli_option *o, const char *name)
-{
-    while (o && o->name && strcmp(o->name, name) != 0)
-        o++;
-    return o && o->name;
-}
-
 const char *gn_cli_former_option(const struct gn_cli_command *command, const struct gn_cli_option *option)
 {
     static const struct {
@@ -318,8 +300,8 @@ static const char *find_option_synonym(const struct gn_cli_command *command, con
         {"expire", "ttl"},       {"lifetime", "ttl"},       {"file", "from"},
     };
     for (size_t i = 0; i < GN_ARRAY_LEN(options); i++)
-        if (strcmp(name, options[i][0]) == 0 &&
-            ((command && has_option(command->options, options[i][1])) || has_option(gn_cli_globals, options[i][1])))
+        if (strcmp(name, options[i][0]) == 0 && ((command && gn_cli_has_option(command->options, options[i][1])) ||
+                                                 gn_cli_has_option(gn_cli_globals, options[i][1])))
             return options[i][1];
     return NULL;
 }
@@ -364,5 +346,6 @@ const char *gn_cli_mistyped_dashes(const struct gn_cli_command *command, const c
         return NULL;
     memcpy(word, name, len);
     word[len] = '\0';
-    return has_option(gn_cli_globals, word) || (command && has_option(command->options, word)) ? name : NULL;
+    return gn_cli_has_option(gn_cli_globals, word) || (command && gn_cli_has_option(command->options, word)) ? name
+                                                                                                             : NULL;
 }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "cli/args/actions.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/sim/scenario_names.h"
 
@@ -59,19 +60,12 @@ static void read_words(struct typed *t, struct gn_cli *cli)
             if (!t->command)
                 return;
             i += words - 1;
+        } else if (!t->command->run) {
+            t->command = gn_cli_actions_find(cli->commands, t->command, word);
         } else if (t->args_len++ == 0) {
             t->first = word;
         }
     }
-}
-
-static enum kind kind_of_space_argument(const struct typed *t)
-{
-    if (strcmp(t->first, "new") == 0 || strcmp(t->first, "join") == 0 || strcmp(t->first, "list") == 0)
-        return NOTHING;
-    if (strcmp(t->first, "forget") == 0 && t->args_len == 2)
-        return PEERS;
-    return t->args_len == (strcmp(t->first, "name") == 0 ? 2 : 1) ? SPACES : NOTHING;
 }
 
 /* Derives the kind of the next argument from its placeholder in the command's usage line. */
@@ -84,12 +78,12 @@ static enum kind kind_of_argument(const struct typed *t)
                  {"", "SCENARIO", SCENARIOS},
                  {"sim compare", "A", SCENARIOS},
                  {"sim compare", "B", SCENARIOS},
+                 {"kv space ", "SPACE", SPACES},
+                 {"kv space unname", "NAME", SPACES},
                  {"folder ", "FOLDER", FOLDERS},
                  {"service ", "SERVICE", SERVICES},
                  {"config ", "KEY", SETTINGS}};
     const char *placeholder = t->command->args;
-    if (strcmp(t->command->name, "kv space") == 0)
-        return kind_of_space_argument(t);
     if (strcmp(t->command->name, "peers") == 0)
         return t->args_len == 1 && strcmp(t->first, "unname") == 0 ? PEERS : NOTHING;
     for (int i = 0; i < t->args_len; i++)

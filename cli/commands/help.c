@@ -182,11 +182,6 @@ static int cmd_help(struct gn_cli *cli)
         gn_cli_candidates_print(cli);
         return GN_EXIT_DONE;
     }
-    const char *action = NULL;
-    if (cli->args_len > 2 && strcmp(cli->args[0], "kv") == 0 && strcmp(cli->args[1], "space") == 0) {
-        action = cli->args[2];
-        cli->args_len = 2;
-    }
     if (gn_cli_value(cli, "completion"))
         return help_completion(cli);
     if (cli->args_len > 0 && strcmp(cli->args[0], "completion") == 0)
@@ -200,7 +195,8 @@ static int cmd_help(struct gn_cli *cli)
         return code;
     const struct gn_cli_command *c = gn_cli_find(cli->commands, cli->args_len, cli->args, &words);
     bool group = cli->args_len == 1 && gn_cli_group(cli->commands, cli->args[0]);
-    if (cli->args_len && !group && (!c || words != cli->args_len))
+    const bool is_action = c && (!c->run || words > 2); /* The arguments of an action may follow. */
+    if (!group && !is_action && words != cli->args_len)
         return report_unknown_topic(cli);
     if (gn_cli_value(cli, "man") && group && !c)
         gn_cli_help_man_group(stdout, cli->commands, cli->args[0]);
@@ -211,7 +207,7 @@ static int cmd_help(struct gn_cli *cli)
     else if (cli->json)
         print_lines(cli->commands, c, group ? cli->args[0] : NULL);
     else if (c)
-        gn_cli_help_command(stdout, c, action);
+        gn_cli_help_command(stdout, cli->commands, c);
     else if (group)
         gn_cli_help_group(stdout, cli->commands, cli->args[0]);
     else if (all)

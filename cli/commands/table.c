@@ -1,4 +1,4 @@
-/* cli/commands/table.c - builds the table of commands, and derives the options of `run` from the settings. */
+/* cli/commands/table.c - builds the table of commands, and derives the options of `run` and `kv space`. */
 #include "cli/commands/table.h"
 
 #include <stdio.h>
@@ -34,6 +34,27 @@ static void init_run_options(struct gn_cli_table *table)
     *option = (struct gn_cli_option){0};
 }
 
+static void init_space_options(struct gn_cli_table *table)
+{
+    const char *parent = gn_cli_cmd_kv_space.name;
+    size_t len = 0;
+    table->space_options[0] = (struct gn_cli_option){0};
+    for (const struct gn_cli_command *c = gn_cli_group(table->commands, parent); gn_cli_in_group(c, parent); c++) {
+        for (const struct gn_cli_option *o = c->options; o && o->name; o++) {
+            struct gn_cli_choices actions = {0};
+            if (gn_cli_has_option(table->space_options, o->name))
+                continue;
+            for (const struct gn_cli_command *action = c; gn_cli_in_group(action, parent); action++)
+                if (gn_cli_has_option(action->options, o->name))
+                    gn_cli_choices_add(&actions, gn_cli_last_word(action));
+            GN_CHECK(len + 1 < GN_CLI_SPACE_OPTIONS_MAX);
+            (void)snprintf(table->space_help[len], GN_CLI_OPTION_HELP_MAX, "see the action %.200s", actions.text);
+            table->space_options[len] = (struct gn_cli_option){o->name, o->letter, o->metavar, table->space_help[len]};
+            table->space_options[++len] = (struct gn_cli_option){0};
+        }
+    }
+}
+
 void gn_cli_table_init(struct gn_cli_table *table, const struct gn_cli_command *more)
 {
 #define X(name) &gn_cli_cmd_##name,
@@ -46,10 +67,13 @@ void gn_cli_table_init(struct gn_cli_table *table, const struct gn_cli_command *
         table->commands[len] = *commands[len];
         if (commands[len] == &gn_cli_cmd_run)
             table->commands[len].options = table->run_options;
+        if (commands[len] == &gn_cli_cmd_kv_space)
+            table->commands[len].options = table->space_options;
     }
     for (; more && more->name; more++) {
         GN_CHECK(len + 1 < GN_CLI_COMMANDS_MAX);
         table->commands[len++] = *more;
     }
     table->commands[len] = (struct gn_cli_command){0};
+    init_space_options(table);
 }

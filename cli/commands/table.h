@@ -33,6 +33,20 @@
     X(kv_import) \
     X(kv_export) \
     X(kv_space) \
+    X(kv_space_new) \
+    X(kv_space_join) \
+    X(kv_space_list) \
+    X(kv_space_wait) \
+    X(kv_space_offline) \
+    X(kv_space_members) \
+    X(kv_space_forget) \
+    X(kv_space_invite) \
+    X(kv_space_writers) \
+    X(kv_space_revoke) \
+    X(kv_space_rekey) \
+    X(kv_space_leave) \
+    X(kv_space_name) \
+    X(kv_space_unname) \
     X(send) \
     X(receive) \
     X(share) \
@@ -113,7 +127,8 @@
 GN_CLI_COMMANDS(X)
 #undef X
 
-#define GN_CLI_COMMANDS_MAX 128U
+#define GN_CLI_COMMANDS_MAX 160U
+#define GN_CLI_SPACE_OPTIONS_MAX 32U
 #define GN_CLI_OPTION_HELP_MAX 256U
 
 /* The table contains pointers into itself, so it must not be copied. */
@@ -122,6 +137,9 @@ struct gn_cli_table {
     /* The options of `run`: --config, --save, one option for each setting that has a flag, and a terminator. */
     struct gn_cli_option run_options[GN_CONF_KEYS + 3];
     char run_help[GN_CONF_KEYS][GN_CLI_OPTION_HELP_MAX];
+    /* The options of all actions of `kv space`. The help of each option lists the actions that accept it. */
+    struct gn_cli_option space_options[GN_CLI_SPACE_OPTIONS_MAX];
+    char space_help[GN_CLI_SPACE_OPTIONS_MAX][GN_CLI_OPTION_HELP_MAX];
 };
 
 /* Fills `table` with the commands of GN_CLI_COMMANDS, followed by the commands in `more`, which may be NULL. */

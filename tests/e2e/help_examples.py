@@ -90,9 +90,11 @@ def every_example_works():
 
 
 def each_action_of_kv_space_has_its_own_help():
-    for action in re.findall(r"^  ([a-z]+) ", run("help", "kv", "space").stdout.decode().partition("examples:")[0], re.M):
+    actions = re.findall(r"^  kv space ([a-z]+) ", run("help", "kv", "space").stdout.decode(), re.M)
+    check("revoke" in actions, actions)
+    for action in actions:
         text = run("help", "kv", "space", action).stdout.decode()
-        check(f"\n  {action} " in text and "examples:" not in text and ("--erase" in text) == (action == "revoke"), text)
+        check(text.startswith(f"usage: ghostnet kv space {action} ") and ("--erase" in text) == (action == "revoke"), text)
         check(run("kv", "space", action, "--help").stdout.decode() == text, f"--help differs for {action}")
 
 

@@ -404,9 +404,11 @@ static int run_rekey(struct gn_cli *cli, const char *group, const char *collecti
     return code;
 }
 
-int gn_cli_rekey_space(struct gn_cli *cli)
+static int space_rekey(struct gn_cli *cli)
 {
-    return run_rekey(cli, "kv space", "spaces", cli->args[1]);
+    char id[GN_ID_TEXT_LEN + 1];
+    const int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    return code ? code : run_rekey(cli, "kv space", "spaces", id);
 }
 
 static int cmd_folder_rekey(struct gn_cli *cli)
@@ -416,25 +418,44 @@ static int cmd_folder_rekey(struct gn_cli *cli)
     return code ? code : run_rekey(cli, "folder", "folders", folder.id);
 }
 
-static const struct gn_cli_option folder_rekey_options[] = {
-    GN_CLI_REKEY_OPTIONS(""),
+static const struct gn_cli_option rekey_options[] = {
+    {"without", 0, "PEER", "lock this member out; can be repeated"},
+    {"with", 0, "PEER", "give the key to this unconfirmed or removed member; can be repeated"},
+    {"old-tickets", 0, NULL, "lock out only old tickets, and the devices that this node does not know"},
+    GN_CLI_JOINED_BEFORE_OPTION(""),
+    {"dry-run", 0, NULL, "only show who would get the key"},
+    {"status", 0, NULL, "only show which members have the current key"},
+    {"yes", 'y', NULL, "do not ask for confirmation"},
     {"force", 0, NULL, "proceed although a running member gets no key, none is online, or PEER is unknown"},
     {0},
+};
+
+#define REKEY_HELP \
+    "Gives the remaining members a new key, which they adopt by themselves, also if they are offline now.\n" \
+    "Old tickets stop working. The removed device keeps the data that it already has, and each member\n" \
+    "is protected from the moment at which it learns of the rekey. Only the owner can rekey.\n\n" \
+    "On a terminal, the command lists the members and asks. A member that may be the thief under a new id\n" \
+    "gets no key unless it has a local name ('peers name') or you pass --with or --joined-before.\n" \
+    "Without the question, leaving out a running member requires --force.\n" \
+    "PEER is an id, its first 6 characters, a local name, or the name of its ticket. For example:\n"
+
+const struct gn_cli_command gn_cli_cmd_kv_space_rekey = {
+    .name = "kv space rekey",
+    .args = "SPACE",
+    .summary = "lock a lost device out of all later changes",
+    .help = REKEY_HELP "  ghostnet kv space rekey team --without laptop\n\n" GN_CLI_SPACE_HELP,
+    .options = rekey_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_rekey,
 };
 
 const struct gn_cli_command gn_cli_cmd_folder_rekey = {
     .name = "folder rekey",
     .args = "FOLDER",
     .summary = "lock a lost device out of all later changes",
-    .help = "Gives the remaining members a new key, which they adopt by themselves, also if they are offline now.\n"
-            "Old tickets stop working. The removed device keeps the files that it already has, and each member\n"
-            "is protected from the moment at which it learns of the rekey. Only the owner can rekey.\n\n"
-            "On a terminal, the command lists the members and asks. A member that may be the thief under a new id\n"
-            "gets no key unless it has a local name ('peers name') or you pass --with or --joined-before.\n"
-            "Without the question, leaving out a running member requires --force.\n"
-            "PEER is an id, its first 6 characters, a local name, or the name of its ticket. For example:\n"
-            "  ghostnet folder rekey Notes --without laptop\n\n" GN_CLI_FOLDER_HELP,
-    .options = folder_rekey_options,
+    .help = REKEY_HELP "  ghostnet folder rekey Notes --without laptop\n\n" GN_CLI_FOLDER_HELP,
+    .options = rekey_options,
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_rekey,

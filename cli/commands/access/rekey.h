@@ -11,18 +11,6 @@
     {"joined-before", 0, "TIME", prefix "keep the members first seen by '2026-03-01 14:30', '2h' ago or 'now'"}
 /* clang-format on */
 
-/* The options of both commands. `prefix` starts each help text. */
-#define GN_CLI_REKEY_OPTIONS(prefix) \
-    {"without", 0, "PEER", prefix "lock this member out; can be repeated"}, \
-        {"with", 0, "PEER", prefix "give the key to this unconfirmed or removed member; can be repeated"}, \
-        {"old-tickets", 0, NULL, prefix "lock out only old tickets, and the devices that this node does not know"}, \
-        GN_CLI_JOINED_BEFORE_OPTION(prefix), {"dry-run", 0, NULL, prefix "only show who would get the key"}, \
-        {"status", 0, NULL, prefix "only show which members have the current key"}, \
-    { \
-        "yes", 'y', NULL, prefix "do not ask for confirmation" \
-    }
-
-int gn_cli_rekey_space(struct gn_cli *cli); /* Rekeys the space whose id is cli->args[1], and returns an exit code. */
 /* Adds --force and --joined-before to the body of a request, and returns an exit code. */
 int gn_cli_rekey_add_options(const struct gn_cli *cli, json_t *body);
 /* Prints the `members` of a report, one per line. `is_plan` says that the report is that of a dry run. */

@@ -36,6 +36,11 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
  * json_pack returns NULL for an argument that is not UTF-8. */
 int gn_cli_post(struct gn_cli *cli, const struct gn_rpc_request *request, gn_time_us default_timeout, json_t *body,
                 json_t **response);
+/* Works like gn_cli_request for a request without a body. The formatted target must need no percent-encoding. If the
+ * response to a DELETE has no JSON body, *response is NULL. */
+__attribute__((format(printf, 5, 6))) int gn_cli_requestf(struct gn_cli *cli, json_t **response,
+                                                          gn_time_us default_timeout, const char *method,
+                                                          const char *format, ...);
 /* Deletes the item `name` under the API path `collection`, which ends with a slash. Returns an exit code. */
 int gn_cli_delete(struct gn_cli *cli, const char *collection, const char *name);
 /* Prints each item of the list at /v1/NAME with `print`, or as JSON. Then prints the message `if_empty` or `advice`,
@@ -106,6 +111,7 @@ GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char
 int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice);
 /* Fills `id` from `text`, which is an id or a name. `what` describes the argument in errors, such as "space id". */
 int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
+#define GN_CLI_SPACE_HELP "SPACE is the id or the local name of a space."
 /* Removes surrounding whitespace, quotes and punctuation from `text` in place, and returns the start of the result. */
 char *gn_cli_trim(char *text);
 /* Fills `id` from a complete id, or from a prefix that matches exactly one id in `among`. Returns an exit code. */

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -205,6 +206,28 @@ int gn_cli_request(struct gn_cli *cli, struct gn_rpc_request *request, gn_time_u
                 "the node's response is not valid JSON. Check that the node runs the same version as this command");
     }
     return GN_EXIT_DONE;
+}
+
+int gn_cli_requestf(struct gn_cli *cli, json_t **response, gn_time_us default_timeout, const char *method,
+                    const char *format, ...)
+{
+    char target[GN_RPC_TARGET_MAX];
+    struct gn_rpc_request request = {.method = method, .target = target};
+    struct gn_rpc_response raw = {0};
+    va_list args;
+    va_start(args, format);
+    const int len = vsnprintf(target, sizeof target, format, args);
+    va_end(args);
+    if (response)
+        *response = NULL;
+    if (len < 0 || (size_t)len >= sizeof target)
+        return gn_cli_fail(GN_EXIT_REFUSED, "%s: the request is longer than %zu bytes", cli->command->name,
+                           sizeof target - 1U);
+    const bool may_be_empty = strcmp(method, "DELETE") == 0;
+    const int code = gn_cli_request(cli, &request, default_timeout, &raw, may_be_empty ? NULL : response);
+    if (!code && response && may_be_empty)
+        *response = json_loadb((const char *)raw.body.data, raw.body.len, 0, NULL);
+    return code;
 }
 
 static void *await_reader(void *unused)

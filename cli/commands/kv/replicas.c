@@ -18,50 +18,61 @@
 #define LAG_SHOWN_MS 300000
 #define CONFLICTS_TEXT_MAX 160U
 
-static void init_target(struct gn_rpc_target *target, const char *space, const char *rest)
-{
-    gn_rpc_target_init(target, "/v1/spaces/");
-    gn_rpc_target_segment(target, gn_slice_str(space));
-    gn_rpc_target_raw(target, rest);
-}
-
-int gn_cli_replica_wait(struct gn_cli *cli)
+static int space_wait(struct gn_cli *cli)
 {
     const gn_time_us timeout = cli->timeout_us ? cli->timeout_us : WAIT_DEFAULT;
-    struct gn_rpc_target target;
-    char seconds[24];
-    (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(timeout));
-    init_target(&target, cli->args[1], "/synced");
-    gn_rpc_target_query(&target, "timeout", gn_slice_str(seconds));
-    struct gn_rpc_request request = {.method = "GET", .target = target.text, .timeout_us = timeout + RESPONSE_TIMEOUT};
-    const int code = gn_cli_request(cli, &request, 0, NULL, NULL);
-    json_t *state = code ? NULL : gn_cli_rekey_state(cli, "spaces", cli->args[1]);
+    char id[GN_ID_TEXT_LEN + 1], target[GN_ID_TEXT_LEN + 64];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    if (code)
+        return code;
+    (void)snprintf(target, sizeof target, "/v1/spaces/%s/synced?timeout=%llu", id, gn_cli_whole_seconds(timeout));
+    struct gn_rpc_request request = {.method = "GET", .target = target, .timeout_us = timeout + RESPONSE_TIMEOUT};
+    code = gn_cli_request(cli, &request, 0, NULL, NULL);
+    json_auto_t *state = code ? NULL : gn_cli_rekey_state(cli, "spaces", id);
     gn_cli_rekey_warn_removed(state);
-    json_decref(state);
     return code;
 }
 
-int gn_cli_replica_offline(struct gn_cli *cli)
+const struct gn_cli_command gn_cli_cmd_kv_space_wait = {
+    .name = "kv space wait",
+    .args = "SPACE",
+    .summary = "wait for the first sync after a join",
+    .help = "Waits until the replica has synced with another member, for up to 60s or --timeout.\n\n" GN_CLI_SPACE_HELP,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_wait,
+};
+
+static int space_offline(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    init_target(&target, cli->args[1], "/offline");
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = target.text},
-                                    RESPONSE_TIMEOUT, NULL, NULL);
+    char id[GN_ID_TEXT_LEN + 1];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    if (!code)
+        code = gn_cli_requestf(cli, NULL, RESPONSE_TIMEOUT, "POST", "/v1/spaces/%s/offline", id);
     if (!code)
         gn_cli_say(cli, "reads and conditions now use this replica as it is. A write can replace a value that has not "
                         "arrived yet");
     return code;
 }
 
+const struct gn_cli_command gn_cli_cmd_kv_space_offline = {
+    .name = "kv space offline",
+    .args = "SPACE",
+    .summary = "use an incomplete replica as it is",
+    .help = "Allows conditional writes and reads of missing keys before the first sync, or accepts that damage on\n"
+            "the disk has removed keys.\n\n" GN_CLI_SPACE_HELP,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_offline,
+};
+
 /* ---- Members ---- */
 
 static int request_replicas(struct gn_cli *cli, json_t **replicas)
 {
-    json_t *answer = NULL;
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/replicas"},
-                                    RESPONSE_TIMEOUT, NULL, &answer);
+    json_auto_t *answer = NULL;
+    const int code = gn_cli_requestf(cli, &answer, RESPONSE_TIMEOUT, "GET", "/v1/replicas");
     *replicas = json_incref(json_object_get(answer, "replicas"));
-    json_decref(answer);
     return code;
 }
 
@@ -87,15 +98,12 @@ static void print_member(const char *indent, int id_len, const json_t *member)
 }
 
 /* Makes the node contact the members, and waits for the results. Leaves *list NULL if the node lacks the route. */
-static int ask_members(struct gn_cli *cli, json_t **list)
+static int ask_members(struct gn_cli *cli, json_t **list, const char *id)
 {
     const gn_time_us deadline = gn_os_clock_now() + (cli->timeout_us ? cli->timeout_us : WAIT_DEFAULT);
-    for (const char *path = "/members?ask=1";; path = "/members") {
-        struct gn_rpc_target target;
-        init_target(&target, cli->args[1], path);
+    for (const char *query = "?ask=1";; query = "") {
         cli->allow_not_found = true;
-        const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text},
-                                        RESPONSE_TIMEOUT, NULL, list);
+        const int code = gn_cli_requestf(cli, list, RESPONSE_TIMEOUT, "GET", "/v1/spaces/%s/members%s", id, query);
         cli->allow_not_found = false;
         if (code || gn_cli_number(*list, "pending") == 0 || gn_os_clock_now() >= deadline)
             return code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
@@ -105,18 +113,22 @@ static int ask_members(struct gn_cli *cli, json_t **list)
     }
 }
 
-int gn_cli_replica_members(struct gn_cli *cli)
+static int space_members(struct gn_cli *cli)
 {
-    json_t *replicas = NULL, *list = NULL;
+    json_auto_t *replicas = NULL, *list = NULL;
     const json_t *members = NULL;
-    int code = request_replicas(cli, &replicas);
+    char id[GN_ID_TEXT_LEN + 1];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    if (code)
+        return code;
+    code = request_replicas(cli, &replicas);
     for (size_t i = 0; i < json_array_size(replicas); i++)
-        if (strcmp(gn_cli_text(json_array_get(replicas, i), "id"), cli->args[1]) == 0)
+        if (strcmp(gn_cli_text(json_array_get(replicas, i), "id"), id) == 0)
             members = json_object_get(json_array_get(replicas, i), "members");
     if (!code && !members)
-        code = gn_cli_fail(GN_EXIT_NOT_FOUND, "kv space: this node is not a member of that space");
+        code = gn_cli_fail(GN_EXIT_NOT_FOUND, "kv space members: this node is not a member of that space");
     if (!code)
-        code = ask_members(cli, &list);
+        code = ask_members(cli, &list, id);
     if (code || list)
         members = json_object_get(list, "members");
     if (!code && json_array_size(members) == 0)
@@ -127,25 +139,40 @@ int gn_cli_replica_members(struct gn_cli *cli)
         else
             print_member("", GN_ID_TEXT_LEN, json_array_get(members, i));
     }
-    json_decref(list);
-    json_decref(replicas);
-    return code ? code : gn_cli_members_print_writers(cli, "spaces", cli->args[1]);
+    return code ? code : gn_cli_members_print_writers(cli, "spaces", id);
 }
 
-int gn_cli_replica_forget(struct gn_cli *cli)
+const struct gn_cli_command gn_cli_cmd_kv_space_members = {
+    .name = "kv space members",
+    .args = "SPACE",
+    .summary = "list the other members",
+    .help = "Contacts the other members, and lists their state, lag and last contact.\n\n" GN_CLI_SPACE_HELP,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_members,
+};
+
+static int space_forget(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    char id[GN_ID_TEXT_LEN + 1U];
-    json_t *state = gn_cli_rekey_state(cli, "spaces", cli->args[1]);
-    const int code = gn_cli_find_device(cli, id, json_object_get(state, "members"), cli->args[2]);
-    json_decref(state);
+    char id[GN_ID_TEXT_LEN + 1], peer[GN_ID_TEXT_LEN + 1];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
     if (code)
         return code;
-    init_target(&target, cli->args[1], "/members/");
-    gn_rpc_target_segment(&target, gn_slice_str(id));
-    return gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, RESPONSE_TIMEOUT,
-                          NULL, NULL);
+    json_auto_t *state = gn_cli_rekey_state(cli, "spaces", id);
+    code = gn_cli_find_device(cli, peer, json_object_get(state, "members"), cli->args[1]);
+    return code ? code : gn_cli_requestf(cli, NULL, RESPONSE_TIMEOUT, "DELETE", "/v1/spaces/%s/members/%s", id, peer);
 }
+
+const struct gn_cli_command gn_cli_cmd_kv_space_forget = {
+    .name = "kv space forget",
+    .args = "SPACE PEER",
+    .summary = "stop reporting a retired member",
+    .help = "Removes PEER from the reported members. This command does not revoke the member's "
+            "permissions.\n\n" GN_CLI_SPACE_HELP,
+    .args_min = 2,
+    .args_max = 2,
+    .run = space_forget,
+};
 
 /* ---- Conflicts ---- */
 

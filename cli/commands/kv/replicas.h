@@ -4,12 +4,6 @@
 
 #include "cli/commands/common/cmd.h"
 
-/* These actions of `kv space` find the space's id in cli->args[1], and return an exit code. */
-int gn_cli_replica_wait(struct gn_cli *cli);
-int gn_cli_replica_offline(struct gn_cli *cli);
-int gn_cli_replica_members(struct gn_cli *cli);
-int gn_cli_replica_forget(struct gn_cli *cli);
-
 /* Returns the node's replicas as a new JSON array, or NULL if the node is too old to report them. */
 json_t *gn_cli_replicas(struct gn_cli *cli);
 /* Returns the reason why a replica, or the source of a listing, has refused entries, or "". */

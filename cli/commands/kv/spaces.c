@@ -1,14 +1,13 @@
-/* cli/commands/kv/spaces.c - the command `kv space`, which manages replicated key-value spaces. */
+/* cli/commands/kv/spaces.c - the commands that create, join, share and leave replicated key-value spaces. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "base/check.h"
-#include "base/edit_distance.h"
 #include "base/id.h"
 #include "base/os_clock.h"
 #include "base/units.h"
+#include "cli/args/actions.h"
 #include "cli/commands/access/invite.h"
 #include "cli/commands/access/members.h"
 #include "cli/commands/access/rekey.h"
@@ -81,17 +80,16 @@ static void list_space(struct gn_listing *l, const json_t *space, bool named)
 /* Sets *found to the current state of the space `id`, or to NULL if the node is not a member. Returns an exit code. */
 static int get_space(struct gn_cli *cli, const char *id, json_t **found)
 {
-    json_t *answer = NULL, *space = NULL;
+    json_auto_t *answer = NULL;
+    json_t *space = NULL;
     size_t i = 0;
     *found = NULL;
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT,
-                              NULL, &answer);
+    int code = gn_cli_requestf(cli, &answer, REQUEST_TIMEOUT, "GET", "/v1/spaces");
     json_array_foreach(json_object_get(answer, "spaces"), i, space)
     {
         if (strcmp(gn_cli_text(space, "id"), id) == 0)
             *found = json_incref(space);
     }
-    json_decref(answer);
     return code;
 }
 
@@ -161,7 +159,8 @@ static void print_local_name(const struct gn_cli *cli, const json_t *space, cons
  * `name` is the local name to assign or NULL, and `suggested` is the name in the ticket or an empty string. */
 static int create_or_join_space(struct gn_cli *cli, const char *ticket, const char *name, const char *suggested)
 {
-    json_t *body = json_object(), *answer = NULL;
+    json_auto_t *answer = NULL;
+    json_t *body = json_object();
     if (name)
         (void)json_object_set_new(body, "name", gn_json_text(name));
     if (ticket)
@@ -203,7 +202,6 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
         gn_cli_say(cli, "To use the space, run 'ghostnet kv %s --space %s'",
                    strcmp(gn_cli_text(answer, "role"), "reader") == 0 ? "get KEY" : "put KEY VALUE",
                    gn_cli_text(answer, *gn_cli_text(answer, "name") ? "name" : "id"));
-    json_decref(answer);
     return code;
 }
 
@@ -220,6 +218,25 @@ static int space_new(struct gn_cli *cli)
         gn_cli_warn("the name '%s' now means the new space, and no longer the joined space %s", name, holder);
     return code;
 }
+
+static const struct gn_cli_option new_options[] = {
+    {"public", 0, NULL, "let any node read the space with 'kv get KEY --space ID'"},
+    {"sealed", 0, NULL, "encrypt keys and values. A space that is also --public can then be read only with a ticket"},
+    {"large-values", 0, NULL, "allow values of 1 MiB instead of 64 KiB; release 0.3.0 cannot join"},
+    {"name", 0, "NAME", "a local name for the space"},
+    {"if-missing", 0, NULL, "create nothing if a space already has this --name"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_space_new = {
+    .name = "kv space new",
+    .args = "",
+    .summary = "create a space and print its id",
+    .help = "Creates a space that this node owns. Only members can read the space, unless you pass --public. To\n"
+            "add members, use 'ghostnet kv space invite'.",
+    .options = new_options,
+    .run = space_new,
+};
 
 /* Sets *name to NULL and prints a warning if `space` cannot have that name. --name once had no effect on `join`, so
  * scripts pass texts that are not valid or not unique. */
@@ -245,7 +262,7 @@ static int space_join(struct gn_cli *cli)
     char *ticket = NULL;
     struct gn_kv_ticket parsed = {.name = ""};
     const char *name = gn_cli_value(cli, "name");
-    int code = gn_cli_read_ticket(&ticket, cli->args[1]);
+    int code = gn_cli_read_ticket(&ticket, cli->args[0]);
     /* The node explains why a ticket is invalid. */
     if (!code && gn_kv_ticket_parse(&parsed, ticket, strlen(ticket)) == GN_OK && name)
         code = drop_unusable_name(cli, &name, &parsed.space);
@@ -255,6 +272,22 @@ static int space_join(struct gn_cli *cli)
     free(ticket);
     return code;
 }
+
+static const struct gn_cli_option join_options[] = {
+    {"name", 0, "NAME", "a local name for the space (default: the name in the ticket)"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_space_join = {
+    .name = "kv space join",
+    .args = "TICKET|-",
+    .summary = "join a space and print its id",
+    .help = "Joins the space of a ticket, and waits for the first sync. With '-', reads the ticket from stdin.",
+    .options = join_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_join,
+};
 
 static int space_list(struct gn_cli *cli)
 {
@@ -267,10 +300,10 @@ static int space_list(struct gn_cli *cli)
                                                        {0}};
     const size_t width = cli->json ? 0 : gn_listing_width();
     struct gn_listing listing;
-    json_t *answer = NULL, *space = NULL;
+    json_auto_t *answer = NULL;
+    json_t *space = NULL;
     size_t i = 0;
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/spaces"}, REQUEST_TIMEOUT,
-                              NULL, &answer);
+    int code = gn_cli_requestf(cli, &answer, REQUEST_TIMEOUT, "GET", "/v1/spaces");
     if (code)
         return code;
     const bool named = gn_cli_any_named(json_object_get(answer, "spaces"));
@@ -293,9 +326,16 @@ static int space_list(struct gn_cli *cli)
         gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
     else
         gn_cli_warn_of_conflicts(cli);
-    json_decref(answer);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_kv_space_list = {
+    .name = "kv space list",
+    .args = "",
+    .summary = "list this node's spaces and their sync state",
+    .help = "Prints each space with this node's role, the numbers of entries and members, and the last sync.",
+    .run = space_list,
+};
 
 /* ---- invite, writers, revoke, leave ---- */
 
@@ -313,21 +353,40 @@ static int request_ticket(struct gn_cli *cli, const char *space, const char *rig
     return gn_cli_post(cli, &(struct gn_rpc_request){.target = target.text}, REQUEST_TIMEOUT, body, answer);
 }
 
+/* Reports the options of `invite` that other options make pointless, and returns an exit code. */
+static int check_invite_options(const struct gn_cli *cli)
+{
+    const bool owns = gn_cli_value(cli, "owner"), writes = gn_cli_value(cli, "write");
+    int code = GN_EXIT_DONE;
+    if (owns && writes)
+        code = gn_cli_actions_report_unused(cli, "write", "together with --owner");
+    if (!code && (owns || writes) && gn_cli_value(cli, "storage-only"))
+        code =
+            gn_cli_actions_report_unused(cli, "storage-only", owns ? "together with --owner" : "together with --write");
+    if (!code && !writes && gn_cli_value(cli, "name") && !gn_cli_wants_invitation(cli))
+        code = gn_cli_actions_report_unused(cli, "name", "without --write");
+    return code;
+}
+
 static int space_invite(struct gn_cli *cli)
 {
-    json_t *answer = NULL;
+    json_auto_t *answer = NULL;
     const char *right = gn_cli_value(cli, "owner")          ? "owner"
                         : gn_cli_value(cli, "write")        ? "write"
                         : gn_cli_value(cli, "storage-only") ? "keep"
                                                             : "read";
-    char writers[GN_ID_TEXT_LEN + 32];
-    int code = GN_EXIT_DONE;
-    (void)snprintf(writers, sizeof writers, "/v1/spaces/%s/writers", cli->args[1]);
+    char id[GN_ID_TEXT_LEN + 1], writers[GN_ID_TEXT_LEN + 32];
+    int code = check_invite_options(cli);
+    if (!code)
+        code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    if (code)
+        return code;
+    (void)snprintf(writers, sizeof writers, "/v1/spaces/%s/writers", id);
     if (gn_cli_skips_existing(cli, &code, writers, "writers", gn_cli_value(cli, "name")))
         return code;
     if (gn_cli_wants_invitation(cli))
-        return gn_cli_invite(cli, cli->args[1], right, gn_cli_value(cli, "name"));
-    code = request_ticket(cli, cli->args[1], right, gn_cli_value(cli, "name"), &answer);
+        return gn_cli_invite(cli, id, right, gn_cli_value(cli, "name"));
+    code = request_ticket(cli, id, right, gn_cli_value(cli, "name"), &answer);
     if (code)
         return code;
     if (cli->json)
@@ -339,22 +398,42 @@ static int space_invite(struct gn_cli *cli)
     if (!cli->json && json_is_string(json_object_get(answer, "writer")))
         gn_cli_say(
             cli,
-            "Anyone who has this ticket can write to the space. To revoke it, run 'ghostnet kv space revoke %s %s'",
-            cli->args[1], gn_cli_text(answer, "writer"));
-    json_decref(answer);
+            "Anyone who has this ticket can write to the space. To revoke it, run 'ghostnet kv space revoke %s %s'", id,
+            gn_cli_text(answer, "writer"));
     return GN_EXIT_DONE;
 }
 
+static const struct gn_cli_option invite_options[] = {
+    {"write", 0, NULL, "create a ticket that can also write (only the owner can do this)"},
+    {"owner", 0, NULL, "create a ticket with full ownership, to move or back up the space"},
+    {"storage-only", 0, NULL, "create a ticket that lets an untrusted node store a sealed space but not read it"},
+    {"name", 0, "NAME", "a label for the ticket; requires --write, --once or --expires"},
+    {"if-missing", 0, NULL, "create nothing if a writer already has this --name; save the ticket with >>, not >"},
+    GN_CLI_INVITATION_OPTIONS,
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_space_invite = {
+    .name = "kv space invite",
+    .args = "SPACE",
+    .summary = "print a ticket that lets another node join",
+    .help = "Prints a ticket for 'ghostnet kv space join'. By default, the ticket allows only "
+            "reading.\n\n" GN_CLI_SPACE_HELP,
+    .options = invite_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_invite,
+};
+
 static int space_writers(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    json_t *answer = NULL, *writer = NULL;
+    json_auto_t *answer = NULL;
+    json_t *writer = NULL;
     size_t i = 0;
-    gn_rpc_target_init(&target, "/v1/spaces/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
-    gn_rpc_target_raw(&target, "/writers");
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, REQUEST_TIMEOUT,
-                              NULL, &answer);
+    char id[GN_ID_TEXT_LEN + 1];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    if (!code)
+        code = gn_cli_requestf(cli, &answer, REQUEST_TIMEOUT, "GET", "/v1/spaces/%s/writers", id);
     if (code)
         return code;
     json_array_foreach(json_object_get(answer, "writers"), i, writer)
@@ -367,9 +446,18 @@ static int space_writers(struct gn_cli *cli)
             (void)printf("%s  %s%s\n", gn_cli_text(writer, "id"), name,
                          json_is_true(json_object_get(writer, "revoked")) ? " (revoked)" : "");
     }
-    json_decref(answer);
     return GN_EXIT_DONE;
 }
+
+const struct gn_cli_command gn_cli_cmd_kv_space_writers = {
+    .name = "kv space writers",
+    .args = "SPACE",
+    .summary = "list the invited writers",
+    .help = "Prints the id and the name of each invited writer, and marks the revoked writers.\n\n" GN_CLI_SPACE_HELP,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_writers,
+};
 
 static void print_revocation(struct gn_cli *cli, const json_t *report)
 {
@@ -386,38 +474,48 @@ static void print_revocation(struct gn_cli *cli, const json_t *report)
 
 static int space_revoke(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    struct gn_rpc_response response;
-    char id[GN_ID_TEXT_LEN + 1];
-    const char *writer = gn_cli_read_id(id, cli->args[2]) == GN_OK ? id : cli->args[2];
-    if (!*writer)
-        return gn_cli_fail(GN_EXIT_USAGE, "invalid writer: expected an id or a name from 'ghostnet kv space members'");
-    gn_rpc_target_init(&target, "/v1/spaces/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
-    gn_rpc_target_raw(&target, "/writers/");
-    gn_rpc_target_segment(&target, gn_slice_str(writer));
-    if (gn_cli_value(cli, "erase"))
-        gn_rpc_target_query(&target, "erase", gn_slice_str("1"));
-    if (gn_cli_value(cli, "force"))
-        gn_rpc_target_query(&target, "force", gn_slice_str("1"));
-    gn_rpc_target_query(&target, "report", gn_slice_str("1"));
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
-                                    REVOKE_TIMEOUT, &response, NULL);
+    json_auto_t *report = NULL; /* An older node responds without a report. */
+    struct gn_rpc_target path;
+    char id[GN_ID_TEXT_LEN + 1], writer_id[GN_ID_TEXT_LEN + 1];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
     if (code)
         return code;
-    /* An older node responds without a report. */
-    json_t *report = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
-    gn_cli_members_explain_revocation(cli, "space", "kv space", cli->args[1]);
+    const char *writer = gn_cli_read_id(writer_id, cli->args[1]) == GN_OK ? writer_id : cli->args[1];
+    gn_rpc_target_init(&path, "/writers/");
+    gn_rpc_target_segment(&path, gn_slice_str(writer));
+    if (!*writer || path.overflow)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid writer: expected an id or a name from 'ghostnet kv space members'");
+    code = gn_cli_requestf(cli, &report, REVOKE_TIMEOUT, "DELETE", "/v1/spaces/%s%s?report=1%s%s", id, path.text,
+                           gn_cli_value(cli, "erase") ? "&erase=1" : "", gn_cli_value(cli, "force") ? "&force=1" : "");
+    if (code)
+        return code;
+    gn_cli_members_explain_revocation(cli, "space", "kv space", id);
     print_revocation(cli, report);
-    json_decref(report);
     return GN_EXIT_DONE;
 }
 
-/* The response of an earlier release has no body. */
-static void report_unsent(const struct gn_cli *cli, struct gn_slice body, bool is_decrypted)
+static const struct gn_cli_option revoke_options[] = {
+    {"erase", 0, NULL, "also remove every entry that the writer has written"},
+    {"force", 0, NULL, "proceed even if no member is reachable; entries that exist only on the writer's node are lost"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_space_revoke = {
+    .name = "kv space revoke",
+    .args = "SPACE WRITER",
+    .summary = "end a writer's permission to write",
+    .help = "Revokes WRITER, which is an id or a name from 'ghostnet kv space writers'. A revoked writer can\n"
+            "still read the space. To lock a device out, use 'ghostnet kv space rekey'.\n\n" GN_CLI_SPACE_HELP,
+    .options = revoke_options,
+    .args_min = 2,
+    .args_max = 2,
+    .run = space_revoke,
+};
+
+/* `left` is NULL if the node runs an earlier release. */
+static void report_unsent(const struct gn_cli *cli, const json_t *left, bool is_decrypted)
 {
     char path[PATH_MAX];
-    json_t *left = json_loadb((const char *)body.data, body.len, 0, NULL);
     const double writes = gn_cli_number(left, "writes"), conflicts = gn_cli_number(left, "conflicts");
     gn_cli_sanitize(path, sizeof path, gn_cli_text(left, "file"));
     if (left && cli->json)
@@ -427,188 +525,80 @@ static void report_unsent(const struct gn_cli *cli, struct gn_slice body, bool i
                     gn_cli_plural(writes), conflicts, gn_cli_plural(conflicts), path);
     if (*path && is_decrypted)
         gn_cli_warn("the space is sealed, but that file is not encrypted. Delete it when you no longer need it");
-    json_decref(left);
 }
 
 /* Leaves a space. Leaving deletes this node's copy of the owner key, which may be the last copy. If this node owns
  * the space, the user is therefore first given a ticket that contains the owner key. */
 static int space_leave(struct gn_cli *cli)
 {
-    struct gn_rpc_target target;
-    struct gn_rpc_response response;
-    json_t *space = NULL, *answer = NULL;
-    int code = get_space(cli, cli->args[1], &space);
+    json_auto_t *space = NULL, *answer = NULL, *left = NULL;
+    char id[GN_ID_TEXT_LEN + 1];
+    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    if (!code)
+        code = get_space(cli, id, &space);
     if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
-        code = request_ticket(cli, cli->args[1], "owner", NULL, &answer);
-    const bool is_decrypted = json_is_true(json_object_get(space, "sealed")) && !is_storage_only(space);
-    json_decref(space);
-    gn_rpc_target_init(&target, "/v1/spaces/");
-    gn_rpc_target_segment(&target, gn_slice_str(cli->args[1]));
-    gn_rpc_target_raw(&target, gn_cli_value(cli, "force") ? "?report=1&force=1" : "?report=1");
+        code = request_ticket(cli, id, "owner", NULL, &answer);
     if (!code)
-        code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text}, LEAVE_TIMEOUT,
-                              &response, NULL);
+        code = gn_cli_requestf(cli, &left, LEAVE_TIMEOUT, "DELETE", "/v1/spaces/%s?report=1%s", id,
+                               gn_cli_value(cli, "force") ? "&force=1" : "");
     if (!code)
-        report_unsent(cli, response.body, is_decrypted);
+        report_unsent(cli, left, json_is_true(json_object_get(space, "sealed")) && !is_storage_only(space));
     if (!code && answer)
         gn_cli_say(
             cli,
             "This node owned the space. Unless another owner exists, writers can no longer be added or revoked.\n"
             "To become the owner again, run: ghostnet kv space join '%s'",
             gn_cli_text(answer, "ticket"));
-    json_decref(answer);
     return code;
 }
+
+static const struct gn_cli_option leave_options[] = {
+    {"force", 0, NULL, "do not save unsent writes and conflicts"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_kv_space_leave = {
+    .name = "kv space leave",
+    .args = "SPACE",
+    .summary = "delete this node's replica",
+    .help = "Saves unsent writes and conflicts in a file, and then deletes this node's replica. If this node owns\n"
+            "the space, the command prints a ticket that restores the ownership.\n\n" GN_CLI_SPACE_HELP,
+    .options = leave_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_leave,
+};
 
 static int space_name(struct gn_cli *cli)
 {
-    return gn_cli_set_name(cli, cli->args[1], cli->args[2], "space");
+    char id[GN_ID_TEXT_LEN + 1];
+    const int code = gn_cli_require_id_or_name(cli, id, cli->args[1], "space id");
+    return code ? code : gn_cli_set_name(cli, cli->args[0], id, "space");
 }
+
+const struct gn_cli_command gn_cli_cmd_kv_space_name = {
+    .name = "kv space name",
+    .args = "NAME SPACE",
+    .summary = "give a space a local name",
+    .help = "The commands of this node then accept NAME in place of the space's id.\n\n" GN_CLI_SPACE_HELP,
+    .args_min = 2,
+    .args_max = 2,
+    .run = space_name,
+};
 
 static int space_unname(struct gn_cli *cli)
 {
-    return gn_cli_remove_name(cli, cli->args[1], "space");
+    return gn_cli_remove_name(cli, cli->args[0], "space");
 }
 
-static const struct action {
-    const char *name, *args;
-    int args_len;        /* The number of arguments after the action. */
-    int space_arg;       /* The index of the argument that is a space's id or name, or 0. */
-    const char *options; /* The options that apply to the action. */
-    int (*run)(struct gn_cli *cli);
-} actions[] = {
-    {"new", "", 0, 0, "public sealed large-values name if-missing", space_new},
-    {"join", " TICKET|-", 1, 0, "name", space_join},
-    {"list", "", 0, 0, "", space_list},
-    {"wait", " ID", 1, 1, "", gn_cli_replica_wait},
-    {"offline", " ID", 1, 1, "", gn_cli_replica_offline},
-    {"members", " ID", 1, 1, "", gn_cli_replica_members},
-    {"forget", " ID PEER", 2, 1, "", gn_cli_replica_forget},
-    {"invite", " ID", 1, 1, "write owner storage-only name if-missing expires once", space_invite},
-    {"writers", " ID", 1, 1, "", space_writers},
-    {"revoke", " ID WRITER", 2, 1, "erase force", space_revoke},
-    {"rekey", " ID", 1, 1, "without with old-tickets joined-before force dry-run status yes", gn_cli_rekey_space},
-    {"leave", " ID", 1, 1, "force", space_leave},
-    {"name", " NAME ID", 2, 2, "", space_name},
-    {"unname", " NAME", 1, 0, "", space_unname},
-};
-
-const char *gn_cli_space_action(size_t index)
-{
-    return index < GN_ARRAY_LEN(actions) ? actions[index].name : NULL;
-}
-
-const char *gn_cli_space_options(const char *action)
-{
-    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++)
-        if (strcmp(action, actions[i].name) == 0)
-            return actions[i].options;
-    return NULL;
-}
-
-static int report_unknown_action(const char *word)
-{
-    static const char *const synonyms[][2] = {
-        {"create", "new"},   {"add", "new"},       {"init", "new"},     {"ls", "list"},      {"import", "join"},
-        {"share", "invite"}, {"ticket", "invite"}, {"delete", "leave"}, {"remove", "leave"}, {"rm", "leave"}};
-    struct gn_similar similar = gn_similar_to(word);
-    struct gn_cli_choices choices = {0};
-    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
-        gn_similar_try(&similar, actions[i].name);
-        gn_cli_choices_add(&choices, actions[i].name);
-    }
-    for (size_t i = 0; i < GN_ARRAY_LEN(synonyms); i++)
-        if (strcmp(word, synonyms[i][0]) == 0)
-            similar.best = synonyms[i][1];
-    if (similar.best)
-        return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s'. Did you mean '%s'?", word, similar.best);
-    return gn_cli_fail(GN_EXIT_USAGE, "kv space: unknown action '%.40s': expected %s", word, choices.text);
-}
-
-/* Returns the option that makes `option` of an invitation pointless, or NULL. */
-static const char *find_overriding_option(const struct gn_cli *cli, const char *option)
-{
-    const bool stores = strcmp(option, "storage-only") == 0;
-    if (gn_cli_value(cli, "owner") && (stores || strcmp(option, "write") == 0))
-        return "owner";
-    return stores && gn_cli_value(cli, "write") ? "write" : NULL;
-}
-
-/* Refuses an option that has no effect. Combinations that version 0.1.0 accepts get only a warning. */
-static int check_options(const struct gn_cli *cli, const struct action *action)
-{
-    static const char *const released = "public sealed write owner storage-only name erase force";
-    const bool is_new =
-        strcmp(cli->args[0], "invite") == 0 || strcmp(cli->args[0], "rekey") == 0 || gn_cli_wants_invitation(cli);
-    for (size_t i = 0; i < cli->given_len; i++) {
-        const char *option = cli->given[i].option->name, *other = find_overriding_option(cli, option);
-        char why[128];
-        if (!strstr(action->options, option))
-            (void)snprintf(why, sizeof why, "--%s has no effect on 'kv space %s'", option, action->name);
-        else if (other)
-            (void)snprintf(why, sizeof why, "--%s has no effect together with --%s", option, other);
-        else if (action->run == space_invite && strcmp(option, "name") == 0 && !gn_cli_value(cli, "write") &&
-                 !gn_cli_wants_invitation(cli))
-            (void)snprintf(why, sizeof why, "--name has no effect without --write");
-        else
-            continue;
-        if (is_new || !strstr(released, option))
-            return gn_cli_fail(GN_EXIT_USAGE, "%s, so nothing was done", why);
-        gn_cli_say(cli, "warning: %s", why);
-    }
-    return GN_EXIT_DONE;
-}
-
-static int run_action(struct gn_cli *cli, const struct action *action)
-{
-    char id[GN_ID_TEXT_LEN + 1];
-    if (check_options(cli, action))
-        return GN_EXIT_USAGE;
-    if (action->space_arg == 0)
-        return action->run(cli);
-    char *given = cli->args[action->space_arg];
-    int code = gn_cli_require_id_or_name(cli, id, given, "space id");
-    cli->args[action->space_arg] = id;
-    if (!code)
-        code = action->run(cli);
-    cli->args[action->space_arg] = given;
-    return code;
-}
-
-static int cmd_kv_space(struct gn_cli *cli)
-{
-    const char *word = strcmp(cli->args[0], "export") == 0 ? "invite" : cli->args[0]; /* The former name still works. */
-    for (size_t i = 0; i < GN_ARRAY_LEN(actions); i++) {
-        if (strcmp(word, actions[i].name) != 0)
-            continue;
-        if (cli->args_len != 1 + actions[i].args_len)
-            return gn_cli_fail(GN_EXIT_USAGE, "wrong number of arguments: expected 'ghostnet kv space %s%s'",
-                               actions[i].name, actions[i].args);
-        return run_action(cli, &actions[i]);
-    }
-    return report_unknown_action(cli->args[0]);
-}
-
-static const struct gn_cli_option kv_space_options[] = {
-    {"public", 0, NULL, "with new: let any node read the space with 'kv get KEY --space ID'"},
-    {"sealed", 0, NULL,
-     "with new: encrypt keys and values. A space that is also --public can then be read only with a ticket"},
-    {"large-values", 0, NULL, "with new: allow values of 1 MiB instead of 64 KiB; release 0.3.0 cannot join"},
-    {"write", 0, NULL, "with invite: create a ticket that can also write (only the owner can do this)"},
-    {"owner", 0, NULL, "with invite: create a ticket with full ownership, to move or back up the space"},
-    {"storage-only", 0, NULL,
-     "with invite: create a storage-only ticket, which lets an untrusted node store a sealed space but not read it"},
-    {"name", 0, "NAME",
-     "with new or join: a local name for the space; with invite --write, --once or --expires: a label"},
-    {"if-missing", 0, NULL,
-     "with new or invite: create nothing if a space or a writer has this --name; save a ticket with >>, not >"},
-    GN_CLI_INVITATION_OPTIONS,
-    {"erase", 0, NULL, "with revoke: also remove every entry that the writer has written"},
-    {"force", 0, NULL,
-     "with revoke: proceed even if no member is reachable; entries that exist only on the writer's node are lost. With "
-     "rekey: proceed although a running member gets no key, or none is online. With leave: save nothing"},
-    GN_CLI_REKEY_OPTIONS("with rekey: "),
-    {0},
+const struct gn_cli_command gn_cli_cmd_kv_space_unname = {
+    .name = "kv space unname",
+    .args = "NAME",
+    .summary = "remove a space's local name",
+    .help = "Removes only the name. This node remains a member of the space.",
+    .args_min = 1,
+    .args_max = 1,
+    .run = space_unname,
 };
 
 const struct gn_cli_command gn_cli_cmd_kv_space = {
@@ -616,26 +606,9 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
     .args = "ACTION [ARG...]",
     .summary = "manage replicated key-value spaces",
     .help = "A space is a key-value store that several nodes share. Every member stores all keys on its own\n"
-            "disk, and members sync their changes whenever they can reach each other. The actions are:\n"
-            "  new                create a space and print its id\n"
-            "  join TICKET        join a space, adopt its name and print its id; '-' reads the ticket from stdin\n"
-            "  list               list this node's spaces and their sync state\n"
-            "  wait ID            wait for the first sync after a join, for up to 60s or --timeout\n"
-            "  offline ID         allow conditional writes and reads of missing keys before the first sync,\n"
-            "                     or accept that damage on the disk has removed keys\n"
-            "  members ID         contact the other members, and list their state, lag and last contact\n"
-            "  forget ID PEER     stop reporting a retired member; this does not revoke it\n"
-            "  invite ID          print a ticket that lets another node join; read-only unless you pass --write\n"
-            "  writers ID         list only the invited writers; WRITER is an id or a name from this list\n"
-            "  revoke ID WRITER   end a writer's permission to write, but not to read (see 'rekey')\n"
-            "  rekey ID           lock a lost device out of all later changes, as 'folder rekey' does\n"
-            "  leave ID           delete this node's replica, after saving unsent writes and conflicts in a file\n"
-            "  name NAME ID       give a space a local name, which you can then use in place of its id\n"
-            "  unname NAME        remove a name\n"
-            "Only members can read a space, unless it is --public. 'ghostnet help kv space ACTION' shows one action.\n"
-            "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.",
-    .options = kv_space_options,
+            "disk, and members sync their changes whenever they can reach each other.\n"
+            "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.\n"
+            "'ghostnet help kv space ACTION' explains an action and its options.",
     .args_min = 1,
-    .args_max = 3,
-    .run = cmd_kv_space,
+    .args_max = -1,
 };

@@ -138,6 +138,13 @@ static void a_line_ends_with_the_code_and_the_hint(void **state)
         {"kv", 2, "expected put, get, del, list, watch, conflicts, import, export or space."},
         {"network", 2, "expected new-key, rotate-key or export."},
         {"kv space create", 2, "unknown action 'create'. Did you mean 'new'?"},
+        {"kv space", 2, "expected ACTION"},
+        {"kv space revoke team", 2, "expected SPACE WRITER"},
+        {"kv space --name join new", 4, "no node is running"},
+        {"kv space -q --erase list", 4, "no node is running"},
+        {"kv space -q export team --keep --write", 4, "no node is running"},
+        {"kv space invite team --keep --write", 2, "no effect together with --write"},
+        {"kv space --dry-run leave team", 2, "no effect on 'kv space leave'"},
         {"kv space lsit", 2, "Did you mean 'list'?"},
         {"kv space frobnicate", 2,
          "expected new, join, list, wait, offline, members, forget, invite, writers, revoke, rekey, leave, name or "
@@ -265,7 +272,7 @@ static void the_table_of_commands_is_sound(void **state)
 {
     (void)state;
     for (const struct gn_cli_command *c = table.commands; c->name; c++) {
-        assert_true(c->run && c->args && c->summary[0] && c->help[0]);
+        assert_true((c->run || gn_cli_group(table.commands, c->name)) && c->args && c->summary[0] && c->help[0]);
         assert_true(c->args_max < 0 || c->args_max >= c->args_min);
         assert_int_equal(c->args_max == 0, c->args[0] == '\0');
         for (const struct gn_cli_command *d = table.commands; d < c; d++)
@@ -276,11 +283,11 @@ static void the_table_of_commands_is_sound(void **state)
             for (const struct gn_cli_option *p = c->options; p < o; p++)
                 assert_true(strcmp(o->name, p->name) != 0 && (!o->letter || o->letter != p->letter));
         }
-        /* both words of a command find it */
-        char first[32], second[32] = "";
-        char *words[] = {first, second};
+        /* The words of its name find a command. */
+        char first[32], second[32] = "", third[32] = "";
+        char *words[] = {first, second, third};
         int n = 0;
-        int parts = sscanf(c->name, "%31s %31s", first, second);
+        int parts = sscanf(c->name, "%31s %31s %31s", first, second, third);
         assert_ptr_equal(gn_cli_find(table.commands, parts, words, &n), c);
         assert_int_equal(n, parts);
     }
@@ -300,7 +307,7 @@ static char *written(void (*fn)(FILE *out, const struct gn_cli_command *c), cons
 
 static void plain_help(FILE *out, const struct gn_cli_command *c)
 {
-    gn_cli_help_command(out, c, NULL);
+    gn_cli_help_command(out, table.commands, c);
 }
 
 static void man(FILE *out, const struct gn_cli_command *c)
