@@ -6,7 +6,7 @@ all our headers that it reaches, its compile command and .clang-tidy.
 
 The analyzer follows a function's paths until it has seen so many states: 225,000 with GN_TIDY_DEEP, as `./dev lint` sets it,
 else 10,000, which takes a tenth of the time and finds what lies a few branches deep."""
-import concurrent.futures
+import functools
 import hashlib
 import json
 import os
@@ -17,6 +17,7 @@ import subprocess
 import sys
 
 from _lint import BUILD, FOLDERS, ROOT, finish, must_refuse, output_of, skip, text
+from _unity import check_joined, compiler_commands, findings_by_file
 
 if shutil.which("clang-tidy") is None:
     skip("clang-tidy is not installed, so our files are not checked by it")
@@ -30,8 +31,12 @@ if sys.argv[1:] == ["--list"]:  # tests/runner checks each folder as a separate 
 
 CACHE = BUILD / "tidy-cache"
 DEPTH = [] if os.environ.get("GN_TIDY_DEEP") else ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
-BATCH = 12
 SELF = pathlib.Path(__file__).read_bytes()
+
+
+@functools.cache
+def includes_of(path: str) -> list[str]:
+    return [name or f"include/{public}" for name, public in re.findall(r'^\s*#\s*include\s*(?:"([^"]+)"|<(ghostnet/[^>]+)>)', text(path), re.M)]
 
 
 def reached(path, seen):
@@ -39,8 +44,8 @@ def reached(path, seen):
     if path in seen or not (ROOT / path).is_file():
         return
     seen.append(path)
-    for name, public in re.findall(r'^\s*#\s*include\s*(?:"([^"]+)"|<(ghostnet/[^>]+)>)', text(path), re.M):
-        reached(name or f"include/{public}", seen)
+    for name in includes_of(path):
+        reached(name, seen)
 
 
 def fingerprint(path, command):
@@ -61,9 +66,9 @@ def is_constant_product(finding):
     return re.match(r"(\w+ \+ )?[A-Z][A-Z0-9_]*\b(?!\s*\()|[A-Z][A-Z0-9_]*\(\d+\)", line[int(match.group(3)) - 1:]) is not None
 
 
-def tidy(paths, options):
-    run = subprocess.run(["clang-tidy", "--quiet", *paths, *options], cwd=ROOT, stdout=subprocess.PIPE,
-                         stderr=subprocess.PIPE, text=True)
+def tidy(path, command):
+    run = subprocess.run(["clang-tidy", "--quiet", "--config-file=.clang-tidy", path, "--", *command[1:], *DEPTH], cwd=ROOT,
+                         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
     lines = []
     for line in run.stdout.splitlines():
         if re.search(r": (error|warning): ", line):
@@ -72,39 +77,25 @@ def tidy(paths, options):
             lines[-1] += line.split("note:")[1]
     lines, some = [line for line in lines if not is_constant_product(line)], bool(lines)
     if run.returncode != 0 and not some:
-        lines = [f"{' '.join(paths)}: clang-tidy failed: {run.stderr.strip()[-300:]}"]
+        lines = [f"{path}: clang-tidy failed: {run.stderr.strip()[-300:]}"]
     return lines
 
 
-def batches_of(paths: list[str]) -> list[list[str]]:
-    """Starting clang-tidy is a quarter of the cost of a file. Its checks of va_list work only in the first file of a process."""
-    alone = [path for path in paths if re.search(r"\bva_(start|copy)\b", text(path))]
-    others = [path for path in paths if path not in alone]
-    return [others[at:at + BATCH] for at in range(0, len(others), BATCH)] + [[path] for path in alone]
-
-
-def check(paths):
-    checks = ["--checks=-clang-analyzer-valist.*"] if len(paths) > 1 else []
-    problems = tidy(paths, ["-p", str(BUILD), *checks, *(f"--extra-arg={arg}" for arg in DEPTH)])
-    if not problems:
-        for path in paths:
-            entries[path].touch()
-    return problems
-
-
-must_refuse(tidy(["tests/lint/fixtures/untidy.c"], ["--", "-std=c11"]), "an untidy file")
+UNTIDY = "tests/lint/fixtures/untidy.c"
+for lines in tidy(UNTIDY, ["cc", "-std=c11"]), check_joined(tidy, [UNTIDY], ["cc", "-std=c11"]):
+    for name in "function-size", "identifier-naming", "DivideZero":
+        must_refuse([line for line in lines if name in line], f"a file that fails the check {name}")
 
 CACHE.mkdir(parents=True, exist_ok=True)
+commands = compiler_commands()
 entries = {}
-for entry in json.loads((BUILD / "compile_commands.json").read_text()):
-    try:
-        path = pathlib.Path(entry["file"]).relative_to(ROOT)
-    except ValueError:
-        continue  # not ours
-    chosen = not sys.argv[1:] or any(path.as_posix().startswith(arg) for arg in sys.argv[1:])
-    named = path.as_posix() in sys.argv[1:]  # new_files.py names tests
-    if (named or path.parts[0] in FOLDERS) and (ROOT / path).exists() and chosen:
-        entries[path.as_posix()] = CACHE / fingerprint(path.as_posix(), entry["command"])
-with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("GN_JOBS", os.cpu_count()))) as pool:
-    found = list(pool.map(check, batches_of([path for path, known in entries.items() if not known.exists()])))
-finish(sorted({problem for problems in found for problem in problems}), len(entries), "files")
+for path, command in commands.items():
+    chosen = not sys.argv[1:] or any(path.startswith(arg) for arg in sys.argv[1:])
+    named = path in sys.argv[1:]  # new_files.py names tests
+    if (named or path.split("/")[0] in FOLDERS) and chosen:
+        entries[path] = CACHE / fingerprint(path, command)
+found = findings_by_file(tidy, {path: commands[path] for path, known in entries.items() if not known.exists()})
+for path, problems in found.items():
+    if not problems:
+        entries[path].touch()
+finish(sorted({problem for problems in found.values() for problem in problems}), len(entries), "files")
