@@ -139,6 +139,7 @@ def a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections():
             dial.kill()
 
 
+@extended
 def a_network_that_loses_half_of_its_nodes_is_reported():
     if not PROMTOOL:
         return SKIPPED

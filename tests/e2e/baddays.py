@@ -252,6 +252,7 @@ def sigterm_under_load_drains_within_5_seconds():
         return f"{took:.1f} s"
 
 
+@extended
 def after_kill_9_the_saved_table_finds_the_others_again():
     with Swarm() as swarm:
         nodes = swarm.start(4)
@@ -269,6 +270,7 @@ def after_kill_9_the_saved_table_finds_the_others_again():
 
 # ---- few descriptors -------------------------------------------------------------------------------------------------
 
+@extended
 def with_64_descriptors_a_node_starts_and_serves():
     rng = random.Random(3)
     with Swarm() as swarm:
@@ -550,6 +552,7 @@ def a_clock_that_jumps_is_noticed_and_survived():
         swarm.drain()
 
 
+@extended
 def a_node_whose_address_changes_is_found_again():
     with two_namespaces() as ends, Swarm() as swarm:
         if not ends:
@@ -587,6 +590,7 @@ def a_node_whose_address_changes_is_found_again():
         return f"{took:.1f} s"
 
 
+@extended
 def after_a_flood_of_changes_the_next_one_is_noticed():
     with two_namespaces() as ends, Swarm() as swarm:
         if not ends:

@@ -65,6 +65,7 @@ def names_types_and_what_is_not_there():
         check(got == 200 and fields["content-length"] == str(len(TEXT)) and data == b"", f"HEAD: {fields}")
 
 
+@extended
 def types_whatever_the_case():
     with site() as (s, folder):
         for name, kind in (("DSC_0001.JPG", "image/jpeg"), ("INDEX.HTM", "text/html; charset=utf-8"), ("a.Png", "image/png"),

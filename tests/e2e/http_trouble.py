@@ -7,7 +7,7 @@ import sys
 import time
 
 from libconform import server
-from libswarm import PATIENCE, check, extended_in_both_builds, main
+from libswarm import PATIENCE, check, extended, extended_in_both_builds, main
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "conformance"))
 from libh2 import (CANCEL, CONTINUATION, DATA, END_HEADERS, END_STREAM, PING, PREFACE, RST_STREAM, Connection, block, field, frame, headers,  # noqa: E402
@@ -47,6 +47,7 @@ def bounded(s, what):
     check(PATIENCE > 1 or s.memory() < MEMORY, f"{what}: {s.memory() >> 20} MiB")
 
 
+@extended
 def five_hundred_clients_that_never_finish_a_head_are_sent_away():
     with server("--head-timeout", "1s") as s:
         slow = [dial(s.http) for _ in range(500)]
@@ -161,6 +162,7 @@ def a_thousand_streams_in_flight_are_answered_before_the_end():
         check(s.process.wait(30) == 0, "the server failed while it drained")
 
 
+@extended
 def a_thousand_requests_in_flight_are_answered_before_the_end():
     with server("--drain", "1h") as s:
         clients = [dial(s.http) for _ in range(1000)]

@@ -155,6 +155,7 @@ def rot(path):
     os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
+@extended
 def damaged_files_are_found_and_fetched_again():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)
@@ -189,6 +190,7 @@ def all_ended(node):
     return all(t["state"] in ("done", "failed") for t in node.json("GET", "/v1/transfers")["transfers"])
 
 
+@extended
 def mending_a_folder_undoes_no_edit():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)
@@ -209,6 +211,7 @@ def mending_a_folder_undoes_no_edit():
             check(edited.read().endswith(b"a line of mine"), "an edit is lost")
 
 
+@extended
 def a_mended_upload_does_not_go_to_make_room():
     with Swarm() as swarm:
         giver, taker = swarm.start(2)

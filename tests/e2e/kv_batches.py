@@ -58,6 +58,7 @@ def a_batch_is_applied_entirely_or_not_at_all():
         check(batch(node, "own", fillers(1))[0] == 400, "own keys have no batches")
 
 
+@extended
 def concurrent_batches_leave_equal_replicas_and_one_winner():
     with Swarm() as swarm:
         (a, b), space, _ = team(swarm, 2)
@@ -135,6 +136,7 @@ def large_batches_reach_the_members_in_several_pushes():
         wait_for("a batch that does not wait", lambda: all(summary(m, space)["mark"] == summary(writer, space)["mark"] for m in members), 30)
 
 
+@extended
 def the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write():
     with Swarm() as swarm:
         (writer, member), space, _ = team(swarm, 2)
@@ -153,6 +155,7 @@ def the_acknowledgement_of_a_failed_write_does_not_count_for_the_next_write():
         check(wait_equal([writer, member], space) and get(member, space, "next") == "2", "the second write is lost")
 
 
+@extended
 def a_batch_that_does_not_fit_leaves_nothing():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "small.ini")
@@ -206,6 +209,7 @@ def a_damaged_replica_is_reported_until_a_member_has_refilled_it():
         check(b.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"] == [], "refilled entries remain conflicts")
 
 
+@extended
 def a_replica_without_its_ticket_is_locked_until_the_node_joins_again():
     with Swarm() as swarm:
         (a,), space, _ = team(swarm, 1)
@@ -222,6 +226,7 @@ def a_replica_without_its_ticket_is_locked_until_the_node_joins_again():
         check(a.cli("kv", "get", "key", "--space", space).stdout.strip() == b"value" and not store_fails(a), "the key is lost")
 
 
+@extended
 def a_space_that_has_lost_all_rows_is_reported_until_the_copy_is_deleted():
     with Swarm() as swarm:
         (a,), space, _ = team(swarm, 1)

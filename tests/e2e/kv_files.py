@@ -55,6 +55,7 @@ def import_reads_shells_and_spreadsheets():
         importer.reads('full name=Ann\nDIR="C:\\temp"\n', {"full name": "Ann", "DIR": "C:\temp"}, warned=[1, 2])
 
 
+@extended
 def import_reads_every_line_that_earlier_releases_exported():
     def word(text):
         escaped = text.translate(str.maketrans({c: "\\" + e for c, e in zip('\n\r\t"\\$`', 'nrt"\\$`')}))
@@ -70,6 +71,7 @@ def import_reads_every_line_that_earlier_releases_exported():
         importer.reads('a,b=1\n"c,d"=2\n', {"a,b": "1", "c,d": "2"}, warned=[1])
 
 
+@extended
 def import_warns_about_doubtful_lines_even_if_it_is_quiet():
     text = 'A=`one\nB=two`\nC=one\\\nJ+=1\n"K+"=1\nD="one\\\ntwo"\nroom\tRoom # 5\n'
     keys = {"A": "`one", "B": "two`", "C": "one\\", "J+": "1", "K+": "1", "D": "one\\\ntwo", "room": "Room"}
@@ -115,6 +117,7 @@ def import_reads_the_exports_of_etcd_and_consul():
         importer.reads(json.dumps([{"key": "a", "value": "MQ=="}, {"key": "b", "value": "1"}, {"key": "b", "value": "2"}]), {"a": "MQ==", "b": "2"}, warned=[1])
 
 
+@extended
 def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -136,6 +139,7 @@ def the_name_of_a_space_selects_it_unless_own_keys_start_with_that_name():
         check(done.returncode == 0 and not exported(node, "own"), f"{done}")
 
 
+@extended
 def a_batch_with_too_many_values_is_refused_before_it_is_parsed():
     with Swarm() as swarm:
         node, = swarm.start(1)

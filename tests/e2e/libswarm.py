@@ -215,12 +215,14 @@ def run(*args, stdin=None, timeout=60, env=None, cwd=None):
 def wait_for(what, condition, seconds=10):
     until = time.monotonic() + seconds * PATIENCE
     while True:
+        cpu_before = sum(os.times()[:4])
         value = condition()
         if value:
             return value
         if time.monotonic() > until:
             raise Failure(f"waited in vain for {what}")
-        time.sleep(0.05)
+        # A condition that runs a command is expensive, and must leave most of a processor to the nodes.
+        time.sleep(min(max(0.05, 5 * (sum(os.times()[:4]) - cpu_before)), 0.4))
 
 
 def extended(test):

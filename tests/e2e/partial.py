@@ -79,6 +79,7 @@ def a_folder_is_listed_and_fetched_in_part():
         swarm.drain()
 
 
+@extended
 def only_takes_listed_names_and_many_patterns():
     with Swarm() as swarm:
         source, node = swarm.start(2)
@@ -97,6 +98,7 @@ def only_takes_listed_names_and_many_patterns():
         check(b"256" in run(node, "fetch", link, "-o", target, *(f"--only={name}" for name in photos + odd), code=2), "the limit is not named")
 
 
+@extended
 def a_selection_survives_a_crash():
     with Swarm() as swarm:
         source, node = swarm.start(2)

@@ -169,6 +169,7 @@ def a_proxy_that_drains_says_so_to_websockets():
         p["process"].wait(4 * PATIENCE)  # sooner than the drain's patience ends
 
 
+@extended
 def websockets_of_http2_reach_a_server_that_knows_http1():
     """RFC 8441 in front, RFC 6455 behind."""
     with server() as s, proxy(f"http://127.0.0.1:{s.http}") as p:
@@ -204,6 +205,7 @@ def is_busy(s):
     return len(os.listdir(f"/proc/{s.process.pid}/fd")) > 40
 
 
+@extended
 def what_cannot_be_answered_is_told_as_rfc_9110_says():
     with socket.create_server(("127.0.0.1", 0)) as silent, socket.socket() as nobody:
         nobody.bind(("127.0.0.1", 0))  # bound, but does not listen
@@ -274,6 +276,7 @@ def a_server_that_closes_its_door_keeps_nobody_waiting():
             last.close()
 
 
+@extended
 def what_is_not_for_a_server_stops_here():
     with mirror() as port, proxy(f"http://127.0.0.1:{port}") as p:
         url = f"http://127.0.0.1:{p['http']}"

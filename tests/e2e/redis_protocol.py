@@ -153,6 +153,7 @@ def tokens_keep_their_limits() -> None:
         swarm.drain()
 
 
+@extended
 def a_missing_replica_is_not_reported_as_missing_keys() -> None:
     with Swarm(LISTEN) as swarm:
         owner, node = swarm.start(2)
@@ -171,6 +172,7 @@ def a_missing_replica_is_not_reported_as_missing_keys() -> None:
         client.refuses("SET a 1", "read-only")
 
 
+@extended
 def a_read_only_member_deletes_only_absent_keys() -> None:
     with Swarm(LISTEN) as swarm:
         (_, node), space = make_team(swarm, ["read"])
@@ -217,6 +219,7 @@ def a_replica_that_is_full_of_expired_values_recovers() -> None:
         wait_for("room for a large value", lambda: reader.call(["SET", "large", "x" * 60000]) == OK, 60)
 
 
+@extended
 def listings_continue_after_many_deleted_keys() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
@@ -264,6 +267,7 @@ def bad_commands_fail_alone_and_give_the_reason() -> None:
         swarm.drain()
 
 
+@extended
 def commands_that_depend_on_a_refused_command_fail() -> None:
     with Swarm() as swarm:
         node = serve(swarm)
@@ -358,6 +362,7 @@ def a_member_with_a_fast_clock_does_not_report_live_keys_as_missing() -> str:
     return ""
 
 
+@extended
 def a_renewal_that_loses_against_older_renewals_is_a_conflict() -> None:
     def renew(node: Any, *times: int) -> None:
         for time in times:
@@ -370,6 +375,7 @@ def a_renewal_that_loses_against_older_renewals_is_a_conflict() -> None:
         wait_for("the conflict", lambda: losers(a, space) == [("first", "1")], 30)
 
 
+@extended
 def a_longer_expiry_that_loses_against_the_same_value_is_a_conflict() -> None:
     def put(*option: Any) -> Any:
         return lambda node: Client(node.redis, space, token_of(node)).expect(["SET", "first", "2", *option], OK)

@@ -252,6 +252,7 @@ def a_concurrent_rekey_does_not_undo_a_revocation():
         check(all(w["revoked"] for w in owner.json("GET", f"/v1/spaces/{space}/writers")["writers"]), "a key can still write")
 
 
+@extended
 def revoke_accepts_a_local_name_unless_another_writer_has_that_label():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)
@@ -283,6 +284,7 @@ def a_repeated_removal_applies_a_corrected_time():
         check(b"has no effect" in owner.cli(*command, "now", "--with", thief.id).stderr, "--with is ignored silently")
 
 
+@extended
 def a_removal_names_a_member_that_may_know_an_unknown_device():
     with Swarm() as swarm:
         _, owner, away = team(swarm, 2)
@@ -303,6 +305,7 @@ def a_removal_fails_if_an_offline_member_may_have_admitted_a_ticket_with_the_lab
         say(owner, "access", "remove", lost.id, "--dry-run", code=6)
 
 
+@extended
 def an_owner_learns_of_a_removed_device_that_joined_during_its_absence():
     with Swarm() as swarm:
         space, owner, away = team(swarm, 2)
@@ -358,6 +361,7 @@ def an_automatic_rekey_undoes_the_writes_since_the_removal():
         arrives(space, "k", "valid", owner, friend)
 
 
+@extended
 def a_node_that_lacks_the_new_key_invites_nobody():
     with Swarm() as swarm:
         space, owner, lost = team(swarm, 2)

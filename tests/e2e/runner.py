@@ -5,7 +5,7 @@ import subprocess
 import sys
 import tempfile
 
-from libswarm import check, main, wait_for
+from libswarm import check, extended, main, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 RUNNER = [sys.executable, HERE.parent / "runner/run.py"]
@@ -49,11 +49,13 @@ def an_exit_code_a_signal_and_an_empty_selection_fail_the_run():
         expect(folder, "dev -R good --complete quick.json", 1, "cannot complete the run")
 
 
+@extended
 def a_timeout_fails_although_the_test_then_exits_with_0():
     with builds(timeout=1, dev={"hangs": "trap 'exit 0' INT; sleep 100"}) as folder:
         expect(folder, "dev", 1, "FAILED hangs: timed out after 1 s")
 
 
+@extended
 def each_case_of_a_script_is_a_test_and_a_broken_script_fails():
     with builds(label="cases", dev={"script": SCRIPT}, asan={"broken": "echo {}; test $# = 1", "script": "exit 77"}) as folder:
         expect(folder, "dev --without extended", 0, "skipped script:skips", "1 passed, 0 failed, 1 skipped")
@@ -63,6 +65,7 @@ def each_case_of_a_script_is_a_test_and_a_broken_script_fails():
         expect(folder, "dev asan --complete none.json", 1, "FAILED script:skips ran in no build", "1 passed, 3 failed, 1 skipped")
 
 
+@extended
 def a_complete_run_fails_only_for_tests_that_ran_in_no_build():
     never = {"never": "exit 77", "partly": "echo '[  SKIPPED ] one case'"}
     with builds(dev={"plain": "true", "sanitized": "exit 77", **never}, asan={"plain": "exit 77", "sanitized": "true", **never}) as folder:
@@ -71,6 +74,7 @@ def a_complete_run_fails_only_for_tests_that_ran_in_no_build():
                "1 passed, 4 failed, 2 skipped")
 
 
+@extended
 def an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build():
     tests = {"dev": {"twin": "false", "fallback": "false", "plain": "true"}, "asan": {"twin": "true", "fallback": "exit 77"}}
     with builds(label="extended", **tests) as folder:
@@ -79,6 +83,7 @@ def an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build():
         expect(folder, "dev asan", 1, "FAILED twin", "2 passed, 2 failed, 1 skipped")
 
 
+@extended
 def a_terminated_run_ends_the_children_of_its_tests():
     with builds(dev={"waits": "trap 'touch interrupted' INT; flock lock sh -c 'touch started; sleep 100' & wait; wait"}) as folder:
         with subprocess.Popen([*RUNNER, "dev"], cwd=folder) as runner:

@@ -129,6 +129,7 @@ def a_copy_has_the_link_of_a_direct_share_and_outlives_the_original():
         m.member("status", code=4, text="To use the system service")
 
 
+@extended
 def a_member_owns_a_download_and_loses_no_file():
     if os.geteuid() != 0 or "wrapped" in PROGRAM:
         return "SKIPPED: running the program as other users requires root and no wrapper"
@@ -163,6 +164,7 @@ def a_member_owns_a_download_and_loses_no_file():
         check(not [name for name in tree(m.home) if name.endswith("-part")], "a temporary file remains")
 
 
+@extended
 def a_repeated_fetch_deletes_the_copy_that_its_first_run_left():
     if os.geteuid() != 0 or "wrapped" in PROGRAM:
         return "SKIPPED: running the program as other users requires root and no wrapper"

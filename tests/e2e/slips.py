@@ -6,7 +6,7 @@ import re
 import select
 
 from libstreams import Command, Echo, echoes, expose, forward, is_reset
-from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main, run, wait_for
 
 UNSAFE = re.compile("[\x80-\x9f\u202a-\u202e\u2066-\u2069]")
 
@@ -111,6 +111,7 @@ def an_unknown_space_name_is_questioned():
         check(own_keys(node) == ["PASSWORD", "agreed/x", "before/spaces", "meant/x", "plain", "script/x"], own_keys(node))
 
 
+@extended
 def the_former_name_of_a_space_is_refused():
     with Swarm() as swarm:
         node = swarm.start(1)[0]
@@ -132,6 +133,7 @@ def the_former_name_of_a_space_is_refused():
         check([n["name"] for n in node.json("GET", "/v1/names")["former"]] == ["unnamed", "left", "current"], "wrong former names")
 
 
+@extended
 def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
     with Swarm() as swarm:
         owner, member = swarm.start(2)
@@ -167,6 +169,7 @@ def a_joining_node_adopts_the_name_unless_it_has_another_meaning():
         check(member.cli("kv", "put", "vault/password", "v").returncode != 0, "the lost name has published a key")
 
 
+@extended
 def an_overlap_is_reported_with_any_option():
     with Swarm() as swarm:
         node, bob = swarm.start(2)
@@ -179,6 +182,7 @@ def an_overlap_is_reported_with_any_option():
             check("restricted with --to" in ok(node, "share", root, *options)[1], f"{options}: no warning")
 
 
+@extended
 def the_ticket_of_a_pipe_ends_with_the_pipe():
     with Swarm() as swarm:
         alice, bob = swarm.start(2)
@@ -209,6 +213,7 @@ def the_ticket_of_a_pipe_ends_with_the_pipe():
             check([bob.cli("pipe", ticket, stdin=b"x").returncode for ticket in (invited, *used)] == [0, 0, 6, 6, 6], "wrong tickets")
 
 
+@extended
 def removing_the_last_rule_closes_a_permanent_service():
     with Swarm() as swarm:
         server, laptop = swarm.start(2)

@@ -125,6 +125,7 @@ def a_put_waits_until_members_have_it():
         swarm.drain()
 
 
+@extended
 def a_member_with_a_full_disk_does_not_count():
     with Swarm() as swarm:
         (a, b), space, _ = team(swarm, 2)
@@ -138,6 +139,7 @@ def a_member_with_a_full_disk_does_not_count():
         check(again.returncode == 0 and get(b, space, "k") == "1" and get(b, space, "l") == "2", f"{again}")
 
 
+@extended
 def members_find_each_other_when_the_one_who_invited_them_is_gone():
     with Swarm() as swarm:
         (owner, b, c), space, _ = team(swarm, 3)
@@ -173,6 +175,7 @@ def rights_are_what_the_owner_says():
         check(not reader.json("GET", "/v1/spaces")["spaces"], "still a member")
 
 
+@extended
 def an_owner_who_leaves_is_told_and_can_come_back():
     with Swarm() as swarm:
         (owner, writer), space, _ = team(swarm, 2)
@@ -421,6 +424,7 @@ def names_of_keys_do_not_drive_the_terminal():
         check(listed.startswith(b"a?]0;title? "), f"{listed}")
 
 
+@extended
 def a_cut_network_heals_in_seconds(cut=float(os.environ.get("GN_CUT", "5"))):
     with two_namespaces() as ends, Swarm() as swarm:
         if not ends:
@@ -450,6 +454,7 @@ def a_cut_network_heals_in_seconds(cut=float(os.environ.get("GN_CUT", "5"))):
         return f"{3 * written} writes while cut for {cut:.0f} s, equal {time.monotonic() - healed:.1f} s after the heal"
 
 
+@extended
 def a_full_store_is_a_clear_error_and_the_rest_goes_on():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "small.ini")

@@ -17,6 +17,7 @@ def watch_from(node, space, cursor):
     return node.cli("kv", "watch", "--json", "--space", space, "--after", str(cursor), "--timeout", "500ms")
 
 
+@extended
 def a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes():
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -38,6 +39,7 @@ def a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes():
         wait_for("the five new keys", lambda: len(watch_from(node, space, valid).stdout.splitlines()) == 5)
 
 
+@extended
 def joining_a_space_that_does_not_fit_fails():
     with Swarm() as swarm:
         settings = os.path.join(swarm.dir, "small.ini")
@@ -172,6 +174,7 @@ def check_forgotten_member(program, while_stopped=None):
         wait_for("the live keys", lambda: keys(owner) == ["kept", "new"] and (program or keys(other) == keys(owner)), 60)
 
 
+@extended
 def an_absent_member_delays_a_purge_and_revives_no_key():
     check_forgotten_member(None)
 
@@ -260,6 +263,7 @@ def a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them():
         wait_for("all keys", lambda: late.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 120, 60)
 
 
+@extended
 def members_that_both_return_on_new_ports_sync():
     with Swarm() as swarm:
         (a, b), space, _ = team(swarm, 2)
@@ -287,6 +291,7 @@ def a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space():
             check(b"secret-" not in f.read(), "the outsider stores a name or a value")
 
 
+@extended
 def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
     with Swarm() as swarm:
         owner, keeper = swarm.start(2)
@@ -302,6 +307,7 @@ def the_file_of_a_storage_only_member_that_has_left_can_be_imported() -> None:
         check(codes == [2, 2, 0] and get(owner, space, "k") == "last copy", f"{codes}")
 
 
+@extended
 def leaving_in_several_steps_saves_each_write_once():
     with Swarm() as swarm:
         node, = swarm.start(1)

@@ -12,7 +12,7 @@ import signal
 import subprocess
 import tempfile
 
-from libswarm import PATIENCE, PROGRAM, check, main, run, wait_for
+from libswarm import PATIENCE, PROGRAM, check, extended, main, run, wait_for
 
 
 def processes_of(folder):
@@ -109,6 +109,7 @@ def hold_read_lock(file):
     fcntl.lockf(file, fcntl.LOCK_SH)
 
 
+@extended
 def down_spares_a_process_with_a_reused_id_and_unrelated_files():
     with swarm_folder() as folder, subprocess.Popen(["cat"], stdin=subprocess.PIPE) as bystander:
         swarm(folder, "up", "1")
@@ -144,6 +145,7 @@ def up_names_the_limit_that_is_too_low():
             check_removed(folder)
 
 
+@extended
 def a_damaged_swarm_file_is_reported_with_its_repair():
     with swarm_folder() as folder:
         swarm(folder, "up", "2")
@@ -170,6 +172,7 @@ def suggested_commands_name_the_swarm():
         check_removed(folder)
 
 
+@extended
 def the_default_folder_does_not_depend_on_the_system_service():
     with swarm_folder() as folder:
         os.mkdir(folder)
@@ -179,6 +182,7 @@ def the_default_folder_does_not_depend_on_the_system_service():
         check(json.loads(done.stdout)["dir"] == f"{folder}/user/ghostnet-swarm", f"wrong folder: {done.stdout}")
 
 
+@extended
 def up_starts_nothing_if_it_cannot_print_its_json():
     with swarm_folder() as folder:
         folder += os.fsdecode(b"\xff")

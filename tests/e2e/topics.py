@@ -128,6 +128,7 @@ def who_was_killed_and_is_back_is_in_the_topic_at_once():
     return "silent for " + ", ".join(f"{seconds:.1f}" for seconds in took) + " s"
 
 
+@extended
 def who_subscribes_and_reaches_nobody_is_told_why():
     with Swarm() as swarm, Swarm() as other:
         crashed, back, seed, *listening = swarm.start(7)
@@ -186,6 +187,7 @@ def two_nodes_with_one_identity_are_told():
         second.end()
 
 
+@extended
 def a_copy_that_bootstraps_from_its_original_is_warned():
     with Swarm() as swarm:
         original, copy = swarm.start(2)

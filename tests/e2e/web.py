@@ -17,7 +17,7 @@ import zlib
 
 from libdays import small_disk
 from libsend import WAIT, Machine
-from libswarm import Node, Swarm, check, main, wait_for
+from libswarm import Node, Swarm, check, extended, main, wait_for
 from libweb import LOOPBACK, Terminal, Visitor, create_certificate, interrupt, read_tree, write_tree
 
 MIB = 1 << 20
@@ -100,6 +100,7 @@ def abandon_download(visitor, target, size):
     conn.close()
 
 
+@extended
 def a_download_counts_only_after_an_acknowledgement_without_a_reset():
     with computer({"small": bytes(30000), "large": bytes(MIB)}) as alice:
         cert, key = create_certificate(alice.swarm.dir)
@@ -143,6 +144,7 @@ def the_printed_curl_commands_fetch_the_files():
             check(zipfile.ZipFile(io.BytesIO(data)).read("tree/g") == b"two" if "tree" in args else data == b"one", data)
 
 
+@extended
 def a_changed_file_leaves_the_other_files_available():
     with computer({"a": b"a", "b": b"b"}) as alice:
         process, url = alice.host("send", "--web", "a", "b", *LOOPBACK)
@@ -154,6 +156,7 @@ def a_changed_file_leaves_the_other_files_available():
         interrupt(alice, process, 1, "new hard links count as changes")
 
 
+@extended
 def a_new_name_keeps_its_extension_and_is_explained():
     with computer({"a/x.tar.gz": b"1", "b/x.tar.gz": b"2", "in/x.tar.gz": b"3"}) as alice:
         process, url = alice.host("send", "--web", "a/x.tar.gz", "b/x.tar.gz", "./a/x.tar.gz", *LOOPBACK)
@@ -165,6 +168,7 @@ def a_new_name_keeps_its_extension_and_is_explained():
         check(set(read_tree(alice.home / "in")) == {"x.tar.gz", "x (2).tar.gz", "語" * 83 + ".txt"}, "wrong names")
 
 
+@extended
 def silent_connections_do_not_lock_out_the_visitor():
     with computer({"a": b"a"}) as alice, contextlib.ExitStack() as stack:
         visitor = Visitor(alice.host("send", "--web", "a", *LOOPBACK)[1])
@@ -200,6 +204,7 @@ def an_archive_unpacks_on_windows_and_can_be_read_from_any_offset():
         interrupt(alice, process, 0, "skipped: link: symbolic links")
 
 
+@extended
 def a_file_that_changes_is_never_sent_completely():
     for target, change in (("file/1", lambda file: file.write(b"new")), ("zip/1", lambda file: file.truncate(30 * MIB))):
         with computer({"folder/big.bin": b""}) as alice:
@@ -298,6 +303,7 @@ def an_upload_resumes_and_cannot_exceed_its_size():
         check(read_tree(alice.home / "in") == {"big": data, "other": b"other"}, f"stored: {list(read_tree(alice.home / 'in'))}")
 
 
+@extended
 def choosing_the_files_again_continues_the_upload():
     with computer() as alice:
         process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "20B", *LOOPBACK)
@@ -311,6 +317,7 @@ def choosing_the_files_again_continues_the_upload():
         check(read_tree(alice.home / "in") == {"note": b"note", "trip/a": b"abc", "trip/log": b"1234567890"}, "wrong files")
 
 
+@extended
 def a_folder_whose_finished_file_was_changed_is_sent_again():
     with computer() as alice:
         process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
@@ -324,6 +331,7 @@ def a_folder_whose_finished_file_was_changed_is_sent_again():
         check(read_tree(alice.home / "in/trip") == {"a": b"a", "b": b"b"}, "the changed file was kept")
 
 
+@extended
 def a_file_that_changed_with_the_same_size_and_time_is_sent_again():
     with computer() as alice:
         process, url = alice.host("receive", "--web", "--yes", "-o", "in", *LOOPBACK)
@@ -341,6 +349,7 @@ def a_file_that_changed_with_the_same_size_and_time_is_sent_again():
         check(read_tree(alice.home / "in") == {"same": b"old", "done": b"old", "done (2)": b"new", "half": b"newnew"}, "wrong files")
 
 
+@extended
 def an_incomplete_folder_is_marked_and_leftovers_are_reported():
     with computer() as alice:
         for is_killed in (True, False):
@@ -380,6 +389,7 @@ def nothing_is_stored_before_the_user_agrees():
             check(read_tree(alice.home / "in") == ({} if code else {"trip/a": b"abc"}), "wrong files")
 
 
+@extended
 def an_upload_cannot_fill_the_disk():
     with small_disk(2) as disk, computer() as alice:
         if not disk:
@@ -435,6 +445,7 @@ def a_gateway_serves_only_allowed_peers_and_ticket_holders():
         check(gateway.stop() == 0, "the gateway has not stopped cleanly")
 
 
+@extended
 def a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download():
     with computer({"big.bin": b""}) as alice:
         os.truncate(alice.home / "big.bin", 1 << 30)

@@ -98,6 +98,7 @@ def broken_rules_are_answered_with_their_code():
             ws.expect_close(1009)  # a bomb of 64 KB
 
 
+@extended
 def five_hundred_talk_at_once():
     with echo() as port, contextlib.ExitStack() as stack:
         sockets = [stack.enter_context(socket_to(port)) for _ in range(500)]
