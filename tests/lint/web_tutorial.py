@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """web_tutorial.py - the service of docs/guides/web-service.md builds against the installed library and works as described.
 
-The chat example must also compile outside the checkout."""
+The chat example and the server of the README must also compile outside the checkout."""
 import random
 import shutil
 import subprocess
@@ -24,6 +24,7 @@ with workspace() as space:
 
     shutil.copytree(ROOT / "examples/chat", space.folder / "copy")
     space.compile("chat", [space.folder / "copy/chat.c"], "libuv", "jansson")
+    space.build("hello", "README.md", "libuv")
 
     space.build("filebox", PAGE, "libuv", "sqlite3", "libsodium")
     setup, session = blocks_of(PAGE, "bash")
