@@ -77,15 +77,16 @@ static bool read_report(const struct gn_probes *p, struct gn_probe_report *out, 
  */
 static struct gn_probe *claim_probe(struct gn_probes *p, const struct gn_id *id)
 {
-    struct gn_member *entry = gn_members_record(p->table, id);
+    const struct gn_member *entry = gn_members_record(p->table, id);
     if (!entry || !entry->is_active || entry->candidate)
         return NULL;
     if (entry->probe)
         return entry->probe;
-    entry->probe = gn_alloc_zeroed(p->server->alloc, 1, sizeof *entry->probe);
-    if (entry->probe)
-        *entry->probe = (struct gn_probe){.probes = p, .id = *id, .wants_scan = entry->is_awaited};
-    return entry->probe;
+    struct gn_probe *probe = gn_alloc_zeroed(p->server->alloc, 1, sizeof *probe);
+    if (probe)
+        *probe = (struct gn_probe){.probes = p, .id = *id, .wants_scan = entry->is_awaited};
+    gn_members_set_probe(p->table, entry, probe);
+    return probe;
 }
 
 static void free_probe(struct gn_probe *m)
@@ -202,8 +203,8 @@ static void start_roll_call(struct gn_probes *p, uint64_t mark)
     p->roll_mark = mark;
     p->has_roll_call = true;
     for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
-        struct gn_member *entry = gn_members_record_at(p->table, i);
-        entry->is_awaited = !(entry->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN));
+        const struct gn_member *entry = gn_members_record_at(p->table, i);
+        gn_members_set_awaited(p->table, entry, !(entry->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)));
     }
 }
 
@@ -223,8 +224,9 @@ static void continue_roll_call(struct gn_probes *p, const struct gn_probe_report
         start_roll_call(p, own->mark);
     p->has_roll_call = false;
     for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
-        struct gn_member *entry = gn_members_record_at(p->table, i);
-        entry->is_awaited &= !is_abandoned && !is_synced_or_absent(entry, own);
+        const struct gn_member *entry = gn_members_record_at(p->table, i);
+        if (is_abandoned || is_synced_or_absent(entry, own))
+            gn_members_set_awaited(p->table, entry, false);
         if (entry->is_awaited && has_slot)
             has_slot = gn_members_activate_now(p->table, entry);
         p->has_roll_call |= entry->is_awaited;
@@ -499,12 +501,8 @@ struct gn_probes *gn_probes_new(struct gn_probe_server *server, struct gn_member
 
 static void forget_reports(struct gn_probes *p)
 {
-    for (size_t i = 0; i < gn_members_known_len(p->table); i++) {
-        struct gn_member *entry = gn_members_record_at(p->table, i);
-        if (entry->probe)
-            free_probe(entry->probe);
-        entry->probe = NULL;
-    }
+    for (size_t i = 0; i < gn_members_len(p->table); i++)
+        gn_members_set_probe(p->table, gn_members_at(p->table, i), NULL);
 }
 
 void gn_probes_rekey(struct gn_probes *p, const uint8_t key[32])

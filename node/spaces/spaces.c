@@ -585,7 +585,7 @@ enum gn_err gn_spaces_reserve(struct gn_spaces *s, const struct gn_id *space, st
     if (!err) /* This bypasses the log, whose loss would turn a folder into an ordinary space. */
         err = gn_replica_commit_rights(sp->replica);
     if (!err)
-        sp->reserved = gn_replica_older(sp->replica)->avoids_groups = true;
+        sp->reserved = gn_replica_old_releases(sp->replica)->avoids_groups = true;
     if (!err)
         gn_replica_conflicts(sp->replica)->is_reserved = true;
     return err;
@@ -677,7 +677,8 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     gn_absence_load(replica, sp->members);
     gn_purge_load(replica);
     gn_rekeying_resume(sp->rekeying);
-    gn_replica_older(replica)->avoids_groups = sp->reserved; /* A folder has few entries, and has its own conflicts. */
+    gn_replica_old_releases(replica)->avoids_groups =
+        sp->reserved; /* A folder has few entries, and has its own conflicts. */
     gn_repair_load(&sp->repair, replica, sp->members);
     gn_alarm_within(s->env.tick, GN_SPACES_SOON);
     *out = sp;

@@ -117,7 +117,7 @@ static uint64_t collect_dates(struct gn_replica_purge *p, struct gn_members *mem
     uint64_t earliest = confirmed ? p->dates.confirmed : p->dates.proposed;
     const struct gn_member *awaited = NULL;
     for (size_t i = 0; i < gn_members_known_len(members); i++) {
-        struct gn_member *m = gn_members_record_at(members, i);
+        const struct gn_member *m = gn_members_record_at(members, i);
         const uint64_t date = m->purge.follows != p->dates.purged ? 0
                               : confirmed                         ? m->purge.confirmed
                                                                   : m->purge.proposed;
@@ -177,7 +177,7 @@ void gn_purge_tick(struct gn_replica *r, struct gn_members *members, uint64_t pu
         p->dates = (struct gn_kv_purge){0};
     /* A replica that has missed a purge must agree with all members, or the last reader would choose its values. */
     for (size_t i = 0; p->is_unsettled && i < gn_members_known_len(members); i++)
-        gn_members_record_at(members, i)->purge = (struct gn_member_purge){0};
+        gn_members_set_purge(members, gn_members_record_at(members, i), (struct gn_member_purge){0});
     p->is_unsettled = false;
     if (p->is_wanted && p->dates.proposed == 0 && gn_os_clock_now() >= p->next_at) {
         p->dates.proposed = gn_replica_next_version(r);
@@ -277,8 +277,8 @@ enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_purge_sync *syn
                                                                                                 : GN_E_NOT_FOUND;
 }
 
-bool gn_purge_synced(struct gn_replica *r, struct gn_member *member, const struct gn_purge_sync *sync,
-                     bool has_overlapped)
+bool gn_purge_synced(struct gn_replica *r, struct gn_members *members, const struct gn_member *member,
+                     const struct gn_purge_sync *sync, bool has_overlapped)
 {
     struct gn_replica_purge *p = gn_replica_purge(r);
     const uint64_t missed = missed_date(p, sync);
@@ -291,7 +291,8 @@ bool gn_purge_synced(struct gn_replica *r, struct gn_member *member, const struc
     /* A replica that has refused entries has the peer's deletions if none of them has found an entry to replace. */
     const bool has_deletions = member->last.refused_here == GN_KV_REFUSALS || sync->replacing == p->replacing;
     if (has_deletions && sync->own.proposed > 0 && sync->own.purged == sync->peer.purged)
-        member->purge = (struct gn_member_purge){sync->peer.purged, sync->peer.proposed, sync->peer.confirmed};
+        gn_members_set_purge(members, member,
+                             (struct gn_member_purge){sync->peer.purged, sync->peer.proposed, sync->peer.confirmed});
     if (sync->peer.proposed > 0)
         gn_alarm_within(gn_replica_author(r)->env->tick, GN_SPACES_SOON);
     return false;

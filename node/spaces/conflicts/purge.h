@@ -39,7 +39,7 @@ GN_MUST_CHECK enum gn_err gn_purge_admit(struct gn_replica *r, const struct gn_p
                                          const struct gn_kv_entry *e);
 /* Records a completed sync. `has_overlapped` is true if another sync has delivered entries meanwhile. Returns true if
  * the sync must be repeated. */
-bool gn_purge_synced(struct gn_replica *r, struct gn_member *member, const struct gn_purge_sync *sync,
-                     bool has_overlapped);
+bool gn_purge_synced(struct gn_replica *r, struct gn_members *members, const struct gn_member *member,
+                     const struct gn_purge_sync *sync, bool has_overlapped);
 
 #endif

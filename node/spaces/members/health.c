@@ -12,12 +12,11 @@
 _Static_assert(GN_API_MEMBERS_MAX == GN_MEMBERS_MAX && GN_API_MEMBER_NAME_MAX > GN_KV_GRANT_NAME_MAX,
                "every member and every name must fit");
 
-static enum gn_api_member_state state_of(const struct gn_member *m)
-{
-    if (m->failures == 0)
-        return m->reach == GN_MEMBER_REACHED ? GN_API_MEMBER_REACHED : GN_API_MEMBER_CONNECTING;
-    return m->reach == GN_MEMBER_REFUSING ? GN_API_MEMBER_REFUSING : GN_API_MEMBER_UNREACHABLE;
-}
+static const enum gn_api_member_state member_states[] = {
+    [GN_MEMBER_DORMANT] = GN_API_MEMBER_CONNECTING, [GN_MEMBER_REPORTED] = GN_API_MEMBER_CONNECTING,
+    [GN_MEMBER_REACHED] = GN_API_MEMBER_REACHED,    [GN_MEMBER_UNREACHABLE] = GN_API_MEMBER_UNREACHABLE,
+    [GN_MEMBER_REFUSING] = GN_API_MEMBER_REFUSING,
+};
 
 /* The owner of the space chose the name, which is shown in terminals and metrics. */
 static void copy_name(char out[GN_API_MEMBER_NAME_MAX], const struct gn_kv_grant *grant)
@@ -34,7 +33,7 @@ static struct gn_api_member describe_member(const struct gn_member *m, const str
 {
     const gn_time_us now = gn_os_clock_now();
     struct gn_api_member out = {.id = m->id,
-                                .state = state_of(m),
+                                .state = member_states[m->reach],
                                 .lag_us = m->differs_at ? now - m->differs_at : 0,
                                 .contact_ago_us = m->heard_at ? now - m->heard_at : GN_TIME_NEVER};
     copy_name(out.name, gn_kv_writers_find(writers, &m->writer));

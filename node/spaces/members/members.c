@@ -1,4 +1,13 @@
-/* node/spaces/members/members.c - the table of a space's other members. */
+/* node/spaces/members/members.c - the table of a space's other members, and the only code that changes their records.
+ *
+ * Other modules get constant pointers. This file asserts these invariants, which no input or stored data can break:
+ *
+ * 1. A record is at records[index]. It is a candidate exactly if that index is not below known_len.
+ * 2. A candidate has no flags, and no sync with it has succeeded.
+ * 3. A member has failures exactly if it is unreachable or refusing. Only set_reach changes `reach`.
+ * 4. A record is in `active` exactly if is_active is set, and such a member is not dormant.
+ * 5. Only an active member that is not a candidate has a probe.
+ */
 #include "node/spaces/members/members.h"
 
 #include <string.h>
@@ -38,6 +47,9 @@
 #define LEFT_AFTER GN_SECONDS(60)
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
+#define ATTEMPTS_MAX 16U
+#define SAVE_AFTER_MS 60000U        /* The last contact with a lost member is saved if it is newer by this much. */
+#define SAVE_ANY_AFTER_MS 86400000U /* The same threshold for a reachable member. */
 #define PING_MIN GN_SECONDS(1)
 /* A long outage raises the interval between pings to this length, so that members sync within 30 s after its end. */
 #define PING_MAX GN_SECONDS(15)
@@ -102,7 +114,7 @@ void gn_members_set_probe_free(struct gn_members *ms, void (*probe_free)(struct 
     ms->probe_free = probe_free;
 }
 
-static void notify_observer(const struct gn_members *ms, struct gn_member *m, const struct gn_id *old_writer)
+static void notify_observer(const struct gn_members *ms, const struct gn_member *m, const struct gn_id *old_writer)
 {
     if (ms->observer && !m->candidate)
         ms->observer(ms->observer_data, m, old_writer);
@@ -120,7 +132,7 @@ size_t gn_members_known_len(const struct gn_members *ms)
     return ms->known_len;
 }
 
-struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i)
+const struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i)
 {
     GN_CHECK(i < ms->records_len);
     return ms->records[i];
@@ -135,7 +147,7 @@ static size_t index_in(struct gn_member *const *list, size_t len, const struct g
     return i;
 }
 
-struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn_id *id)
+static struct gn_member *find_record(const struct gn_members *ms, const struct gn_id *id)
 {
     size_t i = index_in(ms->active, ms->len, id); /* Nearly all lookups are for active members. */
     if (i < ms->len)
@@ -144,31 +156,59 @@ struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn
     return i < ms->records_len ? ms->records[i] : NULL;
 }
 
+const struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn_id *id)
+{
+    return find_record(ms, id);
+}
+
+static bool is_failure(enum gn_member_reach reach)
+{
+    return reach == GN_MEMBER_UNREACHABLE || reach == GN_MEMBER_REFUSING;
+}
+
+static void check_member(const struct gn_members *ms, const struct gn_member *m)
+{
+    GN_CHECK(m->index < ms->records_len && ms->records[m->index] == m && m->candidate == (m->index >= ms->known_len));
+    GN_CHECK(!m->candidate || (m->flags == 0 && m->reach != GN_MEMBER_REACHED));
+    GN_CHECK((m->failures > 0) == is_failure(m->reach));
+    GN_CHECK(!m->is_active || m->reach != GN_MEMBER_DORMANT);
+    GN_CHECK(!m->probe || (m->is_active && !m->candidate));
+}
+
+/* Returns the record that another module has passed as a constant. */
+static struct gn_member *edit_member(struct gn_members *ms, const struct gn_member *member)
+{
+    check_member(ms, member);
+    return ms->records[member->index];
+}
+
+static void set_reach(struct gn_member *m, enum gn_member_reach reach)
+{
+    m->reach = reach;
+    m->failures = is_failure(reach) ? m->failures + (m->failures < FAILURES_MAX) : 0;
+}
+
 static bool seems_live(const struct gn_member *m)
 {
     return !m->candidate && (m->reach == GN_MEMBER_REPORTED || m->reach == GN_MEMBER_REACHED);
 }
 
-/* Moves the record across the boundary between the members and the candidates. */
-static void set_candidate(struct gn_members *ms, struct gn_member *m, bool candidate)
+/* Exchanges the record with the one at `index`. */
+static void move_record(struct gn_members *ms, struct gn_member *m, size_t index)
 {
-    if (m->candidate == candidate)
-        return;
-    const size_t from = index_in(ms->records, ms->records_len, &m->id);
-    GN_CHECK(from < ms->records_len && (from < ms->known_len) == candidate);
-    const size_t to = candidate ? --ms->known_len : ms->known_len++;
-    ms->records[from] = ms->records[to];
-    ms->records[to] = m;
-    m->candidate = candidate;
-    ms->unsaved |= m->is_active;
+    struct gn_member *other = ms->records[index];
+    other->index = m->index;
+    ms->records[other->index] = other;
+    m->index = index;
+    ms->records[index] = m;
 }
 
 static void free_record(struct gn_members *ms, struct gn_member *m)
 {
-    GN_CHECK(!m->is_active && !m->probe);
-    set_candidate(ms, m, true);
-    const size_t i = index_in(ms->records, ms->records_len, &m->id);
-    ms->records[i] = ms->records[--ms->records_len];
+    GN_CHECK(!m->is_active);
+    if (!m->candidate)
+        move_record(ms, m, --ms->known_len);
+    move_record(ms, m, --ms->records_len);
     gn_alloc_free(ms->env->alloc, m);
 }
 
@@ -201,44 +241,51 @@ static struct gn_member *new_record(struct gn_members *ms, const struct gn_id *i
     struct gn_member *m = gn_alloc_zeroed(ms->env->alloc, 1, sizeof *m);
     if (!m)
         return NULL;
-    *m = (struct gn_member){.id = *id, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
+    *m =
+        (struct gn_member){.id = *id, .index = ms->records_len, .candidate = true, .last.refused_here = GN_KV_REFUSALS};
     ms->records[ms->records_len++] = m;
     return m;
 }
 
-struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member)
+static struct gn_member *enrol_peer(struct gn_members *ms, const struct gn_id *id, bool is_member)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m && !gn_id_eq(id, gn_host_id(ms->env->host)))
         m = new_record(ms, id);
     if (m && m->candidate && is_member) {
-        set_candidate(ms, m, false);
+        move_record(ms, m, ms->known_len++);
+        m->candidate = false;
+        ms->unsaved |= m->is_active;
         notify_observer(ms, m, &(struct gn_id){{0}});
     }
     return m;
 }
 
+const struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member)
+{
+    return enrol_peer(ms, id, is_member);
+}
+
 void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = gn_addr_is_usable(&contact->addr) ? gn_members_enrol(ms, &contact->id, false) : NULL;
+    struct gn_member *m = gn_addr_is_usable(&contact->addr) ? enrol_peer(ms, &contact->id, false) : NULL;
     if (!m || seems_live(m))
         return;
-    (void)gn_members_enrol(ms, &contact->id, true); /* The peer has the key, even if this node cannot sync with it. */
+    (void)enrol_peer(ms, &contact->id, true); /* The peer has the key, even if this node cannot sync with it. */
     /* The report may be older than this node's failure to reach the member. */
     if (m->is_active || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) ||
         (m->failures > 0 && now - m->lost_at < REPORT_AGE_MAX))
         return;
     m->addr = contact->addr;
-    m->reach = GN_MEMBER_REPORTED;
-    m->failures = 0;
+    set_reach(m, GN_MEMBER_REPORTED);
     m->listed_at = now;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
 void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const struct gn_id *writer)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m || gn_id_eq(&m->writer, writer) || gn_kv_writers_check(ms->writers, writer, 1) == GN_E_NOT_FOUND)
         return;
     const struct gn_id old_writer = m->writer;
@@ -251,7 +298,7 @@ void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const 
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but)
 {
     const gn_time_us now = gn_os_clock_now();
-    const struct gn_member *peer = gn_members_record(ms, but);
+    const struct gn_member *peer = find_record(ms, but);
     const bool is_owner = peer && (peer->flags & GN_ROSTER_OWNER);
     size_t len = 0;
     for (size_t i = ms->known_len; i-- > 0 && len < GN_MEMBERS_MAX;) {
@@ -264,6 +311,125 @@ size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_
             out[len++] = (struct gn_contact){.id = m->id, .addr = m->addr};
     }
     return len;
+}
+
+/* ---- The stored facts ---- */
+
+void gn_members_restore(struct gn_members *ms, const struct gn_member *member, const struct gn_member *stored)
+{
+    struct gn_member *m = edit_member(ms, member);
+    m->writer = stored->writer;
+    m->flags = stored->flags;
+    m->listed_ms = stored->listed_ms;
+    m->first_ms = stored->first_ms;
+    m->saved_ms = m->last_ms = stored->last_ms;
+    m->invitation = stored->invitation;
+    m->release = stored->release;
+}
+
+bool gn_members_change_flags(struct gn_members *ms, const struct gn_member *member, unsigned set, unsigned cleared)
+{
+    const unsigned before = member->flags;
+    edit_member(ms, member)->flags = (before & ~cleared) | set;
+    return member->flags != before;
+}
+
+void gn_members_set_admission(struct gn_members *ms, const struct gn_member *member, uint64_t listed_ms,
+                              struct gn_api_admission invitation)
+{
+    struct gn_member *m = edit_member(ms, member);
+    m->listed_ms = listed_ms;
+    m->invitation = invitation;
+}
+
+void gn_members_set_release(struct gn_members *ms, const struct gn_member *member, enum gn_kv_release release,
+                            gn_wall_s at)
+{
+    struct gn_member *m = edit_member(ms, member);
+    m->release = release;
+    m->release_at = at;
+}
+
+/* A date that is too early could give a thief the next key, so this function returns the latest of the local time, the
+ * members' time and the network's time. */
+static uint64_t latest_time_ms(const struct gn_members *ms)
+{
+    const int64_t behind_ms = gn_members_clock_off(ms);
+    return gn_time_max(gn_os_clock_wall_ms() + (behind_ms > 0 ? (uint64_t)behind_ms : 0),
+                       gn_host_wall(ms->env->host) * 1000U);
+}
+
+bool gn_members_update_dates(struct gn_members *ms, const struct gn_member *member)
+{
+    struct gn_member *m = edit_member(ms, member);
+    const gn_time_us contact_at = gn_time_max(m->heard_at, m->answered_at);
+    /* A member whose writer key is in a table from an earlier release has synced with this node, too. */
+    const bool is_first =
+        m->first_ms == 0 && (m->heard_at || (m->flags & GN_ROSTER_INFORMED) || !gn_id_is_zero(&m->writer));
+    if (m->listed_ms == 0)
+        m->listed_ms = latest_time_ms(ms);
+    if (is_first)
+        m->first_ms = latest_time_ms(ms);
+    /* A contact is dated only once, because the monotonic clock stops while the machine is suspended. */
+    const uint64_t now_ms = gn_os_clock_wall_ms();
+    if (m->first_ms > 0 && contact_at && (contact_at != m->dated_at || m->last_ms > now_ms)) {
+        m->dated_at = contact_at;
+        m->last_ms =
+            gn_time_max(now_ms - (gn_os_clock_now() - contact_at) / GN_MS(1), gn_time_min(m->first_ms, now_ms));
+    }
+    return is_first || m->last_ms > m->saved_ms + (m->failures > 0 ? SAVE_AFTER_MS : SAVE_ANY_AFTER_MS);
+}
+
+void gn_members_note_saved(struct gn_members *ms, const struct gn_member *member)
+{
+    edit_member(ms, member)->saved_ms = member->last_ms;
+}
+
+/* ---- Queries about rekeys ---- */
+
+void gn_members_want_query(struct gn_members *ms, const struct gn_member *member, bool is_wanted)
+{
+    edit_member(ms, member)->wants_query = is_wanted;
+}
+
+void gn_members_note_asked(struct gn_members *ms, const struct gn_member *member)
+{
+    struct gn_member *m = edit_member(ms, member);
+    m->asked_at = gn_os_clock_now();
+    m->attempts += m->attempts < ATTEMPTS_MAX;
+    m->wants_query = false;
+}
+
+void gn_members_note_answered(struct gn_members *ms, const struct gn_member *member)
+{
+    edit_member(ms, member)->answered_at = gn_os_clock_now();
+    notify_observer(ms, member, &member->writer);
+}
+
+void gn_members_reset_attempts(struct gn_members *ms)
+{
+    for (size_t i = 0; i < ms->known_len; i++)
+        ms->records[i]->attempts = 0;
+}
+
+/* ---- Purges, and the probes of a folder ---- */
+
+void gn_members_set_purge(struct gn_members *ms, const struct gn_member *member, struct gn_member_purge dates)
+{
+    edit_member(ms, member)->purge = dates;
+}
+
+void gn_members_set_probe(struct gn_members *ms, const struct gn_member *member, struct gn_probe *probe)
+{
+    struct gn_member *m = edit_member(ms, member);
+    if (m->probe)
+        ms->probe_free(m->probe);
+    m->probe = probe;
+}
+
+void gn_members_set_awaited(struct gn_members *ms, const struct gn_member *member, bool is_awaited)
+{
+    edit_member(ms, member)->is_awaited = is_awaited;
 }
 
 /* ---- The active members ---- */
@@ -297,11 +463,9 @@ static void deactivate(struct gn_members *ms, struct gn_member *m)
 {
     const size_t i = index_in(ms->active, ms->len, &m->id);
     GN_CHECK(m->is_active && i < ms->len);
+    gn_members_set_probe(ms, m, NULL);
     ms->active[i] = ms->active[--ms->len];
     m->is_active = false;
-    if (m->probe)
-        ms->probe_free(m->probe);
-    m->probe = NULL;
     ms->unsaved |= !m->candidate;
 }
 
@@ -343,7 +507,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     if (m->is_active)
         return;
     if (m->reach == GN_MEMBER_DORMANT)
-        m->reach = GN_MEMBER_REPORTED;
+        set_reach(m, GN_MEMBER_REPORTED);
     for (size_t i = 0; ms->len == GN_MEMBERS_MAX && i < ms->len; i++)
         if (is_spare(ms, ms->active[i]) && (!worst || count_misses(ms->active[i]) > count_misses(worst)))
             worst = ms->active[i];
@@ -351,6 +515,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
         deactivate(ms, worst);
     if (ms->len == GN_MEMBERS_MAX)
         return;
+    GN_CHECK(index_in(ms->active, ms->len, &m->id) == ms->len);
     ms->active[ms->len++] = m;
     m->is_active = m->behind = true;
     m->listed_at = gn_os_clock_now();
@@ -359,8 +524,9 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
-bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m)
+bool gn_members_activate_now(struct gn_members *ms, const struct gn_member *member)
 {
+    struct gn_member *m = edit_member(ms, member);
     for (size_t i = 0; !m->is_active && ms->len == GN_MEMBERS_MAX && i < ms->len; i++) {
         struct gn_member *other = ms->active[i];
         const bool is_idle = !other->behind && !other->meeting && other->pushes == 0;
@@ -370,16 +536,15 @@ bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m)
     }
     if (m->is_active || ms->len == GN_MEMBERS_MAX)
         return m->is_active;
-    if (m->failures > 0) { /* Earlier failures would cost the member its slot before it is dialled. */
-        m->failures = 0;
-        m->reach = GN_MEMBER_REPORTED;
-    }
+    if (m->failures > 0) /* Earlier failures would cost the member its slot before it is dialled. */
+        set_reach(m, GN_MEMBER_REPORTED);
     activate(ms, m);
     return true;
 }
 
-void gn_members_require_sync(struct gn_members *ms, struct gn_member *m)
+void gn_members_require_sync(struct gn_members *ms, const struct gn_member *member)
 {
+    struct gn_member *m = edit_member(ms, member);
     m->must_sync = true;
     (void)gn_members_activate_now(ms, m); /* Otherwise a later tick activates the member. */
     gn_members_want(ms, &m->id, false);
@@ -390,7 +555,7 @@ static struct gn_member *add_member(struct gn_members *ms, const struct gn_conta
     const bool has_addr = gn_addr_is_usable(&contact->addr);
     /* A member that is connected through a relay has no address that could be stored. It is dialled by its id. */
     const bool by_id = gn_addr_is_relayed(&contact->addr) || contact->addr.family == GN_ADDR_NONE;
-    struct gn_member *m = has_addr || by_id ? gn_members_enrol(ms, &contact->id, !candidate) : NULL;
+    struct gn_member *m = has_addr || by_id ? enrol_peer(ms, &contact->id, !candidate) : NULL;
     if (m && has_addr) {
         ms->unsaved |= m->is_active && !m->candidate && !gn_addr_eq(&m->addr, &contact->addr);
         m->addr = contact->addr;
@@ -415,7 +580,7 @@ void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *cont
 
 void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour)
 {
-    struct gn_member *m = gn_members_record(ms, &peer->id);
+    struct gn_member *m = find_record(ms, &peer->id);
     if (m && (m->flags & GN_ROSTER_FORGOTTEN) && !m->is_active && gn_os_clock_now() - m->listed_at < LINGER)
         return; /* A departing node stays in the topic until it exits. A node that has returned starts a sync itself. */
     if (is_neighbour)
@@ -440,19 +605,27 @@ void gn_members_clear_neighbours(struct gn_members *ms)
 
 bool gn_members_remove(struct gn_members *ms, const struct gn_id *id)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m)
         return false;
-    m->reach = GN_MEMBER_DORMANT;
+    const bool was_active = m->is_active;
+    if (was_active) {
+        deactivate(ms, m);
+        gn_alarm_soon(ms->env->tick);
+    }
+    set_reach(m, GN_MEMBER_DORMANT);
     m->listed_at = gn_os_clock_now();
-    m->failures = 0;
     m->polled_at = 0;
     m->is_neighbour = m->must_sync = m->is_awaited = false;
-    if (!m->is_active)
-        return false;
-    deactivate(ms, m);
-    gn_alarm_soon(ms->env->tick);
-    return true;
+    return was_active;
+}
+
+void gn_members_forget(struct gn_members *ms, const struct gn_member *member)
+{
+    struct gn_member *m = edit_member(ms, member);
+    (void)gn_members_remove(ms, &m->id);
+    m->flags |= GN_ROSTER_FORGOTTEN;
+    m->heard_at = 0; /* Only a later contact ends this state. */
 }
 
 /* An overdue member is replaced only while an operation needs many members. On an overloaded network, all responses
@@ -534,6 +707,7 @@ void gn_members_tick(struct gn_members *ms, bool is_owner)
         ms->scan_left = ms->records_len;
     for (unsigned i = 0; i < GN_MEMBERS_SCAN_MAX && ms->scan_left > 0; i++) {
         struct gn_member *m = ms->records[--ms->scan_left];
+        check_member(ms, m);
         ms->hurried_left -= ms->hurried_left > 0;
         if (m->polled_at && !m->meeting) {
             m->behind = true;
@@ -688,7 +862,7 @@ void gn_members_note_activity(struct gn_members *ms)
 
 void gn_members_want(struct gn_members *ms, const struct gn_id *id, bool at_once)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
     m->behind = true;
@@ -712,7 +886,7 @@ void gn_members_retry(struct gn_members *ms)
 
 void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t change)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m || m->has >= change)
         return;
     m->behind = true;
@@ -724,14 +898,14 @@ void gn_members_hurry(struct gn_members *ms, const struct gn_id *id, uint64_t ch
 
 void gn_members_pushing(struct gn_members *ms, const struct gn_id *id)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     GN_CHECK(m != NULL);
     m->pushes++;
 }
 
 void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
     m->pushes -= m->pushes > 0;
@@ -741,6 +915,16 @@ void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t c
     }
     m->push_after = gn_os_clock_now() + (err == GN_E_REFUSED ? NO_PUSH : err == GN_E_LIMIT ? NO_PUSH_SLOW : PAUSE);
     gn_members_hurry(ms, id, change);
+}
+
+void gn_members_set_pushed_part(struct gn_members *ms, const struct gn_member *member, uint64_t change)
+{
+    edit_member(ms, member)->pushed_part = change;
+}
+
+void gn_members_note_departure_sent(struct gn_members *ms, const struct gn_member *member)
+{
+    edit_member(ms, member)->knows_departure = true;
 }
 
 size_t gn_members_have(const struct gn_members *ms, uint64_t change)
@@ -824,7 +1008,7 @@ bool gn_members_is_due(const struct gn_members *ms, const struct gn_member *m)
 
 void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     GN_CHECK(m && m->is_active);
     if (needs_turn(ms, m, gn_os_clock_now()))
         ms->turn_at = gn_os_clock_now();
@@ -836,14 +1020,14 @@ void gn_members_begin(struct gn_members *ms, const struct gn_id *id)
 
 void gn_members_set_meeting(struct gn_members *ms, const struct gn_id *id, bool meeting)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (m)
         m->meeting = meeting;
 }
 
 void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us rtt)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
     m->heard_at = gn_os_clock_now();
@@ -854,7 +1038,7 @@ void gn_members_heard(struct gn_members *ms, const struct gn_id *id, gn_time_us 
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = enrol_peer(ms, id, true);
     if (!ms->has_completed && !sync->cut && !sync->is_incomplete && sync->refused_here == GN_KV_REFUSALS) {
         ms->has_completed = true;
         gn_alarm_soon(ms->env->tick); /* Requests may be waiting for the first sync. */
@@ -867,8 +1051,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
     const bool was_settled = m->reach == GN_MEMBER_REACHED;
     /* A session that began while this replica was incomplete cannot have completed the member's replica. */
     m->behind |= sync->cut || (sync->is_incomplete && sync->began_at < ms->complete_since);
-    m->failures = 0;
-    m->reach = GN_MEMBER_REACHED;
+    set_reach(m, GN_MEMBER_REACHED);
     m->silent = m->must_sync = false;
     m->polled_at = 0;
     if (sync->refused_here != m->last.refused_here)
@@ -893,7 +1076,7 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m)
         return;
     m->behind = true;
@@ -901,19 +1084,17 @@ void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_er
         m->polled_at = 0;
     m->refusing_since = m->reach == GN_MEMBER_REFUSING ? m->refusing_since : now;
     m->refused_at = err == GN_E_REFUSED ? now : m->refused_at;
-    m->reach = err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE;
     if (m->failures == 0) {
         m->lost_at = now;
         /* Allow writes to be pushed to this member again, because it may come back with a newer release that
          * supports that. */
         m->push_after = 0;
     }
-    m->failures += m->failures < FAILURES_MAX;
+    set_reach(m, err == GN_E_REFUSED ? GN_MEMBER_REFUSING : GN_MEMBER_UNREACHABLE);
     const bool is_recent = err != GN_E_REFUSED && !m->candidate && now - m->lost_at < RECENT_OUTAGE;
     const gn_time_us first = gn_time_max(GN_SECONDS(1), m->rtt);
     const gn_time_us pause = gn_delay_doubled(first, m->failures - 1U, is_recent ? RECENT_BACKOFF_MAX : BACKOFF_MAX);
     m->after = now + gn_rng_jitter(ms->env->rng, pause, 25);
-    GN_CHECK(m->failures > 0 && m->lost_at > 0);
     notify_observer(ms, m, &m->writer);
 }
 
@@ -935,7 +1116,7 @@ enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms)
 
 void gn_members_note_has(struct gn_members *ms, const struct gn_id *id, uint64_t change)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m || change <= m->has)
         return;
     m->has = change;
@@ -962,6 +1143,16 @@ bool gn_members_is_incomplete(const struct gn_members *ms)
 bool gn_members_have_completed(const struct gn_members *ms)
 {
     return ms->has_completed;
+}
+
+size_t gn_members_mark_founders(struct gn_members *ms)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < ms->known_len; i++) {
+        ms->records[i]->is_founder = ms->records[i]->reach == GN_MEMBER_REACHED;
+        count += ms->records[i]->is_founder;
+    }
+    return count;
 }
 
 /* ---- Unreachable members ---- */
@@ -1007,7 +1198,7 @@ const struct gn_member *gn_members_take_suspect(struct gn_members *ms)
 void gn_members_suspect(struct gn_members *ms, const struct gn_id *id)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     if (!m || !m->is_active || (m->suspected_at && now - m->suspected_at < SYNC_INTERVAL))
         return;
     m->suspected_at = now;
@@ -1022,7 +1213,7 @@ bool gn_members_is_lost(const struct gn_member *m, bool silent)
 void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
 {
     const gn_time_us now = gn_os_clock_now();
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     GN_CHECK(m != NULL);
     const gn_time_us lost_for = m->failures > 0 ? now - m->lost_at : 0;
     const size_t lost = count_active(ms, GN_MEMBER_UNREACHABLE) + count_active(ms, GN_MEMBER_REFUSING);
@@ -1035,7 +1226,7 @@ void gn_members_pinged(struct gn_members *ms, const struct gn_id *id)
  * refuses to sync is retried with the normal back-off. */
 void gn_members_ponged(struct gn_members *ms, const struct gn_contact *member, bool answered, bool was_cut)
 {
-    struct gn_member *m = gn_members_record(ms, &member->id);
+    struct gn_member *m = find_record(ms, &member->id);
     if (!m || !m->is_active)
         return;
     if (answered && (was_cut || m->silent)) {
@@ -1056,7 +1247,7 @@ static int64_t ahead_ms(const struct gn_member *m)
 
 bool gn_members_note_clock(struct gn_members *ms, const struct gn_id *id, const struct gn_kv_event *event)
 {
-    struct gn_member *m = gn_members_record(ms, id);
+    struct gn_member *m = find_record(ms, id);
     const int64_t before = gn_members_clock_off(ms);
     if (!m || (event->type != GN_KV_EVENT_CLOCK && !gn_kv_clock_agrees(event->clock_ms)))
         /* A member's time that differs from the local clock is accepted only if a writer has signed it in a CLOCK

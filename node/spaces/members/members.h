@@ -86,11 +86,12 @@ struct gn_member_purge {
     uint64_t follows, proposed, confirmed;
 };
 
-/* The record of one member. Each group of fields names the module that modifies the group. */
+/* The record of one member. Only members.c changes a record, and the top of that file states the invariants. */
 struct gn_member {
     struct gn_id id;
+    size_t index; /* See gn_members_record_at. */
 
-    /* roster.c maintains and stores these fields. */
+    /* roster.c stores these fields. */
     unsigned flags;
     uint64_t first_ms, last_ms;         /* Wall-clock times of the first and the last contact with the member, or 0. */
     uint64_t saved_ms;                  /* The stored value of `last_ms`. */
@@ -98,7 +99,7 @@ struct gn_member {
     uint64_t listed_ms;                 /* When this node first learned of the member. */
     struct gn_api_admission invitation; /* The invitation of this node that the member has redeemed, or zero. */
 
-    /* old_releases.c maintains and stores these fields. */
+    /* old_releases.c stores these fields. */
     enum gn_kv_release release;
     gn_wall_s release_at; /* When a sync showed the release, or 0. */
 
@@ -107,18 +108,18 @@ struct gn_member {
     unsigned attempts;
     bool wants_query;
 
-    /* push.c records the last change of an acknowledged partial push. That change is not recorded in `has`, because an
+    /* This is the last change of an acknowledged partial push. That change is not recorded in `has`, because an
      * earlier write may have been replaced by a later write that was not sent. */
     uint64_t pushed_part;
     bool knows_departure; /* push.c has notified the member that this node will not return. */
 
-    bool is_founder;              /* first_sync.c has found the member running at its last count of the founders. */
-    struct gn_member_purge purge; /* purge.c records these dates. */
+    bool is_founder; /* See gn_members_mark_founders. */
+    struct gn_member_purge purge;
 
     struct gn_probe *probe; /* The state that node/folders/probe.c keeps for an active member, or NULL. */
     bool is_awaited; /* That module still needs the member's report. Such members do not take each other's slots. */
 
-    /* members.c maintains the remaining fields. */
+    /* The remaining fields describe the syncs with the member. */
     struct gn_addr addr; /* Last known address, which is only a hint for gn_links_open. */
     enum gn_member_reach reach;
     gn_time_us listed_at; /* When the member was first reported, became active, or stopped being a neighbour. */
@@ -172,7 +173,7 @@ struct gn_members *gn_members_new(const struct gn_spaces_env *env, const struct 
 void gn_members_free(struct gn_members *ms); /* `ms` may be NULL. */
 
 /* Reports that a member was added, has sent data, has ended a sync, or has replaced the key `old_writer`. */
-typedef void (*gn_members_observer_fn)(void *data, struct gn_member *m, const struct gn_id *old_writer);
+typedef void (*gn_members_observer_fn)(void *data, const struct gn_member *m, const struct gn_id *old_writer);
 void gn_members_observe(struct gn_members *ms, gn_members_observer_fn observer, void *data); /* NULL removes it. */
 /* Sets the function that frees the `probe` of a member that becomes inactive. */
 void gn_members_set_probe_free(struct gn_members *ms, void (*probe_free)(struct gn_probe *probe));
@@ -182,11 +183,12 @@ void gn_members_set_probe_free(struct gn_members *ms, void (*probe_free)(struct 
 size_t gn_members_records_len(const struct gn_members *ms);
 /* Returns the number of records that are not candidates. These records have the lowest indexes. */
 size_t gn_members_known_len(const struct gn_members *ms);
-struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i);
-struct gn_member *gn_members_record(const struct gn_members *ms, const struct gn_id *id); /* Returns NULL if unknown. */
+const struct gn_member *gn_members_record_at(const struct gn_members *ms, size_t i);
+const struct gn_member *gn_members_record(const struct gn_members *ms,
+                                          const struct gn_id *id); /* Returns NULL if unknown. */
 /* Returns the record for `id`, and creates a dormant record if necessary. A record stays a candidate until `is_member`
  * is true. Returns NULL for this node's id, if the table is full, or if there is no memory. */
-struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member);
+const struct gn_member *gn_members_enrol(struct gn_members *ms, const struct gn_id *id, bool is_member);
 /* Records a member that another member has reported. The unverified address never replaces that of a live member. */
 void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *contact);
 /* Records the key that a member writes with. Keys that have not been granted write access are ignored. */
@@ -194,6 +196,34 @@ void gn_members_set_writer(struct gn_members *ms, const struct gn_id *id, const 
 /* Fills `out` with members that were reached recently, except the member `but`. Returns their number. If `but` is
  * an owner, which must know every holder of the key, the list also has the members that the owner may have missed. */
 size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_MEMBERS_MAX], const struct gn_id *but);
+
+/* ---- The stored facts ---- */
+
+/* Copies the writer key, the flags, the dates, the invitation and the release from `stored`. */
+void gn_members_restore(struct gn_members *ms, const struct gn_member *member, const struct gn_member *stored);
+/* Clears and then sets flags of a member, which must not be a candidate. Returns true if the flags have changed. */
+bool gn_members_change_flags(struct gn_members *ms, const struct gn_member *member, unsigned set, unsigned cleared);
+void gn_members_set_admission(struct gn_members *ms, const struct gn_member *member, uint64_t listed_ms,
+                              struct gn_api_admission invitation);
+void gn_members_set_release(struct gn_members *ms, const struct gn_member *member, enum gn_kv_release release,
+                            gn_wall_s at);
+/* Updates the wall-clock times of the member's listing and contacts. Returns true if they should be saved. */
+bool gn_members_update_dates(struct gn_members *ms, const struct gn_member *member);
+void gn_members_note_saved(struct gn_members *ms, const struct gn_member *member);
+
+/* ---- Queries about rekeys ---- */
+
+void gn_members_want_query(struct gn_members *ms, const struct gn_member *member, bool is_wanted);
+void gn_members_note_asked(struct gn_members *ms, const struct gn_member *member);
+void gn_members_note_answered(struct gn_members *ms, const struct gn_member *member);
+void gn_members_reset_attempts(struct gn_members *ms);
+
+/* ---- Purges, and the probes of a folder ---- */
+
+void gn_members_set_purge(struct gn_members *ms, const struct gn_member *member, struct gn_member_purge dates);
+/* Takes `probe`, and frees the previous one. Unless `probe` is NULL, the member must be active and not a candidate. */
+void gn_members_set_probe(struct gn_members *ms, const struct gn_member *member, struct gn_probe *probe);
+void gn_members_set_awaited(struct gn_members *ms, const struct gn_member *member, bool is_awaited);
 
 /* ---- The active members ---- */
 
@@ -206,14 +236,16 @@ void gn_members_add(struct gn_members *ms, const struct gn_contact *contact);
 /* Works like gn_members_add for a peer in a ticket. The peer stays active until a sync has shown this node to it. */
 void gn_members_add_inviter(struct gn_members *ms, const struct gn_contact *contact);
 /* Activates the member, if necessary in place of an idle one. Returns false if all slots are busy. */
-bool gn_members_activate_now(struct gn_members *ms, struct gn_member *m);
+bool gn_members_activate_now(struct gn_members *ms, const struct gn_member *member);
 /* Schedules a sync with the member, which stays active until a sync has succeeded. */
-void gn_members_require_sync(struct gn_members *ms, struct gn_member *m);
+void gn_members_require_sync(struct gn_members *ms, const struct gn_member *member);
 /* Records that a peer has become a gossip neighbour or has stopped being one, and schedules a sync with the peer. */
 void gn_members_set_neighbour(struct gn_members *ms, const struct gn_contact *peer, bool is_neighbour);
 void gn_members_clear_neighbours(struct gn_members *ms); /* Records that this node has left the topic. */
 /* Makes a member dormant until a sync or a ticket adds it again. Returns false if it was not active. */
 bool gn_members_remove(struct gn_members *ms, const struct gn_id *id);
+/* Makes a member dormant, and sets GN_ROSTER_FORGOTTEN. The member must not be a candidate. */
+void gn_members_forget(struct gn_members *ms, const struct gn_member *member);
 /* Keeps GN_MEMBERS_MAX members active for the next 30 seconds, even in a large space. */
 void gn_members_widen(struct gn_members *ms);
 /* Activates and deactivates members. `is_owner` is true if this node has the owner's key. */
@@ -258,6 +290,8 @@ void gn_members_pushing(struct gn_members *ms, const struct gn_id *id);
  * session. GN_E_REFUSED suspends pushes for a while, because the member's release may not support them.
  * GN_E_LIMIT suspends pushes briefly, because a large push was too slow. */
 void gn_members_pushed(struct gn_members *ms, const struct gn_id *id, uint64_t change, enum gn_err err);
+void gn_members_set_pushed_part(struct gn_members *ms, const struct gn_member *member, uint64_t change);
+void gn_members_note_departure_sent(struct gn_members *ms, const struct gn_member *member);
 /* Returns the number of members that have stored this node's writes up to `change`. */
 size_t gn_members_have(const struct gn_members *ms, uint64_t change);
 /* Returns true if no sync has completed recently, so that the replica may have a lot to catch up on. */
@@ -293,6 +327,8 @@ void gn_members_set_incomplete(struct gn_members *ms, bool incomplete);
 bool gn_members_is_incomplete(const struct gn_members *ms);
 /* Returns true if a session since the node's start has delivered all entries of a complete replica. */
 bool gn_members_have_completed(const struct gn_members *ms);
+/* Sets `is_founder` for exactly the members whose last sync has succeeded, and returns their number. */
+size_t gn_members_mark_founders(struct gn_members *ms);
 
 /* ---- Unreachable members ---- */
 

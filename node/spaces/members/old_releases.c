@@ -15,21 +15,15 @@ static struct gn_kv_release_record release_of(const struct gn_member *m)
     return (struct gn_kv_release_record){.member = m->id, .at = m->release_at, .release = m->release};
 }
 
-static void set_release(struct gn_member *m, const struct gn_kv_release_record *record)
-{
-    m->release = record->release;
-    m->release_at = record->at;
-}
-
 /* Returns true if the member's release has changed. */
 static bool merge_release(struct gn_members *members, const struct gn_kv_release_record *record)
 {
-    struct gn_member *m = gn_members_enrol(members, &record->member, false);
+    const struct gn_member *m = gn_members_enrol(members, &record->member, false);
     if (!m)
         return false;
     struct gn_kv_release_record known = release_of(m);
     const bool has_changed = gn_kv_releases_merge(&known, record, gn_os_clock_wall());
-    set_release(m, &known);
+    gn_members_set_release(members, m, known.release, known.at);
     return has_changed;
 }
 
@@ -46,7 +40,7 @@ static gn_wall_s last_older_expiry(const struct gn_members *members)
 
 void gn_old_releases_load(struct gn_replica *r, struct gn_members *members)
 {
-    struct gn_replica_older *older = gn_replica_older(r);
+    struct gn_replica_old_releases *older = gn_replica_old_releases(r);
     struct gn_kv_release_record record = {.at = gn_os_clock_wall(), .release = GN_KV_RELEASE_UNKNOWN};
     struct gn_slice note;
     struct gn_reader in;
@@ -56,7 +50,7 @@ void gn_old_releases_load(struct gn_replica *r, struct gn_members *members)
             (void)merge_release(members, &record);
     } else {
         for (size_t i = 0; i < gn_members_known_len(members); i++)
-            set_release(gn_members_record_at(members, i), &record);
+            gn_members_set_release(members, gn_members_record_at(members, i), record.release, record.at);
         older->unsaved = true;
     }
     older->until = last_older_expiry(members);
@@ -81,7 +75,7 @@ struct gn_slice gn_old_releases_encode(const struct gn_members *members, uint8_t
 
 void gn_old_releases_save(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_older *older = gn_replica_older(r);
+    struct gn_replica_old_releases *older = gn_replica_old_releases(r);
     uint8_t bytes[GN_KV_RELEASES_BYTES_MAX];
     if (!older->unsaved)
         return;
@@ -103,7 +97,7 @@ static void start_conversion(struct gn_replica *r)
 
 static void note_release_changed(struct gn_replica *r, const struct gn_members *members)
 {
-    struct gn_replica_older *older = gn_replica_older(r);
+    struct gn_replica_old_releases *older = gn_replica_old_releases(r);
     const bool had_older = older->until >= gn_os_clock_wall();
     older->unsaved = true;
     older->until = last_older_expiry(members);
@@ -116,21 +110,20 @@ static void note_release_changed(struct gn_replica *r, const struct gn_members *
 void gn_old_releases_observe(struct gn_replica *r, struct gn_members *members, const struct gn_id *member,
                              bool is_older)
 {
-    struct gn_member *m = is_older ? gn_members_enrol(members, member, false) : gn_members_record(members, member);
+    const struct gn_member *m =
+        is_older ? gn_members_enrol(members, member, false) : gn_members_record(members, member);
     if (!m)
         return;
     struct gn_kv_release_record known = release_of(m);
     if (!gn_kv_releases_observe(&known, is_older ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT, gn_os_clock_wall()))
         return;
-    set_release(m, &known);
+    gn_members_set_release(members, m, known.release, known.at);
     note_release_changed(r, members);
 }
 
-void gn_old_releases_suspect(struct gn_member *m)
+void gn_old_releases_suspect(struct gn_members *members, const struct gn_member *m)
 {
-    if (m->release == GN_KV_RELEASE_CURRENT)
-        m->release_at = 0;
-    m->release = GN_KV_RELEASE_OLDER;
+    gn_members_set_release(members, m, GN_KV_RELEASE_OLDER, m->release == GN_KV_RELEASE_CURRENT ? 0 : m->release_at);
 }
 
 void gn_old_releases_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record)

@@ -26,7 +26,7 @@ void gn_old_releases_observe(struct gn_replica *r, struct gn_members *members, c
                              bool is_older);
 /* Records that a member has rejected a stream of this release. This node keeps writing groups, because a
  * stopping node rejects streams too. */
-void gn_old_releases_suspect(struct gn_member *m);
+void gn_old_releases_suspect(struct gn_members *members, const struct gn_member *m);
 /* Adds a record from another member's list. */
 void gn_old_releases_merge(struct gn_replica *r, struct gn_members *members, const struct gn_kv_release_record *record);
 /* Reports that a group of `writer` was received. The writer may be this node's key, used on another machine. */

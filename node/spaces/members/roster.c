@@ -40,8 +40,6 @@
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
 #define REPORT_DELAY_MS 3600000U      /* A running node learns of a new member within this time. */
-#define SAVE_AFTER_MS 60000U          /* The last contact with a lost member is saved if it is newer by this much. */
-#define SAVE_ANY_AFTER_MS 86400000U   /* The same threshold for a reachable member. */
 #define SAVE_PAUSE_PER_ROW GN_MS(100) /* This pause limits the rate of writes to about 2 kB/s. */
 
 _Static_assert(ROW <= GN_ADMISSION_BYTES && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
@@ -65,15 +63,15 @@ size_t gn_roster_len(const struct gn_roster *r)
     return gn_members_known_len(r->members);
 }
 
-struct gn_member *gn_roster_at(const struct gn_roster *r, size_t i)
+const struct gn_member *gn_roster_at(const struct gn_roster *r, size_t i)
 {
     GN_CHECK(i < gn_roster_len(r));
     return gn_members_record_at(r->members, i);
 }
 
-struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *id)
+const struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *id)
 {
-    struct gn_member *m = gn_members_record(r->members, id);
+    const struct gn_member *m = gn_members_record(r->members, id);
     return m && !m->candidate ? m : NULL;
 }
 
@@ -89,15 +87,13 @@ uint64_t gn_roster_earlier_until(const struct gn_roster *r, const struct gn_memb
     return gn_time_max(gn_time_sub(m->listed_ms, REPORT_DELAY_MS), r->loaded_ms <= m->listed_ms ? r->loaded_ms : 0);
 }
 
-static void change_flags(struct gn_roster *r, struct gn_member *m, unsigned set, unsigned cleared)
+static void change_flags(struct gn_roster *r, const struct gn_member *m, unsigned set, unsigned cleared)
 {
-    const unsigned flags = (m->flags & ~cleared) | set;
-    r->unsaved |= flags != m->flags;
-    m->flags = flags;
+    r->unsaved |= gn_members_change_flags(r->members, m, set, cleared);
 }
 
 /* Only a rekey can readmit a removed id. */
-static void note_current_key(struct gn_roster *r, struct gn_member *m)
+static void note_current_key(struct gn_roster *r, const struct gn_member *m)
 {
     if (!(m->flags & GN_ROSTER_REMOVED) || !gn_kv_epochs_remove(gn_epochs_records(r->epochs), &m->id))
         change_flags(r, m, GN_ROSTER_INFORMED, GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN);
@@ -105,19 +101,18 @@ static void note_current_key(struct gn_roster *r, struct gn_member *m)
 
 bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id)
 {
-    struct gn_member *m = gn_roster_find(r, id);
+    const struct gn_member *m = gn_roster_find(r, id);
     if (!m || ((m->flags & GN_ROSTER_FORGOTTEN) && !m->is_active))
         return false;
-    (void)gn_members_remove(r->members, id);
-    change_flags(r, m, GN_ROSTER_FORGOTTEN, 0);
+    gn_members_forget(r->members, m);
+    r->unsaved = true;
     r->pause_until = 0;
-    m->heard_at = 0; /* Only a later contact ends this state. */
     return true;
 }
 
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set)
 {
-    struct gn_member *m = gn_roster_find(r, id);
+    const struct gn_member *m = gn_roster_find(r, id);
     if (m)
         change_flags(r, m, is_set ? flag : 0, flag);
 }
@@ -125,15 +120,15 @@ void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_ros
 void gn_roster_note_invited(struct gn_roster *r, const struct gn_id *id, const struct gn_api_admission *invitation,
                             bool is_single_use)
 {
-    struct gn_member *m = gn_members_enrol(r->members, id, true);
+    const struct gn_member *m = gn_members_enrol(r->members, id, true);
     GN_CHECK(invitation->kind == GN_API_ADMISSION_INVITATION && !gn_replica_refuses(r->replica, id));
     if (!m)
         return;
     if ((m->flags & GN_ROSTER_INVITED_GROUP) && strcmp(m->invitation.id, invitation->id) != 0)
-        m->flags |= GN_ROSTER_REINVITED;
+        change_flags(r, m, GN_ROSTER_REINVITED, 0);
     if (!is_single_use)
-        m->flags |= GN_ROSTER_INVITED_GROUP;
-    m->invitation = *invitation;
+        change_flags(r, m, GN_ROSTER_INVITED_GROUP, 0);
+    gn_members_set_admission(r->members, m, m->listed_ms, *invitation);
     r->pause_until = 0;
     r->unsaved = true;
     note_current_key(r, m);
@@ -144,7 +139,7 @@ void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
 {
     const struct gn_member *before = gn_members_find(r->members, &peer->id);
     const bool was_refusing = before && before->reach == GN_MEMBER_REFUSING;
-    struct gn_member *m = gn_members_enrol(r->members, &peer->id, true);
+    const struct gn_member *m = gn_members_enrol(r->members, &peer->id, true);
     const bool is_news = m && !(m->flags & GN_ROSTER_INFORMED);
     if (m) {
         note_current_key(r, m);
@@ -159,61 +154,31 @@ void gn_roster_note_informed(struct gn_roster *r, const struct gn_contact *peer)
 
 /* ---- Following the member table ---- */
 
-static void note_new_writer(struct gn_roster *r, struct gn_member *m, const struct gn_id *old_writer)
+static void note_new_writer(struct gn_roster *r, const struct gn_member *m, const struct gn_id *old_writer)
 {
     const struct gn_id before = gn_epochs_current_writer(r->epochs, old_writer);
     const struct gn_id after = gn_epochs_current_writer(r->epochs, &m->writer);
     if (!gn_id_is_zero(old_writer) && !gn_id_eq(&before, &after))
-        m->flags |= GN_ROSTER_SWITCHED;
+        change_flags(r, m, GN_ROSTER_SWITCHED, 0);
     if (gn_id_eq(&m->writer, &gn_replica_ticket(r->replica)->space))
-        m->flags |= GN_ROSTER_OWNER;
+        change_flags(r, m, GN_ROSTER_OWNER, 0);
     r->unsaved = true;
 }
 
-/* A date that is too early could give a thief the next key, so this function returns the latest of the local time, the
- * members' time and the network's time. */
-static uint64_t latest_time_ms(const struct gn_roster *r)
-{
-    const int64_t behind_ms = gn_members_clock_off(r->members);
-    return gn_time_max(gn_os_clock_wall_ms() + (behind_ms > 0 ? (uint64_t)behind_ms : 0),
-                       gn_host_wall(r->env->host) * 1000U);
-}
-
-static void on_member_news(void *data, struct gn_member *m, const struct gn_id *old_writer)
+static void on_member_news(void *data, const struct gn_member *m, const struct gn_id *old_writer)
 {
     struct gn_roster *r = data;
-    const gn_time_us contact_at = gn_time_max(m->heard_at, m->answered_at);
-    if (m->listed_ms == 0) {
-        m->listed_ms = latest_time_ms(r);
-        change_flags(r, m, gn_kv_epochs_remove(gn_epochs_records(r->epochs), &m->id) ? GN_ROSTER_REMOVED : 0, 0);
-    }
+    if (m->listed_ms == 0 && gn_kv_epochs_remove(gn_epochs_records(r->epochs), &m->id))
+        change_flags(r, m, GN_ROSTER_REMOVED, 0);
     if (!gn_id_eq(old_writer, &m->writer))
         note_new_writer(r, m, old_writer);
-    /* A member whose writer key is in a table from an earlier release has synced with this node, too. */
-    if (m->first_ms == 0 && (m->heard_at || (m->flags & GN_ROSTER_INFORMED) || !gn_id_is_zero(&m->writer))) {
-        m->first_ms = latest_time_ms(r);
-        r->unsaved = true;
-    }
-    /* A contact is dated only once, because the monotonic clock stops while the machine is suspended. */
-    const uint64_t now_ms = gn_os_clock_wall_ms();
-    if (m->first_ms > 0 && contact_at && (contact_at != m->dated_at || m->last_ms > now_ms)) {
-        m->dated_at = contact_at;
-        m->last_ms =
-            gn_time_max(now_ms - (gn_os_clock_now() - contact_at) / GN_MS(1), gn_time_min(m->first_ms, now_ms));
-    }
-    r->unsaved |= m->last_ms > m->saved_ms + (m->failures > 0 ? SAVE_AFTER_MS : SAVE_ANY_AFTER_MS);
+    r->unsaved |= gn_members_update_dates(r->members, m);
     if (m->synced_at)
         change_flags(r, m, GN_ROSTER_SYNCED, 0);
     if (m->heard_at > r->rekeyed_at && m->heard_at > m->answered_at)
         note_current_key(r, m);
     if (r->unsaved)
         gn_alarm_within(r->env->tick, GN_SPACES_SOON);
-}
-
-void gn_roster_note_answered(struct gn_roster *r, struct gn_member *m)
-{
-    m->answered_at = gn_os_clock_now();
-    on_member_news(r, m, &m->writer);
 }
 
 /* ---- Saving and loading ---- */
@@ -247,13 +212,13 @@ static enum gn_err save_rows(struct gn_roster *r, uint8_t *bytes, size_t first)
     gn_writer_u8(&w, NOTE_FORMAT);
     gn_writer_bytes(&w, r->key_hash.b, GN_ID_BYTES);
     for (size_t i = first; i < gn_roster_len(r) && i < first + NOTE_ROWS; i++) {
-        struct gn_member *m = gn_roster_at(r, i);
+        const struct gn_member *m = gn_roster_at(r, i);
         gn_writer_bytes(&w, m->id.b, GN_ID_BYTES);
         gn_writer_bytes(&w, m->writer.b, GN_ID_BYTES);
         gn_writer_u64(&w, m->first_ms);
         gn_writer_u64(&w, m->last_ms);
         gn_writer_u16(&w, (uint16_t)(m->flags | (m->release == GN_KV_RELEASE_OLDER ? STORED_OLDER : 0)));
-        m->saved_ms = m->last_ms;
+        gn_members_note_saved(r->members, m);
     }
     GN_CHECK(!w.overflow);
     return gn_replica_set_urgent_note(r->replica, name_note(name, NOTE, first), gn_slice_of(bytes, w.len));
@@ -292,23 +257,25 @@ static bool load_row(struct gn_roster *r, struct gn_slice row)
     struct gn_id id;
     gn_reader_init(&in, row);
     gn_reader_copy(&in, id.b, GN_ID_BYTES);
-    struct gn_member *m = gn_members_enrol(r->members, &id, true);
+    const struct gn_member *m = gn_members_enrol(r->members, &id, true);
     if (!m)
         return gn_id_eq(&id, gn_host_id(r->env->host));
-    gn_reader_copy(&in, m->writer.b, GN_ID_BYTES);
-    m->first_ms = gn_reader_u64(&in);
-    m->saved_ms = m->last_ms = gn_reader_u64(&in);
+    struct gn_member stored = {0};
+    gn_reader_copy(&in, stored.writer.b, GN_ID_BYTES);
+    stored.first_ms = gn_reader_u64(&in);
+    stored.last_ms = gn_reader_u64(&in);
     const unsigned flags = gn_reader_u16(&in);
-    m->flags = flags & ~(STORED_OLDER | STORED_INVITED_ALONE);
-    m->release = flags & STORED_OLDER ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT;
-    m->listed_ms = m->first_ms ? m->first_ms : gn_os_clock_wall_ms();
+    stored.flags = flags & ~(STORED_OLDER | STORED_INVITED_ALONE);
+    stored.release = flags & STORED_OLDER ? GN_KV_RELEASE_OLDER : GN_KV_RELEASE_CURRENT;
+    stored.listed_ms = stored.first_ms ? stored.first_ms : gn_os_clock_wall_ms();
     if (flags & (STORED_INVITED_ALONE | GN_ROSTER_INVITED_GROUP)) {
         char text[GN_ID_TEXT_LEN + 1U];
         gn_id_print(text, &id);
-        m->invitation.kind = GN_API_ADMISSION_INVITATION;
-        (void)snprintf(m->invitation.id, sizeof m->invitation.id, "0.2.0-%.8s",
+        stored.invitation.kind = GN_API_ADMISSION_INVITATION;
+        (void)snprintf(stored.invitation.id, sizeof stored.invitation.id, "0.2.0-%.8s",
                        flags & GN_ROSTER_INVITED_GROUP ? "group" : text);
     }
+    gn_members_restore(r->members, m, &stored);
     return true;
 }
 
@@ -323,11 +290,9 @@ static void load_admissions(struct gn_roster *r, size_t first)
         return;
     gn_reader_init(&in, gn_slice_of(note.data + 1, note.len - 1U));
     while (gn_admission_decode(&admission, &in)) {
-        struct gn_member *m = gn_roster_find(r, &admission.member);
-        if (!m)
-            continue;
-        m->listed_ms = admission.listed_ms;
-        m->invitation = admission.invitation;
+        const struct gn_member *m = gn_roster_find(r, &admission.member);
+        if (m)
+            gn_members_set_admission(r->members, m, admission.listed_ms, admission.invitation);
     }
 }
 
@@ -354,11 +319,14 @@ static void load_owner_note(struct gn_roster *r)
         return;
     memcpy(id.b, note.data + 1, GN_ID_BYTES);
     r->has_owner_note = r->unsaved = true;
-    struct gn_member *m = gn_replica_ticket(r->replica)->is_owner ? gn_members_enrol(r->members, &id, true) : NULL;
+    const struct gn_member *m =
+        gn_replica_ticket(r->replica)->is_owner ? gn_members_enrol(r->members, &id, true) : NULL;
     if (!m)
         return;
-    m->writer = gn_replica_ticket(r->replica)->space;
-    m->flags |= GN_ROSTER_OWNER | GN_ROSTER_ORIGINAL | GN_ROSTER_SYNCED;
+    struct gn_member original = *m;
+    original.writer = gn_replica_ticket(r->replica)->space;
+    original.flags |= GN_ROSTER_OWNER | GN_ROSTER_ORIGINAL | GN_ROSTER_SYNCED;
+    gn_members_restore(r->members, m, &original);
 }
 
 static bool load_roster(struct gn_roster *r)
@@ -378,7 +346,7 @@ static bool load_roster(struct gn_roster *r)
     }
     for (size_t i = 0; i < gn_roster_len(r); i++)
         if (strcmp(gn_roster_at(r, i)->invitation.id, UNKNOWN_GROUP) == 0)
-            gn_roster_at(r, i)->flags |= GN_ROSTER_INVITED_GROUP | GN_ROSTER_REINVITED;
+            change_flags(r, gn_roster_at(r, i), GN_ROSTER_INVITED_GROUP | GN_ROSTER_REINVITED, 0);
     load_owner_note(r);
     return true;
 }
@@ -405,14 +373,15 @@ static void remove_members_without_box(struct gn_roster *r, const struct gn_kv_e
     r->rekeyed_at = gn_os_clock_now();
     r->key_hash = hash_read_key(r);
     for (size_t i = 0; i < gn_members_records_len(r->members); i++) {
-        struct gn_member *m = gn_members_record_at(r->members, i);
+        const struct gn_member *m = gn_members_record_at(r->members, i);
         const bool has_box = is_in_every_record(fresh, &m->id);
         if (!m->candidate)
             change_flags(r, m, has_box ? 0 : GN_ROSTER_REMOVED, GN_ROSTER_INFORMED | GN_ROSTER_CONFIRMED);
         if (has_box)
             continue;
         /* The query makes the node fetch the notice. The owner of a large space may not know the node's address. */
-        m->wants_query |= gn_members_remove(r->members, &m->id);
+        if (gn_members_remove(r->members, &m->id))
+            gn_members_want_query(r->members, m, true);
         gn_old_releases_observe(r->replica, r->members, &m->id, false);
     }
 }
@@ -424,7 +393,7 @@ static void enrol_recipients(struct gn_roster *r, const struct gn_kv_epochs *all
         struct gn_id id;
         memcpy(id.b, boxes.data + at, GN_ID_BYTES);
         const bool has_key = is_in_every_record(all, &id);
-        struct gn_member *m = has_key || !gn_roster_find(r, &id) ? gn_members_enrol(r->members, &id, true) : NULL;
+        const struct gn_member *m = has_key || !gn_roster_find(r, &id) ? gn_members_enrol(r->members, &id, true) : NULL;
         if (m)
             change_flags(r, m, has_key ? GN_ROSTER_CONFIRMED : GN_ROSTER_REMOVED, GN_ROSTER_REMOVED);
     }
@@ -457,7 +426,7 @@ void gn_roster_apply(struct gn_roster *r, const struct gn_kv_epochs *all, const 
         remove_members_without_box(r, fresh);
     }
     for (size_t i = 0; i < gn_roster_len(r); i++) {
-        struct gn_member *m = gn_roster_at(r, i);
+        const struct gn_member *m = gn_roster_at(r, i);
         if (!gn_kv_epochs_remove(all, &m->id))
             continue;
         change_flags(r, m, GN_ROSTER_REMOVED, GN_ROSTER_INFORMED);

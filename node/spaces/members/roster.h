@@ -24,13 +24,11 @@ void gn_roster_update(struct gn_roster *r);
 
 /* These functions return the records that are not candidates. */
 size_t gn_roster_len(const struct gn_roster *r);
-struct gn_member *gn_roster_at(const struct gn_roster *r, size_t i);
-struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *id);
+const struct gn_member *gn_roster_at(const struct gn_roster *r, size_t i);
+const struct gn_member *gn_roster_find(const struct gn_roster *r, const struct gn_id *id);
 /* Makes the member dormant, and keeps its record. Returns false if it is unknown or already forgotten. */
 bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id);
 
-/* Records that the member has just responded to a query. */
-void gn_roster_note_answered(struct gn_roster *r, struct gn_member *m);
 /* Sets or clears a flag, if the member is known. */
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set);
 /* Returns the wall-clock time before which a first contact shows that another member has joined before `m`. A report of

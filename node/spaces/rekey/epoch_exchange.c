@@ -97,9 +97,9 @@ static void compare_status(struct gn_epoch_exchange *x, const struct gn_contact 
         gn_roster_note_informed(x->roster, peer);
     else if (!is_removed)
         gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_INFORMED, false);
-    struct gn_member *m = gn_roster_find(x->roster, &peer->id);
+    const struct gn_member *m = gn_roster_find(x->roster, &peer->id);
     if (m)
-        gn_roster_note_answered(x->roster, m);
+        gn_members_note_answered(x->members, m);
     gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_SMALL_REKEYS, gn_id_is_zero(&theirs->offered));
     gn_roster_set_flag(x->roster, &peer->id, GN_ROSTER_SHORT_REKEYS, theirs->lacks_format_3);
     for (size_t i = 0; i < theirs->len; i++)
@@ -261,12 +261,12 @@ static void on_status_reply(void *user, enum gn_err err, struct gn_slice reply, 
         gn_link_hand_over(stream, &ops, q);
         return;
     }
-    struct gn_member *m = gn_roster_find(x->roster, &q->peer.id);
+    const struct gn_member *m = gn_roster_find(x->roster, &q->peer.id);
     if (m && err == GN_E_UNSUPPORTED) {
-        gn_roster_note_answered(x->roster, m);
-        gn_old_releases_suspect(m);
+        gn_members_note_answered(x->members, m);
+        gn_old_releases_suspect(x->members, m);
     } else if (m && !err && reply.len < GN_KV_EPOCH_STATUS) { /* The member does not know the space. */
-        gn_roster_note_answered(x->roster, m);
+        gn_members_note_answered(x->members, m);
         gn_old_releases_observe(x->replica, x->members, &m->id, false);
     }
     gn_alarm_within(x->env->tick, GN_SPACES_SOON);
@@ -352,16 +352,14 @@ static size_t count_new_queries(const struct gn_epoch_exchange *x)
 }
 
 /* Returns false if a query is due, but must wait for other queries. */
-static bool ask_if_due(struct gn_epoch_exchange *x, struct gn_member *m)
+static bool ask_if_due(struct gn_epoch_exchange *x, const struct gn_member *m)
 {
     if (m->candidate || !is_query_due(x, m) || has_query(x, &m->id, false))
         return true;
     if (x->queries_len >= QUERIES_MAX ||
         (count_new_queries(x) >= DIALS_MAX && !gn_links_connected(gn_host_links(x->env->host), &m->id)))
         return false;
-    m->asked_at = gn_os_clock_now();
-    m->attempts += m->attempts < 16U;
-    m->wants_query = false;
+    gn_members_note_asked(x->members, m);
     start_query(x, &(struct gn_contact){.id = m->id, .addr = m->addr}, NULL);
     return true;
 }
@@ -370,7 +368,7 @@ static bool ask_if_due(struct gn_epoch_exchange *x, struct gn_member *m)
 static void ask_due_members(struct gn_epoch_exchange *x)
 {
     for (size_t i = 0; i < gn_members_len(x->members); i++)
-        (void)ask_if_due(x, gn_members_record(x->members, &gn_members_at(x->members, i)->id));
+        (void)ask_if_due(x, gn_members_at(x->members, i));
     if (x->scan_at >= gn_roster_len(x->roster))
         x->scan_at = 0;
     const size_t end = x->scan_at + GN_MEMBERS_SCAN_MAX;
@@ -385,11 +383,11 @@ void gn_epoch_exchange_ask_all(struct gn_epoch_exchange *x)
     if (gn_members_is_large(x->members) && !gn_epochs_offered_key(x->epochs))
         x->report_at = gn_os_clock_now() + REPORT_SPACING * gn_rng_below(x->env->rng, gn_roster_len(x->roster));
     for (size_t i = 0; i < gn_roster_len(x->roster); i++) {
-        struct gn_member *m = gn_roster_at(x->roster, i);
-        m->wants_query |=
-            !(m->flags & GN_ROSTER_REMOVED) && (is_partner(x, m) || gn_replica_ticket(x->replica)->is_owner);
-        m->attempts = 0;
+        const struct gn_member *m = gn_roster_at(x->roster, i);
+        if (!(m->flags & GN_ROSTER_REMOVED) && (is_partner(x, m) || gn_replica_ticket(x->replica)->is_owner))
+            gn_members_want_query(x->members, m, true);
     }
+    gn_members_reset_attempts(x->members);
     gn_alarm_soon(x->env->tick);
 }
 

@@ -422,9 +422,10 @@ static enum gn_err commit_rekey(struct gn_rekeying *r, struct gn_rekey_plan *p)
 static void notify_left_out(const struct gn_rekeying *r)
 {
     for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
-        struct gn_member *m = gn_roster_at(r->roster, i);
+        const struct gn_member *m = gn_roster_at(r->roster, i);
         if (m->flags & GN_ROSTER_REMOVED)
-            m->wants_query = m->answered_at >= r->request->began_at || is_named_lost(r->request, &m->id);
+            gn_members_want_query(r->members, m,
+                                  m->answered_at >= r->request->began_at || is_named_lost(r->request, &m->id));
     }
 }
 
@@ -561,8 +562,9 @@ static void survey_members(struct gn_rekeying *r)
 static void query_new_members(const struct gn_rekeying *r)
 {
     for (size_t i = 0; i < gn_roster_len(r->roster); i++) {
-        struct gn_member *m = gn_roster_at(r->roster, i);
-        m->wants_query |= !(m->flags & GN_ROSTER_REMOVED) && m->asked_at == 0;
+        const struct gn_member *m = gn_roster_at(r->roster, i);
+        if (!(m->flags & GN_ROSTER_REMOVED) && m->asked_at == 0)
+            gn_members_want_query(r->members, m, true);
     }
 }
 

@@ -404,7 +404,7 @@ static bool offer_to_owners(struct gn_members *members, gn_time_us since)
 {
     bool has_offered = false;
     for (size_t i = 0; i < gn_members_known_len(members); i++) {
-        struct gn_member *m = gn_members_record_at(members, i);
+        const struct gn_member *m = gn_members_record_at(members, i);
         const bool may_collect = ((m->flags & GN_ROSTER_OWNER) || m->must_sync) && !has_departed(m);
         if (!may_collect || (m->last.refused_revoked && !m->last.cut && m->last.began_at >= since))
             continue;
@@ -468,7 +468,7 @@ void gn_revocations_synced(struct gn_revocations *all, const struct gn_id *membe
 static bool activate_pending(const struct revocation *r)
 {
     for (size_t i = gn_members_known_len(r->all->members); i-- > 0;) {
-        struct gn_member *m = gn_members_record_at(r->all->members, i);
+        const struct gn_member *m = gn_members_record_at(r->all->members, i);
         const bool is_due = m->begun_at < r->started_at || (m->behind && !m->meeting && m->failures == 0);
         if (!m->is_active && is_due && !has_departed(m) && is_pending(r, &m->id) &&
             !gn_members_activate_now(r->all->members, m))
@@ -594,7 +594,7 @@ static void activate_sources(struct gn_members *members, const struct gn_id *wri
 {
     size_t added = 0;
     for (size_t i = gn_members_known_len(members); i-- > 0 && added < GN_MEMBERS_MAX / 2U;) {
-        struct gn_member *m = gn_members_record_at(members, i);
+        const struct gn_member *m = gn_members_record_at(members, i);
         if (gn_id_eq(&m->writer, writer) && !has_departed(m))
             added += gn_members_activate_now(members, m);
     }

@@ -56,7 +56,7 @@ struct gn_replica {
     struct gn_replica_author author;
     struct gn_replica_heirs heirs;
     struct gn_replica_recheck check;
-    struct gn_replica_older older;
+    struct gn_replica_old_releases older;
     struct gn_replica_absence absence;
     struct gn_replica_purge purge;
     struct gn_groups groups;
@@ -842,7 +842,7 @@ struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r)
     return &r->losers;
 }
 
-struct gn_replica_older *gn_replica_older(struct gn_replica *r)
+struct gn_replica_old_releases *gn_replica_old_releases(struct gn_replica *r)
 {
     return &r->older;
 }

@@ -307,7 +307,7 @@ struct gn_replica_recheck {
     struct gn_id former[GN_REPLICA_FORMER_MAX]; /* This node's earlier writer keys, which epochs.c maintains. */
 };
 /* The state of old_releases.c for one replica. */
-struct gn_replica_older {
+struct gn_replica_old_releases {
     gn_wall_s until; /* When the last record of an older member expires, or 0. */
     bool unsaved;
     bool avoids_groups; /* True if this node writes format 1 regardless of the members' releases. */
@@ -351,7 +351,7 @@ void gn_replica_renew_author(struct gn_replica *r);
 struct gn_replica_author *gn_replica_author(struct gn_replica *r);
 struct gn_groups *gn_replica_groups(struct gn_replica *r);
 struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r);
-struct gn_replica_older *gn_replica_older(struct gn_replica *r);
+struct gn_replica_old_releases *gn_replica_old_releases(struct gn_replica *r);
 struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);
 struct gn_replica_recheck *gn_replica_recheck(struct gn_replica *r);
 struct gn_spaces_store *gn_replica_store(const struct gn_replica *r);

@@ -284,12 +284,7 @@ static bool has_majority(struct gn_first_sync *f)
 static void count_founders(struct gn_first_sync *f)
 {
     f->counted_at = gn_os_clock_now();
-    f->counted_len = 0;
-    for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
-        struct gn_member *m = gn_members_record_at(f->members, i);
-        m->is_founder = m->reach == GN_MEMBER_REACHED;
-        f->counted_len += m->is_founder;
-    }
+    f->counted_len = gn_members_mark_founders(f->members);
     for (size_t i = 0; f->counted_len + 1U >= f->founders && i < gn_members_known_len(f->members); i++)
         if (gn_members_record_at(f->members, i)->is_founder)
             gn_members_require_sync(f->members, gn_members_record_at(f->members, i));
@@ -304,7 +299,7 @@ static bool have_founders_met(struct gn_first_sync *f)
     bool has_untried = false;
     gn_members_widen(f->members);
     for (size_t i = 0; i < gn_members_known_len(f->members); i++) {
-        struct gn_member *m = gn_members_record_at(f->members, i);
+        const struct gn_member *m = gn_members_record_at(f->members, i);
         if (m->synced_at && !m->last.is_incomplete)
             return false;
         if (!m->is_active && (m->must_sync || m->reach == GN_MEMBER_REPORTED))

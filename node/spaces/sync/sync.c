@@ -325,8 +325,8 @@ static void note_informed(const struct exchange *m)
 static void note_purge(const struct exchange *m)
 {
     struct gn_sync_space *sp = m->space;
-    struct gn_member *member = gn_members_record(sp->members, &m->peer.id);
-    if (member && gn_purge_synced(sp->replica, member, &m->purge, has_overlapped(m)))
+    const struct gn_member *member = gn_members_record(sp->members, &m->peer.id);
+    if (member && gn_purge_synced(sp->replica, sp->members, member, &m->purge, has_overlapped(m)))
         gn_members_want(sp->members, &m->peer.id, false);
 }
 

@@ -8,7 +8,7 @@
 
 bool gn_replica_writes_groups(struct gn_replica *r)
 {
-    const struct gn_replica_older *older = gn_replica_older(r);
+    const struct gn_replica_old_releases *older = gn_replica_old_releases(r);
     return !older->avoids_groups && (older->until == 0 || older->until < gn_os_clock_wall());
 }
 

@@ -62,9 +62,9 @@ static void report_push(struct push *p, enum gn_err err)
     if (all->is_departing && err)
         err = GN_E_AGAIN; /* A busy member refuses the stream, and is tried again after a short pause. */
     gn_members_pushed(all->members, &p->member, p->partial && !err ? 0 : p->change, err);
-    struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
+    const struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
     if (m)
-        m->pushed_part = p->change;
+        gn_members_set_pushed_part(all->members, m, p->change);
     if (p->partial || p->followed)
         resume_pushes_after(all, 0);
 }
@@ -89,9 +89,9 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
     gn_link_consume(p->stream, data.len);
     if (!p->is_pending || !gn_collect_feed(&p->in, &data))
         return;
-    struct gn_member *m = p->all->is_departing ? gn_members_record(p->all->members, &p->member) : NULL;
+    const struct gn_member *m = p->all->is_departing ? gn_members_record(p->all->members, &p->member) : NULL;
     if (m)
-        m->knows_departure = true;
+        gn_members_note_departure_sent(p->all->members, m);
     if (m && p->len == p->all->handover.len && gn_kv_push_succeeded(p->reply)) {
         p->all->conflicts_len -= p->all->handover_len;
         p->all->handover_len = 0;
@@ -435,7 +435,7 @@ void gn_pushes_close(struct gn_pushes *all)
     GN_LIST_FOR_SAFE (n, after, &all->list)
         drop_push(GN_CONTAINER_OF(n, struct push, node), GN_E_CANCELLED);
     for (size_t i = 0; i < gn_members_records_len(all->members); i++)
-        gn_members_record_at(all->members, i)->pushed_part = 0;
+        gn_members_set_pushed_part(all->members, gn_members_record_at(all->members, i), 0);
 }
 
 void gn_pushes_free(struct gn_pushes *all)

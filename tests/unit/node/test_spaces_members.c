@@ -6,6 +6,7 @@
 #include "node/spaces/members/old_releases.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/service.h"
+#include "tests/support/edit_member.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
@@ -98,7 +99,7 @@ static void an_owner_syncs_once_with_every_reported_member(void **state)
     }
     assert_int_equal(syncs, count);
     for (unsigned i = dead; i < count; i++)
-        assert_true(gn_members_record(members, &peer(i)->id)->flags & GN_ROSTER_SYNCED);
+        assert_true(editable_member(members, &peer(i)->id)->flags & GN_ROSTER_SYNCED);
 }
 
 static void departed_members_give_way_and_a_stale_report_does_not_restore_them(void **state)
@@ -122,7 +123,7 @@ static void departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping(v
         sync_with(i);
     for (unsigned i = 0; i < 8U; i++) {
         gn_members_failed(members, &peer(i)->id, GN_E_TIMEOUT);
-        gn_members_record(members, &peer(i)->id)->after = 1; /* The back-off has ended. */
+        editable_member(members, &peer(i)->id)->after = 1; /* The back-off has ended. */
     }
     for (unsigned i = 0; i < 8U; i++) {
         if (!gn_members_is_due(members, gn_members_find(members, &peer(i)->id)))
@@ -155,7 +156,7 @@ static void a_member_whose_response_is_overdue_gives_way(void **state)
     gn_members_begin(members, &peer(5)->id);
     report(100, 1);
     assert_false(is_active(100));
-    gn_members_record(members, &peer(5)->id)->begun_at -= GN_MEMBERS_OVERDUE;
+    editable_member(members, &peer(5)->id)->begun_at -= GN_MEMBERS_OVERDUE;
     gn_members_tick(members, false);
     assert_true(is_active(100) && !is_active(5));
 }
@@ -173,12 +174,12 @@ static void syncs_and_queries_do_not_wait_for_dials_to_departed_members(void **s
     (void)state;
     for (unsigned i = 0; i < 12U; i++) {
         gn_members_add(members, &(struct gn_contact){.id = peer(i)->id, .addr = nobody});
-        last = gn_members_record(members, &peer(i)->id);
+        last = editable_member(members, &peer(i)->id);
         last->wants_query = true;
     }
     assert_true(world_run_until(&sw.w, is_set, &last->begun_at));
     assert_true(world_run_until(&sw.w, is_set, &last->asked_at));
-    assert_int_equal(gn_members_record(members, &peer(0)->id)->failures, 0);
+    assert_int_equal(editable_member(members, &peer(0)->id)->failures, 0);
     (void)close(port);
 }
 
@@ -186,8 +187,8 @@ static void successive_ticks_visit_every_record_of_a_large_table(void **state)
 {
     (void)state;
     report(0, 4U * GN_MEMBERS_SCAN_MAX);
-    struct gn_member *queried = gn_members_record(members, &peer(3U * GN_MEMBERS_SCAN_MAX)->id);
-    queried->wants_query = gn_members_record(members, &peer(0)->id)->must_sync = true;
+    struct gn_member *queried = editable_member(members, &peer(3U * GN_MEMBERS_SCAN_MAX)->id);
+    queried->wants_query = editable_member(members, &peer(0)->id)->must_sync = true;
     for (unsigned i = 0; i < 4U; i++) {
         gn_members_tick(members, false);
         gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
@@ -201,7 +202,7 @@ static void a_full_table_survives_a_restart_and_drops_only_a_long_silent_member(
     (void)state;
     for (unsigned i = 0; i < max; i++)
         sync_with(i);
-    gn_members_record(members, &peer(3000)->id)->last_ms -= UINT64_C(2) * 86400000U;
+    editable_member(members, &peer(3000)->id)->last_ms -= UINT64_C(2) * 86400000U;
     gn_rekeying_tick(gn_spaces_rekeying(sw.members[0].spaces, &space), false);
     spaces_member_stop(&sw, 0);
     spaces_member_start(&sw, 0);
@@ -212,7 +213,7 @@ static void a_full_table_survives_a_restart_and_drops_only_a_long_silent_member(
     sync_with(max);
     sync_with(max + 1U);
     for (unsigned i = 0; i <= max + 1U; i++)
-        assert_int_equal(gn_members_record(members, &peer(i)->id) == NULL, i == 3000 || i == max + 1U);
+        assert_int_equal(editable_member(members, &peer(i)->id) == NULL, i == 3000 || i == max + 1U);
 }
 
 static void upgraded_members_do_not_displace_an_older_one_and_unknown_releases_are_not_sent(void **state)
@@ -277,9 +278,9 @@ static void a_needed_member_replaces_an_idle_member_but_no_busy_one(void **state
     (void)state;
     for (unsigned i = 0; i <= GN_MEMBERS_MAX; i++)
         sync_with(i);
-    struct gn_member *needed = gn_members_record(members, &peer(GN_MEMBERS_MAX)->id);
+    struct gn_member *needed = editable_member(members, &peer(GN_MEMBERS_MAX)->id);
     assert_false(gn_members_activate_now(members, needed));
-    gn_members_record(members, &peer(7)->id)->behind = false;
+    editable_member(members, &peer(7)->id)->behind = false;
     assert_true(gn_members_activate_now(members, needed) && !is_active(7));
 }
 
@@ -288,7 +289,7 @@ static unsigned run_due_syncs(unsigned count)
 {
     unsigned syncs = 0;
     for (unsigned i = 0; i < count; i++) {
-        struct gn_member *m = gn_members_record(members, &peer(i)->id);
+        struct gn_member *m = editable_member(members, &peer(i)->id);
         m->after = 0;
         if (!m->is_active || !gn_members_is_due(members, m))
             continue;
@@ -314,14 +315,14 @@ static void changes_cause_syncs_only_with_neighbours_unless_there_are_too_few(vo
     assert_int_equal(run_due_syncs(count), neighbours - 1U);
     gn_members_note_mark(members, 1);
     for (unsigned i = 0; i < count; i++) {
-        struct gn_member *m = gn_members_record(members, &peer(i)->id);
+        struct gn_member *m = editable_member(members, &peer(i)->id);
         m->equal_at = m->synced_at -= GN_SECONDS(60);
     }
     assert_int_equal(run_due_syncs(count), neighbours + 1U); /* One member gets a spot check. */
     gn_health_describe_members(&replica, members, gn_replica_writers(spaces_parts(&sw, 0, &space).replica));
     assert_int_equal(replica.members_len, count);
     for (unsigned i = 0; i < count; i++) {
-        struct gn_member *m = gn_members_record(members, &replica.members[i].id);
+        struct gn_member *m = editable_member(members, &replica.members[i].id);
         assert_int_equal(replica.members[i].state, GN_API_MEMBER_REACHED);
         assert_int_equal(replica.members[i].lag_us > 0, m->differs_at > 0);
         m->differs_at -= m->differs_at ? GN_MINUTES(3) : 0;

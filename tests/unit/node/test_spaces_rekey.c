@@ -16,6 +16,7 @@
 #include "node/spaces/write/author.h"
 #include "overlay/spaces/epoch_wire.h"
 #include "storage/store/mem_store.h"
+#include "tests/support/edit_member.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
@@ -328,7 +329,7 @@ static void the_invitations_in_a_released_roster_still_count(void **state)
     (void)state;
     for (size_t i = 0; i < GN_ARRAY_LEN(ids);
          i++) /* 0.2.0 stored 256 for a group's invitation, and 128 for one device. */
-        gn_members_record(parts(0).members, &ids[i])->flags |= i < 2 ? 256U : 128U;
+        editable_member(parts(0).members, &ids[i])->flags |= i < 2 ? 256U : 128U;
     save_and_restart_owner();
     assert_int_equal(rekey_without(&ids[0]), GN_OK);
     assert_true(reported_member(&ids[1]).shares_ticket);
@@ -467,7 +468,7 @@ static void a_time_decides_which_users_of_one_ticket_stay(void **state)
                        thief = add_synced(3, &fleet);
     const gn_wall_s loss = gn_os_clock_wall() - 60U;
     (void)state;
-    gn_members_record(parts(0).members, &pod)->first_ms = loss * 1000U;
+    editable_member(parts(0).members, &pod)->first_ms = loss * 1000U;
     assert_int_equal(
         rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
     assert_int_equal(reported_member(&pod).state, GN_API_REKEY_PENDING);
@@ -479,7 +480,7 @@ static void a_first_contact_does_not_replace_an_earlier_report(void **state)
     const struct gn_id fleet = invite_writer(), lost = add_synced(1, &fleet), pod = add_synced(2, &fleet);
     const gn_wall_s loss = gn_os_clock_wall() - 60U;
     (void)state;
-    gn_members_record(parts(0).members, &pod)->listed_ms = loss * 1000U;
+    editable_member(parts(0).members, &pod)->listed_ms = loss * 1000U;
     save_and_restart_owner();
     assert_int_equal(
         rekey((struct gn_api_rekey){.without = &lost, .without_len = 1, .joined_before = loss, .force = true}), GN_OK);
@@ -501,7 +502,7 @@ static void a_clock_change_does_not_reorder_the_members(void **state)
 {
     const struct gn_id earlier = add_synced(1, NULL), lost = add_synced(2, NULL), thief = add_synced(3, NULL);
     (void)state;
-    gn_members_record(parts(0).members, &thief)->first_ms -= 3600000U;
+    editable_member(parts(0).members, &thief)->first_ms -= 3600000U;
     save_and_restart_owner();
     assert_int_equal(rekey_without(&lost), GN_OK);
     assert_int_equal(reported_member(&earlier).state, GN_API_REKEY_PENDING);
@@ -560,7 +561,7 @@ static void only_a_rekey_of_more_than_512_members_needs_an_upgrade(void **state)
     join_and_sync(GN_API_SPACE_READ);
     ids[0] = *gn_host_id(sw.w.nodes[1].host);
     ids[1] = add_synced(1, NULL);
-    gn_members_record(parts(0).members, &ids[1])->flags |= GN_ROSTER_SMALL_REKEYS;
+    editable_member(parts(0).members, &ids[1])->flags |= GN_ROSTER_SMALL_REKEYS;
     for (size_t i = 2; i < GN_ARRAY_LEN(ids); i++) {
         gn_sodium_crypto_identity(&device, (const uint8_t[32]){(uint8_t)i, 2, (uint8_t)(i >> 8U)});
         ids[i] = device.id;
@@ -663,14 +664,14 @@ static void only_the_owner_of_a_large_space_checks_the_inactive_members(void **s
     assert_int_equal(rekey((struct gn_api_rekey){.dry_run = true}), GN_OK); /* This ends the pending syncs. */
     for (unsigned i = 0; i < 2U * GN_MEMBERS_MAX; i++) {
         absent.b[1]++;
-        gn_members_enrol(parts(i % 2U).members, &absent, true)->flags |= GN_ROSTER_FORGOTTEN;
+        gn_members_forget(parts(i % 2U).members, gn_members_enrol(parts(i % 2U).members, &absent, true));
     }
     gn_spaces_rekey_state(sw.members[1].spaces, &(struct gn_api_call){.finish = on_report}, &space);
     assert_true(reported_member(&absent).is_unchecked);
 
     assert_true(gn_members_remove(parts(1).members, gn_host_id(sw.w.nodes[0].host)));
     assert_true(gn_members_remove(parts(0).members, id));
-    struct gn_member *m = gn_members_record(parts(0).members, id);
+    struct gn_member *m = editable_member(parts(0).members, id);
     m->flags &= ~(unsigned)GN_ROSTER_INFORMED;
     read_state();
     assert_false(reported_member(id).is_unchecked);
@@ -702,7 +703,7 @@ static void the_owner_asks_the_members_for_a_device_that_it_does_not_know(void *
     begin_rekey(request);
     /* A status and a sync that the member has started itself arrive before the reply to the lookup. */
     tick_owner();
-    struct gn_member *m = gn_members_record(parts(0).members, gn_host_id(sw.w.nodes[1].host));
+    struct gn_member *m = editable_member(parts(0).members, gn_host_id(sw.w.nodes[1].host));
     m->answered_at = m->last.began_at = gn_os_clock_now();
     tick_owner();
     assert_int_equal(finish_rekey(), GN_OK);
@@ -729,7 +730,7 @@ static void a_time_keeps_a_member_that_was_only_reported(void **state)
     const struct gn_id reported_id = add_reported(1), invalid = {{1}};
     (void)state;
     gn_members_failed(parts(0).members, &reported_id, GN_E_TIMEOUT);
-    gn_members_enrol(parts(0).members, &invalid, true)->reach = GN_MEMBER_UNREACHABLE;
+    gn_members_failed(parts(0).members, &gn_members_enrol(parts(0).members, &invalid, true)->id, GN_E_TIMEOUT);
     assert_int_equal(rekey((struct gn_api_rekey){.joined_before = 1, .dry_run = true}), GN_OK);
     assert_int_equal(reported_member(&reported_id).state, GN_API_REKEY_UNCONFIRMED);
     assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT32_MAX}), GN_OK);
@@ -745,8 +746,8 @@ static void a_survey_includes_forgotten_and_newly_reported_members(void **state)
     begin_rekey((struct gn_api_rekey){.dry_run = true});
     tick_owner();
     assert_false(a.over);
-    struct gn_member *late = gn_members_enrol(parts(0).members, &(struct gn_id){{1}}, true);
-    late->reach = GN_MEMBER_UNREACHABLE;
+    const struct gn_member *late = gn_members_enrol(parts(0).members, &(struct gn_id){{1}}, true);
+    gn_members_failed(parts(0).members, &late->id, GN_E_TIMEOUT);
     assert_int_equal(finish_rekey(), GN_OK);
     assert_true(late->asked_at != 0);
 }
@@ -763,7 +764,7 @@ static void a_member_notifies_its_active_members_of_their_removal(void **state)
     join_and_sync(GN_API_SPACE_WRITE);
     gn_members_add(parts(1).members, &(struct gn_contact){.id = lost, .addr.family = GN_ADDR_NONE});
     assert_int_equal(rekey((struct gn_api_rekey){.keep = kept, .keep_len = 1}), GN_OK);
-    assert_true(world_run_until(&sw.w, was_queried, gn_members_record(parts(1).members, &lost)));
+    assert_true(world_run_until(&sw.w, was_queried, editable_member(parts(1).members, &lost)));
 }
 
 static void on_left(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -816,7 +817,7 @@ static void a_member_that_has_left_and_was_forgotten_needs_no_consent(void **sta
     leave_space();
     assert_true(gn_rekeying_forget(gn_spaces_rekeying(sw.members[0].spaces, &space), gn_host_id(sw.w.nodes[1].host)));
     /* The node responds before the plan is made. */
-    gn_members_record(parts(0).members, gn_host_id(sw.w.nodes[1].host))->answered_at = GN_TIME_NEVER;
+    editable_member(parts(0).members, gn_host_id(sw.w.nodes[1].host))->answered_at = GN_TIME_NEVER;
     assert_int_equal(rekey((struct gn_api_rekey){.joined_before = UINT64_MAX}), GN_OK);
 }
 
