@@ -1,7 +1,6 @@
 """_tutorial.py - builds the program of a tutorial against the installed library.
 
-The program consists of the page's code blocks that are marked `c`, in order. GN_PREFIX names an existing installation to use instead
-of a new one, and CC names another compiler."""
+GN_PREFIX names an existing installation to use instead of a new one, and CC names another compiler."""
 import contextlib
 import os
 import pathlib
@@ -35,9 +34,12 @@ class Workspace:
                         *map(str, sources), *shlex.split(flags)], cwd=self.folder, check=True)
 
     def build(self, name: str, page: str, *packages: str) -> None:
-        """Builds the program `name` from a page, whose path is relative to the checkout."""
+        """Builds a copy of the program `name`, after checking that the C blocks of `page` are excerpts of that program."""
+        program = (ROOT / f"examples/tutorials/{name}/{name}.c").read_text(encoding="utf-8")
+        for block in blocks_of(page, "c"):
+            assert block in program, f"{name}.c lacks this excerpt of {page}:\n{block}"
         source = self.folder / f"{name}.c"
-        source.write_text("\n".join(blocks_of(page, "c")), encoding="utf-8")
+        source.write_text(program, encoding="utf-8")
         self.compile(name, [source], *packages)
 
     def start(self, *command: str) -> "subprocess.Popen[str]":

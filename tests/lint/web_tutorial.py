@@ -24,7 +24,8 @@ with workspace() as space:
 
     shutil.copytree(ROOT / "examples/chat", space.folder / "copy")
     space.compile("chat", [space.folder / "copy/chat.c"], "libuv", "jansson")
-    space.build("hello", "README.md", "libuv")
+    (space.folder / "hello.c").write_text(blocks_of("README.md", "c")[0])
+    space.compile("hello", [space.folder / "hello.c"], "libuv")
 
     space.build("filebox", PAGE, "libuv", "sqlite3", "libsodium")
     setup, session = blocks_of(PAGE, "bash")
