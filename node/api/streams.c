@@ -457,6 +457,8 @@ static void fill_lists(const struct gn_node *n, struct gn_api_streams *out)
         list_ticket(out, gn_service_tickets_at(&s->services.tickets, i), false);
     GN_LIST_FOR (at, &s->forwards.list) {
         const struct gn_forward *f = GN_CONTAINER_OF(at, struct gn_forward, node);
+        if (f->listen_error)
+            continue;
         out->forwards[out->forwards_len++] =
             (struct gn_api_forward){.listen = f->bound,
                                     .peer = f->spec.remote.peer,

@@ -80,15 +80,31 @@ enum gn_err gn_spec_listen(struct gn_addr *out, char why[GN_SPEC_WHY_MAX], struc
     return parse_address(out, text) ? GN_OK : reject(why, "local port", text, "PORT or a numeric HOST:PORT");
 }
 
+/* Parses NAME:PORT. A mistyped IPv4 address is not a name. */
+static bool parse_named_target(struct gn_service_target *out, struct gn_slice text)
+{
+    struct gn_addr local;
+    if (text.len == 0 || text.len >= sizeof out->text)
+        return false;
+    *out = (struct gn_service_target){.is_named = true};
+    memcpy(out->text, text.data, text.len);
+    const size_t len = strspn(out->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return strspn(out->text, "0123456789.") < len && strrchr(out->text, ':') == out->text + len &&
+           parse_address(&local, gn_slice_of(text.data + len + 1U, text.len - len - 1U)) && local.port != 0;
+}
+
 enum gn_err gn_spec_target(struct gn_service_target *out, char why[GN_SPEC_WHY_MAX], struct gn_slice text)
 {
     struct gn_slice path = text;
     *out = (struct gn_service_target){.addr.family = GN_ADDR_NONE};
     if (!strip_prefix(&path, "unix:")) {
         if (!parse_address(&out->addr, text) || !gn_addr_is_usable(&out->addr))
-            return reject(why, "target", text, "PORT, a numeric HOST:PORT such as 127.0.0.1:22, or unix:PATH");
+            return parse_named_target(out, text)
+                       ? GN_OK
+                       : reject(why, "target", text, "PORT, HOST:PORT of at most 119 bytes, or unix:PATH");
         gn_addr_print(out->text, &out->addr);
-        out->is_localhost = strip_prefix(&text, "localhost:") || !memchr(text.data, ':', text.len);
+        if (strip_prefix(&text, "localhost:") || !memchr(text.data, ':', text.len))
+            out->fallback = (struct gn_addr){.family = GN_ADDR_V6, .port = out->addr.port, .ip[15] = 1};
         return GN_OK;
     }
     if (path.len == 0 || path.data[0] != '/' || path.len >= sizeof out->path || !gn_utf8_is_text(path.data, path.len))

@@ -21,8 +21,9 @@
 /* The local TCP or Unix socket that a service exposes to peers. All fields are zero if a program accepts the service's
  * streams instead. */
 struct gn_service_target {
-    struct gn_addr addr; /* The TCP address. Its family is GN_ADDR_NONE if the target is a Unix socket. */
-    bool is_localhost;   /* If true, `addr` is on 127.0.0.1, and ::1 is tried if no server listens there. */
+    struct gn_addr addr;     /* The TCP address. Its family is GN_ADDR_NONE for a Unix socket or a host name. */
+    struct gn_addr fallback; /* The address that is tried if `addr` fails, unless its family is GN_ADDR_NONE. */
+    bool is_named;           /* The host in `text` is a name, which is resolved for each stream. */
     char path[GN_SPEC_PATH_MAX];
     char text[GN_SPEC_TARGET_MAX]; /* The target as text, either HOST:PORT or unix:PATH. */
 };
@@ -57,8 +58,7 @@ GN_MUST_CHECK enum gn_err gn_spec_name(char out[GN_SERVICE_NAME_MAX + 1], char w
                                        struct gn_slice text);
 /* Parses PORT, localhost:PORT or a numeric HOST:PORT. The first two forms mean 127.0.0.1. */
 GN_MUST_CHECK enum gn_err gn_spec_listen(struct gn_addr *out, char why[GN_SPEC_WHY_MAX], struct gn_slice text);
-/* Parses the local address of a service. The address is PORT, localhost:PORT, a numeric HOST:PORT, or unix:PATH with
- * an absolute path. */
+/* Parses the local address of a service. The address is PORT, HOST:PORT, or unix:PATH with an absolute path. */
 GN_MUST_CHECK enum gn_err gn_spec_target(struct gn_service_target *out, char why[GN_SPEC_WHY_MAX],
                                          struct gn_slice text);
 /* Parses `text` as a full peer id, and adds the id to the service's allow list. */

@@ -15,10 +15,12 @@
 #include "node/loop/loop.h"
 #include "node/mainline/mainline.h"
 #include "node/spaces/service.h"
+#include "node/streams/streams.h"
 #include "node/system/checks.h"
 #include "node/traversal/traversal.h"
 
 #define TEST_POLL GN_MS(100)
+#define FORWARDS_REPORTED 3U
 
 static void check_sockets(struct gn_node *n, struct gn_machine_report *r)
 {
@@ -158,6 +160,21 @@ static void check_machine(struct gn_node *n, struct gn_machine_report *r)
     gn_machine_check_clock(r, &time);
 }
 
+static void check_forwards(const struct gn_node *n, struct gn_machine_report *r)
+{
+    char text[GN_ADDR_TEXT_MAX];
+    size_t reported = 0;
+    if (!n->streams)
+        return;
+    GN_LIST_FOR (at, &n->streams->forwards.list) {
+        const struct gn_forward *f = GN_CONTAINER_OF(at, struct gn_forward, node);
+        gn_addr_print(text, &f->bound);
+        if (f->listen_error && reported++ < FORWARDS_REPORTED)
+            gn_machine_say(r, "forward", "warn", "free the port, or change it in [forward]",
+                           "cannot forward %s: %s. The node keeps trying", text, uv_strerror(-f->listen_error));
+    }
+}
+
 /* Adds a warning for each error of the last hour, even if the cause has been fixed since. */
 static void add_recent_errors(struct gn_node *n, struct gn_machine_report *r)
 {
@@ -210,6 +227,7 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
     check_packets(node, r);
     check_machine(node, r);
     gn_doctor_check_folders(node, r);
+    check_forwards(node, r);
     gn_doctor_check_replicas(node, r);
     gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);

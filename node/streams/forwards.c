@@ -14,15 +14,8 @@
 #include "transport/udp/os_sockaddr.h"
 
 #define RETRY_MS 500U
+#define LISTEN_RETRY GN_SECONDS(2)
 #define REPORT_DELAY GN_SECONDS(1) /* A shorter wait for a free stream is normal in a burst of connections. */
-
-static void on_connection(uv_poll_t *poll, int status, int events);
-
-static void on_retry(void *data)
-{
-    struct gn_forward *f = data;
-    (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
-}
 
 /* Reports once that connections have been waiting for a free stream. */
 static void report_delay(struct gn_forward *f)
@@ -74,29 +67,44 @@ void gn_forwards_resume(struct gn_forwards *all)
 {
     GN_LIST_FOR (n, &all->list) {
         struct gn_forward *f = GN_CONTAINER_OF(n, struct gn_forward, node);
-        if (!uv_is_active((uv_handle_t *)&f->poll))
+        if (f->fd >= 0 && !uv_is_active((uv_handle_t *)&f->poll))
             (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
     }
 }
 
-/* Opens the listening socket and its poll handle. Returns 0 or an errno value. */
+/* Opens the listening socket, and starts to accept connections. Returns 0 or an errno value. */
 static int open_listener(struct gn_forward *f)
 {
     struct sockaddr_storage addr;
     const int on = 1;
     socklen_t len = gn_os_sockaddr_set(&addr, &f->spec.listen);
-    f->fd = socket(addr.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (f->fd < 0)
+    const int fd = socket(addr.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0)
         return errno;
-    const bool listening = setsockopt(f->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-                           bind(f->fd, (struct sockaddr *)&addr, len) == 0 && listen(f->fd, SOMAXCONN) == 0 &&
-                           getsockname(f->fd, (struct sockaddr *)&addr, &len) == 0;
-    const int error = listening ? -uv_poll_init(f->bridges->loop, &f->poll, f->fd) : errno;
-    if (error)
-        (void)close(f->fd);
+    const bool listening = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                           bind(fd, (struct sockaddr *)&addr, len) == 0 && listen(fd, SOMAXCONN) == 0 &&
+                           getsockname(fd, (struct sockaddr *)&addr, &len) == 0;
+    const int error = listening ? -uv_poll_init(f->bridges->loop, &f->poll, fd) : errno;
+    if (error) {
+        (void)close(fd);
+        return error;
+    }
+    (void)gn_os_sockaddr_get(&f->bound, &addr);
+    f->fd = fd;
+    f->poll.data = f;
+    (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
+    return 0;
+}
+
+static void on_retry(void *data)
+{
+    struct gn_forward *f = data;
+    if (f->fd >= 0)
+        (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
     else
-        (void)gn_os_sockaddr_get(&f->bound, &addr);
-    return error;
+        f->listen_error = open_listener(f);
+    if (f->listen_error)
+        gn_alarm_after(&f->retry, LISTEN_RETRY);
 }
 
 static void free_forward(void *data)
@@ -106,8 +114,9 @@ static void free_forward(void *data)
     gn_alloc_free(f->alloc, f);
 }
 
-enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, char why[GN_SPEC_WHY_MAX],
-                            const struct gn_forward_spec *spec)
+/* Sets `*out` even if the forward cannot listen. */
+static enum gn_err create_forward(struct gn_forwards *all, struct gn_forward **out, char why[GN_SPEC_WHY_MAX],
+                                  const struct gn_forward_spec *spec)
 {
     char text[GN_ADDR_TEXT_MAX];
     gn_addr_print(text, &spec->listen);
@@ -120,23 +129,53 @@ enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, ch
         return GN_E_FULL;
     }
     struct gn_forward *f = gn_alloc_zeroed(all->bridges->alloc, 1, sizeof *f);
-    if (f)
-        *f = (struct gn_forward){.spec = *spec, .bridges = all->bridges, .alloc = all->bridges->alloc};
-    const int error = f ? open_listener(f) : ENOMEM;
-    if (!f || error) {
-        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot listen on %s: %s", text, uv_strerror(-error));
-        if (f)
-            free_forward(f);
-        return gn_err_from_errno(error);
+    if (!f) {
+        (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot forward %s: out of memory", text);
+        return GN_E_NO_MEMORY;
     }
+    *f = (struct gn_forward){
+        .spec = *spec, .bound = spec->listen, .bridges = all->bridges, .alloc = all->bridges->alloc, .fd = -1};
     gn_group_init(&f->group, all->bridges->loop, NULL, free_forward, f);
     gn_alarm_init(&f->retry, &f->group, on_retry, f);
-    f->poll.data = f;
-    (void)uv_poll_start(&f->poll, UV_READABLE, on_connection);
     gn_list_push_back(&all->list, &f->node);
     all->len++;
     *out = f;
-    return GN_OK;
+    f->listen_error = open_listener(f);
+    if (!f->listen_error)
+        return GN_OK;
+    (void)snprintf(why, GN_SPEC_WHY_MAX, "cannot listen on %s: %s", text, uv_strerror(-f->listen_error));
+    return gn_err_from_errno(f->listen_error);
+}
+
+enum gn_err gn_forwards_add(struct gn_forwards *all, struct gn_forward **out, char why[GN_SPEC_WHY_MAX],
+                            const struct gn_forward_spec *spec)
+{
+    struct gn_forward *f = NULL;
+    const enum gn_err err = create_forward(all, &f, why, spec);
+    if (!err)
+        *out = f;
+    else if (f)
+        gn_forwards_remove(all, f);
+    return err;
+}
+
+enum gn_err gn_forwards_add_permanent(struct gn_forwards *all, char why[GN_SPEC_WHY_MAX],
+                                      const struct gn_forward_spec *spec)
+{
+    struct gn_forward *f = NULL;
+    const enum gn_err err = create_forward(all, &f, why, spec);
+    if (!f)
+        return err;
+    f->permanent = true;
+    if (f->listen_error == EADDRINUSE || f->listen_error == EADDRNOTAVAIL) {
+        GN_LOG(all->bridges->log, GN_LOG_WARN, "forward.delayed", GN_F_STR("service", spec->remote.name),
+               GN_F_ID("peer", &spec->remote.peer), GN_F_STR("why", why));
+        gn_alarm_after(&f->retry, LISTEN_RETRY);
+        return GN_E_IN_USE;
+    }
+    if (err)
+        gn_forwards_remove(all, f);
+    return err;
 }
 
 void gn_forwards_remove(struct gn_forwards *all, struct gn_forward *f)
@@ -145,7 +184,9 @@ void gn_forwards_remove(struct gn_forwards *all, struct gn_forward *f)
     GN_CHECK(all->len > 0 && gn_list_is_linked(&f->node));
     gn_list_remove(&f->node);
     all->len--;
-    gn_group_close_handle(&f->group, &f->poll);
+    if (f->fd >= 0) {
+        gn_group_close_handle(&f->group, &f->poll);
+        (void)close(f->fd);
+    }
     gn_group_close(&f->group, NULL, NULL);
-    (void)close(f->fd);
 }

@@ -15,6 +15,7 @@
 #include "node/host/host.h"
 #include "node/names/names.h"
 #include "node/streams/socket.h"
+#include "node/traversal/resolve.h"
 #include "transport/udp/os_sockaddr.h"
 
 /* ---- Access ---- */
@@ -138,7 +139,8 @@ static bool is_control_api(const struct gn_services *all, const struct gn_servic
     }
     for (size_t i = 0; i < all->api_ports_len; i++)
         if (all->api_ports[i] == target->addr.port)
-            return may_be_local(target->addr);
+            return may_be_local(target->addr) ||
+                   (target->fallback.family != GN_ADDR_NONE && may_be_local(target->fallback));
     return false;
 }
 
@@ -146,6 +148,66 @@ void gn_services_protect_port(struct gn_services *all, uint16_t port)
 {
     GN_CHECK(all->api_ports_len < GN_SERVICES_API_LISTENERS);
     all->api_ports[all->api_ports_len++] = port;
+}
+
+/* ---- Targets ---- */
+
+/* The target is checked again for each stream, because its name, address or path may have come to refer to the control
+ * API since the service was exposed. */
+static void connect_target(const struct gn_services *all, struct gn_bridge *b, const struct gn_service_target *target)
+{
+    if (is_control_api(all, target))
+        gn_bridge_respond(b, "the target is the node's control API");
+    else
+        gn_bridge_socket_connect(b, target);
+}
+
+/* The endpoint of a stream while the name of its target is being resolved. */
+struct lookup {
+    const struct gn_services *all;
+    struct gn_bridge *bridge;
+    struct gn_resolve *resolve;
+};
+
+static void ignore_resume(void *lookup)
+{
+    (void)lookup;
+}
+
+static void cancel_lookup(void *data, const struct gn_bridge *b)
+{
+    struct lookup *l = data;
+    gn_resolve_cancel(l->resolve);
+    gn_alloc_free(b->all->alloc, l);
+}
+
+static void on_target_resolved(void *data, enum gn_err err, const struct gn_addr *addrs, size_t len)
+{
+    struct lookup *l = data;
+    struct gn_bridge *b = l->bridge;
+    gn_bridge_attach(b, NULL, NULL);
+    if (err)
+        gn_bridge_respond(b, err == GN_E_NOT_FOUND ? "its name does not resolve" : gn_err_text(err));
+    else if (!b->ended && !b->declined)
+        connect_target(
+            l->all, b,
+            &(struct gn_service_target){.addr = addrs[0],
+                                        .fallback = len > 1 ? addrs[1] : (struct gn_addr){.family = GN_ADDR_NONE}});
+    gn_alloc_free(b->all->alloc, l);
+}
+
+static void resolve_target(const struct gn_services *all, struct gn_bridge *b, const char *target)
+{
+    static const struct gn_bridge_end ops = {.resume = ignore_resume, .closed = cancel_lookup};
+    struct lookup *l = gn_alloc_zeroed(b->all->alloc, 1, sizeof *l);
+    enum gn_err err = GN_E_NO_MEMORY;
+    if (l) {
+        *l = (struct lookup){.all = all, .bridge = b};
+        gn_bridge_attach(b, &ops, l);
+        err = gn_resolve_begin(&l->resolve, b->all->loop, b->all->alloc, target, on_target_resolved, l);
+    }
+    if (err)
+        gn_bridge_respond(b, gn_err_text(err));
 }
 
 /* ---- Callers ---- */
@@ -186,14 +248,12 @@ static void admit_caller(struct gn_services *all, struct gn_link_stream *link, c
     }
     b->expires = until;
     service->used = true;
-    /* The target is checked again for each stream, because its address or path may have come to refer to the control
-     * API since the service was exposed. */
     if (service->on_incoming)
         service->on_incoming(service->observer.data, b);
-    else if (is_control_api(all, &service->spec.target))
-        gn_bridge_respond(b, "the target is the node's control API");
+    else if (service->spec.target.is_named)
+        resolve_target(all, b, service->spec.target.text);
     else
-        gn_bridge_socket_connect(b, &service->spec.target);
+        connect_target(all, b, &service->spec.target);
 }
 
 static void on_request(void *owner, struct gn_link_stream *link, struct gn_slice message)

@@ -341,16 +341,16 @@ static bool leads_to_this_process(int fd)
 static void handle_connect_error(struct local_socket *s, int error)
 {
     struct gn_bridge *b = s->bridge;
-    struct gn_service_target ipv6 = {.addr = {.family = GN_ADDR_V6, .port = s->target.addr.port, .ip[15] = 1}};
+    const struct gn_service_target next = {.addr = s->target.fallback};
     s->connecting = false;
     s->error = error;
     if (error == ECONNRESET || error == EPIPE) { /* The target has accepted the connection, and may have replied. */
         gn_bridge_respond(b, NULL);
         fail(s, error);
-    } else if (error == ECONNREFUSED && s->target.is_localhost && !b->ended) {
+    } else if (next.addr.family != GN_ADDR_NONE && !b->ended) {
         gn_bridge_attach(b, NULL, NULL);
         release_socket(s);
-        gn_bridge_socket_connect(b, &ipv6);
+        gn_bridge_socket_connect(b, &next);
     } else {
         gn_bridge_respond(b, uv_strerror(-error));
     }

@@ -17,7 +17,7 @@ static bool find_configured_service(const struct gn_node_streams *s, struct gn_s
         if (gn_spec_service_line(out, why, gn_config_text_at(settings, GN_CONF_EXPOSE, i), &s->names) == GN_OK &&
             strcmp(out->name, current->name) == 0)
             return strcmp(out->target.text, current->target.text) == 0 &&
-                   out->target.is_localhost == current->target.is_localhost;
+                   out->target.fallback.family == current->target.fallback.family;
     return false;
 }
 
@@ -77,21 +77,18 @@ static enum gn_err add_service(struct gn_node_streams *s, char why[GN_SPEC_WHY_M
 static enum gn_err add_forward(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX], const char *line)
 {
     struct gn_forward_spec spec;
-    struct gn_forward *f = NULL;
     enum gn_err err = gn_spec_forward_line(&spec, why, line, true, &s->names);
     if (err)
         return err;
     GN_LIST_FOR (n, &s->forwards.list) {
-        f = GN_CONTAINER_OF(n, struct gn_forward, node);
+        struct gn_forward *f = GN_CONTAINER_OF(n, struct gn_forward, node);
         if (f->permanent && is_same_forward(&f->spec, &spec)) {
             f->spec = spec; /* Copy the new settings, because the peer's addresses in them may have changed. */
             return GN_OK;
         }
     }
-    err = gn_forwards_add(&s->forwards, &f, why, &spec);
-    if (!err)
-        f->permanent = true;
-    return err;
+    err = gn_forwards_add_permanent(&s->forwards, why, &spec);
+    return err == GN_E_IN_USE && !s->is_configured ? GN_OK : err;
 }
 
 enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
@@ -108,6 +105,7 @@ enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPE
                          : add_forward(s, message, gn_config_text_at(settings, GN_CONF_FORWARD, i - services));
         first = first ? first : err;
     }
+    s->is_configured = true;
     return first;
 }
 

@@ -17,6 +17,7 @@ struct gn_node_streams {
     struct gn_services services;
     struct gn_forwards forwards;
     struct gn_spec_names names;
+    bool is_configured; /* The settings have been applied at least once. */
 };
 
 /* Every pointer must stay valid until gn_node_streams_close. */
@@ -41,7 +42,8 @@ GN_MUST_CHECK enum gn_err gn_node_streams_new(struct gn_node_streams **out,
 void gn_node_streams_close(struct gn_node_streams *s);
 /* Adds, updates and removes services and port forwards to match the sections [expose] and [forward] of `settings`.
  * An open stream survives if its setting is unchanged and its peer still has access. If one setting cannot be
- * applied, the others are still applied. Returns the first error and explains it in `why`. */
+ * applied, the others are still applied. Returns the first error and explains it in `why`. A forward that
+ * has to wait for its port is an error only if a reload adds it. */
 GN_MUST_CHECK enum gn_err gn_node_streams_configure(struct gn_node_streams *s, char why[GN_SPEC_WHY_MAX],
                                                     const struct gn_config *settings);
 /* Returns GN_E_INVALID, and explains the error in `why`, if [expose] or [forward] contains an unknown peer name. */

@@ -338,6 +338,32 @@ def settings_make_services_permanent_and_curl_works():
         swarm.drain()
 
 
+def a_forward_waits_for_its_port_a_target_may_be_a_name_and_a_guest_gets_a_separate_ticket():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        # Only the lower-case spelling of localhost bypasses the resolver.
+        configure(server, f"[expose]\nservice = echo LOCALHOST:{Echo().target.rpartition(':')[2]} allow={client.id} ticket\n"
+                          f"service = api LOCALHOST:{server.api.rpartition(':')[2]} anyone\n")
+        succeeds(server.cli("config", "reload"))
+        fails(client.cli("pipe", server.id, "api"), 1, "cannot connect")
+        for target in ("300.1.1.1:80", "web:0", "web:", "a/b:80", "a" * 120 + ":80"):
+            fails(server.cli("expose", "x", target, "--anyone"), 2, "invalid target")
+        with socket.create_server(("127.0.0.1", 0)) as other:
+            address = other.getsockname()
+            configure(client, f"[forward]\nport = {address[1]} {server.id} echo\n")
+            client.stop()
+            client.start().wait_ready()
+            check(b"address already in use" in succeeds(client.cli("status")), "the forward is not reported")
+            succeeds(client.cli("config", "reload"))
+        wait_for("the forward", lambda: client.json("GET", "/v1/streams")["forwards"])
+        with socket.create_connection(address, timeout=WAIT) as conn:
+            check(echoes(conn), "no echo")
+        tickets = {succeeds(server.cli("service", "invite", "echo", *more)) for more in ([], ["--expires", "1h"], ["--ttl", "2h"])}
+        lasting = [ticket["name"] for ticket in server.json("GET", "/v1/streams")["tickets"] if ticket["expires"] is None]
+        check(len(tickets) == 3 and lasting == ["default"], f"{len(tickets)} tickets, of which {lasting} never expire")
+        swarm.drain()
+
+
 def settings_accept_names_and_keep_them_from_changing():
     with Swarm() as swarm:
         server, client = swarm.start(2)
@@ -458,5 +484,6 @@ if __name__ == "__main__":
          a_hung_service_neither_locks_out_others_nor_keeps_closed_clients,
          a_target_may_have_a_full_backlog_or_listen_on_ipv6_localhost, the_first_stream_after_the_servers_crash_arrives_once,
          a_pipe_succeeds_only_if_the_other_pipe_has_written_everything,
+         a_forward_waits_for_its_port_a_target_may_be_a_name_and_a_guest_gets_a_separate_ticket,
          settings_make_services_permanent_and_curl_works, settings_accept_names_and_keep_them_from_changing,
          pipe_listens_for_one_admitted_caller, the_inbox_example_keeps_only_complete_uploads, a_plain_websocket_carries_a_stream)

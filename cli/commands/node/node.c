@@ -221,6 +221,13 @@ static void print_reachability(const json_t *nat)
         (void)printf("tunnel       %s, because UDP is blocked\n", gn_cli_text(nat, "tunnel"));
 }
 
+static void print_waiting_forwards(const json_t *checks)
+{
+    for (size_t i = 0; i < json_array_size(checks); i++)
+        if (strcmp(gn_cli_text(json_array_get(checks, i), "name"), "forward") == 0)
+            (void)printf("warning      %s\n", gn_cli_text(json_array_get(checks, i), "text"));
+}
+
 /* Prints the number of synced folders, and each folder that is not synced. */
 static void print_folders(struct gn_cli *cli)
 {
@@ -325,6 +332,7 @@ static int cmd_status(struct gn_cli *cli)
     gn_cli_print_addresses(json_object_get(info, "external"));
     print_reachability(nat);
     print_mainline(json_object_get(nat, "mainline"));
+    print_waiting_forwards(json_object_get(nat, "checks"));
     json_decref(nat);
     (void)printf("api          %s\ndata folder  %s\nrunning      for %s, pid %.0f, version %s\n"
                  "peers        %.0f known, %.0f connected\nrecords      %.0f, %s\nfiles        %.0f\ntraffic      %s "

@@ -1,6 +1,7 @@
 /* cli/commands/streams/streams.c - the commands `expose`, `forward`, `streams` and `service`. */
 #include "cli/commands/streams/streams.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,6 +76,12 @@ static int print_ticket(struct gn_cli *cli, FILE *out, const char *service, cons
         gn_cli_print_json(response);
     else if (!code)
         (void)fprintf(out, "%s\n", gn_cli_text(response, "ticket"));
+    if (!code && !cli->json && json_is_integer(json_object_get(response, "expires"))) {
+        char expiry[GN_CLI_EXPIRY_MAX];
+        gn_cli_format_expiry(expiry, json_integer_value(json_object_get(response, "expires")));
+        (void)fflush(out);
+        gn_cli_say(cli, "The ticket is called '%s', and has %s", name, expiry);
+    }
     json_decref(response);
     return code;
 }
@@ -108,10 +115,11 @@ static void print_event(const struct session *s, const char *type, const json_t 
         if (gn_cli_value(s->cli, "ticket"))
             gn_cli_say(s->cli, "On the other machine, run \"ghostnet forward PORT 'TICKET'\" with a free local PORT");
         else
-            gn_cli_say(s->cli,
-                       "On the other machine, run 'ghostnet forward PORT PEER %s' with a free local PORT. PEER is this "
-                       "machine's name there, or the output of 'ghostnet id'",
-                       service);
+            gn_cli_say(
+                s->cli,
+                "On the other device, run 'ghostnet forward PORT DEVICE %s' with a free local PORT. DEVICE is this "
+                "machine's name there. To make the service permanent, see 'ghostnet help expose'",
+                service);
     } else if (strcmp(type, "ready") == 0) {
         const bool loopback = strncmp(local, "127.", 4) == 0 || strncmp(local, "[::1]", 5) == 0;
         (void)puts(local);
@@ -162,8 +170,8 @@ int gn_cli_stream_service(const struct gn_cli *cli, json_t **body, const char *n
     const bool tickets = gn_cli_value(cli, "ticket") != NULL, anyone = gn_cli_value(cli, "anyone") != NULL;
     json_int_t ttl = 0;
     if (!tickets && !anyone && !gn_cli_value(cli, "allow"))
-        return gn_cli_fail(GN_EXIT_USAGE, "the service would admit nobody: expected --allow PEER, --ticket or "
-                                          "--anyone. 'ghostnet pair' gives another machine a name for --allow");
+        return gn_cli_fail(GN_EXIT_USAGE, "the service would admit nobody: expected --allow DEVICE with a name from "
+                                          "'ghostnet pair'. For other callers, see 'ghostnet help expose'");
     if (!tickets && gn_cli_value(cli, "ttl"))
         return gn_cli_fail(GN_EXIT_USAGE, "--ttl is the lifetime of a ticket, so it requires --ticket");
     if (parse_ttl(cli, &ttl))
@@ -208,7 +216,7 @@ const struct gn_cli_command gn_cli_cmd_expose = {
     .name = "expose",
     .args = "NAME TARGET",
     .summary = "offer a local TCP or Unix socket to chosen peers",
-    .help = "Offers TARGET as the service NAME until you press Ctrl-C. TARGET is PORT, a numeric HOST:PORT or\n"
+    .help = "Offers TARGET as the service NAME until you press Ctrl-C. TARGET is PORT, HOST:PORT or\n"
             "unix:PATH. Peers connect with 'ghostnet forward' or 'ghostnet pipe'. To make a service permanent,\n"
             "run: ghostnet config set expose.service 'NAME TARGET allow=PEER'\n\n"
             "No peer can connect unless you pass --allow, --ticket or --anyone. The target sees every caller as a\n"
@@ -384,10 +392,32 @@ const struct gn_cli_command gn_cli_cmd_streams = {
 
 /* ---- service ---- */
 
+/* Replaces `name` with a random name if the service already has a ticket called `name`. */
+static int avoid_taken_name(struct gn_cli *cli, char name[GN_SERVICE_NAME_MAX + 1])
+{
+    json_t *response = NULL, *ticket = NULL;
+    size_t i = 0;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/streams"},
+                                    REQUEST_TIMEOUT, NULL, &response);
+    json_array_foreach(json_object_get(response, "tickets"), i, ticket)
+    {
+        if (strcmp(gn_cli_text(ticket, "service"), cli->args[0]) == 0 && strcmp(gn_cli_text(ticket, "name"), name) == 0)
+            (void)snprintf(name, GN_SERVICE_NAME_MAX + 1, "guest-%08x", (unsigned)randombytes_random());
+    }
+    json_decref(response);
+    return code;
+}
+
 static int cmd_service_invite(struct gn_cli *cli)
 {
+    char chosen[GN_SERVICE_NAME_MAX + 1] = DEFAULT_TICKET;
     const char *name = gn_cli_value(cli, "name");
-    const int code = print_ticket(cli, stdout, cli->args[0], name ? name : DEFAULT_TICKET);
+    json_int_t ttl = 0;
+    int code = parse_ttl(cli, &ttl);
+    if (!code && !name && ttl > 0)
+        code = avoid_taken_name(cli, chosen);
+    if (!code)
+        code = print_ticket(cli, stdout, cli->args[0], name ? name : chosen);
     if (!code && !cli->json && fflush(stdout) == 0)
         gn_cli_say(cli, "%s this ticket can connect to the service. On the other machine, run \"ghostnet %s 'TICKET'\"",
                    gn_cli_value(cli, "once") ? "Only the first device that uses" : "Anyone who has",
@@ -409,7 +439,8 @@ const struct gn_cli_command gn_cli_cmd_service_invite = {
     .summary = "print a ticket for using a service",
     .help = "Prints a ticket for 'ghostnet forward' or 'ghostnet pipe'. The service must be exposed with --ticket.\n"
             "Anyone who has the ticket can connect to the service. The same name gives the same ticket, which\n"
-            "stays valid across restarts until it expires or is revoked.",
+            "stays valid across restarts until it expires or is revoked. Without --name, --expires always\n"
+            "creates a separate ticket.",
     .options = service_invite_options,
     .args_min = 1,
     .args_max = 1,
