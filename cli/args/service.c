@@ -15,7 +15,8 @@
 /* These commands start or stop a node, or use its files directly. They need --data-dir to act on the service. */
 static bool is_for_own_node(const char *command)
 {
-    static const char *const names[] = {"run", "stop", "backup", "restore", "send", "receive", "pair", "config check"};
+    static const char *const names[] = {"run",  "stop",    "autostart", "backup",      "restore",
+                                        "send", "receive", "pair",      "config check"};
     for (size_t i = 0; i < GN_ARRAY_LEN(names); i++) {
         if (strcmp(command, names[i]) == 0)
             return true;

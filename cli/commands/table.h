@@ -13,6 +13,7 @@
 #define GN_CLI_COMMANDS(X) \
     X(run) \
     X(stop) \
+    X(autostart) \
     X(status) \
     X(limits) \
     X(id) \
