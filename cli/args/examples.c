@@ -24,9 +24,15 @@ static const struct {
                   "  $ ghostnet run --data-dir one --listen 127.0.0.1:0 --join-space keys/owner.ticket --founders 1  # "
                   "keeps running\n"
                   "  $ ghostnet kv put --data-dir one fleet/colour blue\n"},
-    {",pair,connect,", "  alice$ ghostnet pair --name desktop  # prints CODE and keeps running\n"
-                       "  bob$   ghostnet pair --join CODE --name laptop\n"
-                       "  bob$   ghostnet connect desktop\n"},
+    {",pair,connect,folder,folder add,folder offer,folder accept,expose,forward,",
+     "  alice$ ghostnet pair --name desktop  # prints CODE and keeps running\n"
+     "  bob$   ghostnet pair --join CODE --name laptop\n"
+     "  bob$   ghostnet connect desktop\n"
+     "  alice$ ghostnet folder add Notes\n"
+     "  alice$ ghostnet folder offer Notes laptop --write\n"
+     "  bob$   ghostnet folder accept Notes Shared\n"
+     "  alice$ ghostnet expose ssh 22 --allow laptop  # keeps running\n"
+     "  bob$   ghostnet forward 0 desktop ssh         # keeps running; 'ssh -p' takes the printed port\n"},
     {",status,peers,doctor,dashboard,", "  $ ghostnet status\n"
                                         "  $ ghostnet peers\n"
                                         "  $ ghostnet doctor\n"
@@ -43,7 +49,7 @@ static const struct {
     {",share,fetch,ls,", "  alice$ ghostnet share Photos  # prints LINK\n"
                          "  bob$   ghostnet ls 'LINK'\n"
                          "  bob$   ghostnet fetch 'LINK' -o Holiday\n"},
-    {",folder,folder add,folder invite,folder join,folder status,folder members,folder revoke,folder leave,",
+    {",folder invite,folder join,folder status,folder members,folder revoke,folder leave,",
      "  alice$ ghostnet folder add Notes\n"
      "  alice$ ghostnet folder invite Notes --write --name bob  # prints TICKET\n"
      "  bob$   ghostnet folder join 'TICKET' Notes\n"
@@ -71,9 +77,6 @@ static const struct {
                             "  bob$   ghostnet providers thumbnails\n"},
     {",publish,subscribe,", "  alice$ ghostnet subscribe news  # keeps running\n"
                             "  bob$   ghostnet publish news 'the build is ready'\n"},
-    {",expose,forward,",
-     "  alice$ ghostnet expose ssh 22 --ticket  # prints TICKET and keeps running\n"
-     "  bob$   ghostnet forward 0 'TICKET'      # keeps running; 'ssh -p' takes the printed port\n"},
     {",service,service invite,service members,service revoke,service leave,",
      "  $ ghostnet config set expose.service 'wiki 8080 ticket'\n"
      "  $ ghostnet service invite wiki --name bob\n"

@@ -86,7 +86,7 @@ const char *gn_cli_help_introduction(const char *word)
         {"kv", "Without --space, keys belong to one node and expire after 2 hours. For keys that several nodes\n"
                "share and that never expire, create a space with 'ghostnet kv space new' and pass --space ID."},
         {"folder", "A synced folder is a directory that stays the same on several machines. Each machine needs a\n"
-                   "running node. Machines on different networks must first be connected with 'ghostnet pair'."},
+                   "running node. Add a folder, and offer it to a paired device. Use 'invite' only without pairing."},
         {"service",
          "A service is a local port that 'ghostnet expose' offers to chosen peers. 'ghostnet streams' lists\n"
          "the services."},

@@ -10,23 +10,22 @@ static const struct row {
     const char *command; /* The command that the row depends on. */
     const char *label, *text;
 } rows[] = {
-    {"start", "run", "run", "start this machine's node, which most commands need; --save keeps the options"},
-    {"start", "pair", "pair", "connect two of your machines with a short code; --internet for two homes"},
-    {"start", "status", "status, peers", "show the node's state and its peers; 'doctor' explains problems"},
-    {"start", "config set", "config set", "change a setting permanently"},
+    {"start", "pair", "pair", "connect two of your devices with a short code; --internet for two homes"},
+    {"start", "run", "run, autostart", "start this device's node, which most commands need, now or at every login"},
+    {"start", "folder add", "folder", "keep a directory in sync: 'folder add' it, and 'folder offer' it to a device"},
+    {"start", "expose", "expose, forward", "let a device reach a service of this one, such as ssh"},
+    {"start", "access", "access", "list your devices; 'access remove' locks out a lost one"},
     {"start", "dashboard", "dashboard", "print a link to the node's web page"},
     {"files", "send", "send, receive", "copy once with a code, without a node; --internet to another home"},
     {"files", "send", "send --web", "copy once to a browser; 'receive --web' copies from a browser"},
     {"files", "share", "share, fetch", "serve a fixed version to everyone who has its link, while the node runs"},
-    {"files", "folder add", "folder", "keep a directory in sync, so that every change reaches the other machines"},
     {"data", "kv space", "kv space", "a store whose members each keep all keys; the keys do not expire"},
     {"data", "kv put", "kv put, kv get", "set a key in a space; without a space, every node can read it, for 2 hours"},
     {"data", "put", "put, get", "store a public value that cannot change, under its hash, for 2 hours"},
     {"data", "publish", "publish, subscribe", "send messages to the current subscribers of a topic"},
-    {"connect", "expose", "expose, forward", "reach a TCP port of another machine, such as ssh"},
-    {"connect", "provide", "provide, providers", "announce a name, and find the nodes that announce it"},
-    {"connect", "service invite", "service", "choose who may use an exposed port"},
-    {"connect", "access", "access", "list who may use what, and remove a lost device"},
+    {"data", "provide", "provide, providers", "announce a name, and find the nodes that announce it"},
+    {"more", "status", "status, peers", "show the node's state and its peers; 'doctor' explains problems"},
+    {"more", "config set", "config set", "change a setting permanently"},
     {"more", "sim run", "sim", "simulate a large network, as in 'ghostnet sim run churn'"},
     {"more", "demo", "demo, swarm", "try real nodes on this machine"},
     {"more", "backup", "backup, restore", "save and restore the node's keys and data"},
@@ -54,6 +53,4 @@ void gn_cli_overview_print(FILE *out, const struct gn_cli_command *commands)
         group = rows[i].group;
         (void)fprintf(out, "  %-18s  %s\n", rows[i].label, rows[i].text);
     }
-    (void)fputs("\n'folder', 'kv space' and 'service' each have the subcommands invite, members, revoke and leave.\n",
-                out);
 }

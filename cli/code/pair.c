@@ -287,10 +287,7 @@ static void print_paired(const struct pairing *p)
                      (gn_supervisor_is_present(cli) ? p->defers_restart : p->needs_restart) ? "true" : "false");
     else
         (void)printf("%s  %s\n", id, p->peer_name);
-    gn_cli_say(cli,
-               "paired with %s. With both nodes running, try 'ghostnet connect %s', then 'ghostnet folder add DIR' or "
-               "'ghostnet expose ssh 22 --allow %s'",
-               p->peer_name, p->peer_name, p->peer_name);
+    gn_cli_say(cli, "paired with %s", p->peer_name);
     if (!p->has_switched)
         return;
     gn_cli_sanitize(network, sizeof network, gn_config_text(&p->received.config, GN_CONF_NETWORK));
@@ -309,7 +306,29 @@ static void print_paired(const struct pairing *p)
     else if (p->temp.user.is_running)
         gn_cli_say(cli, "the node has restarted in the network '%s'", network);
     else
-        gn_cli_say(cli, "the network '%s' is saved in the settings. Start the node with 'ghostnet run'", network);
+        gn_cli_say(cli, "the network '%s' is saved in the settings", network);
+}
+
+static void warn_if_lan_only(const struct pairing *p)
+{
+    const struct gn_config *user = &p->temp.user.config,
+                           *shared = p->temp.is_host ? &p->own.config : &p->received.config;
+    if (!p->temp.uses_mainline && !gn_config_uses_mainline(user) && !gn_config_bool(shared, GN_CONF_NETWORK_HIDDEN) &&
+        !gn_temp_node_has_public_server(&p->temp, shared) &&
+        (p->has_switched || !gn_temp_node_has_public_server(&p->temp, user)))
+        gn_cli_say(p->temp.cli,
+                   "warning: %s is reachable only in this LAN. To reach it away from home, run 'ghostnet config set "
+                   "mainline on' on both devices, which publishes their addresses in the BitTorrent DHT",
+                   p->peer_name);
+}
+
+static void print_next_steps(const struct gn_cli *cli, const char *peer_name)
+{
+    gn_cli_say(cli, "To keep this device's node running, run 'ghostnet autostart on'. On a server, add --boot");
+    gn_cli_say(cli, "To sync a folder, run 'ghostnet folder add DIR', and then 'ghostnet folder offer DIR %s --write'",
+               peer_name);
+    gn_cli_say(cli, "To let %s reach this device's ssh, run 'ghostnet expose ssh 22 --allow %s'", peer_name, peer_name);
+    gn_cli_say(cli, "If you have more devices, pair each of them with both of these");
 }
 
 static int cmd_pair(struct gn_cli *cli)
@@ -331,14 +350,18 @@ static int cmd_pair(struct gn_cli *cli)
         code = gn_cli_fail(GN_EXIT_FAILED, "%s", why);
     if (!code)
         code = joins ? join_peer(&p) : invite_peer(&p);
-    if (!code)
+    if (!code) {
         print_paired(&p);
+        warn_if_lan_only(&p);
+    }
     gn_temp_node_close(&p.temp);
     gn_pairing_fini(&p.own);
     gn_pairing_fini(&p.received);
     gn_sodium_crypto_wipe(&p.identity);
     if (!code && p.temp.uses_mainline)
         code = gn_internet_offer_setting(cli, p.peer_name);
+    if (!code && !gn_supervisor_is_present(cli))
+        print_next_steps(cli, p.peer_name);
     return code;
 }
 

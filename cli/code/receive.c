@@ -130,6 +130,7 @@ static int confirm_offer(struct receiving *r)
         (void)fprintf(stderr, "%10s  %s%s%s\n", size, link->name, link->folder ? "/" : "",
                       r->targets[i].is_resumed    ? "  (resuming)"
                       : r->targets[i].is_complete ? "  (already here)"
+                      : r->targets[i].is_checked  ? "  (adding the missing files)"
                                                   : "");
     }
     gn_units_show_size(size, r->offer.total);

@@ -1,9 +1,9 @@
 /* cli/code/target.c - compares the files at a destination with an offer, and with the journal of an earlier attempt. */
 #include "cli/code/target.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -53,14 +53,28 @@ int gn_target_open(struct gn_target *t, bool *is_related)
 
 /* ---- checking ---- */
 
-static int stop_at_finished_file(const char *path, const struct stat *st, int type, struct FTW *walk)
+/* Subtracts the finished files under the folder `name` from `*allowed`. Returns false if there are more such files, or
+ * if the folder has an unreadable entry, a symbolic link or a special file. */
+static bool has_at_most(size_t *allowed, int parent, const char *name)
 {
-    (void)st;
-    (void)walk;
-    return type != FTW_D && !gn_path_is_part(path);
+    struct stat st;
+    if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
+        return false;
+    if (S_ISREG(st.st_mode))
+        return gn_path_is_part(name) || (*allowed)-- > 0;
+    const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+    bool fits = dir != NULL;
+    for (const struct dirent *e; fits && (e = readdir(dir));)
+        fits = strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 || has_at_most(allowed, fd, e->d_name);
+    if (dir)
+        (void)closedir(dir);
+    else if (fd >= 0)
+        (void)close(fd);
+    return fits;
 }
 
-/* Returns true if the entry is at `path`. In a resumed transfer, it may also be missing or outdated. */
+/* Returns true if the entry is at `path`. In a resumed transfer, it may also be outdated. */
 static bool is_acceptable(const struct gn_target *t, const struct gn_contents_entry *e, const char *path)
 {
     struct gn_id earlier, found;
@@ -68,7 +82,7 @@ static bool is_acceptable(const struct gn_target *t, const struct gn_contents_en
     if (t->is_resumed && is_in_journal(t, e))
         return true; /* The download verifies the file. */
     if (lstat(path, &st) != 0)
-        return t->is_resumed && (errno == ENOENT || errno == ENOTDIR);
+        return t->is_resumed && errno == ENOTDIR;
     if (S_ISDIR(st.st_mode))
         return e->is_folder || (t->is_resumed && t->link->folder);
     const bool was_received = t->is_resumed && find_in_journal(&earlier, t, e->path);
@@ -90,11 +104,15 @@ int gn_target_check(struct gn_target *t, char conflict[GN_CONTENTS_PATH_MAX], bo
     gn_contents_path(conflict, t->path, "");
     if (t->link->folder ? !S_ISDIR(st.st_mode) : !S_ISREG(st.st_mode))
         return GN_EXIT_DONE;
-    t->is_resumed = t->journal && (is_related || nftw(t->path, stop_at_finished_file, 8, FTW_PHYS) == 0);
+    t->is_resumed = t->journal && (is_related || has_at_most(&(size_t){0}, AT_FDCWD, t->path));
+    size_t missing = 0, files = 0;
     int code = gn_contents_load(&t->listing, t->temp, t->link);
     for (size_t i = 0; !code && i < t->listing.len; i++) {
         gn_contents_path(conflict, t->path, t->listing.entries[i].path);
-        const bool accepted = is_acceptable(t, &t->listing.entries[i], conflict);
+        const bool is_missing = lstat(conflict, &st) != 0 && errno == ENOENT;
+        const bool accepted = is_missing || is_acceptable(t, &t->listing.entries[i], conflict);
+        missing += is_missing;
+        files += !is_missing && !t->listing.entries[i].is_folder;
         code = gn_temp_node_yield(t->temp);
         if (!accepted && !t->is_resumed)
             gn_contents_path(conflict, t->path, "");
@@ -102,7 +120,9 @@ int gn_target_check(struct gn_target *t, char conflict[GN_CONTENTS_PATH_MAX], bo
             return code;
     }
     conflict[0] = '\0';
-    t->is_complete = !t->is_resumed;
+    t->is_complete = !t->is_resumed && missing == 0;
+    if (!t->is_resumed && missing > 0 && !has_at_most(&files, AT_FDCWD, t->path))
+        gn_contents_path(conflict, t->path, "");
     return code;
 }
 

@@ -1,9 +1,9 @@
 /* cli/code/target.h - decides whether `receive` may write an item of an offer, and clears the way for it.
  *
- * An existing file or folder is accepted if it already has the offered content, or if an unfinished transfer has
- * created it. The journal of that transfer lists its files with their content ids. Such a file is deleted if the sender
- * has changed or removed it since, unless the user has changed it too. A function that returns an int returns an exit
- * code.
+ * An existing file or folder is accepted if it already has the offered content, if it contains only unchanged files of
+ * the offer, or if an unfinished transfer has created it. The journal of that transfer lists its files with their
+ * content ids. Such a file is deleted if the sender has changed or removed it since, unless the user has changed it
+ * too. A function that returns an int returns an exit code.
  */
 #ifndef GN_CLI_CODE_TARGET_H
 #define GN_CLI_CODE_TARGET_H

@@ -193,6 +193,52 @@ const struct gn_config *gn_temp_node_servers(const struct gn_temp_node *t)
     return has_lobby && !gn_cli_value(t->cli, "via") ? user : &t->settings;
 }
 
+static const char *without_id(const char *server)
+{
+    return strchr(server, '@') ? strchr(server, '@') + 1 : server;
+}
+
+/* A public IPv6 address counts as a LAN address if this machine has the same prefix. */
+static bool is_in_lan(const struct gn_temp_node *t, const char *server)
+{
+    struct gn_addr addr, own[GN_HOST_ADDRS_MAX];
+    const char *text = without_id(server);
+    return gn_addr_parse(&addr, text, strlen(text)) == GN_OK &&
+           gn_addr_is_on_lan(&addr, own, addr.family == GN_ADDR_V6 ? gn_host_addrs(t->node->host, own) : 0);
+}
+
+bool gn_temp_node_has_public_server(const struct gn_temp_node *t, const struct gn_config *config)
+{
+    for (size_t i = 0; i < gn_config_len(config, GN_CONF_BOOTSTRAP); i++)
+        if (!is_in_lan(t, gn_config_text_at(config, GN_CONF_BOOTSTRAP, i)))
+            return true;
+    return false;
+}
+
+/* Returns true if the other side does not need to know a bootstrap node, because mDNS reaches as far as that node. */
+static bool is_redundant(const struct gn_temp_node *t, const char *server)
+{
+    return !gn_cli_value(t->cli, "via") && gn_config_bool(&t->settings, GN_CONF_MDNS) &&
+           !gn_config_bool(&t->settings, GN_CONF_NETWORK_HIDDEN) && !gn_host_is_local(t->node->host) &&
+           is_in_lan(t, server);
+}
+
+/* Appends the options --via that the other side needs, and returns their number. Only a hidden network needs ids. */
+static size_t add_servers(char out[ADVICE_MAX], const struct gn_temp_node *t)
+{
+    const struct gn_config *servers = gn_temp_node_servers(t);
+    const bool keeps_ids = gn_cli_value(t->cli, "via") || gn_config_bool(servers, GN_CONF_NETWORK_HIDDEN);
+    size_t added = 0;
+    for (size_t i = 0; i < gn_config_len(servers, GN_CONF_BOOTSTRAP) && added < ADVICE_VIA_MAX; i++) {
+        const char *server = gn_config_text_at(servers, GN_CONF_BOOTSTRAP, i);
+        if (is_redundant(t, server))
+            continue;
+        add_option(out, "via", keeps_ids ? server : without_id(server));
+        added++;
+    }
+    return added;
+}
+
 /* Returns true if --internet bypasses a bootstrap node of the user's settings that the command would otherwise use. */
 static bool bypasses_bootstrap(const struct gn_temp_node *t)
 {
@@ -203,8 +249,9 @@ static bool bypasses_bootstrap(const struct gn_temp_node *t)
            gn_config_len(user, GN_CONF_BOOTSTRAP) > 0 && gn_config_len(&t->settings, GN_CONF_BOOTSTRAP) == 0;
 }
 
-/* Prints the command with which a machine without any settings reaches this node. */
-static void print_advice(const struct gn_temp_node *t)
+/* Prints the command with which a machine without any settings reaches this node. Returns true if that command
+ * works only in this LAN. */
+static bool print_advice(const struct gn_temp_node *t)
 {
     char options[ADVICE_MAX] = "";
     const struct gn_cli *cli = t->cli;
@@ -214,8 +261,7 @@ static void print_advice(const struct gn_temp_node *t)
     const struct gn_config *servers = gn_temp_node_servers(t);
     if (t->uses_mainline && gn_cli_value(cli, "mainline-bootstrap"))
         add_hosts(options, "mainline-bootstrap", servers, GN_CONF_MAINLINE_BOOTSTRAP);
-    if (!t->uses_mainline || gn_cli_value(cli, "via"))
-        add_hosts(options, "via", servers, GN_CONF_BOOTSTRAP);
+    const size_t vias = !t->uses_mainline || gn_cli_value(cli, "via") ? add_servers(options, t) : 0;
     if (gn_cli_value(cli, "network") || strcmp(network, gn_config_row(GN_CONF_NETWORK)->default_text) != 0)
         add_option(options, "network", network);
     if (key || has_own_key)
@@ -224,6 +270,7 @@ static void print_advice(const struct gn_temp_node *t)
         gn_cli_say(cli, "on another member of this private network, run 'ghostnet %s' and enter this code", command);
     gn_cli_say(cli, "on %s, run 'ghostnet %s%s' and enter this code",
                has_own_key ? "a machine that has only the network's key" : "the other machine", command, options);
+    return !t->uses_mainline && vias == 0;
 }
 
 /* Prints the code, and the command that the other side has to run. */
@@ -235,14 +282,13 @@ static int print_code(const struct gn_temp_node *t)
     (void)printf(cli->json ? "{\"code\":\"%s\"}\n" : "%s\n", code);
     if (fflush(stdout) != 0)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write the code to stdout: %s", strerror(errno));
-    print_advice(t);
-    const bool is_lan_only = !t->uses_mainline && gn_config_len(gn_temp_node_servers(t), GN_CONF_BOOTSTRAP) == 0;
+    const bool is_lan_only = print_advice(t);
     const bool is_direct = !t->uses_mainline && t->user.is_own_bootstrap && !gn_cli_value(cli, "via");
     if ((is_lan_only || is_direct) && gn_supervisor_is_present(cli))
         gn_cli_say(cli, "this code works only if the other machine can reach this one, as in one LAN");
     else if (is_lan_only)
-        gn_cli_say(cli, "the code works in this LAN only. For another network, pass --internet, or --via HOST:PORT on "
-                        "both sides");
+        gn_cli_say(cli,
+                   "that command works in this LAN only. For another network, repeat this command with --internet");
     else if (is_direct)
         gn_cli_say(cli, "if the other machine cannot reach this one, pass --internet instead");
     else if (bypasses_bootstrap(t) && !gn_supervisor_is_present(cli))
@@ -404,7 +450,7 @@ static void warn_if_unjoined(struct gn_temp_node *t)
     enum gn_err err = GN_OK;
     const char *via = gn_bootstrap_failure(t->node->bootstrap, &err);
     gn_progress_end(&t->bar);
-    if (via && !t->uses_mainline && !gn_lobby_proxy_is_open(t->lobby))
+    if (via && !is_redundant(t, via) && !t->uses_mainline && !gn_lobby_proxy_is_open(t->lobby))
         gn_cli_say(t->cli, "warning: the node %s does not respond in the network '%s', so only this LAN is searched",
                    via, gn_config_text(&t->settings, GN_CONF_NETWORK));
 }

@@ -53,6 +53,8 @@ void gn_temp_node_close(struct gn_temp_node *t);
 /* Returns the settings whose bootstrap nodes introduce the two sides. A member that invites a machine to a private
  * network uses the nodes of that network, unless it has passed --via. */
 const struct gn_config *gn_temp_node_servers(const struct gn_temp_node *t);
+/* Returns true if one of the bootstrap nodes in `config` has a host name, or an address outside this LAN. */
+bool gn_temp_node_has_public_server(const struct gn_temp_node *t, const struct gn_config *config);
 /* Creates the folder t->scratch, which gn_temp_node_close deletes. */
 int gn_temp_node_create_scratch(struct gn_temp_node *t);
 

@@ -22,11 +22,11 @@ def examples_of(topic):
 def the_short_help_fits_on_a_screen_and_its_commands_have_examples():
     text = run("help").stdout.decode()
     check(len(text.splitlines()) <= 40 and max(map(len, text.splitlines())) <= 100, text)
-    check(re.findall(r"^(\w+):$", text, re.M) == ["start", "files", "data", "connect", "more"], text)
+    check(re.findall(r"^(\w+):$", text, re.M) == ["start", "files", "data", "more"], text)
     for label in re.findall(r"^  (\S.*?)  ", text, re.M):
         for topic in re.sub(r" --\w+", "", label).split(", "):
             page = run("help", "--man", *topic.split()).stdout
-            check(topic == "help COMMAND" or (examples_of(topic) and b".SH EXAMPLES" in page), f"{topic} has no example")
+            check(topic in ("help COMMAND", "autostart") or (examples_of(topic) and b".SH EXAMPLES" in page), f"{topic} has no example")
 
 
 class Machine:

@@ -36,11 +36,12 @@ def the_right_code_gets_the_files_and_nothing_is_overwritten():
 
         (bob.home / "in/twin").write_text("mine")
         (bob.home / "own/photos").mkdir(parents=True)
+        (bob.home / "own/photos/mine").touch()
         sender, code = alice.host("send", "photos", "twin", *via)
         bob.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite 'twin'")
         bob.run("receive", code, "--yes", "-o", "own", *via, code=1, text="The code stays valid")
         bob.run("receive", code, "--yes", "-o", "-", *via, code=2, text="several items")
-        check((bob.home / "in/twin").read_text() == "mine" and not os.listdir(bob.home / "own/photos"), "the user's files were changed")
+        check((bob.home / "in/twin").read_text() == "mine" and os.listdir(bob.home / "own/photos") == ["mine"], "files were changed")
         (bob.home / "in/twin").unlink()
         bob.run("receive", code, "--yes", "-o", "in", *via, text="photos/  (already here)")
         alice.ends(sender, text="the code stays valid")
@@ -159,6 +160,27 @@ def a_resume_follows_the_senders_changes_and_keeps_the_receivers():
         check(not bob.leftovers(), f"files were left: {bob.leftovers()}")
 
 
+def an_existing_folder_is_completed_only_if_all_of_its_files_are_in_the_offer():
+    with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
+        via = "--via", swarm.start(1)[0].listen
+        for path in (alice.home / "work/sub/old", alice.home / "work/sub/new", bob.home / "outside/old"):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(path.name)
+        sub = bob.home / "work/sub"
+        sub.parent.mkdir()
+        sub.symlink_to("../outside")
+        sender, code = alice.host("send", "work", *via)
+        bob.run("receive", code, "--yes", *via, code=1, text="refusing to overwrite")
+        sub.unlink()
+        (bob.home / "outside").rename(sub)
+        (sub / "old").write_text("own")
+        bob.run("receive", code, "--yes", *via, code=1, text="refusing to overwrite")
+        (sub / "old").write_text("old")
+        bob.run("receive", code, "--yes", *via, text="adding the missing files")
+        alice.ends(sender)
+        check({path.name: path.read_text() for path in sub.iterdir()} == {"old": "old", "new": "new"}, os.listdir(sub))
+
+
 def times_link_names_stdin_and_text_arrive():
     with Swarm() as swarm, Machine(swarm, "alice") as alice, Machine(swarm, "bob") as bob:
         public = swarm.start(1)[0]
@@ -229,7 +251,7 @@ def pairing_joins_a_private_network_and_keeps_old_settings():
         inviter, code = alice.host("pair", "--name", "desk", *via)
         bob.run("receive", code, "--yes", "--network", "ghostnet", "--timeout", "3s", *via, code=5,
                 text="still searching for the sender. For a code")
-        bob.run("pair", code, "--name", "bob", *via, text="ghostnet connect desk")
+        bob.run("pair", code, "--name", "bob", *via, text="ghostnet folder offer DIR desk")
         alice.ends(inviter, text="suggested the name 'bob', but its name on this node is 'laptop'")
         second.stop()
 
@@ -262,7 +284,8 @@ def folders_keep_times_a_skipped_file_becomes_executable_and_abandoned_copies_ar
 
 
 if __name__ == "__main__":
-    main(folders_keep_times_a_skipped_file_becomes_executable_and_abandoned_copies_are_deleted,
+    main(an_existing_folder_is_completed_only_if_all_of_its_files_are_in_the_offer,
+         folders_keep_times_a_skipped_file_becomes_executable_and_abandoned_copies_are_deleted,
          the_right_code_gets_the_files_and_nothing_is_overwritten, eight_wrong_guesses_void_the_code,
          a_pasted_code_is_accepted_and_a_changed_file_is_named,
          a_resume_follows_the_senders_changes_and_keeps_the_receivers, times_link_names_stdin_and_text_arrive,
