@@ -28,14 +28,14 @@ static bool is_own_host(const struct gn_exchange_request *req, const struct gn_t
 {
     if (req->secure && cred && gn_tls_cred_is_for(cred, host))
         return true; /* Accept any port, because the listener may be behind port forwarding. */
-    if (!req->from_unix && (port ? port : req->secure ? 443 : 80) != req->local.port)
-        return false;
-    if (gn_http_slice_like(host, "localhost"))
+    /* DNS rebinding cannot produce a loopback host. Such a host may have any port, as at the end of an ssh tunnel. */
+    const struct gn_addr addr = addr_of_host(host);
+    if (gn_http_slice_like(host, "localhost") || gn_addr_is_loopback(&addr))
         return true;
-    struct gn_addr addr = addr_of_host(host);
-    if (addr.family == GN_ADDR_NONE)
-        return false;
-    return gn_addr_is_loopback(&addr) || (!req->from_unix && gn_addr_same_ip(&addr, &req->local));
+    return !req->from_unix && addr.family != GN_ADDR_NONE && gn_addr_same_ip(&addr, &req->local) &&
+           (port          ? port
+            : req->secure ? 443
+                          : 80) == req->local.port;
 }
 
 static bool is_own_origin(const struct gn_exchange_request *req, struct gn_slice origin)

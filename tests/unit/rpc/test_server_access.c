@@ -101,8 +101,10 @@ static void tcp_wants_the_token_and_refuses_web_pages(void **state)
         {"GET /metrics HTTP/1.1\r\nHost: 127.0.0.1:%", 401},
         {"GET /v1/node HTTP/1.1\r\nHost: evil.example:%", 421}, /* DNS rebinding */
         {"GET /v1/node HTTP/1.1\r\nHost: localhost.evil.example:%", 421},
-        {"GET /v1/node HTTP/1.1\r\nHost: 127.0.0.1", 421},
-        {"GET /v1/node HTTP/1.1\r\nHost: 127.0.0.1:1", 421},
+        {"GET /v1/node HTTP/1.1\r\nHost: 127.0.0.1", 401},
+        {"GET /v1/node HTTP/1.1\r\nHost: 127.0.0.1:1", 401},
+        {"GET /healthz HTTP/1.1\r\nHost: localhost:1\r\nOrigin: http://localhost:2", 403},
+        {"GET / HTTP/1.1\r\nHost: localhost:1", 200}, /* an ssh tunnel */
         {"GET /v1/node HTTP/1.1\r\nHost: 10.0.0.1:%", 421},
         {"GET / HTTP/1.1\r\nHost: evil.example:%", 421},
         {"GET http://evil.example:%/v1/node HTTP/1.1\r\nHost: 127.0.0.1:%", 421}, /* the absolute form counts */
