@@ -95,9 +95,7 @@ static void remove_from_service(struct removal *r, struct gn_api_removal_step *s
         disallow_in_settings(r, cause);
     (void)snprintf(why, sizeof why, "the device is refused, but the settings still list it: %s", cause);
     end_step(r, step, !r->dry_run && gn_permissions_is_configured(n, name, &r->peer) ? GN_E_REFUSED : GN_OK,
-             was_configured ? "stop allowing the device, in the configuration file, and reload that file"
-                            : "stop allowing the device",
-             why);
+             was_configured ? "stop allowing the device, also after a restart" : "stop allowing the device", why);
 }
 
 /* A reload restores the allow lists of the settings, so this function runs after all reloads. */
@@ -234,11 +232,10 @@ static void report_silent_members(struct rekeying *k)
     }
     if (silent == 0)
         return;
-    (void)snprintf(
-        detail, sizeof detail,
-        "not rekeyed, because no reachable member knows the device. %zu member%s, such as %.8s, may know the "
-        "device, but %s offline or outdated. Repeat the command later, or run 'rekey --without ID --force'",
-        silent, silent == 1 ? "" : "s", id, silent == 1 ? "is" : "are");
+    (void)snprintf(detail, sizeof detail,
+                   "unchanged, because no reachable member knows the device. %zu member%s, such as %.8s, may know the "
+                   "device, but %s offline or outdated. Repeat the removal later",
+                   silent, silent == 1 ? "" : "s", id, silent == 1 ? "is" : "are");
     const bool fails = (!r->is_known && has_offline) || has_labelled_ticket(r, &k->step->permission.resource.id);
     set_outcome(r, k->step,
                 fails        ? GN_API_STEP_IMPOSSIBLE
@@ -246,6 +243,20 @@ static void report_silent_members(struct rekeying *k)
                              : GN_API_STEP_DONE,
                 detail);
     k->is_tentative = false;
+}
+
+/* Returns the reason why a folder's member cannot lock the device out, or `otherwise` for an owner or a space. */
+static const char *explain_refusal(const struct rekeying *k, const char *otherwise)
+{
+    struct gn_spaces_parts parts;
+    const struct gn_api_permission *p = &k->step->permission;
+    if (p->resource.kind != GN_API_ACCESS_FOLDER ||
+        !gn_spaces_parts(k->removal->node->spaces, &p->resource.id, &parts) ||
+        gn_replica_ticket(parts.replica)->is_owner)
+        return otherwise;
+    return strcmp(p->right, "own") == 0
+               ? "the device owns the folder, so one remaining device must take the folder over"
+               : "only the owner can lock the device out. Remove the device there too";
 }
 
 static void on_rekeyed(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
@@ -259,9 +270,10 @@ static void on_rekeyed(struct gn_api_call *call, enum gn_err err, const char *de
     if (k->is_tentative)
         report_silent_members(k);
     else if (err == GN_E_REFUSED)
-        set_outcome(k->removal, k->step, GN_API_STEP_IMPOSSIBLE, detail ? detail : gn_err_text(err));
+        set_outcome(k->removal, k->step, GN_API_STEP_IMPOSSIBLE,
+                    explain_refusal(k, detail ? detail : gn_err_text(err)));
     else
-        end_step(k->removal, k->step, err, "rekey without the device, and end the old tickets", detail);
+        end_step(k->removal, k->step, err, "lock the device out, and give the other members a new key", detail);
     release_removal(k->removal);
 }
 
@@ -364,9 +376,9 @@ static void add_unlisted_space(void *removal, const char *kind, const struct gn_
         step->permission = *open;
         if (is_done) {
             set_outcome(r, step, GN_API_STEP_DONE,
-                        has_left_out ? "already rekeyed without the device. Members that were left out remain so until "
+                        has_left_out ? "the device is already locked out. Members that were left out remain so until "
                                        "'rekey --with PEER'"
-                                     : "already rekeyed without the device");
+                                     : "the device is already locked out");
             keep_members(r, step, report);
         }
     }

@@ -145,7 +145,7 @@ def a_removal_finds_a_device_that_got_the_key_from_another_member():
         wait_for("the notice", lambda: lost.json("GET", f"/v1/spaces/{space}/rekey")["removed"], 30)
         output(lost.cli("kv", "space", "join", output(friend.cli("kv", "space", "invite", space)), "--timeout", "3s"), 6)
         wait_for("the report of the new ticket", lambda: permissions(owner, lost), 30)
-        check("rekey without" in output(owner.cli("access", "remove", lost.id, "--yes")), "the device keeps the second key")
+        check("lock the device out" in output(owner.cli("access", "remove", lost.id, "--yes")), "the device keeps the second key")
         check(permissions(owner, lost) == [], "the device is still listed")
 
 

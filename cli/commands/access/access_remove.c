@@ -185,6 +185,19 @@ static bool is_recipient(const json_t *steps, const json_t *id)
     return false;
 }
 
+static void suggest_takeovers(const struct gn_cli *cli, const json_t *steps)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *step = json_array_get(steps, i);
+        if (has_state(step, "impossible") && strcmp(gn_cli_text(step, "kind"), "folder") == 0 &&
+            strcmp(gn_cli_text(step, "right"), "own") == 0)
+            gn_cli_say(
+                cli,
+                "To continue the folder without the device, run 'ghostnet folder takeover %.8s' on one of your devices",
+                gn_cli_text(step, "id"));
+    }
+}
+
 static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
 {
     const json_t *steps = json_object_get(report, "steps");
@@ -208,12 +221,13 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                         json_string_value(json_array_get(keep, i)));
     warn_about_pending_members(steps);
     if (json_array_size(steps) == 0)
-        gn_cli_say(cli, "A folder or space is rekeyed only if a reachable member knows the device. To rekey it anyway, "
-                        "run 'rekey' with --without ID --force.");
+        gn_cli_say(cli,
+                   "If the device has joined through a member that is offline, see 'ghostnet help access remove'.");
     gn_cli_say(cli,
-               "The device keeps the data that it already has. Tickets and tokens that this node has not seen it "
-               "use stay valid: see 'ghostnet access'.\nRepeat the command on each of your other nodes, with the id %s",
+               "The device keeps the data that it already has. Secrets that this node has not seen it "
+               "use stay valid: see 'ghostnet access'.\nOn each of your other devices, run 'ghostnet access remove %s'",
                gn_cli_text(report, "peer"));
+    suggest_takeovers(cli, steps);
     const int code = json_is_true(json_object_get(report, "network_key"))
                          ? offer_rotation(cli, &rotates, gn_cli_text(report, "peer"), keep)
                          : GN_EXIT_DONE;
@@ -280,6 +294,7 @@ const struct gn_cli_command gn_cli_cmd_access_remove = {
             "Check the members that get the new keys, because a thief can join under a new id. The exit code is\n"
             "6 if the device keeps some access, such as to a folder that another node owns, and 1 if a step has\n"
             "failed. The command can be repeated at any time, and then performs the remaining steps.\n"
+            "If no reachable member knows PEER, use 'folder rekey' or 'kv space rekey' with --without ID --force.\n"
             "This node refuses PEER until you run 'ghostnet access readmit'. For example:\n"
             "  ghostnet access remove laptop",
     .options = remove_options,

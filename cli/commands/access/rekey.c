@@ -79,7 +79,7 @@ void gn_cli_rekey_print_members(FILE *out, const json_t *members, bool is_plan)
 {
     static const char *const outcomes[][3] = {
         {"member", "has the current key", "gets the new key"},
-        {"pending", "has not learned of the rekey yet", ""},
+        {"pending", "has not learned of the new key yet", ""},
         {"unchecked", "may have the current key, which only the owner checks", ""},
         {"unconfirmed", "got no key", "gets no key unless you pass --with or --joined-before"},
         {"removed", "is locked out", "is locked out"}};
@@ -115,7 +115,7 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
 {
     if (count == 0)
         return;
-    gn_cli_warn("%zu member%s not learned of the rekey yet. Until a member learns of it, a removed device can read "
+    gn_cli_warn("%zu member%s not learned of the new key yet. Until a member learns of it, a removed device can read "
                 "that member's own changes, and can write to that member. Upgrade each such member that runs an "
                 "earlier release, or stop it until then, and let the others reach a member that has the new key",
                 count, count == 1 ? " has" : "s have");
@@ -219,7 +219,7 @@ int gn_cli_rekey_check_join(struct gn_cli *cli, const char *id)
             GN_EXIT_REFUSED,
             "the members refuse this node, because the folder was rekeyed without this device, or after the ticket "
             "was issued. Ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too");
-    gn_cli_say(cli, "no member has accepted the ticket yet. The node keeps trying");
+    gn_cli_say(cli, "no member has accepted this device yet. The node keeps trying");
     return GN_EXIT_DONE;
 }
 
