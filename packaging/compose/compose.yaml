@@ -2,7 +2,7 @@
 #
 #   ghostnet secrets keys
 #   KEYS_UID=$(id -u) NODES=30 docker compose up -d --scale node=28
-name: ghostnet
+name: ghostnet # A second fleet on the same machine needs another name.
 
 x-settings: &settings
   GHOSTNET_SET_NETWORK: team
@@ -20,7 +20,7 @@ x-service: &service
   cap_drop: [ALL]
   restart: unless-stopped
   healthcheck: # `up --wait` returns when every node has joined and has a complete replica.
-    {test: [CMD, ghostnet, status, --ready], interval: 5s, timeout: 5s, start_period: 5m}
+    {test: [CMD, ghostnet, status, --ready], interval: 5s, timeout: 60s, start_period: 5m}
   stop_grace_period: 60s # An ephemeral node needs up to 55 s to deliver its data over a slow link.
 
 services:

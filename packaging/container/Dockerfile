@@ -32,7 +32,7 @@ USER 4747
 ENV XDG_DATA_HOME=/data
 VOLUME /data
 EXPOSE 4747/udp
-HEALTHCHECK --interval=30s --timeout=5s --start-period=30s CMD ["ghostnet", "status", "-q"]
+HEALTHCHECK --interval=30s --timeout=60s --start-period=30s CMD ["ghostnet", "status", "-q"]
 STOPSIGNAL SIGTERM
 # Under this name, the program runs `run --no-mdns --no-portmap` unless its first argument is a command.
 ENTRYPOINT ["ghostnet-container"]

@@ -10,6 +10,10 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: ghostnet
+  labels:
+    app: ghostnet
+    app.kubernetes.io/instance: ghostnet
+    app.kubernetes.io/name: ghostnet
 spec:
   maxUnavailable: 1
   selector:
@@ -19,29 +23,56 @@ apiVersion: v1
 kind: Service
 metadata:
   name: ghostnet
+  labels:
+    app: ghostnet
+    app.kubernetes.io/instance: ghostnet
+    app.kubernetes.io/name: ghostnet
+    role: peers
 spec:
   clusterIP: None # The Service is headless, because each pod is a distinct peer.
   publishNotReadyAddresses: true # Pods must resolve each other before they are ready.
   selector: {app: ghostnet}
-  ports: [{name: peers, port: 4747, protocol: UDP}]
+  ports:
+    - {name: peers, port: 4747, protocol: UDP}
+    - {name: api, port: 4780}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: ghostnet
+  labels:
+    app: ghostnet
+    app.kubernetes.io/instance: ghostnet
+    app.kubernetes.io/name: ghostnet
+  annotations:
+    volume: 5Gi
 spec:
   serviceName: ghostnet
   replicas: 3
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {app: ghostnet}
+    matchLabels:
+      app: ghostnet
   template:
     metadata:
-      labels: {app: ghostnet}
+      labels:
+        app: ghostnet
+        app.kubernetes.io/instance: ghostnet
+        app.kubernetes.io/name: ghostnet
+      annotations:
+        kubectl.kubernetes.io/default-container: node
     spec:
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app: ghostnet
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60 # A node without a volume needs up to 55 s to deliver its data.
       securityContext:
         fsGroup: 4747
         fsGroupChangePolicy: OnRootMismatch
@@ -50,6 +81,7 @@ spec:
         runAsUser: 4747
         seccompProfile:
           type: RuntimeDefault
+      terminationGracePeriodSeconds: 60
       containers:
         - name: node
           image: ghostnet
@@ -58,10 +90,12 @@ spec:
             - {name: GHOSTNET_SET_BOOTSTRAP, value: "ghostnet:4747"}
             - {name: GHOSTNET_SET_NETWORK, value: "team"}
             - {name: GHOSTNET_SET_NETWORK_KEY, value: "/secret/network.key"}
-          ports: [{containerPort: 4747, protocol: UDP}, {name: api, containerPort: 4780}]
+          ports:
+            - {containerPort: 4747, protocol: UDP}
+            - {name: api, containerPort: 4780}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           startupProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300}
-          livenessProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 5, periodSeconds: 60}
+          livenessProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 60, periodSeconds: 60, failureThreshold: 5}
           readinessProbe: {httpGet: {path: /readyz, port: api}, timeoutSeconds: 5, periodSeconds: 2}
           resources:
             limits:
@@ -69,7 +103,9 @@ spec:
             requests:
               cpu: 50m
               memory: 64Mi
-          volumeMounts: [{name: data, mountPath: /data}, {name: key, mountPath: /secret, readOnly: true}]
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: key, mountPath: /secret, readOnly: true}
       volumes:
         - name: key
           secret:

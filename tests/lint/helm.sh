@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# helm.sh [--write] - `helm lint` accepts the chart, and the plain manifest equals the chart's output. --write updates the manifest.
+# helm.sh [--write] - the chart applies or refuses each value, and the plain manifest equals the chart's output. --write updates the manifest.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 PATH=$PWD/build/tools/helm/bin:$PATH
@@ -16,12 +16,28 @@ print_manifest() {
 #
 # `tests/lint/helm.sh --write` generates this file from the chart in packaging/helm, which also sets up a space and API tokens.
 TEXT
-    helm template ghostnet $chart --set space=false,tokens=false | grep -v '^\(# Source: .*\)\?$'
+    helm template ghostnet $chart --set space=false,tokens=false | grep -Ev '^$|^# Source: |helm.sh/chart|managed-by'
 }
 
-for values in replica=30 kind=Job ticket=owner.ticket settings.listen=:5000 folder=/data/ghostnet/x ownerStorage=; do
-    ! helm template $chart --set $values >/dev/null 2>&1 || { echo "the chart accepts $values"; exit 1; }
+fail() { echo "$*"; exit 1; }
+render() { helm template ghostnet $chart --set "$1"; }
+
+renders() { # renders VALUES TEXT...
+    local output text
+    output=$(render "$1")
+    for text in "${@:2}"; do [[ $output = *"$text"* ]] || fail "$1: the output lacks '$text'"; done
+}
+
+for values in replica=30 kind=Job ticket=owner.ticket settings.listen=:5000 folder=/data/ghostnet/x ownerStorage= image.name=x \
+    'podSpec.containers[0].name=web' settings.dht.ttl=1h podLabels.app=x serviceMonitor.enabled=true,tokens=false; do
+    [[ $(render "$values" 2>&1) = *"specifications of the schema"* ]] || fail "the schema accepts $values"
 done
+renders image=a/b:1,imagePullPolicy=Never,podMonitor=true 'image: a/b:1' 'imagePullPolicy: Never' 'kind: PodMonitor'
+renders image.repository=a/b,image.tag=20260101,image.pullPolicy=Never 'image: a/b:20260101' 'imagePullPolicy: Never' podAntiAffinity
+renders serviceMonitor.enabled=true,serviceMonitor.labels.a=v,commonLabels.b=w,commonAnnotations.c=x,podAnnotations.d=z \
+    'kind: ServiceMonitor' 'a: v' 'b: w' 'c: x' 'd: z'
+small=$(render replicas=3,podMonitor.enabled=false) large=$(render replicas=30)
+diff -I '^  replicas:' -I FOUNDERS <(echo "$small") <(echo "$large") || fail "scaling or a disabled monitor changes other fields"
 for values in replicas=30 kind=DaemonSet,podMonitor=true 'storage=,storageClass=fast,settings.stun={a:1,b:1}'; do
     helm lint --strict --quiet $chart --set "$values"
 done

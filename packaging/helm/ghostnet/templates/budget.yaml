@@ -1,8 +1,7 @@
 {{- if eq .Values.kind "StatefulSet" -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ .Release.Name }}
+{{ include "ghostnet.metadata" (dict "root" $) }}
 spec:
   maxUnavailable: 1
   selector:

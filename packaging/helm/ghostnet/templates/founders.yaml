@@ -1,8 +1,7 @@
 {{- if .Values.space -}}
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: {{ .Release.Name }}-owner
+{{ include "ghostnet.metadata" (dict "root" $ "suffix" "-owner") }}
 data:
   GHOSTNET_SET_FOUNDERS: {{ .Values.replicas | quote }}
 {{- end }}

@@ -1,15 +1,26 @@
-{{- if .Values.podMonitor -}}
-{{- if not .Values.tokens }}{{ fail "podMonitor requires tokens" }}{{ end -}}
+{{- range $kind, $monitor := dict "PodMonitor" .Values.podMonitor "ServiceMonitor" .Values.serviceMonitor }}
+{{- if not (kindIs "map" $monitor) }}{{ $monitor = dict "enabled" $monitor }}{{ end }}
+{{- if $monitor.enabled }}
+---
 apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ .Release.Name }}
+kind: {{ $kind }}
+{{ include "ghostnet.metadata" (dict "root" $ "labels" $monitor.labels) }}
 spec:
   jobLabel: app
+  {{- if eq $kind "PodMonitor" }}
   selector:
-    matchLabels: {app: {{ .Release.Name }}}
+    matchLabels: {app: {{ $.Release.Name }}}
   podMetricsEndpoints:
+  {{- else }}
+  selector:
+    matchLabels: {app: {{ $.Release.Name }}, role: peers} # Only the headless Service lists the owner.
+  endpoints:
+  {{- end }}
     - port: api
       authorization:
-        credentials: {name: {{ .Values.secret }}, key: read.token}
+        credentials: {name: {{ $.Values.secret }}, key: read.token}
+      {{- with $monitor.interval }}
+      interval: {{ . }}
+      {{- end }}
+{{- end }}
 {{- end }}

@@ -1,20 +1,24 @@
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ .Release.Name }}
+{{ include "ghostnet.metadata" (dict "root" $ "labels" (dict "role" "peers")) }}
 spec:
   clusterIP: None # The Service is headless, because each pod is a distinct peer.
   publishNotReadyAddresses: true # Pods must resolve each other before they are ready.
   selector: {app: {{ .Release.Name }}}
-  ports: [{name: peers, port: 4747, protocol: UDP}]
+  ports:
+    - {name: peers, port: 4747, protocol: UDP}
+    - {name: api, port: {{ splitList ":" .Values.settings.api | last }}}
 {{- if .Values.tokens }}
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: {{ .Release.Name }}-api
+{{ include "ghostnet.metadata" (dict "root" $ "suffix" "-api") }}
 spec:
   sessionAffinity: ClientIP # A client then reads its own writes.
   selector: {app: {{ .Release.Name }}, api: clients}
-  ports: [{name: api, port: 4780, targetPort: api}]
+  ports:
+    - {name: api, port: 4780, targetPort: api}
+    {{- if (.Values.tls).secret }}
+    - {name: https, port: 4443, targetPort: https}
+    {{- end }}
 {{- end }}
