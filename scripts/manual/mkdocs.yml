@@ -44,6 +44,7 @@ nav:
           - docs/guides/access.md
       - Operation:
           - docs/operate/operating.md
+          - docs/operate/fleet.md
           - docs/operate/network-and-nat.md
           - docs/operate/security.md
           - docs/guides/limits.md

@@ -1,13 +1,20 @@
 # shellcheck shell=bash
 # fleet-kubernetes.sh - runs the recipe with the Helm chart, and then replaces the StatefulSet with a DaemonSet.
-# shellcheck source=libfleet.sh
-. /run/source/tests/cluster/libfleet.sh
+# shellcheck source=libhelm.sh
+. /run/source/tests/cluster/libhelm.sh
 
-count=${GN_NODES:-30}
+count=${GN_NODES:-30} platform=Kubernetes
 wipe() { kubectl delete "pvc/data-${1#pod/}" "$1" >>/var/log/deploy.log; }
-restart_in_turn() { kubectl rollout status statefulset/ghostnet >>/var/log/deploy.log; } # The upgrade restarts the pods in turn.
-has_pods() { [ "$(nodes | wc -l)" = "$1" ]; }
-owner_uid() { kubectl get "$owner" -o 'jsonpath={.metadata.uid}'; }
+stop_fleet() { bash packaging/fleet/stop-pods.sh; }
+print_secrets() { kubectl get secret ghostnet -o 'jsonpath={.data}'; }
+store_secrets() {
+    recipe "Store new secrets"
+    cp new/* keys && rm -r new
+}
+upgrade() {
+    recipe Upgrade
+    logged kubectl rollout status statefulset/ghostnet
+}
 scale() {
     local before
     before=$(owner_uid)
@@ -17,7 +24,13 @@ scale() {
 }
 
 prepare_fleet $((count + 3))
-run_fleet Kubernetes /run/engine/hosts
+recipe Kubernetes
+before=$(print_secrets)
+(enter_second_checkout && refuses "already exists" bash -c "$(print_commands Kubernetes)" && deploy "$count")
+[ "$(print_secrets)" = "$before" ] || fail "a second checkout has replaced the secrets"
+refuses "image.repository is not set" helm upgrade ghostnet "$chart" --set "replicas=$count"
+passed "a second checkout can upgrade, and cannot replace the secrets"
+run_fleet /run/engine/hosts
 [ "$(find /var/lib/kubelet/pods -type f -name owner.ticket | wc -l)" = 1 ] || fail "expected the owner's ticket in exactly one pod"
 [ "$(find /var/lib/kubelet/pods -type f -path '*secret*' -name api.token | wc -l)" = $((count - 1)) ] || fail "expected api.token in all pods but the owner"
 while read -r address _; do
@@ -25,43 +38,44 @@ while read -r address _; do
 done </run/engine/hosts
 passed "only one pod has the owner's ticket, and one token reads all metrics"
 
-image=ghostnet:1 refuses "cannot both reduce replicas" deploy 2
+refuses "cannot both remove pods" deploy 2 --set image.tag=1
 count=2
-recipe "Stop a fleet on Kubernetes"
-for _ in first repeated; do stop_fleet >>/var/log/deploy.log; done
-ghostnet secrets -q keys folder
-deploy $count --set kind=DaemonSet,folder=/data/shared >>/var/log/deploy.log
+for _ in first repeated; do recipe "Stop a fleet on Kubernetes"; done
+ghostnet secrets -q new folder
+store_secrets
+deploy 3 --set kind=DaemonSet,folder=/data/shared --wait=hookOnly
+wait_for "an owner that expects too many founders" on "$owner" status
+deploy $count
 expect_no_loss
-image=ghostnet:1 refuses "can move only while" deploy $count --set podSpec.nodeSelector.pool=none
+refuses "cannot both remove pods" deploy $count --set image.tag=1,podSpec.nodeSelector.pool=none
 before=$(owner_uid)
-deploy $count --set podSpec.nodeSelector.pool=none >>/var/log/deploy.log
+deploy $count --set podSpec.nodeSelector.pool=none
 wait_for "the end of the DaemonSet's pod" has_pods 1
-deploy $count --set podSpec.nodeSelector=null >>/var/log/deploy.log
+deploy $count --set podSpec.nodeSelector=null
 [ "$(owner_uid)" = "$before" ] || fail "a move of the DaemonSet has restarted the owner"
 cp keys/folder-write.ticket old.ticket
 recipe "Replace the tickets"
+store_secrets
 ! cmp -s keys/folder-write.ticket old.ticket || fail "the recipe has kept the folder's ticket"
 on "$owner" folder pause /data/shared
 refuses paused stop_fleet
 on "$owner" folder resume /data/shared
 
-rm keys/network.key
-ghostnet secrets -q keys
-deploy $count >>/var/log/deploy.log
+ghostnet secrets -q new network
+store_secrets
 kubectl delete pod ghostnet-owner-0 >>/var/log/deploy.log
 is_pinned() { [[ $(kubectl logs ghostnet-owner-0 2>&1) = *network.pinned* ]]; }
 wait_for "the owner in its previous network" is_pinned
 refuses "cannot change network-generation" deploy $count --set settings.network-generation=2
-helm template ghostnet packaging/helm/ghostnet --set "image=$image,replicas=$count,kind=DaemonSet,folder=/data/shared,settings.network-generation=2" >next.yaml
+helm template ghostnet packaging/helm/ghostnet --set "image=docker.io/library/ghostnet:2,replicas=$count,kind=DaemonSet,folder=/data/shared,settings.network-generation=2" >next.yaml
 refuses "immutable" kubectl apply -f next.yaml
 wait_for "the stop of the fleet" stop_fleet
-deploy $count --set settings.network-generation=2 >>/var/log/deploy.log
+deploy $count --set settings.network-generation=2
 expect_no_loss
 passed "a new network key takes effect only after the fleet has stopped"
 
-rm keys/network.key
-ghostnet secrets -q keys
-deploy $count >>/var/log/deploy.log
+ghostnet secrets -q new network
+store_secrets
 wipe "$owner"
 wait_for "the empty owner" on "$owner" status
 ! stop_fleet >>/var/log/deploy.log 2>&1 || fail "the fleet has stopped although the owner lacks the writes"

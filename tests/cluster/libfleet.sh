@@ -1,24 +1,37 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # The recipe shares variables with this file.
-# libfleet.sh - runs the commands of docs/recipes/fleet.md, and then disturbs the fleet while a client uses it.
+# libfleet.sh - runs the commands of docs/recipes/fleet.md and docs/operate/fleet.md, and disturbs the fleet while a client uses it.
 #
-# A trial sets `count`, and defines `wipe NODE`, which deletes a node with its data, `restart_in_turn` and `scale N`.
+# A trial sets `count`, `platform` and `owner`. It defines `nodes`, `on NODE COMMAND`, `deploy N`, `scale N`, `upgrade`,
+# `store_secrets`, which installs the folder `new`, and `wipe NODE`, which deletes a node with its data.
+
+exec </dev/null
+ln -s /run/source/packaging .
 
 passed() { echo "ok      $* ($SECONDS s)"; }
+logged() { "$@" >>/var/log/deploy.log; }
+enter_second_checkout() { mkdir second && cd second && ln -s /run/source/packaging .; }
 
 refuses() { # refuses MESSAGE COMMAND...
     ! "${@:2}" >refusal 2>&1 || fail "the command has succeeded: ${*:2}"
     grep -q "$1" refusal || fail "unexpected error: $(cat refusal)"
 }
 
-# recipe HEADING: runs the code blocks under a heading of the recipe, with `count` nodes.
+# print_commands HEADING: prints the code blocks under a heading of the manual, for `count` nodes and the local images.
+print_commands() {
+    awk -v heading="$1" '/^#+ / { here = substr($0, length($1) + 2) == heading }
+        /^```$/ { code = 0 } here && code; /^```bash/ { code = 1 }' /run/source/docs/{recipes,operate}/fleet.md |
+        sed "s/node=28/node=$((count - 2))/; s/\(replicas=\|NODES=\|1:\)30/\1$count/; s|registry.example|docker.io/library|"
+}
+
+# recipe HEADING: runs those commands, with the manual's value of `owner`.
 recipe() {
-    local commands
-    commands=$(awk -v heading="$1" '/^##+ / { here = substr($0, length($1) + 2) == heading }
-        /^```$/ { code = 0 } here && code; /^```bash/ { code = 1 }' /run/source/docs/recipes/fleet.md)
+    local commands owner
+    commands=$(print_commands "$1")
+    owner=$(sed -n "s/^| $platform | .owner=\"\(.*\)\".*/\1/p" /run/source/docs/recipes/fleet.md)
     [ -n "$commands" ] || fail "the recipe has no commands under '$1'"
     heading=$1
     trap 'fail "a command of the recipe has failed: see $heading.log" 2>&3' ERR
-    eval "${commands//deploy 30/deploy $count}" >"/var/log/$1.log" 3>&2 2>&1 </dev/null
+    eval "$commands" >"/var/log/$1.log" 3>&2 2>&1 </dev/null
     trap - ERR
 }
 
@@ -27,6 +40,7 @@ has_acknowledged_keys() {
         ! sort acknowledged | comm -23 - stored | grep .
 }
 is_one_network() { [ "$(on "$owner" crawl --summary --json </dev/null | jq .size)" = "$count" ]; }
+print_ids() { for node in $(nodes); do on "$node" status --json | jq -r .id; done; }
 has_more_writes() { [ "$(wc -l <acknowledged)" -gt "$1" ] || ! kill -0 "$client"; }
 
 expect_no_loss() {
@@ -41,40 +55,52 @@ expect_service() {
     passed "$1"
 }
 
+# start_client ADDRESSES: the file ADDRESSES has the current addresses of the nodes.
+start_client() {
+    python3 /run/source/tests/cluster/client.py "$1" "$(on "$owner" status --json | jq -r .id)" >acknowledged &
+    client=$!
+    touch acknowledged
+}
+
+stop_client() {
+    touch stop
+    wait "$client"
+    expect_no_loss
+}
+
+send_file() {
+    link=$(on "$owner" share -q - <model.bin)
+    for node in $(nodes); do logged on "$node" fetch -q "$link" -o /data/model.bin; done
+    logged on "$owner" files -q --unshare "${link:6:52}"
+}
+
 follow_recipe() {
-    recipe "Start the nodes"
     passed "started $count nodes"
     recipe "Change a key"
-    [ "$(grep -c 'colour.*blue' "/var/log/Change a key.log")" = "$count" ] || fail "not every watch has printed the key"
+    ! grep -E '^ghostnet:|exit code' "/var/log/Change a key.log" || fail "the recipe has printed an error"
+    for node in $(nodes); do wait_for "the key on $node" on "$node" kv get fleet/colour; done
     head -c 16M /dev/urandom >model.bin
-    recipe "Send a file to all nodes"
+    if [ "$platform" = Kubernetes ]; then recipe "Send a file to all nodes"; else send_file; fi
     # pgrep sees only the processes of this trial.
     for pid in $(pgrep '^ghostnet'); do cmp model.bin "/proc/$pid/root/data/model.bin" && echo; done >copies
     [ "$(grep -cx '' copies)" = "$count" ] || fail "not every node has the file"
     passed "every node has seen the key and has the file"
+    lost=$(nodes | grep -vx "$owner" | tail -n 1)
+    id=$(on "$lost" status --json | jq -r .id)
     recipe "Remove a node"
     on "$owner" kv put -q fleet/secret text --wait $((count - 1)) >>/var/log/deploy.log
     ! on "$lost" kv get fleet/secret 2>/dev/null || fail "the removed node can read a new key"
     wipe "$lost"
     recipe "Replace the tickets"
+    store_secrets
     wait_for "the replacement of $lost" on "$lost" kv get fleet/secret
     passed "removed a node, and replaced it and the tickets"
 }
 
-# run_fleet PLATFORM ADDRESSES: the file ADDRESSES has the current addresses of the nodes.
-run_fleet() {
-    exec </dev/null
-    ln -s /run/source/packaging .
-    image=ghostnet:1
-    recipe "Create the secrets"
-    chown -R 12345 keys
-    recipe "$1"
+run_fleet() { # run_fleet ADDRESSES
     follow_recipe
-    python3 /run/source/tests/cluster/client.py "$2" "$(on "$owner" status --json | jq -r .id)" >acknowledged &
-    client=$!
-    image=ghostnet:2
-    recipe Upgrade
-    restart_in_turn
+    start_client "$1"
+    upgrade
     expect_service "an upgrade and a rolling restart"
     wipe "$owner"
     deploy "$count" >>/var/log/deploy.log
@@ -84,7 +110,5 @@ run_fleet() {
         scale "$target" >>/var/log/deploy.log
         expect_service "scaling to $target nodes"
     done
-    touch stop
-    wait $client
-    expect_no_loss
+    stop_client
 }

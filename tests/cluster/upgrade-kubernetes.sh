@@ -1,15 +1,14 @@
 # shellcheck shell=bash
 # upgrade-kubernetes.sh - applies today's manifest to a fleet of release 0.2.0, whose space was joined by hand.
 # release: 485aae22
-# shellcheck source=libfleet.sh
-. /run/source/tests/cluster/libfleet.sh
+# shellcheck source=libhelm.sh
+. /run/source/tests/cluster/libhelm.sh
 
 # apply IMAGE: applies the manifest on stdin.
 apply() {
     sed "s/image: ghostnet$/image: $1/" | kubectl apply -f -
     kubectl rollout status statefulset/ghostnet --timeout 5m
 } >>/var/log/deploy.log
-describe_nodes() { for node in $(nodes); do on "$node" status --json | jq -r .id; done; }
 write_until_stopped() {
     for ((i = 0; ; i++)); do
         [ ! -e stop ] || return 0
@@ -18,9 +17,7 @@ write_until_stopped() {
     done
 }
 
-exec </dev/null
 count=3
-recipe Kubernetes
 owner=pod/ghostnet-0 manifest=packaging/kubernetes/ghostnet.yaml
 prepare_fleet $count
 import_image /run/release/ghostnet ghostnet:released ghostnet run --no-mdns --no-portmap
@@ -31,7 +28,7 @@ on $owner kv space new -q --name fleet >>/var/log/deploy.log
 for node in pod/ghostnet-{1,2}; do
     on $owner kv space invite -q fleet --write | on "$node" kv space join -q - >>/var/log/deploy.log
 done
-before=$(describe_nodes)
+before=$(print_ids)
 write_until_stopped >acknowledged 2>/var/log/client.log &
 client=$!
 expect_service "the released manifest"
@@ -39,5 +36,5 @@ apply ghostnet:2 </run/source/$manifest
 expect_service "the upgrade"
 touch stop
 wait $client
-[ "$(describe_nodes)" = "$before" ] || fail "a node has lost its identity"
+[ "$(print_ids)" = "$before" ] || fail "a node has lost its identity"
 expect_no_loss
