@@ -1,4 +1,21 @@
-/* node/host/bootstrap.c - contacts the bootstrap nodes, retries with backoff, and checks them periodically. */
+/* node/host/bootstrap.c - contacts the bootstrap nodes, retries with backoff, and checks them periodically.
+ *
+ * Each bootstrap setting is called a name here, and is probed in two ways. A round resolves the name, and joins through
+ * some of its addresses from the main port. A sample is one query from another port, which a load balancer may forward
+ * to another node. A sample that returns to this node is an echo. node/host/seeds.h records the results.
+ *
+ * The node never has to know whether a name is a load balancer, because it joins through every unknown responder. The
+ * guesses of may_hide_nodes and is_mostly_silent only delay readiness, and make the probes more frequent meanwhile.
+ *
+ * Invariants:
+ * 1. A joining reports exactly one result: its first success, or else an error when its last attempt has ended.
+ * 2. The `rounds` of a name counts its joinings that have not reported yet, and is at most ROUNDS_MAX.
+ * 3. A name with an id is never sampled, because only one node may respond there.
+ * 4. A name is connected only if it has joined. A failed round does not disconnect a name, because the round of a
+ *    connected name tries only an address that the routing table does not list as live.
+ * 5. No round or sample starts after gn_bootstrap_stop, which stops all alarms. The callbacks of the owner must not
+ *    call that function.
+ */
 #include "node/host/bootstrap.h"
 
 #include <stdio.h>
@@ -101,16 +118,22 @@ static bool is_own_id(const struct gn_bootstrap *b, const struct gn_id *id)
 
 /* ---- The state of the names ---- */
 
+static bool has_id(const struct configured *c)
+{
+    return strchr(c->text, '@') != NULL;
+}
+
 /* Returns true if the only bootstrap name may be a load balancer, behind which most nodes are silent. A name with this
  * node's address, or with many addresses, is a list of nodes instead. */
 static bool may_hide_nodes(const struct gn_bootstrap *b)
 {
     const struct gn_seeds *seeds = &b->peers[0].seeds;
-    return b->peers_len == 1 && !strchr(b->peers[0].text, '@') && !gn_seeds_has_own(seeds) &&
-           !gn_seeds_are_self(seeds) && gn_seeds_count_nodes(seeds) < SILENT_MIN && !gn_seeds_has_steady(seeds);
+    return b->peers_len == 1 && !has_id(b->peers) && !gn_seeds_has_own(seeds) && !gn_seeds_are_self(seeds) &&
+           gn_seeds_count_nodes(seeds) < SILENT_MIN && !gn_seeds_has_steady(seeds);
 }
 
-/* Each name has one vote, so that an obsolete name with many addresses cannot outweigh a current one. */
+/* Each name has one vote, so that an obsolete name with many addresses cannot outweigh a current one. A single name
+ * must also list several nodes, because its silent addresses may belong to clients or to another address family. */
 static bool is_mostly_silent(const struct gn_bootstrap *b)
 {
     size_t silent = 0;
@@ -121,8 +144,7 @@ static bool is_mostly_silent(const struct gn_bootstrap *b)
         silent += c->seeds.len > 0 ? gn_seeds_count_silent(&c->seeds) : 1U;
         lead += gn_seeds_has_majority(&c->seeds) ? 1 : -1;
     }
-    return may_hide_nodes(b) ||
-           (silent >= SILENT_MIN && lead < 0 && (b->peers_len > 1 || gn_bootstrap_named_nodes(b) >= SILENT_MIN));
+    return silent >= SILENT_MIN && lead < 0 && (b->peers_len > 1 || gn_bootstrap_named_nodes(b) >= SILENT_MIN);
 }
 
 /* Counting the nodes of a long list is slow, so the counts are omitted once they no longer affect readiness. */
@@ -132,7 +154,7 @@ static struct gn_readiness_names describe_names(const struct gn_bootstrap *b)
     return (struct gn_readiness_names){.has_joined = b->joined,
                                        .is_done = gn_bootstrap_done(b),
                                        .has_others = gn_bootstrap_others(b) > 0,
-                                       .is_mostly_silent = is_starting && is_mostly_silent(b),
+                                       .is_mostly_silent = is_starting && (may_hide_nodes(b) || is_mostly_silent(b)),
                                        .nodes = is_starting ? gn_bootstrap_named_nodes(b) : 0};
 }
 
@@ -193,6 +215,7 @@ static void free_joining(struct joining *j)
 
 static void end_attempt(struct joining *j)
 {
+    GN_CHECK(j->running > 0);
     if (--j->running > 0)
         return;
     report_join(j, j->err, NULL, 0);
@@ -201,7 +224,7 @@ static void end_attempt(struct joining *j)
 
 static bool may_be_balanced(const struct configured *c, const struct gn_addr *addr)
 {
-    return !strchr(c->text, '@') && !gn_addr_is_loopback(addr) && !gn_host_is_own_ip(c->bootstrap->config.host, addr);
+    return !has_id(c) && !gn_addr_is_loopback(addr) && !gn_host_is_own_ip(c->bootstrap->config.host, addr);
 }
 
 static void note_responder(struct joining *j, const struct gn_contact *from)
@@ -247,6 +270,7 @@ static void on_op(void *data, const struct gn_op_event *ev)
 static void run_attempts(struct joining *j)
 {
     gn_op_id op = 0;
+    GN_CHECK(j->running == 0);
     j->running = 1;
     for (size_t i = 0; i < j->len; i++) {
         struct attempt *a = &j->attempts[i];
@@ -262,6 +286,7 @@ static void run_attempts(struct joining *j)
 
 static void add_attempt(struct joining *j, const struct gn_addr *addr)
 {
+    GN_CHECK(j->len < GN_ARRAY_LEN(j->attempts));
     struct attempt *a = &j->attempts[j->len++];
     a->joining = j;
     a->contact = j->contact;
@@ -472,11 +497,24 @@ static bool has_joined_by_sample(struct configured *c)
     return true;
 }
 
-static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
+static void check_invariants(const struct configured *c)
+{
+    unsigned unreported = 0;
+    GN_LIST_FOR (n, &c->bootstrap->joinings) {
+        const struct joining *j = GN_CONTAINER_OF(n, struct joining, node);
+        unreported += j->configured == c && j->fn;
+    }
+    GN_CHECK(c->rounds == unreported && c->rounds <= ROUNDS_MAX);
+    GN_CHECK(!has_id(c) || (c->sampled_at == 0 && gn_id_is_zero(&c->sampled.id)));
+    GN_CHECK(c->has_joined || !c->is_connected);
+}
+
+static void end_round(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt)
 {
     struct configured *c = data;
     struct gn_bootstrap *b = c->bootstrap;
     c->rounds--;
+    check_invariants(c);
     if (gn_group_is_closing(&b->group))
         return;
     if (!err)
@@ -495,10 +533,11 @@ static void on_peer(void *data, enum gn_err err, const struct gn_contact *peer, 
 static void join_configured(struct configured *c)
 {
     struct gn_bootstrap *b = c->bootstrap;
+    GN_CHECK(!b->stopped && c->rounds < ROUNDS_MAX);
     c->rounds++;
-    const enum gn_err err = begin_joining(b, c, c->text, b->first_round_done ? ROUND : FIRST_ROUND, on_peer, c);
+    const enum gn_err err = begin_joining(b, c, c->text, b->first_round_done ? ROUND : FIRST_ROUND, end_round, c);
     if (err)
-        on_peer(c, err, NULL, 0);
+        end_round(c, err, NULL, 0);
 }
 
 /* All nodes may share one bootstrap node, so a node with many live peers runs a round only with the probability
@@ -559,7 +598,7 @@ static void check_due_peers(struct gn_bootstrap *b, gn_time_us now)
 static void check_after_departure(void *data)
 {
     struct gn_bootstrap *b = data;
-    for (struct configured *c = b->peers; c < b->peers + b->peers_len && !b->stopped; c++)
+    for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++)
         if (c->rounds < ROUNDS_MAX && !skips_round(b))
             join_configured(c);
 }
@@ -598,7 +637,7 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
     struct gn_addr known;
     for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
         gn_seeds_note_sample(&c->seeds, &from->addr);
-        if (gn_seeds_has(&c->seeds, &from->addr) && !strchr(c->text, '@'))
+        if (gn_seeds_has(&c->seeds, &from->addr) && !has_id(c))
             c->sampled = *from;
         if (needs_samples(b))
             repeat_sample(c);
@@ -617,14 +656,14 @@ static void on_sample(void *owner, const struct gn_contact *from, const struct g
     }
 }
 
-/* Starts at most one sample. A setting with an id needs none, because no other node may respond there. */
+/* Starts at most one sample. */
 static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 {
     struct gn_addr addr;
+    GN_CHECK(!b->stopped);
     for (struct configured *c = b->peers; c < b->peers + b->peers_len; c++) {
         const bool is_urgent = needs_samples(b) && now >= gn_time_add(c->sampled_at, SAMPLE_WAIT);
-        if ((now < c->sample_at && !is_urgent) || strchr(c->text, '@') ||
-            !gn_seeds_choose_sample(&c->seeds, &addr, &b->rng))
+        if ((now < c->sample_at && !is_urgent) || has_id(c) || !gn_seeds_choose_sample(&c->seeds, &addr, &b->rng))
             continue;
         const bool is_skipped = !needs_samples(b) && skips_round(b);
         c->sampled_at = now;
@@ -637,9 +676,7 @@ static void sample_due_name(struct gn_bootstrap *b, gn_time_us now)
 
 static void on_resample(void *data)
 {
-    struct gn_bootstrap *b = data;
-    if (!b->stopped)
-        sample_due_name(b, gn_os_clock_now());
+    sample_due_name(data, gn_os_clock_now());
 }
 
 /* ---- The service ---- */
@@ -671,8 +708,6 @@ static void on_timer(void *data)
     struct gn_bootstrap *b = data;
     const gn_time_us now = gn_os_clock_now();
     const size_t peers = gn_overlay_peers_len(gn_host_overlay(b->config.host));
-    if (b->stopped)
-        return;
     (void)gn_bootstrap_check_ready(b);
     const struct gn_readiness_names names = describe_names(b);
     if (gn_readiness_tick(&b->readiness, &names))
@@ -745,6 +780,9 @@ void gn_bootstrap_stop(struct gn_bootstrap *b)
     if (!b || b->stopped)
         return;
     b->stopped = true;
+    gn_alarm_stop(&b->timer);
+    gn_alarm_stop(&b->resample);
+    gn_alarm_stop(&b->departure);
     gn_host_watch_responders(b->config.host, NULL, NULL);
 }
 
@@ -764,7 +802,7 @@ size_t gn_bootstrap_named_nodes(const struct gn_bootstrap *b)
     size_t most = 0;
     gn_overlay_health(gn_host_overlay(b->config.host), &health);
     for (size_t i = 0; i < b->peers_len && health.declined == 0; i++) {
-        const size_t nodes = strchr(b->peers[i].text, '@') ? 1U : gn_seeds_count_nodes(&b->peers[i].seeds);
+        const size_t nodes = has_id(&b->peers[i]) ? 1U : gn_seeds_count_nodes(&b->peers[i].seeds);
         most = nodes > most ? nodes : most;
     }
     return most;
