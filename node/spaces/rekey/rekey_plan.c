@@ -1,4 +1,15 @@
-/* node/spaces/rekey/rekey_plan.c - turns a request into the list of recipients, and that list into an epoch record. */
+/* node/spaces/rekey/rekey_plan.c - turns a request into the list of recipients, and that list into an epoch record.
+ *
+ * A thief can use the tickets of a lost device to join under a new id. A member that the request does not list
+ * therefore gets the key only if the user vouches for it, or if the roster shows that it is not such an id.
+ *
+ * Invariants:
+ * 1. A member without a row in the roster is listed in the request, so is_confirmed never has to judge that member.
+ * 2. A lost device gets no key, and is marked as removed.
+ * 3. A member that lacks the current key gets the new key only if the request lists it in `keep`. In an exact request,
+ *    this holds for every member.
+ * 4. No owner is unconfirmed in a valid plan, because the owner's key cannot be retired.
+ */
 #include "node/spaces/rekey/rekey_plan.h"
 
 #include <sodium.h>
@@ -200,9 +211,14 @@ static enum gn_err add_requested_ids(struct gn_rekey_plan *p)
 
 /* ---- Recipients ---- */
 
+static bool is_kept(const struct gn_rekey_plan *p, const struct gn_id *id)
+{
+    return contains(p->req->keep, p->req->keep_len, id);
+}
+
 static bool is_removed_from_node(const struct gn_rekey_plan *p, const struct gn_id *id)
 {
-    return p->env->names && gn_names_is_removed(p->env->names, id) && !contains(p->req->keep, p->req->keep_len, id);
+    return p->env->names && gn_names_is_removed(p->env->names, id) && !is_kept(p, id);
 }
 
 static bool is_lost(const struct gn_rekey_plan *p, const struct gn_id *id)
@@ -262,24 +278,45 @@ static struct lost_devices survey_lost_devices(struct gn_rekey_plan *p)
     return lost;
 }
 
-/* Returns true if a member of the roster gets the key although the request does not list it. */
-static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
+/* An id that never had contact with this node may be a thief's invention, for which no box can be sealed. */
+static bool has_joined_by(const struct gn_member *row, uint64_t time_s)
+{
+    return gn_rekey_plan_joined_ms(row) / 1000U <= time_s &&
+           (row->first_ms > 0 || crypto_core_ed25519_is_valid_point(row->id.b));
+}
+
+/* Returns true if the admission can be compared with those of the lost devices. The owner records each invitation
+ * itself, but a writer key identifies a ticket only if neither side may hold further keys. */
+static bool has_verified_admission(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
+{
+    if (p->members[member].admission.kind == GN_API_ADMISSION_TICKET)
+        return !lost->may_hold_any_key && !may_hold_any_key(p, member);
+    return p->members[member].admission.kind == GN_API_ADMISSION_INVITATION;
+}
+
+/* Returns true if the roster shows that the member is not a new id of a lost device. */
+static bool is_independent(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
 {
     const struct gn_member *row = gn_roster_at(p->roster, member);
+    const bool passed_last_rekey = (row->flags & GN_ROSTER_CONFIRMED) != 0;
+    const bool joined_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms && member < lost->first_row;
+    return !p->members[member].shares_ticket &&
+           (passed_last_rekey || joined_earlier || has_verified_admission(p, member, lost));
+}
+
+/* Returns true if a member gets the key although the request does not list it. The user's statements outrank the
+ * roster's evidence, because even the last rekey may have preceded the discovery of a theft. */
+static bool is_confirmed(const struct gn_rekey_plan *p, size_t member, const struct lost_devices *lost)
+{
+    GN_CHECK(member < gn_roster_len(p->roster));
     const struct gn_api_rekey_member *m = &p->members[member];
-    if (m->is_forgotten && m->role != GN_API_REKEY_OWNER)
+    if (m->is_forgotten && m->role != GN_API_REKEY_OWNER) /* An unconfirmed owner would block the rekey. */
         return false;
     if (local_name(p, &m->id).len > 0)
         return true;
-    /* A time replaces all other rules, because the last rekey may have preceded the discovery of a theft. */
-    if (p->req->joined_before) /* A thief can report an id for which no box can be sealed. */
-        return gn_rekey_plan_joined_ms(row) / 1000U <= p->req->joined_before &&
-               (row->first_ms > 0 || crypto_core_ed25519_is_valid_point(m->id.b));
-    const bool is_verified =
-        m->admission.kind == GN_API_ADMISSION_INVITATION ||
-        (m->admission.kind == GN_API_ADMISSION_TICKET && !lost->may_hold_any_key && !may_hold_any_key(p, member));
-    const bool is_earlier = row->first_ms > 0 && row->first_ms < lost->first_ms && member < lost->first_row;
-    return !m->shares_ticket && ((row->flags & GN_ROSTER_CONFIRMED) || is_verified || is_earlier);
+    if (p->req->joined_before)
+        return has_joined_by(gn_roster_at(p->roster, member), p->req->joined_before);
+    return is_independent(p, member, lost);
 }
 
 static enum gn_err choose_recipients(struct gn_rekey_plan *p)
@@ -288,7 +325,7 @@ static enum gn_err choose_recipients(struct gn_rekey_plan *p)
     size_t recipients = 0;
     for (size_t i = 0; i < p->len; i++) {
         struct gn_api_rekey_member *m = &p->members[i];
-        if (contains(p->req->keep, p->req->keep_len, &m->id))
+        if (is_kept(p, &m->id))
             m->state = GN_API_REKEY_MEMBER;
         else if (!had_key(p, i) || is_lost(p, &m->id))
             m->state = GN_API_REKEY_REMOVED;
@@ -467,12 +504,24 @@ static enum gn_err check_isolation(struct gn_rekey_plan *p)
                      "is online, or pass --force");
 }
 
+static void check_invariants(const struct gn_rekey_plan *p)
+{
+    for (size_t i = 0; i < p->len; i++) {
+        const struct gn_api_rekey_member *m = &p->members[i];
+        GN_CHECK(m->state == GN_API_REKEY_REMOVED || !is_lost(p, &m->id));
+        GN_CHECK(m->state != GN_API_REKEY_MEMBER || (had_key(p, i) && !p->req->exact) || is_kept(p, &m->id));
+        GN_CHECK(m->state != GN_API_REKEY_UNCONFIRMED || m->role != GN_API_REKEY_OWNER);
+    }
+}
+
 enum gn_err gn_rekey_plan_make(struct gn_rekey_plan *p)
 {
     gn_rekey_plan_describe(p);
     enum gn_err err = add_requested_ids(p);
     err = err ? err : choose_recipients(p);
     err = err ? err : check_owners(p);
+    if (!err)
+        check_invariants(p);
     err = err ? err : check_consent(p);
     /* Successors that only an absent member might need must not prevent the removal of a device. */
     if (!err && !decide_fates(p, has_absent_recipient(p)) && !decide_fates(p, false))
