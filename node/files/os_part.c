@@ -79,6 +79,14 @@ static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_bl
     out[len] = '\0';
 }
 
+uint64_t gn_os_part_folder_ino(const struct gn_blob_state *what)
+{
+    char folder[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
+    target_folder_of(folder, what);
+    return stat(folder, &st) == 0 ? (uint64_t)st.st_ino : 0;
+}
+
 static void leave_folder(const struct gn_os_part *g, int folder)
 {
     if (!g->held)
@@ -94,7 +102,6 @@ static bool is_user_target(const struct gn_os_part *g)
 static enum gn_err open_uncached(struct gn_os_part *g, int *folder, const char *path, bool make)
 {
     char whole[GN_BLOB_PATH_MAX + 1U];
-    struct stat st;
     target_folder_of(whole, &g->what);
     if (make && g->what.folder_ino != 0 && gn_blob_folder_is_away(whole, g->what.folder_ino))
         return GN_E_AGAIN;
@@ -107,8 +114,8 @@ static enum gn_err open_uncached(struct gn_os_part *g, int *folder, const char *
     }
     if (err)
         return err;
-    if (make && g->what.folder_ino == 0 && stat(whole, &st) == 0)
-        g->what.folder_ino = (uint64_t)st.st_ino;
+    if (make && g->what.folder_ino == 0)
+        g->what.folder_ino = gn_os_part_folder_ino(&g->what);
     g->zone = gn_blob_guard_zone(g->dir, *folder);
     if (g->held) {
         gn_blob_folder_hold(g->held, *folder, path, g->what.root_len, g->what.folder_ino);

@@ -55,6 +55,8 @@ GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
  * GN_E_REFUSED if the path is reserved for the node. */
 GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const struct gn_blob_dir *dir, const char *path);
 bool gn_os_part_is_folder(const char *path);
+/* Returns the inode of the folder into which `what` is downloaded, or 0 if that folder is missing. */
+uint64_t gn_os_part_folder_ino(const struct gn_blob_state *what);
 /* Returns true if `path` leads to $HOME, or to the home folder of its owner. */
 bool gn_os_part_is_home(const char *path);
 /* Returns true if `path` is a device, a FIFO or a socket, or a link to one. */

@@ -260,6 +260,12 @@ static enum gn_err add_single(struct gn_files_transfer *t)
         (void)snprintf(what.target, sizeof what.target, "%s", t->target);
     else
         err = set_own_target(t, &what);
+    /* The folder is stored before the first write, so that a restart never mistakes a bare mount point for it. A
+     * download with a state file has recorded its folder already. */
+    if (t->target && t->folder_ino == 0 && gn_os_part_is_new(t->shared->env->dir, &what.id, NULL)) {
+        t->folder_ino = what.folder_ino = gn_os_part_folder_ino(&what);
+        t->shared->changed(t->owner);
+    }
     return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
 }
 

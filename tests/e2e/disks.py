@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 
+from libdays import preloaded
 from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
 
 MIB = 1 << 20
@@ -178,6 +179,39 @@ def a_download_waits_for_its_disk():
         check(not same[1] and not same[2], "files differ")
 
     return with_disk(test, host="120m")
+
+
+CRASH_IN_FALLOCATE = """
+#include <signal.h>
+int fallocate(int fd, int mode, long start, long length) { return length == 1234567 ? raise(SIGKILL) : 0; }
+int fallocate64(int fd, int mode, long long start, long long length) { return fallocate(fd, mode, start, length); }
+"""
+
+
+@extended
+def a_download_that_crashed_before_its_first_byte_waits_for_its_disk():
+    with Swarm() as swarm:
+        crashing, why = preloaded(swarm.dir, CRASH_IN_FALLOCATE)
+        if not crashing:
+            return f"SKIPPED: {why}"
+        giver, taker = swarm.start(2)
+        source, disk, away = (os.path.join(swarm.dir, name) for name in ("source", "disk", "away"))
+        with open(source, "wb") as f:
+            f.write(b"x" * 1234567)
+        os.mkdir(disk)
+        taker.stop()
+        taker.env = crashing
+        taker.start().wait_ready()
+        check(fetch(taker, link_of(giver, source)[0], disk).returncode != 0 and os.listdir(disk), "the node has not crashed")
+        taker.kill()
+        os.rename(disk, away)
+        os.mkdir(disk)
+        taker.env = giver.env
+        taker.start().wait_ready()
+        wait_for("the download to resume", lambda: os.listdir(disk) or "not mounted" in str(taker.json("GET", "/v1/transfers")), 20)
+        check(not os.listdir(disk), "a file was written below the mount point")
+        os.rename(away, disk)
+        wait_for("the file", lambda: os.listdir(disk) == ["source"], 30)
 
 
 @extended
@@ -370,6 +404,7 @@ def enter_namespace():
 if __name__ == "__main__":
     enter_namespace()
     main(a_file_that_a_disk_has_lost_is_not_announced_as_verified, small_files_that_a_disk_has_lost_come_again, a_download_waits_for_its_disk,
+         a_download_that_crashed_before_its_first_byte_waits_for_its_disk,
          a_file_system_without_links_and_modes_will_do, a_name_that_a_disk_cannot_have_is_named,
          a_disk_that_numbers_its_files_anew_is_served_again,
          a_disk_that_does_not_tell_its_free_room_will_do, names_of_any_bytes_arrive_as_they_were, no_link_leads_a_fetch_out_of_its_folder,
