@@ -11,10 +11,12 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "base/os_compat.h"
 #include "base/os_file.h"
 #include "storage/folder/lmdb_salvage.h"
 #include "storage/store/lmdb_env.h"
+#include "storage/store/os_commit_meter.h"
 
 #define LIMIT_BYTES (UINT64_C(64) << 30U)
 #define COPY_BYTES ((size_t)16 << 20U)   /* A repair commits after this many bytes, so that the map can grow. */
@@ -29,10 +31,11 @@ enum { TABLE_META, TABLE_ROWS };
 struct gn_lmdb_folder {
     const struct gn_alloc *alloc;
     struct gn_lmdb_env env;
-    pthread_mutex_t mutex; /* Guards `shared`, and is held while the file may be remapped or reopened. */
-    MDB_txn *shared;       /* A snapshot of the last commit, or NULL if the environment has failed. */
-    MDB_cursor *cursor;    /* NULL until the write transaction uses it. LMDB frees it with the transaction. */
-    size_t written;        /* Bytes that the write transaction has stored. */
+    struct gn_commit_meter *meter; /* May be NULL. */
+    pthread_mutex_t mutex;         /* Guards `shared`, and is held while the file may be remapped or reopened. */
+    MDB_txn *shared;               /* A snapshot of the last commit, or NULL if the environment has failed. */
+    MDB_cursor *cursor;            /* NULL until the write transaction uses it. LMDB frees it with the transaction. */
+    size_t written;                /* Bytes that the write transaction has stored. */
     atomic_bool is_damaged;
     bool was_repaired;
     bool has_spare_pages; /* A large transaction has ended since the last trim. */
@@ -324,7 +327,7 @@ static enum gn_err change_row(struct gn_lmdb_folder *db, struct gn_slice key, co
     if (!err)
         err = gn_lmdb_env_error(&db->env, write_checked_row(db, k, value ? &v : NULL), "writing");
     gn_alloc_free(db->alloc, copy);
-    return err;
+    return err == GN_E_NOT_FOUND ? err : gn_commit_meter_check(db->meter, err);
 }
 
 enum gn_err gn_lmdb_folder_put(struct gn_lmdb_folder *db, struct gn_slice key, struct gn_slice value)
@@ -337,11 +340,18 @@ enum gn_err gn_lmdb_folder_del(struct gn_lmdb_folder *db, struct gn_slice key)
     return change_row(db, key, NULL);
 }
 
+void gn_lmdb_folder_set_meter(struct gn_lmdb_folder *db, struct gn_commit_meter *meter)
+{
+    db->meter = meter;
+}
+
 enum gn_err gn_lmdb_folder_commit(struct gn_lmdb_folder *db)
 {
     if (!db->env.write)
         return GN_OK;
-    const enum gn_err err = gn_lmdb_env_commit(&db->env);
+    const gn_time_us began = gn_os_clock_now();
+    const enum gn_err err = gn_commit_meter_check(db->meter, gn_lmdb_env_commit(&db->env));
+    gn_commit_meter_time(db->meter, began);
     gn_lmdb_folder_lock(db);
     drop_snapshot(db);
     db->has_spare_pages |= !err && db->written >= LARGE_BYTES;

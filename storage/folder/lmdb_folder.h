@@ -13,6 +13,7 @@
 
 #define GN_LMDB_FOLDER_LOSS_KEY 0xffU /* A repair that may have lost rows adds a row with this one-byte key. */
 
+struct gn_commit_meter;
 struct gn_lmdb_folder;
 
 /* Opens or creates the database in the directory `path`. A file that is damaged or has format 1 is replaced atomically
@@ -20,7 +21,8 @@ struct gn_lmdb_folder;
  * `why`. */
 GN_MUST_CHECK enum gn_err gn_lmdb_folder_open(struct gn_lmdb_folder **out, char why[GN_LMDB_STORE_WHY_MAX],
                                               const struct gn_alloc *alloc, const char *path);
-void gn_lmdb_folder_close(struct gn_lmdb_folder *db); /* `db` may be NULL. */
+void gn_lmdb_folder_close(struct gn_lmdb_folder *db);                                    /* `db` may be NULL. */
+void gn_lmdb_folder_set_meter(struct gn_lmdb_folder *db, struct gn_commit_meter *meter); /* Borrows `meter`. */
 /* Deletes the closed database in `path`, and the directory. Succeeds if there is no database. */
 GN_MUST_CHECK enum gn_err gn_lmdb_folder_remove(const char *path);
 /* Unless `path` has a database, creates a database that has lost all of its rows. The directory must exist. */

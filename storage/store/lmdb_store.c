@@ -9,9 +9,11 @@
 
 #include "base/addr.h"
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "base/slice.h"
 #include "storage/store/lmdb_env.h"
 #include "storage/store/lmdb_format.h"
+#include "storage/store/os_commit_meter.h"
 #include "storage/store/store.h"
 #include "storage/store/store_ops.h"
 
@@ -28,9 +30,10 @@ enum gn_lmdb_table {
 struct gn_lmdb_store {
     struct gn_store store;
     struct gn_lmdb_env env;
-    struct gn_store_stats totals; /* Record counters, including the changes of the open batch. */
-    struct gn_store_stats before; /* Record counters before the open batch, for rollback. */
-    size_t writes;                /* Number of writes in the open batch. */
+    struct gn_commit_meter *meter; /* May be NULL. */
+    struct gn_store_stats totals;  /* Record counters, including the changes of the open batch. */
+    struct gn_store_stats before;  /* Record counters before the open batch, for rollback. */
+    size_t writes;                 /* Number of writes in the open batch. */
     bool totals_known;
 };
 
@@ -311,7 +314,7 @@ static enum gn_err begin_batch(struct gn_lmdb_store *l, bool shrinking)
         e = gn_lmdb_env_begin(&l->env, shrinking);
     l->before = l->totals;
     l->writes = 0;
-    return e;
+    return gn_commit_meter_check(l->meter, e);
 }
 
 static enum gn_err store_begin(struct gn_store *s)
@@ -330,6 +333,7 @@ static void store_rollback(struct gn_store *s)
 static enum gn_err store_commit(struct gn_store *s)
 {
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    const gn_time_us began = gn_os_clock_now();
     int rc = l->writes > 0 ? totals_save(l) : 0;
     enum gn_err e = gn_lmdb_env_error(&l->env, rc, "writing");
     if (e == GN_OK)
@@ -338,7 +342,13 @@ static enum gn_err store_commit(struct gn_store *s)
         store_rollback(s);
         l->totals_known = false; /* A failed commit may still have reached the disk, so reload the counters. */
     }
-    return e;
+    gn_commit_meter_time(l->meter, began);
+    return gn_commit_meter_check(l->meter, e);
+}
+
+void gn_lmdb_store_set_meter(struct gn_store *s, struct gn_commit_meter *m)
+{
+    gn_lmdb_store_of(s)->meter = m;
 }
 
 /* Counts a write and converts its result. A failed write aborts the transaction, which LMDB can no longer use, so
@@ -349,7 +359,8 @@ static enum gn_err write_result(struct gn_lmdb_store *l, int rc)
     if (rc == 0)
         return GN_OK;
     store_rollback(&l->store);
-    return rc == MDB_NOTFOUND ? lmdb_read_damaged(l, "an index") : gn_lmdb_env_error(&l->env, rc, "writing");
+    return gn_commit_meter_check(l->meter, rc == MDB_NOTFOUND ? lmdb_read_damaged(l, "an index")
+                                                              : gn_lmdb_env_error(&l->env, rc, "writing"));
 }
 
 /* If the store is nearly full and the open batch is still empty, restarts the batch so that it may use the space
