@@ -112,6 +112,8 @@ static enum gn_err open_store(struct gn_node *n, char why[GN_WHY_MAX], bool is_t
     err = gn_lmdb_store_open(&n->store, detail, gn_alloc_default(), &options);
     if (err)
         describe_store_error(why, err, path, detail);
+    else
+        gn_lmdb_store_set_meter(n->store, &n->disk.meter);
     return err;
 }
 
@@ -514,8 +516,10 @@ static enum gn_err open_spaces(struct gn_node *n, char why[GN_WHY_MAX])
                                             .limit_bytes = gn_config_number(n->config, GN_CONF_SPACES_MAX)};
     if (!err)
         err = gn_spaces_new(&n->spaces, detail, &config);
-    if (!err)
+    if (!err) {
         gn_spaces_set_names(n->spaces, n->names);
+        gn_spaces_set_meter(n->spaces, &n->disk.meter);
+    }
     if (!err && strcmp(gn_config_text(n->config, GN_CONF_REDIS_MODE), "primary") == 0)
         gn_spaces_list_equal_writes(n->spaces);
     if (err)
@@ -650,6 +654,8 @@ static void on_upkeep(void *data)
         gn_limits_count(n->limits, files.served_bytes + files.fetched_bytes);
     if (!n->draining && !n->closing) {
         gn_peer_history_observe(n->peer_history, n->host);
+        gn_disk_health_log(&n->disk, n->dir.path, &n->log);
+        n->health->scaled_down_at = n->spaces ? gn_spaces_scaled_down_at(n->spaces) : 0;
         gn_health_sample(n->health, &(struct gn_api_health){0}, n->host, n->bootstrap, n->topics);
     }
     gn_store_trim(n->store);
@@ -749,6 +755,7 @@ enum gn_err gn_node_new(struct gn_node **out, char why[GN_WHY_MAX], const struct
         return gn_why_fail(why, GN_E_SYSTEM, "cannot start", "the event loop",
                            "check the limit on open files (ulimit -n)");
     }
+    gn_commit_meter_init(&n->disk.meter);
     /* On Linux, the initialization of a mutex with default attributes cannot fail. */
     GN_CHECK(gn_log_tail_init(&n->log_tail) == GN_OK && gn_recent_errors_init(&n->recent_errors) == GN_OK);
     n->config = config->settings;
@@ -1017,6 +1024,7 @@ void gn_node_free(struct gn_node *n)
     gn_memory_free(n->memory);
     gn_names_free(n->names);
     gn_store_close(n->store);
+    gn_commit_meter_fini(&n->disk.meter);
     gn_blob_guard_free(n->guard);
     gn_datadir_close(&n->dir);
     gn_sodium_crypto_wipe(&n->identity);

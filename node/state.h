@@ -20,6 +20,7 @@
 #include "node/loop/loop.h"
 #include "node/names/names.h"
 #include "node/node.h"
+#include "node/observe/disk_health.h"
 #include "node/spaces/spaces.h"
 #include "node/system/os_datadir.h"
 #include "overlay/sodium_crypto.h"
@@ -47,6 +48,7 @@ struct gn_node {
     struct gn_log_tail log_tail;           /* The latest lines of level info or higher, for the control API. */
     struct gn_recent_errors recent_errors; /* The problems that `ghostnet doctor` lists. */
     struct gn_store *store;
+    struct gn_disk_health disk;
     struct gn_uv_udp_pool *pool;
     struct gn_host_journal *journal; /* The journal, or NULL unless the node records its inputs for replay. */
     struct gn_budget *budget;        /* The bandwidth budget that all connections share. */

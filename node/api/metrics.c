@@ -107,9 +107,6 @@ static const struct row host_rows[] = {
         "unknown"),
     ROW(gn_host_counters, quic.path_changes, "ghostnet_quic_path_changes_total",
         "Changes of a peer's address that this node has verified.", NULL, NULL),
-    ROW(gn_host_counters, store_commits, "ghostnet_store_commits_total", "Transactions committed to the database.",
-        NULL, NULL),
-    ROW(gn_host_counters, store_errors, "ghostnet_store_errors_total", "Failed writes to the database.", NULL, NULL),
 };
 
 static void emit_rows(const struct row *rows, size_t len, const void *counters, gn_api_metric_fn emit, void *data)
@@ -233,6 +230,18 @@ static void emit_build(gn_api_metric_fn emit, void *data)
                                        .value = 1,
                                        .labels = labels,
                                        .labels_len = GN_ARRAY_LEN(labels)});
+}
+
+static void emit_identity(const struct gn_node *n, gn_api_metric_fn emit, void *data)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    gn_id_print(id, gn_host_id(n->host));
+    emit(data, &(struct gn_api_metric){.name = "ghostnet_node_info",
+                                       .help = "Always 1. The label is the id by which other members know this node.",
+                                       .type = GN_API_GAUGE,
+                                       .label = "member",
+                                       .label_value = id,
+                                       .value = 1});
 }
 
 /* Emits the process metrics under the standard Prometheus names, so that generic dashboards work. */
@@ -375,6 +384,8 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     gn_api_health_emit(n, emit, data);
     emit_limits(n, emit, data);
     emit_build(emit, data);
+    emit_identity(n, emit, data);
+    gn_disk_health_emit(&n->disk, n->dir.path, emit, data);
     emit_process(emit, data);
     emit_clock(n, emit, data);
     emit_rows(seal_rows, GN_ARRAY_LEN(seal_rows), gn_host_seal_counters(n->host), emit, data);

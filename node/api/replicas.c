@@ -79,7 +79,8 @@ static void emit_replica_gauge(enum gauge gauge, const struct gn_api_replica *r,
     gn_id_print(space, &r->id);
     for (size_t i = 0; i < (is_per_member ? r->members_len : 1U); i++) {
         const struct gn_api_member *m = &r->members[i];
-        const struct gn_api_label labels[] = {{"space_name", r->name}, {"member", member}, {"member_name", m->name}};
+        const struct gn_api_label labels[] = {
+            {"space_name", r->name}, {"member", member}, {"member_host", m->host}, {"member_name", m->name}};
         gn_id_print(member, &m->id);
         if (gauge != MEMBER_CONTACT || m->contact_ago_us != GN_TIME_NEVER)
             emit(data, &(struct gn_api_metric){.name = texts[gauge][0],

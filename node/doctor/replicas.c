@@ -34,14 +34,13 @@ static void report_member(struct gn_machine_report *report, const char *space, c
                    gn_api_member_is_down(m)
                        ? "check that member's node. If it was shut down permanently, run 'ghostnet kv space forget'"
                        : "run 'ghostnet doctor' on that member",
-                   "member %s of the space %s %s (id %.8s, %s, lag %s)%s", label_of(id, m->name, &m->id), space,
+                   "member %s of the space %s %s (id %.8s%s%s, %s, lag %s)%s", label_of(id, m->name, &m->id), space,
                    m->state == GN_API_MEMBER_UNREACHABLE ? "is unreachable"
                    : m->state == GN_API_MEMBER_REFUSING  ? "refuses to sync"
                                                          : "is behind",
-                   id, contact, lag, more);
+                   id, *m->host ? ", host " : "", m->host, contact, lag, more);
 }
 
-/* Reports the worst problem of a replica, and returns false if it has none. */
 /* A member that is not a neighbour syncs rarely, so its lag is a fault only if a later contact has not ended the lag.
  */
 static bool is_lagging(const struct gn_api_member *m)
@@ -49,6 +48,7 @@ static bool is_lagging(const struct gn_api_member *m)
     return m->lag_us > LAG_WARNING && (m->contact_ago_us < m->lag_us || m->state != GN_API_MEMBER_REACHED);
 }
 
+/* Reports the worst problem of a replica, and returns false if it has none. */
 static bool check_replica(struct gn_machine_report *report, const struct gn_api_replica *r)
 {
     char id[GN_ID_TEXT_LEN + 1U];
@@ -96,7 +96,14 @@ void gn_doctor_check_replicas(struct gn_node *n, struct gn_machine_report *r)
     struct gn_api_replica *items = gn_api_list_replicas(n, &len);
     for (size_t i = 0; items && i < len && reported < CHECKS_MAX; i++)
         reported += check_replica(r, &items[i]);
-    if (len > 0 && reported == 0)
+    bool tracks_all = true;
+    for (size_t i = 0; items && i < len; i++)
+        tracks_all &= items[i].members_len == items[i].members_total;
+    if (reported == 0 && !tracks_all)
+        gn_machine_say(
+            r, "spaces", "ok", NULL,
+            "the members that this node tracks are reachable. 'ghostnet kv space members' checks all members");
+    else if (len > 0 && reported == 0)
         gn_machine_say(r, "spaces", "ok", NULL, "%zu space%s, and no member is unreachable or behind", len,
                        len == 1 ? "" : "s");
     if (items)

@@ -16,6 +16,7 @@
 #define RESPONDING_FALL_PERCENT 34U
 #define SIZE_FALL_PERCENT 40U
 #define SIZE_SAMPLES_MIN 8U
+#define SCALE_DOWN_TIME GN_MINUTES(30) /* The routing table and the estimate need time to follow a scale-down. */
 #define LOST_RECENT GN_HOURS(1)
 #define VERIFY_AFTER GN_SECONDS(30)
 #define VERIFY_CANDIDATES 16U
@@ -107,8 +108,9 @@ void gn_health_sample(struct gn_health *h, struct gn_api_health *out, struct gn_
     else if (dht.isolated && bootstrap && gn_bootstrap_others(bootstrap) == 0)
         dht.isolated = count_connected(host) <= gn_overlay_peers_len(overlay); /* The last server still has clients. */
     gn_overlay_publish_stats(overlay, &records);
+    const bool is_scaling_down = h->scaled_down_at && now - h->scaled_down_at < SCALE_DOWN_TIME;
     /* The network has not shrunk if the table has removed clients, or its surplus nodes. */
-    if (h->declined != dht.declined || (!h->was_wide && !dht.is_narrow)) {
+    if (is_scaling_down || h->declined != dht.declined || (!h->was_wide && !dht.is_narrow)) {
         h->peaks[0] = h->peaks[1] = (struct gn_health_peak){0};
         h->peak_began = now;
     }

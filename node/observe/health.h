@@ -22,6 +22,7 @@ struct gn_health {
     uint64_t lost;                  /* Number of lost topic messages at the latest sample. */
     gn_time_us lost_at;             /* Time at which that number last grew, or 0. */
     gn_time_us verified_at;         /* Time at which gn_health_verify last sent a ping. */
+    gn_time_us scaled_down_at;      /* The node sets this field. See gn_spaces_scaled_down_at. */
 };
 
 /* Adds the present state to the history, and fills `out`. Call it at least once a minute. `bootstrap` and `topics` may

@@ -15,15 +15,17 @@
 
 #define GN_SPACES_SOON GN_MS(20) /* A short delay, so that nearly simultaneous events are handled together. */
 
+struct gn_commit_meter;
 struct gn_names;
 
 /* Services for the modules of node/spaces. Every pointer is borrowed and must outlive those modules. */
 struct gn_spaces_env {
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host;     /* The host, which must have QUIC enabled. */
-    struct gn_topics *topics; /* The gossip service, or NULL if there is none. */
-    struct gn_names *names;   /* The named and the removed peers, or NULL if the node has no such lists. */
+    struct gn_host *host;          /* The host, which must have QUIC enabled. */
+    struct gn_topics *topics;      /* The gossip service, or NULL if there is none. */
+    struct gn_names *names;        /* The named and the removed peers, or NULL if the node has no such lists. */
+    struct gn_commit_meter *meter; /* May be NULL. */
     struct gn_rng *rng;
     struct gn_group *group;
     struct gn_alarm *tick; /* Runs the periodic work. It fires every second, or earlier if a module requests it. */

@@ -15,6 +15,9 @@
 
 /* Borrows the named and the removed peers. Call this before the event loop runs. */
 void gn_spaces_set_names(struct gn_spaces *s, struct gn_names *names);
+/* Borrows the meter for the commits of spaces and folders. Call this before the event loop runs. */
+void gn_spaces_set_meter(struct gn_spaces *s, struct gn_commit_meter *meter);
+struct gn_commit_meter *gn_spaces_meter(const struct gn_spaces *s);
 /* Treats concurrent writes of equal values as conflicts. Call this before the event loop runs. */
 void gn_spaces_list_equal_writes(struct gn_spaces *s);
 
@@ -43,9 +46,10 @@ struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s);
 /* Describes the replicas of all spaces that are not reserved, without local names. Returns an array of `*len` items
  * that the caller frees, or NULL if there is no memory. */
 struct gn_api_replica *gn_spaces_replicas(const struct gn_spaces *s, size_t *len);
-/* Removes a member from the space's table, and finishes `call` without a result. The member returns if it syncs again.
- * Fails with GN_E_NOT_FOUND if the space has no such member. */
+/* Works like gn_forgetting_add, and finishes `call` without a result. */
 void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_member *req);
+/* Returns when this node last learned that an owner has forgotten a member, or 0. */
+gn_time_us gn_spaces_scaled_down_at(const struct gn_spaces *s);
 
 /* These two functions accept the id of a space or of a folder, and finish `call` with a struct gn_api_rekey_report, as
  * gn_rekeying_start and gn_rekeying_report do. */

@@ -59,6 +59,7 @@ struct space {
     struct gn_first_sync *first_sync;
     struct gn_revocations *revocations;
     struct gn_rekeying *rekeying;
+    struct gn_forgetting *forgetting;
     struct gn_pushes *pushes;
     struct gn_sync_space *sync;
     struct gn_announce_space *announce;
@@ -493,12 +494,12 @@ static struct gn_api_space describe_space(struct space *sp)
                                .role = role_of(ticket),
                                .is_public = gn_announce_is_public(sp->announce),
                                .is_sealed = ticket->seal != GN_KV_SEAL_NONE,
+                               .members = gn_members_count_listed(sp->members),
                                .equal_ago_us = GN_TIME_NEVER,
                                .trouble = describe_problem(sp)};
     out.entries = gn_replica_count(sp->replica, &out.mark);
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        out.members += !m->candidate;
         out.reached += m->reach == GN_MEMBER_REACHED;
         if (m->equal_at && !m->failures)
             out.equal_ago_us = gn_time_min(out.equal_ago_us, now - m->equal_at);
@@ -560,12 +561,23 @@ struct gn_spaces_storage gn_spaces_storage(const struct gn_spaces *s)
 void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_member *req)
 {
     const struct space *sp = need_space(s, call, &req->space);
-    if (sp)
-        gn_old_releases_observe(sp->replica, sp->members, &req->peer, false);
-    if (sp && gn_rekeying_forget(sp->rekeying, &req->peer))
+    if (!sp)
+        return;
+    const enum gn_err err = gn_forgetting_add(sp->forgetting, &req->peer);
+    if (err == GN_E_NOT_FOUND)
+        gn_api_fail(call, err, "the space has no such member. See 'kv space members'");
+    else if (err)
+        fail_call(s, call, err);
+    else
         gn_api_done(call, NULL);
-    else if (sp)
-        gn_api_fail(call, GN_E_NOT_FOUND, "the space has no such member. See 'kv space members'");
+}
+
+gn_time_us gn_spaces_scaled_down_at(const struct gn_spaces *s)
+{
+    gn_time_us latest = 0;
+    GN_LIST_FOR (n, &s->spaces)
+        latest = gn_time_max(latest, gn_forgetting_changed_at(GN_CONTAINER_OF(n, struct space, node)->forgetting));
+    return latest;
 }
 
 bool gn_spaces_describe(struct gn_spaces *s, struct gn_api_space *out, const struct gn_id *space)
@@ -617,6 +629,7 @@ static void free_space(struct space *sp)
         gn_announce_remove(sp->announce);
     if (sp->sync)
         gn_sync_remove(sp->sync);
+    gn_forgetting_free(sp->forgetting);
     gn_rekeying_free(sp->rekeying);
     gn_pushes_free(sp->pushes);
     gn_revocations_free(sp->revocations);
@@ -656,7 +669,10 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->rekeying = sp->revocations ? gn_rekeying_new(s->epoch_server, replica, sp->members, on_rekeyed, sp) : NULL;
-    sp->sync = sp->rekeying ? gn_sync_add(s->sync, replica, sp->members, sp->revocations, sp->rekeying) : NULL;
+    if (sp->rekeying)
+        sp->forgetting = gn_forgetting_new(&s->env, replica, sp->members, gn_rekeying_roster(sp->rekeying));
+    if (sp->forgetting)
+        sp->sync = gn_sync_add(s->sync, replica, sp->members, sp->revocations, sp->rekeying, sp->forgetting);
     sp->announce = sp->sync ? gn_announce_add(s->announce, replica, sp->members, sp->first_sync, sp->rekeying) : NULL;
     sp->writes = sp->announce ? gn_writes_add(s->writes, replica, sp->members, sp->pushes, sp->announce) : NULL;
     sp->topics = sp->writes ? gn_space_topics_new(&s->env, replica, sp->members) : NULL;
@@ -1309,6 +1325,16 @@ void gn_spaces_network_changed(struct gn_spaces *s)
         return;
     GN_LIST_FOR (n, &s->spaces)
         gn_members_retry(GN_CONTAINER_OF(n, struct space, node)->members);
+}
+
+void gn_spaces_set_meter(struct gn_spaces *s, struct gn_commit_meter *meter)
+{
+    s->env.meter = meter;
+}
+
+struct gn_commit_meter *gn_spaces_meter(const struct gn_spaces *s)
+{
+    return s->env.meter;
 }
 
 void gn_spaces_trim(struct gn_spaces *s)

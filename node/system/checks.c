@@ -67,6 +67,12 @@ static bool stat_disk(struct statvfs *disk, const char *data_dir)
     return true;
 }
 
+bool gn_machine_is_disk_full(const char *data_dir)
+{
+    struct statvfs disk;
+    return stat_disk(&disk, data_dir) && disk.f_blocks > 0 && (uint64_t)disk.f_bavail * disk.f_frsize < DISK_LOW;
+}
+
 void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir)
 {
     struct statvfs disk;

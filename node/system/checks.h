@@ -31,6 +31,7 @@ __attribute__((format(printf, 5, 6))) void gn_machine_say(struct gn_machine_repo
 void gn_machine_check_descriptors(struct gn_machine_report *r);
 /* Checks the free space on the file system that holds, or will hold, the data folder. */
 void gn_machine_check_disk(struct gn_machine_report *r, const char *data_dir);
+bool gn_machine_is_disk_full(const char *data_dir); /* Returns true if that check would fail. */
 struct gn_seal_time;
 /* Compares the clock with the times that peers have reported. If `time` is NULL, only checks that the date is
  * plausible. */

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "overlay/spaces/forget_list.h"
 #include "overlay/spaces/tasks.h"
 
 #define GN_KV_SESSION_VERSION 1U
@@ -37,6 +38,8 @@ enum gn_kv_frame {
     GN_KV_RELEASES_FRAME,
     GN_KV_HISTORY_FRAME,
     GN_KV_PURGE_FRAME,
+    GN_KV_PROFILE_FRAME,
+    GN_KV_FORGET_FRAME,
 };
 
 /* The frame that this side sends next. RANGES, ANSWERED, ASKED and ENTRIES follow the opening frames on demand. A side
@@ -61,6 +64,8 @@ struct gn_kv_session {
     enum receive_phase receiving;
     bool asked; /* The initiator has sent ASKED, or the responder has received it. */
     bool clock_received;
+    bool profile_sent, profile_received;
+    bool owes_forget_list;
     bool cut;
     bool is_push;
     bool is_peer_incomplete, is_peer_older, has_withheld;
@@ -172,8 +177,7 @@ static void write_releases(const struct gn_kv_session *s, struct gn_writer *w)
 static void write_purge(const struct gn_kv_session *s, struct gn_writer *w)
 {
     const struct gn_kv_purge *p = &s->config.purge;
-    if ((p->purged | p->proposed) == 0 ||
-        memcmp(s->peer_nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker) != 0)
+    if ((p->purged | p->proposed) == 0 || !gn_kv_session_is_peer_current(s))
         return;
     const size_t at = begin_kv_frame(w, GN_KV_PURGE_FRAME);
     gn_kv_purge_write(w, p);
@@ -210,6 +214,34 @@ static void write_members(const struct gn_kv_session *s, struct gn_writer *w)
         gn_writer_bytes(w, addr, addr_len);
     }
     end_kv_frame(w, at);
+}
+
+static uint64_t own_forget_date(const struct gn_kv_session *s)
+{
+    return s->config.forget_list ? gn_kv_forget_list_date(*s->config.forget_list) : 0;
+}
+
+static bool owes_profile(const struct gn_kv_session *s)
+{
+    return !s->profile_sent && (s->config.offers_profile || s->profile_received) && gn_kv_session_is_peer_current(s);
+}
+
+static void write_profile(struct gn_kv_session *s, struct gn_writer *w)
+{
+    const size_t at = begin_kv_frame(w, GN_KV_PROFILE_FRAME);
+    gn_writer_u64(w, own_forget_date(s));
+    gn_kv_profile_write(w, &s->config.profile);
+    end_kv_frame(w, at);
+    s->profile_sent = true;
+}
+
+static void write_forget_list(struct gn_kv_session *s, struct gn_writer *w)
+{
+    _Static_assert(GN_KV_FORGET_LIST_BYTES(GN_KV_FORGET_LIST_MAX) < GN_KV_FRAME, "the list must fit into a frame");
+    const size_t at = begin_kv_frame(w, GN_KV_FORGET_FRAME);
+    gn_writer_bytes(w, s->config.forget_list->data, s->config.forget_list->len);
+    end_kv_frame(w, at);
+    s->owes_forget_list = false;
 }
 
 /* Writes the opening frame that is due, unless the peer does not need that frame. */
@@ -396,6 +428,10 @@ static bool write_next(struct gn_kv_session *s, struct gn_writer *w, enum gn_err
         return false; /* Send nothing more until the peer has proved its membership. */
     } else if (s->sending < SEND_GIVEN) {
         write_opening(s, w);
+    } else if (s->sending == SEND_GIVEN && owes_profile(s)) {
+        write_profile(s, w);
+    } else if (s->sending == SEND_GIVEN && s->owes_forget_list) {
+        write_forget_list(s, w);
     } else if (s->range_tasks.len > 0) {
         *err = write_ranges(s, w);
     } else if (s->config.begins && !s->asked && s->unanswered == 0) {
@@ -585,6 +621,11 @@ bool gn_kv_session_is_peer_older(const struct gn_kv_session *s)
     return s->is_peer_older;
 }
 
+bool gn_kv_session_is_peer_current(const struct gn_kv_session *s)
+{
+    return memcmp(s->peer_nonce + PURGE_MARKER_AT, purge_marker, sizeof purge_marker) == 0;
+}
+
 bool gn_kv_session_has_withheld(const struct gn_kv_session *s)
 {
     return s->has_withheld;
@@ -696,6 +737,18 @@ static enum gn_err handle_purge(struct gn_kv_session *s, struct gn_reader *body)
     return body->failed || gn_reader_left(body) > 0 ? GN_E_MALFORMED : GN_OK;
 }
 
+/* Bytes after the profile are ignored, so that a later release can add fields. */
+static enum gn_err handle_profile(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
+{
+    s->owes_forget_list = gn_reader_u64(body) < own_forget_date(s);
+    gn_kv_profile_read(&event->profile, body);
+    if (body->failed || s->profile_received)
+        return GN_E_MALFORMED;
+    s->profile_received = true;
+    event->type = GN_KV_EVENT_PROFILE;
+    return GN_OK;
+}
+
 static void queue_task(struct gn_kv_session *s, const struct gn_ranges_task *task)
 {
     struct gn_kv_tasks *queue = task->act == GN_RANGES_GIVE ? &s->entry_tasks : &s->range_tasks;
@@ -781,6 +834,12 @@ static enum gn_err handle_frame(struct gn_kv_session *s, struct gn_kv_event *eve
         return handle_history(s, &body);
     case GN_KV_PURGE_FRAME:
         return handle_purge(s, &body);
+    case GN_KV_PROFILE_FRAME:
+        return handle_profile(s, event, &body);
+    case GN_KV_FORGET_FRAME:
+        event->type = GN_KV_EVENT_FORGET;
+        event->forget_list = gn_reader_take(&body, gn_reader_left(&body));
+        return GN_OK;
     case GN_KV_RANGES_FRAME:
         return handle_ranges(s, &body);
     case GN_KV_ANSWERED_FRAME:

@@ -14,6 +14,9 @@
  *   RELEASES 12  concatenated records (releases.h); never sent to a peer of an older release
  *   HISTORY 13  the fields of struct gn_kv_history, u64 each; sent only if the peer's nonce ends with "gn/3gn/2"
  *   PURGE   14  the fields of struct gn_kv_purge; sent only if the peer's nonce ends with "gn4gn/3gn/2"
+ *   PROFILE 15  date of the sender's forget list u64 | profile (profile.h); needs the same nonce as PURGE. Either side
+ *               may send it, and the other side then replies with its own.
+ *   FORGET  16  the sender's list (forget_list.h); sent if the peer's PROFILE has an earlier date
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
  *   ENTRIES  5  repeated: length u24 | item (group.h)
@@ -43,6 +46,7 @@
 #include "base/slice.h"
 #include "overlay/env.h"
 #include "overlay/spaces/group.h"
+#include "overlay/spaces/profile.h"
 #include "overlay/spaces/purge_dates.h"
 #include "overlay/spaces/releases.h"
 #include "overlay/spaces/writers.h"
@@ -95,6 +99,9 @@ struct gn_kv_session_config {
     struct gn_slice releases; /* The encoded records for the RELEASES frame. */
     struct gn_kv_history history;
     struct gn_kv_purge purge;
+    struct gn_kv_profile profile;
+    const struct gn_slice *forget_list; /* The current list, which may change during the session, or NULL. */
+    bool offers_profile;                /* If false, this node sends PROFILE only as a reply. */
     /* Called before an entry is sent to a peer that has forgotten deletions. Returns GN_E_STALE to skip the
      * entry, and may then remove it. Any other error ends the session. If this is NULL, HISTORY is not exchanged. */
     enum gn_err (*screen)(void *data, struct gn_slice entry, gn_wall_s forgotten);
@@ -140,6 +147,8 @@ enum gn_kv_event_type {
     GN_KV_EVENT_CLOCK,
     GN_KV_EVENT_MEMBER,  /* The peer reports `member` as a member. The claim is unverified. */
     GN_KV_EVENT_RELEASE, /* The peer reports the `release` of a member. The claim is unverified. */
+    GN_KV_EVENT_PROFILE, /* The peer sent its `profile`. */
+    GN_KV_EVENT_FORGET,  /* The peer sent the unverified `forget_list`, which is valid until the next call. */
     GN_KV_EVENT_ENTRY,   /* The peer sent the item `entry`. Validate and store it, then call gn_kv_session_judged. */
     GN_KV_EVENT_RESULT,  /* `result` says how many of the sent entries the peer accepted and refused. */
 };
@@ -150,6 +159,8 @@ struct gn_kv_event {
     struct gn_kv_grant grant;
     struct gn_contact member;
     struct gn_kv_release_record release;
+    struct gn_kv_profile profile;
+    struct gn_slice forget_list;
     struct gn_slice entry; /* Encoded item (group.h), valid until the next call on the session. */
     struct gn_kv_result result;
 };
@@ -208,6 +219,8 @@ bool gn_kv_session_was_cut(const struct gn_kv_session *s);
 bool gn_kv_session_is_peer_incomplete(const struct gn_kv_session *s);
 /* Returns true if the peer's HELLO has arrived, and shows that the peer's release does not accept groups. */
 bool gn_kv_session_is_peer_older(const struct gn_kv_session *s);
+/* Returns true if the peer's HELLO shows that its release accepts PURGE, PROFILE and FORGET. */
+bool gn_kv_session_is_peer_current(const struct gn_kv_session *s);
 /* Returns true if the peer lacks entries that cannot be sent to it, because its release does not accept groups. */
 bool gn_kv_session_has_withheld(const struct gn_kv_session *s);
 /* Returns true if the session ends without this node's RESULT, because the peer would otherwise report its replica as

@@ -60,6 +60,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to its store"
           description: "The disk may be full or failing. The node's log shows the error."
+      - alert: GhostnetDiskFull
+        expr: ghostnet_disk_full == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is full"
+          description: "The data folder has less than 64 MiB left. Free some space, or enlarge the volume."
+      - alert: GhostnetDiskSlow
+        expr: ghostnet_disk_slow == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is slow"
+          description: "Commits take over a second, which delays all requests. Check whether the disk is throttled, busy or failing."
       - alert: GhostnetClockWrong
         expr: ghostnet_clock_wrong == 1
         for: 10m
@@ -89,20 +103,27 @@ groups:
         annotations:
           summary: "the API of {{ $labels.instance }} is receiving many unauthorised requests"
           description: "Check that the API is reachable only from trusted hosts. Its address is the 'listen' setting in the [api] section of config.ini."
+      # Each member raises one alert, however many nodes report it. GhostnetDown already covers a member whose scrape fails.
       - alert: GhostnetSpaceMemberDown
-        expr: ghostnet_space_member_up == 0
+        expr: |
+          count by (member) (ghostnet_space_member_up == 0 unless on (instance) ghostnet_isolated == 1)
+            unless on (member) (last_over_time(ghostnet_node_info[7d]) and on (instance) up{job="ghostnet"} == 0)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot sync the space {{ or $labels.space_name $labels.space }} with {{ or $labels.member_name $labels.member }}"
-          description: "Check that member's node. If it was shut down permanently, run 'ghostnet kv space forget SPACE MEMBER'."
+          summary: >-
+            {{ with printf "ghostnet_space_member_up{member='%s',member_host!=''}" $labels.member | query }}{{ . | first | label "member_host" }}
+            {{ end }}(member {{ printf "%.8s" $labels.member }}) does not sync its spaces
+          description: "Check that member's node. If it was shut down permanently, run 'ghostnet kv space forget SPACE {{ $labels.member }}' on the owner."
       - alert: GhostnetSpaceMemberBehind
-        expr: ghostnet_space_member_lag_seconds > 600 and ghostnet_space_member_up == 1
+        expr: max by (space, member) (ghostnet_space_member_lag_seconds > 600 and ghostnet_space_member_up == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ or $labels.member_name $labels.member }} lacks changes of the space {{ or $labels.space_name $labels.space }}"
-          description: "The member responds, but the replicas do not become equal. Run 'ghostnet kv space list' and 'ghostnet doctor' on both nodes."
+          summary: >-
+            {{ with printf "ghostnet_space_member_up{member='%s',member_host!=''}" $labels.member | query }}{{ . | first | label "member_host" }}
+            {{ end }}(member {{ printf "%.8s" $labels.member }}) lacks changes of the space {{ printf "%.8s" $labels.space }}
+          description: "The member responds, but the replicas do not become equal. Run 'ghostnet kv space list' and 'ghostnet doctor' on that member."
       - alert: GhostnetSpaceIncomplete
         expr: ghostnet_space_incomplete == 1
         for: 15m

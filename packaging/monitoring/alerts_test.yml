@@ -49,3 +49,22 @@ tests:
           - {labels: '{alertname="GhostnetDescriptors"}', value: 1}
           - {labels: '{alertname="GhostnetLookupsFail"}', value: 1}
           - {labels: '{alertname="GhostnetApiGuessed"}', value: 1}
+  - interval: 1m
+    name: each dead machine raises one alert, whether or not it is still a target
+    input_series:
+      - {series: 'up{job="ghostnet",instance="c"}', values: "1 0x60"}
+      - {series: 'ghostnet_node_info{instance="c",member="cc"}', values: "1 stale"}
+      - {series: 'ghostnet_space_member_up{instance="a",space="s",member="cc"}', values: "0x60"}
+      - {series: 'ghostnet_space_member_up{instance="a",space="s",member="dd",member_host="pod-3"}', values: "0x60"}
+      - {series: 'ghostnet_space_member_up{instance="a",space="t",member="dd",member_host="pod-3"}', values: "0x60"}
+      - {series: 'ghostnet_space_member_up{instance="b",space="s",member="dd"}', values: "0x60"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS)', eval_time: 60m, exp_samples: [{labels: "{}", value: 2}]}
+    alert_rule_test:
+      - alertname: GhostnetSpaceMemberDown
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, member: dd}
+            exp_annotations:
+              summary: pod-3 (member dd) does not sync its spaces
+              description: "Check that member's node. If it was shut down permanently, run 'ghostnet kv space forget SPACE dd' on the owner."

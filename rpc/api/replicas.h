@@ -2,6 +2,7 @@
 #ifndef GN_RPC_API_REPLICAS_H
 #define GN_RPC_API_REPLICAS_H
 
+#include "base/addr.h"
 #include "rpc/api/spaces.h"
 
 #define GN_API_FIRST_SYNC_S 10U /* Default time in seconds for which a request waits for the first sync. */
@@ -44,6 +45,8 @@ enum gn_api_member_state {
 struct gn_api_member {
     struct gn_id id;
     char name[GN_API_MEMBER_NAME_MAX]; /* The peer's local name, the name of its write ticket, or "". */
+    char host[64], version[12];        /* The member's own statements, or "". See overlay/spaces/profile.h. */
+    struct gn_addr address;
     enum gn_api_member_state state;
     gn_time_us lag_us;         /* Age of the oldest change that no sync has confirmed the member to have, or 0. */
     gn_time_us contact_ago_us; /* Time since the member last sent data in a sync, or GN_TIME_NEVER. */
@@ -63,6 +66,7 @@ struct gn_api_replica {
     bool is_full;             /* True if the replica lacks entries that it could not store. */
     struct gn_api_member members[GN_API_MEMBERS_MAX];
     size_t members_len;
+    uint64_t members_total; /* The number of all other members. `members` has only those that this node tracks. */
     /* Members that are not known to run this release. Conflicts are not detected while there is such a member. */
     struct gn_api_older_member older[GN_API_OLDER_MEMBERS_MAX];
     size_t older_len;

@@ -71,26 +71,37 @@ function writers(space) {
   return { element: h("details", {}, h("summary", {}, "Writers"), none, list), load: () => load().catch(() => {}) };
 }
 
-// Creates the table of a space's other members.
+const isDown = (member) => ["unreachable", "refusing"].includes(member.state);
+// Pads the numbers in a text, so that "pod-9" is sorted before "pod-10".
+const padded = (words) => (words ?? "").replace(/\d+/g, (digits) => digits.padStart(9, "0"));
+
+// Creates the table of a space's other members. The node lists the members with a problem first.
 function members(space, isLeaving) {
   const table = new Table("Members", [
-    { name: "Member", kind: "most", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("code", { title: m.id }, m.name ?? short(m.id)) },
-    { name: "State", sort: (m) => m.state, cell: (m) => m.state },
-    { name: "Lag", kind: "number extra", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
-    { name: "Last contact", kind: "number extra", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
+    { name: "Host", kind: "most", sort: (m) => padded(m.host), cell: (m) => m.host ?? "unknown" },
+    { name: "Member", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("code", { title: m.id }, m.name ?? short(m.id)) },
+    { name: "Address", sort: (m) => padded(m.address), cell: (m) => m.address ?? "unknown" },
+    { name: "Version", sort: (m) => padded(m.version), cell: (m) => m.version ?? "unknown" },
+    { name: "State", sort: (m) => m.rank, stamp: (m) => m.state, cell: (m) => h(isDown(m) ? "strong" : "span", {}, m.state) },
+    { name: "Last contact", kind: "number", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
+    { name: "Lag", kind: "number", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
     { name: "", stamp: (m) => m.state, cell: (member) => {
       const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${member.name ?? short(member.id)}` }, "Forget");
       forget.addEventListener("click", act(forget, async () => {
         await api.ask("DELETE", `/v1/spaces/${space.id}/members/${member.id}`);
         await load();
       }));
-      return h("span", { class: "actions" }, ["unreachable", "refusing"].includes(member.state) && forget);
+      return h("span", { class: "actions" }, isDown(member) && forget);
     } },
-  ], (m) => m.id);
-  const element = h("div", { hidden: true }, h("h3", {}, "Other members"), table.element);
+  ], (m) => m.id, "cards");
+  table.by = table.columns.findIndex((column) => column.name === "State");
+  const summary = h("span"), again = h("button", { type: "button", class: "quiet" }, "Check again");
+  again.addEventListener("click", act(again, () => load("?ask=1")));
+  const element = h("div", { hidden: true }, h("h3", {}, "Other members"), h("p", {}, summary, " ", again), table.element);
   async function load(query = "") {
     const found = (await api.get(`/v1/spaces/${space.id}/members${query}`)).members;
-    table.show(found);
+    table.show(found.map((member, rank) => ({ ...member, rank })));
+    text(summary, `${found.filter((m) => m.state === "reached").length} of ${found.length} responded at their last check.`);
     attribute(element, "hidden", found.length === 0);
   }
   load("?ask=1").catch(() => {});
@@ -149,7 +160,7 @@ export default {
       { name: "Space", sort: (s) => s.name ?? s.id, stamp: (s) => s.id + s.name, cell: (s) => h("button", { type: "button", class: "quiet", title: s.id, onclick: () => choose(s.id) }, h("code", {}, s.name ?? short(s.id))) },
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
       { name: "Entries", kind: "number extra", sort: (s) => -s.entries, cell: (s) => s.entries.toLocaleString("en") },
-      { name: "Members reached", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
+      { name: "Members in contact", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
       { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
       { name: "", label: "Problem", kind: "most wrap", cell: (s) => s.trouble ?? "" },
       { name: "", cell: (s) => renameButton("space", s, load), stamp: (s) => s.id + s.name },

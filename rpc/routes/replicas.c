@@ -31,6 +31,16 @@ static json_t *write_member_name(const void *object)
     return write_name(((const struct gn_api_member *)object)->name);
 }
 
+static json_t *write_member_host(const void *object)
+{
+    return write_name(((const struct gn_api_member *)object)->host);
+}
+
+static json_t *write_member_version(const void *object)
+{
+    return write_name(((const struct gn_api_member *)object)->version);
+}
+
 static json_t *write_space_name(const void *object)
 {
     return write_name(((const struct gn_api_replica *)object)->name);
@@ -38,7 +48,10 @@ static json_t *write_space_name(const void *object)
 
 static GN_JSON_TABLE(member_json, struct gn_api_member, NULL, GN_FIELD(id),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_name),
-                     GN_FIELD(state, .choices = GN_API_MEMBER_STATES), GN_FIELD_AS("lag_ms", lag_us, GN_AS_MS),
+                     GN_FIELD_COMPUTED("host", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_host),
+                     GN_FIELD_COMPUTED("version", GN_TYPE_STRING, GN_NULLABLE, .write = write_member_version),
+                     GN_FIELD(address, GN_NULLABLE), GN_FIELD(state, .choices = GN_API_MEMBER_STATES),
+                     GN_FIELD_AS("lag_ms", lag_us, GN_AS_MS),
                      GN_FIELD_AS("contact_ago_ms", contact_ago_us, GN_AS_MS, GN_NULLABLE));
 
 static json_t *write_older_name(const void *object)
@@ -55,7 +68,7 @@ static GN_JSON_TABLE(replica_json, struct gn_api_replica, NULL, GN_FIELD(id),
                      GN_FIELD_AS("damaged", state.damaged), GN_FIELD_AS("full", is_full),
                      GN_FIELD_AS("behind", state.behind, GN_NULLABLE), GN_FIELD(conflicts),
                      GN_FIELD_AS("value_max", state.value_max),
-                     GN_FIELD_LIST("members", members, members_len, member_json),
+                     GN_FIELD_LIST("members", members, members_len, member_json), GN_FIELD(members_total),
                      GN_FIELD_LIST("older_members", older, older_len, older_json));
 
 static GN_JSON_TABLE(replicas_json, struct gn_api_replicas, NULL, GN_FIELD_LIST("replicas", items, len, replica_json));
@@ -90,14 +103,13 @@ const struct gn_rpc_route gn_rpc_replicas_routes[] = {
      .right = GN_RPC_RIGHT_SPACE_READ, GN_RPC_PLAIN(space_wait, wait_json, gn_json_none), .status = 204},
     {GN_HTTP_POST, "/v1/spaces/{space}/offline", "useSpaceOffline", "Use a joined space before its first sync",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_offline, space_id_json, gn_json_none), .status = 204},
-    {GN_HTTP_GET, "/v1/replicas", "listReplicas",
-     "List the members of each space, with their state, lag and last contact", .right = GN_RPC_RIGHT_ANY,
-     GN_RPC_PLAIN(replicas, gn_json_none, replicas_json), .on_result = on_replicas},
+    {GN_HTTP_GET, "/v1/replicas", "listReplicas", "List the replicas, each with up to 32 of its members",
+     .right = GN_RPC_RIGHT_ANY, GN_RPC_PLAIN(replicas, gn_json_none, replicas_json), .on_result = on_replicas},
     {GN_HTTP_GET, "/v1/spaces/{space}/members", "listSpaceMembers",
      "List all recorded members of a space, and optionally contact them", .right = GN_RPC_RIGHT_SPACE_READ,
      GN_RPC_PLAIN(space_members, list_members_json, members_json)},
     {GN_HTTP_DELETE, "/v1/spaces/{space}/members/{peer}", "forgetSpaceMember",
-     "Forget a member that was shut down permanently", GN_RPC_PLAIN(space_forget, forget_json, gn_json_none),
-     .status = 204},
+     "Forget a retired member, on all nodes if this node is the owner",
+     GN_RPC_PLAIN(space_forget, forget_json, gn_json_none), .status = 204},
     {.pattern = NULL},
 };

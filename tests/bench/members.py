@@ -4,11 +4,13 @@
 No member may send more than 2 kB/s, including IP and UDP headers, in any minute from two to ten minutes after a write. The same
 limit applies after half of the members were replaced. The owner then removes one member. The spaces are separate networks, and
 are measured during the same minutes. Before that, each of five writes must reach 200 members within one second.
+With --outage, the run instead kills ten of 200 members, which the owner must list within ten seconds, and then forgets them.
 The data folders are created in TMPDIR, so all members share one disk. A complete run needs up to 8 GB of memory."""
 import argparse
 import contextlib
 import json
 import pathlib
+import random
 import resource
 import selectors
 import statistics
@@ -24,6 +26,8 @@ from libswarm import Node, Swarm, Unix, check  # noqa: E402
 
 RATE_MAX = 2000
 DELIVERY_SECONDS_MAX = 1
+LISTING_SECONDS_MAX = 10
+KILLED = 10
 FIRST_MINUTE = 2
 HEADER_BYTES = 28
 JOINING_MAX = 4
@@ -178,20 +182,47 @@ def measure_idle(report: Report, fleets: list[Fleet], phase: str, last_minute: i
         report.add(f"{fleet.size} members, {phase}, worst minute, busiest member", max(max(row) for row in rows), "B/s", RATE_MAX)
 
 
+def measure_outage(report: Report, fleet: Fleet) -> None:
+    killed = random.Random(1).sample(fleet.swarm.running[1:], KILLED)
+    dead = {node.id for node in killed}
+    for node in killed:
+        node.kill()
+    began = time.monotonic()
+    rows = [json.loads(line) for line in command(fleet.owner, "kv", "space", "members", fleet.space, "--json").splitlines()]
+    report.add(f"{fleet.size} members, listing after {KILLED} were killed", time.monotonic() - began, "s", LISTING_SECONDS_MAX)
+    states = {row["id"]: row["state"] for row in rows if row["host"] and row["address"] and row["version"]}
+    wrong = sum(states.get(node.id) != ("unreachable" if node.id in dead else "reached") for node in fleet.swarm.nodes[1:])
+    report.add(f"{fleet.size} members, wrong or missing rows", wrong, "rows", 0)
+    began = time.monotonic()
+    command(fleet.owner, "kv", "space", "forget", fleet.space, *dead)
+    await_all("the forget list", fleet.swarm.running,
+              lambda node: dead.isdisjoint(row["id"] for row in node.json("GET", f"/v1/spaces/{fleet.space}/members")["members"]))
+    report.add(f"{fleet.size} members, forgetting on all nodes", time.monotonic() - began, "s")
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--sizes", type=int, nargs="*", default=[10, 100, 1000], metavar="N", help="the numbers of members")
     parser.add_argument("--delivery", type=int, default=200, metavar="N", help="the number of members for the timed writes, or 0")
     parser.add_argument("--minutes", type=int, default=10, help="end each idle period this many minutes after the write")
+    parser.add_argument("--outage", type=int, nargs="?", const=200, metavar="N", help="only list and forget ten killed members of N")
     parser.add_argument("--program", default=libswarm.PROGRAM, help="the ghostnet program to measure")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3:
         parser.error("expected at least 3 minutes and 3 members")
+    if args.outage is not None and args.outage <= KILLED:
+        parser.error(f"--outage: expected more than {KILLED} members")
     libswarm.PROGRAM = args.program
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     report = Report(args.json)
+    if args.outage:
+        with Swarm() as swarm:
+            fleet = Fleet(swarm, args.outage)
+            time.sleep(15)  # The last members are still choosing their neighbours.
+            measure_outage(report, fleet)
+        return int(report.has_failed)
     if args.delivery > 0:
         with Swarm() as swarm:
             fleet = Fleet(swarm, args.delivery)

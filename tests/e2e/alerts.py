@@ -215,6 +215,37 @@ def a_wrong_clock_is_reported():
             wait_for("the wrong clock", lambda: scrape(node)["ghostnet_clock_wrong"], 20)
 
 
+BAD_DISK = """
+#include <sys/statvfs.h>
+#include <unistd.h>
+int fdatasync(int fd) { return access(FLAG, F_OK) == 0 ? usleep(1100000) : 0; }
+int statvfs(const char *path, struct statvfs *out) { *out = (struct statvfs){.f_frsize = 4096, .f_blocks = 9999, .f_bavail = 9000}; return 0; }
+int statvfs64(const char *path, struct statvfs *out) { return statvfs(path, out); }
+"""
+
+
+@extended
+def a_slow_and_nearly_full_disk_is_reported():
+    if not PROMTOOL:
+        return SKIPPED
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "slow")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{BAD_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        swarm.start(1)
+        node, = swarm.start(1, env=env)
+        space = node.json("POST", "/v1/spaces", {})["id"]
+        with alerts_of(node, "GhostnetDiskSlow", "GhostnetDiskFull"):
+            flag.touch()
+            for _ in range(3):
+                check(node.ask("PUT", f"/v1/kv/{space}/k", b"v")[0] == node.ask("GET", "/healthz")[0] == 200, "a request failed")
+            flag.unlink()
+            wait_for("the log", lambda: {"store.disk.slow", "store.disk.full"} <= set(pathlib.Path(f"{node.dir}.log").read_text().split()), 60)
+        check(scrape(node)["ghostnet_store_commit_duration_seconds_sum"] > 3, "the commits were not timed")
+        check(findings(node)["commits"] == "warn" and findings(node)["disk"] == "fail", findings(node))
+
+
 @extended
 def sick_spaces_and_folders_are_reported():
     def shows(node, metric, condition):
@@ -281,5 +312,6 @@ if __name__ == "__main__":
          a_node_that_reaches_few_addresses_of_its_bootstrap_name_is_reported,
          a_network_that_loses_half_of_its_nodes_is_reported, lost_topic_messages_are_reported,
          faults_of_the_machine_and_the_process_are_reported, a_wrong_clock_is_reported, sick_spaces_and_folders_are_reported,
+         a_slow_and_nearly_full_disk_is_reported,
          a_replica_that_refuses_entries_for_their_dates_is_reported,
          a_node_that_restarts_during_an_outage_is_isolated_and_has_no_connections, every_rule_has_a_situation)

@@ -2,10 +2,11 @@
 import json
 import pathlib
 import re
+import socket
 import sys
 
-from libswarm import Swarm, check, main, wait_for
-from spaces import put
+from libswarm import Swarm, check, extended, main, wait_for
+from spaces import join, put
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
 import ghostnet  # noqa: E402
@@ -66,6 +67,38 @@ def members_that_are_not_neighbours_notice_a_stop_and_the_command_finds_a_crash(
         check(len(states) == 9 and states[stopped.id] == states[crashed.id] == "unreachable" and "reached" in states.values(), states)
 
 
+@extended
+def the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return():
+    host = re.sub(r"[^A-Za-z0-9.+-]", "_", socket.gethostname())[:63]
+    with Swarm() as swarm:
+        nodes = owner, online, offline, *retired = swarm.start(5)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        for node in nodes[1:]:
+            join(owner, space, node)
+
+        def listed_by(node, query=""):
+            return {m["id"]: m for m in node.json("GET", f"/v1/spaces/{space}/members{query}")["members"]}
+        wait_for("the profiles", lambda: all([m["host"] for m in listed_by(node, "?ask=1").values()] == [host] * 4 for node in nodes), 90)
+        check(owner.cli("kv", "space", "forget", space, online.id, "no-such-host").returncode != 0 and online.id in listed_by(owner), "a typo")
+        for node in retired:
+            node.kill()
+        wait_for("the problems at the top", lambda: owner.cli("kv", "space", "members", space) and
+                 [m["state"] for m in listed_by(owner).values()] == ["unreachable"] * 2 + ["reached"] * 2, 60)
+        owner.stop()
+        row = listed_by(owner.start().wait_ready())[retired[0].id]
+        check((row["host"], row["version"]) == (host, owner.json("GET", "/v1/node")["version"]) and retired[0].address.endswith(row["address"]), row)
+        offline.stop()
+        wait_for("the stop", lambda: owner.cli("kv", "space", "members", space) and listed_by(owner)[offline.id]["state"] == "unreachable", 60)
+        check(owner.cli("kv", "space", "forget", space, retired[0].id[:8], host).returncode == 0, "forget")
+        wait_for("the running member", lambda: set(listed_by(online)) == {owner.id}, 90)
+        offline.start().wait_ready()
+        rest = {owner.id, online.id, offline.id}
+        wait_for("the return", lambda: all({node.id, *listed_by(node)} == rest for node in nodes[:3]), 90)
+        done = owner.cli("kv", "space", "forget", space, host)
+        check(done.returncode == 6 and b"still running" in done.stderr, done)
+
+
 if __name__ == "__main__":
     main(a_dead_member_is_reported_with_its_name_and_lag_until_it_is_forgotten,
-         members_that_are_not_neighbours_notice_a_stop_and_the_command_finds_a_crash)
+         members_that_are_not_neighbours_notice_a_stop_and_the_command_finds_a_crash,
+         the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return)

@@ -28,7 +28,7 @@ static const struct gn_cli_ids other_peers = {.target = "/v1/peers",
                                               .forms = "a local name, a label, an id of 52 characters"};
 
 /* The name of a rekey's member is its label, unless the member has a local name. */
-static bool is_called(const json_t *device, const char *text)
+bool gn_cli_device_is_called(const json_t *device, const char *text)
 {
     const json_t *permissions = json_object_get(device, "permissions");
     for (size_t i = 0; i < json_array_size(permissions); i++)
@@ -52,7 +52,7 @@ static size_t count_matches(char id[GN_ID_TEXT_LEN + 1U], const json_t *devices,
     size_t matches = 0;
     for (size_t i = 0; i < json_array_size(devices) && *text; i++) {
         const json_t *device = json_array_get(devices, i);
-        if (is_fully_removed(device) == is_removed && is_called(device, text) && matches++ == 0)
+        if (is_fully_removed(device) == is_removed && gn_cli_device_is_called(device, text) && matches++ == 0)
             (void)snprintf(id, GN_ID_TEXT_LEN + 1U, "%s", gn_cli_text(device, "id"));
     }
     return matches;

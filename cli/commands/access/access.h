@@ -9,6 +9,8 @@
 /* Describes a JSON object with the fields "kind", "id", "name" and "ticket", such as "folder k56kxuj3 /srv/photos".
  */
 void gn_cli_describe_resource(char out[GN_CLI_RESOURCE_MAX], const json_t *resource);
+/* Returns true if `text` is the device's name, one of its labels, or a prefix of its id. */
+bool gn_cli_device_is_called(const json_t *device, const char *text);
 /* Fills `id` from an id, a local name, or else a label or id prefix that only one device has. `members` are those of a
  * rekey, or NULL for all devices that the node knows. A removed device matches only if no other device does. Returns an
  * exit code. */

@@ -4,12 +4,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os_clock.h"
 #include "base/units.h"
 #include "cli/commands/access/access.h"
 #include "cli/commands/access/members.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/value.h"
+#include "cli/term/table.h"
 
 #define WAIT_DEFAULT GN_SECONDS(60)
 #define RESPONSE_TIMEOUT GN_SECONDS(15)
@@ -84,17 +86,67 @@ json_t *gn_cli_replicas(struct gn_cli *cli)
     return replicas;
 }
 
+struct member_texts {
+    char name[160], lag[GN_UNITS_TEXT_MAX], contact[GN_UNITS_TEXT_MAX + 24U];
+};
+
+static struct member_texts format_member(const json_t *member)
+{
+    struct member_texts out = {.contact = "not since the start"};
+    char ago[GN_UNITS_TEXT_MAX];
+    gn_cli_sanitize(out.name, sizeof out.name, gn_cli_text(member, "name"));
+    gn_units_show_duration(out.lag, (gn_time_us)(gn_cli_number(member, "lag_ms") * 1000));
+    if (json_is_number(json_object_get(member, "contact_ago_ms"))) {
+        gn_units_show_duration(ago, (gn_time_us)(gn_cli_number(member, "contact_ago_ms") * 1000));
+        (void)snprintf(out.contact, sizeof out.contact, "%s ago", ago);
+    }
+    return out;
+}
+
+static bool is_member_down(const json_t *member)
+{
+    const char *state = gn_cli_text(member, "state");
+    return strcmp(state, "unreachable") == 0 || strcmp(state, "refusing") == 0;
+}
+
 static void print_member(const char *indent, int id_len, const json_t *member)
 {
-    char name[160], lag[GN_UNITS_TEXT_MAX], ago[GN_UNITS_TEXT_MAX];
-    const bool has_contact = json_is_number(json_object_get(member, "contact_ago_ms"));
-    gn_cli_sanitize(name, sizeof name, gn_cli_text(member, "name"));
-    gn_units_show_duration(lag, (gn_time_us)(gn_cli_number(member, "lag_ms") * 1000));
-    if (has_contact)
-        gn_units_show_duration(ago, (gn_time_us)(gn_cli_number(member, "contact_ago_ms") * 1000));
-    (void)printf("%s%.*s%s%s: %s, lag %s, last contact %s%s\n", indent, id_len, gn_cli_text(member, "id"),
-                 *name ? " " : "", name, gn_cli_text(member, "state"), lag, has_contact ? ago : "not since the start",
-                 has_contact ? " ago" : "");
+    static const char *const optional[] = {"host", "address", "version"};
+    const struct member_texts t = format_member(member);
+    (void)printf("%s%.*s%s%s: %s, lag %s, last contact %s", indent, id_len, gn_cli_text(member, "id"),
+                 *t.name ? " " : "", t.name, gn_cli_text(member, "state"), t.lag, t.contact);
+    for (size_t i = 0; i < GN_ARRAY_LEN(optional); i++)
+        if (*gn_cli_text(member, optional[i]))
+            (void)printf(", %s %s", optional[i], gn_cli_text(member, optional[i]));
+    (void)putchar('\n');
+}
+
+static void print_member_table(const json_t *members, size_t width)
+{
+    static const struct gn_listing_column columns[] = {{.title = "host"},
+                                                       {.title = "id", .id = true, .drop = 4},
+                                                       {.title = "name", .drop = 3},
+                                                       {.title = "address", .drop = 2},
+                                                       {.title = "version", .drop = 1},
+                                                       {.title = "state"},
+                                                       {.title = "last contact", .right = true},
+                                                       {.title = "lag", .right = true},
+                                                       {0}};
+    struct gn_listing listing;
+    size_t reached = 0;
+    gn_listing_init(&listing, columns);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+        const struct member_texts t = format_member(m);
+        const char *const cells[] = {
+            gn_cli_text(m, "host"),    gn_cli_text(m, "id"),    t.name,    gn_cli_text(m, "address"),
+            gn_cli_text(m, "version"), gn_cli_text(m, "state"), t.contact, t.lag};
+        gn_listing_add(&listing, cells);
+        reached += strcmp(gn_cli_text(m, "state"), "reached") == 0;
+    }
+    gn_listing_print(&listing, stdout, width);
+    gn_listing_fini(&listing);
+    (void)printf("%zu of %zu other members reached\n", reached, json_array_size(members));
 }
 
 /* Makes the node contact the members, and waits for the results. Leaves *list NULL if the node lacks the route. */
@@ -133,7 +185,10 @@ static int space_members(struct gn_cli *cli)
         members = json_object_get(list, "members");
     if (!code && json_array_size(members) == 0)
         gn_cli_say(cli, "the space has no other members");
-    for (size_t i = 0; i < json_array_size(members); i++) {
+    const size_t width = cli->json ? 0 : gn_listing_width();
+    if (width && json_array_size(members) > 0)
+        print_member_table(members, width);
+    for (size_t i = 0; !width && i < json_array_size(members); i++) {
         if (cli->json)
             gn_cli_print_json(json_array_get(members, i));
         else
@@ -146,31 +201,85 @@ const struct gn_cli_command gn_cli_cmd_kv_space_members = {
     .name = "kv space members",
     .args = "SPACE",
     .summary = "list the other members",
-    .help = "Contacts the other members, and lists their state, lag and last contact.\n\n" GN_CLI_SPACE_HELP,
+    .help = "Contacts all other members, and lists their host name, address, version, state, last contact and lag. "
+            "Members with a problem are listed first.\n\n" GN_CLI_SPACE_HELP,
     .args_min = 1,
     .args_max = 1,
     .run = space_members,
 };
 
+static bool names_device(const json_t *devices, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(devices); i++)
+        if (gn_cli_device_is_called(json_array_get(devices, i), text))
+            return true;
+    return false;
+}
+
+static int add_peer_id(json_t *ids, const char *id)
+{
+    return json_object_set_new(ids, id, json_null()) ? gn_cli_fail(GN_EXIT_FAILED, "out of memory") : GN_EXIT_DONE;
+}
+
+/* Adds the members that `text` names to the keys of `ids`. A host name is neither unique nor verified, so it selects
+ * only members that are down. */
+static int select_members(struct gn_cli *cli, json_t *ids, const json_t *devices, const json_t *members,
+                          const char *text)
+{
+    char peer[GN_ID_TEXT_LEN + 1];
+    size_t on_host = 0, down = 0;
+    int code = GN_EXIT_DONE;
+    for (size_t i = 0; !code && *text && i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (strcmp(gn_cli_text(member, "host"), text) != 0 || names_device(devices, text))
+            continue;
+        on_host++;
+        if (is_member_down(member)) {
+            down++;
+            code = add_peer_id(ids, gn_cli_text(member, "id"));
+        }
+    }
+    if (down > 0)
+        return code;
+    if (on_host > 0)
+        return gn_cli_fail(
+            GN_EXIT_REFUSED,
+            "nothing was forgotten, because the member on the host '%s' is still running. Stop that node first", text);
+    code = gn_cli_find_device(cli, peer, devices, text);
+    return code ? code : add_peer_id(ids, peer);
+}
+
 static int space_forget(struct gn_cli *cli)
 {
-    char id[GN_ID_TEXT_LEN + 1], peer[GN_ID_TEXT_LEN + 1];
+    char id[GN_ID_TEXT_LEN + 1];
     int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
     if (code)
         return code;
-    json_auto_t *state = gn_cli_rekey_state(cli, "spaces", id);
-    code = gn_cli_find_device(cli, peer, json_object_get(state, "members"), cli->args[1]);
-    return code ? code : gn_cli_requestf(cli, NULL, RESPONSE_TIMEOUT, "DELETE", "/v1/spaces/%s/members/%s", id, peer);
+    json_auto_t *state = gn_cli_rekey_state(cli, "spaces", id), *ids = json_object(), *list = NULL;
+    const json_t *devices = json_object_get(state, "members");
+    for (int i = 1; !code && i < cli->args_len; i++) {
+        if (!list && !names_device(devices, cli->args[i]))
+            code = ask_members(cli, &list, id);
+        if (!code)
+            code = select_members(cli, ids, devices, json_object_get(list, "members"), cli->args[i]);
+    }
+    for (void *it = json_object_iter(ids); it && !code; it = json_object_iter_next(ids, it))
+        code = gn_cli_requestf(cli, NULL, RESPONSE_TIMEOUT, "DELETE", "/v1/spaces/%s/members/%s", id,
+                               json_object_iter_key(it));
+    return code;
 }
 
 const struct gn_cli_command gn_cli_cmd_kv_space_forget = {
     .name = "kv space forget",
-    .args = "SPACE PEER",
-    .summary = "stop reporting a retired member",
-    .help = "Removes PEER from the reported members. This command does not revoke the member's "
-            "permissions.\n\n" GN_CLI_SPACE_HELP,
+    .args = "SPACE PEER...",
+    .summary = "stop reporting retired members",
+    .help =
+        "Ends the warnings and alerts about each PEER. On the owner's node, this applies to all members, and elsewhere "
+        "only to this node. A forgotten member keeps its permissions, and returns when it syncs again.\n\n"
+        "PEER is an id, a name, or a host name from 'kv space members'. A host name selects the members of that host "
+        "that are unreachable or refusing.\n\n" GN_CLI_SPACE_HELP,
     .args_min = 2,
-    .args_max = 2,
+    .args_max = -1,
     .run = space_forget,
 };
 
@@ -204,13 +313,18 @@ static bool describe_conflicts(char out[CONFLICTS_TEXT_MAX], const json_t *repli
     return count > 0;
 }
 
-void gn_cli_warn_of_conflicts(struct gn_cli *cli)
+void gn_cli_warn_of_replicas(struct gn_cli *cli)
 {
     char text[CONFLICTS_TEXT_MAX];
     json_t *replicas = gn_cli_replicas(cli);
-    for (size_t i = 0; i < json_array_size(replicas); i++)
-        if (describe_conflicts(text, json_array_get(replicas, i)))
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
+        const json_t *replica = json_array_get(replicas, i);
+        if (describe_conflicts(text, replica))
             gn_cli_warn("a space has %s", text);
+        if (gn_cli_number(replica, "members_total") > (double)json_array_size(json_object_get(replica, "members")))
+            gn_cli_say(cli, "this node contacts only some members of %.8s. 'ghostnet kv space members' checks all",
+                       gn_cli_text(replica, "id"));
+    }
     json_decref(replicas);
 }
 
@@ -245,12 +359,16 @@ static void print_replica(const json_t *replica)
 {
     const json_t *members = json_object_get(replica, "members");
     const size_t len = json_array_size(members);
+    const size_t total =
+        (size_t)gn_time_max(len, (uint64_t)json_integer_value(json_object_get(replica, "members_total")));
     const char *name = gn_cli_text(replica, "name");
     (void)printf("             %.*s: %zu other member%s%s\n", *name ? 32 : 8, *name ? name : gn_cli_text(replica, "id"),
-                 len, gn_cli_plural((double)len),
+                 total, gn_cli_plural((double)total),
                  json_is_true(json_object_get(replica, "damaged"))      ? ", incomplete because it was damaged"
                  : json_is_true(json_object_get(replica, "incomplete")) ? ", incomplete because it has never synced"
                                                                         : "");
+    if (total > len)
+        (void)printf("               this node tracks %zu of them. 'ghostnet kv space members' checks all\n", len);
     if (*gn_cli_why_behind(replica))
         (void)printf("               the replica is behind, because %s\n", gn_cli_why_behind(replica));
     char conflicts[CONFLICTS_TEXT_MAX];

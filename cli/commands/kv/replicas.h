@@ -10,8 +10,8 @@ json_t *gn_cli_replicas(struct gn_cli *cli);
 const char *gn_cli_why_behind(const json_t *replica);
 /* Warns of each member of the space with the id `space` whose release turns the detection of conflicts off. */
 void gn_cli_warn_of_older_members(struct gn_cli *cli, const char *space);
-/* Warns of each space that has conflicts. */
-void gn_cli_warn_of_conflicts(struct gn_cli *cli);
+/* Warns of each space that has conflicts, or members that this node does not track. */
+void gn_cli_warn_of_replicas(struct gn_cli *cli);
 /* Warns of storage failures, which can hide a space or folder from a listing. Returns true if there are any. */
 bool gn_cli_warn_of_storage(struct gn_cli *cli);
 /* Prints the lines of `status` about spaces and their members. */

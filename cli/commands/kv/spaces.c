@@ -325,7 +325,7 @@ static int space_list(struct gn_cli *cli)
     if (!gn_cli_warn_of_storage(cli) && i == 0)
         gn_cli_say(cli, "this node has no spaces. Create one with 'ghostnet kv space new'");
     else
-        gn_cli_warn_of_conflicts(cli);
+        gn_cli_warn_of_replicas(cli);
     return GN_EXIT_DONE;
 }
 

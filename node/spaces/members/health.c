@@ -1,6 +1,7 @@
 /* node/spaces/members/health.c - converts the member table to the form of the control API. */
 #include "node/spaces/members/health.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/os_clock.h"
@@ -34,8 +35,13 @@ static struct gn_api_member describe_member(const struct gn_member *m, const str
     const gn_time_us now = gn_os_clock_now();
     struct gn_api_member out = {.id = m->id,
                                 .state = member_states[m->reach],
+                                .address = gn_addr_is_usable(&m->addr) ? m->addr : m->profile_addr,
                                 .lag_us = m->differs_at ? now - m->differs_at : 0,
                                 .contact_ago_us = m->heard_at ? now - m->heard_at : GN_TIME_NEVER};
+    _Static_assert(sizeof out.host == sizeof m->profile.host && sizeof out.version == sizeof m->profile.version,
+                   "the profile must fit");
+    memcpy(out.host, m->profile.host, sizeof out.host);
+    memcpy(out.version, m->profile.version, sizeof out.version);
     copy_name(out.name, gn_kv_writers_find(writers, &m->writer));
     return out;
 }
@@ -44,6 +50,7 @@ void gn_health_describe_members(struct gn_api_replica *out, const struct gn_memb
                                 const struct gn_kv_writers *writers)
 {
     out->members_len = 0;
+    out->members_total = gn_members_count_listed(members);
     for (size_t i = 0; i < gn_members_len(members); i++)
         if (!gn_members_at(members, i)->candidate)
             out->members[out->members_len++] = describe_member(gn_members_at(members, i), writers);
@@ -56,6 +63,22 @@ static bool is_poll_late(const struct gn_member *m)
         return gn_os_clock_now() - m->polled_at >= RETURN_WAIT;
     return m->meeting &&
            gn_os_clock_now() - (m->failures > 0 ? m->polled_at : gn_time_max(m->begun_at, m->polled_at)) >= POLL_WAIT;
+}
+
+/* A lag is a problem only if a later contact has not ended it. */
+static int severity_of(const struct gn_api_member *m)
+{
+    return m->state == GN_API_MEMBER_REACHED ? m->lag_us > m->contact_ago_us : 1 + (int)m->state;
+}
+
+/* Shorter host names are first, so that "pod-9" precedes "pod-10". */
+static int compare_members(const void *left, const void *right)
+{
+    const struct gn_api_member *a = left, *b = right;
+    int order = severity_of(b) - severity_of(a);
+    order = order ? order : (int)strlen(a->host) - (int)strlen(b->host);
+    order = order ? order : strcmp(a->host, b->host);
+    return order ? order : gn_id_cmp(&a->id, &b->id);
 }
 
 void gn_health_list_members(struct gn_api_members *out, const struct gn_members *members,
@@ -73,4 +96,5 @@ void gn_health_list_members(struct gn_api_members *out, const struct gn_members 
         if (m->heard_at < m->polled_at)
             item->state = is_late ? GN_API_MEMBER_UNREACHABLE : GN_API_MEMBER_CONNECTING;
     }
+    qsort(out->items, out->len, sizeof *out->items, compare_members);
 }

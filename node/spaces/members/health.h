@@ -8,7 +8,7 @@
 /* Fills out->members with the active members. Each gets the name of its write ticket, if that is known. */
 void gn_health_describe_members(struct gn_api_replica *out, const struct gn_members *members,
                                 const struct gn_kv_writers *writers);
-/* Describes all recorded members. out->items must have room for gn_members_known_len items. */
+/* Describes all listed members, problems first. out->items must have room for gn_members_known_len items. */
 void gn_health_list_members(struct gn_api_members *out, const struct gn_members *members,
                             const struct gn_kv_writers *writers);
 

@@ -39,11 +39,9 @@
 #define ISOLATED_TURN_PAUSE GN_SECONDS(15)
 #define FRESH_OUTAGE GN_SECONDS(45)
 #define LINGER GN_SECONDS(30)            /* A member stays active for this long after it was needed. */
-#define REPORT_AGE_MAX GN_HOURS(1)       /* A member is reported to other members for this long after a sync. */
 #define OWNER_SYNC_INTERVAL GN_HOURS(12) /* These syncs keep a running member in the full table of an owner. */
 #define JOIN_REPORT_DELAY GN_SECONDS(2)
-#define POLL_FRESH GN_SECONDS(1) /* A poll skips a member that has sent data within this time. */
-#define LAG_MAX GN_MINUTES(3)    /* A longer lag is checked before `doctor` or an alert would report it. */
+#define LAG_MAX GN_MINUTES(3) /* A longer lag is checked before `doctor` or an alert would report it. */
 #define LEFT_AFTER GN_SECONDS(60)
 #define DEPARTED_MS UINT64_C(86400000)
 #define FAILURES_MAX 16U
@@ -275,7 +273,7 @@ void gn_members_add_reported(struct gn_members *ms, const struct gn_contact *con
     (void)enrol_peer(ms, &contact->id, true); /* The peer has the key, even if this node cannot sync with it. */
     /* The report may be older than this node's failure to reach the member. */
     if (m->is_active || (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) ||
-        (m->failures > 0 && now - m->lost_at < REPORT_AGE_MAX))
+        (m->failures > 0 && now - m->lost_at < GN_MEMBERS_REPORT_AGE_MAX))
         return;
     m->addr = contact->addr;
     set_reach(m, GN_MEMBER_REPORTED);
@@ -303,7 +301,7 @@ size_t gn_members_reached(const struct gn_members *ms, struct gn_contact out[GN_
     size_t len = 0;
     for (size_t i = ms->known_len; i-- > 0 && len < GN_MEMBERS_MAX;) {
         const struct gn_member *m = ms->records[i];
-        const bool is_recent = m->reach == GN_MEMBER_REACHED && now - m->synced_at < REPORT_AGE_MAX;
+        const bool is_recent = m->reach == GN_MEMBER_REACHED && now - m->synced_at < GN_MEMBERS_REPORT_AGE_MAX;
         const bool is_news =
             is_owner && (peer->synced_at == 0 || m->synced_at > peer->synced_at) &&
             (m->flags & (GN_ROSTER_SYNCED | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_SYNCED;
@@ -348,6 +346,14 @@ void gn_members_set_release(struct gn_members *ms, const struct gn_member *membe
     struct gn_member *m = edit_member(ms, member);
     m->release = release;
     m->release_at = at;
+}
+
+void gn_members_set_profile(struct gn_members *ms, const struct gn_member *member, const struct gn_kv_profile *profile,
+                            const struct gn_addr *addr)
+{
+    struct gn_member *m = edit_member(ms, member);
+    m->profile = *profile;
+    m->profile_addr = *addr;
 }
 
 /* A date that is too early could give a thief the next key, so this function returns the latest of the local time, the
@@ -519,7 +525,7 @@ static void activate(struct gn_members *ms, struct gn_member *m)
     ms->active[ms->len++] = m;
     m->is_active = m->behind = true;
     m->listed_at = gn_os_clock_now();
-    m->after = m->differs_at = 0;
+    m->after = 0;
     ms->unsaved |= !m->candidate;
     gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
@@ -835,9 +841,9 @@ void gn_members_changed_in_bulk(struct gn_members *ms, const struct gn_id *by)
 void gn_members_note_mark(struct gn_members *ms, uint64_t mark)
 {
     const gn_time_us now = gn_os_clock_now();
-    for (size_t i = 0; i < ms->len; i++) {
-        struct gn_member *m = ms->active[i];
-        if (m->differs_at || (m->equal_at && m->mark == mark))
+    for (size_t i = 0; i < ms->known_len; i++) {
+        struct gn_member *m = ms->records[i];
+        if (m->differs_at || (m->equal_at ? m->mark == mark : !m->is_active))
             continue;
         m->differs_at = m->active_at = now; /* A partner is then synced within the shortest interval. */
     }
@@ -1162,6 +1168,14 @@ bool gn_members_is_listed(const struct gn_member *m)
     return m->is_active || !(m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN));
 }
 
+size_t gn_members_count_listed(const struct gn_members *ms)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < ms->known_len; i++)
+        count += gn_members_is_listed(ms->records[i]);
+    return count;
+}
+
 bool gn_members_has_left(const struct gn_member *m)
 {
     return (m->flags & (GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN | GN_ROSTER_LEFT)) ||
@@ -1174,8 +1188,7 @@ void gn_members_poll(struct gn_members *ms)
     const gn_time_us now = gn_os_clock_now();
     for (size_t i = 0; i < ms->known_len; i++) {
         struct gn_member *m = ms->records[i];
-        const bool is_known = m->failures == 0 && m->heard_at && now - m->heard_at < POLL_FRESH;
-        if (gn_members_is_listed(m) && !is_known)
+        if (gn_members_is_listed(m))
             m->polled_at = m->ping_at = now;
     }
     ms->hurried_left = ms->known_len > 0 ? ms->records_len : 0;

@@ -34,6 +34,7 @@
     64U /* Periodic work visits this many records in one tick, and continues in the next tick. */
 /* A dial takes several seconds to fail. After this time without a response, it stops delaying other members. */
 #define GN_MEMBERS_OVERDUE GN_MS(750)
+#define GN_MEMBERS_REPORT_AGE_MAX GN_HOURS(1) /* A member is reported to other members for this long after a sync. */
 #define GN_MEMBERS_TEXT_MAX (GN_MEMBERS_MAX * GN_CONTACT_TEXT_MAX)
 
 struct gn_members;
@@ -98,6 +99,8 @@ struct gn_member {
     gn_time_us dated_at;                /* The contact that `last_ms` describes, or 0 if it was in an earlier run. */
     uint64_t listed_ms;                 /* When this node first learned of the member. */
     struct gn_api_admission invitation; /* The invitation of this node that the member has redeemed, or zero. */
+    struct gn_kv_profile profile;
+    struct gn_addr profile_addr; /* The address from which the profile arrived. It is shown, but never dialled. */
 
     /* old_releases.c stores these fields. */
     enum gn_kv_release release;
@@ -207,6 +210,8 @@ void gn_members_set_admission(struct gn_members *ms, const struct gn_member *mem
                               struct gn_api_admission invitation);
 void gn_members_set_release(struct gn_members *ms, const struct gn_member *member, enum gn_kv_release release,
                             gn_wall_s at);
+void gn_members_set_profile(struct gn_members *ms, const struct gn_member *member, const struct gn_kv_profile *profile,
+                            const struct gn_addr *addr);
 /* Updates the wall-clock times of the member's listing and contacts. Returns true if they should be saved. */
 bool gn_members_update_dates(struct gn_members *ms, const struct gn_member *member);
 void gn_members_note_saved(struct gn_members *ms, const struct gn_member *member);
@@ -334,10 +339,11 @@ size_t gn_members_mark_founders(struct gn_members *ms);
 
 /* Returns false for an inactive member that was removed or forgotten. */
 bool gn_members_is_listed(const struct gn_member *m);
+size_t gn_members_count_listed(const struct gn_members *ms);
 /* Returns true if the member was removed or forgotten, has announced that it has left, or has refused every sync for
  * a minute. One refusal proves nothing, because a busy member refuses too. */
 bool gn_members_has_left(const struct gn_member *m);
-/* Requests one sync with every listed member, except those that have just responded. */
+/* Requests one sync with every listed member. */
 void gn_members_poll(struct gn_members *ms);
 /* Returns a member that has become silent and that the other members should check, or NULL. Each is returned once. */
 const struct gn_member *gn_members_take_suspect(struct gn_members *ms);

@@ -9,6 +9,10 @@
  *
  *   format 1 u8 | for each such member: a record of admission.h
  *
+ * The notes "profiles", "profiles.1" and so on describe the members' machines:
+ *
+ *   format 1 u8 | for each member: id 32 | length u8 | address | a profile of overlay/spaces/profile.h
+ *
  * A restore under a new identity writes the note "owner-node", which is emptied when the rows are next saved:
  *
  *   format 1 u8 | the original node's id 32
@@ -28,6 +32,9 @@
 #define NOTE_FORMAT 2U
 #define ADMISSIONS "admissions"
 #define ADMISSIONS_FORMAT 1U
+#define PROFILES "profiles"
+#define PROFILES_FORMAT 1U
+#define PROFILE_ROW_MAX (GN_ID_BYTES + 1U + GN_ADDR_WIRE_MAX + sizeof(struct gn_kv_profile))
 #define OWNER_NODE "owner-node"
 #define OWNER_NODE_FORMAT 1U
 #define NOTE_ROWS 512U
@@ -36,13 +43,14 @@
 /* Release 0.2.0 recorded only whether an invitation was for one device or for several. */
 #define STORED_INVITED_ALONE 128U
 #define UNKNOWN_GROUP "0.2.0-group"
-#define NOTE_BYTES (HEADER + NOTE_ROWS * GN_ADMISSION_BYTES)
+#define NOTE_BYTES (HEADER + NOTE_ROWS * PROFILE_ROW_MAX)
 #define HEADER (1U + GN_ID_BYTES)
 #define ROW (2U * GN_ID_BYTES + 18U)
 #define REPORT_DELAY_MS 3600000U      /* A running node learns of a new member within this time. */
 #define SAVE_PAUSE_PER_ROW GN_MS(100) /* This pause limits the rate of writes to about 2 kB/s. */
 
-_Static_assert(ROW <= GN_ADMISSION_BYTES && NOTE_BYTES <= GN_SPACE_INFO_MAX, "the rows must fit into a note");
+_Static_assert(ROW <= PROFILE_ROW_MAX && GN_ADMISSION_BYTES <= PROFILE_ROW_MAX && NOTE_BYTES <= GN_SPACE_INFO_MAX,
+               "the rows must fit into a note");
 
 struct gn_roster {
     const struct gn_spaces_env *env;
@@ -54,7 +62,7 @@ struct gn_roster {
     uint64_t loaded_ms;     /* The wall-clock time at which this run has loaded the roster. */
     gn_time_us rekeyed_at;  /* When the read key last changed, or 0 if it has not changed since the node started. */
     gn_time_us pause_until; /* See gn_roster_update. */
-    bool unsaved;
+    bool unsaved, profiles_unsaved;
     bool has_owner_note; /* True until the rows have replaced the note OWNER_NODE. */
 };
 
@@ -108,6 +116,15 @@ bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id)
     r->unsaved = true;
     r->pause_until = 0;
     return true;
+}
+
+void gn_roster_note_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile)
+{
+    const struct gn_member *m = gn_roster_find(r, id);
+    if (!m || (memcmp(&m->profile, profile, sizeof *profile) == 0 && gn_addr_eq(&m->profile_addr, &m->addr)))
+        return;
+    gn_members_set_profile(r->members, m, profile, &m->addr);
+    r->unsaved = r->profiles_unsaved = true;
 }
 
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set)
@@ -204,6 +221,25 @@ static enum gn_err save_admissions(struct gn_roster *r, uint8_t *bytes, size_t f
     return gn_replica_set_urgent_note(r->replica, name_note(name, ADMISSIONS, first), gn_slice_of(bytes, w.len));
 }
 
+static enum gn_err save_profiles(struct gn_roster *r, uint8_t *bytes, size_t first)
+{
+    char name[NOTE_NAME_MAX];
+    uint8_t addr[GN_ADDR_WIRE_MAX];
+    struct gn_writer w;
+    gn_writer_init(&w, bytes, NOTE_BYTES);
+    gn_writer_u8(&w, PROFILES_FORMAT);
+    for (size_t i = first; i < gn_roster_len(r) && i < first + NOTE_ROWS; i++) {
+        const struct gn_member *m = gn_roster_at(r, i);
+        const size_t addr_len = gn_addr_to_wire(addr, &m->profile_addr);
+        gn_writer_bytes(&w, m->id.b, GN_ID_BYTES);
+        gn_writer_u8(&w, (uint8_t)addr_len);
+        gn_writer_bytes(&w, addr, addr_len);
+        gn_kv_profile_write(&w, &m->profile);
+    }
+    GN_CHECK(!w.overflow);
+    return gn_replica_set_urgent_note(r->replica, name_note(name, PROFILES, first), gn_slice_of(bytes, w.len));
+}
+
 static enum gn_err save_rows(struct gn_roster *r, uint8_t *bytes, size_t first)
 {
     char name[NOTE_NAME_MAX];
@@ -237,8 +273,10 @@ static void save_roster(struct gn_roster *r)
         r->pause_until = gn_os_clock_now() + r->saved_len * SAVE_PAUSE_PER_ROW;
     for (size_t notes = r->saved_len / NOTE_ROWS + 1U; notes-- > 0 && !err;) {
         err = save_admissions(r, bytes, notes * NOTE_ROWS);
+        err = err || !r->profiles_unsaved ? err : save_profiles(r, bytes, notes * NOTE_ROWS);
         err = err ? err : save_rows(r, bytes, notes * NOTE_ROWS);
     }
+    r->profiles_unsaved &= err != GN_OK;
     if (!err && r->has_owner_note)
         r->has_owner_note = gn_replica_set_urgent_note(r->replica, OWNER_NODE, gn_slice_of(bytes, 0)) != GN_OK;
     gn_alloc_free(r->env->alloc, bytes);
@@ -296,6 +334,29 @@ static void load_admissions(struct gn_roster *r, size_t first)
     }
 }
 
+static void load_profiles(struct gn_roster *r, size_t first)
+{
+    char name[NOTE_NAME_MAX];
+    struct gn_slice note;
+    struct gn_reader in;
+    if (gn_replica_note(r->replica, &note, name_note(name, PROFILES, first)) || note.len == 0 ||
+        note.data[0] != PROFILES_FORMAT)
+        return;
+    gn_reader_init(&in, gn_slice_of(note.data + 1, note.len - 1U));
+    while (!in.failed && gn_reader_left(&in) > 0) {
+        struct gn_contact member;
+        struct gn_kv_profile profile;
+        gn_reader_copy(&in, member.id.b, GN_ID_BYTES);
+        const struct gn_slice addr = gn_reader_take(&in, gn_reader_u8(&in));
+        if (gn_addr_from_wire(&member.addr, addr.data, addr.len))
+            member.addr = (struct gn_addr){.family = GN_ADDR_NONE};
+        gn_kv_profile_read(&profile, &in);
+        const struct gn_member *m = in.failed ? NULL : gn_roster_find(r, &member.id);
+        if (m)
+            gn_members_set_profile(r->members, m, &profile, &member.addr);
+    }
+}
+
 enum gn_err gn_roster_note_original(struct gn_space_store *db, uint32_t space, const struct gn_id *original)
 {
     uint8_t note[1U + GN_ID_BYTES] = {OWNER_NODE_FORMAT};
@@ -343,6 +404,7 @@ static bool load_roster(struct gn_roster *r)
             if (!load_row(r, gn_slice_of(note.data + at, ROW)))
                 return false;
         load_admissions(r, first);
+        load_profiles(r, first);
     }
     for (size_t i = 0; i < gn_roster_len(r); i++)
         if (strcmp(gn_roster_at(r, i)->invitation.id, UNKNOWN_GROUP) == 0)

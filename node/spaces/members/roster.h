@@ -29,6 +29,8 @@ const struct gn_member *gn_roster_find(const struct gn_roster *r, const struct g
 /* Makes the member dormant, and keeps its record. Returns false if it is unknown or already forgotten. */
 bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id);
 
+/* Records the profile of a known member, with the member's current address. */
+void gn_roster_note_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile);
 /* Sets or clears a flag, if the member is known. */
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set);
 /* Returns the wall-clock time before which a first contact shows that another member has joined before `m`. A report of

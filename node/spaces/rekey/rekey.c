@@ -151,6 +151,11 @@ bool gn_rekeying_refuses(const struct gn_rekeying *r, const struct gn_id *peer)
     return gn_replica_refuses(r->replica, peer);
 }
 
+struct gn_roster *gn_rekeying_roster(const struct gn_rekeying *r)
+{
+    return r->roster;
+}
+
 void gn_rekeying_set_left(struct gn_rekeying *r, const struct gn_id *member, bool has_left)
 {
     gn_roster_set_flag(r->roster, member, GN_ROSTER_LEFT, has_left);

@@ -44,6 +44,7 @@ bool gn_rekeying_refuses(const struct gn_rekeying *r, const struct gn_id *peer);
 /* Returns true while the check of all entries should wait for the first sync after a rekey. That sync replaces old
  * entries that the check would otherwise remove, so that watchers see no deletion in between. */
 bool gn_rekeying_delays_check(const struct gn_rekeying *r);
+struct gn_roster *gn_rekeying_roster(const struct gn_rekeying *r);
 /* Sets or clears the flag GN_ROSTER_LEFT of a member. */
 void gn_rekeying_set_left(struct gn_rekeying *r, const struct gn_id *member, bool has_left);
 /* Works like gn_roster_forget. */

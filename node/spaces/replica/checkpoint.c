@@ -2,6 +2,7 @@
 #include "node/spaces/replica/checkpoint.h"
 
 #include "base/os_clock.h"
+#include "storage/store/os_commit_meter.h"
 
 #define CHECKPOINT_DELAY GN_SECONDS(5)
 #define CHECKPOINT_QUIET GN_SECONDS(1) /* A pause of this length after a write starts the checkpoint earlier. */
@@ -12,7 +13,7 @@ static enum gn_err log_checkpoint_error(struct gn_space_store *db, const struct 
     if (err)
         GN_LOG(env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
                GN_F_STR("why", gn_lmdb_space_error(db)));
-    return err;
+    return gn_commit_meter_check(env->meter, err);
 }
 
 static void on_checkpoint_work(struct gn_job *job)

@@ -98,7 +98,7 @@ static enum gn_err renumber_expired_keys(struct gn_spaces_expiry *x, gn_wall_s w
     if (!err || err == GN_E_NOT_FOUND)
         err = save_expiry_cursor(x, &due);
     if (!err)
-        err = gn_lmdb_space_commit(db);
+        err = gn_spaces_store_commit_db(x->store);
     gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
     if (!err)
         x->cursor = due;
@@ -264,7 +264,7 @@ static void remove_expired(struct gn_spaces_expiry *x)
     if (!err)
         err = examine_rows(x, &step);
     if (!err && step.removed > 0)
-        err = gn_lmdb_space_commit(db);
+        err = gn_spaces_store_commit_db(x->store);
     gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
     if (err == GN_E_NO_SPACE && step.limit > 1) {
         x->halvings++;

@@ -16,6 +16,7 @@
 #include "overlay/spaces/validate.h"
 #include "storage/spaces/lmdb_repair.h"
 #include "storage/spaces/lmdb_tables.h"
+#include "storage/store/os_commit_meter.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
 /* A commit blocks the event loop. If two commits in a row take longer than QUICK_COMMIT, the next one waits for the
@@ -126,7 +127,7 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
     }
     s->batch_len = s->batch_bytes = 0;
     s->batch_is_atomic = false;
-    s->why_last = err;
+    s->why_last = gn_commit_meter_check(s->env->meter, err);
     s->lost += err != GN_OK;
     if (!err)
         return;
@@ -162,6 +163,14 @@ static enum gn_err close_groups(struct gn_spaces_store *s)
     return gn_spaces_store_fail_on(s, err);
 }
 
+enum gn_err gn_spaces_store_commit_db(struct gn_spaces_store *s)
+{
+    const gn_time_us began = gn_os_clock_now();
+    const enum gn_err err = gn_lmdb_space_commit(s->db);
+    gn_commit_meter_time(s->env->meter, began);
+    return err;
+}
+
 enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
 {
     if (!gn_spaces_store_in_batch(s))
@@ -170,7 +179,7 @@ enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
     enum gn_err err = close_groups(s);
     if (err)
         return err;
-    err = gn_lmdb_space_commit(s->db);
+    err = gn_spaces_store_commit_db(s);
     decide_batch(s, err);
     if (!err)
         gn_spaces_store_measure(s);
@@ -218,7 +227,7 @@ static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
     if (!gn_lmdb_space_in_batch(s->db)) {
         enum gn_err err = gn_lmdb_space_begin(s->db, use_reserve);
         if (err) {
-            s->why_last = err;
+            s->why_last = gn_commit_meter_check(s->env->meter, err);
             return err;
         }
         s->batch_uses_reserve = use_reserve;
@@ -1016,7 +1025,7 @@ static enum gn_err drop_entries_of_space(struct gn_spaces_store *s, bool *done, 
         if (!err)
             err = gn_lmdb_space_drop(s->db, done, number, limit);
         if (!err)
-            err = gn_lmdb_space_commit(s->db);
+            err = gn_spaces_store_commit_db(s);
         gn_lmdb_space_rollback(s->db);
     }
     gn_spaces_store_notify(s);
@@ -1115,7 +1124,7 @@ static void skip_changes(struct gn_spaces_store *s)
     if (!err)
         err = gn_lmdb_space_skip(s->db, gn_os_clock_wall_ms() * 1000U);
     if (!err)
-        err = gn_lmdb_space_commit(s->db);
+        err = gn_spaces_store_commit_db(s);
     gn_lmdb_space_rollback(s->db);
     if (err) /* Only log the error, because the replicas must remain readable on a full disk. */
         GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
@@ -1161,7 +1170,7 @@ const char *gn_spaces_store_error(struct gn_spaces_store *s)
         gn_id_print(space, &r->ticket.space);
         (void)snprintf(s->why_full, sizeof s->why_full,
                        "%.80s. Deleted keys of the space %.8s use room until member %.8s confirms them. Start or "
-                       "upgrade that member, or run 'kv space forget' on all others",
+                       "upgrade that member, or run 'kv space forget' on the owner",
                        why, space, member);
         return s->why_full;
     }

@@ -67,6 +67,8 @@ struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const s
 /* Commits the open batch now, if there is one. Call this before a read that must see only durable data, and before
  * acknowledging an entry. After an error, the entire batch has been rolled back. */
 enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s);
+/* Commits and times a transaction that the caller has begun directly in the database. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_commit_db(struct gn_spaces_store *s);
 /* Commits the open batch if it has atomic entries (gn_replica_reserve). Call this before entries are sent, because a
  * crash could otherwise leave a member with a part of those writes and lose the rest. */
 void gn_spaces_store_commit_atomic(struct gn_spaces_store *s);

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buffer.h"
 #include "base/check.h"
@@ -70,6 +71,7 @@ struct gn_sync_space {
     struct gn_members *members;
     struct gn_revocations *revocations;
     struct gn_rekeying *rekeying;
+    struct gn_forgetting *forgetting;
     unsigned held; /* Number of sync streams that refer to this space. */
     bool leaving;
     char problem[160];
@@ -440,6 +442,20 @@ static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s
     return err || forgotten == 0 ? err : gn_absence_screen(r, bytes, forgotten);
 }
 
+/* The profiles are exchanged in the first sync after a start or a new forget list, so they add no idle traffic. The
+ * members of a folder do not learn the host name, because nothing shows it there. */
+static void configure_profile(struct gn_kv_session_config *config, const struct gn_sync_space *sp)
+{
+    const struct gn_member *member = gn_members_record(sp->members, &config->peer);
+    char host[256] = "";
+    if (!gn_replica_conflicts(sp->replica)->is_reserved)
+        (void)gethostname(host, sizeof host - 1U);
+    config->profile = (struct gn_kv_profile){.version = GN_VERSION};
+    memcpy(config->profile.host, host, sizeof config->profile.host - 1U);
+    config->forget_list = gn_forgetting_list(sp->forgetting);
+    config->offers_profile = !member || member->last.began_at <= gn_forgetting_changed_at(sp->forgetting);
+}
+
 static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
 {
     struct gn_sync *s = m->sync;
@@ -450,6 +466,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
         config->members = m->members;
         config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
         config->releases = gn_old_releases_encode(sp->members, m->releases, false);
+        configure_profile(config, sp);
     }
     if (!m->is_push && gn_spaces_store_needs_room(s->store))
         (void)gn_spaces_store_commit(s->store); /* A confirmation must not rely on a batch that may fail. */
@@ -659,6 +676,8 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_members_add(m->space->members, &m->peer);
     gn_rekeying_set_left(m->space->rekeying, &m->peer.id, false);
     gn_members_set_meeting(m->space->members, &m->peer.id, true);
+    if (!gn_kv_session_is_peer_current(m->session)) /* The member may have been downgraded. */
+        gn_roster_note_profile(gn_rekeying_roster(m->space->rekeying), &m->peer.id, &(struct gn_kv_profile){0});
     note_clock(m, event);
     if (gn_kv_session_clocks_agree(m->session))
         gn_dates_agree(m->space->replica, gn_os_clock_wall());
@@ -725,6 +744,12 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         return;
     case GN_KV_EVENT_RELEASE:
         gn_old_releases_merge(m->space->replica, m->space->members, &event->release);
+        return;
+    case GN_KV_EVENT_PROFILE:
+        gn_roster_note_profile(gn_rekeying_roster(m->space->rekeying), &m->peer.id, &event->profile);
+        return;
+    case GN_KV_EVENT_FORGET:
+        gn_forgetting_receive(m->space->forgetting, event->forget_list, &m->peer.id);
         return;
     case GN_KV_EVENT_ENTRY:
         gn_absence_extend_grace(m->space->replica, gn_kv_session_peer_history(m->session).grace_ends);
@@ -1051,7 +1076,8 @@ void gn_sync_tick(struct gn_sync *s)
 /* ---- Startup and shutdown ---- */
 
 struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
-                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying)
+                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying,
+                                  struct gn_forgetting *forgetting)
 {
     struct gn_sync_space *sp = gn_alloc_zeroed(s->env->alloc, 1, sizeof *sp);
     if (!sp)
@@ -1061,6 +1087,7 @@ struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica,
     sp->members = members;
     sp->revocations = revocations;
     sp->rekeying = rekeying;
+    sp->forgetting = forgetting;
     gn_list_push_back(&s->spaces, &sp->node);
     return sp;
 }

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 
 #include "node/spaces/env.h"
+#include "node/spaces/members/forgetting.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/rekey/revoke.h"
@@ -27,7 +28,8 @@ void gn_sync_tick(struct gn_sync *s);
 
 /* Adds a space. Borrows all arguments. Returns NULL if there is no memory. */
 struct gn_sync_space *gn_sync_add(struct gn_sync *s, struct gn_replica *replica, struct gn_members *members,
-                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying);
+                                  struct gn_revocations *revocations, struct gn_rekeying *rekeying,
+                                  struct gn_forgetting *forgetting);
 /* Ends the sessions of the space. Call this when the node leaves the space. */
 void gn_sync_leave(struct gn_sync_space *sp);
 /* Ends the running sessions of the space. Call this when the read key has changed. */

@@ -82,6 +82,13 @@ struct address_entry {
     struct sockaddr_storage addr, mask;
 };
 
+/* The real host name would make the sizes of packets depend on the computer that runs the simulation. */
+WRAP(int, gethostname, (char *name, size_t cap))
+{
+    (void)snprintf(name, cap, "simulated");
+    return 0;
+}
+
 WRAP(int, getifaddrs, (struct ifaddrs * *out))
 {
     const struct machine *m = machine_caller();

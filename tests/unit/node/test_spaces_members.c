@@ -2,10 +2,12 @@
 #include <unistd.h>
 
 #include "base/os_clock.h"
+#include "node/spaces/members/forgetting.h"
 #include "node/spaces/members/health.h"
 #include "node/spaces/members/old_releases.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/service.h"
+#include "overlay/spaces/forget_list.h"
 #include "tests/support/edit_member.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
@@ -360,9 +362,48 @@ static void a_poll_syncs_once_with_every_member_that_was_not_forgotten(void **st
     assert_true(list.len == 199 && list.pending == 0);
 }
 
+static bool is_listed(unsigned number)
+{
+    return gn_members_is_listed(gn_members_record(members, &peer(number)->id));
+}
+
+static void a_forget_list_needs_the_owners_signature_and_spares_members_that_have_run_since(void **state)
+{
+    enum { RETURNED, RETIRED, UNKNOWN, SENDER, COUNT };
+    uint8_t bytes[2][GN_KV_FORGET_LIST_BYTES(COUNT)];
+    struct gn_replica *replica = spaces_parts(&sw, 0, &space).replica;
+    struct gn_roster *roster = gn_rekeying_roster(gn_spaces_rekeying(sw.members[0].spaces, &space));
+    const struct gn_spaces_env env = {.alloc = gn_alloc_default(), .host = sw.w.nodes[0].host};
+    struct gn_forgetting *f = gn_forgetting_new(&env, replica, members, roster);
+    const struct gn_id sender = peer(SENDER)->id;
+    struct gn_slice list = {0};
+    (void)state;
+    for (unsigned i = 0; i < COUNT; i++) {
+        if (i != UNKNOWN)
+            sync_with(i);
+        const struct gn_kv_forgotten item = {peer(i)->id, gn_os_clock_wall_ms() - (i == RETURNED ? 600000U : 0)};
+        list = gn_kv_forget_list_add(bytes[i % 2U], list, item, gn_replica_crypto(replica));
+    }
+    bytes[1][list.len - 1U] ^= 1U;
+    gn_forgetting_receive(f, list, &sender);
+    assert_true(is_listed(RETIRED));
+    bytes[1][list.len - 1U] ^= 1U;
+    gn_forgetting_receive(f, list, &sender);
+    report(0, COUNT);
+    assert_true(is_listed(RETURNED) && !is_listed(RETIRED) && !is_listed(UNKNOWN) && is_listed(SENDER));
+    sync_with(RETIRED);
+    gn_forgetting_free(f);
+    f = gn_forgetting_new(&env, replica, members, roster);
+    gn_forgetting_receive(f, list, &sender);
+    assert_true(is_listed(RETIRED));
+    gn_forgetting_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_forget_list_needs_the_owners_signature_and_spares_members_that_have_run_since,
+                                        start, end),
         cmocka_unit_test_setup_teardown(changes_cause_syncs_only_with_neighbours_unless_there_are_too_few, start, end),
         cmocka_unit_test_setup_teardown(a_poll_syncs_once_with_every_member_that_was_not_forgotten, start, end),
         cmocka_unit_test_setup_teardown(a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_is_widened,
