@@ -2,6 +2,16 @@
  *
  * A step is one transaction, or two if it changes the tree. If anything in it fails, the transaction is aborted and the
  * engine continues as after a crash: it reloads its state, settles the intents, and scans the whole folder.
+ *
+ * step_tree keeps these invariants. They describe the order of the engine's own work, so no input can violate them.
+ *
+ *   1. Records come first. The tree is used only when every complete group is merged, and after the first sync of a
+ *      join. Otherwise a known file could be published as new, or half of a move could be applied.
+ *   2. Recovery comes next. No path is scanned or planned before the interrupted intents are settled, so the scanner
+ *      never takes the engine's change for an edit.
+ *   3. A step reads the ignore rules once, and their state selects its work. With rules in force, it syncs all paths.
+ *      While another member's rules are expected, it syncs only that file. In any other state, it does nothing.
+ *   4. No intent outlives its step. An intent is committed before it runs, and only recovery sees it after a failure.
  */
 #include "overlay/folder/engine.h"
 
@@ -150,6 +160,11 @@ static bool commit(struct gn_folder_engine *e)
 static bool has_rules(const struct gn_folder_engine *e)
 {
     return e->rules.state == GN_FOLDER_RULES_READY || e->rules.state == GN_FOLDER_RULES_CHANGED;
+}
+
+static bool can_plan(const struct gn_folder_engine *e)
+{
+    return has_rules(e) || e->rules.state == GN_FOLDER_RULES_EXPECTED;
 }
 
 static bool has_scanned_all(const struct gn_folder_engine *e)
@@ -330,7 +345,7 @@ static void track_watching(struct gn_folder_engine *e)
 
 static void scan_tree(struct gn_folder_engine *e)
 {
-    GN_CHECK(e->recovered);
+    GN_CHECK(e->recovered && has_rules(e)); /* Invariants 2 and 3. */
     if (e->store.meta.rebuild >= GN_FOLDER_REBUILD_DOUBTS)
         gn_folder_rebuild_settle(&e->scan.local);
     const bool finished = gn_folder_scan_step(&e->scan);
@@ -353,18 +368,6 @@ static void seal_records(struct gn_folder_engine *e)
 {
     if (e->scan.stack.len == 0 || !e->scan.found_moves)
         gn_folder_groups_seal(&e->groups);
-}
-
-/* The expected rules may have arrived or failed in this step, or may need a scan. */
-static void await_rules(struct gn_folder_engine *e)
-{
-    GN_CHECK(e->rules.state == GN_FOLDER_RULES_EXPECTED && e->rules.expected[0] != '\0');
-    const char *path = e->rules.expected;
-    const bool failed = e->rules.expected_failed && gn_folder_problems_has(&e->store, GN_FOLDER_T_FAILED, path);
-    if (!failed && !gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path))
-        e->tree_due = e->tree.now + GN_MS(10);
-    else if (e->rules.expected_exists && gn_folder_dirty_find(&e->dirty, path))
-        e->tree_due = gn_time_min(e->tree_due, e->tree.now + GN_FOLDER_QUIET);
 }
 
 /* The old path stays selected, so that its files are removed and can be reused. A path that is on the disk already is
@@ -397,43 +400,65 @@ static void review_after_readmission(struct gn_folder_engine *e)
     e->repair_due = true;
 }
 
+/* Plans the queued paths down to the priority `lowest`, and changes the disk. */
+static void change_tree(struct gn_folder_engine *e, enum gn_folder_priority lowest)
+{
+    GN_CHECK(e->recovered && (has_rules(e) || lowest == GN_FOLDER_PRIORITY_RULES)); /* Invariants 2 and 3. */
+    follow_selection(e);
+    const bool was_held = e->store.meta.held > 0;
+    e->stalled = !gn_folder_apply_plan(&e->intents, lowest, e->scan.stack.len > 0);
+    if (e->intents.order.len > 0) {
+        seal_records(e);
+        const enum gn_err err = gn_folder_tree_commit(&e->tree) ? GN_OK : e->store.error;
+        gn_folder_store_begin(&e->store);
+        gn_folder_store_fail(&e->store, err); /* No intent runs in a failed transaction. */
+        gn_folder_intents_run(&e->intents);
+    }
+    if (was_held && e->store.meta.held == 0) /* The missing directories are left. */
+        e->deletions.due = e->tree.now;
+}
+
+static void sync_expected_rules(struct gn_folder_engine *e)
+{
+    GN_CHECK(e->rules.state == GN_FOLDER_RULES_EXPECTED && e->rules.expected[0] != '\0'); /* Invariant 3. */
+    const char *path = e->rules.expected;
+    if (e->rules.expected_exists)
+        e->tree_due = gn_folder_scan_rules(&e->scan, path);
+    change_tree(e, GN_FOLDER_PRIORITY_RULES);
+    /* The rules are read again if they have just arrived or failed, or if their file needs a scan. */
+    const bool failed = e->rules.expected_failed && gn_folder_problems_has(&e->store, GN_FOLDER_T_FAILED, path);
+    if (!failed && !gn_folder_problems_has(&e->store, GN_FOLDER_T_WAITING, path))
+        e->tree_due = e->tree.now + GN_MS(10);
+    else if (e->rules.expected_exists && gn_folder_dirty_find(&e->dirty, path))
+        e->tree_due = gn_time_min(e->tree_due, e->tree.now + GN_FOLDER_QUIET);
+}
+
+static void sync_all_paths(struct gn_folder_engine *e)
+{
+    scan_tree(e);
+    /* A join or a readmission first learns which files the disk has, so that none of them is fetched or replaced. */
+    change_tree(e, e->store.meta.joining || awaits_review(e) ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
+    track_watching(e);
+    if (awaits_review(e) && e->has_met)
+        review_after_readmission(e);
+}
+
 static void step_tree(struct gn_folder_engine *e)
 {
-    GN_CHECK(count_of(e, GN_FOLDER_T_READY) == 0 && !awaits_first_sync(e));
-    e->stalled = true;
-    if (!open_tree(e) || (!has_rules(e) && e->rules.state != GN_FOLDER_RULES_EXPECTED))
+    GN_CHECK(count_of(e, GN_FOLDER_T_READY) == 0 && !awaits_first_sync(e)); /* Invariant 1. */
+    if (!open_tree(e) || !can_plan(e))
         return;
+    const enum gn_folder_rules_state rules = e->rules.state;
     gn_folder_wants_process_answers(&e->wants);
     if (e->tree.now >= e->retry_at) {
         gn_folder_retention_make_room(&e->retention);
         retry_problems(e, false);
     }
     if (has_rules(e))
-        scan_tree(e);
-    else if (e->rules.expected_exists)
-        e->tree_due = gn_folder_scan_rules(&e->scan, e->rules.expected);
-    follow_selection(e);
-    const bool was_held = e->store.meta.held > 0;
-    /* A join first learns which files the disk has, so that none of them is fetched. */
-    const bool only_rules = !has_rules(e) || e->store.meta.joining || awaits_review(e);
-    e->stalled = !gn_folder_apply_plan(&e->intents, only_rules ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL,
-                                       e->scan.stack.len > 0);
-    if (e->intents.order.len > 0) {
-        seal_records(e);
-        const bool committed = gn_folder_tree_commit(&e->tree);
-        const enum gn_err err = e->store.error;
-        gn_folder_store_begin(&e->store);
-        gn_folder_store_fail(&e->store, committed ? GN_OK : err);
-        gn_folder_intents_run(&e->intents);
-    }
-    if (was_held && e->store.meta.held == 0) /* The missing directories are left. */
-        e->deletions.due = e->tree.now;
-    if (!has_rules(e))
-        await_rules(e);
+        sync_all_paths(e);
     else
-        track_watching(e);
-    if (awaits_review(e) && e->has_met && has_rules(e))
-        review_after_readmission(e);
+        sync_expected_rules(e);
+    GN_CHECK(e->rules.state == rules && e->intents.order.len == 0); /* Invariants 3 and 4. */
     if (count_of(e, GN_FOLDER_T_QUEUE) == 0)
         gn_folder_wants_tidy(&e->wants);
     schedule_retry(e);
@@ -472,7 +497,7 @@ static gn_time_us tree_deadline(const struct gn_folder_engine *e)
 {
     if (awaits_first_sync(e))
         return GN_TIME_NEVER;
-    if (e->tree.missing || (!has_rules(e) && e->rules.state != GN_FOLDER_RULES_EXPECTED))
+    if (e->tree.missing || !can_plan(e))
         return e->tree_due;
     if (!e->recovered || e->wants.has_answers || (count_of(e, GN_FOLDER_T_QUEUE) > 0 && !e->stalled))
         return 0;
