@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -197,6 +198,24 @@ static void disk_uncache(void *ctx, const char *path)
 static int64_t disk_birth(void *ctx, const char *path)
 {
     return to_ns(gn_os_tree_birth(&((struct gn_folders_disk *)ctx)->tree, path));
+}
+
+/* The kernel refuses a read lease on a file that is open or mapped for writing. A remote file system refuses leases for
+ * other reasons too. If a program opens the file during the lease, the kernel sends a signal. SIGIO would end the
+ * process, but SIGURG is ignored by default. */
+static bool disk_has_writer(void *ctx, const char *path)
+{
+    struct stat st;
+    int fd = -1;
+    bool has_writer = false;
+    if (open_regular(ctx, &fd, &st, path, O_RDONLY))
+        return false;
+#if GN_LINUX
+    has_writer = fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN &&
+                 !gn_folders_watch_is_remote(fd);
+#endif
+    (void)close(fd); /* This ends the lease. */
+    return has_writer;
 }
 
 static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
@@ -433,6 +452,7 @@ struct gn_folder_disk gn_folders_disk_init(struct gn_folders_disk *d, const char
                                    .hash = disk_hash,
                                    .uncache = disk_uncache,
                                    .birth_ns = disk_birth,
+                                   .has_writer = disk_has_writer,
                                    .read = disk_read,
                                    .read_link = disk_read_link,
                                    .write = disk_write,

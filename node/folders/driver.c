@@ -156,8 +156,8 @@ static enum gn_folders_cause cause_of(const struct gn_folder_problem *problem)
            : problem->reason == GN_FOLDER_UNAVAILABLE || problem->reason == GN_FOLDER_DAMAGED ||
                    problem->reason == GN_FOLDER_DOUBTFUL
                ? GN_FOLDERS_CAUSE_UNAVAILABLE
-           : problem->reason == GN_FOLDER_BUSY ? GN_FOLDERS_CAUSE_BUSY
-                                               : GN_FOLDERS_CAUSE_PATHS;
+           : problem->reason == GN_FOLDER_BUSY || problem->reason == GN_FOLDER_OPEN ? GN_FOLDERS_CAUSE_BUSY
+                                                                                    : GN_FOLDERS_CAUSE_PATHS;
 }
 
 static void list_problem(void *data, const struct gn_folder_problem *problem)

@@ -63,8 +63,7 @@ void gn_folders_watch_free(struct gn_folders_watch *w)
     gn_alloc_free(w->alloc, w);
 }
 
-/* Returns true for a file system that other machines can change without causing events here. */
-static bool is_remote(int fd)
+bool gn_folders_watch_is_remote(int fd)
 {
     /* NFS, SMB, CIFS, SMB2, FUSE, 9P, Ceph and AFS. */
     static const uint32_t types[] = {0x6969,     0x517b,     0xff534d42, 0xfe534d42,
@@ -162,7 +161,7 @@ enum gn_err gn_folders_watch_add(struct gn_folders_watch *w, int fd, const char 
         return gn_err_from_errno(errno);
     if (!remember_path(w, wd, path))
         return GN_E_NO_MEMORY;
-    return !*path && is_remote(fd) ? GN_E_UNSUPPORTED : GN_OK;
+    return !*path && gn_folders_watch_is_remote(fd) ? GN_E_UNSUPPORTED : GN_OK;
 }
 
 int gn_folders_watch_fd(const struct gn_folders_watch *w)

@@ -25,6 +25,8 @@ void gn_folders_watch_free(struct gn_folders_watch *w); /* `w` may be NULL. */
  * "". Returns GN_E_UNSUPPORTED if inotify is unavailable or the file system is remote, and GN_E_NO_SPACE if the
  * kernel's limit on watches is reached. */
 GN_MUST_CHECK enum gn_err gn_folders_watch_add(struct gn_folders_watch *w, int fd, const char *root, const char *path);
+/* Returns true if `fd` is on a file system that other machines can change without causing events here. */
+bool gn_folders_watch_is_remote(int fd);
 
 /* Returns the descriptor that becomes readable when there are events, or -1. */
 int gn_folders_watch_fd(const struct gn_folders_watch *w);

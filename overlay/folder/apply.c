@@ -299,7 +299,8 @@ static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const 
     target[0] = '\0';
     enum gn_err err =
         row->base.content.kind == GN_FOLDER_SYMLINK ? tree->disk.read_link(tree->disk.ctx, row->path, target) : GN_OK;
-    if (err != GN_OK || !gn_folder_intents_check_disk(r->intents, row) || finds_damage(r, row))
+    if (err != GN_OK || !gn_folder_intents_check_disk(r->intents, row) || finds_damage(r, row) ||
+        !gn_folder_intents_check_closed(r->intents, row))
         return err != GN_OK ? err : WAITING;
     err = rename_to_copy(r, &copy, row, loser);
     if (err != GN_OK)
@@ -331,6 +332,8 @@ static enum gn_err plan_install(struct round *r, struct gn_folder_intent *intent
                                (struct gn_folder_problem){.path = row->path, .reason = GN_FOLDER_OVER_LIMIT});
         return WAITING;
     }
+    if (!gn_folder_intents_check_closed(r->intents, row)) /* Each retry would otherwise prepare the goal again. */
+        return WAITING;
     intent->action = GN_FOLDER_DO_INSTALL;
     enum gn_err err = prepare_source(r, intent, row, plan->winner);
     if (err == GN_OK && plan->action == GN_FOLDER_DO_MOVE_ASIDE) {

@@ -90,8 +90,23 @@ static void send_record(struct gn_folder_author *a, struct gn_folder_row *row, c
     gn_folder_index_save(a->groups->index, row);
 }
 
-/* Publishes the base's content. A version that `yields` loses every conflict, and any other version outranks all
- * versions that this member knows. */
+/* The rank is the mtime in seconds, so the newer edit wins a conflict. A change on a watched disk has just happened, so
+ * it also outranks the concurrent versions that have arrived, whatever the clocks show. */
+static uint32_t choose_rank(const struct gn_folder_index *x, const struct gn_folder_row *row,
+                            const struct gn_folder_record *version)
+{
+    const int64_t mtime_s = version->content.mtime_ns / 1000000000;
+    uint32_t rank = mtime_s < 1 ? 1U : mtime_s < x->store->wall_s ? (uint32_t)mtime_s : x->store->wall_s;
+    for (size_t i = 0; x->store->unwatched_since == 0 && i < row->records_len; i++) {
+        const struct gn_folder_record *rival = &row->records[i].record;
+        if (row->records[i].live && rival->rank >= rank &&
+            !gn_folder_vector_covers(&x->actors, version->replaces, rival->stamp))
+            rank = rival->rank + (rival->rank < UINT32_MAX ? 1U : 0U);
+    }
+    return rank;
+}
+
+/* Publishes the base's content. A version that `yields` loses every conflict. */
 static void send_version(struct gn_folder_author *a, struct gn_folder_row *row, struct gn_slice target, bool yields)
 {
     const struct gn_folder_actors *actors = &a->groups->index->actors;
@@ -101,9 +116,8 @@ static void send_version(struct gn_folder_author *a, struct gn_folder_row *row, 
         /* The new stamp covers this database's earlier versions, which a forgotten base no longer lists. */
         if (is_own(a, r))
             record.replaces = gn_folder_vector_add_version(actors, record.replaces, &r->record);
-        record.rank = r->record.rank > record.rank ? r->record.rank : record.rank;
     }
-    record.rank = yields ? 0 : record.rank + (record.rank < UINT32_MAX ? 1U : 0U);
+    record.rank = yields ? 0 : choose_rank(a->groups->index, row, &record);
     record.stamp = next_stamp(a);
     row->base.vector = gn_folder_vector_add(actors, record.replaces, record.stamp);
     send_record(a, row, &record);

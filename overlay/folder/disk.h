@@ -98,6 +98,8 @@ struct gn_folder_disk {
     void (*uncache)(void *ctx, const char *path);
     /* Returns the time at which a file's inode was created, or 0 if that time is unknown. */
     int64_t (*birth_ns)(void *ctx, const char *path);
+    /* Returns true if a program has the regular file open for writing, and false if the system cannot detect that. */
+    bool (*has_writer)(void *ctx, const char *path);
     /* Reads a whole regular file. Returns GN_E_LIMIT if it has more than `cap` bytes, and GN_E_INVALID if the path is
      * not a regular file. */
     enum gn_err (*read)(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len);

@@ -282,11 +282,13 @@ enum gn_folder_reason {
     GN_FOLDER_KEPT_BOTH,     /* The path is a conflict copy with doubtful bytes. This blocks nothing. */
     GN_FOLDER_OVERFULL,      /* The path has had too many concurrent records. This blocks nothing. */
     GN_FOLDER_MAYBE_DELETED, /* A rebuild may have undone a deletion of the path. This blocks nothing. */
-    /* These reasons occur only in the result of gn_folder_engine_rewind. */
+    /* These four reasons occur only in the result of gn_folder_engine_rewind. */
     GN_FOLDER_NO_VERSION,
     GN_FOLDER_MAYBE_RENAMED,
     GN_FOLDER_WAS_BEHIND,
     GN_FOLDER_INCOMING,
+
+    GN_FOLDER_OPEN, /* A local program has the file open for writing, so another member's change waits. */
 };
 
 struct gn_folder_problem {

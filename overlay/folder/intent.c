@@ -59,6 +59,15 @@ bool gn_folder_intents_check_disk(struct gn_folder_intents *in, const struct gn_
     return false;
 }
 
+bool gn_folder_intents_check_closed(struct gn_folder_intents *in, const struct gn_folder_row *row)
+{
+    const struct gn_folder_disk *disk = &in->local.tree->disk;
+    if (row->base.content.kind != GN_FOLDER_FILE || !disk->has_writer(disk->ctx, row->path))
+        return true;
+    report(in, row->path, GN_FOLDER_OPEN, GN_OK);
+    return false;
+}
+
 /* ---- Storage ---- */
 
 void gn_folder_intents_add(struct gn_folder_intents *in, const struct gn_folder_intent *intent)
@@ -321,7 +330,8 @@ void gn_folder_intents_run(struct gn_folder_intents *in)
         struct change c;
         if (!gn_folder_store_get(s, &key, &value) || !load_change(in, &c, value))
             break;
-        if (gn_folder_intents_check_disk(in, &c.row)) {
+        if (gn_folder_intents_check_disk(in, &c.row) &&
+            (c.intent.action == GN_FOLDER_DO_SET_ATTRIBUTES || gn_folder_intents_check_closed(in, &c.row))) {
             const enum gn_err err = carry_out(in, &c);
             if (err != GN_OK)
                 gn_folder_intents_fail(in, c.row.path, err);

@@ -99,6 +99,8 @@ static const struct {
                                             "use the older state of this machine, force the restore"},
     [GN_FOLDER_INCOMING] =
         {"incoming", "has a later change that has not arrived yet. Repeat the restore when the folder is synced"},
+    [GN_FOLDER_OPEN] =
+        {"open", "is open for writing in a program. The change of another member waits until the file is closed"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

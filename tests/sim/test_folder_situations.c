@@ -225,6 +225,58 @@ static void wipe(struct gn_fmember *m)
     m->space.len = 0;
 }
 
+/* ---- Open files, and the winner of a conflict ---- */
+
+TEST(an_open_file_is_replaced_or_removed_only_after_it_is_closed)
+{
+    put(a, "x", "first");
+    settle();
+    a->disk.open_inode = inode_at(a, "x").stat.inode;
+    put(b, "x", "second");
+    settle();
+    EXPECT_TREE(a, "x=first");
+    assert_string_equal(problems(a), "x:open");
+    rm(b, "x");
+    settle();
+    EXPECT_TREE(a, "x=first");
+    EXPECT_STATE(a, "blocked");
+    a->disk.open_inode = 0;
+    run(GN_SECONDS(70));
+    EXPECT_EVERYWHERE("");
+}
+
+TEST(a_write_to_an_open_file_beats_a_waiting_change_from_a_fast_clock)
+{
+    put(a, "x", "first");
+    settle();
+    a->disk.open_inode = inode_at(a, "x").stat.inode;
+    b->disk.clock_offset_ns += DAY_NS;
+    put(b, "x", "remote");
+    settle();
+    put(a, "x", "local");
+    settle();
+    EXPECT_EVERYWHERE("x=local x~=remote");
+}
+
+TEST(the_newer_edit_keeps_the_name_even_if_the_older_edit_is_published_later)
+{
+    put(a, "x", "first");
+    put(a, "y", "first");
+    settle();
+    gn_fmember_stop(b);
+    put(b, "x", "older");
+    for (unsigned i = 0; i < 3; i++) {
+        put(a, "y", "older");
+        settle();
+    }
+    put(a, "x", "newer");
+    put(b, "y", "newer");
+    settle();
+    gn_fmember_start(b);
+    settle();
+    EXPECT_EVERYWHERE("x=newer x~=older y=newer y~=older");
+}
+
 /* ---- Disks and databases that go away ---- */
 
 static void unmount(struct gn_fmember *m)
@@ -2689,6 +2741,9 @@ static const struct CMUnitTest tests[] = {
     CASE(only_own_files_after_the_last_delivery_are_undelivered_also_after_a_restart),
     CASE(merged_files_are_undelivered_after_a_lost_database_a_confirmation_or_a_larger_selection),
     CASE(a_rewind_leaves_the_paths_that_changed_while_the_disk_was_not_watched),
+    CASE(an_open_file_is_replaced_or_removed_only_after_it_is_closed),
+    CASE(a_write_to_an_open_file_beats_a_waiting_change_from_a_fast_clock),
+    CASE(the_newer_edit_keeps_the_name_even_if_the_older_edit_is_published_later),
     CASE(a_database_of_a_newer_format_is_left_alone),
     cmocka_unit_test(no_failed_allocation_loses_a_change_or_leaks),
 };

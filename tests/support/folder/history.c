@@ -104,7 +104,7 @@ static void lose_unsynced_writes(struct trial *t)
         gn_foracle_collect(&before, p->user.member, true);
         gn_fdisk_cut_power(&p->user.member->disk, &p->fault_rng);
         gn_foracle_excuse(&t->oracle, p->user.member, &before, true);
-        p->user.open_inode = 0;
+        p->user.member->disk.open_inode = 0;
         p->power_failed = false;
     }
 }
@@ -153,7 +153,7 @@ static void restore(struct participant *p, struct gn_rng *rng)
         GN_CHECK(gn_buffer_append(&m->space, NULL, p->saved_space.data, p->saved_space.len));
     }
     gn_foracle_excuse(&p->trial->oracle, m, &before, false);
-    p->user.open_inode = 0;
+    m->disk.open_inode = 0;
     count(p, GN_FHISTORY_RESTORE, texts[parts]);
     gn_fmember_start(m);
 }
@@ -198,7 +198,7 @@ static void run_restart(struct participant *p, struct gn_rng *rng)
     if (m->engine) {
         gn_folder_engine_status(m->engine, &status);
         if (status.state == GN_FOLDER_MISSING && p->trial->destructive && gn_fmember_confirm(m, &confirmed) == GN_OK) {
-            p->user.open_inode = 0;
+            m->disk.open_inode = 0;
             count(p, GN_FHISTORY_RESTART, "confirm");
         }
         lose_unsynced_writes(p->trial);
@@ -210,7 +210,7 @@ static void run_restart(struct participant *p, struct gn_rng *rng)
     if (is_damaged) {
         const size_t first = (size_t)gn_rng_below(rng, 8);
         gn_fdb_lose(&m->db, first, 1U + (size_t)gn_rng_below(rng, 20));
-        p->user.open_inode = 0; /* As after a restore, a file in the trash may have lost its entry. */
+        m->disk.open_inode = 0; /* As after a restore, a file in the trash may have lost its entry. */
     }
     m->disk.unmounted = false;
     gn_fmember_start(m);
@@ -304,10 +304,10 @@ static bool attend(struct participant *p, bool last_chance)
         gn_fuser_save(&p->user, first.path);
         say(p->trial, "              member %u: gives up the unavailable version: %s", index_of(p), p->user.note);
     } else if (first.problem.reason == GN_FOLDER_DOUBTFUL) {
-        const struct gn_folder_disk disk = gn_fdisk_interface(&m->disk);
         struct gn_fdisk_inode inode;
+        /* Like `touch`, this reports a write even on a disk that cannot set times. */
         if (gn_fdisk_find(&m->disk, first.path, &inode))
-            (void)disk.set_attributes(disk.ctx, first.path, inode.stat.mode, disk.clock_ns(disk.ctx));
+            gn_fdisk_write_inode(&m->disk, inode.stat.inode, inode.data, 0);
         say(p->trial, "              member %u: accepts the doubtful bytes of %s", index_of(p), first.path);
     }
     return false;
@@ -319,6 +319,7 @@ static void end_faults(struct trial *t)
         struct gn_fmember *m = p->user.member;
         p->countdown = 0;
         m->partition = 0;
+        m->disk.open_inode = 0;
         m->disk.unmounted = false;
         gn_fmember_start(m);
         m->lost_events = 0;

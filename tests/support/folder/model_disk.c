@@ -351,6 +351,14 @@ static int64_t disk_birth(void *ctx, const char *path)
     return gn_fdisk_find(ctx, path, &inode) ? inode.birth_ns : 0;
 }
 
+static bool disk_has_writer(void *ctx, const char *path)
+{
+    const struct gn_fdisk *d = ctx;
+    struct gn_fdisk_inode inode;
+    return d->open_inode != 0 && !d->quirks.lacks_exchange && gn_fdisk_find(d, path, &inode) &&
+           inode.stat.inode == d->open_inode;
+}
+
 static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len)
 {
     struct place p;
@@ -518,6 +526,7 @@ struct gn_folder_disk gn_fdisk_interface(struct gn_fdisk *d)
                                    .hash = disk_hash,
                                    .uncache = disk_uncache,
                                    .birth_ns = disk_birth,
+                                   .has_writer = disk_has_writer,
                                    .read = disk_read,
                                    .read_link = disk_read_link,
                                    .write = disk_write,

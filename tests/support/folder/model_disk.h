@@ -26,7 +26,7 @@ struct gn_fdisk_inode {
 struct gn_fdisk_quirks {
     int64_t granularity_ns;
     bool folds_case;
-    bool lacks_exchange;
+    bool lacks_exchange;   /* Like a network file system, such a disk cannot detect open files either. */
     bool lacks_attributes; /* Setting the mode or the mtime has no effect. */
     bool reuses_inodes;
     uint64_t capacity; /* The size that the disk reports, or 0 if it reports none. Writes do not fail because of it. */
@@ -43,6 +43,7 @@ struct gn_fdisk {
     const gn_time_us *now;
     int64_t clock_offset_ns;
     uint64_t last_inode;
+    uint64_t open_inode; /* The file that a program keeps open for writing, or 0. */
     bool unmounted;
     struct gn_map watched;      /* The inode numbers of the watched directories. */
     struct gn_buffer events;    /* Consecutive strings, each 'w' (written) or 'c' (changed) followed by a path. */

@@ -49,8 +49,8 @@ static void clear_path(struct gn_fuser *u, const char *path)
     struct gn_fdisk_inode inode;
     gn_foracle_release(u->oracle, u->member, path);
     gn_fdisk_remove_tree(&u->member->disk, path);
-    if (!gn_fdisk_inode(&u->member->disk, u->open_inode, &inode))
-        u->open_inode = 0;
+    if (!gn_fdisk_inode(&u->member->disk, u->member->disk.open_inode, &inode))
+        u->member->disk.open_inode = 0;
 }
 
 static void write_new(struct gn_fuser *u, const char *path, enum gn_folder_kind kind)
@@ -152,10 +152,10 @@ static void change_attributes(struct action *a)
 static void use_descriptor(struct action *a)
 {
     struct gn_fdisk_inode inode;
-    if (gn_fdisk_inode(a->disk, a->user->open_inode, &inode) && inode.stat.kind == GN_FOLDER_FILE) {
+    if (gn_fdisk_inode(a->disk, a->disk->open_inode, &inode) && inode.stat.kind == GN_FOLDER_FILE) {
         overwrite(a, &inode, 0);
     } else if (a->inode.stat.kind == GN_FOLDER_FILE && !a->disk->quirks.reuses_inodes) {
-        a->user->open_inode = a->inode.stat.inode;
+        a->disk->open_inode = a->inode.stat.inode;
         note(a, "open", a->path, "");
     }
 }

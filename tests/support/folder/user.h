@@ -10,7 +10,6 @@
 struct gn_fuser {
     struct gn_fmember *member;
     struct gn_foracle *oracle;
-    uint64_t open_inode;           /* A file that the user keeps open, or 0. */
     char note[GN_FUSER_NOTE_SIZE]; /* Describes the latest action. */
 };
 
