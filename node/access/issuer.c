@@ -13,6 +13,7 @@
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
+#include "node/spaces/tickets.h"
 #include "overlay/sodium_crypto.h"
 #include "transport/link/link_admission.h"
 
@@ -108,15 +109,23 @@ static enum gn_err export_ticket(const struct gn_issuer *issuer, struct gn_kv_ti
     return e.err;
 }
 
-static const struct gn_invitation *find_reserved(const struct gn_issuer *issuer,
-                                                 const struct gn_api_invitation_new *req)
+/* Finds the earlier offer of the space to the request's device. An accepted offer is recognized by the device's name.
+ */
+static const struct gn_invitation *find_earlier_offer(const struct gn_issuer *issuer,
+                                                      const struct gn_api_invitation_new *req)
 {
+    const struct gn_invitation *accepted = NULL;
     size_t cursor = 0;
-    for (const struct gn_invitation *invitation; (invitation = gn_issuer_next(issuer, &cursor));)
-        if (gn_invitation_is_reserved(invitation) && gn_id_eq(&invitation->space, &req->space) &&
-            gn_id_eq(&invitation->ticket.devices[0], &req->device))
+    for (const struct gn_invitation *invitation; (invitation = gn_issuer_next(issuer, &cursor));) {
+        if (!invitation->ticket.once || !gn_id_eq(&invitation->space, &req->space) ||
+            !gn_service_ticket_has_device(&invitation->ticket, &req->device))
+            continue;
+        if (gn_invitation_is_reserved(invitation))
             return invitation;
-    return NULL;
+        if (strcmp(invitation->writer_name, req->name) == 0)
+            accepted = invitation;
+    }
+    return accepted;
 }
 
 enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out, char why[GN_API_DETAIL_MAX],
@@ -145,7 +154,7 @@ enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out
     (void)hash_current_key(issuer, out->key_hash, &req->space);
     if (!gn_id_is_zero(&req->device))
         gn_invitation_reserve(out, &req->device);
-    return store_change(issuer, why, find_reserved(issuer, req), out);
+    return store_change(issuer, why, find_earlier_offer(issuer, req), out);
 }
 
 /* ---- Redeeming ---- */
@@ -156,8 +165,16 @@ static enum gn_err admit_device(struct gn_issuer *issuer, struct gn_kv_ticket *o
 {
     struct gn_invitation changed = *invitation;
     const char *name = *changed.writer_name ? changed.writer_name : changed.ticket.name;
-    enum gn_err err = export_ticket(
-        issuer, out, why, &(struct gn_api_space_export){.space = changed.space, .right = changed.right, .name = name});
+    /* Repeated offers give a device the same writer key, so that one revocation ends its permission. */
+    const bool has_device_key = changed.right == GN_API_SPACE_WRITE && gn_invitation_is_reserved(invitation);
+    const struct gn_api_space_export req = {
+        .space = changed.space, .right = has_device_key ? GN_API_SPACE_READ : changed.right, .name = name};
+    struct gn_spaces_parts parts;
+    enum gn_err err = export_ticket(issuer, out, why, &req);
+    if (!err && has_device_key && gn_spaces_parts(issuer->config.spaces, &req.space, &parts)) {
+        err = gn_tickets_add_device(parts.replica, out, name, device);
+        (void)snprintf(why, GN_API_DETAIL_MAX, "cannot add a writer: %s", gn_err_text(err));
+    }
     if (!err) {
         if (gn_invitation_is_reserved(invitation))
             changed.ticket.devices_len = 0;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/os_random.h"
 #include "node/names/names.h"
 #include "node/spaces/rekey/rekey.h"
@@ -30,22 +31,51 @@ bool gn_tickets_is_valid(const struct gn_kv_ticket *t)
     return valid;
 }
 
-static enum gn_err add_writer(struct gn_replica *replica, struct gn_kv_ticket *ticket, const char *name)
+/* Gives the ticket a grant for its writer seed. Returns GN_E_PERMISSION if that key was revoked. */
+static enum gn_err grant_writer(struct gn_replica *replica, struct gn_kv_ticket *ticket, const char *name)
 {
     struct gn_sodium_identity writer;
     const size_t name_len = strlen(name);
     if (name_len > GN_KV_GRANT_NAME_MAX)
         return GN_E_LIMIT;
-    enum gn_err err = gn_os_random_fill(ticket->writer_seed, sizeof ticket->writer_seed);
-    if (err)
-        return err;
     gn_sodium_crypto_identity(&writer, ticket->writer_seed);
     ticket->can_write = true;
     ticket->grant =
         (struct gn_kv_grant){.writer = writer.id, .seq = 1, .until = GN_KV_VERSION_MAX, .name_len = (uint8_t)name_len};
     memcpy(ticket->grant.name, name, name_len);
     gn_sodium_crypto_wipe(&writer);
-    return gn_replica_grant(replica, &ticket->grant);
+    const struct gn_kv_grant *known = gn_kv_writers_find(gn_replica_writers(replica), &ticket->grant.writer);
+    if (!known)
+        return gn_replica_grant(replica, &ticket->grant);
+    ticket->grant = *known;
+    return known->until == GN_KV_VERSION_MAX ? GN_OK : GN_E_PERMISSION;
+}
+
+static enum gn_err add_writer(struct gn_replica *replica, struct gn_kv_ticket *ticket, const char *name)
+{
+    const enum gn_err err = gn_os_random_fill(ticket->writer_seed, sizeof ticket->writer_seed);
+    return err ? err : grant_writer(replica, ticket, name);
+}
+
+enum gn_err gn_tickets_add_device(struct gn_replica *replica, struct gn_kv_ticket *ticket, const char *name,
+                                  const struct gn_id *device)
+{
+    const struct gn_kv_ticket *ours = gn_replica_ticket(replica);
+    uint8_t number[8];
+    const struct gn_slice pieces[] = {gn_slice_str("ghostnet/1 device writer"),
+                                      gn_slice_of(ours->read_key, sizeof ours->read_key),
+                                      gn_slice_of(device->b, sizeof device->b), gn_slice_of(number, sizeof number)};
+    if (!ours->is_owner)
+        return GN_E_REFUSED;
+    for (size_t revoked = 0; revoked < GN_KV_WRITERS_MAX; revoked++) {
+        gn_store_u64(number, revoked);
+        gn_hash_pieces(ticket->writer_seed, sizeof ticket->writer_seed, ours->owner_seed, sizeof ours->owner_seed,
+                       pieces, GN_ARRAY_LEN(pieces));
+        const enum gn_err err = grant_writer(replica, ticket, name);
+        if (err != GN_E_PERMISSION)
+            return err;
+    }
+    return GN_E_FULL;
 }
 
 static const char *why_not_export(const struct gn_kv_ticket *ours, enum gn_api_space_right right)

@@ -14,6 +14,11 @@ bool gn_tickets_is_valid(const struct gn_kv_ticket *t);
  * error and leaves `call` pending. */
 GN_MUST_CHECK enum gn_err gn_tickets_export(struct gn_api_call *call, const struct gn_host *host,
                                             struct gn_replica *replica, const struct gn_api_space_export *req);
+/* Lets the read ticket `ticket` write, with a key that is derived from the owner's secret and `device`. A device
+ * therefore gets the same key each time, until a revocation or a rekey. Returns GN_E_REFUSED unless this node is the
+ * owner, GN_E_FULL at the limit of writers, or an error of the store. */
+GN_MUST_CHECK enum gn_err gn_tickets_add_device(struct gn_replica *replica, struct gn_kv_ticket *ticket,
+                                                const char *name, const struct gn_id *device);
 /* Finishes `call` with a struct gn_api_writers, which lists the writers that tickets have added. */
 void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *replica,
                              const struct gn_rekeying *rekeying);
