@@ -75,6 +75,7 @@
     X(folder_set) \
     X(folder_revoke) \
     X(folder_rekey) \
+    X(folder_takeover) \
     X(folder_leave) \
     X(access) \
     X(access_remove) \

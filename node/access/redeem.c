@@ -37,7 +37,8 @@ static void fail_redemption(struct redemption *r, enum gn_err err, const char *r
 {
     char why[GN_API_DETAIL_MAX], issuer[GN_ID_TEXT_LEN + 1];
     gn_id_print(issuer, &r->issuer);
-    (void)snprintf(why, sizeof why, "cannot use the invitation of node %.8s: %s", issuer, reason);
+    (void)snprintf(why, sizeof why, "cannot %s of node %.8s: %s",
+                   r->join.is_offer ? "accept the offer" : "use the invitation", issuer, reason);
     detach_redemption(r);
     gn_api_fail(r->call, err, why);
     free(r);
@@ -80,7 +81,9 @@ static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, 
     else if (gn_invitation_read_response(&status, &ticket, &r->space, reply))
         fail_redemption(r, GN_E_MALFORMED, "that node has sent an invalid response");
     else if (status == GN_INVITATION_UNKNOWN)
-        fail_permanently(r, "it has expired, or was revoked or ended by a rekey. Ask for a new invitation");
+        fail_permanently(r, r->join.is_offer
+                                ? "it has expired or was revoked. Offer the folder again"
+                                : "it has expired, or was revoked or ended by a rekey. Ask for a new invitation");
     else if (status == GN_INVITATION_USED)
         fail_permanently(r, "it has been used up by another device. Ask for a new invitation");
     else if (status == GN_INVITATION_REMOVED)
@@ -88,7 +91,7 @@ static void on_issuer_reply(void *user, enum gn_err err, struct gn_slice reply, 
             r,
             "this node's id was removed there. Ask to be readmitted, or use 'restore --new-identity' on a new machine");
     else if (status == GN_INVITATION_FAILED)
-        fail_redemption(r, GN_E_REFUSED, "that node cannot create the ticket. Its log names the cause");
+        fail_redemption(r, GN_E_REFUSED, "that node cannot admit this node. Its log names the cause");
     else if (r->join.must_be_reader && (ticket.can_write || ticket.is_owner))
         fail_redemption(r, GN_E_REFUSED, "the offer was read-only, but its ticket would send this node's files");
     else

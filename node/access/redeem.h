@@ -15,6 +15,7 @@ struct gn_api_join {
     const char *const *texts; /* The other strings of the request, which are passed to `run`. */
     size_t len;
     bool must_be_reader; /* The user has agreed only to receive, so a ticket that can write is refused. */
+    bool is_offer;       /* The user knows the invitation only as an offer, so messages use that word. */
 };
 
 /* Returns false and does nothing unless `text` is an invitation. Otherwise takes over `call`, copies `join`, and

@@ -59,11 +59,23 @@ static void invitation_revoke(void *node, struct gn_api_call *call, const struct
         gn_api_done(call, NULL);
 }
 
-/* `texts` are the folder's path and the selected paths. */
+/* The texts of a join. The selected paths follow. A flag is set unless its text is empty. */
+enum { JOIN_PATH, JOIN_IS_OFFER, JOIN_REPLACE, JOIN_ONLY };
+
+static struct gn_api_folder_add read_join(const char *ticket, const char *const *texts, size_t len)
+{
+    return (struct gn_api_folder_add){.path = texts[JOIN_PATH],
+                                      .ticket = ticket,
+                                      .only = texts + JOIN_ONLY,
+                                      .only_len = len - JOIN_ONLY,
+                                      .is_offer = *texts[JOIN_IS_OFFER] != '\0',
+                                      .replace = *texts[JOIN_REPLACE] != '\0'};
+}
+
 static void join_folder(struct gn_node *n, struct gn_api_call *call, const char *ticket, const char *const *texts,
                         size_t len)
 {
-    const struct gn_api_folder_add req = {.path = texts[0], .ticket = ticket, .only = texts + 1, .only_len = len - 1U};
+    const struct gn_api_folder_add req = read_join(ticket, texts, len);
     if (n->folders)
         gn_folders_add(n->folders, call, &req);
     else
@@ -75,7 +87,7 @@ static void join_allowed_folder(struct gn_node *n, struct gn_api_call *call, con
                                 const char *const *texts, size_t len)
 {
     char why[GN_API_DETAIL_MAX];
-    const enum gn_err err = gn_api_check_path(n, why, texts[0], true);
+    const enum gn_err err = gn_api_check_path(n, why, texts[JOIN_PATH], true);
     if (err)
         gn_api_fail(call, err, why);
     else
@@ -86,7 +98,7 @@ static bool check_folder(struct gn_node *n, struct gn_api_call *call, const stru
                          const char *const *texts, size_t len)
 {
     char why[GN_API_DETAIL_MAX] = "the node is stopping";
-    const struct gn_api_folder_add req = {.path = texts[0], .only = texts + 1, .only_len = len - 1U};
+    const struct gn_api_folder_add req = read_join(NULL, texts, len);
     const enum gn_err err = n->folders ? gn_folders_check_join(n->folders, why, folder, &req) : GN_E_CLOSED;
     if (err)
         gn_api_fail(call, err, why);
@@ -95,12 +107,14 @@ static bool check_folder(struct gn_node *n, struct gn_api_call *call, const stru
 
 static void folder_add(void *node, struct gn_api_call *call, const struct gn_api_folder_add *req)
 {
-    const char *texts[1U + GN_API_FOLDER_ONLY_MAX] = {req->path};
+    const char *texts[JOIN_ONLY + GN_API_FOLDER_ONLY_MAX] = {req->path, req->is_offer ? "yes" : "",
+                                                             req->replace ? "yes" : ""};
     struct gn_api_join join = {.scheme = GN_API_FOLDER_TICKET_PREFIX,
                                .run = req->is_on_tcp ? join_allowed_folder : join_folder,
                                .check = check_folder,
                                .texts = texts,
-                               .len = 1,
+                               .len = JOIN_ONLY,
+                               .is_offer = req->is_offer,
                                .must_be_reader = req->must_be_reader};
     GN_CHECK(req->only_len <= GN_API_FOLDER_ONLY_MAX);
     for (size_t i = 0; i < req->only_len; i++)

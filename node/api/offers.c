@@ -9,7 +9,6 @@
 #include "base/utf8.h"
 #include "node/access/issuer.h"
 #include "node/folders/folders.h"
-#include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
@@ -40,7 +39,7 @@ static void end_delivery(struct delivery *d, enum gn_err err, const char *reason
         const enum gn_err revoked = gn_issuer_revoke(d->node->issuer, why, gn_slice_str(d->offer.id));
         (void)snprintf(why, sizeof why, "cannot offer the folder to %s: %s%s", d->device_name,
                        reason ? reason : gn_err_text(err),
-                       revoked && revoked != GN_E_NOT_FOUND ? ". The invitation stays open" : "");
+                       revoked && revoked != GN_E_NOT_FOUND ? ". The offer stays open" : "");
         gn_api_fail(d->call, err, why);
     } else {
         gn_api_done(d->call, &(struct gn_api_invitation){.id = d->offer.id, .expires = d->offer.expires});
@@ -53,7 +52,7 @@ static void on_device_reply(void *delivery, enum gn_err err, struct gn_slice rep
     const unsigned status = !err && reply.len == 1 ? reply.data[0] : GN_OFFER_FAILED;
     (void)stream;
     if (err == GN_E_REFUSED || err == GN_E_UNSUPPORTED)
-        end_delivery(delivery, GN_E_REFUSED, "the device is busy, or runs an earlier release and needs a ticket");
+        end_delivery(delivery, GN_E_REFUSED, "the device is busy, or its release is too old for offers");
     else if (err)
         end_delivery(delivery, GN_E_UNREACHABLE, "the device cannot be reached. Try again when it is running");
     else if (status == GN_OFFER_UNNAMED)
@@ -130,12 +129,10 @@ static const char *check_recipient(const struct gn_node *n, const struct gn_fold
     if (gn_rekeying_refuses(rekeying, device))
         return "cannot offer the folder, because a rekey has removed the device from it. "
                "The owner must first run 'ghostnet folder rekey FOLDER --with DEVICE'";
-    const struct gn_member *member = gn_members_record(parts.members, device);
-    if (offer->write || !member || (member->flags & GN_ROSTER_OWNER))
-        return NULL;
-    const struct gn_id writer = gn_rekeying_current_writer(rekeying, &member->writer);
-    const struct gn_kv_grant *grant = gn_kv_writers_find(gn_replica_writers(parts.replica), &writer);
-    if (grant && grant->until == GN_KV_VERSION_MAX)
+    if (offer->write && !gn_replica_ticket(parts.replica)->is_owner)
+        return "only the folder's owner can offer write access. Make the offer there, or omit --write. "
+               "If the owner is lost, run 'ghostnet folder takeover FOLDER'";
+    if (!offer->write && gn_folders_is_writer(n->folders, &offer->folder, device))
         return "cannot offer read-only access, because the device already has write access. "
                "The owner can end that access with 'ghostnet folder revoke FOLDER DEVICE'";
     return NULL;
@@ -223,7 +220,7 @@ static bool find_offer(const struct gn_node *n, struct gn_api_call *call, struct
         return false;
     for (size_t i = 0; i < list.len; i++) {
         const struct gn_folder_offer *o = (const struct gn_folder_offer *)list.items + i;
-        if (gn_slice_eq(text, gn_slice_str(o->id)) || gn_slice_eq(text, gn_slice_str(o->name))) {
+        if (gn_slice_eq(text, gn_slice_of(o->id, strlen(o->id))) || gn_slice_eq(text, gn_slice_str(o->name))) {
             *out = *o;
             matches++;
         }
@@ -276,7 +273,9 @@ static void accept_offer(void *node, struct gn_api_call *call, const struct gn_a
                                       &(struct gn_api_folder_add){.path = req->path,
                                                                   .ticket = offer.invitation,
                                                                   .is_on_tcp = req->is_on_tcp,
-                                                                  .must_be_reader = !offer.write});
+                                                                  .must_be_reader = !offer.write,
+                                                                  .is_offer = true,
+                                                                  .replace = req->replace});
 }
 
 static void decline_offer(void *node, struct gn_api_call *call, const struct gn_slice *text)

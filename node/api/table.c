@@ -34,6 +34,7 @@ extern const struct gn_api_ops gn_api_folders_ops;
 extern const struct gn_api_ops gn_api_restricted_ops;
 extern const struct gn_api_ops gn_api_invitations_ops;
 extern const struct gn_api_ops gn_api_offers_ops;
+extern const struct gn_api_ops gn_api_takeover_ops;
 extern const struct gn_api_ops gn_api_access_ops;
 
 const struct gn_api_service gn_api_services[] = {
@@ -57,6 +58,7 @@ const struct gn_api_service gn_api_services[] = {
     {.ops = &gn_api_restricted_ops},
     {.ops = &gn_api_invitations_ops},
     {.ops = &gn_api_offers_ops},
+    {.ops = &gn_api_takeover_ops},
     {.ops = &gn_api_access_ops},
     {.ops = &gn_api_spaces_ops},
     {.ops = &gn_api_replicas_ops},

@@ -434,6 +434,21 @@ bool gn_synced_folder_is_behind(struct gn_synced_folder *f)
     return false;
 }
 
+const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f)
+{
+    struct local l;
+    examine_folder(f, &l);
+    if (l.is_partial)
+        return "it keeps only selected paths";
+    if (l.state == GN_FOLDERS_PAUSED || l.state == GN_FOLDERS_MISSING)
+        return "the folder is paused or missing";
+    if (l.worker.status.held > 0)
+        return "deletions wait for confirmation";
+    if (!l.worker.status.has_applied_all || l.worker.status.damaged > 0 || lacks_source(f))
+        return "some files are not scanned, downloaded or repaired yet";
+    return NULL;
+}
+
 static bool has_ready_note(const struct gn_synced_folder *f)
 {
     struct gn_spaces_parts parts;
@@ -913,6 +928,9 @@ static void track_delivery(struct gn_synced_folder *f, const struct local *l)
         d->asked_at = gn_os_clock_now();
         gn_probes_refresh(f->probes, false);
     }
+    if (d->call && d->mode == QUERY &&
+        !f->is_departing) /* A user is waiting, and a silent member causes only a warning. */
+        gn_probes_expire(f->probes, STATUS_WAIT);
     gn_probes_summarize(f->probes, &members, l->space.mark, d->call ? d->began_at : 0);
     if (d->call && is_due && (!gn_probes_are_pending(f->probes, d->asked_at) || gn_os_clock_now() >= d->until)) {
         d->is_contested = members.complete == 0 && members.waiting;

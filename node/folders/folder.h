@@ -62,6 +62,8 @@ struct gn_synced_folder_texts {
 enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, struct gn_api_folder *out,
                                                 struct gn_synced_folder_texts *texts);
 bool gn_synced_folder_is_behind(struct gn_synced_folder *f); /* See gn_folders_is_behind. */
+/* Returns the reason why the directory may lack some of the folder's known files, or NULL. */
+const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f);
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);

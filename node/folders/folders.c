@@ -20,13 +20,23 @@
 #define TRASH_SIZE_MAX (UINT64_C(1) << 50U)
 #define LAST_SURVEY_WAIT GN_MS(400) /* The time for naming the unsent files when a delivery has run out of time. */
 
+/* A folder that starts as soon as the previous folder in its directory has closed. */
+struct successor {
+    struct gn_id id;
+    struct gn_folders_settings settings;
+    struct gn_api_call *call;
+    struct gn_api_call leave; /* Leaves the previous folder, and then frees this struct. */
+    const struct gn_alloc *alloc;
+};
+
 struct slot {
     struct gn_list_node node;
     struct gn_folders *all;
     struct gn_id id;
     struct gn_synced_folder *folder;
     bool closing;
-    struct gn_api_call *leave; /* The call of a pending `leave`, or NULL. */
+    struct gn_api_call *leave;   /* The call of a pending `leave`, or NULL. */
+    struct successor *successor; /* The folder that replaces this closing folder, or NULL. */
     struct gn_api_call delivery;
 };
 
@@ -97,6 +107,46 @@ static struct gn_synced_folder *open_folder(struct gn_folders *all, const struct
     gn_list_push_back(&all->slots, &slot->node);
     gn_group_hold(&all->group);
     return folder;
+}
+
+/* Starts a folder whose space was just entered, and finishes `call`. */
+static void start_folder(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id,
+                         const struct gn_folders_settings *settings)
+{
+    const struct slot *slot = find_slot(all, id);
+    if (gn_group_is_closing(&all->group) || (slot && slot->closing)) {
+        gn_api_fail(call, GN_E_CLOSED, "the folder was stopped before it could start. See 'ghostnet folder list'");
+        return;
+    }
+    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(all, id, settings, true);
+    if (folder)
+        gn_synced_folder_join(folder, call, settings);
+    else
+        gn_api_fail(call, GN_E_NO_MEMORY, "the folder was added, but there is no memory to start it. Restart the node");
+}
+
+/* The database is deleted before the space. After a crash between the two, the folder is listed as paused. */
+static void on_folder_closed(void *data)
+{
+    struct slot *slot = data;
+    struct gn_folders *all = slot->all;
+    GN_CHECK(slot->closing);
+    gn_list_remove(&slot->node);
+    if (slot->successor)
+        start_folder(all, slot->successor->call, &slot->successor->id, &slot->successor->settings);
+    struct gn_api_call *proxy = slot->leave ? gn_attachment_proxy(all->env.spaces, all->env.alloc, slot->leave) : NULL;
+    if (proxy)
+        gn_spaces_leave(all->env.spaces, proxy, &slot->id);
+    gn_alloc_free(all->env.alloc, slot);
+    gn_group_release(&all->group);
+}
+
+static void leave_folder(struct slot *slot, struct gn_api_call *call)
+{
+    GN_CHECK(slot && !slot->closing);
+    slot->closing = true;
+    slot->leave = call;
+    gn_synced_folder_close(slot->folder, true, on_folder_closed, slot);
 }
 
 void gn_folders_visit(struct gn_folders *all,
@@ -193,6 +243,7 @@ struct adding {
     struct gn_id id;                                            /* The folder to join, or zero for a new folder. */
     char ticket[GN_KV_TICKET_MAX + sizeof SPACE_TICKET_PREFIX]; /* The ticket of the folder's space, or "". */
     char why[GN_API_DETAIL_MAX];
+    struct slot *replaced; /* The folder that has the root now and will be left, or NULL. */
 };
 
 /* A folder ticket is a space ticket with another prefix, so that the kv commands do not accept it by mistake. */
@@ -210,13 +261,13 @@ static enum gn_err read_ticket(struct adding *a, const char *text)
 }
 
 /* Checks that the root does not overlap another folder. A folder may get a new root only while it is not syncing. */
-static enum gn_err check_overlap(const struct gn_folders *all, struct adding *a)
+static enum gn_err check_overlap(const struct gn_folders *all, struct adding *a, const struct gn_api_folder_add *req)
 {
     struct gn_synced_folder_texts texts;
     struct gn_api_folder other;
     const char *root = a->settings.root;
     GN_LIST_FOR (n, &all->slots) {
-        const struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
         const enum gn_folders_state state = gn_synced_folder_describe(slot->folder, &other, &texts);
         const bool is_inside = gn_folders_place_contains(other.path, root);
         const bool contains = gn_folders_place_contains(root, other.path);
@@ -224,12 +275,17 @@ static enum gn_err check_overlap(const struct gn_folders *all, struct adding *a)
         const bool may_move = state == GN_FOLDERS_MISSING || state == GN_FOLDERS_PAUSED;
         if (is_same ? !slot->closing && (may_move || (is_inside && contains)) : !is_inside && !contains)
             continue;
+        if (req->replace && is_inside && contains && !slot->closing) {
+            a->replaced = slot;
+            continue;
+        }
         if (is_same)
             (void)snprintf(a->why, sizeof a->why,
                            "this node already syncs the folder at %.120s. To move the folder, pause it first",
                            other.path);
         else if (is_inside && contains)
-            (void)snprintf(a->why, sizeof a->why, "%.150s is already a synced folder", root);
+            (void)snprintf(a->why, sizeof a->why, "%.150s is already a synced folder%s", root,
+                           req->is_offer ? ". If the offered folder takes its place, accept it with --replace" : "");
         else
             (void)snprintf(a->why, sizeof a->why,
                            "cannot sync %.80s: it %s the synced folder %.80s. Folders cannot nest", root,
@@ -255,7 +311,13 @@ static enum gn_err prepare_settings(struct gn_folders *all, struct adding *a, co
     enum gn_err err = gn_folders_place_resolve(a->settings.root, a->why, req->path, joins);
     if (!err)
         err = gn_folders_place_check(a->why, a->settings.root, all->env.data_dir);
-    return err ? err : check_overlap(all, a);
+    if (!err)
+        err = check_overlap(all, a, req);
+    if (a->replaced) {
+        a->settings = *gn_synced_folder_settings(a->replaced->folder);
+        a->settings.paused = false;
+    }
+    return err;
 }
 
 enum gn_err gn_folders_check_join(struct gn_folders *all, char why[GN_API_DETAIL_MAX], const struct gn_id *id,
@@ -285,6 +347,30 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
     return err == GN_E_INVALID ? GN_E_MALFORMED : err;
 }
 
+/* If the space could not be deleted, the previous folder is listed as paused after the next start. */
+static void free_successor(struct gn_api_call *leave, enum gn_err err, const char *detail, const void *result)
+{
+    struct successor *s = GN_CONTAINER_OF(leave, struct successor, leave);
+    (void)err;
+    (void)detail;
+    (void)result;
+    gn_alloc_free(s->alloc, s);
+}
+
+/* The new space exists already, so a failed join never costs the previous folder. */
+static void replace_folder(struct gn_folders *all, struct gn_api_call *call, const struct adding *a)
+{
+    struct successor *s = gn_alloc_zeroed(all->env.alloc, 1, sizeof *s);
+    if (!s) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *s = (struct successor){
+        .id = a->id, .settings = a->settings, .call = call, .leave.finish = free_successor, .alloc = all->env.alloc};
+    a->replaced->successor = s;
+    leave_folder(a->replaced, &s->leave);
+}
+
 void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api_folder_add *req)
 {
     struct adding a = {0};
@@ -297,16 +383,34 @@ void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api
                         : "invalid or incomplete ticket: expected the full output of 'folder invite'");
         return;
     }
-    if (err) {
+    if (err)
         gn_api_fail(call, err, a.why);
-        return;
-    }
-    const struct slot *slot = find_slot(service, &a.id);
-    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(service, &a.id, &a.settings, true);
-    if (folder)
-        gn_synced_folder_join(folder, call, &a.settings);
+    else if (a.replaced)
+        replace_folder(service, call, &a);
     else
-        gn_api_fail(call, GN_E_NO_MEMORY, "the folder was added, but there is no memory to start it. Restart the node");
+        start_folder(service, call, &a.id, &a.settings);
+}
+
+void gn_folders_take_over(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_takeover *req)
+{
+    char why[GN_API_DETAIL_MAX];
+    struct gn_synced_folder *folder = need_folder(all, call, &req->folder);
+    if (!folder)
+        return;
+    const char *reason = req->force ? NULL : gn_synced_folder_why_incomplete(folder);
+    if (gn_attachment_ticket(gn_synced_folder_space(folder))->is_owner) {
+        gn_api_fail(call, GN_E_EXISTS,
+                    "this device already owns the folder. To add a device, run 'ghostnet folder offer'");
+    } else if (reason) {
+        (void)snprintf(
+            why, sizeof why,
+            "this device may lack files, because %s. Use a device that has a complete copy, or force the takeover",
+            reason);
+        gn_api_fail(call, GN_E_REFUSED, why);
+    } else {
+        gn_folders_add(all, call,
+                       &(struct gn_api_folder_add){.path = gn_synced_folder_settings(folder)->root, .replace = true});
+    }
 }
 
 /* ---- Operations on one folder ---- */
@@ -438,6 +542,12 @@ void gn_folders_set(void *service, struct gn_api_call *call, const struct gn_api
 
 /* ---- Members ---- */
 
+bool gn_folders_is_writer(const struct gn_folders *all, const struct gn_id *id, const struct gn_id *member)
+{
+    const struct slot *slot = find_slot(all, id);
+    return slot && !slot->closing && gn_attachment_is_writer(gn_synced_folder_space(slot->folder), member);
+}
+
 static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
 {
     const struct gn_api_ticket *ticket = result;
@@ -514,29 +624,10 @@ static void destroy_folders(void *data)
     gn_alloc_free(all->env.alloc, all);
 }
 
-/* The database is deleted before the space. After a crash between the two, the folder is listed as paused. */
-static void on_folder_closed(void *data)
-{
-    struct slot *slot = data;
-    struct gn_folders *all = slot->all;
-    GN_CHECK(slot->closing);
-    gn_list_remove(&slot->node);
-    struct gn_api_call *proxy = slot->leave ? gn_attachment_proxy(all->env.spaces, all->env.alloc, slot->leave) : NULL;
-    if (proxy)
-        gn_spaces_leave(all->env.spaces, proxy, &slot->id);
-    gn_alloc_free(all->env.alloc, slot);
-    gn_group_release(&all->group);
-}
-
 void gn_folders_leave(void *service, struct gn_api_call *call, const struct gn_id *id)
 {
-    if (!need_folder(service, call, id))
-        return;
-    struct slot *slot = find_slot(service, id);
-    GN_CHECK(slot);
-    slot->closing = true;
-    slot->leave = call;
-    gn_synced_folder_close(slot->folder, true, on_folder_closed, slot);
+    if (need_folder(service, call, id))
+        leave_folder(find_slot(service, id), call);
 }
 
 static void on_folder_delivered(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)

@@ -59,6 +59,11 @@ bool gn_folders_is_behind(struct gn_folders *all, const struct gn_id *id);
 GN_MUST_CHECK enum gn_err gn_folders_check_join(struct gn_folders *all, char why[GN_API_DETAIL_MAX],
                                                 const struct gn_id *id, const struct gn_api_folder_add *req);
 
+/* Returns true if the owner of the folder `id` has given `member` a permission to write, and has not revoked it. */
+bool gn_folders_is_writer(const struct gn_folders *all, const struct gn_id *id, const struct gn_id *member);
+/* Replaces a folder with a new folder that this node owns, and finishes `call` as gn_folders_add does. */
+void gn_folders_take_over(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_takeover *req);
+
 /* The operations of rpc/api/ops.h, which node/api registers directly. `service` is the struct gn_folders. */
 void gn_folders_list(void *service, struct gn_api_call *call);
 void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api_folder_add *req);

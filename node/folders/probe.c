@@ -253,9 +253,9 @@ void gn_probes_refresh(struct gn_probes *p, bool scan)
     }
 }
 
-static void expire_probe(struct gn_probe *m, const struct gn_member *entry, gn_time_us now)
+static void expire_probe(struct gn_probe *m, const struct gn_member *entry, gn_time_us now, gn_time_us wait)
 {
-    const bool overdue = now - m->asked_at > RESPONSE_WAIT + 4U * entry->rtt;
+    const bool overdue = now - m->asked_at > wait + 4U * entry->rtt;
     if (overdue && m->failed_at <= m->asked_at) {
         m->failed_at = now;
         m->has_refused = false;
@@ -263,6 +263,15 @@ static void expire_probe(struct gn_probe *m, const struct gn_member *entry, gn_t
     /* A member that has come back may be reached sooner on a new stream. */
     if (overdue && entry->heard_at > m->failed_at)
         gn_link_request_cancel(m->request);
+}
+
+void gn_probes_expire(struct gn_probes *p, gn_time_us wait)
+{
+    for (size_t i = 0; i < gn_members_len(p->table); i++) {
+        const struct gn_member *entry = gn_members_at(p->table, i);
+        if (entry->probe && entry->probe->request)
+            expire_probe(entry->probe, entry, gn_os_clock_now(), wait);
+    }
 }
 
 bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
@@ -279,7 +288,7 @@ bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own)
         if (!m)
             continue;
         if (m->request)
-            expire_probe(m, entry, now);
+            expire_probe(m, entry, now, RESPONSE_WAIT);
         if (m->request || !seems_reachable(m, entry))
             continue;
         const bool unknown = !m->reported_at || m->failed_at || (entry->failures > 0 && entry->lost_at > m->asked_at);
@@ -298,9 +307,14 @@ void gn_probes_depart(struct gn_probes *p)
     p->is_departing = true;
 }
 
-bool gn_probe_is_departing(const struct gn_member *entry)
+static bool is_member_departing(const struct gn_member *entry)
 {
     return entry->probe && entry->probe->report.is_departing;
+}
+
+bool gn_probe_is_available(const struct gn_member *entry)
+{
+    return seems_reachable(entry->probe, entry) && !is_member_departing(entry);
 }
 
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
@@ -308,7 +322,7 @@ bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since)
     for (size_t i = 0; i < gn_members_len(p->table); i++) {
         const struct gn_member *entry = gn_members_at(p->table, i);
         const struct gn_probe *m = entry->probe;
-        if (!entry->candidate && !gn_probe_is_departing(entry) && !is_fresh(m, since) &&
+        if (!entry->candidate && !is_member_departing(entry) && !is_fresh(m, since) &&
             (seems_reachable(m, entry) || may_be_cut_off(p, m)))
             return true;
     }
@@ -340,7 +354,7 @@ void gn_probes_summarize(const struct gn_probes *p, struct gn_probe_summary *out
             out->waiting = true;
             out->waiting_for = entry->id;
         }
-        if (entry->candidate || (m && m->has_left) || (p->is_departing && gn_probe_is_departing(entry)))
+        if (entry->candidate || (m && m->has_left) || (p->is_departing && is_member_departing(entry)))
             continue;
         out->known++;
         out->were_complete += m && m->report.mark == mark && m->report.state == GN_FOLDERS_SYNCED &&

@@ -45,12 +45,15 @@ void gn_probes_refresh(struct gn_probes *p, bool scan);
 /* Ends probes that have timed out, and asks the members whose last report differs from `own`. Returns true if the
  * caller should call again within a fraction of a second. */
 bool gn_probes_tick(struct gn_probes *p, const struct gn_probe_report *own);
+/* Counts the members that have not responded within `wait` as unreachable, until they do respond. */
+void gn_probes_expire(struct gn_probes *p, gn_time_us wait);
 /* Returns true if a member that is believed to be reachable has not responded to a probe that began after `since`. */
 bool gn_probes_are_pending(const struct gn_probes *p, gn_time_us since);
 
 /* Leaves departing members out of later summaries, so that nodes that stop together do not wait for each other. */
 void gn_probes_depart(struct gn_probes *p);
-bool gn_probe_is_departing(const struct gn_member *entry);
+/* Returns true if the member seems reachable and is not departing, so that its copies of files count. */
+bool gn_probe_is_available(const struct gn_member *entry);
 
 struct gn_probe_summary {
     size_t partial; /* Members that have last reported a selection or their own ignore rules. */

@@ -67,7 +67,7 @@ static size_t list_members(void *data, struct gn_contact *out, size_t max)
     const size_t sources = gn_folders_contents_sources(space, out, max);
     size_t len = 0;
     for (size_t i = 0; i < sources; i++)
-        if (!gn_probe_is_departing(gn_members_find(gn_attachment_members(space), &out[i].id)))
+        if (gn_probe_is_available(gn_members_find(gn_attachment_members(space), &out[i].id)))
             out[len++] = out[i];
     return len;
 }

@@ -302,6 +302,16 @@ bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id 
     return gn_kv_writers_is_retired(writers, writer) || (grant && (grant->seq & GN_KV_SEQ_FROZEN));
 }
 
+bool gn_attachment_is_writer(const struct gn_attachment *a, const struct gn_id *member)
+{
+    const struct gn_member *m = gn_members_record(a->parts.members, member);
+    if (!m || (m->flags & GN_ROSTER_OWNER))
+        return false;
+    const struct gn_id writer = gn_rekeying_current_writer(gn_spaces_rekeying(a->spaces, &a->space), &m->writer);
+    const struct gn_kv_grant *grant = gn_kv_writers_find(gn_replica_writers(a->parts.replica), &writer);
+    return grant && grant->until == GN_KV_VERSION_MAX;
+}
+
 struct gn_members *gn_attachment_members(const struct gn_attachment *a)
 {
     return a->parts.members;

@@ -69,6 +69,8 @@ bool gn_attachment_lacks_rekey(const struct gn_attachment *a, const struct gn_id
 bool gn_attachment_refuses(const struct gn_attachment *a, const struct gn_id *peer); /* See gn_replica_refuses. */
 /* Returns true if the writer key was revoked or retired. This node cannot know which devices had a retired key. */
 bool gn_attachment_is_revoked(const struct gn_attachment *a, const struct gn_id *writer);
+/* Returns true if `member` is not an owner, and is known to use a writer key that was not revoked. */
+bool gn_attachment_is_writer(const struct gn_attachment *a, const struct gn_id *member);
 /* These two functions return pointers that stay valid until the node leaves the space. */
 const struct gn_kv_ticket *gn_attachment_ticket(const struct gn_attachment *a);
 struct gn_members *gn_attachment_members(const struct gn_attachment *a);

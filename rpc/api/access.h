@@ -17,7 +17,7 @@ struct gn_api_invitation_new {
     const char *name;    /* Display name of the new writer, or "". */
     uint32_t ttl_s;      /* 0 selects GN_API_INVITATION_TTL_S. */
     bool once;           /* Only the first device that uses the invitation is admitted. */
-    struct gn_id device; /* Unless this is zero, only this device is admitted, and its unused offer is replaced. */
+    struct gn_id device; /* Unless this is zero, only this device is admitted, and its earlier offer is replaced. */
 };
 struct gn_api_invitation {
     const char *id;   /* The id by which the invitation can be revoked. */
@@ -56,8 +56,8 @@ struct gn_api_offers {
 
 struct gn_api_offer_accept {
     struct gn_slice offer; /* The id of the offer, or the name of its folder. */
-    const char *path;      /* This field and the next are those of struct gn_api_folder_add. */
-    bool is_on_tcp;
+    const char *path;      /* This field and the next two are those of struct gn_api_folder_add. */
+    bool is_on_tcp, replace;
 };
 
 /* ---- The list of permissions ---- */

@@ -79,6 +79,25 @@ struct gn_api_folder_add {
     size_t only_len;
     bool is_on_tcp; /* The request did not arrive on the Unix socket, so the path must stay under an allowed root. */
     bool must_be_reader; /* An invitation fails if its ticket can write. */
+    bool is_offer;       /* The ticket is the invitation in an offer. */
+    bool replace; /* If `path` is the root of another folder, the node leaves that folder and keeps its settings. */
+};
+
+struct gn_api_folder_takeover {
+    struct gn_id folder;
+    bool force; /* Proceed even if this node may lack files. */
+};
+struct gn_api_takeover_offer {
+    struct gn_id device;
+    const char *name; /* The device's local name, or "" if the device is not paired. */
+    bool write;
+    const char *error; /* Why the device has not received the offer, or "". */
+};
+struct gn_api_takeover {
+    struct gn_id id; /* The new folder. */
+    const char *path;
+    const struct gn_api_takeover_offer *offers;
+    size_t offers_len;
 };
 
 enum gn_api_folder_action {

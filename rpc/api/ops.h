@@ -229,7 +229,8 @@
     REQUEST(kv_watch_with, struct gn_api_kv_watch_with, void) \
     /* These work like `entry_open` and `entries`, but find only complete content that any peer may download. */ \
     REQUEST(entry_open_unrestricted, struct gn_api_entry_open, struct gn_api_open_file) \
-    REQUEST(entries_unrestricted, struct gn_api_entries_request, struct gn_api_entries)
+    REQUEST(entries_unrestricted, struct gn_api_entries_request, struct gn_api_entries) \
+    REQUEST(folder_takeover, struct gn_api_folder_takeover, struct gn_api_takeover)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

@@ -218,17 +218,28 @@ static GN_JSON_TABLE(offer_json, struct gn_api_offer, NULL, GN_FIELD(id), GN_FIE
 static GN_JSON_TABLE(offers_json, struct gn_api_offers, NULL, GN_FIELD_LIST("offers", items, len, offer_json));
 static GN_JSON_TABLE(offer_id_json, struct gn_slice, NULL, GN_FIELD_SELF("offer", GN_IN_PATH));
 
+static GN_JSON_TABLE(takeover_json, struct gn_api_folder_takeover, NULL, GN_FIELD(folder, GN_IN_PATH),
+                     GN_FIELD(force, GN_OPTIONAL));
+static GN_JSON_TABLE(takeover_offer_json, struct gn_api_takeover_offer, NULL, GN_FIELD(device),
+                     GN_FIELD(name, GN_NULL_IF_ZERO), GN_FIELD(write), GN_FIELD(error, GN_NULL_IF_ZERO));
+static GN_JSON_TABLE(taken_over_json, struct gn_api_takeover, NULL, GN_FIELD(id),
+                     GN_FIELD(path, .write = gn_rpc_path_write),
+                     GN_FIELD_LIST("offers", offers, offers_len, takeover_offer_json));
+
 struct accept_request {
     struct gn_slice offer;
+    bool replace;
     struct gn_rpc_path root;
 };
 static GN_JSON_TABLE(accept_json, struct accept_request, NULL, GN_FIELD(offer, GN_IN_PATH),
-                     GN_FIELD_AS("path", root.path), GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL));
+                     GN_FIELD_AS("path", root.path), GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL),
+                     GN_FIELD(replace, GN_OPTIONAL));
 
 static void begin_accept(struct gn_rpc_task *t, void *request)
 {
     const struct accept_request *req = request;
-    struct gn_api_offer_accept accept = {.offer = req->offer, .is_on_tcp = !t->x->request.from_unix};
+    struct gn_api_offer_accept accept = {
+        .offer = req->offer, .replace = req->replace, .is_on_tcp = !t->x->request.from_unix};
     char buffer[GN_RPC_PATH_MAX];
     if (gn_rpc_path_decode(t, &accept.path, buffer, &req->root, GN_RPC_PATH_SYNC))
         GN_RPC_CALL(t, offer_accept, &accept, gn_rpc_respond, NULL);
@@ -286,6 +297,9 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
     {GN_HTTP_POST, "/v1/folders/{folder}/offers", "offerFolder",
      "Offer a folder to a paired device. Only that device can join with the offer",
      GN_RPC_PLAIN(offer_send, send_json, sent_json), .status = 201},
+    {GN_HTTP_POST, "/v1/folders/{folder}/takeover", "takeOverFolder",
+     "Replace a folder whose owner is lost, and offer the new folder to the paired members. Only they can join",
+     GN_RPC_PLAIN(folder_takeover, takeover_json, taken_over_json), .status = 201},
     {GN_HTTP_GET, "/v1/offers", "listOffers", "List the folders that paired devices have offered",
      GN_RPC_PLAIN(offers, gn_json_none, offers_json)},
     {GN_HTTP_POST, "/v1/offers/{offer}", "acceptOffer",

@@ -216,6 +216,7 @@ def ask_about_folders(api):
     sides = api.ask("GET", "/v1/folders/{folder}/comparison", query="?path=" + copy["path"], folder=folder)
     check(not sides["original"]["exists"] and (sides["copy"]["device"], sides["copy"]["text"]) == ("abcdefgh", ""), str(sides))
     api.ask("POST", "/v1/folders/{folder}/offers", {"device": "nobody"}, folder=folder)
+    api.ask("POST", "/v1/folders/{folder}/takeover", {}, folder=folder)
     api.ask("GET", "/v1/offers")
     api.ask("POST", "/v1/offers/{offer}", {"path": root}, offer="none")
     api.ask("DELETE", "/v1/offers/{offer}", offer="none")

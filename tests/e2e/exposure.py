@@ -17,7 +17,7 @@ SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
 READERS = re.compile(r"\b(any node|anyone|only|every member)\b[^.]*\bcan (then |also )?(read|fetch|download|connect|join)\b", re.I)
 
 COMMANDS = {
-    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, folder offer, folder accept, publish, provide, pair, service invite",
+    "TELLS": "put, kv put, kv import, kv space, send, share, fetch, folder add, folder invite, folder join, folder offer, folder accept, folder takeover, publish, provide, pair, service invite",
     "NEEDS_OPTION": "run, expose, pipe",
     "LOCAL": """stop, status, limits, id, peers, ping, connect, find, crawl, get, republish, kv get, kv del, kv list, kv watch, kv export, kv conflicts,
         receive, ls, files, folder list, folder status, folder pause, folder resume, folder confirm, folder restore, folder revoke,
@@ -31,7 +31,7 @@ ROUTES = {
         post /v1/codes, post /v1/codes/{id}/answer,
         post /v1/folders/{folder}/tickets, post /v1/topics/{topic}, get /v1/topics/{topic}, post /v1/services/{service}/tickets,
         post /v1/invitations, put /v1/providers/{name}, post /v1/spaces/{space}/topics/{topic},
-        post /v1/folders/{folder}/offers, post /v1/offers/{offer}""",
+        post /v1/folders/{folder}/offers, post /v1/folders/{folder}/takeover, post /v1/offers/{offer}""",
     "NEEDS_OPTION": "post /v1/services",
     "LOCAL": """get *, delete *, post /v1/dht/*, post /v1/limits, put /v1/names/{name}, post /v1/node/*, post /v1/config/reload,
         post /v1/backup, post /v1/passes, post /v1/peers*, post /v1/connect, post /v1/qr, post /v1/files/{root}/pin, post /v1/storage/*,
@@ -50,7 +50,7 @@ FUNCTIONS = {
         kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
-    "TELLS": """Client.accept_offer, Client.provide, Space.publish, Folder.offer,
+    "TELLS": """Client.accept_offer, Client.provide, Space.publish, Folder.offer, Folder.take_over,
         Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
         Client.create_space, Client.add_folder, Client.join_folder, Client.start_server, Client.service_ticket, Space.put, Space.hold,
         Space.batch, Space.ticket, Folder.ticket""",

@@ -305,6 +305,9 @@ def a_folder_is_synced_and_a_deleted_file_is_restored():
         second.decline_offer("ours")
         folder.offer("other", write=True)
         check(second.accept_offer(second.offers()[0].id, theirs).id == folder.id, "the accepted offer")
+        new = second.folder(second.folder(folder.id).take_over(force=True).id)
+        new.offer("other", write=True)
+        check(first.accept_offer(first.offers()[0].id, ours, replace=True).id == new.id != folder.id, "the takeover")
 
 
 def install_wheel(folder):

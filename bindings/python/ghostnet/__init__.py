@@ -13,7 +13,7 @@ from ._channel import Channel, Server
 from .errors import Conflict, Denied, Error, Exists, Incomplete, Invalid, NotFound, Stale, Timeout, Unavailable
 from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
                      Message, Name, Offer, PeerEvent, PeerInfo, Provider, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo,
-                     TopicInfo, Transfer, TrashedFile, Writer, Written)
+                     Takeover, TopicInfo, Transfer, TrashedFile, Writer, Written)
 
 __version__ = "0.3.0"
 __all__ = [
@@ -22,5 +22,5 @@ __all__ = [
     "Change", "Delete", "Entry", "File", "FolderEntry", "KeyInfo", "Message", "Name", "PeerInfo", "Put", "Revocation", "ShareProgress",
     "SpaceInfo", "Status", "TokenInfo", "TopicInfo", "Transfer", "Writer", "Written",
     "Listing", "LostWrite", "Member", "FolderInfo", "FolderMember", "FolderProblem", "TrashedFile", "Rekey", "RekeyMember",
-    "ConflictSide", "Offer", "Announcement", "PeerEvent", "Provider",
+    "ConflictSide", "Offer", "Takeover", "Announcement", "PeerEvent", "Provider",
 ]

@@ -228,6 +228,7 @@ class Folder:
     conflicts = _blocking(aio.Folder.conflicts)
     compare = _blocking(aio.Folder.compare)
     offer = _blocking(aio.Folder.offer)
+    take_over = _blocking(aio.Folder.take_over)
     resolve = _blocking(aio.Folder.resolve)
     trash = _blocking(aio.Folder.trash)
     restore = _blocking(aio.Folder.restore)

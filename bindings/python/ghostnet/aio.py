@@ -17,7 +17,7 @@ from ._native import NativePeer, Options
 from ._streams import Server
 from .models import (Change, ConflictSide, Delete, Entry, File, FolderEntry, FolderInfo, FolderMember, FolderProblem, KeyInfo, Listing, LostWrite, Member,
                      Message, Name, Offer, PeerEvent, PeerInfo, Provider, Put, Rekey, RekeyMember, Revocation, ShareProgress, SpaceInfo, Status, TokenInfo,
-                     TopicInfo, Transfer, TrashedFile, Writer, Written, decode)
+                     Takeover, TopicInfo, Transfer, TrashedFile, Writer, Written, decode)
 
 __all__ = ["Announcement", "Client", "Folder", "Hold", "Mirror", "Peer", "Server", "Space", "Stream"]
 
@@ -481,6 +481,15 @@ class Folder:
         request = Request("POST", "/v1/folders/{folder}/offers", self.id, body={"device": device, "write": write})
         return str((await self._http.call(request))["invitation"])
 
+    async def take_over(self, *, force: bool = False) -> Takeover:
+        """Replaces the folder with a new folder that this node owns. Only the other paired members get an offer and can join.
+
+        `force` accepts an incomplete copy. This object keeps the old id, so pass the new id to Client.folder.
+        """
+        new = await self._http.call(Request("POST", "/v1/folders/{folder}/takeover", self.id, body={"force": force}))
+        errors = {offer["device"]: offer["error"] for offer in new["offers"] if offer["error"]}
+        return Takeover(new["id"], [offer["device"] for offer in new["offers"] if not offer["error"]], errors)
+
     async def writers(self) -> list[Writer]:
         """Returns the writers that the owner has admitted."""
         response = await self._http.call(Request("GET", "/v1/folders/{folder}/writers", self.id))
@@ -885,9 +894,13 @@ class Client:
         """Returns the folders that paired devices have offered to this node."""
         return [decode(Offer, item) for item in (await self._http.call(Request("GET", "/v1/offers")))["offers"]]
 
-    async def accept_offer(self, offer: str, path: Path) -> Folder:
-        """Joins the folder of the offer with this id or name. With write access, every member can read the files at `path`."""
-        return self.folder((await self._http.call(Request("POST", "/v1/offers/{offer}", offer, body=_path_fields(path))))["id"])
+    async def accept_offer(self, offer: str, path: Path, *, replace: bool = False) -> Folder:
+        """Joins the folder of the offer with this id or name. With write access, every member can read the files at `path`.
+
+        With `replace`, the node leaves the folder that it now syncs at `path`, as needed after Folder.take_over.
+        """
+        body = {**_path_fields(path), **({"replace": True} if replace else {})}
+        return self.folder((await self._http.call(Request("POST", "/v1/offers/{offer}", offer, body=body)))["id"])
 
     async def decline_offer(self, offer: str) -> None:
         """Deletes the offer with this id or name."""

@@ -355,6 +355,14 @@ class Offer:
 
 
 @dataclass(frozen=True)
+class Takeover:
+    """The folder that has replaced a lost owner's folder. `errors` maps the id of each member that got no offer to the reason."""
+    id: str
+    offered: list[str]
+    errors: dict[str, str]
+
+
+@dataclass(frozen=True)
 class TopicInfo:
     """A topic that the node has joined. `neighbours` lists the members that the node is connected to."""
     name: str

@@ -29,19 +29,35 @@ static int list_conflicts(struct gn_cli *cli, const char *target)
     return code;
 }
 
-static void print_side(const json_t *comparison, const char *name)
+static void print_side(const json_t *comparison, const char *name, const json_t *names, const char *self)
 {
     const json_t *side = json_object_get(comparison, name);
     const time_t modified = (time_t)gn_cli_number(side, "modified");
+    const char *device = gn_cli_text(side, "device");
+    const bool is_local = *device && strncmp(self, device, strlen(device)) == 0;
     char when[32] = "";
     struct tm local;
     if (localtime_r(&modified, &local))
         (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &local);
     if (json_is_true(json_object_get(side, "exists")))
-        (void)printf("%-8s  %s  %s  %.0f bytes\n", name, gn_cli_text(side, "device"), when,
+        (void)printf("%-8s  %-8s  %s  %.0f bytes\n", name,
+                     gn_cli_folder_device_name(names, device, is_local ? "(local)" : device), when,
                      gn_cli_number(side, "size"));
     else
         (void)printf("%-8s  deleted\n", name);
+}
+
+static int print_sides(struct gn_cli *cli, const json_t *comparison)
+{
+    json_auto_t *names = NULL, *node = NULL;
+    int code = gn_cli_folder_get_list(cli, &names, "names");
+    if (!code)
+        code = gn_cli_requestf(cli, &node, GN_SECONDS(15), "GET", "/v1/node");
+    if (code)
+        return code;
+    print_side(comparison, "original", names, gn_cli_text(node, "id"));
+    print_side(comparison, "copy", names, gn_cli_text(node, "id"));
+    return GN_EXIT_DONE;
 }
 
 static int show_conflict(struct gn_cli *cli)
@@ -61,12 +77,10 @@ static int show_conflict(struct gn_cli *cli)
     gn_rpc_target_query(&target, "path", gn_slice_str(path));
     code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = target.text}, GN_CLI_FOLDER_SLOW,
                           NULL, &response);
-    if (!code && cli->json) {
+    if (!code && cli->json)
         gn_cli_print_json(response);
-    } else if (!code) {
-        print_side(response, "original");
-        print_side(response, "copy");
-    }
+    else if (!code)
+        code = print_sides(cli, response);
     json_decref(response);
     return code;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/name.h"
+#include "node/access/offers.h"
 
 #define PREFIX_MIN 4U
 
@@ -85,20 +86,29 @@ static size_t id_prefix_len(const char *text)
     return len >= PREFIX_MIN && (!text[len] || strcmp(text + len, "\u2026") == 0) ? len : 0;
 }
 
-int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char *text)
+int gn_cli_folder_get_list(struct gn_cli *cli, json_t **list, const char *name)
+{
+    json_auto_t *response = NULL;
+    const int code = gn_cli_requestf(cli, &response, GN_SECONDS(15), "GET", "/v1/%s", name);
+    *list = json_incref(json_object_get(response, name));
+    return code;
+}
+
+int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const char *text)
 {
     struct gn_cli_folder by_path = {0};
     char path[PATH_MAX], id[GN_ID_TEXT_LEN + 1], shown[128];
-    json_t *answer = NULL, *item = NULL;
+    json_auto_t *folders = NULL;
+    json_t *item = NULL;
     size_t i = 0, matches = 0;
-    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/folders"},
-                                    GN_SECONDS(15), NULL, &answer);
+    *out = by_path;
+    const int code = gn_cli_folder_get_list(cli, &folders, "folders");
     if (code)
         return code;
     const char *prefix = gn_cli_read_id(id, text) == GN_OK ? id : text;
     const size_t prefix_len = id_prefix_len(prefix);
     const bool is_path = prefix != id && resolve_path(path, text, true);
-    json_array_foreach(json_object_get(answer, "folders"), i, item)
+    json_array_foreach(folders, i, item)
     {
         struct gn_cli_folder folder = {0};
         (void)snprintf(folder.id, sizeof folder.id, "%s", gn_cli_text(item, "id"));
@@ -110,7 +120,6 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
             matches++;
         }
     }
-    json_decref(answer);
     by_path.by_path = true;
     gn_cli_sanitize(shown, sizeof shown, text);
     /* In a synced folder, every word is a path inside that folder, so a word that looks like an id must exist. */
@@ -120,10 +129,32 @@ int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char
     else if (matches > 1)
         return gn_cli_fail(GN_EXIT_USAGE, "several folders have an id that starts with '%s'. Give more of the id",
                            shown);
-    else if (matches == 0)
-        return gn_cli_fail(GN_EXIT_NOT_FOUND, "no synced folder has the id or path '%s'. See 'ghostnet folder list'",
-                           shown);
     return GN_EXIT_DONE;
+}
+
+int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char *text)
+{
+    char shown[128];
+    const int code = gn_cli_folder_look_up(cli, out, text);
+    if (code || *out->id)
+        return code;
+    gn_cli_sanitize(shown, sizeof shown, text);
+    return gn_cli_fail(GN_EXIT_NOT_FOUND, "no synced folder has the id or path '%s'. See 'ghostnet folder list'",
+                       shown);
+}
+
+const char *gn_cli_folder_device_name(const json_t *names, const char *id, const char *fallback)
+{
+    for (size_t i = 0; *id && i < json_array_size(names); i++)
+        if (strncmp(gn_cli_text(json_array_get(names, i), "id"), id, strlen(id)) == 0)
+            return gn_cli_text(json_array_get(names, i), "name");
+    return fallback;
+}
+
+bool gn_cli_folder_is_plain(const char *text)
+{
+    const size_t len = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-/");
+    return len > 0 && len <= GN_OFFER_NAME_MAX && !text[len] && *text != '-';
 }
 
 int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, json_t **answer)

@@ -18,6 +18,8 @@ struct gn_cli_folder {
 /* Finds the folder that `text` names. A path may name the folder's root or anything below it. Returns an exit code,
  * after printing any error. */
 int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char *text);
+/* Works like gn_cli_folder_find, but succeeds with an empty id if there is no such folder. */
+int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const char *text);
 /* Converts `path` to a path relative to the folder's root, which is "" for the root itself. The file need not exist.
  * Returns false if the path is outside the folder. */
 bool gn_cli_folder_relative(char out[PATH_MAX], const struct gn_cli_folder *folder, const char *path);
@@ -39,6 +41,13 @@ int gn_cli_folder_path(struct gn_cli *cli, const char **out, char buffer[PATH_MA
 void gn_cli_folder_print_problems(FILE *out, const json_t *list, double total);
 /* Sends a POST request and returns an exit code. Takes ownership of `body`. The caller releases *answer. */
 int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, json_t **answer);
+
+/* Gets the array at /v1/NAME, which the caller releases, and returns an exit code. */
+int gn_cli_folder_get_list(struct gn_cli *cli, json_t **list, const char *name);
+/* Returns the name in the list /v1/names of the device whose id starts with `id`, or `fallback`. */
+const char *gn_cli_folder_device_name(const json_t *names, const char *id, const char *fallback);
+/* Returns true if `text` can be an argument in a suggested command without quotes. */
+bool gn_cli_folder_is_plain(const char *text);
 
 /* Adds `path` to the list "only" of a request body, and returns an exit code. */
 int gn_cli_folder_select(json_t *body, const char *path);

@@ -1,7 +1,20 @@
 /* cli/commands/folder/folder_offers.c - the `folder` commands that make, list and decline offers. */
 #include <stdio.h>
+#include <string.h>
 
+#include "cli/commands/common/prompt.h"
 #include "cli/commands/folder/folder_id.h"
+
+/* With `replaces`, the device has the folder's predecessor. */
+static void explain_offer(const struct gn_cli *cli, const char *root, const char *device, bool writes, bool replaces)
+{
+    const char *slash = strrchr(root, '/');
+    const bool has_name = slash && gn_cli_folder_is_plain(slash + 1);
+    gn_cli_say(cli, "offered the folder to %s with %s access. On that device, run 'ghostnet folder accept %s DIR%s%s",
+               device, writes ? "write" : "read-only", has_name ? slash + 1 : "OFFER",
+               replaces ? " --replace', where DIR is its copy of the folder" : "'",
+               has_name ? "" : ". 'ghostnet folder offers' lists the offers there");
+}
 
 static int cmd_folder_offer(struct gn_cli *cli)
 {
@@ -13,13 +26,12 @@ static int cmd_folder_offer(struct gn_cli *cli)
     if (!code)
         code = gn_cli_folder_post(cli, target.text, json_pack("{sssb}", "device", cli->args[1], "write", writes),
                                   &response);
-    if (!code && cli->json)
+    if (!code && cli->json) {
         gn_cli_print_json(response);
-    else if (!code)
-        gn_cli_say(cli,
-                   "offered the folder to %s with %s access. On that device, run 'ghostnet folder offers'.\n"
-                   "To withdraw the offer, run 'ghostnet access revoke %s'",
-                   cli->args[1], writes ? "write" : "read-only", gn_cli_text(response, "invitation"));
+    } else if (!code) {
+        explain_offer(cli, folder.root, cli->args[1], writes, false);
+        gn_cli_say(cli, "To withdraw the offer, run 'ghostnet access revoke %s'", gn_cli_text(response, "invitation"));
+    }
     json_decref(response);
     return code;
 }
@@ -82,4 +94,67 @@ const struct gn_cli_command gn_cli_cmd_folder_decline = {
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_decline,
+};
+
+static void explain_takeover(const struct gn_cli *cli, const json_t *takeover)
+{
+    const json_t *offers = json_object_get(takeover, "offers");
+    const char *id = gn_cli_text(takeover, "id");
+    gn_cli_say(cli, "this device now owns the folder");
+    for (size_t i = 0; i < json_array_size(offers); i++) {
+        const json_t *offer = json_array_get(offers, i);
+        const char *name = gn_cli_text(offer, "name"), *error = gn_cli_text(offer, "error");
+        const bool writes = json_is_true(json_object_get(offer, "write"));
+        if (*error)
+            gn_cli_warn("%s. That device gets no changes until you run %s'ghostnet folder offer %.8s %s%s'", error,
+                        *name ? "" : "'ghostnet pair' and ", id, *name ? name : "DEVICE", writes ? " --write" : "");
+        else
+            explain_offer(cli, gn_cli_text(takeover, "path"), name, writes, true);
+    }
+    gn_cli_say(cli, "To add a new device, run 'ghostnet pair', and then 'ghostnet folder offer %.8s DEVICE --write'",
+               id);
+}
+
+static int cmd_folder_takeover(struct gn_cli *cli)
+{
+    struct gn_cli_folder folder;
+    struct gn_rpc_target target;
+    char shown[1024];
+    json_auto_t *response = NULL;
+    int code = gn_cli_folder_target(cli, &target, &folder, "/takeover");
+    if (code)
+        return code;
+    gn_cli_sanitize(shown, sizeof shown, folder.root);
+    code = gn_prompt_confirm(
+        cli, GN_PROMPT_REFUSE, "the folder was not taken over",
+        "%s will no longer sync with its present owner, and the other members must accept a new offer.\n"
+        "Make this device the owner?",
+        shown);
+    if (!code)
+        code = gn_cli_folder_post(cli, target.text, json_pack("{sb}", "force", gn_cli_value(cli, "force") != NULL),
+                                  &response);
+    if (!code && cli->json)
+        gn_cli_print_json(response);
+    else if (!code && printf("%s\n", gn_cli_text(response, "id")) > 0 && fflush(stdout) == 0)
+        explain_takeover(cli, response);
+    return code;
+}
+
+static const struct gn_cli_option folder_takeover_options[] = {
+    {"yes", 'y', NULL, "do not ask"},
+    {"force", 0, NULL, "proceed although this device may lack files"},
+    {0},
+};
+
+const struct gn_cli_command gn_cli_cmd_folder_takeover = {
+    .name = "folder takeover",
+    .args = "FOLDER",
+    .summary = "become the owner of a folder whose owner is lost",
+    .help = "Replaces the folder with a new folder in the same directory, which this device owns, and prints the\n"
+            "new id. Run the command on one device that has all files. The other paired members get an offer, and\n"
+            "only they can join. They keep their files, and transfer nothing again.\n\n" GN_CLI_FOLDER_HELP,
+    .options = folder_takeover_options,
+    .args_min = 1,
+    .args_max = 1,
+    .run = cmd_folder_takeover,
 };

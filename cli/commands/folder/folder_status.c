@@ -79,27 +79,18 @@ static void print_problems(const json_t *folder)
     gn_cli_folder_print_problems(stdout, json_object_get(folder, "problems"), gn_cli_number(folder, "problems_total"));
 }
 
-/* A local name takes precedence over the name in the member's ticket. */
-static const char *find_name(const json_t *names, const json_t *member)
-{
-    for (size_t i = 0; i < json_array_size(names); i++)
-        if (strcmp(gn_cli_text(json_array_get(names, i), "id"), gn_cli_text(member, "id")) == 0)
-            return gn_cli_text(json_array_get(names, i), "name");
-    return gn_cli_text(member, "name");
-}
-
 static void print_members(struct gn_cli *cli, const json_t *folder, bool labelled)
 {
     json_t *names = NULL, *member = NULL;
     size_t i = 0;
     if (json_array_size(json_object_get(folder, "members")) > 0)
-        (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/names"}, REQUEST_TIMEOUT,
-                             NULL, &names);
+        (void)gn_cli_folder_get_list(cli, &names, "names");
     json_array_foreach(json_object_get(folder, "members"), i, member)
     {
         char name[160], ago[GN_UNITS_TEXT_MAX];
         const char *reason = gn_cli_text(member, "reason");
-        gn_cli_sanitize(name, sizeof name, find_name(json_object_get(names, "names"), member));
+        gn_cli_sanitize(name, sizeof name,
+                        gn_cli_folder_device_name(names, gn_cli_text(member, "id"), gn_cli_text(member, "name")));
         gn_units_show_duration(ago, GN_MS((uint64_t)gn_cli_number(member, "last_contact_ms")));
         if (labelled)
             (void)printf("%-9s ", i == 0 ? "members" : "");
@@ -143,14 +134,32 @@ static void print_status(struct gn_cli *cli, const json_t *folder)
     print_problems(folder);
 }
 
-/* Returns true if every member is reachable, and none of them keeps some files of this machine. */
-static bool has_unkept_files(const json_t *folder)
+static size_t count_reached(const json_t *folder)
 {
     const json_t *members = json_object_get(folder, "members");
+    size_t count = 0;
     for (size_t i = 0; i < json_array_size(members); i++)
-        if (!json_is_true(json_object_get(json_array_get(members, i), "reached")))
-            return false;
-    return json_array_size(members) > 0 && strcmp(gn_cli_text(folder, "state"), "alone") == 0;
+        count += json_is_true(json_object_get(json_array_get(members, i), "reached"));
+    return count;
+}
+
+/* Returns true if the reachable members are synced, but none of them keeps some files of this machine. */
+static bool has_only_unselected_left(const json_t *folder)
+{
+    return count_reached(folder) > 0 && strcmp(gn_cli_text(folder, "state"), "alone") == 0;
+}
+
+/* Returns true if no unreachable member can keep those files either. */
+static bool has_unkept_files(const json_t *folder)
+{
+    return has_only_unselected_left(folder) &&
+           count_reached(folder) == json_array_size(json_object_get(folder, "members"));
+}
+
+static bool is_wait_fulfilled(const struct gn_cli *cli, const json_t *folder)
+{
+    return strcmp(gn_cli_text(folder, "state"), "synced") == 0 ||
+           (gn_cli_value(cli, "selected") && has_only_unselected_left(folder));
 }
 
 /* Returns true while the folder can still become synced without the user's help. */
@@ -199,9 +208,13 @@ static int cmd_folder_status(struct gn_cli *cli)
     struct gn_progress bar;
     char target[GN_ID_TEXT_LEN + 16], text[TEXT_MAX];
     json_t *answer = NULL;
-    const bool waits = gn_cli_value(cli, "wait") != NULL;
+    const bool waits = gn_cli_value(cli, "wait") || gn_cli_value(cli, "selected");
     const gn_time_us deadline = cli->timeout_us ? gn_os_clock_now() + cli->timeout_us : GN_TIME_NEVER;
-    int code = gn_cli_folder_find(cli, &folder, cli->args_len > 0 ? cli->args[0] : ".");
+    const char *name = cli->args_len > 0 ? cli->args[0] : ".";
+    int code =
+        cli->args_len > 0 || waits ? gn_cli_folder_find(cli, &folder, name) : gn_cli_folder_look_up(cli, &folder, name);
+    if (!code && !*folder.id)
+        return cmd_folder_list(cli);
     if (!code && waits)
         code = request_scan(cli, &folder);
     if (code)
@@ -216,7 +229,8 @@ static int cmd_folder_status(struct gn_cli *cli)
         code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &answer);
         if (!code && waits)
             warn_if_alone(cli, answer, &warn_at);
-        if (code || !waits || !is_worth_waiting(answer, &blocked_since) || gn_os_clock_now() >= deadline)
+        if (code || !waits || is_wait_fulfilled(cli, answer) || !is_worth_waiting(answer, &blocked_since) ||
+            gn_os_clock_now() >= deadline)
             break;
         gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, *gn_cli_text(answer, "detail") ? "detail" : "state"));
         gn_progress_wait(&bar, text);
@@ -231,16 +245,19 @@ static int cmd_folder_status(struct gn_cli *cli)
     else if (!code)
         print_status(cli, answer);
     gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, "detail"));
-    if (!code && waits && strcmp(gn_cli_text(answer, "state"), "synced") != 0)
-        code = gn_cli_fail(is_progressing(answer) ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED,
-                           "the folder is not synced: its state is '%s'%s%s", gn_cli_text(answer, "state"),
-                           *text ? ": " : "", text);
+    if (!code && waits && !is_wait_fulfilled(cli, answer))
+        code = gn_cli_fail(
+            is_progressing(answer) ? GN_EXIT_TIMEOUT : GN_EXIT_FAILED,
+            "the folder is not synced: its state is '%s'%s%s%s", gn_cli_text(answer, "state"), *text ? ": " : "", text,
+            has_only_unselected_left(answer) ? ". To wait only for the files that the members keep, pass --selected"
+                                             : "");
     json_decref(answer);
     return code;
 }
 
 static const struct gn_cli_option folder_status_options[] = {
     {"wait", 0, NULL, "wait until the folder is synced; fail if it needs attention or --timeout expires"},
+    {"selected", 0, NULL, "like --wait, but only for the files that the other members have selected"},
     {0},
 };
 
@@ -258,7 +275,7 @@ const struct gn_cli_command gn_cli_cmd_folder_status = {
             "  paused    'folder pause' has stopped the sync\n"
             "  missing   the directory is gone or was replaced, for example because its disk is not mounted\n\n"
             "FOLDER is the folder's id, the first characters of the id, or a path inside the folder. The default\n"
-            "is the current directory.",
+            "is the current directory. Outside a folder, the command lists all folders.",
     .options = folder_status_options,
     .args_max = 1,
     .run = cmd_folder_status,

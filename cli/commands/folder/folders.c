@@ -14,6 +14,7 @@
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/same_path.h"
 #include "cli/commands/folder/folder_id.h"
+#include "cli/commands/folder/folder_merge.h"
 #include "cli/commands/network/reach.h"
 #include "overlay/spaces/ticket.h"
 
@@ -31,22 +32,56 @@ static void print_folder_warning(const json_t *answer)
         gn_cli_warn("%s", warning);
 }
 
+/* A ticket is suggested only if no device is paired. `folder` is the argument that names the folder. */
+static void suggest_offer(struct gn_cli *cli, const char *path, const char *folder)
+{
+    json_auto_t *names = NULL;
+    bool is_paired = false;
+    (void)gn_cli_folder_get_list(cli, &names, "names");
+    for (size_t i = 0; i < json_array_size(names); i++)
+        is_paired |= strcmp(gn_cli_text(json_array_get(names, i), "kind"), "peer") == 0;
+    gn_cli_say(cli, "added %s. To sync it with another device, run %s'ghostnet folder offer %s DEVICE --write'", path,
+               is_paired ? "" : "'ghostnet pair', and then ", folder);
+    if (!is_paired)
+        gn_cli_say(cli, "To share it without pairing, run 'ghostnet folder invite %s --write'", folder);
+}
+
+static void print_added(struct gn_cli *cli, const json_t *folder, const char *directory, bool has_joined)
+{
+    char shown[SHOWN_MAX], short_id[9];
+    if (printf("%s\n", gn_cli_text(folder, "id")) < 0 || fflush(stdout) != 0)
+        return;
+    gn_cli_sanitize(shown, sizeof shown, gn_cli_text(folder, "path"));
+    (void)snprintf(short_id, sizeof short_id, "%.8s", gn_cli_text(folder, "id"));
+    const char *name = gn_cli_folder_is_plain(directory) ? directory : short_id;
+    if (has_joined)
+        gn_cli_say(cli, "joined the folder with %s access. To follow the sync of %s, run 'ghostnet folder status %s'",
+                   strcmp(gn_cli_text(folder, "role"), "reader") == 0 ? "read-only" : "write", shown, name);
+    else
+        suggest_offer(cli, shown, name);
+}
+
 /* Starts to sync `directory`. `offer` is the API path of an offer. If both `ticket` and `offer` are NULL, the folder is
- * new. Prints only the id to stdout, for scripts. */
-static int add_folder(struct gn_cli *cli, const char *directory, const char *ticket, const char *offer)
+ * new. `may_send` is true for a join that may get write access. Prints only the id to stdout, for scripts. */
+static int add_folder(struct gn_cli *cli, const char *directory, const char *ticket, const char *offer, bool may_send)
 {
     const bool joins = ticket || offer;
-    char path[PATH_MAX], shown[SHOWN_MAX];
-    json_t *answer = NULL;
+    char path[PATH_MAX];
+    size_t unconfirmed = 0;
+    json_auto_t *answer = NULL;
     int code = *directory ? gn_cli_absolute(path, directory)
                           : gn_cli_fail(GN_EXIT_USAGE, "invalid directory '': expected a path");
     if (!code)
         code = gn_cli_same_path_synced(cli, path);
     if (!code)
         code = joins ? gn_cli_same_path_target(cli, path) : gn_cli_same_path_source(cli, path);
+    if (!code && may_send)
+        code = gn_cli_folder_confirm_merge(cli, &unconfirmed, path);
     if (code)
         return code;
     json_t *body = ticket ? json_pack("{ss}", "ticket", ticket) : json_object();
+    if (gn_cli_value(cli, "replace"))
+        (void)json_object_set_new(body, "replace", json_true());
     for (size_t i = 0; body && !code && i < cli->given_len; i++)
         if (strcmp(cli->given[i].option->name, "only") == 0)
             code = gn_cli_folder_select(body, cli->given[i].value);
@@ -57,40 +92,31 @@ static int add_folder(struct gn_cli *cli, const char *directory, const char *tic
             gn_cli_folder_post(cli, offer ? offer : "/v1/folders", body ? gn_cli_with_path(body, path) : NULL, &answer);
     if (!code && joins)
         code = gn_cli_rekey_check_join(cli, gn_cli_text(answer, "id"));
-    if (code) {
-        json_decref(answer);
+    if (code)
         return code;
-    }
-    const char *id = gn_cli_text(answer, "id");
-    gn_cli_sanitize(shown, sizeof shown, gn_cli_text(answer, "path"));
     if (cli->json)
         gn_cli_print_json(answer);
     else
-        (void)printf("%s\n", id);
-    if (!cli->json && fflush(stdout) == 0 && joins)
-        gn_cli_say(cli, "joined the folder with %s access. To follow the sync of %s, run 'ghostnet folder status %.8s'",
-                   strcmp(gn_cli_text(answer, "role"), "reader") == 0 ? "read-only" : "write", shown, id);
-    else if (!cli->json)
-        gn_cli_say(cli, "added %s. To sync it with another machine, run 'ghostnet folder invite %.8s --write'", shown,
-                   id);
+        print_added(cli, answer, directory, joins);
+    if (strcmp(gn_cli_text(answer, "role"), "reader") != 0)
+        gn_cli_folder_warn_of_merge(unconfirmed, path);
     print_folder_warning(answer);
-    json_decref(answer);
     return GN_EXIT_DONE;
 }
 
 static int cmd_folder_add(struct gn_cli *cli)
 {
-    return add_folder(cli, cli->args[0], NULL, NULL);
+    return add_folder(cli, cli->args[0], NULL, NULL, false);
 }
 
 const struct gn_cli_command gn_cli_cmd_folder_add = {
     .name = "folder add",
     .args = "DIR",
     .summary = "keep a directory in sync with other machines",
-    .help = "Makes DIR a synced folder that this node owns, and prints the folder's id. Other machines join it\n"
-            "with a ticket from 'ghostnet folder invite'. The node keeps its own files for the folder in\n"
+    .help = "Makes DIR a synced folder that this node owns, and prints the folder's id. To share it with a\n"
+            "paired device, run 'ghostnet folder offer'. The node keeps its own files for the folder in\n"
             "DIR/.ghostnet. Paths that match a rule in DIR/.ghostnetignore are not synced.\n"
-            "Anyone who has a ticket of the folder can read all other files in DIR.",
+            "Every member of the folder can read all other files in DIR.",
     .args_min = 1,
     .args_max = 1,
     .run = cmd_folder_add,
@@ -102,6 +128,19 @@ static int reject_ticket(struct gn_slice text)
         return GN_EXIT_USAGE;
     return gn_cli_fail(GN_EXIT_USAGE, "invalid ticket: expected the output of 'ghostnet folder invite', which starts "
                                       "with '" GN_API_FOLDER_TICKET_PREFIX "'");
+}
+
+/* An invitation does not state its permission, so it may allow writing. */
+static bool may_ticket_write(const char *text)
+{
+    char space_text[TICKET_MAX + 16U];
+    struct gn_kv_ticket ticket = {0};
+    (void)snprintf(space_text, sizeof space_text, "ghostspace:%s", text + strlen(GN_API_FOLDER_TICKET_PREFIX));
+    const bool may_write =
+        gn_kv_ticket_parse(&ticket, space_text, strlen(space_text)) || ticket.can_write || ticket.is_owner;
+    gn_kv_ticket_wipe(&ticket);
+    sodium_memzero(space_text, sizeof space_text);
+    return may_write;
 }
 
 static int cmd_folder_join(struct gn_cli *cli)
@@ -119,7 +158,7 @@ static int cmd_folder_join(struct gn_cli *cli)
                        gn_slice_of(data, len)))
         code = reject_ticket(gn_slice_of(data, len));
     else
-        code = add_folder(cli, cli->args[1], ticket, NULL);
+        code = add_folder(cli, cli->args[1], ticket, NULL, may_ticket_write(ticket));
     if (!code)
         gn_cli_warn_if_only_lan_reaches(cli);
     sodium_memzero(ticket, sizeof ticket);
@@ -130,6 +169,7 @@ static int cmd_folder_join(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_join_options[] = {
     {"only", 0, "PATH", "keep only this subdirectory on this machine; can be repeated"},
+    {"yes", 'y', NULL, "do not ask before sending the files that DIR already has"},
     {0},
 };
 
@@ -150,21 +190,38 @@ const struct gn_cli_command gn_cli_cmd_folder_join = {
 static int cmd_folder_accept(struct gn_cli *cli)
 {
     struct gn_rpc_target target;
-    const int code = gn_cli_folder_check_offer(cli->args[0]);
+    json_auto_t *offers = NULL;
+    bool writes = false;
+    int code = gn_cli_folder_check_offer(cli->args[0]);
+    if (!code)
+        code = gn_cli_folder_get_list(cli, &offers, "offers");
     if (code)
         return code;
+    for (size_t i = 0; i < json_array_size(offers); i++) {
+        const json_t *offer = json_array_get(offers, i);
+        if (strcmp(gn_cli_text(offer, "id"), cli->args[0]) == 0 ||
+            strcmp(gn_cli_text(offer, "name"), cli->args[0]) == 0)
+            writes |= json_is_true(json_object_get(offer, "write"));
+    }
     gn_rpc_target_init(&target, "/v1/offers/");
     gn_rpc_target_segment(&target, gn_slice_str(cli->args[0]));
-    return add_folder(cli, cli->args[1], NULL, target.text);
+    return add_folder(cli, cli->args[1], NULL, target.text, writes);
 }
+
+static const struct gn_cli_option folder_accept_options[] = {
+    {"yes", 'y', NULL, "do not ask before sending the files that DIR already has"},
+    {"replace", 0, NULL, "if DIR is another synced folder, leave that folder, as needed after 'folder takeover'"},
+    {0},
+};
 
 const struct gn_cli_command gn_cli_cmd_folder_accept = {
     .name = "folder accept",
     .args = "OFFER DIR",
     .summary = "join a folder that a paired device has offered",
-    .help = "Syncs DIR with the offered folder, as 'folder join' does. OFFER is a name or an id from\n"
+    .help = "Syncs DIR with the offered folder, and merges the files that DIR has. OFFER is a name or an id from\n"
             "'ghostnet folder offers'. The device that made the offer must be running.\n"
             "Every member of the folder can read the files that a writer has in DIR.",
+    .options = folder_accept_options,
     .args_min = 2,
     .args_max = 2,
     .run = cmd_folder_accept,
@@ -416,7 +473,7 @@ const struct gn_cli_command gn_cli_cmd_folder_leave = {
     .args = "FOLDER",
     .summary = "stop syncing a folder, and keep its files",
     .help = "Removes the folder from this node. The files stay, and the other members continue to sync. After the\n"
-            "owner has left, writers can no longer be invited or revoked. The command first waits up to 20 s for\n"
+            "owner has left, adding a writer requires 'folder takeover'. The command first waits up to 20 s for\n"
             "running transfers, and names the files that no other member has.\n\n" GN_CLI_FOLDER_HELP,
     .args_min = 1,
     .args_max = 1,

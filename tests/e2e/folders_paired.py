@@ -1,0 +1,115 @@
+"""A folder among paired devices: repeated offers, existing files, open files, and the loss of the owner."""
+import json
+import os
+import pty
+import subprocess
+
+from folders import Member, say, settle
+from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
+
+
+def paired(swarm, *names):
+    """Returns one member for each name. The first member has added the folder Notes, which has one file."""
+    members = [Member(node, f"{swarm.dir}/{name}/Notes") for node, name in zip(swarm.start(len(names)), names)]
+    for member in members:
+        member.root.mkdir(parents=True)
+        for other, name in zip(members, names):
+            if other is not member:
+                say(member.node, "peers", "name", name, other.node.id)
+                say(member.node, "connect", other.node.address)
+    (members[0].root / "thesis").write_bytes(os.urandom(100_000))
+    members[0].folder("add")
+    return members
+
+
+def accept(member, *options, **more):
+    return say(member.node, "folder", "accept", "Notes", member.root, *options, **more)
+
+
+@extended
+def a_member_takes_over_and_no_file_is_sent_again():
+    with Swarm() as swarm:
+        desk, server, laptop, tv = paired(swarm, "desk", "server", "laptop", "tv")
+        for member, offer in (server, ["server", "--write"]), (laptop, ["laptop", "--write"]), (tv, ["tv"]):
+            desk.folder("offer", *offer)
+            accept(member)
+        wait_for("all members", lambda: sum(m["reached"] for m in server.status()["members"]) == 3, 60)
+        settle(server, desk, laptop, tv)
+        laptop.folder("set", "trash-age=2d")
+        check("already owns" in desk.folder("takeover", "--yes", code=1), "the owner has taken over")
+        desk.node.kill()
+        check("folder takeover" in server.folder("offer", "tv", "--write", code=6), "the refusal has no hint")
+        tv.folder("pause")
+        check("may lack files" in tv.folder("takeover", "--yes", code=6), "a paused member has taken over")
+
+        new = json.loads(server.folder("takeover", "--yes", "--json"))
+        check(sorted((o["name"], o["write"], o["error"]) for o in new["offers"]) == [("laptop", True, None), ("tv", False, None)], f"{new}")
+        check("--replace" in accept(laptop, code=1), "a folder was replaced without consent")
+        check(accept(laptop, "--replace") == accept(tv, "--replace") == new["id"], "another folder was joined")
+        check(list(settle(server, laptop, tv)) == ["thesis"], "the files have changed")
+        for member, role in (server, "owner"), (laptop, "writer"), (tv, "reader"):
+            status = member.reach("synced")
+            check((status["role"], status["received_bytes"]) == (role, 0), f"{status}")
+        laptop.node.stop()
+        laptop.node.start().wait_ready()
+        only = json.loads(say(laptop.node, "folder", "status", "--json", cwd=swarm.dir))
+        check((only["id"], only["settings"]["trash_age_s"]) == (new["id"], 2 * 86400), f"{only}")
+        (laptop.root / "chapter").write_text("new")
+        wait_for("the laptop's edit", (tv.root / "chapter").exists, 60)
+        for member in server, laptop, tv:
+            member.node.stop()
+
+
+@extended
+def accepting_asks_about_existing_files_and_repeated_offers_add_one_writer():
+    with Swarm() as swarm:
+        desk, laptop = paired(swarm, "desk", "laptop")
+        (laptop.root / "sub").mkdir()
+        for name in "diary", "sub/photo":
+            (laptop.root / name).write_text("private")
+        desk.folder("offer", "laptop", "--write")
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, b"n\n")
+        done = subprocess.run([PROGRAM, "--data-dir", laptop.node.dir, "folder", "accept", "Notes", laptop.root], stdin=terminal,
+                              capture_output=True, timeout=60, check=False)
+        check(done.returncode == 6 and b"2 files" in done.stderr and not say(laptop.node, "folder", "list"), done.stderr)
+        done = laptop.node.cli("folder", "accept", "Notes", str(laptop.root))
+        check(done.returncode == 0 and b"already has 2 files" in done.stderr, done.stderr)
+        for _ in range(2):
+            desk.folder("offer", "laptop", "--write")
+            accept(laptop)
+        kinds = sorted(ticket["type"] for ticket in desk.node.json("GET", "/v1/access")["tickets"])
+        check(kinds == ["invitation", "ticket"], f"{kinds}")
+        desk.folder("revoke", "laptop")
+        wait_for("the revocation", lambda: laptop.status()["role"] == "reader")
+        desk.folder("offer", "laptop", "--write")
+        accept(laptop)
+        (laptop.root / "again").write_text("again")
+        wait_for("the readmitted writer's edit", (desk.root / "again").exists, 60)
+
+        settle(laptop, desk)
+        laptop.folder("set", "only=sub")
+        (desk.root / "unselected").write_text("here only")
+        (desk.root / "sub/selected").write_text("everywhere")
+        check("alone" in desk.folder("status", "--selected") and (laptop.root / "sub/selected").exists(), "--selected has not waited")
+        swarm.drain()
+
+
+def a_change_waits_while_a_program_has_the_file_open_for_writing():
+    with Swarm() as swarm:
+        desk, laptop = paired(swarm, "desk", "laptop")
+        desk.folder("offer", "laptop", "--write")
+        accept(laptop)
+        settle(laptop, desk)
+        with open(desk.root / "thesis", "rb"):
+            with open(desk.root / "thesis", "r+b"):
+                (laptop.root / "thesis").write_text("short")
+                check("open for writing" in str(desk.reach("blocked")["problems"]), f"{desk.status()}")
+                check((desk.root / "thesis").stat().st_size == 100_000, "the open file was replaced")
+            check(settle(desk, laptop) == {"thesis": (b"short", 0)}, "the change has not arrived")
+        swarm.drain()
+
+
+if __name__ == "__main__":
+    main(a_member_takes_over_and_no_file_is_sent_again, accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
+         a_change_waits_while_a_program_has_the_file_open_for_writing)
