@@ -100,7 +100,12 @@ if(GN_SANITIZE)
     target_link_options(gn_flags INTERFACE ${GN_SANITIZE_FLAGS})
 endif()
 if(GN_PRESET STREQUAL "asan")
-    # The sanitizers' tables contain 400,000 addresses, which a position-independent program would relocate at every start.
+    # These checks guard every use of a pointer, and their messages would be a sixth of the code. A violation is therefore an
+    # illegal instruction, which AddressSanitizer reports with a stack trace if ASAN_OPTIONS has handle_sigill=1.
+    target_compile_options(gn_flags INTERFACE -fsanitize-trap=null,alignment,object-size,pointer-overflow)
+    # A position-independent program would relocate all addresses in the sanitizers' tables at every start.
+    set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
+    target_compile_options(gn_flags INTERFACE -fno-pie)
     target_link_options(gn_flags INTERFACE -no-pie)
 endif()
 if(GN_FUZZ)

@@ -104,8 +104,11 @@ if(GN_TEST_WRAPPER)
     file(CHMOD ${program} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
 endif()
 
+string(JOIN ":" asan_options abort_on_error=1 handle_sigill=1 detect_leaks=1 strict_string_checks=1 detect_stack_use_after_return=1
+    detect_odr_violation=0 # The linker refuses a second definition, because the programs link our code statically.
+    malloc_context_size=8)
 set(test_environment
-    "ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1"
+    "ASAN_OPTIONS=${asan_options}"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=second_deadlock_stack=1"
     "PYTHONDONTWRITEBYTECODE=" # Otherwise, each of several hundred cases would compile the tests' modules again.
     "GN_PROGRAM=${program}"

@@ -10,7 +10,7 @@ import signal
 import threading
 import time
 
-from libswarm import Swarm, Unix, check, extended, main, wait_for
+from libswarm import SANITIZED, Swarm, Unix, check, extended, main, wait_for
 from spaces import get, put, team, wait_equal
 
 
@@ -319,6 +319,8 @@ def export_and_import_copy_a_space_of_several_batches():
 
 @extended
 def a_large_file_is_imported_and_leaving_a_sealed_space_warns_of_clear_text():
+    if SANITIZED:
+        return "SKIPPED: parsing 256 MiB takes too long with sanitizers"
     with Swarm() as swarm:
         node, = swarm.start(1)
         space = node.json("POST", "/v1/spaces", {"sealed": True})["id"]

@@ -102,7 +102,8 @@ def go_clients_are_served():
 
 @extended
 def java_clients_are_served():
-    return missing("javac") or client_is_served("java", os.path.join(HERE, "Client.java"), at_least=6)
+    return missing("javac") or client_is_served("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
+                                                os.path.join(HERE, "Client.java"), at_least=6)
 
 
 def python_servers_are_understood():

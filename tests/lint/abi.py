@@ -34,10 +34,12 @@ def library_with_types(folder: pathlib.Path) -> pathlib.Path:
     """The build has only line tables, so the files that define the library's exports are compiled again with their types."""
     exports = set(output_of("nm", "-D", "--defined-only", "--without-symbol-versions", "-j", LIBRARY).split())
     link = shlex.split(output_of("ninja", "-C", BUILD, "-t", "commands", "-s", LIBRARY.resolve().name).split("&&")[1])
+    symbols = output_of("nm", "-g", "--defined-only", "--print-file-name", *(BUILD / word for word in link if word.endswith(".o")))
+    exporting = {line.rpartition(":")[0] for line in symbols.splitlines() if line.split()[-1] in exports}
     for entry in json.loads((BUILD / "compile_commands.json").read_text()):
         command = shlex.split(entry["command"])
         at = command.index("-o") + 1
-        if command[at] in link and exports & set(output_of("nm", "-g", "--defined-only", "-j", BUILD / command[at]).split()):
+        if str(BUILD / command[at]) in exporting:
             index = link.index(command[at])
             link[index] = command[at] = str(folder / f"{index}.o")
             subprocess.run([*command, "-O0", "-g2", "-w"], cwd=BUILD, check=True)

@@ -15,7 +15,7 @@ struct stream {
     uint8_t in[GN_FILE_WIRE_BLIND];
     struct gn_collect part;
     uint8_t *out; /* what could not be written yet */
-    size_t out_len, out_at;
+    size_t out_len, out_at, out_cap;
 };
 
 static void flush(struct stream *s)
@@ -28,12 +28,15 @@ static void flush(struct stream *s)
     }
     free(s->out);
     s->out = NULL;
-    s->out_len = s->out_at = 0;
+    s->out_len = s->out_at = s->out_cap = 0;
 }
 
 static void say(struct stream *s, const void *data, size_t len)
 {
-    s->out = realloc(s->out, s->out_len + len);
+    if (s->out_len + len >= s->out_cap) {
+        s->out_cap = 2U * (s->out_len + len) + 1U;
+        s->out = realloc(s->out, s->out_cap);
+    }
     GN_CHECK(s->out != NULL);
     memcpy(s->out + s->out_len, data, len);
     s->out_len += len;
