@@ -147,13 +147,14 @@ static void check_stores(struct gn_node *n, struct gn_machine_report *r)
                        "'ghostnet kv space offline ID'",
                        "damage may have removed entries of %s", id);
     if (r->len == before)
-        gn_machine_say(r, "store", "ok", NULL, "%llu commits, no error", (unsigned long long)c.store_commits);
+        gn_machine_say(r, "store", "ok", NULL, "%llu commits, no error",
+                       (unsigned long long)gn_commit_meter_read(&n->disk.meter).commits);
 }
 
 static void check_machine(struct gn_node *n, struct gn_machine_report *r)
 {
     gn_machine_check_descriptors(r);
-    gn_machine_check_disk(r, n->dir.path);
+    gn_disk_health_check(&n->disk, n->dir.path, r);
     check_stores(n, r);
     struct gn_seal_time time;
     gn_host_time(n->host, &time);

@@ -575,6 +575,8 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
     enum gn_err err = gn_os_random_fill(engine.seed, sizeof engine.seed);
     if (!err)
         err = gn_lmdb_folder_open(&d->db, why, config->alloc, config->db_path);
+    if (!err)
+        gn_lmdb_folder_set_meter(d->db, config->meter);
     engine.db = gn_folders_db_writer(d->db);
     if (!err)
         err = gn_folder_engine_new(&d->engine, &engine);

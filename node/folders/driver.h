@@ -59,6 +59,7 @@ struct gn_folders_driver_config {
     const struct gn_alloc *alloc; /* The allocator, which must be thread-safe. */
     struct gn_blob_guard *guard;  /* The node's secret files, which are not synced. May be NULL. */
     struct gn_group_cache *group_cache;
+    struct gn_commit_meter *meter; /* May be NULL. */
     const char *root, *db_path;
     struct gn_id folder, member;
     bool writable, joined; /* See struct gn_folder_config. */

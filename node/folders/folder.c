@@ -1057,6 +1057,7 @@ static void start_worker(struct gn_synced_folder *f)
         .group_cache = env->group_cache,
         .root = f->worker_settings.root,
         .db_path = f->db_path,
+        .meter = gn_spaces_meter(env->spaces),
         .folder = f->id,
         .member = *gn_host_id(env->host),
         .writable = view.can_write,

@@ -68,6 +68,9 @@ class Member:
     state: str
     lag_ms: float
     contact_ago_ms: float | None
+    host: str | None = None
+    address: str | None = None
+    version: str | None = None
 
 
 @dataclass(frozen=True)
