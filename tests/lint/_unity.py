@@ -20,7 +20,7 @@ NOT_A_NAME = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|(?:\.|
 # These expressions rely on clang-format, which indents everything below file scope.
 DEFINITION = re.compile(r"^#define (\w+)|^(?:static |const |typedef )*(?:struct|union|enum) (\w+) \{|^typedef [^(;]*\(\*(\w+)"
                         r"|^(?:static )?GN_\w+\((\w+)"
-                        r"|^(?:[a-z}][\w *]*[ *])?([a-z]\w*|(?<=[ *])\w+)(?:[(\[;]| =)", re.M)
+                        r"|^(?:__attribute__.*?\)\) )?(?:[a-z}][\w *]*[ *])?([a-z]\w*|(?<=[ *])\w+)(?:[(\[;]| =)", re.M)
 ENUMERATION = re.compile(r"\benum (?:\w+ )?\{([^}]*)")
 
 Check = Callable[[str, list[str]], list[str]]  # It receives a file and a compiler command, and returns the findings.
