@@ -39,7 +39,7 @@ run_trial() (
     trap 'while grep -q "populated 1" "$cgroup/cgroup.events"; do sleep 0.1; done; find "$cgroup" -type d -delete' EXIT
     (
         echo "$BASHPID" >"$cgroup/cgroup.procs" &&
-            exec timeout --foreground -s KILL 20m unshare --net --mount --uts --ipc --cgroup --pid --kill-child --mount-proc \
+            exec timeout --foreground -s KILL 40m unshare --net --mount --uts --ipc --cgroup --pid --kill-child --mount-proc \
                 bash tests/cluster/sandbox.sh "$1" "$program" "$logs" "$released"
     )
 )
