@@ -83,7 +83,8 @@ def accepting_asks_about_existing_files_and_repeated_offers_add_one_writer():
         desk.folder("revoke", "laptop")
         wait_for("the revocation", lambda: laptop.status()["role"] == "reader")
         desk.folder("offer", "laptop", "--write")
-        accept(laptop)
+        done = laptop.node.cli("folder", "accept", "Notes", str(laptop.root))
+        check(done.returncode == 0 and b"already has" in done.stderr, f"a reader became a writer without a warning: {done.stderr}")
         (laptop.root / "again").write_text("again")
         wait_for("the readmitted writer's edit", (desk.root / "again").exists, 60)
 

@@ -223,7 +223,8 @@ def conflicts_are_shown_and_either_side_can_be_kept():
         first, second = a.folder("conflicts").splitlines()
         check("conflicts 2" in a.folder("status") and "2 conflicts" in say(a.node, "status"), a.folder("status"))
         check("not a conflict copy" in a.folder("conflicts", "two", "--keep", "copy", code=3), "an ordinary file")
-        authors = [(a if files[name][0] == b"from a" else b).node.id[:8] for name in ("one.txt", first)]
+        say(a.node, "peers", "name", "laptop", b.node.id)
+        authors = ["(local)" if files[name][0] == b"from a" else "laptop" for name in ("one.txt", first)]
         check([line.split()[1] for line in a.folder("conflicts", first, "--show").splitlines()] == authors, "the authors")
         a.folder("conflicts", first, "--keep", "copy")
         say(a.node, "folder", "conflicts", a.root / second, "--keep", "original")

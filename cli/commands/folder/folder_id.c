@@ -110,7 +110,7 @@ int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const c
     const bool is_path = prefix != id && resolve_path(path, text, true);
     json_array_foreach(folders, i, item)
     {
-        struct gn_cli_folder folder = {0};
+        struct gn_cli_folder folder = {.is_reader = strcmp(gn_cli_text(item, "role"), "reader") == 0};
         (void)snprintf(folder.id, sizeof folder.id, "%s", gn_cli_text(item, "id"));
         (void)snprintf(folder.root, sizeof folder.root, "%s", gn_cli_text(item, "path"));
         if (is_path && contains_path(&folder, path))

@@ -12,6 +12,7 @@
 struct gn_cli_folder {
     char id[GN_ID_TEXT_LEN + 1];
     char root[PATH_MAX];
+    bool is_reader;
     bool by_path; /* True if the user named the folder by a path and not by its id. */
 };
 

@@ -61,7 +61,8 @@ int gn_cli_folder_confirm_merge(struct gn_cli *cli, size_t *unconfirmed, const c
     if (gn_cli_value(cli, "yes"))
         return GN_EXIT_DONE;
     const int code = gn_cli_folder_look_up(cli, &folder, directory);
-    if (code || (*folder.id && !gn_cli_value(cli, "replace"))) /* Such a join only changes the permission, or fails. */
+    /* A writer has already sent its files, but a read-only member may have files of its own. */
+    if (code || (*folder.id && !folder.is_reader && !gn_cli_value(cli, "replace")))
         return code;
     const size_t files = count_existing_files(directory);
     if (files == 0 || gn_prompt_is_skipped(cli, GN_PROMPT_PROCEED)) {
