@@ -14,6 +14,7 @@
 #include "node/folders/folders.h"
 #include "node/folders/place.h"
 #include "node/roots/saved.h"
+#include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
 #include "rpc/api/roots.h"
 
@@ -73,9 +74,26 @@ static const char *find_root_problem(const char *root)
                : "the path contains a symbolic link, '.' or '..'. Allow the directory by its real path";
 }
 
+static bool is_in_data_folder(const struct gn_roots_env *env, const char *path)
+{
+    char real[PATH_MAX];
+    return gn_folders_place_contains(realpath(env->data_dir, real) ? real : env->data_dir, path) ||
+           gn_own_files_is_data_folder(path) || gn_own_files_belongs_to_node("", path);
+}
+
+/* Returns the path of ~/Synced in `out`, or NULL if the node has no usable home directory. */
+static const char *find_new_folders(char out[PATH_MAX], const struct gn_roots_env *env)
+{
+    char real[PATH_MAX];
+    const char *home = getenv("HOME");
+    const bool found =
+        home && home[0] == '/' && realpath(home, real) && real[1] && gn_datadir_join(out, real, "Synced") == GN_OK;
+    return found && gn_utf8_is_printable(out) && !is_in_data_folder(env, out) ? out : NULL;
+}
+
 void gn_roots_list(const struct gn_roots_env *env, struct gn_api_call *call)
 {
-    char why[GN_API_DETAIL_MAX];
+    char why[GN_API_DETAIL_MAX], parent[PATH_MAX];
     struct gn_api_root items[ALL_ROOTS_MAX];
     json_t *saved = NULL;
     const enum gn_err err = gn_saved_roots_load(&saved, why, env->data_dir);
@@ -88,7 +106,7 @@ void gn_roots_list(const struct gn_roots_env *env, struct gn_api_call *call)
         items[i] = (struct gn_api_root){.path = root_at(env, saved, i),
                                         .source = i < len - json_array_size(saved) ? "settings" : "socket",
                                         .problem = find_root_problem(root_at(env, saved, i))};
-    gn_api_done(call, &(struct gn_api_roots){.items = items, .len = len});
+    gn_api_done(call, &(struct gn_api_roots){.items = items, .len = len, .new_folders = find_new_folders(parent, env)});
     json_decref(saved);
 }
 
@@ -101,13 +119,6 @@ static size_t find_saved_root(const json_t *saved, const char *path)
             break;
     }
     return i;
-}
-
-static bool is_in_data_folder(const struct gn_roots_env *env, const char *path)
-{
-    char real[PATH_MAX];
-    return gn_folders_place_contains(realpath(env->data_dir, real) ? real : env->data_dir, path) ||
-           gn_own_files_is_data_folder(path) || gn_own_files_belongs_to_node("", path);
 }
 
 enum gn_err gn_roots_add(const struct gn_roots_env *env, char why[GN_API_DETAIL_MAX], const char *path)
@@ -238,11 +249,13 @@ static bool holds_own_files(const struct gn_roots_env *env, char *path)
 struct overlap_search {
     const char *path;
     bool is_inside, holds; /* The path is strictly inside another path, or it is or contains another path. */
+    bool is_equal;
 };
 
 static void compare_path(void *search, const char *other)
 {
     struct overlap_search *s = search;
+    s->is_equal |= strcmp(s->path, other) == 0;
     if (gn_folders_place_contains(s->path, other))
         s->holds = true;
     else if (gn_folders_place_contains(other, s->path))
@@ -278,11 +291,25 @@ static enum gn_err check_overlap(const struct gn_roots_env *env, char why[GN_API
                : GN_OK;
 }
 
+static bool may_sync_without_root(const struct gn_roots_env *env, const char *path)
+{
+    char parent[PATH_MAX];
+    struct stat st;
+    struct overlap_search synced = {.path = path};
+    const char *rest = find_new_folders(parent, env) ? below_root(path, parent) : NULL;
+    if (rest && rest[0] && rest[1] && rest[1] != '.' && !strchr(rest + 1, '/') && lstat(path, &st) != 0 &&
+        errno == ENOENT)
+        return true;
+    gn_folders_visit(env->folders, compare_folder, &synced);
+    return synced.is_equal;
+}
+
 enum gn_err gn_roots_check(const struct gn_roots_env *env, char why[GN_API_DETAIL_MAX], const char *path,
                            enum gn_roots_use use)
 {
     char clean[PATH_MAX];
-    const enum gn_err err = check_is_under_root(env, why, path);
+    const enum gn_err err =
+        use == GN_ROOTS_SYNC && may_sync_without_root(env, path) ? GN_OK : check_is_under_root(env, why, path);
     if (err)
         return err;
     if (strlen(path) >= sizeof clean || strstr(path, "//"))

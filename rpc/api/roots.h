@@ -17,6 +17,7 @@ struct gn_api_root {
 struct gn_api_roots {
     const struct gn_api_root *items;
     size_t len;
+    const char *new_folders; /* The directory in which a new synced folder needs no root, or NULL. */
 };
 
 struct gn_api_directory_entry {

@@ -7,7 +7,8 @@
 
 static GN_JSON_TABLE(root_json, struct gn_api_root, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
                      GN_FIELD(source, .choices = "settings|socket"), GN_FIELD(problem, GN_NULLABLE));
-static GN_JSON_TABLE(roots_json, struct gn_api_roots, NULL, GN_FIELD_LIST("roots", items, len, root_json));
+static GN_JSON_TABLE(roots_json, struct gn_api_roots, NULL, GN_FIELD_LIST("roots", items, len, root_json),
+                     GN_FIELD(new_folders, GN_NULLABLE));
 static GN_JSON_TABLE(directory_entry_json, struct gn_api_directory_entry, NULL, GN_FIELD(name),
                      GN_FIELD(kind, .choices = "file|directory"), GN_FIELD(size));
 static GN_JSON_TABLE(directory_json, struct gn_api_directory, NULL,

@@ -171,6 +171,24 @@ def answer(node, exchange, accept):
     return asking
 
 
+def only_a_new_directory_in_synced_or_a_synced_folder_needs_no_root():
+    with Swarm() as swarm:
+        home = pathlib.Path(swarm.dir).resolve()
+        owner, node = swarm.start(2, env=dict(os.environ, HOME=str(home)))
+        for name in ("source", "Synced/private"):
+            (home / name).mkdir(parents=True)
+        owner.cli("folder", "add", str(home / "source"))
+        ticket = owner.cli("folder", "invite", str(home / "source")).stdout.decode().strip()
+        parent = accepted(node, "GET", "/v1/roots")["new_folders"]
+        for rest in ("", "/", "2", "/private", "/private/new", "/.new", "/../new"):
+            refused(node, "--allow DIR", "POST", "/v1/folders", {"path": parent + rest, "ticket": ticket})
+        for _ in range(2):
+            all_refused(node, "--allow DIR", content_requests(parent + "/new"))
+            accepted(node, "POST", "/v1/folders", {"path": parent + "/new", "ticket": ticket})
+        check((home / "Synced/new").is_dir(), "the directory was not created")
+        swarm.drain()
+
+
 def private_env(swarm):
     os.mkdir(swarm.dir + "/tmp")
     return dict(os.environ, TMPDIR=swarm.dir + "/tmp", XDG_CACHE_HOME=swarm.dir + "/cache")
@@ -234,5 +252,5 @@ def a_private_node_pairs_over_tcp_only_if_the_settings_permit_it():
 
 if __name__ == "__main__":
     main(every_route_refuses_a_path_outside_the_roots, a_root_protects_the_nodes_files_and_synced_folders,
-         a_path_is_checked_again_after_an_invitation_was_redeemed,
+         a_path_is_checked_again_after_an_invitation_was_redeemed, only_a_new_directory_in_synced_or_a_synced_folder_needs_no_root,
          files_are_sent_with_a_code_and_nothing_outlives_the_node, a_private_node_pairs_over_tcp_only_if_the_settings_permit_it)
