@@ -4,6 +4,8 @@
 
 #include "node/access/permissions.h"
 #include "node/access/removal.h"
+#include "node/spaces/members/members.h"
+#include "node/spaces/service.h"
 
 static int compare_permissions(const void *left, const void *right)
 {
@@ -19,6 +21,19 @@ static int compare_permissions(const void *left, const void *right)
 static int compare_device(const void *id, const void *device)
 {
     return memcmp(id, &((const struct gn_api_device *)device)->id, sizeof(struct gn_id));
+}
+
+static const char *find_version(const struct gn_node *n, const struct gn_api_device *device)
+{
+    struct gn_spaces_parts parts;
+    for (size_t i = 0; i < device->permissions_len; i++) {
+        if (!gn_spaces_parts(n->spaces, &device->permissions[i].resource.id, &parts))
+            continue;
+        const struct gn_member *m = gn_members_record(parts.members, &device->id);
+        if (m && *m->profile.version)
+            return m->profile.version;
+    }
+    return NULL;
 }
 
 /* Lists the devices that have a permission, and then the other named or removed peers. Returns their number. */
@@ -44,6 +59,7 @@ static size_t list_devices(const struct gn_node *n, struct gn_api_device *out, s
             out[len++] = (struct gn_api_device){.id = entry.id};
     for (size_t i = 0; i < len; i++) {
         out[i].label = gn_permissions_label(p, n, &out[i].id);
+        out[i].version = find_version(n, &out[i]);
         out[i].is_removed = gn_names_is_removed(n->names, &out[i].id);
     }
     return len;

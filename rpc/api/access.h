@@ -103,8 +103,9 @@ struct gn_api_permission {
 struct gn_api_device {
     struct gn_id id;
     struct gn_slice name;
-    const char *label; /* The label of one of the device's admissions, or NULL. */
-    bool is_removed;   /* This node refuses the device until the user readmits it. */
+    const char *label;   /* The label of one of the device's admissions, or NULL. */
+    const char *version; /* The release that the device has reported in a folder or space, or NULL. */
+    bool is_removed;     /* This node refuses the device until the user readmits it. */
     const struct gn_api_permission *permissions;
     size_t permissions_len;
 };

@@ -14,7 +14,7 @@ export async function addFolder(request, route = "/v1/folders") {
 
 // In both functions, `onAdded` receives the new folder.
 export const addFolderButton = (onAdded, attributes) => actionButton("Add a folder", () => pick({ title: "Add a synced folder", verb: "Sync",
-  onChoose: async ([path]) => onAdded(await addFolder({ path })), note: "Only the members that you invite can read the files." }), attributes);
+  onChoose: async ([path]) => onAdded(await addFolder({ path })), note: "Only the devices that you share it with can read the files." }), attributes);
 
 export const joinFolderButton = (onAdded) => actionButton("Join a folder", () => {
   const ticket = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off", placeholder: "ghostfolder:…" });

@@ -5,6 +5,7 @@ import { sentence } from "./dom.js";
 import { titleOf } from "./exchanges.js";
 import { folderName, folderState, folderUrl } from "./folders.js";
 import { count, short } from "./format.js";
+import { healthChecks, whyNotReady } from "./health.js";
 import { ofRekeys } from "./rekey.js";
 import { state } from "./state.js";
 
@@ -30,12 +31,10 @@ function ofFiles() {
     words: sentence(t.error?.detail ?? "the download failed") }))];
 }
 
-function ofHealth() {
-  const item = (words) => ({ status: "fail", subject: "Health check", words: sentence(words), href: "#/overview" });
-  return (state.nat?.checks ?? []).filter((check) => check.status === "fail").map((check) => item(`${check.name}: ${check.text}`));
-}
+const ofHealth = () => healthChecks().filter((check) => check.status === "fail" || check.name === "forward")
+  .map(({ status, name, text }) => ({ status, subject: "Health check", words: sentence(`${name}: ${text}`), href: "#/overview" }));
 
-const ofReadiness = () => [state.node?.not_ready && { status: "warn", subject: "Not ready", words: sentence(state.node.not_ready), href: "#/overview" }];
+const ofReadiness = () => [whyNotReady() && { status: "warn", subject: "Not ready", words: sentence(whyNotReady()), href: "#/overview" }];
 
 const ofExchanges = () => state.codes.filter((e) => e.state === "asking" || e.restart).map((e) => ({ status: "warn", subject: titleOf(e),
   words: e.question ?? "Restart the node to join the new network.", href: e.action === "pair" ? "#/devices" : "#/send" }));

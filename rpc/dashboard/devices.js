@@ -17,8 +17,8 @@ const RIGHTS = { own: "owner", write: "read and write", read: "read only", "rota
 
 function presenceOf({ removed }, peer, isReached) {
   if (removed) return ["fail", "Removed"];
-  if (peer?.connected || isReached) return ["ok", peer?.path === "relayed" ? "Connected through a relay" : "Connected"];
-  return peer?.state === "good" ? ["ok", "Online"] : ["gone", "Not connected"];
+  if (!peer?.connected && !isReached && peer?.state !== "good") return ["gone", "Not connected"];
+  return ["ok", peer?.path === "relayed" ? "Connected through a relay" : "Connected"];
 }
 
 // Returns a map from ids to the milliseconds since the last contact in the DHT, a folder or a space.
@@ -36,7 +36,7 @@ async function loadStoredContacts() {
   return new Map(members.map((m) => [m.id, m.last_seen * 1000]).sort((a, b) => a[1] - b[1]));
 }
 
-// Returns {id, name, label, removed, permissions, status, words, silence} for each device. Named devices are first, and removed ones last.
+// Returns {id, name, label, removed, permissions, status, words, address, version, silence} for each device. Named devices are first, and removed ones last.
 export function listDevices() {
   const devices = state.access?.devices ?? namedPeers(); // A read-only token cannot list the permissions.
   const members = (state.folders ?? []).flatMap((folder) => folder.members), contacts = lastContacts(members);
@@ -46,7 +46,7 @@ export function listDevices() {
     const label = d.name ?? short(d.id) + (d.label && !d.id.startsWith(d.label) ? ` (${d.label})` : "");
     const offered = offers.filter((t) => t.offered_to === d.id && !d.removed).map((t) => ({ ...t.for, right: t.right, invitation: t.id }));
     return { ...d, label, status, words, permissions: [...d.permissions ?? [], ...offered], order: `${d.removed ? 2 : d.name ? 0 : 1}${label.toLowerCase()}`,
-      silence: words.startsWith("Connected") ? 0 : contacts.get(d.id) ?? Infinity };
+      address: state.peers.get(d.id)?.address, silence: state.peers.get(d.id)?.connected || reached.has(d.id) ? 0 : contacts.get(d.id) ?? Infinity };
   }).sort((a, b) => a.order.localeCompare(b.order));
 }
 
@@ -66,6 +66,9 @@ function permissionList({ permissions, removed }) {
     h("span", { class: "note" }, "(", RIGHTS[p.right] ?? p.right, p.invitation && ", offered", removed && ", not ended yet", ")"), p.invitation && withdraw(p))));
 }
 
+const identity = ({ id, label, address, version }) => h("div", {}, h("b", { title: id }, label),
+  h("small", {}, [address, version && `version ${version}`].filter(Boolean).join(", ")));
+
 function actions(device) {
   const { id, label, removed } = device;
   const button = (words, action, link = " ") => actionButton(words, action, { class: "quiet", "aria-label": words + link + label });
@@ -74,7 +77,7 @@ function actions(device) {
     toast(`Connected to ${label}${peer.path === "relayed" ? ", through a relay" : ""}.`);
     await loadPeers();
   }
-  const readmit = () => confirm(`Stop refusing ${label}? Each folder or space needs a rekey that gives it the key.`)
+  const readmit = () => confirm(`Stop refusing ${label}? Its earlier permissions are not restored.`)
     && api.ask("DELETE", `/v1/access/removed/${id}`).then(loadAccess);
   return h("span", { class: "actions" }, device.status === "gone" && button("Connect", connect, " to "),
     removed ? button("Readmit", readmit) : device.name && button("Share a folder", () => showShareDialog({ device: id }), " with "),
@@ -100,7 +103,7 @@ export default {
     let stored = new Map();
     const storedContact = ({ id }) => (stored.has(id) ? `${ago(Math.max(0, since(stored.get(id))))} (last saved)` : "unknown");
     const table = new Table("Devices", [
-      { name: "Device", sort: (d) => d.order, stamp: (d) => d.label, cell: (d) => h("b", { title: d.id }, d.label) },
+      { name: "Device", sort: (d) => d.order, stamp: (d) => d.label + d.address + d.version, cell: identity },
       { name: "State", sort: (d) => d.words, stamp: (d) => d.words, cell: (d) => h("span", { class: "state", "data-status": d.status }, h("span", { class: "mark" }), d.words) },
       { name: "Last contact", sort: (d) => d.silence, cell: (d) => (d.silence === Infinity ? storedContact(d) : ago(d.silence)) },
       { name: "Permissions", kind: "most wrap", stamp: (d) => JSON.stringify([d.removed, d.permissions]), cell: permissionList },

@@ -11,11 +11,12 @@ import { baseName } from "./picker.js";
 import { rekeySection } from "./rekey.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
+import { takeoverButton } from "./takeover.js";
 import { ticketButton } from "./ticket.js";
 import { browseTrash } from "./trash.js";
 
 const STATES = {
-  synced: ["ok", "Synced"], scanning: ["ok", "Scanning"], syncing: ["ok", "Syncing"], paused: ["ok", "Paused"], alone: ["warn", "No member is reachable"],
+  synced: ["ok", "Synced"], scanning: ["ok", "Scanning"], syncing: ["ok", "Syncing"], paused: ["ok", "Paused"], alone: ["gone", "No member is reachable"],
   held: ["warn", "Deletions are held"], blocked: ["warn", "Some paths cannot be synced"], missing: ["warn", "The directory is missing"],
 };
 const ROLES = { owner: "Owner", writer: "Read and write", reader: "Read only" };
@@ -99,8 +100,9 @@ function controls(id, current, refresh) {
       (f) => `Permanently delete ${count(f.trash_files, "version")} from the trash?`),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
+    { applies: (f) => f.role !== "owner", button: takeoverButton(current(), refresh) },
     control("Stop syncing", () => true, "DELETE", "", async (f) => `Stop syncing ${f.path}? The files stay on the disk.${await unsentWarning(id)}`
-      + (f.role === "owner" ? " This node owns the folder, so nobody will be able to invite or revoke writers." : "")),
+      + (f.role === "owner" ? " This node owns the folder, so another device will have to take it over." : "")),
   ];
 }
 
@@ -121,7 +123,7 @@ function details(folder, refresh) {
   ], (p) => p.path, "cards");
   const members = new Table("Members", [
     { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => peerName(m.id) },
-    { name: "Ticket", kind: "extra", cell: (m) => m.name ?? "" },
+    { name: "Label", kind: "extra", cell: (m) => m.name ?? "" },
     { name: "State", kind: "most wrap", cell: (m) => (m.reached ? [m.state ?? "reachable", m.reason].filter(Boolean).join(": ") : "not reachable") },
     { name: "Last contact", cell: (m) => (m.last_contact_ms === null ? "not since the start" : ago(m.last_contact_ms)) },
   ], (m) => m.id);

@@ -54,7 +54,7 @@ const isUnused = (devices) => (state.folders?.length ?? 0) + devices.length + (s
 // Returns the status, the heading and the sentence under the heading.
 function headlineOf(problems, devices) {
   const folders = state.folders ?? [], online = devices.filter((device) => device.status === "ok").length;
-  const lead = devices.length ? `${count(devices.length, "device")}, ${online} online.` : "";
+  const lead = devices.length ? `${count(devices.length, "device")}, ${online} connected.` : "";
   if (state.live === false)
     return ["gone", "The node does not respond", `This page shows its state at ${clock(state.heard ?? Date.now())}. After a restart, run ghostnet dashboard to get a new link.`];
   if (problems.length > 0)

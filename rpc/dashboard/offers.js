@@ -45,14 +45,20 @@ export async function showShareDialog(chosen) {
 }
 
 async function acceptOffer(offer) {
-  async function join(path) {
-    await addFolder({ path }, `/v1/offers/${offer.id}`);
+  async function join(path, replace) {
+    await addFolder({ path, replace }, `/v1/offers/${offer.id}`);
     await Promise.all([loadOffers(), loadFolders()]);
   }
   await loadFolders();
   const known = state.folders.find((f) => f.id === offer.folder);
   if (known) return confirm(`${known.path} already syncs this folder. Accept the offered permission?`) && join(known.path);
-  return pick({ title: `Choose a place for ${offer.name}`, verb: "Sync in", optional: true, name: offer.name.replace(/^\./, "_"), onChoose: async ([path]) => {
+  const mayReplace = (path) => confirm(`${path} is already synced. If ${offer.device_name} has taken that folder over, continue it there? Its files may be sent to all members of the offered folder.`);
+  const copy = state.folders.find((f) => f.role !== "owner" && baseName(f.path) === offer.name && f.members.some((m) => m.id === offer.device));
+  if (copy && mayReplace(copy.path)) return join(copy.path, true);
+  const { roots, new_folders: parent } = await api.get("/v1/roots"), name = offer.name.replace(/^\./, "_"), fresh = `${parent}/${name}`;
+  if (parent && roots.length === 0 && confirm(`Sync into the new directory ${fresh}? Cancel to choose another place.`)) return join(fresh);
+  return pick({ title: `Choose a place for ${offer.name}`, verb: "Sync in", optional: true, name, onChoose: async ([path]) => {
+    if (state.folders.some((f) => f.path === path)) return mayReplace(path) && join(path, true);
     // The sender has chosen the name, so an existing directory always needs consent.
     const exists = await api.get(`/v1/directories${api.pathQuery({ path })}`).then(() => true, (error) => (error.code === "NOT_FOUND" ? false : Promise.reject(error)));
     return (!exists || confirm(`${path} already exists. Its files may be sent to ${offer.device_name} and all other members. Merge the directory with the folder?`)) && join(path);

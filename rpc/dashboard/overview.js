@@ -4,6 +4,7 @@ import * as api from "./api.js";
 import { h, text, attribute, keyed, actionButton, showDialog, copyButton, sentence } from "./dom.js";
 import { bytes, ms, span, count, short, clock, until } from "./format.js";
 import { Chart } from "./chart.js";
+import { awaitsDevices, healthChecks, whyNotReady } from "./health.js";
 import { nameOf, peerName } from "./names.js";
 import { qrButton } from "./qr.js";
 import { state, watch, since } from "./state.js";
@@ -19,11 +20,12 @@ const REACH = {
 
 const MAINLINE = { off: "Off", publishing: "Publishing", published: "Peers can find this node", unreachable: "Unreachable" };
 
-function healthOf(node, nat) {
+function healthOf(node) {
   if (state.live === false) return ["gone", "The node does not respond"];
-  if (node.not_ready) return ["warn", "Not ready"];
-  if (node.health?.isolated) return ["fail", "Isolated: no peer responds"];
-  if (nat.checks.some((c) => c.status === "fail")) return ["fail", "A health check has failed"];
+  if (whyNotReady()) return ["warn", "Not ready"];
+  if (node.health?.isolated && !awaitsDevices()) return ["fail", "Isolated: no peer responds"];
+  if (healthChecks().some((c) => c.status === "fail")) return ["fail", "A health check has failed"];
+  if (awaitsDevices()) return ["ok", node.connections > 0 ? "Ready" : "No device is connected"];
   if (node.peers === 0) return ["warn", "No peers known"];
   if (node.health?.shrunk_percent > 0) return ["warn", `The network has shrunk by about ${node.health.shrunk_percent}%`];
   if (node.health?.peers_missing > 0) return ["warn", "Too few peers respond"];
@@ -45,7 +47,7 @@ function headline(stop) {
   const mark = h("span", { class: "mark", "aria-hidden": "true" });
   stop.push(watch("node nat live", () => {
     if (!state.node || !state.nat) return;
-    const [status, words] = healthOf(state.node, state.nat);
+    const [status, words] = healthOf(state.node);
     text(title, words);
     attribute(mark, "data-status", status);
     if (status === "gone") {
@@ -53,7 +55,7 @@ function headline(stop) {
       return;
     }
     const size = state.node.network_size > state.node.peers + 1 ? ` The network has about ${count(state.node.network_size, "node")}.` : "";
-    text(more, state.node.not_ready ? sentence(state.node.not_ready) : REACH[state.nat.reachability] + size);
+    text(more, whyNotReady() ? sentence(whyNotReady()) : REACH[state.nat.reachability] + size);
   }));
   return h("div", { class: "headline" }, mark, h("div", {}, title, more));
 }
@@ -131,11 +133,11 @@ function findings(stop) {
   const test = actionButton("Test Mainline", testMainline, { hidden: true });
   const bad = h("ul", { class: "findings" }), good = h("ul", { class: "findings" });
   const summary = h("summary", {}, "…"), rest = h("details", {}, summary, good);
-  stop.push(watch("nat", () => {
+  stop.push(watch("node nat", () => {
     if (!state.nat) return;
     test.hidden = state.nat.mainline.state === "off";
     const order = (c) => ["fail", "warn", "unknown", "ok"].indexOf(c.status);
-    const checks = [...state.nat.checks].sort((a, b) => order(a) - order(b));
+    const checks = healthChecks().sort((a, b) => order(a) - order(b));
     const fine = checks.filter((c) => c.status === "ok"), open = checks.filter((c) => c.status !== "ok");
     const key = (c) => c.name + c.status + c.text;
     keyed(bad, open, key, finding);

@@ -29,7 +29,7 @@ async function listPending(folders) {
     const report = await api.get(`${path}/rekey`);
     // A node that is not an owner may never meet some members, so it lists only those that cannot follow.
     return report.members.filter((m) => m.state === "pending" && !m.forgotten && !report.removed && (!report.refusal || m.needs_upgrade))
-      .map((m) => ({ status: "warn", subject, href, words: `${label(m)} has not learned of the rekey yet. ${PENDING_ADVICE}` }));
+      .map((m) => ({ status: "warn", subject, href, words: `${label(m)} has not received the new key yet. ${PENDING_ADVICE}` }));
   }));
   return results.flatMap((result) => result.value ?? []);
 }

@@ -5,6 +5,7 @@ import { h, act, showDialog } from "./dom.js";
 import { short } from "./format.js";
 import { nameOf } from "./names.js";
 import { rotateKey } from "./rotation.js";
+import { takeoverButton } from "./takeover.js";
 
 export const describe = (item) => [item.kind, item.name || (item.id && short(item.id)), item.ticket && `(ticket ${item.ticket})`].filter(Boolean).join(" ");
 
@@ -17,22 +18,31 @@ function memberLine(step, member) {
   const upgrade = member.needs_upgrade ? ", and cannot sync until it is upgraded"
     : member.accepts_removed ? ", and accepts a removed device that gets a new ticket, until it is upgraded" : "";
   if (step.state !== "planned")
-    return h("li", {}, labelOf(member), { member: " has the new key", pending: " lets the removed device read and write until it learns of the rekey" }[member.state] ?? " has no key", upgrade);
+    return h("li", {}, labelOf(member), { member: " has the new key", pending: " lets the removed device read and write until it learns of the removal" }[member.state] ?? " has no key", upgrade);
   const box = h("input", { type: "checkbox", checked: isRecipient(member), onchange: () => step.chosen[box.checked ? "add" : "delete"](member.id) });
   return h("li", {}, h("label", {}, box, ` ${labelOf(member)} gets the new key${upgrade}`, !isRecipient(member) && ". This device may be the thief"));
 }
 
-function stepList(report) {
+function takeoverOf(step, onDone) {
+  const button = takeoverButton({ id: step.id, path: step.name }, () => {
+    button.replaceWith("This device has taken the folder over.");
+    return onDone();
+  });
+  return step.kind === "folder" && step.right === "own" && step.state === "impossible" && h("p", {}, button);
+}
+
+// With `onTakenOver`, each folder that the device owns gets a button.
+function stepList(report, onTakenOver) {
   if (report.steps.length === 0) return h("p", {}, "This node knows of no permission of that device.");
   return h("ul", { class: "steps" }, report.steps.map((step) => h("li", {}, h("b", { class: "long" }, describe(step)), `${STATES[step.state]}: ${step.detail}`,
     h("ul", {}, step.members.filter((member) => member.state !== "removed").map((member) => memberLine(step, member)),
-      step.holders.map((holder) => h("li", {}, `${labelOf(holder)} also loses the ticket`))))));
+      step.holders.map((holder) => h("li", {}, `${labelOf(holder)} also loses the ticket`))), onTakenOver && takeoverOf(step, onTakenOver))));
 }
 
-function showResult(output, result) {
+function showResult(output, result, onTakenOver) {
   const rotation = h("div");
-  output.replaceChildren(h("h3", {}, result.complete ? `Removed ${nameOf(result.peer)}` : `${nameOf(result.peer)} still has some access`), stepList(result),
-    h("p", {}, "The device keeps the data that it already has. Tickets and tokens that this node has not seen it use stay valid. Repeat the removal on each of your other nodes."),
+  output.replaceChildren(h("h3", {}, result.complete ? `Removed ${nameOf(result.peer)}` : `${nameOf(result.peer)} still has some access`), stepList(result, onTakenOver),
+    h("p", {}, "The device keeps the data that it already has. Secrets that this node has not seen it use stay valid. Repeat the removal on each of your other devices."),
     ...(result.network_key ? [h("p", {}, "The device still has the network key. ",
       h("button", { type: "button", onclick: act(null, () => rotateKey([result.peer], rotation)) }, "Rotate the network key")), rotation] : []));
 }
@@ -44,7 +54,7 @@ export async function planRemoval(peer, onRemoved) {
   for (const step of rekeys) step.chosen = new Set(step.members.filter(isRecipient).map((member) => member.id));
   const remove = h("button", { type: "button", class: "main", onclick: act(null, async () => {
     const confirmed = rekeys.map((step) => ({ space: step.id, members: [...step.chosen] }));
-    showResult(output, await api.ask("POST", "/v1/access/remove", { peer, confirmed }));
+    showResult(output, await api.ask("POST", "/v1/access/remove", { peer, confirmed }), onRemoved);
     await onRemoved();
   }) }, "Remove the device");
   const output = h("div", { class: "choice" }, stepList(plan), h("p", {}, remove));

@@ -92,7 +92,7 @@ async function aDeviceIsPaired() {
   await desk.click("Dismiss");
   await laptop.click("Restart the node");
   await laptop.page.getByText("Paired with desk").waitFor({ state: "detached" });
-  await laptop.row("desk").getByText(/^(Online|Connected)$/).waitFor();
+  await laptop.row("desk").getByText(/^Connected$/).waitFor();
 }
 
 async function aFolderIsOfferedAndAccepted() {
@@ -257,10 +257,23 @@ async function aFolderIsJoinedWithATicket() {
   await laptop.has("Documents/letter.txt", "hello");
 }
 
+async function theFolderOfALostOwnerIsTakenOver() {
+  await laptop.open("Devices");
+  await laptop.click("Remove desk");
+  await laptop.click("Remove the device");
+  await laptop.sees("desk still has some access");
+  await laptop.inspect("lost-owner");
+  await laptop.click("Take over", laptop.dialog.getByRole("listitem").filter({ hasText: "Notes" }));
+  await laptop.inspect("takeover");
+  await laptop.click("Take over the folder");
+  await laptop.sees("This device now owns the folder.");
+  assert.equal(JSON.parse(laptop.run("folder", "status", `${laptop.root}/Notes`, "--json")).role, "owner");
+}
+
 async function aDeviceIsRemoved() {
   await desk.open("Devices");
   await desk.click("Remove laptop");
-  await desk.sees("rekey without the device");
+  await desk.sees("lock the device out");
   await desk.inspect("removal");
   await desk.click("Remove the device");
   await desk.sees("The device still has the network key.");
@@ -272,7 +285,7 @@ async function aDeviceIsRemoved() {
 let failed = false;
 for (const test of [aNewUserIsToldHowToAllowADirectory, aDeviceIsPaired, aFolderIsOfferedAndAccepted, aDirectoryAndAVersionAreRestored, aConflictIsResolved,
   onlyEditedSettingsAreSaved, anEarlierStateIsPreviewed, aFolderIsSharedFetchedAndSaved, filesAreSentWithACode, aSendIsCancelled,
-  aFolderIsJoinedWithATicket, aDeviceIsRemoved]) {
+  aFolderIsJoinedWithATicket, theFolderOfALostOwnerIsTakenOver, aDeviceIsRemoved]) {
   try {
     await test();
     console.log(`ok   ${test.name}`);
