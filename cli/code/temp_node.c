@@ -218,9 +218,10 @@ bool gn_temp_node_has_public_server(const struct gn_temp_node *t, const struct g
 /* Returns true if the other side does not need to know a bootstrap node, because mDNS reaches as far as that node. */
 static bool is_redundant(const struct gn_temp_node *t, const char *server)
 {
+    struct gn_addr bound[2];
+    const bool listens_in_lan = gn_host_listen(t->node->host, bound) > 0 && !gn_addr_is_loopback(&bound[0]);
     return !gn_cli_value(t->cli, "via") && gn_config_bool(&t->settings, GN_CONF_MDNS) &&
-           !gn_config_bool(&t->settings, GN_CONF_NETWORK_HIDDEN) && !gn_host_is_local(t->node->host) &&
-           is_in_lan(t, server);
+           !gn_config_bool(&t->settings, GN_CONF_NETWORK_HIDDEN) && listens_in_lan && is_in_lan(t, server);
 }
 
 /* Appends the options --via that the other side needs, and returns their number. Only a hidden network needs ids. */
