@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # autostart-systemd.sh - runs `ghostnet autostart` as an ordinary user. A start of the user's service manager stands for a login.
 
+# shellcheck disable=SC2029 # The command is meant to expand here.
 alice() { ssh host1 "cd /data && setpriv --reuid 1000 --regid 1000 --clear-groups env -i HOME=/data XDG_RUNTIME_DIR=/run/user/1000 PATH=$PATH $*"; }
 log_in() { ssh host1 systemctl restart user@1000; }
 # says TEXT ARGUMENT...: checks the output of ghostnet, which is followed by its exit code.

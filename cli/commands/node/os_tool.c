@@ -11,12 +11,10 @@
 
 static _Noreturn void exec_tool(int output, const char *const *argv)
 {
-    const union {
-        const char *const *given;
-        char *const *passed; /* execvp does not change its arguments, although they are not declared const. */
-    } args = {argv};
+    char *const *args; /* execvp does not change its arguments, although they are not declared const. */
+    memcpy(&args, &argv, sizeof args);
     if (dup2(output, STDOUT_FILENO) >= 0 && dup2(output, STDERR_FILENO) >= 0)
-        (void)execvp(argv[0], args.passed);
+        (void)execvp(argv[0], args);
     perror(NULL);
     _exit(127);
 }
