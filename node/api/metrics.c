@@ -244,6 +244,28 @@ static void emit_identity(const struct gn_node *n, gn_api_metric_fn emit, void *
                                        .value = 1});
 }
 
+static void emit_disk(struct gn_node *n, gn_api_metric_fn emit, void *data)
+{
+    static const double bounds[GN_COMMIT_BUCKETS] = {0.001, 0.01, 0.1, 1, 10};
+    const struct gn_commit_stats stats = gn_commit_meter_read(&n->disk.meter);
+    const struct gn_api_histogram durations = {bounds, stats.buckets, GN_COMMIT_BUCKETS, stats.commits,
+                                               (double)stats.total_us / 1e6};
+    const struct gn_api_metric metrics[] = {
+        {"ghostnet_store_commits_total", "Commits to the databases of records, spaces and folders.", GN_API_COUNTER,
+         .value = (double)stats.commits},
+        {"ghostnet_store_errors_total", "Failed writes to the databases.", GN_API_COUNTER,
+         .value = (double)stats.errors},
+        {"ghostnet_store_commit_duration_seconds", "Duration of the commits to the databases.", GN_API_HISTOGRAM,
+         .histogram = &durations},
+        {"ghostnet_disk_slow", "1 if three commits of the last five minutes took over a second each.", GN_API_GAUGE,
+         .value = stats.slow_us > 0},
+        {"ghostnet_disk_full", "1 if the disk of the data folder has less than 64 MiB free.", GN_API_GAUGE,
+         .value = gn_machine_is_disk_full(n->dir.path)},
+    };
+    for (size_t i = 0; i < GN_ARRAY_LEN(metrics); i++)
+        emit(data, &metrics[i]);
+}
+
 /* Emits the process metrics under the standard Prometheus names, so that generic dashboards work. */
 static void emit_process(gn_api_metric_fn emit, void *data)
 {
@@ -385,7 +407,7 @@ static void emit_metrics(void *node, gn_api_metric_fn emit, void *data)
     emit_limits(n, emit, data);
     emit_build(emit, data);
     emit_identity(n, emit, data);
-    gn_disk_health_emit(&n->disk, n->dir.path, emit, data);
+    emit_disk(n, emit, data);
     emit_process(emit, data);
     emit_clock(n, emit, data);
     emit_rows(seal_rows, GN_ARRAY_LEN(seal_rows), gn_host_seal_counters(n->host), emit, data);

@@ -1,10 +1,9 @@
-/* node/observe/disk_health.h - reports a full or slow disk in the log, in the metrics and in `doctor`. */
+/* node/observe/disk_health.h - reports a full or slow disk in the log and in `doctor`. */
 #ifndef GN_NODE_OBSERVE_DISK_HEALTH_H
 #define GN_NODE_OBSERVE_DISK_HEALTH_H
 
 #include "base/log.h"
 #include "node/system/checks.h"
-#include "rpc/api/metrics.h"
 #include "storage/store/os_commit_meter.h"
 
 struct gn_disk_health {
@@ -14,7 +13,6 @@ struct gn_disk_health {
 
 /* Logs a warning if the disk of `data_dir` has become full or slow since the last call. */
 void gn_disk_health_log(struct gn_disk_health *d, const char *data_dir, const struct gn_log *log);
-void gn_disk_health_emit(struct gn_disk_health *d, const char *data_dir, gn_api_metric_fn emit, void *data);
 void gn_disk_health_check(struct gn_disk_health *d, const char *data_dir, struct gn_machine_report *r);
 
 #endif

@@ -79,14 +79,14 @@ const padded = (words) => (words ?? "").replace(/\d+/g, (digits) => digits.padSt
 function members(space, isLeaving) {
   const table = new Table("Members", [
     { name: "Host", kind: "most", sort: (m) => padded(m.host), cell: (m) => m.host ?? "unknown" },
-    { name: "Member", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("code", { title: m.id }, m.name ?? short(m.id)) },
+    { name: "Member", sort: (m) => m.name ?? m.id, stamp: (m) => m.id + m.name, cell: (m) => h("span", {}, h("code", { title: m.id }, short(m.id)), " ", m.name ?? "") },
     { name: "Address", sort: (m) => padded(m.address), cell: (m) => m.address ?? "unknown" },
     { name: "Version", sort: (m) => padded(m.version), cell: (m) => m.version ?? "unknown" },
     { name: "State", sort: (m) => m.rank, stamp: (m) => m.state, cell: (m) => h(isDown(m) ? "strong" : "span", {}, m.state) },
     { name: "Last contact", kind: "number", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
     { name: "Lag", kind: "number", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
     { name: "", stamp: (m) => m.state, cell: (member) => {
-      const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${member.name ?? short(member.id)}` }, "Forget");
+      const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${member.host ?? member.name ?? short(member.id)}` }, "Forget");
       forget.addEventListener("click", act(forget, async () => {
         await api.ask("DELETE", `/v1/spaces/${space.id}/members/${member.id}`);
         await load();

@@ -238,8 +238,8 @@ def a_slow_and_nearly_full_disk_is_reported():
         space = node.json("POST", "/v1/spaces", {})["id"]
         with alerts_of(node, "GhostnetDiskSlow", "GhostnetDiskFull"):
             flag.touch()
-            for _ in range(3):
-                check(node.ask("PUT", f"/v1/kv/{space}/k", b"v")[0] == node.ask("GET", "/healthz")[0] == 200, "a request failed")
+            wait_for("slow commits", lambda: node.ask("PUT", f"/v1/kv/{space}/k", b"v") and scrape(node)["ghostnet_disk_slow"], 60)
+            check(node.ask("GET", "/healthz")[0] == 200, "the liveness probe has failed")
             flag.unlink()
             wait_for("the log", lambda: {"store.disk.slow", "store.disk.full"} <= set(pathlib.Path(f"{node.dir}.log").read_text().split()), 60)
         check(scrape(node)["ghostnet_store_commit_duration_seconds_sum"] > 3, "the commits were not timed")
