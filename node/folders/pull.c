@@ -443,6 +443,7 @@ static void on_wake(void *data)
         for (size_t i = 0; i < 2U * pull->members_len; i++)
             has_streams |= run_lane(&pull->members[i / 2U]->lanes[i % 2U], now);
     }
+    gn_folder_staging_flush(&puller->shared);
     if (has_streams)
         gn_alarm_within(&puller->wake, TICK);
 }
@@ -469,6 +470,7 @@ enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, const struct gn_
     puller->shared.group.after_jobs = on_wake;
     gn_alarm_init(&puller->wake, &puller->shared.group, on_wake, puller);
     gn_transfer_buffers_init(&puller->shared.buffers, &puller->shared.group, env->alloc, GN_TRANSFER_BUF);
+    gn_list_init(&puller->shared.unflushed);
     gn_list_init(&puller->pulls);
     gn_list_init(&puller->touched);
     gn_list_init(&puller->deferred);
@@ -479,6 +481,7 @@ enum gn_err gn_folder_puller_new(struct gn_folder_puller **out, const struct gn_
 void gn_folder_puller_close(struct gn_folder_puller *puller, void (*closed)(void *data), void *data)
 {
     GN_CHECK(gn_list_is_empty(&puller->pulls));
+    gn_folder_staging_flush(&puller->shared);
     gn_group_close(&puller->shared.group, closed, data);
 }
 

@@ -19,6 +19,8 @@
 
 #define OPEN_GROUPS_MAX 16U /* Maximum number of unfinished groups of a file. */
 #define PREFILLS_MAX 2U     /* Maximum number of concurrent jobs that prefill groups of a file. */
+/* One job hashes and writes replies with up to this many leaves, so that small files fill the lanes of SHA-256. */
+#define JOB_LEAVES_MAX ((size_t)2 * GN_FOLDER_WIRE_DATA_LEAVES)
 
 _Static_assert(GN_FOLDER_WIRE_BODY_MAX == GN_TRANSFER_BUF, "a reply must fit into a buffer of the pool");
 
@@ -43,11 +45,13 @@ struct group {
     struct gn_merkle_hash leaves[]; /* The hashes of the bytes in the staging file, or zeros if there are none. */
 };
 
-/* A reply, and the job that writes it. */
+/* A reply that must be written. */
 struct piece {
     struct gn_folder_reply reply;
     struct gn_transfer_buf *buf; /* The buffer of a large body. A small body follows this struct. */
-    struct gn_job work;
+    struct gn_list_node node;    /* The node in shared->unflushed, and then in `job_pieces` of its job's last piece. */
+    struct gn_job work;          /* Only the last piece of a job uses this field and the next. */
+    struct gn_list job_pieces;
     struct gn_folder_staging *staging;
     struct group *group; /* NULL if the reply is the entire file. */
     enum gn_err err;
@@ -370,20 +374,17 @@ void gn_folder_staging_start(struct gn_folder_staging *s)
 
 /* ---- received data ---- */
 
-static void run_write(struct gn_job *w)
+static enum gn_err write_piece(const struct piece *p, const struct gn_merkle_hash *leaves)
 {
-    struct piece *p = GN_CONTAINER_OF(w, struct piece, work);
     struct gn_folder_staging *s = p->staging;
     const struct gn_folder_wire_request *r = &p->reply.request;
-    struct gn_merkle_hash all[GN_FOLDER_WIRE_DATA_LEAVES], root;
-    struct gn_merkle_hash *leaves = p->group ? &p->group->leaves[r->first % GN_MERKLE_GROUP_LEAVES] : all;
-    gn_merkle_leaf_hashes(leaves, gn_slice_of(p->reply.body, p->reply.len), s->shared->sha256);
-    if (!p->group) {
-        gn_folder_content_group_hash(&root, r->length, all, r->count, s->shared->sha256);
-        if (!gn_merkle_hash_eq(&root, &s->config.root)) {
-            p->err = GN_E_AUTH;
-            return;
-        }
+    if (p->group) {
+        memcpy(&p->group->leaves[r->first % GN_MERKLE_GROUP_LEAVES], leaves, r->count * sizeof *leaves);
+    } else {
+        struct gn_merkle_hash root;
+        gn_folder_content_group_hash(&root, r->length, leaves, r->count, s->shared->sha256);
+        if (!gn_merkle_hash_eq(&root, &s->config.root))
+            return GN_E_AUTH;
     }
     int fd;
     enum gn_err err = open_staging(s, &fd, O_WRONLY | (p->group ? 0 : O_CREAT | O_TRUNC));
@@ -391,12 +392,31 @@ static void run_write(struct gn_job *w)
         err = gn_os_io_write_at(fd, p->reply.body, p->reply.len, (uint64_t)r->first * GN_MERKLE_LEAF);
     if (!err && p->group && (r->first + r->count) % GN_MERKLE_GROUP_LEAVES == 0)
         gn_folder_content_start_writeback(fd, p->group->number);
-    p->err = gn_folder_content_close(fd, err);
+    return gn_folder_content_close(fd, err);
 }
 
-static void on_written(struct gn_job *w)
+static void run_write(struct gn_job *w)
 {
-    struct piece *p = GN_CONTAINER_OF(w, struct piece, work);
+    const struct piece *last = GN_CONTAINER_OF(w, struct piece, work);
+    struct gn_sha256_message messages[JOB_LEAVES_MAX];
+    struct gn_merkle_hash leaves[JOB_LEAVES_MAX];
+    size_t count = 0;
+    GN_LIST_FOR (n, &last->job_pieces) {
+        const struct gn_folder_reply *reply = &GN_CONTAINER_OF(n, struct piece, node)->reply;
+        count += gn_sha256_split(&messages[count], (uint8_t *)&leaves[count], gn_slice_of(reply->body, reply->len),
+                                 GN_MERKLE_LEAF);
+    }
+    gn_sha256_each(last->staging->shared->sha256, messages, count);
+    count = 0;
+    GN_LIST_FOR (n, &last->job_pieces) {
+        struct piece *p = GN_CONTAINER_OF(n, struct piece, node);
+        p->err = write_piece(p, &leaves[count]);
+        count += p->reply.request.count;
+    }
+}
+
+static void finish_piece(struct piece *p)
+{
     struct gn_folder_staging *s = p->staging;
     struct group *g = p->group;
     const size_t leaves = p->reply.request.count;
@@ -412,6 +432,38 @@ static void on_written(struct gn_job *w)
         complete_group(g);
     else
         end_attempt(s, GN_FOLDER_STAGING_MISMATCH, GN_E_AUTH);
+}
+
+static void on_written(struct gn_job *w)
+{
+    struct piece *last = GN_CONTAINER_OF(w, struct piece, work);
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&last->job_pieces)) != &last->node;)
+        finish_piece(GN_CONTAINER_OF(n, struct piece, node));
+    finish_piece(last);
+}
+
+void gn_folder_staging_flush(struct gn_folder_shared *shared)
+{
+    struct gn_list_node *n = gn_list_last(&shared->unflushed);
+    if (!n)
+        return;
+    struct piece *last = GN_CONTAINER_OF(n, struct piece, node);
+    gn_list_init(&last->job_pieces);
+    while ((n = gn_list_pop_front(&shared->unflushed)))
+        gn_list_push_back(&last->job_pieces, n);
+    shared->unflushed_leaves = 0;
+    gn_job_start(&last->work, &shared->group, GN_JOB_SHORT, run_write, on_written);
+}
+
+static void queue_piece(struct gn_folder_shared *shared, struct piece *p)
+{
+    const size_t leaves = p->reply.request.count;
+    GN_CHECK(leaves <= JOB_LEAVES_MAX && leaves == gn_merkle_leaves(p->reply.len));
+    if (shared->unflushed_leaves + leaves > JOB_LEAVES_MAX)
+        gn_folder_staging_flush(shared);
+    gn_list_push_back(&shared->unflushed, &p->node);
+    shared->unflushed_leaves += leaves;
+    shared->backlog += p->reply.len;
 }
 
 static struct group *find_group(const struct gn_folder_staging *s, uint64_t leaf)
@@ -464,8 +516,7 @@ void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_rep
         p->group = find_group(s, reply->request.first);
         GN_CHECK(p->group ? p->group->step == GROUP_FETCHING : s->step == STEP_AWAITS_ALL);
         s->jobs++;
-        s->shared->backlog += reply->len;
-        gn_job_start(&p->work, &s->shared->group, GN_JOB_SHORT, run_write, on_written);
+        queue_piece(s->shared, p);
         return;
     }
     if (s->step == STEP_AWAITS_SAMPLE)

@@ -16,7 +16,9 @@ struct gn_folder_shared {
     struct gn_group group;
     struct gn_transfer_buffers buffers;
     enum gn_sha256_variant sha256;
-    size_t backlog; /* Received bytes that wait for worker threads. */
+    size_t backlog;           /* Received bytes that wait for worker threads. */
+    struct gn_list unflushed; /* The received data that has no job yet. */
+    size_t unflushed_leaves;
 };
 
 struct gn_folder_staging;
@@ -70,5 +72,8 @@ void gn_folder_staging_stop(struct gn_folder_staging *s);
 bool gn_folder_staging_next(struct gn_folder_staging *s, struct gn_folder_wire_request *out);
 /* Processes the reply to a request of gn_folder_staging_next. Takes `reply`. */
 void gn_folder_staging_receive(struct gn_folder_staging *s, struct gn_folder_reply *reply);
+/* Starts the job for the data that all staging files have received. The owner must call this function soon after
+ * gn_folder_staging_receive, and before it closes the group. */
+void gn_folder_staging_flush(struct gn_folder_shared *shared);
 
 #endif

@@ -47,11 +47,16 @@ static const struct kernel {
 #endif
 };
 
-/* A padded message (FIPS 180-4, section 5.1.1). Its complete blocks are read in place. */
-struct message {
-    struct gn_slice body;
-    uint8_t tail[2U * GN_SHA256_BLOCK]; /* The bytes after `body`, and the padding. */
-    size_t padded_len;
+/* The unhashed blocks of a padded message (FIPS 180-4, section 5.1.1). Complete blocks are read in place. */
+struct lane {
+    uint8_t *digest; /* NULL if the lane is unused. */
+    struct gn_slice body, tail;
+    uint8_t tail_bytes[2U * GN_SHA256_BLOCK]; /* The bytes after the message's complete blocks, and the padding. */
+};
+
+struct lanes {
+    struct lane each[GN_SHA256_LANES_MAX];
+    uint32_t state[8][GN_SHA256_LANES_MAX];
 };
 
 static size_t min_size(size_t a, size_t b)
@@ -59,50 +64,77 @@ static size_t min_size(size_t a, size_t b)
     return a < b ? a : b;
 }
 
-static void pad_message(struct message *m, const uint8_t *data, size_t len)
+static void start_lane(struct lanes *all, size_t index, const struct gn_sha256_message *m)
 {
-    const size_t rest = len % GN_SHA256_BLOCK;
-    const size_t tail_len = rest + 1U + sizeof(uint64_t) <= GN_SHA256_BLOCK ? GN_SHA256_BLOCK : sizeof m->tail;
-    *m = (struct message){.body = gn_slice_of(data, len - rest), .padded_len = len - rest + tail_len};
-    memcpy(m->tail, data + m->body.len, rest);
-    m->tail[rest] = 0x80;
-    gn_store_u64(m->tail + tail_len - sizeof(uint64_t), (uint64_t)len * 8U);
-}
-
-/* Returns the contiguous blocks that start at offset `at`. */
-static struct gn_slice blocks_at(const struct message *m, size_t at)
-{
-    return at < m->body.len ? gn_slice_of(m->body.data + at, m->body.len - at)
-                            : gn_slice_of(m->tail + (at - m->body.len), m->padded_len - at);
-}
-
-/* Hashes up to k->lanes messages. Only the last message can be shorter, so the lanes finish in descending order. */
-static void hash_in_lanes(const struct kernel *k, uint8_t *out, struct gn_slice data, size_t size)
-{
-    struct message messages[GN_SHA256_LANES_MAX];
-    uint32_t state[8][GN_SHA256_LANES_MAX];
-    size_t active = 0;
-    for (size_t at = 0; at < data.len; at += size)
-        pad_message(&messages[active++], data.data + at, min_size(size, data.len - at));
+    struct lane *l = &all->each[index];
+    const size_t rest = m->data.len % GN_SHA256_BLOCK;
+    const size_t tail_len = rest + 1U + sizeof(uint64_t) <= GN_SHA256_BLOCK ? GN_SHA256_BLOCK : sizeof l->tail_bytes;
+    *l = (struct lane){
+        .digest = m->digest, .body = {m->data.data, m->data.len - rest}, .tail = {l->tail_bytes, tail_len}};
+    memcpy(l->tail_bytes, m->data.data + l->body.len, rest);
+    l->tail_bytes[rest] = 0x80;
+    gn_store_u64(l->tail_bytes + tail_len - sizeof(uint64_t), (uint64_t)m->data.len * 8U);
     for (size_t i = 0; i < 8; i++)
-        for (size_t lane = 0; lane < GN_SHA256_LANES_MAX; lane++)
-            state[i][lane] = gn_sha256_initial[i];
-    for (size_t at = 0; active > 0;) {
-        const uint8_t *blocks[GN_SHA256_LANES_MAX];
-        size_t len = SIZE_MAX;
-        for (size_t lane = 0; lane < GN_SHA256_LANES_MAX; lane++) { /* An unused lane repeats the first message. */
-            const struct gn_slice next = blocks_at(&messages[lane < active ? lane : 0], at);
-            blocks[lane] = next.data;
-            len = min_size(len, next.len);
-        }
-        k->compress(state, blocks, len);
-        at += len;
-        while (active > 0 && messages[active - 1U].padded_len == at) {
-            active--;
-            for (size_t i = 0; i < 8; i++)
-                gn_store_u32(out + active * GN_SHA256_DIGEST + 4U * i, state[i][active]);
-        }
+        all->state[i][index] = gn_sha256_initial[i];
+}
+
+static struct gn_slice *next_blocks(struct lane *l)
+{
+    return l->body.len > 0 ? &l->body : &l->tail;
+}
+
+/* Records that `len` bytes were hashed. At the end of the message, writes the digest and frees the lane. */
+static void advance_lane(struct lanes *all, size_t index, size_t len)
+{
+    struct lane *l = &all->each[index];
+    struct gn_slice *blocks = next_blocks(l);
+    *blocks = gn_slice_of(blocks->data + len, blocks->len - len);
+    if (l->tail.len > 0)
+        return;
+    for (size_t i = 0; i < 8; i++)
+        gn_store_u32(l->digest + 4U * i, all->state[i][index]);
+    l->digest = NULL;
+}
+
+/* Hashes until a lane reaches the end of its body or tail. Returns false if all lanes are unused. */
+static bool run_lanes(const struct kernel *k, struct lanes *all)
+{
+    const uint8_t *blocks[GN_SHA256_LANES_MAX];
+    struct gn_slice shortest = {NULL, SIZE_MAX};
+    for (size_t i = 0; i < k->lanes; i++)
+        if (all->each[i].digest && next_blocks(&all->each[i])->len < shortest.len)
+            shortest = *next_blocks(&all->each[i]);
+    if (!shortest.data)
+        return false;
+    for (size_t i = 0; i < GN_SHA256_LANES_MAX; i++) /* An unused lane repeats the blocks of another lane. */
+        blocks[i] = all->each[i].digest ? next_blocks(&all->each[i])->data : shortest.data;
+    k->compress(all->state, blocks, shortest.len);
+    for (size_t i = 0; i < k->lanes; i++)
+        if (all->each[i].digest)
+            advance_lane(all, i, shortest.len);
+    return true;
+}
+
+/* A lane that finishes a short message continues with the next message. */
+static void hash_in_lanes(const struct kernel *k, const struct gn_sha256_message *messages, size_t count)
+{
+    struct lanes all = {0};
+    size_t started = 0;
+    do {
+        for (size_t i = 0; i < k->lanes && started < count; i++)
+            if (!all.each[i].digest)
+                start_lane(&all, i, &messages[started++]);
+    } while (run_lanes(k, &all));
+}
+
+static bool fills_enough_lanes(const struct kernel *k, const struct gn_sha256_message *messages, size_t count)
+{
+    size_t total = 0, longest = 0;
+    for (size_t i = 0; i < count; i++) {
+        total += messages[i].data.len;
+        longest = messages[i].data.len > longest ? messages[i].data.len : longest;
     }
+    return k->compress && count > 1 && total / k->messages_min >= longest;
 }
 
 void gn_sha256_one(uint8_t out[GN_SHA256_DIGEST], struct gn_slice message)
@@ -113,27 +145,43 @@ void gn_sha256_one(uint8_t out[GN_SHA256_DIGEST], struct gn_slice message)
     GN_NETTLE_DIGEST(sha256_digest, &sha, GN_SHA256_DIGEST, out);
 }
 
-void gn_sha256_many(enum gn_sha256_variant variant, uint8_t *out, struct gn_slice data, size_t size)
+void gn_sha256_each(enum gn_sha256_variant variant, const struct gn_sha256_message *messages, size_t count)
 {
-    GN_CHECK(size > 0 && size % GN_SHA256_BLOCK == 0);
-    const struct kernel *k = &kernels[variant];
-    for (size_t at = 0; at < data.len;) {
-        const uint8_t *next = data.data + at;
-        const size_t left = data.len - at;
-        uint8_t *digest = out + at / size * GN_SHA256_DIGEST;
+    if (fills_enough_lanes(&kernels[variant], messages, count)) {
+        hash_in_lanes(&kernels[variant], messages, count);
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const struct gn_sha256_message *m = &messages[i];
 #if defined(__x86_64__)
-        if (variant == GN_SHA256_SHA && left >= 2U * size) {
-            gn_sha256_pair(digest, digest + GN_SHA256_DIGEST, next, next + size, size);
-            at += 2U * size;
+        if (variant == GN_SHA256_SHA && i + 1U < count && m[0].data.len == m[1].data.len &&
+            m->data.len % GN_SHA256_BLOCK == 0) {
+            gn_sha256_pair(m[0].digest, m[1].digest, m[0].data.data, m[1].data.data, m->data.len);
+            i++;
             continue;
         }
 #endif
-        if (k->compress && left >= k->messages_min * size) {
-            hash_in_lanes(k, digest, gn_slice_of(next, min_size(left, k->lanes * size)), size);
-            at += k->lanes * size;
-        } else {
-            gn_sha256_one(digest, gn_slice_of(next, min_size(left, size)));
-            at += size;
-        }
+        gn_sha256_one(m->digest, m->data);
+    }
+}
+
+size_t gn_sha256_split(struct gn_sha256_message *out, uint8_t *digests, struct gn_slice data, size_t size)
+{
+    size_t count = 0;
+    for (size_t at = 0; at < data.len; at += size, count++) {
+        out[count].data = gn_slice_of(data.data + at, min_size(size, data.len - at));
+        out[count].digest = digests + count * GN_SHA256_DIGEST;
+    }
+    return count;
+}
+
+void gn_sha256_many(enum gn_sha256_variant variant, uint8_t *out, struct gn_slice data, size_t size)
+{
+    struct gn_sha256_message messages[GN_SHA256_LANES_MAX];
+    const size_t step = size * (kernels[variant].compress ? kernels[variant].lanes : GN_SHA256_LANES_MAX);
+    GN_CHECK(size > 0 && size % GN_SHA256_BLOCK == 0);
+    for (size_t at = 0; at < data.len; at += step) {
+        const struct gn_slice part = gn_slice_of(data.data + at, min_size(step, data.len - at));
+        gn_sha256_each(variant, messages, gn_sha256_split(messages, out + at / size * GN_SHA256_DIGEST, part, size));
     }
 }

@@ -21,9 +21,18 @@ enum gn_sha256_variant {
 };
 #define GN_SHA256_VARIANTS (GN_SHA256_SHA + 1U)
 
+struct gn_sha256_message {
+    struct gn_slice data; /* The pointer must not be NULL. */
+    uint8_t *digest;      /* Receives GN_SHA256_DIGEST bytes. */
+};
+
 void gn_sha256_one(uint8_t out[GN_SHA256_DIGEST], struct gn_slice message);
-/* Splits `data` into messages of `size` bytes, of which the last may be shorter, and writes their digests to `out`.
- * `size` must be a positive multiple of 64, and the processor must support `variant`. */
+/* Hashes messages of any lengths. The processor must support `variant`. */
+void gn_sha256_each(enum gn_sha256_variant variant, const struct gn_sha256_message *messages, size_t count);
+/* Splits `data` into messages of `size` bytes, of which the last may be shorter, and returns their number. Their
+ * digests are consecutive in `digests`. `size` must be a positive multiple of 64. */
+size_t gn_sha256_split(struct gn_sha256_message *out, uint8_t *digests, struct gn_slice data, size_t size);
+/* Combines gn_sha256_split and gn_sha256_each. */
 void gn_sha256_many(enum gn_sha256_variant variant, uint8_t *out, struct gn_slice data, size_t size);
 
 #endif

@@ -12,6 +12,12 @@
 
 static bool supported[GN_SHA256_VARIANTS];
 
+static uint8_t next_noise(uint32_t *noise)
+{
+    *noise = *noise * 1664525U + 1013904223U;
+    return (uint8_t)(*noise >> 24U);
+}
+
 /* The data ends where its allocation ends, so that a sanitizer detects a read beyond it. */
 static void compare_with_nettle(size_t len, size_t size)
 {
@@ -21,10 +27,8 @@ static void compare_with_nettle(size_t len, size_t size)
     assert_non_null(allocation);
     uint8_t *data = allocation + misalignment;
     uint32_t noise = (uint32_t)len;
-    for (size_t i = 0; i < len; i++) {
-        noise = noise * 1664525U + 1013904223U;
-        data[i] = (uint8_t)(noise >> 24U);
-    }
+    for (size_t i = 0; i < len; i++)
+        data[i] = next_noise(&noise);
     for (size_t at = 0; at < len; at += size) {
         struct sha256_ctx sha;
         sha256_init(&sha);
@@ -59,6 +63,31 @@ static void any_number_of_merkle_leaves_is_hashed(void **state)
     }
 }
 
+static void messages_of_different_lengths_share_the_lanes(void **state)
+{
+    uint8_t data[1024], expected[MESSAGES_MAX][GN_SHA256_DIGEST], digests[MESSAGES_MAX][GN_SHA256_DIGEST];
+    struct gn_sha256_message messages[MESSAGES_MAX];
+    uint32_t noise = 1;
+    (void)state;
+    for (size_t i = 0; i < sizeof data; i++)
+        data[i] = next_noise(&noise);
+    for (size_t round = 0; round < 20U * MESSAGES_MAX; round++) {
+        const size_t count = 1U + round % MESSAGES_MAX;
+        for (size_t i = 0; i < count; i++) { /* Only equal multiples of 64 bytes form pairs for the SHA instructions. */
+            const size_t len = next_noise(&noise) & (round % 2U ? 0xffU : 0xc0U);
+            messages[i] = (struct gn_sha256_message){gn_slice_of(data + next_noise(&noise), 3U * len), digests[i]};
+            gn_sha256_one(expected[i], messages[i].data);
+        }
+        for (enum gn_sha256_variant variant = 0; variant < GN_SHA256_VARIANTS; variant++) {
+            if (!supported[variant])
+                continue;
+            memset(digests, 0, sizeof digests);
+            gn_sha256_each(variant, messages, count);
+            assert_memory_equal(digests, expected, count * GN_SHA256_DIGEST);
+        }
+    }
+}
+
 static void the_environment_can_force_only_a_supported_variant(void **state)
 {
     (void)state;
@@ -77,6 +106,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_message_may_have_any_length_and_any_lane),
         cmocka_unit_test(any_number_of_merkle_leaves_is_hashed),
+        cmocka_unit_test(messages_of_different_lengths_share_the_lanes),
         cmocka_unit_test(the_environment_can_force_only_a_supported_variant),
     };
     for (enum gn_sha256_variant variant = 0; variant < GN_SHA256_VARIANTS; variant++) {
