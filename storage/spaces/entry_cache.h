@@ -8,26 +8,24 @@
 #define GN_STORAGE_SPACES_ENTRY_CACHE_H
 
 #include "base/buffer.h"
-#include "base/map.h"
-#include "storage/spaces/lmdb_space.h"
+#include "base/slice.h"
 
 #define GN_ENTRY_CACHE_IGNORED 1000U
 
 struct gn_entry_cache {
     const struct gn_alloc *alloc;
-    struct gn_map offsets;   /* Maps a space's number and a key hash to the offset of a copy. */
-    struct gn_buffer copies; /* Each copy is a struct gn_space_entry, followed by its key and its bytes. */
-    uint64_t offered;        /* Number of calls of gn_entry_cache_add since the cache was cleared. */
+    uint32_t *chains; /* A hash table of links to the copies by name, or NULL. */
+    struct gn_buffer copies;
+    uint64_t offered; /* Number of calls of gn_entry_cache_add since the cache was cleared. */
 };
 
 void gn_entry_cache_init(struct gn_entry_cache *c, const struct gn_alloc *alloc);
 void gn_entry_cache_clear(struct gn_entry_cache *c); /* Frees all memory. The cache stays usable. */
 
-/* Returns false if the entry is not cached. The slices in `*out` are valid until the next add or clear. */
-bool gn_entry_cache_get(const struct gn_entry_cache *c, struct gn_space_entry *out, uint32_t space,
-                        const uint8_t place[GN_SPACE_PLACE]);
+/* Returns false if the name is not cached. The encoded entry in `*out` is valid until the next add or clear. */
+bool gn_entry_cache_get(const struct gn_entry_cache *c, struct gn_slice *out, uint32_t space, struct gn_slice name);
 /* Copies a committed entry, unless a limit or a lack of memory prevents that. */
-void gn_entry_cache_add(struct gn_entry_cache *c, uint32_t space, const struct gn_space_entry *e);
-void gn_entry_cache_remove(struct gn_entry_cache *c, uint32_t space, const uint8_t place[GN_SPACE_PLACE]);
+void gn_entry_cache_add(struct gn_entry_cache *c, uint32_t space, struct gn_slice name, struct gn_slice entry);
+void gn_entry_cache_remove(struct gn_entry_cache *c, uint32_t space, struct gn_slice name);
 
 #endif

@@ -37,7 +37,7 @@ struct cached_head {
 struct gn_space_store {
     struct gn_space_tables db;
     struct cached_head head;
-    struct gn_entry_cache cache;       /* Serves gn_lmdb_space_peek between batches. */
+    struct gn_entry_cache cache;       /* Serves reads by name between batches. */
     uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
     uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
     uint64_t intact_change;            /* The last large row that was written or verified since the last trim, or 0. */
@@ -210,15 +210,27 @@ enum gn_err gn_lmdb_space_get(struct gn_space_store *s, struct gn_space_entry *o
 enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,
                                const uint8_t place[GN_SPACE_PLACE])
 {
-    const bool uses_cache = !s->db.in_batch && !s->db.env.is_damaged;
-    if (uses_cache && gn_entry_cache_get(&s->cache, out, space, place))
-        return GN_OK;
     s->skips_hashes = true;
     const enum gn_err err = gn_lmdb_space_get(s, out, space, place);
     s->skips_hashes = false;
-    if (uses_cache && !err)
-        gn_entry_cache_add(&s->cache, space, out);
     return err;
+}
+
+static bool may_use_cache(const struct gn_space_store *s)
+{
+    return !s->db.in_batch && !s->db.env.is_damaged;
+}
+
+void gn_lmdb_space_cache(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
+{
+    if (may_use_cache(s))
+        gn_entry_cache_add(&s->cache, space, e->key, e->bytes);
+}
+
+bool gn_lmdb_space_get_cached(const struct gn_space_store *s, struct gn_slice *out, uint32_t space,
+                              struct gn_slice name)
+{
+    return may_use_cache(s) && gn_entry_cache_get(&s->cache, out, space, name);
 }
 
 static unsigned digit_at(const uint8_t *place, unsigned i)
@@ -789,6 +801,7 @@ static int unindex_name(struct gn_space_store *s, uint32_t space, const struct g
 {
     const struct gn_space_key name = space_key_of(space, old->key.data, old->key.len);
     MDB_val key = space_key_val(&name), place;
+    gn_entry_cache_remove(&s->cache, space, old->key);
     int rc = mdb_get(s->db.env.write, s->db.env.tables[GN_SPACE_KEYS], &key, &place);
     if (rc == 0 && names_place(place, old->place)) {
         gn_lmdb_names_adjust(&s->db, slice_of(key), false);
@@ -889,7 +902,7 @@ enum gn_err gn_lmdb_space_put(struct gn_space_store *s, uint32_t space, struct g
 {
     const struct gn_space_key at = space_key_of(space, e->place, GN_SPACE_PLACE);
     uint8_t change[CHANGE_BYTES];
-    gn_entry_cache_remove(&s->cache, space, e->place);
+    gn_entry_cache_remove(&s->cache, space, e->key);
     e->change = ++s->change;
     gn_store_u64(change, e->change);
     gn_lmdb_tables_require(&s->db, gn_space_row_format(e));
@@ -920,7 +933,6 @@ enum gn_err gn_lmdb_space_remove(struct gn_space_store *s, uint32_t space, const
     enum gn_err err = find_entry_in_batch(s, &old, &found, &at);
     if (err || !found)
         return err ? err : GN_E_NOT_FOUND;
-    gn_entry_cache_remove(&s->cache, space, old.place);
     int rc = unindex_entry(s, space, &old, true);
     if (rc == 0)
         rc = gn_lmdb_tables_delete(&s->db, GN_SPACE_ENTRIES, space_key_val(&at));

@@ -155,6 +155,12 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_changes(struct gn_space_store *s, uint32
 /* Call this after a lookup by place has not found the key `name`. Returns GN_E_CORRUPT if the name index shows that
  * damage hides the entry, and otherwise GN_E_NOT_FOUND or a read error. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_confirm_miss(struct gn_space_store *s, uint32_t space, struct gn_slice name);
+/* Offers an entry that was just read to the cache (entry_cache.h). A write or removal of the entry discards the copy.
+ */
+void gn_lmdb_space_cache(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e);
+/* Returns true and sets `*out` to the `bytes` of the entry whose `key` is `name`, if that entry is cached. */
+bool gn_lmdb_space_get_cached(const struct gn_space_store *s, struct gn_slice *out, uint32_t space,
+                              struct gn_slice name);
 /* These two functions work like gn_lmdb_space_get and gn_lmdb_space_changes. They verify the same checksums, but are
  * faster because they leave an entry's `hash` undefined. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *out, uint32_t space,

@@ -409,12 +409,26 @@ void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name)
         (void)gn_spaces_store_commit(r->store);
 }
 
-enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name)
+/* A cached read neither encrypts nor hashes the name. */
+static enum gn_err find_name(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name)
 {
     uint8_t hidden[GN_KV_ENTRY_KEY_MAX];
+    struct gn_space_entry row;
     struct gn_slice key;
-    enum gn_err err =
-        gn_sealing_hide_name(cipher_of(r), hidden, &key, name) ? GN_E_NOT_FOUND : gn_replica_find(r, out, key);
+    if (!gn_lmdb_space_get_cached(r->store->db, &row.bytes, r->number, name)) {
+        const enum gn_err err =
+            gn_sealing_hide_name(cipher_of(r), hidden, &key, name) ? GN_E_NOT_FOUND : peek_key(r, &row, key);
+        if (err)
+            return err;
+        if (gn_slice_eq(row.key, name)) /* A row keeps its encrypted name for a while after the key has arrived. */
+            gn_lmdb_space_cache(r->store->db, r->number, &row);
+    }
+    return gn_kv_entry_decode(out, row.bytes) ? GN_E_CORRUPT : GN_OK;
+}
+
+enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name)
+{
+    const enum gn_err err = find_name(r, out, name);
     if (err == GN_E_NOT_FOUND)
         return gn_lmdb_space_confirm_miss(r->store->db, r->number, name);
     return err ? err : gn_sealing_show_value(cipher_of(r), &r->store->text, out);
@@ -713,6 +727,8 @@ enum gn_err gn_replica_improve(struct gn_replica *r, const struct gn_kv_ticket *
         err = gn_spaces_store_commit(r->store);
     if (err)
         r->ticket = before;
+    else if (r->ticket.seal != before.seal)
+        gn_lmdb_space_trim(r->store->db); /* The cached names now refer to different entries. */
     gn_kv_ticket_wipe(&before);
     use_ticket(r);
     return err;

@@ -686,37 +686,72 @@ static void auxiliary_records_are_listed_until_they_expire_or_their_space_is_dro
     assert_aux(8, "", "", "b4 ");
 }
 
-/* Reads key 1 so often that it is cached. Version 0 means that the key is absent. */
-static void expect_frequent_reads(uint32_t space, uint64_t version)
+/* Reads the entry's key so often that it is cached, as a replica does. `bytes` is NULL if the key must be absent. */
+static void expect_frequent_reads(uint32_t space, const struct gn_space_entry *e, const struct gn_slice *bytes)
 {
-    char text[16];
-    const struct gn_space_entry want = entry_of(1, version, text);
+    bool is_cached = false;
     for (unsigned i = 0; i < GN_ENTRY_CACHE_IGNORED + 2U; i++) {
         struct gn_space_entry got;
-        assert_int_equal(gn_lmdb_space_peek(s, &got, space, want.place), version ? GN_OK : GN_E_NOT_FOUND);
-        assert_true(!version || (got.version == version && gn_slice_eq(got.bytes, want.bytes)));
+        is_cached = gn_lmdb_space_get_cached(s, &got.bytes, space, e->key);
+        if (!is_cached)
+            assert_int_equal(gn_lmdb_space_peek(s, &got, space, e->place), bytes ? GN_OK : GN_E_NOT_FOUND);
+        if (!is_cached && bytes)
+            gn_lmdb_space_cache(s, space, &got);
+        assert_true(!bytes || gn_slice_eq(got.bytes, *bytes));
     }
+    assert_int_equal(is_cached, bytes && !gn_lmdb_space_in_batch(s));
 }
 
-static void frequent_reads_follow_commits_rollbacks_and_removals(void **state)
+static void frequent_reads_follow_commits_rollbacks_renames_and_removals(void **state)
 {
+    const struct gn_slice values[] = {gn_slice_str("first"), gn_slice_str("second"), gn_slice_str("rolled back")};
     char text[16];
-    struct gn_space_entry e = entry_of(1, 0, text);
+    struct gn_space_entry e = entry_of(1, 1, text), renamed = e;
+    struct gn_slice unused;
     (void)state;
-    for (e.version = 1; e.version <= 3; e.version++) {
+    for (size_t i = 0; i < 3; i++) {
+        e.bytes = values[i];
         assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
         assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
-        if (e.version < 3)
+        if (i < 2)
             assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
-        expect_frequent_reads(7, e.version);
+        expect_frequent_reads(7, &e, &values[i]);
     }
     gn_lmdb_space_rollback(s);
-    expect_frequent_reads(7, 2);
-    expect_frequent_reads(8, 0);
+    expect_frequent_reads(7, &e, &values[1]);
+    expect_frequent_reads(7 + 65536, &e, NULL); /* This space shares the chains of space 7. */
+
+    renamed.key = gn_slice_str("decrypted name");
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(gn_lmdb_space_put(s, 7, &renamed), GN_OK);
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_false(gn_lmdb_space_get_cached(s, &unused, 7, e.key));
+    expect_frequent_reads(7, &renamed, &renamed.bytes);
+
     assert_int_equal(gn_lmdb_space_begin(s, true), GN_OK);
     assert_int_equal(gn_lmdb_space_remove(s, 7, e.place), GN_OK);
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
-    expect_frequent_reads(7, 0);
+    expect_frequent_reads(7, &renamed, NULL);
+}
+
+static void a_chain_of_the_cache_is_bounded_and_survives_removals(void **state)
+{
+    const struct gn_slice name = gn_slice_str("name");
+    struct gn_entry_cache cache;
+    struct gn_slice got;
+    (void)state;
+    gn_entry_cache_init(&cache, NULL);
+    cache.offered = GN_ENTRY_CACHE_IGNORED;
+    for (uint32_t i = 0; i < 10; i++)
+        gn_entry_cache_add(&cache, i << 16U, name, gn_slice_of("0123456789", i));
+    gn_entry_cache_remove(&cache, 0, name);
+    gn_entry_cache_remove(&cache, 4U << 16U, name);
+    for (uint32_t i = 0; i < 10; i++) {
+        const bool is_cached = gn_entry_cache_get(&cache, &got, i << 16U, name);
+        assert_int_equal(is_cached, i != 0 && i != 4 && i < 8);
+        assert_true(!is_cached || gn_slice_eq(got, gn_slice_of("0123456789", i)));
+    }
+    gn_entry_cache_clear(&cache);
 }
 
 static void damage_to_a_cached_entry_is_found_after_a_trim(void **state)
@@ -730,7 +765,7 @@ static void damage_to_a_cached_entry_is_found_after_a_trim(void **state)
     assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
     assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
     assert_int_equal(gn_lmdb_space_checkpoint(s, false), GN_OK);
-    expect_frequent_reads(7, 1);
+    expect_frequent_reads(7, &e, &e.bytes);
 
     (void)snprintf(path, sizeof path, "%s/data.mdb", folder);
     const int fd = open(path, O_RDWR);
@@ -739,8 +774,9 @@ static void damage_to_a_cached_entry_is_found_after_a_trim(void **state)
         if (memcmp(file + at, "key1", 4) == 0)
             assert_int_equal(pwrite(fd, "K", 1, at), 1);
     assert_int_equal(close(fd), 0);
-    expect_frequent_reads(7, 1);
+    expect_frequent_reads(7, &e, &e.bytes);
     gn_lmdb_space_trim(s);
+    assert_false(gn_lmdb_space_get_cached(s, &got.bytes, 7, e.key));
     assert_int_equal(gn_lmdb_space_peek(s, &got, 7, e.place), GN_E_CORRUPT);
 }
 
@@ -763,7 +799,8 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_store_of_format_2_opens_whole_and_is_upgraded_by_the_first_write, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(frequent_reads_follow_commits_rollbacks_and_removals, setup, teardown),
+        cmocka_unit_test_setup_teardown(frequent_reads_follow_commits_rollbacks_renames_and_removals, setup, teardown),
+        cmocka_unit_test(a_chain_of_the_cache_is_bounded_and_survives_removals),
         cmocka_unit_test_setup_teardown(damage_to_a_cached_entry_is_found_after_a_trim, setup, teardown),
         cmocka_unit_test_setup_teardown(compact_rows_read_back_unchanged, setup, teardown),
         cmocka_unit_test_setup_teardown(auxiliary_records_are_listed_until_they_expire_or_their_space_is_dropped, setup,
