@@ -95,6 +95,7 @@ void gn_qpath_follow(struct gn_quic_link *link, const struct gn_addr *local, con
     gn_qmtu_init(&p->mtu, GN_QMTU_MIN, gn_addr_is_loopback(remote) ? p->mtu.max : GN_QUIC_PAYLOAD);
     gn_qbbr_init(&p->bbr);
     p->limit = (struct gn_qlimit){0};
+    p->ack = (struct gn_qack){0};
     p->in_flight = 0;
 }
 
@@ -193,6 +194,7 @@ bool gn_qpath_packet_sent(struct gn_quic_link *link, const struct gn_qpath_packe
     const bool retransmits = link->connected && packet->len > packet->fresh + PACKET_OVERHEAD_MAX;
 
     p->has_sent_connected = link->connected;
+    gn_qack_sent(&p->ack, link->q->now);
     if (link->connected && gn_qmtu_wants(&p->mtu, packet->len)) {
         const struct gn_quic_stream *s = packet->stream ? packet->stream : stream_with_most_unacked(link);
 

@@ -7,6 +7,7 @@
 
 #define LONG_HEADER 0x80U
 #define FRAME_PING 0x01U
+#define FULL_PAYLOAD_MIN 1100U /* A shorter payload shows that the peer had no further data to send. */
 /* A packet may open gaps in a stream up to this number. */
 #define GAPS_USUAL (GN_COMPAT_GAPS_MAX * 85U / 100U)
 /* A packet that lets any stream advance may open gaps up to this number, so that streams cannot block each other. */
@@ -118,6 +119,8 @@ bool gn_qscreen_admit(struct gn_quic_link *link, struct gn_slice header, uint8_t
     if (!s.is_routine && !record_frames(link, payload, len)) {
         return false;
     }
+    gn_qack_received(&link->path.ack, number == state->largest_number + 1U,
+                     s.has_data && s.is_routine && len >= FULL_PAYLOAD_MIN, link->q->now);
     state->largest_number = number > state->largest_number ? number : state->largest_number;
     return true;
 }

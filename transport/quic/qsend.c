@@ -216,15 +216,19 @@ static size_t begin_train(struct gn_quic_link *link)
     return gn_qpath_begin_train(link);
 }
 
+static bool has_data_to_send(const struct gn_quic_link *link)
+{
+    return !gn_list_is_empty(&link->sendable) || !gn_list_is_empty(&link->dgrams_out);
+}
+
 /* Suspends sending until an acknowledgement arrives or the pacer allows more. After a retransmission, ngtcp2 may
  * have further retransmissions, which wait only for the pacer and for a relay's limit. */
 static void wait_for_controller(struct gn_quic_link *link, bool retransmitted)
 {
-    const bool has_data = !gn_list_is_empty(&link->sendable) || !gn_list_is_empty(&link->dgrams_out);
     const gn_time_us at = retransmitted
                               ? gn_time_max(gn_qbbr_resend_at(&link->path.bbr), gn_qlimit_send_at(&link->path.limit))
-                          : has_data ? gn_qpath_send_at(link)
-                                     : GN_TIME_NEVER;
+                          : has_data_to_send(link) ? gn_qpath_send_at(link)
+                                                   : GN_TIME_NEVER;
 
     gn_list_remove(&link->ready_node);
     link->paced_until = at == GN_TIME_NEVER ? 0 : gn_time_max(at, link->q->now + 1);
@@ -284,6 +288,20 @@ static size_t fill_train(struct gn_quic_link *link, struct gn_udp_train *out, ui
     return len;
 }
 
+/* Returns true if a connection that only receives waits for more packets before it acknowledges them. A peer that is
+ * not a ghostnet node has an unknown congestion controller, and keeps the standard rate. */
+static bool delay_acknowledgement(struct gn_quic_link *link, gn_time_us now)
+{
+    const gn_time_us due = gn_qack_due(&link->path.ack, link->path.bbr.min_rtt);
+
+    if (due <= now || has_data_to_send(link) || link->q->config.foreign) {
+        return false;
+    }
+    gn_list_remove(&link->ready_node);
+    gn_qtimer_set(link, due); /* The other timers wait too, because ngtcp2 clears some only when it writes. */
+    return true;
+}
+
 /* Builds the connection's next batch of packets. Returns true if `*out` describes a batch. */
 static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
 {
@@ -303,6 +321,9 @@ static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8
         return true;
     }
     GN_CHECK(link->state == GN_QUIC_LIVE);
+    if (delay_acknowledgement(link, now)) {
+        return false;
+    }
     const size_t len = fill_train(link, out, buf, cap, &rv, now);
 
     out->len = len;

@@ -11,6 +11,7 @@
 #include "base/ratelimit.h"
 #include "base/rng.h"
 #include "transport/quic/compat.h"
+#include "transport/quic/qack.h"
 #include "transport/quic/qbbr.h"
 #include "transport/quic/qcid.h"
 #include "transport/quic/qgaps.h"
@@ -125,6 +126,7 @@ struct gn_quic_path {
     bool uses_bbr; /* If false, ngtcp2's CUBIC controls congestion, and the fields below are unused. */
     struct gn_qbbr bbr;
     struct gn_qlimit limit;
+    struct gn_qack ack;
     uint64_t in_flight;     /* Bytes in flight, as last reported by ngtcp2. */
     uint64_t retransmitted; /* Retransmitted bytes in the current batch. */
 };

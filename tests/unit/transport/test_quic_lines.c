@@ -9,7 +9,8 @@ static struct {
     size_t mtu;       /* larger UDP payloads are dropped; 0: no limit */
     gn_time_us queue; /* packets that would wait for longer are dropped; 0: no limit */
     uint64_t waited, packets;
-    size_t largest; /* of the packets that passed */
+    uint64_t replies; /* packets in the other direction */
+    size_t largest;   /* of the packets that passed */
 } line;
 
 static bool pass_line(struct quic_pair *p, unsigned from, uint8_t *data, size_t len)
@@ -18,6 +19,7 @@ static bool pass_line(struct quic_pair *p, unsigned from, uint8_t *data, size_t 
 
     (void)data;
     if (from == 1) {
+        line.replies++;
         return true;
     }
     if ((line.mtu > 0 && len > line.mtu) || (line.queue > 0 && wait > line.queue)) {
@@ -47,7 +49,7 @@ static struct quic_pair *connect_over(enum gn_quic_cc cc, unsigned rate, gn_time
 
     quic_pair_init(p, 7);
     line.mtu = line.largest = 0;
-    line.queue = line.waited = line.packets = 0;
+    line.queue = line.waited = line.packets = line.replies = 0;
     p->tap = pass_line;
     p->rate = rate;
     p->delay = rtt / 2;
@@ -133,6 +135,23 @@ static void links_are_filled_with_few_retransmissions_and_a_short_queue(void **s
         assert_in_range(p->bytes[0], len, len * 108 / 100);
         assert_in_range(line.waited / line.packets, 0, GN_MS(links[i].wait_max_ms));
         assert_true(line.largest > 1400);
+        quic_pair_fini(p);
+    }
+}
+
+static void only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements(void **state)
+{
+    static const struct {
+        unsigned rate, rtt_ms, loss, percent_min, percent_max;
+    } links[] = {{12500, 20, 0, 10, 33}, {12500, 10, 0, 40, 55}, {1250, 20, 0, 40, 55}, {12500, 20, 10, 40, 100}};
+
+    (void)state;
+    for (size_t i = 0; i < sizeof links / sizeof links[0]; i++) {
+        struct quic_pair *p = connect_over(GN_QUIC_CC_AUTO, links[i].rate, GN_MS(links[i].rtt_ms));
+
+        p->loss = links[i].loss;
+        assert_in_range(transfer(p, 8000000), 75, 100);
+        assert_in_range(100U * line.replies / line.packets, links[i].percent_min, links[i].percent_max);
         quic_pair_fini(p);
     }
 }
@@ -258,6 +277,7 @@ int main(void)
         cmocka_unit_test(a_transfer_continues_when_the_mtu_shrinks_and_uses_it_when_it_grows),
         cmocka_unit_test(a_black_hole_is_detected_while_small_messages_still_arrive),
         cmocka_unit_test(links_are_filled_with_few_retransmissions_and_a_short_queue),
+        cmocka_unit_test(only_a_fast_and_long_path_without_loss_gets_fewer_acknowledgements),
         cmocka_unit_test(an_idle_connection_adapts_to_a_much_longer_round_trip),
         cmocka_unit_test(random_loss_does_not_slow_a_transfer),
         cmocka_unit_test(the_sender_follows_a_rate_that_falls_and_rises),
