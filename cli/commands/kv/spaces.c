@@ -607,6 +607,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
     .summary = "manage replicated key-value spaces",
     .help = "A space is a key-value store that several nodes share. Every member stores all keys on its own\n"
             "disk, and members sync their changes whenever they can reach each other.\n"
+            "Only members can read a space, unless it is --public.\n"
             "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.\n"
             "'ghostnet help kv space ACTION' explains an action and its options.",
     .args_min = 1,
