@@ -49,11 +49,13 @@ async function acceptOffer(offer) {
     await addFolder({ path, replace }, `/v1/offers/${offer.id}`);
     await Promise.all([loadOffers(), loadFolders()]);
   }
-  await loadFolders();
+  await Promise.all([loadFolders(), loadAccess()]);
   const known = state.folders.find((f) => f.id === offer.folder);
   if (known) return confirm(`${known.path} already syncs this folder. Accept the offered permission?`) && join(known.path);
   const mayReplace = (path) => confirm(`${path} is already synced. If ${offer.device_name} has taken that folder over, continue it there? Its files may be sent to all members of the offered folder.`);
-  const copy = state.folders.find((f) => f.role !== "owner" && baseName(f.path) === offer.name && f.members.some((m) => m.id === offer.device));
+  // A device that has taken a folder over is no longer one of its members, but still has its permission.
+  const permissions = state.access?.devices.find((d) => d.id === offer.device)?.permissions ?? [];
+  const copy = state.folders.find((f) => f.role !== "owner" && baseName(f.path) === offer.name && permissions.some((p) => p.id === f.id));
   if (copy && mayReplace(copy.path)) return join(copy.path, true);
   const { roots, new_folders: parent } = await api.get("/v1/roots"), name = offer.name.replace(/^\./, "_"), fresh = `${parent}/${name}`;
   if (parent && roots.length === 0 && confirm(`Sync into the new directory ${fresh}? Cancel to choose another place.`)) return join(fresh);
