@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/api/roots.h"
 #include "node/folders/folders.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/rekey/rekey.h"
@@ -21,7 +22,7 @@ struct recipient {
 struct takeover {
     struct gn_node *node;
     struct gn_api_call *call, replacing;
-    struct gn_id folder; /* The new folder. */
+    struct gn_id folder; /* The old folder, and then the new folder. */
     char path[PATH_MAX];
     size_t pending;                       /* The unfinished calls, including `replacing`. */
     struct gn_api_takeover_offer *offers; /* One for each recipient. */
@@ -101,9 +102,18 @@ static void add_recipient(struct takeover *t, const struct gn_id *folder, const 
         .device = m->id, .name = r->name, .write = gn_folders_is_writer(n->folders, folder, &m->id), .error = r->error};
 }
 
+static void copy_folder_path(void *takeover, const struct gn_api_folder *folder, enum gn_folders_state state)
+{
+    struct takeover *t = takeover;
+    (void)state;
+    if (gn_id_eq(&folder->id, &t->folder))
+        (void)snprintf(t->path, sizeof t->path, "%s", folder->path);
+}
+
 static void take_over_folder(void *node, struct gn_api_call *call, const struct gn_api_folder_takeover *req)
 {
     struct gn_node *n = node;
+    char why[GN_API_DETAIL_MAX];
     struct gn_spaces_parts parts = {.members = NULL};
     if (n->closing) {
         gn_api_fail(call, GN_E_CLOSED, "the node is stopping");
@@ -114,6 +124,14 @@ static void take_over_folder(void *node, struct gn_api_call *call, const struct 
     if (!t || !(t->offers = calloc(known + 1U, sizeof *t->offers))) {
         free(t);
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    t->folder = req->folder;
+    gn_folders_visit(n->folders, copy_folder_path, t);
+    const enum gn_err err = req->is_on_tcp && *t->path ? gn_api_check_path(n, why, t->path, true) : GN_OK;
+    if (err) {
+        free_takeover(t);
+        gn_api_fail(call, err, why);
         return;
     }
     t->node = n;

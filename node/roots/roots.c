@@ -248,14 +248,13 @@ static bool holds_own_files(const struct gn_roots_env *env, char *path)
 
 struct overlap_search {
     const char *path;
-    bool is_inside, holds; /* The path is strictly inside another path, or it is or contains another path. */
-    bool is_equal;
+    bool is_inside, holds;       /* The path is strictly inside another path, or it is or contains another path. */
+    bool is_folder, is_writable; /* The path is a synced folder, and this node may write to that folder. */
 };
 
 static void compare_path(void *search, const char *other)
 {
     struct overlap_search *s = search;
-    s->is_equal |= strcmp(s->path, other) == 0;
     if (gn_folders_place_contains(s->path, other))
         s->holds = true;
     else if (gn_folders_place_contains(other, s->path))
@@ -264,8 +263,13 @@ static void compare_path(void *search, const char *other)
 
 static void compare_folder(void *search, const struct gn_api_folder *folder, enum gn_folders_state state)
 {
+    struct overlap_search *s = search;
     (void)state;
-    compare_path(search, folder->path);
+    compare_path(s, folder->path);
+    if (strcmp(s->path, folder->path) == 0) {
+        s->is_folder = true;
+        s->is_writable = strcmp(folder->role, "reader") != 0;
+    }
 }
 
 static enum gn_err check_overlap(const struct gn_roots_env *env, char why[GN_API_DETAIL_MAX], const char *path,
@@ -297,11 +301,10 @@ static bool may_sync_without_root(const struct gn_roots_env *env, const char *pa
     struct stat st;
     struct overlap_search synced = {.path = path};
     const char *rest = find_new_folders(parent, env) ? below_root(path, parent) : NULL;
-    if (rest && rest[0] && rest[1] && rest[1] != '.' && !strchr(rest + 1, '/') && lstat(path, &st) != 0 &&
-        errno == ENOENT)
-        return true;
     gn_folders_visit(env->folders, compare_folder, &synced);
-    return synced.is_equal;
+    if (rest && rest[0] && rest[1] && rest[1] != '.' && !strchr(rest + 1, '/'))
+        return synced.is_folder || (lstat(path, &st) != 0 && errno == ENOENT);
+    return synced.is_writable;
 }
 
 enum gn_err gn_roots_check(const struct gn_roots_env *env, char why[GN_API_DETAIL_MAX], const char *path,

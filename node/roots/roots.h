@@ -1,8 +1,8 @@
 /* node/roots/roots.h - decides which paths a client on TCP, such as the dashboard, may use.
  *
  * A root is a directory that the setting `root` names, or that was allowed on the Unix socket. The module keeps no
- * state, so a change of the roots applies to the next request. Syncing needs no root if it reveals no further files,
- * which holds for a new directory in ~/Synced and for a directory that is synced already.
+ * state, so a change of the roots applies to the next request. Syncing needs no root in a new or synced directory of
+ * ~/Synced, or in a folder that already sends its files. A read-only copy can hold files that were never sent.
  *
  * A path is checked once, and is opened later by other modules. No client may therefore be able to put a symbolic link
  * into a checked path. Only a synced folder creates symbolic links, so a path must not overlap a synced folder, and a

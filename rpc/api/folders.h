@@ -86,6 +86,7 @@ struct gn_api_folder_add {
 struct gn_api_folder_takeover {
     struct gn_id folder;
     bool force; /* Proceed even if this node may lack files. */
+    bool is_on_tcp;
 };
 struct gn_api_takeover_offer {
     struct gn_id device;

@@ -226,6 +226,13 @@ static GN_JSON_TABLE(taken_over_json, struct gn_api_takeover, NULL, GN_FIELD(id)
                      GN_FIELD(path, .write = gn_rpc_path_write),
                      GN_FIELD_LIST("offers", offers, offers_len, takeover_offer_json));
 
+static void begin_takeover(struct gn_rpc_task *t, void *request)
+{
+    struct gn_api_folder_takeover *req = request;
+    req->is_on_tcp = !t->x->request.from_unix;
+    GN_RPC_CALL(t, folder_takeover, req, gn_rpc_respond, NULL);
+}
+
 struct accept_request {
     struct gn_slice offer;
     bool replace;
@@ -299,7 +306,8 @@ const struct gn_rpc_route gn_rpc_folders_routes[] = {
      GN_RPC_PLAIN(offer_send, send_json, sent_json), .status = 201},
     {GN_HTTP_POST, "/v1/folders/{folder}/takeover", "takeOverFolder",
      "Replace a folder whose owner is lost, and offer the new folder to the paired members. Only they can join",
-     GN_RPC_PLAIN(folder_takeover, takeover_json, taken_over_json), .status = 201},
+     .op = GN_RPC_OP(folder_takeover), .request = takeover_json, .response = taken_over_json, .status = 201,
+     .begin = begin_takeover},
     {GN_HTTP_GET, "/v1/offers", "listOffers", "List the folders that paired devices have offered",
      GN_RPC_PLAIN(offers, gn_json_none, offers_json)},
     {GN_HTTP_POST, "/v1/offers/{offer}", "acceptOffer",

@@ -32,10 +32,9 @@ static bool is_own_host(const struct gn_exchange_request *req, const struct gn_t
     const struct gn_addr addr = addr_of_host(host);
     if (gn_http_slice_like(host, "localhost") || gn_addr_is_loopback(&addr))
         return true;
+    const uint16_t default_port = req->secure ? 443 : 80;
     return !req->from_unix && addr.family != GN_ADDR_NONE && gn_addr_same_ip(&addr, &req->local) &&
-           (port          ? port
-            : req->secure ? 443
-                          : 80) == req->local.port;
+           (port ? port : default_port) == req->local.port;
 }
 
 static bool is_own_origin(const struct gn_exchange_request *req, struct gn_slice origin)

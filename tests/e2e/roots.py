@@ -8,7 +8,7 @@ import pathlib
 import signal
 import urllib.parse
 
-from libswarm import Node, Swarm, check, main, wait_for
+from libswarm import Node, Swarm, check, extended, main, wait_for
 
 
 def over_tcp(node, method, target, body=None, token=None):
@@ -171,6 +171,7 @@ def answer(node, exchange, accept):
     return asking
 
 
+@extended
 def only_a_new_directory_in_synced_or_a_synced_folder_needs_no_root():
     with Swarm() as swarm:
         home = pathlib.Path(swarm.dir).resolve()
@@ -186,6 +187,15 @@ def only_a_new_directory_in_synced_or_a_synced_folder_needs_no_root():
             all_refused(node, "--allow DIR", content_requests(parent + "/new"))
             accepted(node, "POST", "/v1/folders", {"path": parent + "/new", "ticket": ticket})
         check((home / "Synced/new").is_dir(), "the directory was not created")
+
+        node.cli("folder", "leave", parent + "/new")
+        copy = {"path": str(home / "read-only"), "ticket": ticket}
+        folder = node.cli("folder", "join", ticket, copy["path"]).stdout.decode().strip()
+        takeover = ("POST", f"/v1/folders/{folder}/takeover", {"force": True})
+        all_refused(node, "--allow DIR", [takeover, ("POST", "/v1/folders", copy)])
+        node.cli("folder", "join", owner.cli("folder", "invite", folder, "--write").stdout.decode().strip(), copy["path"])
+        wait_for("write access", lambda: accepted(node, "GET", f"/v1/folders/{folder}")["role"] == "writer")
+        accepted(node, *takeover)
         swarm.drain()
 
 
