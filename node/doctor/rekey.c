@@ -2,6 +2,7 @@
 #include "node/doctor/subjects.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "node/api/rekey.h"
 
@@ -54,11 +55,14 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
     struct rekey_check *c = data;
     char id[GN_ID_TEXT_LEN + 1U], device[GN_ID_TEXT_LEN + 1U] = "", members[LIST_MAX + 32U];
     const size_t pending = list_members(members, c->node, r, lacks_rekey);
+    bool has_lost_owner = false;
     for (const struct gn_api_rekey_member *m = r->members; m < r->members + r->members_len; m++)
         if (gn_api_rekey_has_access(c->node, &r->space, m) &&
             (gn_names_is_removed(c->node->names, &m->id) ||
-             (m->state == GN_API_REKEY_REMOVED && m->role != GN_API_REKEY_OWNER)))
+             (m->state == GN_API_REKEY_REMOVED && m->role != GN_API_REKEY_OWNER))) {
             gn_id_print(device, &m->id);
+            has_lost_owner |= m->role == GN_API_REKEY_OWNER;
+        }
     if (!(r->is_removed || r->is_merged || pending > 0 || *device) || c->warnings++ >= WARNINGS_MAX)
         return;
     gn_id_print(id, &r->space);
@@ -66,6 +70,10 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
         gn_machine_say(c->report, "rekey", "warn",
                        "ask the owner for 'rekey --with'. Unless this device was removed, a new ticket works too",
                        "the %s %.8s was rekeyed without this node", kind, id);
+    else if (has_lost_owner && strcmp(kind, "folder") == 0)
+        gn_machine_say(c->report, "rekey", "warn",
+                       "run 'ghostnet folder takeover' on one device. If you have, run 'ghostnet folder offer' there",
+                       "a removed device still owns the folder %.8s", id);
     else if (*device)
         gn_machine_say(c->report, "rekey", "warn",
                        "run 'ghostnet access remove' on the owner's machine, or readmit the device with 'rekey --with'",

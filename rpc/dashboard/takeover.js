@@ -17,7 +17,7 @@ export const takeoverButton = ({ id, path }, onDone) => actionButton("Take over"
     await onDone(result);
   }
   const output = h("div", { class: "choice" },
-    h("p", {}, "If the device that added this folder is lost, take the folder over on one of the others. That device becomes the owner, stops syncing with the lost one, and offers the folder to the rest. They keep their files."),
+    h("p", {}, "If the device that added this folder is lost, take the folder over on one of the others. That device becomes the owner, stops syncing with the lost one, and offers the folder to the rest. They keep their files. Let them sync first, because an outdated device brings deleted files back."),
     h("label", { class: "entry" }, force, h("span", {}, "Force, even if this copy lacks files")), h("p", {}, actionButton("Take over the folder", takeOver, { class: "main" })));
   showDialog(`Take over ${baseName(path)}`, "small", output);
 });

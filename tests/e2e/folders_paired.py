@@ -39,6 +39,8 @@ def a_member_takes_over_and_no_file_is_sent_again():
         check("already owns" in desk.folder("takeover", "--yes", code=1), "the owner has taken over")
         desk.node.kill()
         check("folder takeover" in server.folder("offer", "tv", "--write", code=6), "the refusal has no hint")
+        say(laptop.node, "access", "remove", "desk", "--yes", code=6)
+        check(b"folder takeover" in laptop.node.cli("doctor").stdout, "doctor sends the user to the lost owner")
         tv.folder("pause")
         check("may lack files" in tv.folder("takeover", "--yes", code=6), "a paused member has taken over")
 

@@ -128,6 +128,7 @@ static int cmd_folder_takeover(struct gn_cli *cli)
     code = gn_prompt_confirm(
         cli, GN_PROMPT_REFUSE, "the folder was not taken over",
         "%s will no longer sync with its present owner, and the other members must accept a new offer.\n"
+        "Let them sync first, because an outdated member brings deleted files back.\n"
         "%sMake this device the owner?",
         shown, folder.is_reader ? "The members will also receive the local changes of this read-only copy.\n" : "");
     if (!code)
