@@ -79,7 +79,8 @@ def the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return(
         def listed_by(node, query=""):
             return {m["id"]: m for m in node.json("GET", f"/v1/spaces/{space}/members{query}")["members"]}
         wait_for("the profiles", lambda: all([m["host"] for m in listed_by(node, "?ask=1").values()] == [host] * 4 for node in nodes), 90)
-        check(owner.cli("kv", "space", "forget", space, online.id, "no-such-host").returncode != 0 and online.id in listed_by(owner), "a typo")
+        typo = owner.cli("kv", "space", "forget", space, online.id, "no-such-host")
+        check(typo.returncode == 2 and b"host name" in typo.stderr and online.id in listed_by(owner), typo)
         for node in retired:
             node.kill()
         wait_for("the problems at the top", lambda: owner.cli("kv", "space", "members", space) and
@@ -89,7 +90,7 @@ def the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return(
         check((row["host"], row["version"]) == (host, owner.json("GET", "/v1/node")["version"]) and retired[0].address.endswith(row["address"]), row)
         offline.stop()
         wait_for("the stop", lambda: owner.cli("kv", "space", "members", space) and listed_by(owner)[offline.id]["state"] == "unreachable", 60)
-        check(owner.cli("kv", "space", "forget", space, retired[0].id[:8], host).returncode == 0, "forget")
+        check(owner.cli("kv", "space", "forget", space, retired[0].id[:8], retired[1].id[:8] + "\u2026", host).returncode == 0, "forget")
         wait_for("the running member", lambda: set(listed_by(online)) == {owner.id}, 90)
         offline.start().wait_ready()
         rest = {owner.id, online.id, offline.id}

@@ -221,10 +221,25 @@ static int add_peer_id(json_t *ids, const char *id)
     return json_object_set_new(ids, id, json_null()) ? gn_cli_fail(GN_EXIT_FAILED, "out of memory") : GN_EXIT_DONE;
 }
 
+/* Fills `peer` from an id, a local name, or the id prefix of a listed member. */
+static int resolve_member(struct gn_cli *cli, char peer[GN_ID_TEXT_LEN + 1], const char *space, const char *text)
+{
+    char target[GN_ID_TEXT_LEN + sizeof "/v1/spaces//members"];
+    (void)snprintf(target, sizeof target, "/v1/spaces/%s/members", space);
+    const struct gn_cli_ids listed = {.target = target,
+                                      .array = "members",
+                                      .member = "id",
+                                      .what = "member",
+                                      .command = "kv space members",
+                                      .name_kind = "peer",
+                                      .forms = "a host name that is still listed, a name, an id"};
+    return gn_cli_resolve_id(cli, peer, text, &listed);
+}
+
 /* Adds the members that `text` names to the keys of `ids`. A host name is neither unique nor verified, so it selects
  * only members that are down. */
-static int select_members(struct gn_cli *cli, json_t *ids, const json_t *devices, const json_t *members,
-                          const char *text)
+static int select_members(struct gn_cli *cli, json_t *ids, const char *space, const json_t *devices,
+                          const json_t *members, const char *text)
 {
     char peer[GN_ID_TEXT_LEN + 1];
     size_t on_host = 0, down = 0;
@@ -245,7 +260,8 @@ static int select_members(struct gn_cli *cli, json_t *ids, const json_t *devices
         return gn_cli_fail(
             GN_EXIT_REFUSED,
             "nothing was forgotten, because the member on the host '%s' is still running. Stop that node first", text);
-    code = gn_cli_find_device(cli, peer, devices, text);
+    code = devices && members && !names_device(devices, text) ? resolve_member(cli, peer, space, text)
+                                                              : gn_cli_find_device(cli, peer, devices, text);
     return code ? code : add_peer_id(ids, peer);
 }
 
@@ -261,7 +277,7 @@ static int space_forget(struct gn_cli *cli)
         if (!list && !names_device(devices, cli->args[i]))
             code = ask_members(cli, &list, id);
         if (!code)
-            code = select_members(cli, ids, devices, json_object_get(list, "members"), cli->args[i]);
+            code = select_members(cli, ids, id, devices, json_object_get(list, "members"), cli->args[i]);
     }
     for (void *it = json_object_iter(ids); it && !code; it = json_object_iter_next(ids, it))
         code = gn_cli_requestf(cli, NULL, RESPONSE_TIMEOUT, "DELETE", "/v1/spaces/%s/members/%s", id,
