@@ -27,6 +27,17 @@ logged kubectl delete statefulset ghostnet --cascade=orphan
 deploy $count --set storage=4Gi
 passed "the advice for a new volume size works"
 
+deploy 4 --wait=hookOnly # The cluster has no volume for a fourth pod.
+wait_for "4 pods" has_pods 4
+deploy 3 --set resources.requests.cpu=10m --dry-run=server
+refuses "cannot both remove pods" deploy 2 --set resources.requests.cpu=10m
+deploy 2
+wait_for "2 pods" has_pods 2
+on "$owner" kv space forget fleet ghostnet-1
+[ "$(on "$owner" kv space members fleet --json | jq -r '.host // empty')" = ghostnet-0 ] || fail "expected only the member ghostnet-0"
+deploy $count
+passed "the guard ignores a pending pod, and the owner forgets a pod by its name"
+
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=ghostnet-api -keyout tls.key -out tls.crt 2>/dev/null
 logged kubectl create secret tls certificate --cert tls.crt --key tls.key
 cat >values.yaml <<'YAML'

@@ -38,6 +38,7 @@ renders serviceMonitor.enabled=true,serviceMonitor.labels.a=v,commonLabels.b=w,c
     'kind: ServiceMonitor' 'a: v' 'b: w' 'c: x' 'd: z'
 small=$(render replicas=3,podMonitor.enabled=false) large=$(render replicas=30)
 diff -I '^  replicas:' -I FOUNDERS <(echo "$small") <(echo "$large") || fail "scaling or a disabled monitor changes other fields"
+[[ $(render ownerPodSpec.nodeName=a) = *"$(grep -m 1 owner-pod: <<<"$small")"* ]] || fail "ownerPodSpec prevents a scale-down"
 for values in replicas=30 kind=DaemonSet,podMonitor=true 'storage=,storageClass=fast,settings.stun={a:1,b:1}'; do
     helm lint --strict --quiet $chart --set "$values"
 done

@@ -38,14 +38,22 @@ one update cannot both remove pods and restart the owner, because the owner must
     {{- end }}
 
     {{- $moves := ne (get .annotations "placement") (get $previous "placement") }}
-    {{- $shrinks := lt .replicas (int $running.spec.replicas) }}
-    {{- if and (or $moves $shrinks) (ne (get .annotations "owner-pod") (get $previous "owner-pod")) }}
+    {{- $restartsOwner := ne (get .annotations "owner-pod") (get $previous "owner-pod") }}
+    {{- if and $restartsOwner (or $moves (include "ghostnet.stopsPods" (set . "running" $running))) }}
       {{- fail (include "ghostnet.departureError" .) }}
     {{- end }}
     {{- if and $moves (not (include "ghostnet.isOwnerRunning" .root)) }}
       {{- fail "a DaemonSet can move only while the owner is running, because the owner must receive the last writes. Start the owner first" }}
     {{- end }}
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A surplus pod that has not started, for example because no machine has room for it, has no writes to deliver. */}}
+{{- define "ghostnet.stopsPods" }}
+{{- range untilStep (int .replicas) (int .running.spec.replicas) 1 }}
+  {{- $pod := lookup "v1" "Pod" $.root.Release.Namespace (print $.name "-" .) }}
+  {{- if ne (dig "status" "phase" "Pending" $pod) "Pending" }}true{{ break }}{{ end }}
 {{- end }}
 {{- end }}
 

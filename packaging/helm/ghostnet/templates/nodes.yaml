@@ -16,7 +16,10 @@
   {{- $owner := dict "root" $ "isOwner" true "name" (print .Release.Name "-owner") "kind" "StatefulSet" "replicas" 1
         "storage" $v.ownerStorage "selector" (merge (dict "role" "owner") $members.selector)
         "podSpec" (mergeOverwrite (deepCopy $inherited) ($v.ownerPodSpec | default dict)) }}
-  {{- $ownerChecksum = include "ghostnet.pod" $owner | sha256sum }}
+
+  {{- /* A change of ownerPodSpec leaves the remaining pods of a StatefulSet running, and those pods receive the last writes. */}}
+  {{- $compared := set (omit $owner "podSpec") "podSpec" (ternary $podSpec $owner.podSpec $isStateful) }}
+  {{- $ownerChecksum = include "ghostnet.pod" $compared | sha256sum }}
 
   {{- /* With api.token, every pod and client could request the owner's ticket, so only a lone owner accepts that token. */}}
   {{- $_ = set $owner "servesClients" (and $v.tokens $isStateful (eq (int $v.replicas) 1)) }}
