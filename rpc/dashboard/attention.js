@@ -7,6 +7,7 @@ import { folderName, folderState, folderUrl } from "./folders.js";
 import { count, short } from "./format.js";
 import { healthChecks, whyNotReady } from "./health.js";
 import { ofRekeys } from "./rekey.js";
+import { ofDownMembers } from "./spaces.js";
 import { state } from "./state.js";
 
 const FAILED_SHOWN = 3;
@@ -42,7 +43,7 @@ const ofExchanges = () => state.codes.filter((e) => e.state === "asking" || e.re
 const ofPendingMembers = () => ofRekeys((state.folders ?? []).map((f) => ({ path: `/v1/folders/${f.id}`, subject: folderName(f), href: folderUrl(f) })));
 
 // Each source returns a list of {status, subject, words, href}, or a promise of such a list. False elements are ignored.
-const SOURCES = [ofReadiness, ofHealth, ofExchanges, ofFolders, ofPendingMembers, ofSpaceConflicts, ofFiles];
+const SOURCES = [ofReadiness, ofHealth, ofExchanges, ofFolders, ofPendingMembers, ofSpaceConflicts, ofDownMembers, ofFiles];
 
 // Returns the current problems. A source that fails, for example because the token may not read its route, adds none.
 export async function collectProblems() {

@@ -75,6 +75,15 @@ const isDown = (member) => ["unreachable", "refusing"].includes(member.state);
 // Pads the numbers in a text, so that "pod-9" is sorted before "pod-10".
 const padded = (words) => (words ?? "").replace(/\d+/g, (digits) => digits.padStart(9, "0"));
 
+// Returns an item of "Needs attention" for each space with a member that is down.
+export async function ofDownMembers() {
+  return (await api.get("/v1/replicas")).replicas.map((replica) => {
+    const names = replica.members.filter(isDown).map((m) => m.host ?? m.name ?? short(m.id));
+    return names.length > 0 && { status: "warn", subject: replica.name ?? short(replica.id), href: "#/spaces",
+      words: `This node cannot sync with ${names.join(", ")}.` };
+  });
+}
+
 // Creates the table of a space's other members. The node lists the members with a problem first.
 function members(space, isLeaving) {
   const table = new Table("Members", [
