@@ -295,6 +295,8 @@ static void begin_unwatched(struct gn_folder_store *s)
 static bool open_tree(struct gn_folder_engine *e)
 {
     const bool is_new = e->store.meta.epoch == 0 && e->store.meta.rebuild == GN_FOLDER_REBUILD_NONE;
+    if (is_new)
+        e->author.inherits_files = gn_folder_tree_has_other_marker(&e->tree);
     if ((is_new && !claim_tree(e)) || !gn_folder_tree_open(&e->tree)) {
         e->recovered = false;
         e->tree_due = e->tree.now + RESUME_AFTER;
@@ -436,6 +438,7 @@ static void sync_expected_rules(struct gn_folder_engine *e)
 static void sync_all_paths(struct gn_folder_engine *e)
 {
     scan_tree(e);
+    e->author.inherits_files &= e->store.meta.joining != 0;
     /* A join or a readmission first learns which files the disk has, so that none of them is fetched or replaced. */
     change_tree(e, e->store.meta.joining || awaits_review(e) ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
     track_watching(e);

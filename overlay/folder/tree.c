@@ -104,6 +104,16 @@ static bool check_marker(struct gn_folder_tree *t)
     return true;
 }
 
+bool gn_folder_tree_has_other_marker(struct gn_folder_tree *t)
+{
+    char own[MARKER_LEN + 1U];
+    uint8_t text[MARKER_LEN];
+    size_t len = 0;
+    format_marker(t, own);
+    return attach(t) && t->disk.read(t->disk.ctx, GN_FOLDER_MARKER, text, sizeof text, &len) == GN_OK &&
+           len == MARKER_LEN && memcmp(text, own, MARKER_NUMBERS) != 0;
+}
+
 static enum gn_err ensure_dir(struct gn_folder_tree *t, const char *path)
 {
     struct gn_folder_stat st;

@@ -63,6 +63,32 @@ def a_member_takes_over_and_no_file_is_sent_again():
 
 
 @extended
+def the_newer_edit_keeps_the_name_after_a_takeover():
+    with Swarm() as swarm:
+        desk, server, laptop = paired(swarm, "desk", "server", "laptop")
+        for member, name in (server, "server"), (laptop, "laptop"):
+            desk.folder("offer", name, "--write")
+            accept(member)
+        settle(server, desk, laptop)
+        desk.node.kill()
+        laptop.folder("pause")
+        server.folder("takeover", "--yes", "--force")
+        for member, name, text in (server, "a", "old"), (laptop, "a", "new"), (server, "b", "new"), (laptop, "b", "old"):
+            draft = member.root.parent / "draft"
+            draft.write_text(text)
+            os.utime(draft, (0, 1_600_000_000 + 60 * (text == "new")))
+            draft.rename(member.root / name)
+        wait_for("the server's scan", lambda: server.status()["files"] == 3, 60)
+        server.folder("offer", "laptop", "--write")
+        accept(laptop, "--replace")
+        settle(server, laptop)
+        texts = [path.read_text() for path in sorted(laptop.root.glob("[ab]*"))]
+        check(texts == ["new", "old"] * 2, f"expected each newer file and then its conflict copy, got {texts}")
+        for member in server, laptop:
+            member.node.stop()
+
+
+@extended
 def accepting_asks_about_existing_files_and_repeated_offers_add_one_writer():
     with Swarm() as swarm:
         desk, laptop = paired(swarm, "desk", "laptop")
@@ -114,5 +140,6 @@ def a_change_waits_while_a_program_has_the_file_open_for_writing():
 
 
 if __name__ == "__main__":
-    main(a_member_takes_over_and_no_file_is_sent_again, accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
+    main(a_member_takes_over_and_no_file_is_sent_again, the_newer_edit_keeps_the_name_after_a_takeover,
+         accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
          a_change_waits_while_a_program_has_the_file_open_for_writing)
