@@ -22,7 +22,7 @@ const [, executablePath, url, path] = process.argv;
   await page.goto(url);
   await page.getByRole("link", { name: "Devices", exact: true }).click();
   await page.getByText("offers the folder").waitFor();
-  await page.getByRole("row", { name: /nas Connected.*Projects .read only/ }).waitFor();
+  await page.getByRole("row", { name: /nas .*Connected.*Projects .read only/ }).waitFor();
   await page.screenshot({ path });
   await browser.close();
 })();
