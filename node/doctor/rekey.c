@@ -85,8 +85,8 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
         gn_machine_say(c->report, "rekey", "warn",
                        "start or upgrade those members, or remove retired ones. A removed device can read and write "
                        "through them",
-                       "%zu member%s of the %s %.8s %s not learned of the rekey: %s", pending, pending == 1 ? "" : "s",
-                       kind, id, pending == 1 ? "has" : "have", members);
+                       "%zu member%s of the %s %.8s %s not learned of the new key: %s", pending,
+                       pending == 1 ? "" : "s", kind, id, pending == 1 ? "has" : "have", members);
     if (!r->is_removed && list_members(members, c->node, r, is_overlooked) > 0)
         gn_machine_say(c->report, "rekey", "warn", "add --with PEER to that 'rekey' for each member that should stay",
                        "the rekeys of the %s %.8s disagree about these members, so they have no key: %s", kind, id,

@@ -232,7 +232,7 @@ def a_restored_node_repeats_a_removal_before_it_serves_data():
             done = owner.cli("access", "remove", lost.id, "--yes", "--with", friend.id)
             check("reader or storage-only" in output(done) and b"can write to that member" in done.stderr, done)
         for command in "status", "doctor":
-            check(re.search(f"{friend.id[:8]} has not learned|not learned of the rekey: {friend.id[:8]}", owner.cli(command).stdout.decode()),
+            check(re.search(f"{friend.id[:8]} has not learned|not learned of the new key: {friend.id[:8]}", owner.cli(command).stdout.decode()),
                   f"{command} does not name the member")
         owner.stop()
         owner.options = usual

@@ -140,6 +140,11 @@ def the_hints_lead_from_pairing_to_the_replacement_of_a_lost_owner():
     for device in (laptop, server, spare):
         wait_for(f"all files on {device.name}", lambda: {path.name: path.read_text() for path in device.home.glob("Notes/[!.]*")}
                  == {name: name + "\n" for name in ("first", "second", "third")}, 60)
+
+    check("device spare" in laptop.run("ghostnet devices").screen, "the replacement is not listed")
+    server.node.kill()
+    for command in ("devices remove spare", "folder status Notes"):
+        check("has not learned" in laptop.run("ghostnet " + command).screen, "the offline member is not reported")
     return None
 
 

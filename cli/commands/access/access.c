@@ -107,25 +107,25 @@ void gn_cli_describe_resource(char out[GN_CLI_RESOURCE_MAX], const json_t *resou
                    *name ? " " : "", name, *ticket ? ", with the ticket " : "", ticket);
 }
 
-static void print_permission(const json_t *permission)
+static void print_permission(const json_t *permission, bool is_brief)
 {
     const json_t *admission = json_object_get(permission, "admission");
     const char *kind = gn_cli_text(permission, "kind");
-    const bool is_member = strcmp(gn_cli_text(permission, "basis"), "id") == 0 &&
-                           (strcmp(kind, "folder") == 0 || strcmp(kind, "space") == 0);
+    const bool shows_admission = !is_brief && strcmp(gn_cli_text(permission, "basis"), "id") == 0 &&
+                                 (strcmp(kind, "folder") == 0 || strcmp(kind, "space") == 0);
     char resource[GN_CLI_RESOURCE_MAX], label[160];
     gn_cli_sanitize(label, sizeof label, gn_cli_text(admission, "label"));
     gn_cli_describe_resource(resource, permission);
     (void)printf("  %-10s  %s", gn_cli_text(permission, "right"), resource);
-    if (is_member && *gn_cli_text(admission, "id"))
+    if (shows_admission && *gn_cli_text(admission, "id"))
         (void)printf("; admitted by the %s %s%s%s%s", gn_cli_text(admission, "kind"), gn_cli_text(admission, "id"),
                      *label ? " (" : "", label, *label ? ")" : "");
-    else if (is_member)
+    else if (shows_admission)
         (void)fputs("; admission unknown", stdout);
     (void)putchar('\n');
 }
 
-static void print_device(const json_t *device)
+static void print_device(const json_t *device, bool is_brief)
 {
     const json_t *permissions = json_object_get(device, "permissions");
     const char *name = gn_cli_text(device, "name");
@@ -136,9 +136,15 @@ static void print_device(const json_t *device)
     if (json_is_true(json_object_get(device, "removed")))
         (void)puts("  removed; this node refuses the device until you run 'ghostnet access readmit'");
     for (size_t i = 0; i < json_array_size(permissions); i++)
-        print_permission(json_array_get(permissions, i));
+        print_permission(json_array_get(permissions, i), is_brief);
     if (json_array_size(permissions) == 0)
         (void)puts("  no permission of its own");
+}
+
+static void print_devices(const json_t *devices, bool is_brief)
+{
+    for (size_t i = 0; i < json_array_size(devices); i++)
+        print_device(json_array_get(devices, i), is_brief);
 }
 
 static void print_open(const json_t *open)
@@ -155,7 +161,7 @@ static void print_open(const json_t *open)
                 continue;
             if (printed++ == 0)
                 (void)puts(headings[k][1]);
-            print_permission(json_array_get(open, i));
+            print_permission(json_array_get(open, i), false);
         }
     }
 }
@@ -207,8 +213,12 @@ static int cmd_access(struct gn_cli *cli)
     const int code = request_access(cli, &response);
     if (!code && cli->json) {
         gn_cli_print_json(response);
+    } else if (!code && gn_cli_value(cli, "brief")) {
+        print_devices(json_object_get(response, "devices"), true);
+        gn_cli_say(cli,
+                   "To add a device, run 'ghostnet pair'. For all other access to this node, see 'ghostnet access'");
     } else if (!code) {
-        print_list(response, "devices", print_device);
+        print_devices(json_object_get(response, "devices"), false);
         print_open(json_object_get(response, "open"));
         (void)puts("tickets and tokens");
         print_list(response, "tickets", print_open_ticket);
@@ -219,6 +229,11 @@ static int cmd_access(struct gn_cli *cli)
     return code;
 }
 
+static const struct gn_cli_option access_options[] = {
+    {"brief", 0, NULL, "list only the devices"},
+    {0},
+};
+
 const struct gn_cli_command gn_cli_cmd_access = {
     .name = "access",
     .args = "",
@@ -227,6 +242,7 @@ const struct gn_cli_command gn_cli_cmd_access = {
             "Then lists everything that is open to any device or to the whole network, and the open invitations,\n"
             "tickets and API tokens with their expiry. Prints no secret.\n\n"
             "To lock out a device, see 'ghostnet help access remove'.",
+    .options = access_options,
     .run = cmd_access,
 };
 

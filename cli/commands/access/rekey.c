@@ -119,9 +119,9 @@ void gn_cli_rekey_warn_pending(size_t count, bool has_folder)
                 "that member's own changes, and can write to that member. Upgrade each such member that runs an "
                 "earlier release, or stop it until then, and let the others reach a member that has the new key",
                 count, count == 1 ? " has" : "s have");
-    gn_cli_warn("writes that only such members have, and that were made with an ended ticket, become conflicts there "
+    gn_cli_warn("writes that only such members have can become conflicts there "
                 "until their author gets the new key. A device that has joined only through such members has no key. "
-                "'ghostnet doctor' on those members names the device, and 'rekey --with PEER' gives it the key");
+                "'ghostnet doctor' on those members names the device. Run that command on the device too, for advice");
     if (has_folder)
         gn_cli_warn("files that the removed device changes on such a member later become conflict copies. If files are "
                     "then missing, run 'ghostnet folder restore FOLDER --at TIME' on that member");
@@ -232,7 +232,7 @@ void gn_cli_rekey_print_status(struct gn_cli *cli, const char *collection, const
         char name[NAME_MAX_SHOWN];
         gn_cli_sanitize(name, sizeof name, gn_cli_text(m, "name"));
         if (is_in_state(m, "pending"))
-            (void)printf("%s%.8s%s%s has not learned of the rekey of %.8s yet%s\n", prefix, gn_cli_text(m, "id"),
+            (void)printf("%s%.8s%s%s has not learned of the new key of %.8s yet%s\n", prefix, gn_cli_text(m, "id"),
                          *name ? " " : "", name, id, has_flag(m, "needs_upgrade") ? ", and must be upgraded" : "");
     }
     json_decref(report);
@@ -245,7 +245,7 @@ void gn_cli_rekey_print_pending(struct gn_cli *cli, const char *collection, cons
     const json_t *members = json_object_get(report, "members");
     for (size_t i = 0; i < json_array_size(members); i++)
         if (is_in_state(json_array_get(members, i), "pending"))
-            print_rekey_member(stderr, json_array_get(members, i), "has not learned of the rekey yet");
+            print_rekey_member(stderr, json_array_get(members, i), "has not learned of the new key yet");
     json_decref(report);
 }
 
