@@ -2,6 +2,7 @@
 import json
 import pathlib
 import re
+import shutil
 import socket
 import sys
 
@@ -67,11 +68,23 @@ def members_that_are_not_neighbours_notice_a_stop_and_the_command_finds_a_crash(
         check(len(states) == 9 and states[stopped.id] == states[crashed.id] == "unreachable" and "reached" in states.values(), states)
 
 
+def restore_from_backup(node):
+    node.stop()
+    with open(node.dir + ".phrase", "w") as f:
+        f.write("a long passphrase for this test\n")
+    words = node.dir + ".backup", "--passphrase-file", f.name
+    check((done := node.cli("backup", *words)).returncode == 0, done)
+    shutil.rmtree(node.dir)
+    check((done := node.cli("restore", *words)).returncode == 0, done)
+    node.start().wait_ready()
+
+
 @extended
 def the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return():
     host = re.sub(r"[^A-Za-z0-9.+-]", "_", socket.gethostname())[:63]
     with Swarm() as swarm:
         nodes = owner, online, offline, *retired = swarm.start(5)
+        owner.options += ["--listen", owner.listen]  # The other members return on new ports.
         space = owner.json("POST", "/v1/spaces", {})["id"]
         for node in nodes[1:]:
             join(owner, space, node)
@@ -92,7 +105,12 @@ def the_owner_forgets_the_dead_members_of_a_host_on_all_nodes_until_they_return(
         wait_for("the stop", lambda: owner.cli("kv", "space", "members", space) and listed_by(owner)[offline.id]["state"] == "unreachable", 60)
         check(owner.cli("kv", "space", "forget", space, retired[0].id[:8], retired[1].id[:8] + "\u2026", host).returncode == 0, "forget")
         wait_for("the running member", lambda: set(listed_by(online)) == {owner.id}, 90)
+        online.stop()  # Only the restored owner can now tell the returning member.
+        restore_from_backup(owner)
+        check([m["host"] for m in listed_by(owner).values()] == [host], "the backup lacks the profile")
         offline.start().wait_ready()
+        wait_for("the restored list", lambda: set(listed_by(offline)) == {owner.id, online.id}, 90)
+        online.start().wait_ready()
         rest = {owner.id, online.id, offline.id}
         wait_for("the return", lambda: all({node.id, *listed_by(node)} == rest for node in nodes[:3]), 90)
         done = owner.cli("kv", "space", "forget", space, host)
