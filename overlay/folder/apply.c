@@ -163,8 +163,10 @@ static const char *find_removed(struct round *r, const struct gn_folder_intent *
     return opened ? NULL : e.slot;
 }
 
-/* Returns true if the goal is private only because it inherits the permissions of a private loser or removed file. */
-static bool inherits_privacy(struct round *r, const struct gn_folder_intent *intent, const char *like)
+/* Returns true if the goal is private only because it inherits the permissions of a private loser or removed file.
+ * `inherited` is the source's new mode, or 0. That mode reveals a chmod that the scanner has not seen yet. */
+static bool inherits_privacy(struct round *r, const struct gn_folder_intent *intent, const char *like,
+                             uint8_t inherited)
 {
     struct gn_folder_row loser;
     struct gn_folder_trash_entry removed;
@@ -174,7 +176,8 @@ static bool inherits_privacy(struct round *r, const struct gn_folder_intent *int
         return gn_folder_trashed_load_last_removed(r->local.store, &removed, intent->path) &&
                (removed.content.mode & GN_FOLDER_MODE_PRIVATE);
     gn_folder_index_load(r->local.index, &loser, like);
-    return loser.base.content.kind == GN_FOLDER_FILE && (loser.base.content.mode & GN_FOLDER_MODE_PRIVATE);
+    return loser.base.content.kind == GN_FOLDER_FILE &&
+           ((loser.base.content.mode | (inherited & ~loser.base.stat.mode)) & GN_FOLDER_MODE_PRIVATE);
 }
 
 /* Returns the path whose permissions the source inherits, or NULL if a moved file keeps its own. A file that another
@@ -190,7 +193,7 @@ static const char *find_like(struct round *r, const struct gn_folder_intent *int
     const bool has_left = old->kind == GN_FOLDER_ABSENT && row->base.vector.len > 0;
     const char *loser = old->kind == GN_FOLDER_ABSENT ? find_conflict_copy(r, row->path, NULL) : NULL;
     /* This disk may never have had the path. Equal bytes stay private, because a rekey may have undone the path. */
-    if (loser && !has_left && inherits_privacy(r, intent, loser) && !find_conflict_copy(r, row->path, &intent->goal))
+    if (loser && !has_left && inherits_privacy(r, intent, loser, 0) && !find_conflict_copy(r, row->path, &intent->goal))
         loser = NULL;
     if (loser || intent->source_serial != 0)
         return loser;
@@ -213,7 +216,7 @@ static enum gn_err finish_source(struct round *r, struct gn_folder_intent *inten
     if (err == GN_OK)
         err = tree->disk.stat(tree->disk.ctx, intent->source, &intent->source_stat);
     /* The scanner then finds a change of the mode, and publishes it. */
-    if (r->local.author->writable && tree->stores_modes && inherits_privacy(r, intent, like))
+    if (r->local.author->writable && tree->stores_modes && inherits_privacy(r, intent, like, intent->source_stat.mode))
         intent->source_stat.mode &= GN_FOLDER_MODE_EXEC;
     if (from_trash) /* A program may still have the file open, and the new mtime would hide its write. */
         intent->source_stat.ctime_ns = GN_FOLDER_UNVERIFIED;

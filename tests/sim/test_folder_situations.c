@@ -1387,6 +1387,24 @@ TEST(the_winner_of_a_conflict_with_a_private_version_is_private_everywhere)
     assert_int_equal(inode_at(b, "x").stat.mode, GN_FOLDER_MODE_PRIVATE);
 }
 
+static void make_copy_private(struct gn_fmember *m)
+{
+    set_attributes(m, "x.conflict-abcdefgh-20260101-00001", GN_FOLDER_MODE_PRIVATE, DAY_NS);
+}
+
+TEST(a_winner_that_inherits_an_unscanned_chmod_is_private_everywhere)
+{
+    put(a, "x", "1");
+    settle();
+    mv(a, "x", "x.conflict-abcdefgh-20260101-00001");
+    settle();
+    set_trap((struct trap){a, "stat", "x", GN_OK, make_copy_private});
+    put(b, "x", "2");
+    settle();
+    EXPECT_EVERYWHERE("x=2 x~=1");
+    assert_int_equal(inode_at(b, "x").stat.mode, GN_FOLDER_MODE_PRIVATE);
+}
+
 TEST(an_edit_that_arrives_after_the_removal_of_a_private_version_stays_private)
 {
     put(a, "x", "1");
@@ -2703,6 +2721,7 @@ static const struct CMUnitTest tests[] = {
     CASE(bytes_that_may_be_damage_or_an_edit_are_kept_beside_the_good_version),
     CASE(a_write_after_a_rename_or_a_reused_inode_is_not_taken_for_damage),
     CASE(the_winner_of_a_conflict_with_a_private_version_is_private_everywhere),
+    CASE(a_winner_that_inherits_an_unscanned_chmod_is_private_everywhere),
     CASE(an_edit_that_arrives_after_the_removal_of_a_private_version_stays_private),
     CASE(a_rewind_keeps_new_files_that_may_be_the_only_copy_of_an_older_file),
     CASE(a_rewind_undoes_changes_between_files_and_directories),
