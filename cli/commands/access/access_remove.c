@@ -279,7 +279,7 @@ static const struct gn_cli_option remove_options[] = {
     {"dry-run", 0, NULL, "show the plan, and change nothing"},
     {"with", 0, "PEER", "give the new keys to this member although the plan leaves it out; can be repeated"},
     GN_CLI_JOINED_BEFORE_OPTION(""),
-    {"force", 0, NULL, "proceed although the rekeys or the rotation leave members behind, or reach none"},
+    {"force", 0, NULL, "proceed although some or all members cannot get the new keys"},
     {"rotate-key", 0, NULL, "also replace the network key, as 'ghostnet network rotate-key' does"},
     {0},
 };
@@ -288,7 +288,7 @@ const struct gn_cli_command gn_cli_cmd_access_remove = {
     .name = "access remove",
     .args = "PEER",
     .summary = "lock a lost device out of everything on this node",
-    .help = "Shows a plan and asks. Then rekeys the folders and spaces of which PEER is a member, removes PEER from\n"
+    .help = "Shows a plan and asks. Then replaces the keys of PEER's folders and spaces, removes PEER from\n"
             "services and restricted shares, revokes the service tickets that it has used, and ends its streams\n"
             "and transfers. In a private network, a second question offers to rotate the network key.\n\n"
             "Check the members that get the new keys, because a thief can join under a new id. The exit code is\n"
