@@ -45,13 +45,17 @@ int gn_cli_fail(int code, const char *format, ...)
     return code;
 }
 
+void gn_cli_vsay(const struct gn_cli *cli, const char *format, va_list args)
+{
+    if (!cli->quiet)
+        print_message("", format, args);
+}
+
 void gn_cli_say(const struct gn_cli *cli, const char *format, ...)
 {
     va_list args;
-    if (cli->quiet)
-        return;
     va_start(args, format);
-    print_message("", format, args);
+    gn_cli_vsay(cli, format, args);
     va_end(args);
 }
 

@@ -7,6 +7,7 @@
 #define GN_CLI_ARGS_CLI_H
 
 #include <limits.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -92,6 +93,7 @@ const char *gn_cli_value(const struct gn_cli *cli, const char *name);
 __attribute__((format(printf, 2, 3))) int gn_cli_fail(int code, const char *format, ...);
 /* Prints an informational line to stderr, unless --quiet was given. */
 __attribute__((format(printf, 2, 3))) void gn_cli_say(const struct gn_cli *cli, const char *format, ...);
+__attribute__((format(printf, 2, 0))) void gn_cli_vsay(const struct gn_cli *cli, const char *format, va_list args);
 /* Prints "warning: " and the formatted text to stderr, even with --quiet. Use this function if the command may make
  * private data readable against the user's intention. */
 __attribute__((format(printf, 1, 2))) void gn_cli_warn(const char *format, ...);

@@ -54,6 +54,9 @@ bool gn_cli_skips_existing(struct gn_cli *cli, int *code, const char *target, co
 int gn_cli_listen(struct gn_cli *cli, struct gn_rpc_request *request);
 /* Prints `value` to stdout as one line of JSON. */
 void gn_cli_print_json(const json_t *value);
+/* Prints `result` to stdout if --json was given, and otherwise prints the formatted message as gn_cli_say does. */
+__attribute__((format(printf, 3, 4))) void gn_cli_print_result(const struct gn_cli *cli, const json_t *result,
+                                                               const char *format, ...);
 /* Flushes stdout at the end of an on_line callback. Returns GN_E_CANCELLED, which ends the request, if the write
  * fails. */
 GN_MUST_CHECK enum gn_err gn_cli_end_line(struct gn_cli *cli);

@@ -108,10 +108,8 @@ int gn_cli_set_name(struct gn_cli *cli, const char *name, const char *id, const 
     (void)snprintf(body, sizeof body, "{\"kind\":\"%s\",\"id\":\"%s\"}", kind, id);
     struct gn_rpc_request request = {.method = "PUT", .target = target.text, .body = gn_slice_str(body)};
     const int code = gn_cli_request(cli, &request, REQUEST_TIMEOUT, NULL, &response);
-    if (!code && cli->json)
-        gn_cli_print_json(response);
-    else if (!code)
-        gn_cli_say(cli, "%s is now the name of the %s %s", name, kind, id);
+    if (!code)
+        gn_cli_print_result(cli, response, "%s is now the name of the %s %s", name, kind, id);
     json_decref(response);
     return code;
 }

@@ -370,6 +370,17 @@ void gn_cli_print_json(const json_t *value)
     (void)fputc('\n', stdout);
 }
 
+void gn_cli_print_result(const struct gn_cli *cli, const json_t *result, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    if (cli->json)
+        gn_cli_print_json(result);
+    else
+        gn_cli_vsay(cli, format, args);
+    va_end(args);
+}
+
 enum gn_err gn_cli_end_line(struct gn_cli *cli)
 {
     if (fflush(stdout) == 0)

@@ -106,10 +106,8 @@ static int cmd_folder_conflicts(struct gn_cli *cli)
     if (!keep || !path)
         return gn_cli_fail(GN_EXIT_USAGE, "folder conflicts: expected both the path of a conflict copy and --choose");
     code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_pack("{ss}", "keep", keep), path), &answer);
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, "kept the %s. The other version is in the trash", keep);
+    if (!code)
+        gn_cli_print_result(cli, answer, "kept the %s. The other version is in the trash", keep);
     json_decref(answer);
     return code;
 }

@@ -80,10 +80,8 @@ static int cmd_folder_trash(struct gn_cli *cli)
         code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "DELETE", .target = target.text},
                               GN_CLI_FOLDER_SLOW, NULL, &answer);
     const double files = gn_cli_number(answer, "files");
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, "deleted %.0f version%s from the trash", files, gn_cli_plural(files));
+    if (!code)
+        gn_cli_print_result(cli, answer, "deleted %.0f version%s from the trash", files, gn_cli_plural(files));
     json_decref(answer);
     return code;
 }
@@ -234,11 +232,11 @@ static int cmd_folder_restore(struct gn_cli *cli)
     json_t *body = version ? json_pack("{sI}", "version", number) : json_object();
     code = gn_cli_folder_post(cli, target.text, path ? gn_cli_with_path(body, path) : body, &answer);
     const double files = gn_cli_number(answer, "files");
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, path ? "restored %.0f file%s" : "cancelled %.0f deletion%s. The files will be downloaded again",
-                   files, gn_cli_plural(files));
+    if (!code)
+        gn_cli_print_result(cli, answer,
+                            path ? "restored %.0f file%s"
+                                 : "cancelled %.0f deletion%s. The files will be downloaded again",
+                            files, gn_cli_plural(files));
     json_decref(answer);
     return code;
 }
@@ -283,11 +281,9 @@ static int cmd_folder_revert(struct gn_cli *cli)
         return code;
     code = gn_cli_folder_post(cli, target.text, gn_cli_with_path(json_object(), path ? path : ""), &answer);
     const double files = gn_cli_number(answer, "files");
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, "reverted %.0f local change%s%s", files, gn_cli_plural(files),
-                   files > 0 ? ". An edited file stays until another member has sent its version" : "");
+    if (!code)
+        gn_cli_print_result(cli, answer, "reverted %.0f local change%s%s", files, gn_cli_plural(files),
+                            files > 0 ? ". An edited file stays until another member has sent its version" : "");
     json_decref(answer);
     return code;
 }

@@ -295,10 +295,8 @@ static int control_folder(struct gn_cli *cli, const char *action, const char *do
     int code = gn_cli_folder_target(cli, &target, &folder, action);
     if (!code)
         code = gn_cli_folder_post(cli, target.text, json_object(), &answer);
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, "%s", done);
+    if (!code)
+        gn_cli_print_result(cli, answer, "%s", done);
     print_folder_warning(answer);
     json_decref(answer);
     return code;

@@ -415,11 +415,9 @@ static int delete_prefix(struct gn_cli *cli)
     if (!code)
         code = gn_cli_request(cli, &request, GN_MINUTES(10), NULL, &answer);
     const double deleted = gn_cli_number(answer, "deleted");
-    if (!code && cli->json)
-        gn_cli_print_json(answer);
-    else if (!code)
-        gn_cli_say(cli, "deleted %.0f %skey%s", deleted, gn_cli_value(cli, "space") ? "" : "own ",
-                   gn_cli_plural(deleted));
+    if (!code)
+        gn_cli_print_result(cli, answer, "deleted %.0f %skey%s", deleted, gn_cli_value(cli, "space") ? "" : "own ",
+                            gn_cli_plural(deleted));
     json_decref(answer);
     return code;
 }
