@@ -5,10 +5,12 @@ No member may send more than 2 kB/s, including IP and UDP headers, in any minute
 limit applies after half of the members were replaced. The owner then removes one member. The spaces are separate networks, and
 are measured during the same minutes. Before that, each of five writes must reach 200 members within one second.
 With --outage, the run instead kills ten of 200 members, which the owner must list within ten seconds, and then forgets them.
+With --removal, the run only removes one of 1,000 members, none of which were replaced.
 The data folders are created in TMPDIR, so all members share one disk. A complete run needs up to 8 GB of memory."""
 import argparse
 import contextlib
 import json
+import os
 import pathlib
 import random
 import resource
@@ -36,6 +38,7 @@ T = TypeVar("T")
 
 def command(node: Node, *args: str) -> str:
     done = node.cli(*args, timeout=600)
+    check(node.running, f"node {node.index} exited with {node.process.returncode} during {args[:3]}")
     check(done.returncode == 0, f"{args[:3]} exited with {done.returncode}: {done.stderr[-2000:]!r}")
     return str(done.stdout.decode().strip())
 
@@ -129,6 +132,9 @@ class Fleet:
         """Returns the time until all other members have the new key. A later write must reach only those members."""
         removed = self.swarm.running[1]
         others = [node for node in self.swarm.running if node is not removed]
+        # Every member reports to the owner, which cannot serve them all with one member's share of the processors.
+        for node in self.swarm.running[1:]:
+            os.sched_setscheduler(node.process.pid, os.SCHED_IDLE, os.sched_param(0))
         began = time.monotonic()
         command(self.owner, "kv", "space", "rekey", self.space, "--without", removed.id, "--joined-before", "now", "--yes")
         await_all("the new key", others, lambda node: "spaces.rekeyed" in pathlib.Path(f"{node.dir}.log").read_text())
@@ -206,10 +212,11 @@ def main() -> int:
     parser.add_argument("--delivery", type=int, default=200, metavar="N", help="the number of members for the timed writes, or 0")
     parser.add_argument("--minutes", type=int, default=10, help="end each idle period this many minutes after the write")
     parser.add_argument("--outage", type=int, nargs="?", const=200, metavar="N", help="only list and forget ten killed members of N")
+    parser.add_argument("--removal", type=int, nargs="?", const=1000, metavar="N", help="only remove one of N members")
     parser.add_argument("--program", default=libswarm.PROGRAM, help="the ghostnet program to measure")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
-    if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3:
+    if args.minutes <= FIRST_MINUTE or min(args.sizes, default=3) < 3 or (args.removal is not None and args.removal < 3):
         parser.error("expected at least 3 minutes and 3 members")
     if args.outage is not None and args.outage <= KILLED:
         parser.error(f"--outage: expected more than {KILLED} members")
@@ -223,6 +230,12 @@ def main() -> int:
             time.sleep(15)  # The last members are still choosing their neighbours.
             measure_outage(report, fleet)
         return int(report.has_failed)
+    if args.removal:
+        with Swarm() as swarm:
+            fleet = Fleet(swarm, args.removal)
+            time.sleep(45)  # The lookups of the last members are still running.
+            report.add(f"{fleet.size} members, removal", fleet.time_removal(), "s")
+        return 0
     if args.delivery > 0:
         with Swarm() as swarm:
             fleet = Fleet(swarm, args.delivery)
