@@ -65,6 +65,7 @@ def a_full_member_works_as_if_it_were_cut_off():
         small, = swarm.start(1, ["--config", settings])
         space = large.json("POST", "/v1/spaces", {})["id"]
         join(large, space, small)
+        put(large, space, "kept", "x")  # The large values may arrive in one batch, which the member refuses as a whole.
         wait_equal([large, small], space)
         for i in range(90):
             put(large, space, f"k{i}", "x" * 60000)
