@@ -153,7 +153,7 @@ static void print_open(const json_t *open)
         {"anyone", "any device"},
         {"network-key", "any device that has the network key"},
         {"link", "any device that has a link"},
-        {"ticket", "any device that has a valid ticket (read tickets are not recorded)"}};
+        {"ticket", "any device that has a ticket with the current key (read tickets are not recorded)"}};
     for (size_t k = 0; k < GN_ARRAY_LEN(headings); k++) {
         size_t printed = 0;
         for (size_t i = 0; i < json_array_size(open); i++) {
