@@ -86,10 +86,10 @@ struct gn_json_table {
 #define GN_NULLABLE .null = GN_NULL_POSSIBLE  /* Declares in the schema that the value can be null. */
 #define GN_NULL_IF_ZERO .null = GN_NULL_ZERO  /* Writes 0, an empty string or the all-zero id as null. */
 #define GN_NULL_IF_MAX .null = GN_NULL_MAX    /* Writes UINT64_MAX as null. */
-#define GN_IN_PATH .place = GN_PLACE_PATH     /* The field is the {name} segment of the route's pattern. */
-#define GN_IN_QUERY .place = GN_PLACE_QUERY   /* The field is a query parameter. A boolean is sent as 0 or 1. */
-#define GN_IN_HEADER .place = GN_PLACE_HEADER /* The field is a request header. */
-#define GN_IN_BYTES .place = GN_PLACE_BYTES   /* The field is the entire request body, as application/octet-stream. */
+#define GN_AS_PATH .place = GN_PLACE_PATH     /* The field is the {name} segment of the route's pattern. */
+#define GN_AS_QUERY .place = GN_PLACE_QUERY   /* The field is a query parameter. A boolean is sent as 0 or 1. */
+#define GN_AS_HEADER .place = GN_PLACE_HEADER /* The field is a request header. */
+#define GN_AS_BYTES .place = GN_PLACE_BYTES   /* The field is the entire request body, as application/octet-stream. */
 
 /* Defines the table `id` for `c_type`. A table is a function, which gives the field macros a scope that names the type.
  * The typedef `id_c` lets other macros check at compile time which type a table describes. */

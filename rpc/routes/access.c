@@ -78,7 +78,7 @@ static GN_JSON_TABLE(removal_json, struct gn_api_removal, NULL, GN_FIELD(peer), 
                      GN_FIELD_COMPUTED("complete", GN_TYPE_BOOL, .write = write_complete),
                      GN_FIELD_LIST("steps", steps, steps_len, step_json), GN_FIELD_AS("network_key", has_network_key));
 
-static GN_JSON_TABLE(removed_id_json, struct gn_id, NULL, GN_FIELD_SELF("peer", GN_IN_PATH));
+static GN_JSON_TABLE(removed_id_json, struct gn_id, NULL, GN_FIELD_SELF("peer", GN_AS_PATH));
 
 const struct gn_rpc_route gn_rpc_access_routes[] = {
     {GN_HTTP_GET, "/v1/access", "listAccess",

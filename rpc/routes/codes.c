@@ -18,9 +18,9 @@ static GN_JSON_TABLE(start_json, struct gn_api_code_start, NULL, GN_FIELD(action
                      GN_FIELD_VALUES("paths", paths, paths_len, GN_OPTIONAL, .max = GN_API_CODE_PATHS_MAX),
                      GN_FIELD(code, GN_OPTIONAL), GN_FIELD(name, GN_OPTIONAL), GN_FIELD(via, GN_OPTIONAL),
                      GN_FIELD(internet, GN_OPTIONAL));
-static GN_JSON_TABLE(answer_json, struct gn_api_code_answer, NULL, GN_FIELD(id, GN_IN_PATH), GN_FIELD(question_id),
+static GN_JSON_TABLE(answer_json, struct gn_api_code_answer, NULL, GN_FIELD(id, GN_AS_PATH), GN_FIELD(question_id),
                      GN_FIELD(accept));
-static GN_JSON_TABLE(code_id_json, uint64_t, NULL, GN_FIELD_SELF("id", GN_IN_PATH));
+static GN_JSON_TABLE(code_id_json, uint64_t, NULL, GN_FIELD_SELF("id", GN_AS_PATH));
 
 static void begin_exchange(struct gn_rpc_task *t, void *request)
 {

@@ -29,7 +29,7 @@ GN_JSON_DECLARE(gn_rpc_kv_event_json, char);
 #define GN_RPC_REACHABILITY .choices = "public|relayed|private|unproved|behind-nat|unknown", .schema = "Reachability"
 
 /* Documents a request header that the route's own code reads. */
-#define GN_RPC_HEADER(name) GN_FIELD_COMPUTED(name, GN_TYPE_STRING, GN_IN_HEADER)
+#define GN_RPC_HEADER(name) GN_FIELD_COMPUTED(name, GN_TYPE_STRING, GN_AS_HEADER)
 
 /* The fields that every message of an event stream has in addition to "data". */
 #define GN_RPC_FEED_FIELDS \

@@ -3,8 +3,8 @@
 #include "rpc/routes/common.h"
 
 static GN_JSON_TABLE(crawl_json, struct gn_api_crawl, NULL,
-                     GN_FIELD(max_nodes, GN_IN_QUERY, .default_number = GN_API_CRAWL_NODES_DEFAULT),
-                     GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY, .default_number = GN_API_CRAWL_TIMEOUT_S_DEFAULT));
+                     GN_FIELD(max_nodes, GN_AS_QUERY, .default_number = GN_API_CRAWL_NODES_DEFAULT),
+                     GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY, .default_number = GN_API_CRAWL_TIMEOUT_S_DEFAULT));
 
 static GN_JSON_TABLE(crawl_progress_json, struct gn_api_crawl_progress, NULL, GN_FIELD(size), GN_FIELD(unreachable),
                      GN_FIELD(lookups));

@@ -204,9 +204,9 @@ static void begin_download(struct gn_rpc_task *t, void *request)
         GN_RPC_CALL(t, file_open, &req->root, on_opened, NULL);
 }
 
-static GN_JSON_TABLE(download_json, struct gn_api_entry_open, NULL, GN_FIELD(root, GN_IN_PATH),
-                     GN_FIELD(path, GN_IN_QUERY, .max = ENTRY_PATH_MAX), GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("pass", GN_TYPE_STRING, GN_IN_QUERY), GN_RPC_HEADER("Range"),
+static GN_JSON_TABLE(download_json, struct gn_api_entry_open, NULL, GN_FIELD(root, GN_AS_PATH),
+                     GN_FIELD(path, GN_AS_QUERY, .max = ENTRY_PATH_MAX), GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("pass", GN_TYPE_STRING, GN_AS_QUERY), GN_RPC_HEADER("Range"),
                      GN_RPC_HEADER("If-Range"), GN_RPC_HEADER("If-None-Match"));
 
 const struct gn_rpc_route gn_rpc_download_routes[] = {

@@ -98,7 +98,7 @@ static void send_current_peers(struct gn_api_call *call, enum gn_err err, const 
     }
 }
 
-static GN_JSON_TABLE(events_json, bool, NULL, GN_FIELD_SELF("peers", GN_IN_QUERY));
+static GN_JSON_TABLE(events_json, bool, NULL, GN_FIELD_SELF("peers", GN_AS_QUERY));
 
 static void begin_events(struct gn_rpc_task *t, void *only_peers)
 {

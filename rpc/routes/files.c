@@ -17,7 +17,7 @@ GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_F
 
 static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
 
-static GN_JSON_TABLE(root_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN_IN_PATH));
+static GN_JSON_TABLE(root_json, struct gn_id, NULL, GN_FIELD_SELF("root", GN_AS_PATH));
 
 static GN_JSON_TABLE(file_peer_json, struct gn_api_file_peer, NULL, GN_FIELD(id), GN_FIELD(name, GN_NULL_IF_ZERO));
 
@@ -38,25 +38,25 @@ struct upload_request {
 static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path", path.path),
                      GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
                      GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
-                     GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_IN_BYTES));
+                     GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
-static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_IN_QUERY, .max = NAME_MAX_BYTES),
-                     GN_FIELD(to, GN_IN_QUERY, .max = TO_MAX_BYTES));
+static GN_JSON_TABLE(upload_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
+                     GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES));
 
-static GN_JSON_TABLE(bundle_json, struct upload_request, NULL, GN_FIELD(name, GN_IN_QUERY, .max = NAME_MAX_BYTES),
-                     GN_FIELD(to, GN_IN_QUERY, .max = TO_MAX_BYTES),
-                     GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_IN_BYTES));
+static GN_JSON_TABLE(bundle_json, struct upload_request, NULL, GN_FIELD(name, GN_AS_QUERY, .max = NAME_MAX_BYTES),
+                     GN_FIELD(to, GN_AS_QUERY, .max = TO_MAX_BYTES),
+                     GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
 
 static GN_JSON_TABLE(progress_json, struct gn_api_progress, NULL, GN_FIELD(stage), GN_FIELD(name, GN_NULLABLE),
                      GN_FIELD(done), GN_FIELD(total), GN_FIELD(files));
 
 #define ONLY_MAX_BYTES 4096U
 
-static GN_JSON_TABLE(entries_request_json, struct gn_api_entries_request, NULL, GN_FIELD(root, GN_IN_PATH),
-                     GN_FIELD(only, GN_IN_QUERY, .max = ONLY_MAX_BYTES), GN_FIELD(offset, GN_IN_QUERY),
-                     GN_FIELD(limit, GN_IN_QUERY, .default_number = GN_API_ENTRIES_MAX));
+static GN_JSON_TABLE(entries_request_json, struct gn_api_entries_request, NULL, GN_FIELD(root, GN_AS_PATH),
+                     GN_FIELD(only, GN_AS_QUERY, .max = ONLY_MAX_BYTES), GN_FIELD(offset, GN_AS_QUERY),
+                     GN_FIELD(limit, GN_AS_QUERY, .default_number = GN_API_ENTRIES_MAX));
 
 static GN_JSON_TABLE(entry_json, struct gn_api_entry, "Entry", GN_FIELD(path),
                      GN_FIELD(kind, .choices = "file|executable|folder"), GN_FIELD(size), GN_FIELD(id, GN_NULL_IF_ZERO),

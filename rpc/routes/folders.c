@@ -32,7 +32,7 @@ static GN_JSON_TABLE(folder_json, struct gn_api_folder, "Folder", GN_FIELD(id),
 
 static GN_JSON_TABLE(folders_json, struct gn_api_folders, NULL, GN_FIELD_LIST("folders", items, len, folder_json));
 
-static GN_JSON_TABLE(folder_id_json, struct gn_id, NULL, GN_FIELD_SELF("folder", GN_IN_PATH));
+static GN_JSON_TABLE(folder_id_json, struct gn_id, NULL, GN_FIELD_SELF("folder", GN_AS_PATH));
 
 struct add_request {
     struct gn_rpc_path root;
@@ -81,7 +81,7 @@ struct scan_request {
     bool unsent;
 };
 
-static GN_JSON_TABLE(scan_json, struct scan_request, NULL, GN_FIELD(folder, GN_IN_PATH), GN_FIELD(unsent, GN_IN_QUERY));
+static GN_JSON_TABLE(scan_json, struct scan_request, NULL, GN_FIELD(folder, GN_AS_PATH), GN_FIELD(unsent, GN_AS_QUERY));
 
 static void begin_scan(struct gn_rpc_task *t, void *request)
 {
@@ -94,7 +94,7 @@ static void begin_check(struct gn_rpc_task *t, void *request)
     control_folder(t, request, GN_API_FOLDER_CHECK);
 }
 
-static GN_JSON_TABLE(invite_json, struct gn_api_folder_invite, NULL, GN_FIELD(folder, GN_IN_PATH),
+static GN_JSON_TABLE(invite_json, struct gn_api_folder_invite, NULL, GN_FIELD(folder, GN_AS_PATH),
                      GN_FIELD(write, GN_OPTIONAL), GN_FIELD(owner, GN_OPTIONAL),
                      GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
 
@@ -104,8 +104,8 @@ static GN_JSON_TABLE(ticket_json, struct gn_api_ticket, NULL, GN_FIELD_AS("ticke
 static GN_JSON_TABLE(writer_json, struct gn_api_writer, NULL, GN_FIELD(id), GN_FIELD(name), GN_FIELD(revoked));
 static GN_JSON_TABLE(writers_json, struct gn_api_writers, NULL, GN_FIELD_LIST("writers", items, len, writer_json));
 
-static GN_JSON_TABLE(revoke_json, struct gn_api_folder_revoke, NULL, GN_FIELD(folder, GN_IN_PATH),
-                     GN_FIELD(writer, GN_IN_PATH), GN_FIELD(force, GN_IN_QUERY));
+static GN_JSON_TABLE(revoke_json, struct gn_api_folder_revoke, NULL, GN_FIELD(folder, GN_AS_PATH),
+                     GN_FIELD(writer, GN_AS_PATH), GN_FIELD(force, GN_AS_QUERY));
 
 static GN_JSON_TABLE(revoked_json, struct gn_api_space_revoked, NULL, GN_FIELD(pending), GN_FIELD(writer_unreached));
 
@@ -114,13 +114,13 @@ struct restore_request {
     bool escaped;
 };
 
-static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
+static GN_JSON_TABLE(restore_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_AS_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL),
                      GN_FIELD_AS("at", restore.at, GN_OPTIONAL, .default_number = GN_API_FOLDER_NO_TIME),
                      GN_FIELD_AS("dry_run", restore.dry_run, GN_OPTIONAL),
                      GN_FIELD_AS("force", restore.force, GN_OPTIONAL),
                      GN_FIELD_AS("version", restore.version, GN_OPTIONAL));
-static GN_JSON_TABLE(revert_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_IN_PATH),
+static GN_JSON_TABLE(revert_json, struct restore_request, NULL, GN_FIELD_AS("folder", restore.folder, GN_AS_PATH),
                      GN_FIELD_AS("path", restore.path, GN_OPTIONAL), GN_FIELD(escaped, GN_OPTIONAL));
 static GN_JSON_TABLE(change_json, struct gn_api_folder_change, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
                      GN_FIELD(action, .choices = "restore|remove"));
@@ -173,7 +173,7 @@ struct resolve_request {
     struct gn_api_folder_resolve resolve;
     bool escaped;
 };
-static GN_JSON_TABLE(resolve_json, struct resolve_request, NULL, GN_FIELD_AS("folder", resolve.folder, GN_IN_PATH),
+static GN_JSON_TABLE(resolve_json, struct resolve_request, NULL, GN_FIELD_AS("folder", resolve.folder, GN_AS_PATH),
                      GN_FIELD_AS("path", resolve.path), GN_FIELD(escaped, GN_OPTIONAL),
                      GN_FIELD_AS("keep", resolve.keep, .choices = "original|copy"));
 static GN_JSON_TABLE(conflict_json, struct gn_api_folder_conflict, NULL, GN_FIELD(path, .write = gn_rpc_path_write),
@@ -181,8 +181,8 @@ static GN_JSON_TABLE(conflict_json, struct gn_api_folder_conflict, NULL, GN_FIEL
 static GN_JSON_TABLE(conflicts_json, struct gn_api_folder_conflicts, NULL,
                      GN_FIELD_LIST("conflicts", items, len, conflict_json), GN_FIELD(total));
 
-static GN_JSON_TABLE(copy_json, struct gn_api_folder_filter, NULL, GN_FIELD(folder, GN_IN_PATH),
-                     GN_FIELD(path, GN_IN_QUERY, .max = GN_RPC_PATH_MAX - 1U));
+static GN_JSON_TABLE(copy_json, struct gn_api_folder_filter, NULL, GN_FIELD(folder, GN_AS_PATH),
+                     GN_FIELD(path, GN_AS_QUERY, .max = GN_RPC_PATH_MAX - 1U));
 static GN_JSON_TABLE(side_json, struct gn_api_folder_side, NULL, GN_FIELD(exists), GN_FIELD(device), GN_FIELD(size),
                      GN_FIELD(modified), GN_FIELD(text, GN_NULLABLE));
 static GN_JSON_TABLE(comparison_json, struct gn_api_folder_comparison, NULL,
@@ -201,24 +201,24 @@ static GN_JSON_TABLE(trashed_json, struct gn_api_folder_trashed, NULL, GN_FIELD(
 static GN_JSON_TABLE(trash_json, struct gn_api_folder_trash, NULL, GN_FIELD_LIST("files", items, len, trashed_json),
                      GN_FIELD(more));
 
-static GN_JSON_TABLE(filter_json, struct gn_api_folder_filter, NULL, GN_FIELD(folder, GN_IN_PATH),
-                     GN_FIELD(path, GN_IN_QUERY, .max = GN_RPC_PATH_MAX - 1U),
-                     GN_FIELD_AS("older_than", older_than_s, GN_IN_QUERY));
-static GN_JSON_TABLE(set_json, struct gn_api_folder_set, NULL, GN_FIELD(folder, GN_IN_PATH),
+static GN_JSON_TABLE(filter_json, struct gn_api_folder_filter, NULL, GN_FIELD(folder, GN_AS_PATH),
+                     GN_FIELD(path, GN_AS_QUERY, .max = GN_RPC_PATH_MAX - 1U),
+                     GN_FIELD_AS("older_than", older_than_s, GN_AS_QUERY));
+static GN_JSON_TABLE(set_json, struct gn_api_folder_set, NULL, GN_FIELD(folder, GN_AS_PATH),
                      GN_FIELD(force, GN_OPTIONAL),
                      GN_FIELD(trash_age_s, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
                      GN_FIELD(trash_size, GN_OPTIONAL, .default_number = GN_API_FOLDER_UNCHANGED),
                      GN_FIELD_VALUES("only", only, only_len, GN_OPTIONAL, .max = GN_API_FOLDER_ONLY_MAX));
 
-static GN_JSON_TABLE(send_json, struct gn_api_offer_send, NULL, GN_FIELD(folder, GN_IN_PATH), GN_FIELD(device),
+static GN_JSON_TABLE(send_json, struct gn_api_offer_send, NULL, GN_FIELD(folder, GN_AS_PATH), GN_FIELD(device),
                      GN_FIELD(write, GN_OPTIONAL));
 static GN_JSON_TABLE(sent_json, struct gn_api_invitation, NULL, GN_FIELD_AS("invitation", id), GN_FIELD(expires));
 static GN_JSON_TABLE(offer_json, struct gn_api_offer, NULL, GN_FIELD(id), GN_FIELD(folder), GN_FIELD(name),
                      GN_FIELD(device), GN_FIELD(device_name), GN_FIELD(write), GN_FIELD(expires));
 static GN_JSON_TABLE(offers_json, struct gn_api_offers, NULL, GN_FIELD_LIST("offers", items, len, offer_json));
-static GN_JSON_TABLE(offer_id_json, struct gn_slice, NULL, GN_FIELD_SELF("offer", GN_IN_PATH));
+static GN_JSON_TABLE(offer_id_json, struct gn_slice, NULL, GN_FIELD_SELF("offer", GN_AS_PATH));
 
-static GN_JSON_TABLE(takeover_json, struct gn_api_folder_takeover, NULL, GN_FIELD(folder, GN_IN_PATH),
+static GN_JSON_TABLE(takeover_json, struct gn_api_folder_takeover, NULL, GN_FIELD(folder, GN_AS_PATH),
                      GN_FIELD(force, GN_OPTIONAL));
 static GN_JSON_TABLE(takeover_offer_json, struct gn_api_takeover_offer, NULL, GN_FIELD(device),
                      GN_FIELD(name, GN_NULL_IF_ZERO), GN_FIELD(write), GN_FIELD(error, GN_NULL_IF_ZERO));
@@ -238,7 +238,7 @@ struct accept_request {
     bool replace;
     struct gn_rpc_path root;
 };
-static GN_JSON_TABLE(accept_json, struct accept_request, NULL, GN_FIELD(offer, GN_IN_PATH),
+static GN_JSON_TABLE(accept_json, struct accept_request, NULL, GN_FIELD(offer, GN_AS_PATH),
                      GN_FIELD_AS("path", root.path), GN_FIELD_AS("escaped", root.escaped, GN_OPTIONAL),
                      GN_FIELD(replace, GN_OPTIONAL));
 

@@ -10,7 +10,7 @@ static GN_JSON_TABLE(invite_json, struct gn_api_invitation_new, NULL, GN_FIELD(s
 static GN_JSON_TABLE(invitation_json, struct gn_api_invitation, NULL, GN_FIELD(id), GN_FIELD_AS("ticket", text),
                      GN_FIELD(expires), GN_FIELD(once));
 
-static GN_JSON_TABLE(invitation_id_json, struct gn_slice, NULL, GN_FIELD_SELF("invitation", GN_IN_PATH));
+static GN_JSON_TABLE(invitation_id_json, struct gn_slice, NULL, GN_FIELD_SELF("invitation", GN_AS_PATH));
 
 const struct gn_rpc_route gn_rpc_invitations_routes[] = {
     {GN_HTTP_POST, "/v1/invitations", "createInvitation",

@@ -25,12 +25,12 @@ static const char *check_limit(const void *member)
     return *limit >= 1 && *limit <= LIST_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
-#define SPACE_FIELD GN_FIELD(space, GN_IN_PATH, .zero_word = "own")
-#define KEY_FIELDS SPACE_FIELD, GN_FIELD(key, GN_IN_PATH, .check = check_key)
+#define SPACE_FIELD GN_FIELD(space, GN_AS_PATH, .zero_word = "own")
+#define KEY_FIELDS SPACE_FIELD, GN_FIELD(key, GN_AS_PATH, .check = check_key)
 #define WRITE_FIELDS \
-    GN_FIELD_AS("space", write.space, GN_IN_PATH, .zero_word = "own"), \
-        GN_FIELD_AS("key", write.key, GN_IN_PATH, .check = check_key), GN_FIELD_AS("ttl", write.ttl_s, GN_IN_QUERY), \
-        GN_FIELD_AS("wait", write.wait, GN_IN_QUERY), GN_FIELD_AS("timeout", write.timeout_s, GN_IN_QUERY), \
+    GN_FIELD_AS("space", write.space, GN_AS_PATH, .zero_word = "own"), \
+        GN_FIELD_AS("key", write.key, GN_AS_PATH, .check = check_key), GN_FIELD_AS("ttl", write.ttl_s, GN_AS_QUERY), \
+        GN_FIELD_AS("wait", write.wait, GN_AS_QUERY), GN_FIELD_AS("timeout", write.timeout_s, GN_AS_QUERY), \
         GN_RPC_HEADER("If-Match")
 
 struct write_request {
@@ -42,16 +42,16 @@ struct write_request {
 /* The query parameters apply only when this route watches a space for changes. rpc/routes/watch.c
  * reads them. */
 static GN_JSON_TABLE(get_json, struct gn_api_kv_key, NULL, KEY_FIELDS, GN_RPC_HEADER("If-None-Match"),
-                     GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_IN_HEADER),
-                     GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("mark", GN_TYPE_BOOL, GN_IN_QUERY),
-                     GN_FIELD_COMPUTED("renewals", GN_TYPE_BOOL, GN_IN_QUERY));
+                     GN_FIELD_AS("X-Ghost-Ticket", ticket, GN_AS_HEADER),
+                     GN_FIELD_COMPUTED("prefix", GN_TYPE_STRING, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("after", GN_TYPE_UINT, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("heartbeat", GN_TYPE_UINT, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("mark", GN_TYPE_BOOL, GN_AS_QUERY),
+                     GN_FIELD_COMPUTED("renewals", GN_TYPE_BOOL, GN_AS_QUERY));
 
 static GN_JSON_TABLE(put_json, struct write_request, NULL, WRITE_FIELDS, GN_RPC_HEADER("If-None-Match"),
-                     GN_FIELD(hold, GN_IN_QUERY), GN_FIELD(holder, GN_IN_QUERY),
-                     GN_FIELD_AS("value", write.value, GN_IN_BYTES));
+                     GN_FIELD(hold, GN_AS_QUERY), GN_FIELD(holder, GN_AS_QUERY),
+                     GN_FIELD_AS("value", write.value, GN_AS_BYTES));
 
 static GN_JSON_TABLE(delete_json, struct write_request, NULL, WRITE_FIELDS);
 
@@ -59,9 +59,9 @@ static GN_JSON_TABLE(written_json, struct gn_api_kv_value, "KvWritten", GN_FIELD
                      GN_FIELD(replicas), GN_FIELD(readable_by, GN_NULLABLE));
 
 static GN_JSON_TABLE(list_json, struct gn_api_kv_list, NULL, SPACE_FIELD,
-                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(after, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(limit, GN_IN_QUERY, .default_number = LIST_MAX, .check = check_limit));
+                     GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(limit, GN_AS_QUERY, .default_number = LIST_MAX, .check = check_limit));
 
 static GN_JSON_TABLE(entry_json, struct gn_api_kv_entry, NULL, GN_FIELD(key), GN_FIELD(version), GN_FIELD(size),
                      GN_FIELD(expires));
@@ -177,7 +177,7 @@ static void begin_hold(struct gn_rpc_task *t, const struct write_request *req)
     GN_RPC_CALL(t, kv_hold, &req->write, gn_rpc_respond, on_held);
 }
 
-static GN_JSON_TABLE(heartbeat_json, uint64_t, NULL, GN_FIELD_SELF("holder", GN_IN_PATH));
+static GN_JSON_TABLE(heartbeat_json, uint64_t, NULL, GN_FIELD_SELF("holder", GN_AS_PATH));
 
 static void begin_heartbeat(struct gn_rpc_task *t, void *holder)
 {

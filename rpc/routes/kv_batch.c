@@ -31,8 +31,8 @@ static GN_JSON_TABLE(operation_json, struct operation, NULL, GN_FIELD(key), GN_F
                      GN_FIELD(if_version, GN_OPTIONAL, .default_number = NO_VERSION),
                      GN_FIELD_AS("ttl", ttl_s, GN_OPTIONAL));
 
-static GN_JSON_TABLE(batch_json, struct batch, NULL, GN_FIELD_AS("space", base.space, GN_IN_PATH, .zero_word = "own"),
-                     GN_FIELD_AS("wait", base.wait, GN_IN_QUERY), GN_FIELD_AS("timeout", base.timeout_s, GN_IN_QUERY),
+static GN_JSON_TABLE(batch_json, struct batch, NULL, GN_FIELD_AS("space", base.space, GN_AS_PATH, .zero_word = "own"),
+                     GN_FIELD_AS("wait", base.wait, GN_AS_QUERY), GN_FIELD_AS("timeout", base.timeout_s, GN_AS_QUERY),
                      GN_FIELD_LIST("operations", operations, base.len, operation_json, .max = GN_API_KV_BATCH_MAX));
 
 static GN_JSON_TABLE(batch_result_json, struct gn_api_kv_batch_result, NULL, GN_FIELD_VALUES("versions", versions, len),
@@ -123,10 +123,10 @@ static const char *check_page_limit(const void *member)
     return *limit >= 1 && *limit <= PAGE_MAX ? NULL : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
-static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(after, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD(limit, GN_IN_QUERY, .default_number = PAGE_MAX, .check = check_page_limit));
+static GN_JSON_TABLE(page_request_json, struct gn_api_kv_list, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD(limit, GN_AS_QUERY, .default_number = PAGE_MAX, .check = check_page_limit));
 
 static GN_JSON_TABLE(pair_json, struct gn_api_kv_pair, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = gn_rpc_write_base64), GN_FIELD(version),
@@ -146,9 +146,9 @@ static void on_page(struct gn_rpc_task *t, const void *result)
     gn_rpc_respond(t, &(struct listing){.page = *page, .state = gn_rpc_replica_state(t)});
 }
 
-static GN_JSON_TABLE(prefix_json, struct gn_api_kv_prefix, NULL, GN_FIELD(space, GN_IN_PATH, .zero_word = "own"),
-                     GN_FIELD(prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX), GN_FIELD(wait, GN_IN_QUERY),
-                     GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY));
+static GN_JSON_TABLE(prefix_json, struct gn_api_kv_prefix, NULL, GN_FIELD(space, GN_AS_PATH, .zero_word = "own"),
+                     GN_FIELD(prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX), GN_FIELD(wait, GN_AS_QUERY),
+                     GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY));
 
 static GN_JSON_TABLE(deleted_json, struct gn_api_kv_deleted, NULL, GN_FIELD(deleted));
 

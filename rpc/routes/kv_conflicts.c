@@ -11,11 +11,11 @@ static const char *check_conflict_limit(const void *member)
                                                              : "invalid query parameter \"limit\": expected 1 to 1000";
 }
 
-static GN_JSON_TABLE(list_json, struct gn_api_kv_conflict_list, NULL, GN_FIELD_AS("space", base.space, GN_IN_PATH),
-                     GN_FIELD(key, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("prefix", base.prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("after", base.after, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("limit", base.limit, GN_IN_QUERY, .default_number = GN_API_KV_CONFLICTS_PAGE,
+static GN_JSON_TABLE(list_json, struct gn_api_kv_conflict_list, NULL, GN_FIELD_AS("space", base.space, GN_AS_PATH),
+                     GN_FIELD(key, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD_AS("prefix", base.prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD_AS("after", base.after, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD_AS("limit", base.limit, GN_AS_QUERY, .default_number = GN_API_KV_CONFLICTS_PAGE,
                                  .check = check_conflict_limit));
 
 static GN_JSON_TABLE(conflict_json, struct gn_api_kv_conflict, NULL, GN_FIELD(key),
@@ -26,8 +26,8 @@ static GN_JSON_TABLE(conflict_json, struct gn_api_kv_conflict, NULL, GN_FIELD(ke
 static GN_JSON_TABLE(conflicts_json, struct gn_api_kv_conflicts, NULL,
                      GN_FIELD_LIST("conflicts", items, len, conflict_json), GN_FIELD(more));
 
-static GN_JSON_TABLE(dismiss_json, struct gn_api_kv_dismiss, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD(key, GN_IN_PATH), GN_FIELD(version, GN_IN_QUERY));
+static GN_JSON_TABLE(dismiss_json, struct gn_api_kv_dismiss, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(key, GN_AS_PATH), GN_FIELD(version, GN_AS_QUERY));
 
 static GN_JSON_TABLE(dismissed_json, struct gn_api_kv_dismissed, NULL, GN_FIELD(dismissed));
 

@@ -6,8 +6,8 @@
 static GN_JSON_TABLE(name_json, struct gn_api_name, "Name", GN_FIELD(name), KIND_FIELD, GN_FIELD(id));
 static GN_JSON_TABLE(names_json, struct gn_api_names, NULL, GN_FIELD_LIST("names", items, len, name_json),
                      GN_FIELD_LIST("former", former, former_len, name_json));
-static GN_JSON_TABLE(set_json, struct gn_api_name, NULL, GN_FIELD(name, GN_IN_PATH), KIND_FIELD, GN_FIELD(id));
-static GN_JSON_TABLE(remove_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_IN_PATH));
+static GN_JSON_TABLE(set_json, struct gn_api_name, NULL, GN_FIELD(name, GN_AS_PATH), KIND_FIELD, GN_FIELD(id));
+static GN_JSON_TABLE(remove_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_AS_PATH));
 
 void gn_rpc_name_add(const struct gn_rpc_task *t, json_t *object)
 {

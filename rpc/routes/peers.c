@@ -19,10 +19,10 @@ GN_JSON_TABLE(gn_rpc_peer_json, struct gn_api_peer, "Peer", GN_RPC_CONTACT_FIELD
 
 static GN_JSON_TABLE(peers_json, struct gn_api_peers, NULL, GN_FIELD_LIST("peers", items, len, gn_rpc_peer_json));
 
-static GN_JSON_TABLE(connect_json, struct gn_api_connect, NULL, GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY),
+static GN_JSON_TABLE(connect_json, struct gn_api_connect, NULL, GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY),
                      GN_FIELD(address));
 
-static GN_JSON_TABLE(peer_id_json, struct gn_id, NULL, GN_FIELD_SELF("id", GN_IN_PATH, .peer_name = true));
+static GN_JSON_TABLE(peer_id_json, struct gn_id, NULL, GN_FIELD_SELF("id", GN_AS_PATH, .peer_name = true));
 
 static GN_JSON_TABLE(pong_json, struct gn_api_pong, NULL, GN_RPC_CONTACT_FIELDS(contact),
                      GN_FIELD_AS("rtt_ms", rtt_us, GN_AS_MS));
@@ -32,7 +32,7 @@ struct reach_request {
     bool explain;
 };
 
-static GN_JSON_TABLE(reach_json, struct reach_request, NULL, GN_FIELD_AS("timeout", reach.timeout_s, GN_IN_QUERY),
+static GN_JSON_TABLE(reach_json, struct reach_request, NULL, GN_FIELD_AS("timeout", reach.timeout_s, GN_AS_QUERY),
                      GN_FIELD_AS("peer", reach.peer), GN_FIELD(explain, GN_OPTIONAL));
 
 static GN_JSON_TABLE(step_json, struct gn_api_reach_step, "ReachStep", GN_FIELD_AS("at_ms", at_us, GN_AS_MS),

@@ -4,7 +4,7 @@
 #include "rpc/routes/common.h"
 #include "rpc/server/lasting.h"
 
-static GN_JSON_TABLE(provided_name_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_IN_PATH));
+static GN_JSON_TABLE(provided_name_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_AS_PATH));
 
 static GN_JSON_TABLE(provided_json, struct gn_api_provided, "Provided", GN_FIELD(replicas));
 

@@ -8,9 +8,9 @@
 
 #define SALT_MAX 64U
 
-static GN_JSON_TABLE(put_json, struct gn_api_record_put, NULL, GN_FIELD_AS("ttl", ttl_s, GN_IN_QUERY),
-                     GN_FIELD(salt, GN_IN_QUERY, .max = SALT_MAX), GN_FIELD(wait, GN_IN_QUERY),
-                     GN_RPC_HEADER("If-Match"), GN_RPC_HEADER("If-None-Match"), GN_FIELD(value, GN_IN_BYTES));
+static GN_JSON_TABLE(put_json, struct gn_api_record_put, NULL, GN_FIELD_AS("ttl", ttl_s, GN_AS_QUERY),
+                     GN_FIELD(salt, GN_AS_QUERY, .max = SALT_MAX), GN_FIELD(wait, GN_AS_QUERY),
+                     GN_RPC_HEADER("If-Match"), GN_RPC_HEADER("If-None-Match"), GN_FIELD(value, GN_AS_BYTES));
 
 static json_t *write_readers(const void *object)
 {
@@ -21,9 +21,9 @@ static json_t *write_readers(const void *object)
 static GN_JSON_TABLE(stored_json, struct gn_api_stored, NULL, GN_FIELD(key), GN_FIELD(seq), GN_FIELD(expires),
                      GN_FIELD(replicas), GN_FIELD_COMPUTED("readable_by", GN_TYPE_STRING, .write = write_readers));
 
-static GN_JSON_TABLE(key_json, struct gn_id, NULL, GN_FIELD_SELF("key", GN_IN_PATH));
+static GN_JSON_TABLE(key_json, struct gn_id, NULL, GN_FIELD_SELF("key", GN_AS_PATH));
 
-static GN_JSON_TABLE(republish_json, struct gn_api_republish, NULL, GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY));
+static GN_JSON_TABLE(republish_json, struct gn_api_republish, NULL, GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY));
 
 static GN_JSON_TABLE(republished_json, struct gn_api_republished, NULL, GN_FIELD(published), GN_FIELD(failed),
                      GN_FIELD(copies), GN_FIELD(copies_min), GN_FIELD_AS("took_ms", took_us, GN_AS_MS));

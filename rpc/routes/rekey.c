@@ -11,11 +11,11 @@
         GN_FIELD(exact, GN_OPTIONAL), GN_FIELD(skip_removed, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL), \
         GN_FIELD(force, GN_OPTIONAL), GN_FIELD(joined_before, GN_OPTIONAL)
 
-static GN_JSON_TABLE(space_rekey_json, struct gn_api_rekey, NULL, GN_FIELD(space, GN_IN_PATH), REQUEST_FIELDS);
-static GN_JSON_TABLE(folder_rekey_json, struct gn_api_rekey, NULL, GN_FIELD_AS("folder", space, GN_IN_PATH),
+static GN_JSON_TABLE(space_rekey_json, struct gn_api_rekey, NULL, GN_FIELD(space, GN_AS_PATH), REQUEST_FIELDS);
+static GN_JSON_TABLE(folder_rekey_json, struct gn_api_rekey, NULL, GN_FIELD_AS("folder", space, GN_AS_PATH),
                      REQUEST_FIELDS);
-static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
-static GN_JSON_TABLE(folder_id_json, struct gn_id, NULL, GN_FIELD_SELF("folder", GN_IN_PATH));
+static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_AS_PATH));
+static GN_JSON_TABLE(folder_id_json, struct gn_id, NULL, GN_FIELD_SELF("folder", GN_AS_PATH));
 
 static json_t *write_rekey_name(const void *object)
 {

@@ -16,10 +16,10 @@ struct gn_api_replica_state gn_rpc_replica_state(const struct gn_rpc_task *t)
                : (struct gn_api_replica_state){0};
 }
 
-static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
+static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_AS_PATH));
 
-static GN_JSON_TABLE(wait_json, struct gn_api_space_wait, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD_AS("timeout", timeout_s, GN_IN_QUERY));
+static GN_JSON_TABLE(wait_json, struct gn_api_space_wait, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD_AS("timeout", timeout_s, GN_AS_QUERY));
 
 static json_t *write_name(const char *name)
 {
@@ -89,11 +89,11 @@ static void on_replicas(struct gn_rpc_task *t, const void *result)
     free(items);
 }
 
-static GN_JSON_TABLE(forget_json, struct gn_api_space_member, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD(peer, GN_IN_PATH, .peer_name = true));
+static GN_JSON_TABLE(forget_json, struct gn_api_space_member, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(peer, GN_AS_PATH, .peer_name = true));
 
-static GN_JSON_TABLE(list_members_json, struct gn_api_space_members, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD(ask, GN_IN_QUERY));
+static GN_JSON_TABLE(list_members_json, struct gn_api_space_members, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(ask, GN_AS_QUERY));
 
 static GN_JSON_TABLE(members_json, struct gn_api_members, NULL, GN_FIELD_LIST("members", items, len, member_json),
                      GN_FIELD(pending));

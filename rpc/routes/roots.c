@@ -14,7 +14,7 @@ static GN_JSON_TABLE(directory_entry_json, struct gn_api_directory_entry, NULL, 
 static GN_JSON_TABLE(directory_json, struct gn_api_directory, NULL,
                      GN_FIELD_LIST("entries", items, len, directory_entry_json), GN_FIELD(more));
 static GN_JSON_TABLE(query_json, struct gn_slice, NULL,
-                     GN_FIELD_SELF("path", GN_IN_QUERY, .max = GN_RPC_PATH_MAX - 1U));
+                     GN_FIELD_SELF("path", GN_AS_QUERY, .max = GN_RPC_PATH_MAX - 1U));
 static GN_JSON_TABLE(create_json, struct gn_rpc_path, NULL, GN_FIELD(path));
 
 /* Copies the query parameter "path" to `out`. Responds with an error and returns false if it is missing or invalid. */

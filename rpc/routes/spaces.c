@@ -39,7 +39,7 @@ static void on_listed(struct gn_rpc_task *t, const void *result)
     free(items);
 }
 
-static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_IN_PATH));
+static GN_JSON_TABLE(space_id_json, struct gn_id, NULL, GN_FIELD_SELF("space", GN_AS_PATH));
 
 struct add_request {
     struct gn_api_space_create create;
@@ -65,7 +65,7 @@ static void begin_add(struct gn_rpc_task *t, void *request)
         GN_RPC_CALL(t, space_join, &join, gn_rpc_name_respond, NULL);
 }
 
-static GN_JSON_TABLE(export_json, struct gn_api_space_export, NULL, GN_FIELD(space, GN_IN_PATH),
+static GN_JSON_TABLE(export_json, struct gn_api_space_export, NULL, GN_FIELD(space, GN_AS_PATH),
                      GN_FIELD(right, GN_OPTIONAL, .choices = "read|write|owner|keep"),
                      GN_FIELD(name, GN_OPTIONAL, .default_text = ""));
 
@@ -81,9 +81,9 @@ struct revoke_request {
     bool report;
 };
 
-static GN_JSON_TABLE(revoke_json, struct revoke_request, NULL, GN_FIELD_AS("space", revocation.base.space, GN_IN_PATH),
-                     GN_FIELD(writer, GN_IN_PATH), GN_FIELD_AS("erase", revocation.base.erase, GN_IN_QUERY),
-                     GN_FIELD_AS("force", revocation.force, GN_IN_QUERY), GN_FIELD(report, GN_IN_QUERY));
+static GN_JSON_TABLE(revoke_json, struct revoke_request, NULL, GN_FIELD_AS("space", revocation.base.space, GN_AS_PATH),
+                     GN_FIELD(writer, GN_AS_PATH), GN_FIELD_AS("erase", revocation.base.erase, GN_AS_QUERY),
+                     GN_FIELD_AS("force", revocation.force, GN_AS_QUERY), GN_FIELD(report, GN_AS_QUERY));
 
 static GN_JSON_TABLE(revoked_json, struct gn_api_space_revoked, NULL, GN_FIELD(pending), GN_FIELD(writer_unreached));
 
@@ -118,8 +118,8 @@ struct leave_request {
     bool report;
 };
 
-static GN_JSON_TABLE(leave_json, struct leave_request, NULL, GN_FIELD_AS("space", base.space, GN_IN_PATH),
-                     GN_FIELD_AS("force", base.force, GN_IN_QUERY), GN_FIELD(report, GN_IN_QUERY));
+static GN_JSON_TABLE(leave_json, struct leave_request, NULL, GN_FIELD_AS("space", base.space, GN_AS_PATH),
+                     GN_FIELD_AS("force", base.force, GN_AS_QUERY), GN_FIELD(report, GN_AS_QUERY));
 
 static json_t *write_unsent_file(const void *object)
 {

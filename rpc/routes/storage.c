@@ -3,10 +3,10 @@
 
 #include "rpc/routes/common.h"
 
-static GN_JSON_TABLE(pin_json, struct gn_api_pin, NULL, GN_FIELD(root, GN_IN_PATH),
+static GN_JSON_TABLE(pin_json, struct gn_api_pin, NULL, GN_FIELD(root, GN_AS_PATH),
                      GN_FIELD(pinned, GN_OPTIONAL, .default_number = true));
 
-static GN_JSON_TABLE(set_public_json, struct gn_api_set_public, NULL, GN_FIELD(root, GN_IN_PATH),
+static GN_JSON_TABLE(set_public_json, struct gn_api_set_public, NULL, GN_FIELD(root, GN_AS_PATH),
                      GN_FIELD_AS("public", is_public, GN_OPTIONAL, .default_number = true));
 
 static GN_JSON_TABLE(clean_json, struct gn_api_clean, NULL, GN_FIELD(keep, GN_OPTIONAL), GN_FIELD(dry_run, GN_OPTIONAL),

@@ -38,19 +38,19 @@ static GN_JSON_TABLE(event_json, struct gn_api_stream_event, NULL, GN_FIELD(serv
                      GN_FIELD(peer, GN_NULL_IF_ZERO), GN_FIELD(peer_name, GN_NULL_IF_ZERO),
                      GN_FIELD(detail, GN_NULL_IF_ZERO), GN_FIELD(stream, GN_NULL_IF_ZERO));
 
-static GN_JSON_TABLE(issue_json, struct gn_api_service_invite, NULL, GN_FIELD_AS("service", ticket.service, GN_IN_PATH),
+static GN_JSON_TABLE(issue_json, struct gn_api_service_invite, NULL, GN_FIELD_AS("service", ticket.service, GN_AS_PATH),
                      GN_FIELD_AS("name", ticket.name), GN_FIELD_AS("ttl_s", ticket.ttl_s, GN_OPTIONAL),
                      GN_FIELD(once, GN_OPTIONAL));
 
-static GN_JSON_TABLE(revoke_json, struct gn_api_service_access, NULL, GN_FIELD(service, GN_IN_PATH),
-                     GN_FIELD(name, GN_IN_PATH));
+static GN_JSON_TABLE(revoke_json, struct gn_api_service_access, NULL, GN_FIELD(service, GN_AS_PATH),
+                     GN_FIELD(name, GN_AS_PATH));
 
-static GN_JSON_TABLE(open_json, struct gn_api_stream_open, NULL, GN_FIELD(peer, GN_IN_PATH),
-                     GN_FIELD(service, GN_IN_PATH), GN_FIELD_AS("ghostnet-ticket", ticket, GN_IN_HEADER),
-                     GN_FIELD(credit, GN_IN_QUERY), GN_FIELD(confirm, GN_IN_QUERY));
+static GN_JSON_TABLE(open_json, struct gn_api_stream_open, NULL, GN_FIELD(peer, GN_AS_PATH),
+                     GN_FIELD(service, GN_AS_PATH), GN_FIELD_AS("ghostnet-ticket", ticket, GN_AS_HEADER),
+                     GN_FIELD(credit, GN_AS_QUERY), GN_FIELD(confirm, GN_AS_QUERY));
 
-static GN_JSON_TABLE(accept_json, struct gn_api_stream_open, NULL, GN_FIELD(service, GN_IN_PATH),
-                     GN_FIELD(number, GN_IN_PATH), GN_FIELD(credit, GN_IN_QUERY), GN_FIELD(confirm, GN_IN_QUERY));
+static GN_JSON_TABLE(accept_json, struct gn_api_stream_open, NULL, GN_FIELD(service, GN_AS_PATH),
+                     GN_FIELD(number, GN_AS_PATH), GN_FIELD(credit, GN_AS_QUERY), GN_FIELD(confirm, GN_AS_QUERY));
 
 /* Responds with an error and returns false unless the request arrived on the Unix socket. Without this check, anyone
  * with an API token could reach every local service of the machine. */

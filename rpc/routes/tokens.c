@@ -29,7 +29,7 @@ struct token_view {
 GN_JSON_TABLE(gn_rpc_token_json, struct gn_token, "Token", TOKEN_FIELDS());
 static GN_JSON_TABLE(tokens_json, struct gn_tokens, NULL, GN_FIELD_LIST("tokens", items, len, gn_rpc_token_json));
 static GN_JSON_TABLE(created_json, struct token_view, NULL, GN_FIELD_AS("token", text), TOKEN_FIELDS(token.));
-static GN_JSON_TABLE(revoke_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_IN_PATH));
+static GN_JSON_TABLE(revoke_json, struct gn_slice, NULL, GN_FIELD_SELF("name", GN_AS_PATH));
 
 static void begin_list(struct gn_rpc_task *t, void *request)
 {

@@ -25,13 +25,13 @@ static GN_JSON_TABLE(topic_json, struct gn_api_topic, "Topic", GN_FIELD(name), G
 
 static GN_JSON_TABLE(topics_json, struct gn_api_topics, NULL, GN_FIELD_LIST("topics", items, len, topic_json));
 
-static GN_JSON_TABLE(publish_json, struct gn_api_publish, NULL, GN_FIELD(topic, GN_IN_PATH, .check = check_topic),
-                     GN_FIELD(data, GN_IN_BYTES));
+static GN_JSON_TABLE(publish_json, struct gn_api_publish, NULL, GN_FIELD(topic, GN_AS_PATH, .check = check_topic),
+                     GN_FIELD(data, GN_AS_BYTES));
 
 static GN_JSON_TABLE(published_json, struct gn_api_published, NULL, GN_FIELD(neighbours));
 
-static GN_JSON_TABLE(space_publish_json, struct gn_api_space_publish, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD(topic, GN_IN_PATH), GN_FIELD(data, GN_IN_BYTES));
+static GN_JSON_TABLE(space_publish_json, struct gn_api_space_publish, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(topic, GN_AS_PATH), GN_FIELD(data, GN_AS_BYTES));
 
 struct subscribe_request {
     struct gn_id space;
@@ -39,11 +39,11 @@ struct subscribe_request {
     uint64_t heartbeat;
 };
 
-static GN_JSON_TABLE(subscribe_json, struct subscribe_request, NULL, GN_FIELD(topic, GN_IN_PATH, .check = check_topic),
-                     GN_FIELD(heartbeat, GN_IN_QUERY));
+static GN_JSON_TABLE(subscribe_json, struct subscribe_request, NULL, GN_FIELD(topic, GN_AS_PATH, .check = check_topic),
+                     GN_FIELD(heartbeat, GN_AS_QUERY));
 
-static GN_JSON_TABLE(space_subscribe_json, struct subscribe_request, NULL, GN_FIELD(space, GN_IN_PATH),
-                     GN_FIELD(topic, GN_IN_PATH), GN_FIELD(heartbeat, GN_IN_QUERY));
+static GN_JSON_TABLE(space_subscribe_json, struct subscribe_request, NULL, GN_FIELD(space, GN_AS_PATH),
+                     GN_FIELD(topic, GN_AS_PATH), GN_FIELD(heartbeat, GN_AS_QUERY));
 
 GN_JSON_TABLE(gn_rpc_message_json, struct gn_api_message, "Message", GN_FIELD(id), GN_FIELD(publisher),
               GN_FIELD(session), GN_FIELD(number), GN_FIELD(at), GN_FIELD(missed), GN_FIELD(late),

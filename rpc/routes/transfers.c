@@ -33,7 +33,7 @@ GN_JSON_TABLE(gn_rpc_transfer_json, struct gn_api_transfer, "Transfer", GN_FIELD
 static GN_JSON_TABLE(transfers_json, struct gn_api_transfers, NULL,
                      GN_FIELD_LIST("transfers", items, len, gn_rpc_transfer_json));
 
-static GN_JSON_TABLE(transfer_id_json, uint64_t, NULL, GN_FIELD_SELF("id", GN_IN_PATH));
+static GN_JSON_TABLE(transfer_id_json, uint64_t, NULL, GN_FIELD_SELF("id", GN_AS_PATH));
 
 static void on_ended(struct gn_rpc_task *t, const void *result)
 {

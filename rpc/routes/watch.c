@@ -29,11 +29,11 @@ struct watch_request {
 };
 
 static GN_JSON_TABLE(watch_json, struct watch_request, NULL,
-                     GN_FIELD_AS("space", watch.space, GN_IN_PATH, .zero_word = "own"),
-                     GN_FIELD_AS("prefix", watch.prefix, GN_IN_QUERY, .max = GN_API_KV_KEY_MAX),
-                     GN_FIELD_AS("after", watch.after, GN_IN_QUERY, .default_number = UINT64_MAX),
-                     GN_FIELD(heartbeat, GN_IN_QUERY), GN_FIELD(mark, GN_IN_QUERY),
-                     GN_FIELD(renewals, GN_IN_QUERY, .default_number = 1));
+                     GN_FIELD_AS("space", watch.space, GN_AS_PATH, .zero_word = "own"),
+                     GN_FIELD_AS("prefix", watch.prefix, GN_AS_QUERY, .max = GN_API_KV_KEY_MAX),
+                     GN_FIELD_AS("after", watch.after, GN_AS_QUERY, .default_number = UINT64_MAX),
+                     GN_FIELD(heartbeat, GN_AS_QUERY), GN_FIELD(mark, GN_AS_QUERY),
+                     GN_FIELD(renewals, GN_AS_QUERY, .default_number = 1));
 
 static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor), GN_FIELD(key), GN_FIELD(deleted),
                      GN_FIELD(version), GN_FIELD(expires), GN_FIELD(writer), GN_FIELD_AS("size", value.len),
