@@ -169,16 +169,16 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     struct gn_space_store *db = gn_spaces_store_db(x->store);
     struct gn_replica *r = replica_numbered(x->store, x->passed.space);
     const bool is_early = row->ends > step->wall;
-    struct gn_groups groups;
+    struct gn_space_groups groups;
     struct gn_kv_entry e = {0};
     if (keeps_row(r, &e, step, row)) {
         x->kept++;
         return GN_OK;
     }
     step->removed++;
-    gn_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
-    enum gn_err err = gn_groups_release(&groups, row->group, &row->hash);
-    err = err ? err : gn_groups_close(&groups);
+    gn_space_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
+    enum gn_err err = gn_space_groups_release(&groups, row->group, &row->hash);
+    err = err ? err : gn_space_groups_close(&groups);
     if (!err && r)
         err = is_early ? gn_undo_store_keep_purged(r, row->place) : gn_absence_forget(r, row);
     if (!err && is_early && !(e.flags & GN_KV_TOMBSTONE) && row->ends > x->cursor.ends)

@@ -7,18 +7,18 @@
 #include "overlay/sync/ranges.h"
 #include "storage/spaces/lmdb_aux.h"
 
-#define RECORD_MAX (GN_KV_PROOF_MAX + GN_KV_GROUP_MAX * GN_GROUPS_PREFIX)
+#define RECORD_MAX (GN_KV_PROOF_MAX + GN_KV_GROUP_MAX * GN_SPACE_GROUPS_PREFIX)
 
 /* ---- Records ---- */
 
-static struct gn_space_aux_id record_id(const struct gn_groups *g, uint8_t key[8], uint64_t number)
+static struct gn_space_aux_id record_id(const struct gn_space_groups *g, uint8_t key[8], uint64_t number)
 {
     gn_store_u64(key, number);
     return (struct gn_space_aux_id){.space = g->number, .kind = GN_SPACE_AUX_GROUP, .key = gn_slice_of(key, 8)};
 }
 
 /* Returns GN_E_CORRUPT if the record is missing or invalid. */
-static enum gn_err read_group_record(struct gn_groups *g, struct gn_groups_record *out, uint64_t number)
+static enum gn_err read_group_record(struct gn_space_groups *g, struct gn_space_groups_record *out, uint64_t number)
 {
     uint8_t key[8];
     struct gn_space_aux stored;
@@ -32,11 +32,11 @@ static enum gn_err read_group_record(struct gn_groups *g, struct gn_groups_recor
         return GN_E_CORRUPT;
     for (unsigned i = 0; i < out->proof.size; i++)
         if (out->proof.present & gn_kv_group_bit(i))
-            gn_reader_copy(&r, out->places[i], GN_GROUPS_PREFIX);
+            gn_reader_copy(&r, out->places[i], GN_SPACE_GROUPS_PREFIX);
     return r.failed ? GN_E_CORRUPT : GN_OK;
 }
 
-static void narrow_record(struct gn_groups_record *record, uint64_t keep, const struct gn_id *leaves)
+static void narrow_record(struct gn_space_groups_record *record, uint64_t keep, const struct gn_id *leaves)
 {
     struct gn_crypto crypto;
     gn_sodium_crypto_init(&crypto, NULL);
@@ -44,7 +44,7 @@ static void narrow_record(struct gn_groups_record *record, uint64_t keep, const 
 }
 
 /* Reduces the record to the entries in `keep`, and writes it. */
-static enum gn_err write_group_record(struct gn_groups *g, struct gn_groups_record *record, uint64_t number,
+static enum gn_err write_group_record(struct gn_space_groups *g, struct gn_space_groups_record *record, uint64_t number,
                                       uint64_t keep, const struct gn_id *leaves)
 {
     uint8_t key[8], bytes[RECORD_MAX];
@@ -54,17 +54,17 @@ static enum gn_err write_group_record(struct gn_groups *g, struct gn_groups_reco
     gn_kv_proof_encode(&w, &record->proof);
     for (unsigned i = 0; i < record->proof.size; i++)
         if (keep & gn_kv_group_bit(i))
-            gn_writer_bytes(&w, record->places[i], GN_GROUPS_PREFIX);
+            gn_writer_bytes(&w, record->places[i], GN_SPACE_GROUPS_PREFIX);
     GN_CHECK(!w.overflow);
     const struct gn_space_aux aux = {
         .id = record_id(g, key, number), .value = gn_slice_of(bytes, w.len), .ends = UINT64_MAX};
     return gn_lmdb_aux_put(gn_lmdb_space_tables(g->db), &aux);
 }
 
-static enum gn_err write_releases(struct gn_groups *g)
+static enum gn_err write_releases(struct gn_space_groups *g)
 {
     const uint64_t number = g->released.group, entries = g->released.entries;
-    struct gn_groups_record record;
+    struct gn_space_groups_record record;
     uint8_t key[8];
     if (number == 0)
         return GN_OK;
@@ -78,9 +78,9 @@ static enum gn_err write_releases(struct gn_groups *g)
                 : gn_lmdb_aux_remove(gn_lmdb_space_tables(g->db), &id);
 }
 
-enum gn_err gn_groups_release(struct gn_groups *g, uint64_t reference, const struct gn_id *hash)
+enum gn_err gn_space_groups_release(struct gn_space_groups *g, uint64_t reference, const struct gn_id *hash)
 {
-    const uint64_t number = gn_groups_number_of(reference);
+    const uint64_t number = gn_space_groups_number_of(reference);
     const unsigned index = (unsigned)(reference % GN_KV_GROUP_MAX);
     if (reference == 0)
         return GN_OK;
@@ -97,12 +97,13 @@ enum gn_err gn_groups_release(struct gn_groups *g, uint64_t reference, const str
 
 /* ---- The open group ---- */
 
-void gn_groups_init(struct gn_groups *g, struct gn_space_store *db, uint32_t number, const struct gn_id *space)
+void gn_space_groups_init(struct gn_space_groups *g, struct gn_space_store *db, uint32_t number,
+                          const struct gn_id *space)
 {
-    *g = (struct gn_groups){.db = db, .number = number, .space = *space};
+    *g = (struct gn_space_groups){.db = db, .number = number, .space = *space};
 }
 
-void gn_groups_forget(struct gn_groups *g)
+void gn_space_groups_forget(struct gn_space_groups *g)
 {
     g->open = g->stored = g->released.group = g->released.entries = 0;
     g->bytes = 0;
@@ -110,7 +111,7 @@ void gn_groups_forget(struct gn_groups *g)
     gn_sodium_crypto_wipe(&g->signer);
 }
 
-enum gn_err gn_groups_close(struct gn_groups *g)
+enum gn_err gn_space_groups_close(struct gn_space_groups *g)
 {
     struct gn_crypto crypto;
     enum gn_err err = write_releases(g);
@@ -121,20 +122,20 @@ enum gn_err gn_groups_close(struct gn_groups *g)
         gn_kv_proof_sign(&g->record.proof, g->leaves, g->record.proof.size, &g->space, &crypto);
     }
     err = g->stored ? write_group_record(g, &g->record, g->open, g->stored, g->leaves) : GN_OK;
-    gn_groups_forget(g);
+    gn_space_groups_forget(g);
     return err;
 }
 
-static enum gn_err open_next_group(struct gn_groups *g, bool is_signed)
+static enum gn_err open_next_group(struct gn_space_groups *g, bool is_signed)
 {
-    const enum gn_err err = gn_groups_close(g);
+    const enum gn_err err = gn_space_groups_close(g);
     g->open = gn_lmdb_space_last_change(g->db) + 1U;
     g->is_signed = is_signed;
     return err;
 }
 
-enum gn_err gn_groups_add(struct gn_groups *g, unsigned *index, const struct gn_sodium_identity *signer,
-                          const struct gn_id *hash, size_t len)
+enum gn_err gn_space_groups_add(struct gn_space_groups *g, unsigned *index, const struct gn_sodium_identity *signer,
+                                const struct gn_id *hash, size_t len)
 {
     if (g->open == 0 || g->is_signed || !gn_id_eq(&g->signer.id, &signer->id) ||
         g->record.proof.size == GN_KV_GROUP_MAX || g->bytes + len > GN_KV_GROUP_BYTES) {
@@ -149,7 +150,8 @@ enum gn_err gn_groups_add(struct gn_groups *g, unsigned *index, const struct gn_
     return GN_OK;
 }
 
-enum gn_err gn_groups_receive(struct gn_groups *g, const struct gn_kv_proof *proof, const struct gn_id *leaves)
+enum gn_err gn_space_groups_receive(struct gn_space_groups *g, const struct gn_kv_proof *proof,
+                                    const struct gn_id *leaves)
 {
     const enum gn_err err = open_next_group(g, true);
     g->record.proof = *proof;
@@ -157,11 +159,11 @@ enum gn_err gn_groups_receive(struct gn_groups *g, const struct gn_kv_proof *pro
     return err;
 }
 
-uint64_t gn_groups_keep(struct gn_groups *g, unsigned index, const uint8_t place[GN_KV_PLACE])
+uint64_t gn_space_groups_keep(struct gn_space_groups *g, unsigned index, const uint8_t place[GN_KV_PLACE])
 {
     GN_CHECK(g->open != 0 && index < g->record.proof.size);
     g->stored |= gn_kv_group_bit(index);
-    memcpy(g->record.places[index], place, GN_GROUPS_PREFIX);
+    memcpy(g->record.places[index], place, GN_SPACE_GROUPS_PREFIX);
     return g->open * GN_KV_GROUP_MAX + index;
 }
 
@@ -169,7 +171,7 @@ uint64_t gn_groups_keep(struct gn_groups *g, unsigned index, const uint8_t place
 
 struct packing {
     struct gn_writer *out;
-    struct gn_groups_packed *packed;
+    struct gn_space_groups_packed *packed;
     uint64_t first_reference;
     uint64_t missing; /* Bit i is set if entry i has not been encoded yet. */
 };
@@ -200,11 +202,12 @@ static bool pack_consecutive_row(void *data, const struct gn_space_entry *row)
 }
 
 /* Finds the group's next entry among the rows whose places start with `prefix`, and encodes it. */
-static enum gn_err pack_row_by_place(struct gn_groups *g, struct packing *p, const uint8_t prefix[GN_GROUPS_PREFIX])
+static enum gn_err pack_row_by_place(struct gn_space_groups *g, struct packing *p,
+                                     const uint8_t prefix[GN_SPACE_GROUPS_PREFIX])
 {
     uint8_t place[GN_KV_PLACE] = {0};
     struct gn_space_entry row;
-    memcpy(place, prefix, GN_GROUPS_PREFIX);
+    memcpy(place, prefix, GN_SPACE_GROUPS_PREFIX);
     do {
         const enum gn_err err = gn_lmdb_space_next(g->db, &row, g->number, place);
         if (err)
@@ -212,15 +215,16 @@ static enum gn_err pack_row_by_place(struct gn_groups *g, struct packing *p, con
         if (pack_row(p, &row))
             return GN_OK;
         memcpy(place, row.place, sizeof place);
-    } while (memcmp(place, prefix, GN_GROUPS_PREFIX) == 0 && gn_sync_next_place(place));
+    } while (memcmp(place, prefix, GN_SPACE_GROUPS_PREFIX) == 0 && gn_sync_next_place(place));
     return GN_E_CORRUPT;
 }
 
-enum gn_err gn_groups_pack(struct gn_groups *g, struct gn_writer *out, struct gn_groups_packed *packed, uint64_t number)
+enum gn_err gn_space_groups_pack(struct gn_space_groups *g, struct gn_writer *out,
+                                 struct gn_space_groups_packed *packed, uint64_t number)
 {
-    struct gn_groups_record record;
+    struct gn_space_groups_record record;
     GN_CHECK(number != g->open);
-    *packed = (struct gn_groups_packed){0};
+    *packed = (struct gn_space_groups_packed){0};
     enum gn_err err = read_group_record(g, &record, number);
     if (err)
         return err;

@@ -17,15 +17,15 @@
 #include "overlay/spaces/group.h"
 #include "storage/spaces/lmdb_space.h"
 
-#define GN_GROUPS_PREFIX 6U /* Number of bytes of an entry's place that a record stores. */
+#define GN_SPACE_GROUPS_PREFIX 6U /* Number of bytes of an entry's place that a record stores. */
 
-struct gn_groups_record {
+struct gn_space_groups_record {
     struct gn_kv_proof proof;
-    uint8_t places[GN_KV_GROUP_MAX][GN_GROUPS_PREFIX];
+    uint8_t places[GN_KV_GROUP_MAX][GN_SPACE_GROUPS_PREFIX];
 };
 
 /* The state of groups.c for one replica. */
-struct gn_groups {
+struct gn_space_groups {
     struct gn_space_store *db;
     uint32_t number; /* The number that identifies the space in `db`. */
     struct gn_id space;
@@ -40,42 +40,45 @@ struct gn_groups {
     struct gn_sodium_identity signer; /* A copy of the key pair. */
     uint64_t stored;                  /* Bit i is set if entry i is in the store. */
     size_t bytes;
-    struct gn_groups_record record;
+    struct gn_space_groups_record record;
     struct gn_id leaves[GN_KV_GROUP_MAX];
 };
 
-static inline uint64_t gn_groups_number_of(uint64_t reference)
+static inline uint64_t gn_space_groups_number_of(uint64_t reference)
 {
     return reference / GN_KV_GROUP_MAX;
 }
 
-void gn_groups_init(struct gn_groups *g, struct gn_space_store *db, uint32_t number, const struct gn_id *space);
+void gn_space_groups_init(struct gn_space_groups *g, struct gn_space_store *db, uint32_t number,
+                          const struct gn_id *space);
 /* Forgets the unwritten changes. Call this after a rollback, and before `g` is freed. */
-void gn_groups_forget(struct gn_groups *g);
+void gn_space_groups_forget(struct gn_space_groups *g);
 /* Signs the open group if necessary, and writes all records. Call this before a commit, or to read that group. */
-GN_MUST_CHECK enum gn_err gn_groups_close(struct gn_groups *g);
+GN_MUST_CHECK enum gn_err gn_space_groups_close(struct gn_space_groups *g);
 
 /* Adds a local entry of `len` bytes to the open group, or to a new group if the entry does not fit. Sets `*index` to
- * the entry's position. The caller must then store the entry with the reference from gn_groups_keep. */
-GN_MUST_CHECK enum gn_err gn_groups_add(struct gn_groups *g, unsigned *index, const struct gn_sodium_identity *signer,
-                                        const struct gn_id *hash, size_t len);
+ * the entry's position. The caller must then store the entry with the reference from gn_space_groups_keep. */
+GN_MUST_CHECK enum gn_err gn_space_groups_add(struct gn_space_groups *g, unsigned *index,
+                                              const struct gn_sodium_identity *signer, const struct gn_id *hash,
+                                              size_t len);
 /* Closes the open group, and opens a received group whose signature is valid. Copies `proof` and `leaves`. */
-GN_MUST_CHECK enum gn_err gn_groups_receive(struct gn_groups *g, const struct gn_kv_proof *proof,
-                                            const struct gn_id *leaves);
+GN_MUST_CHECK enum gn_err gn_space_groups_receive(struct gn_space_groups *g, const struct gn_kv_proof *proof,
+                                                  const struct gn_id *leaves);
 /* Records that the entry at `index` in the open group is being stored, and returns the reference for its row. */
-uint64_t gn_groups_keep(struct gn_groups *g, unsigned index, const uint8_t place[GN_KV_PLACE]);
+uint64_t gn_space_groups_keep(struct gn_space_groups *g, unsigned index, const uint8_t place[GN_KV_PLACE]);
 /* Records that the entry with this reference and hash is being replaced or removed. */
-GN_MUST_CHECK enum gn_err gn_groups_release(struct gn_groups *g, uint64_t reference, const struct gn_id *hash);
+GN_MUST_CHECK enum gn_err gn_space_groups_release(struct gn_space_groups *g, uint64_t reference,
+                                                  const struct gn_id *hash);
 
 /* The description of an encoded group. */
-struct gn_groups_packed {
+struct gn_space_groups_packed {
     size_t entries;
     uint64_t present; /* Bit i is set if entry i was encoded. It is 0 after an error. */
     uint64_t through; /* All changes from the group's number up to this change number belong to the group. */
 };
 /* Encodes the stored entries of the closed group `number`. The result is a single item. Returns GN_E_CORRUPT
  * if the record or an entry is missing, or another error of the store. Writes nothing to the store. */
-GN_MUST_CHECK enum gn_err gn_groups_pack(struct gn_groups *g, struct gn_writer *out, struct gn_groups_packed *packed,
-                                         uint64_t number);
+GN_MUST_CHECK enum gn_err gn_space_groups_pack(struct gn_space_groups *g, struct gn_writer *out,
+                                               struct gn_space_groups_packed *packed, uint64_t number);
 
 #endif

@@ -31,7 +31,7 @@ bool gn_repair_store(struct gn_spaces_store *store, gn_time_us *retry_at, const 
  * other writers into conflicts until a sync delivers them with a new proof. */
 static enum gn_err regroup_entry(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
 {
-    struct gn_groups *groups = gn_replica_groups(r);
+    struct gn_space_groups *groups = gn_replica_groups(r);
     struct gn_space_entry row;
     struct gn_kv_entry e;
     unsigned index = 0;
@@ -47,12 +47,12 @@ static enum gn_err regroup_entry(struct gn_replica *r, const uint8_t place[GN_KV
         err = gn_conflict_store_add(gn_replica_conflicts(r), &e);
         return err && err != GN_E_STALE ? err : gn_lmdb_space_remove(groups->db, groups->number, place);
     }
-    err = gn_groups_add(groups, &index, key, &row.hash, row.bytes.len);
+    err = gn_space_groups_add(groups, &index, key, &row.hash, row.bytes.len);
     if (!err) /* Closing the previous group may have moved the row. */
         err = gn_lmdb_space_get(groups->db, &row, groups->number, place);
     if (err)
         return err;
-    row.group = gn_groups_keep(groups, index, place);
+    row.group = gn_space_groups_keep(groups, index, place);
     return gn_spaces_store_renumber(gn_replica_store(r), &row, groups->number);
 }
 
@@ -67,7 +67,7 @@ static enum gn_err regroup_entries(struct gn_replica *r)
     struct gn_spaces_store *store = gn_replica_store(r);
     const uint64_t last = gn_spaces_store_last_change(store), lost = gn_spaces_store_lost(store);
     struct gn_space_entry row = {0};
-    struct gn_groups_packed packed = {0};
+    struct gn_space_groups_packed packed = {0};
     struct gn_slice item;
     enum gn_err err = GN_OK;
     for (uint64_t group = 0; !err;) {
@@ -75,8 +75,8 @@ static enum gn_err regroup_entries(struct gn_replica *r)
         err = gn_replica_changes(r, row.change, find_grouped_row, &row);
         if (err || row.group == 0 || row.change > last)
             break;
-        if (group != gn_groups_number_of(row.group)) {
-            group = gn_groups_number_of(row.group);
+        if (group != gn_space_groups_number_of(row.group)) {
+            group = gn_space_groups_number_of(row.group);
             err = gn_replica_pack(r, &item, &packed, group);
         }
         if (err == GN_E_CORRUPT || (!err && !(packed.present & gn_kv_group_bit(row.group % GN_KV_GROUP_MAX))))

@@ -60,7 +60,7 @@ struct gn_replica {
     struct gn_replica_old_releases older;
     struct gn_replica_absence absence;
     struct gn_replica_purge purge;
-    struct gn_groups groups;
+    struct gn_space_groups groups;
     struct gn_conflict_store losers;
     bool news;
 };
@@ -132,7 +132,7 @@ static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
     if (!err)
         return;
     GN_LIST_FOR (n, &s->replicas) {
-        gn_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
+        gn_space_groups_forget(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
         gn_conflict_store_invalidate(&GN_CONTAINER_OF(n, struct gn_replica, node)->losers);
     }
     s->why_lost = err;
@@ -159,7 +159,7 @@ static enum gn_err close_groups(struct gn_spaces_store *s)
 {
     enum gn_err err = GN_OK;
     GN_LIST_FOR (n, &s->replicas)
-        err = err ? err : gn_groups_close(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
+        err = err ? err : gn_space_groups_close(&GN_CONTAINER_OF(n, struct gn_replica, node)->groups);
     return gn_spaces_store_fail_on(s, err);
 }
 
@@ -524,7 +524,9 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
                            const struct gn_id *hash, unsigned index)
 {
     const bool is_same = slot->found && gn_id_eq(hash, &slot->rank.hash);
-    const uint64_t group = is_same ? slot->group : e->is_grouped ? gn_groups_keep(&r->groups, index, slot->place) : 0;
+    const uint64_t group = is_same         ? slot->group
+                           : e->is_grouped ? gn_space_groups_keep(&r->groups, index, slot->place)
+                                           : 0;
     uint8_t name[GN_KV_ENTRY_KEY_MAX];
     struct gn_space_entry row = {.key = gn_sealing_show_name(cipher_of(r), name, e->key, slot->place),
                                  .hash = *hash,
@@ -538,7 +540,7 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
     enum gn_err err =
         gn_conflict_store_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
     if (!err && !is_same)
-        err = gn_groups_release(&r->groups, slot->group, &slot->rank.hash);
+        err = gn_space_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
         err = gn_lmdb_space_put(r->store->db, r->number, &row);
     if (!err && slot->found)
@@ -548,14 +550,15 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
     return gn_spaces_store_fail_on(r->store, err);
 }
 
-enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct gn_groups_packed *packed,
+enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct gn_space_groups_packed *packed,
                             uint64_t number)
 {
     struct gn_writer out;
     gn_writer_init(&out, r->store->entry.data, r->store->entry.cap);
-    enum gn_err err = number == r->groups.open ? gn_spaces_store_fail_on(r->store, gn_groups_close(&r->groups)) : GN_OK;
+    enum gn_err err =
+        number == r->groups.open ? gn_spaces_store_fail_on(r->store, gn_space_groups_close(&r->groups)) : GN_OK;
     if (!err)
-        err = gn_groups_pack(&r->groups, &out, packed, number);
+        err = gn_space_groups_pack(&r->groups, &out, packed, number);
     *item = gn_slice_of(out.data, out.len);
     return err;
 }
@@ -857,7 +860,7 @@ struct gn_replica_purge *gn_replica_purge(struct gn_replica *r)
     return &r->purge;
 }
 
-struct gn_groups *gn_replica_groups(struct gn_replica *r)
+struct gn_space_groups *gn_replica_groups(struct gn_replica *r)
 {
     return &r->groups;
 }
@@ -915,7 +918,7 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
         return err;
     err = gn_conflict_store_add(&r->losers, &slot.entry);
     if (!err || err == GN_E_STALE)
-        err = gn_groups_release(&r->groups, slot.group, &slot.rank.hash);
+        err = gn_space_groups_release(&r->groups, slot.group, &slot.rank.hash);
     if (!err)
         err = gn_renewals_follow(&r->losers, place, &slot.entry, NULL);
     return err ? err
@@ -947,7 +950,7 @@ void gn_spaces_store_notify(struct gn_spaces_store *s)
 
 static enum gn_err pack_for_session(void *replica, struct gn_slice *item, uint64_t number)
 {
-    struct gn_groups_packed packed;
+    struct gn_space_groups_packed packed;
     return gn_replica_pack(replica, item, &packed, number);
 }
 
@@ -971,7 +974,7 @@ static enum gn_err add_replica(struct gn_spaces_store *s, struct gn_replica **ou
     gn_sodium_crypto_init(&r->crypto, &r->writer);
     gn_kv_writers_init(&r->writers, s->env->alloc, &ticket->space);
     gn_spaces_source_init(&r->source, s->db, number, &r->writers, pack_for_session, r);
-    gn_groups_init(&r->groups, s->db, number, &ticket->space);
+    gn_space_groups_init(&r->groups, s->db, number, &ticket->space);
     r->author = (struct gn_replica_author){.env = s->env, .scratch = &s->entry};
     gn_conflict_store_init(&r->losers, s->db, number, &r->ticket, &r->cipher, &r->writers);
     gn_rng_bytes(s->env->rng, r->unshared_key, sizeof r->unshared_key);
@@ -1013,7 +1016,7 @@ void gn_replica_free(struct gn_replica *r)
     gn_kv_ticket_wipe(&r->ticket);
     gn_sodium_crypto_wipe(&r->writer);
     gn_sodium_crypto_wipe(&r->heirs.key);
-    gn_groups_forget(&r->groups);
+    gn_space_groups_forget(&r->groups);
     gn_cipher_wipe(&r->cipher);
     gn_alloc_free(s->env->alloc, r);
 }

@@ -253,8 +253,8 @@ GN_MUST_CHECK enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_r
                                          const struct gn_kv_entry *e, const struct gn_id *hash, unsigned index);
 
 /* Encodes the stored entries of the group `number` as one item, which is valid until the next call on the store. */
-GN_MUST_CHECK enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item, struct gn_groups_packed *packed,
-                                          uint64_t number);
+GN_MUST_CHECK enum gn_err gn_replica_pack(struct gn_replica *r, struct gn_slice *item,
+                                          struct gn_space_groups_packed *packed, uint64_t number);
 
 /* Ensures that later local writes get a version higher than `version`. */
 void gn_replica_see(struct gn_replica *r, uint64_t version);
@@ -351,7 +351,7 @@ struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */
 void gn_replica_renew_author(struct gn_replica *r);
 struct gn_replica_author *gn_replica_author(struct gn_replica *r);
-struct gn_groups *gn_replica_groups(struct gn_replica *r);
+struct gn_space_groups *gn_replica_groups(struct gn_replica *r);
 struct gn_conflict_store *gn_replica_conflicts(struct gn_replica *r);
 struct gn_replica_old_releases *gn_replica_old_releases(struct gn_replica *r);
 struct gn_replica_heirs *gn_replica_heirs(struct gn_replica *r);

@@ -130,7 +130,7 @@ static enum gn_err store_candidate(struct gn_replica *r, struct candidate *c, co
         err = gn_replica_reserve(r, in->item.len, flags);
     if (!err && in->stored == 0 && in->item.is_group)
         err = gn_spaces_store_fail_on(gn_replica_store(r),
-                                      gn_groups_receive(gn_replica_groups(r), &in->item.proof, leaves));
+                                      gn_space_groups_receive(gn_replica_groups(r), &in->item.proof, leaves));
     if (!err && in->stored == 0 && c->slot.found) /* These steps have invalidated the slices of the stored entry. */
         err = gn_replica_lookup(r, &c->slot, c->entry.key);
     if (!err)

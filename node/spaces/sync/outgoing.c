@@ -14,7 +14,7 @@ static bool visit_outgoing_row(void *data, const struct gn_space_entry *row)
 {
     struct outgoing_walk *w = data;
     struct gn_outgoing *out = w->out;
-    const uint64_t group = gn_groups_number_of(row->group);
+    const uint64_t group = gn_space_groups_number_of(row->group);
     out->rows_left--;
     if (!gn_map_get(&w->groups, &group) && out->select(out->data, row)) {
         w->group = group;
@@ -29,7 +29,7 @@ static bool visit_outgoing_row(void *data, const struct gn_space_entry *row)
 
 static enum gn_err add_outgoing_group(struct outgoing_walk *w, struct gn_replica *r)
 {
-    struct gn_groups_packed packed;
+    struct gn_space_groups_packed packed;
     struct gn_slice item;
     void *unused = NULL;
     const enum gn_err err = gn_replica_pack(r, &item, &packed, w->group);

@@ -71,7 +71,7 @@ static enum gn_err read_replica_next(void *ctx, struct gn_slice *entry, uint64_t
         memcpy(place, e.place, GN_KV_PLACE);
         if (may_send_entry(s, e.bytes)) {
             *entry = e.bytes;
-            *group = gn_groups_number_of(e.group);
+            *group = gn_space_groups_number_of(e.group);
             return GN_OK;
         }
     } while (gn_sync_next_place(place));

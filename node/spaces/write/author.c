@@ -70,7 +70,7 @@ static enum gn_err put_encoded(struct gn_replica *r, const struct gn_replica_slo
     unsigned index = 0;
     gn_kv_entry_hash(&hash, e, gn_replica_crypto(r));
     const enum gn_err err =
-        e->is_grouped ? gn_groups_add(gn_replica_groups(r), &index, signer, &hash, e->bytes.len) : GN_OK;
+        e->is_grouped ? gn_space_groups_add(gn_replica_groups(r), &index, signer, &hash, e->bytes.len) : GN_OK;
     return err ? gn_spaces_store_fail_on(gn_replica_store(r), err) : gn_replica_put(r, slot, e, &hash, index);
 }
 

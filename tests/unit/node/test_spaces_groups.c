@@ -84,14 +84,14 @@ static bool collect_number(void *data, const struct gn_space_aux *record)
 static size_t check_groups(unsigned member)
 {
     struct gn_replica *r = replica(member);
-    const struct gn_groups *groups = gn_replica_groups(r);
+    const struct gn_space_groups *groups = gn_replica_groups(r);
     const struct gn_space_aux_id all = {.space = groups->number, .kind = GN_SPACE_AUX_GROUP};
     struct numbers n = {0};
     uint64_t entries = 0, mark = 0;
     assert_int_equal(gn_spaces_store_commit(gn_replica_store(r)), GN_OK);
     assert_int_equal(gn_lmdb_aux_list(gn_lmdb_space_tables(groups->db), &all, all.key, collect_number, &n), GN_OK);
     for (size_t i = 0; i < n.len; i++) {
-        struct gn_groups_packed packed;
+        struct gn_space_groups_packed packed;
         struct gn_id leaves[GN_KV_GROUP_MAX];
         struct gn_kv_item item;
         struct gn_slice bytes;
