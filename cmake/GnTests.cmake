@@ -135,6 +135,8 @@ function(gn_register name label timeout)
     set(environment ${test_environment})
     if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
         list(TRANSFORM environment REPLACE "after_return=1" "after_return=0")
+        # Overwriting the shadow memory of a large block is cheaper than mapping that memory again.
+        list(TRANSFORM environment APPEND ":clear_shadow_mmap_threshold=16777216" REGEX "^ASAN_OPTIONS=")
     endif()
     if(name MATCHES "^(lint_.*|sim_compilers)$") # With large pages, a compiler spends less time on page faults.
         list(APPEND environment GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "tests/support/gn_cmocka.h"
+#include "tests/support/pattern.h"
 
 struct temp_dir {
     char path[256];
@@ -59,18 +60,6 @@ static inline void write_file(const char *path, const void *data, size_t len)
         len -= (size_t)n;
     }
     assert_int_equal(close(fd), 0);
-}
-
-/* Fills `len` bytes with a pattern that differs everywhere and between seeds. */
-static inline void fill_pattern(uint8_t *out, size_t len, uint32_t seed)
-{
-    uint64_t x = seed * UINT64_C(0x9e3779b97f4a7c15) + 1U;
-    for (size_t i = 0; i < len; i++) {
-        x ^= x << 13;
-        x ^= x >> 7;
-        x ^= x << 17;
-        out[i] = (uint8_t)(x >> 32);
-    }
 }
 
 #endif
