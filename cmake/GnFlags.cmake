@@ -107,6 +107,8 @@ if(GN_PRESET STREQUAL "asan")
     set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(gn_flags INTERFACE -fno-pie)
     target_link_options(gn_flags INTERFACE -no-pie)
+    # With these options, a program registers all of its global variables in one call, instead of one call for each file.
+    target_compile_options(gn_flags INTERFACE -fdata-sections -fsanitize-address-globals-dead-stripping)
 endif()
 if(GN_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES "Clang")
