@@ -84,6 +84,16 @@ def an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build():
 
 
 @extended
+def linters_share_no_processor_and_a_single_linter_gets_all_processors():
+    script = "mkdir $((slot = 1)) || mkdir $((slot = 2)) || exit 1; echo $GN_JOBS >>jobs; sleep 0.5; rmdir $slot"
+    with builds(label="lint", dev={name: script for name in "abcd"}) as folder:
+        expect(folder, "dev -j 2", 0, "4 passed, 0 failed")
+        expect(folder, "dev -j 2 -R a", 0, "1 passed, 0 failed")
+        jobs = (folder / "dev/jobs").read_text().split()
+        check(jobs == ["1", "1", "1", "1", "2"], f"the values of GN_JOBS were {jobs}")
+
+
+@extended
 def a_terminated_run_ends_the_children_of_its_tests():
     with builds(dev={"waits": "trap 'touch interrupted' INT; flock lock sh -c 'touch started; sleep 100' & wait; wait"}) as folder:
         with subprocess.Popen([*RUNNER, "dev"], cwd=folder) as runner:
@@ -97,4 +107,5 @@ def a_terminated_run_ends_the_children_of_its_tests():
 
 main(an_exit_code_a_signal_and_an_empty_selection_fail_the_run, a_timeout_fails_although_the_test_then_exits_with_0,
      each_case_of_a_script_is_a_test_and_a_broken_script_fails, a_complete_run_fails_only_for_tests_that_ran_in_no_build,
-     an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build, a_terminated_run_ends_the_children_of_its_tests)
+     an_extended_test_runs_without_sanitizers_only_if_it_needs_the_plain_build, a_terminated_run_ends_the_children_of_its_tests,
+     linters_share_no_processor_and_a_single_linter_gets_all_processors)

@@ -76,7 +76,7 @@ public = [p.as_posix() for p in files({".h"}, ["include"])]
 paths = [p.as_posix() for p in files({".h"}) + files({".h"}, ["tests/support", "examples"])] + public
 problems = [problem for path in paths for problem in form_problems(path, text(path))]
 options = include_options()
-with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+with concurrent.futures.ThreadPoolExecutor(int(os.environ.get("GN_JOBS", os.cpu_count() or 1))) as pool:
     for found in pool.map(lambda path: compile_problems(path, options), [path for path in paths if not is_compiled_alone(path)]):
         problems += found
     for found in pool.map(public_problems, public):

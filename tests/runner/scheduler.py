@@ -1,7 +1,8 @@
 """scheduler.py - runs as many tests at a time as the processors can serve.
 
 Most end-to-end cases wait for timers, but some keep several processors busy, so no fixed number of concurrent tests suits
-both. The scheduler starts another test whenever few threads are runnable."""
+both. The scheduler starts another test whenever few threads are runnable. Linters and simulations seldom wait, and need a tenth
+more CPU time when they share a processor and its caches, so the scheduler runs only one of them for each processor."""
 import collections
 import contextlib
 import dataclasses
@@ -20,6 +21,7 @@ LOAD_SMOOTHING = 0.1  # This is the weight of the latest sample in the moving av
 RUNNABLE_PER_CORE = 2
 TESTS_PER_CORE_MIN = 2  # Other programs on a busy machine must not stall the run.
 TESTS_PER_CORE_MAX = 12
+CPU_BOUND_LABELS = frozenset({"lint", "sim", "step", "fuzz-replay"})
 CLEAN_UP_SECONDS = 5
 SKIPPED = 77
 # In its own network namespace, a test cannot take a port that another test has released for a moment.
@@ -39,12 +41,13 @@ class Result:
 class Execution:
     """A running test. Its processes form a process group, which ends with the test."""
 
-    def __init__(self, test: Test, prefix: list[str]) -> None:
+    def __init__(self, test: Test, prefix: list[str], jobs: int) -> None:
         self.test = test
         self.output = tempfile.TemporaryFile()
         self.started = time.monotonic()
         self.interrupted: float | None = None
-        self.process = subprocess.Popen([*prefix, *test.command], cwd=test.directory, env=test.environment, stdin=subprocess.DEVNULL,
+        environment = {**test.environment, "GN_JOBS": str(jobs)}
+        self.process = subprocess.Popen([*prefix, *test.command], cwd=test.directory, env=environment, stdin=subprocess.DEVNULL,
                                         stdout=self.output, stderr=subprocess.STDOUT, start_new_session=True)
 
     def send(self, number: int) -> None:
@@ -94,17 +97,23 @@ def command_prefix() -> list[str]:
     return prefix + ISOLATE if isolated else prefix
 
 
+def may_start(test: Test, running: list[Execution], cores: int, load: float) -> bool:
+    if test.labels & CPU_BOUND_LABELS:
+        return sum(1 for execution in running if execution.test.labels & CPU_BOUND_LABELS) < cores
+    return len(running) < cores * (TESTS_PER_CORE_MAX if load < RUNNABLE_PER_CORE * cores else TESTS_PER_CORE_MIN)
+
+
 def run_tests(pending: collections.deque[Test], cores: int) -> Generator[Result, None, None]:
     """Starts the tests in order, and yields each result. The caller may add tests meanwhile. Closing the generator stops the running tests."""
     prefix = command_prefix()
+    jobs = max(1, cores // len(pending))  # A test runs several compilers at a time only if processors would otherwise be idle.
     running: list[Execution] = []
     load = 0.0
     try:
         while pending or running:
             load += LOAD_SMOOTHING * (runnable_threads() - load)
-            limit = TESTS_PER_CORE_MAX if load < RUNNABLE_PER_CORE * cores else TESTS_PER_CORE_MIN
-            if pending and len(running) < limit * cores:
-                running.append(Execution(pending.popleft(), prefix))
+            if pending and may_start(pending[0], running, cores, load):
+                running.append(Execution(pending.popleft(), prefix, jobs))
                 load += 1  # The average would notice the new process too late.
             time.sleep(TICK_SECONDS)
             for execution in list(running):
