@@ -77,7 +77,7 @@ struct space {
     uint64_t mark_change; /* The store's last change, and the time, when the members were last given the fingerprint. */
     gn_time_us mark_at;
     bool reserved;
-    char unreached[GN_UNREACHED_MAX];
+    char problem[GN_UNREACHED_MAX]; /* The text that describe_problem has formatted. */
 };
 
 struct gn_spaces {
@@ -464,8 +464,11 @@ static const char *describe_problem(struct space *sp)
         return GN_REPAIR_DAMAGED;
     if (why == GN_KV_REFUSED_SPACE)
         return gn_sync_store_error(sp->sync);
-    if (gn_first_sync_state(sp->first_sync).is_full)
-        return GN_API_SPACE_INCOMPLETE ": it was full, and has not yet received the entries that it refused";
+    if (gn_first_sync_state(sp->first_sync).is_full) { /* Any other refusal prolongs this state. */
+        (void)snprintf(sp->problem, sizeof sp->problem, GN_API_SPACE_INCOMPLETE ": it was full, and %s",
+                       why == GN_KV_REFUSALS ? "has not yet received the entries that it refused" : incomplete[why]);
+        return sp->problem;
+    }
     if (why != GN_KV_REFUSALS && !*sync_error)
         return incomplete[why];
     if (*sync_error)
@@ -473,9 +476,9 @@ static const char *describe_problem(struct space *sp)
     if (gn_revocations_has_uncollected(sp->revocations))
         return "this node has entries of a revoked writer that other members lack, and waits for the owner to collect "
                "them";
-    return gn_old_releases_describe(sp->members, sp->unreached, sizeof sp->unreached)
-               ? sp->unreached
-               : gn_unreached_explain(sp->unreached, &sp->spaces->env, sp->replica, sp->members, sp->opened_at);
+    return gn_old_releases_describe(sp->members, sp->problem, sizeof sp->problem)
+               ? sp->problem
+               : gn_unreached_explain(sp->problem, &sp->spaces->env, sp->replica, sp->members, sp->opened_at);
 }
 
 static const char *role_of(const struct gn_kv_ticket *ticket)

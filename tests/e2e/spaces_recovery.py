@@ -126,8 +126,10 @@ def a_node_that_is_full_of_small_keys_can_leave_the_space():
         put(node, node.json("POST", "/v1/spaces", {})["id"], "room", "x" * 60000)
 
 
-def check_forgotten_member(program, while_stopped=None):
-    """A member prevents a purge until it is forgotten. Its return then neither revives a key nor loses a write."""
+def check_forgotten_member(program, while_stopped=None, overflow=0):
+    """A member prevents a purge until it is forgotten. Its return then neither revives a key nor loses a write.
+
+    The member writes `overflow` large values while the owner is full."""
     with Swarm() as swarm:
         owner, = swarm.start(1, env={**os.environ, "GHOSTNET_SET_SPACES_MAX": "4MiB"})
         other = Node(swarm, 1, ["--bootstrap", owner.address], launcher=lambda own, *words, **options: launch_here(program or own, *words, **options))
@@ -154,8 +156,14 @@ def check_forgotten_member(program, while_stopped=None):
             return [conflict["key"] for conflict in node.json("GET", f"/v1/spaces/{space}/conflicts")["conflicts"]]
 
         wait_for("the member's name in the error", lambda: f"member {other.id[:8]}" in churn(), 60)
+        for i in range(overflow):
+            put(other, space, f"large{i}", "x" * 60000)
+        if overflow:
+            wait_for("the refusal of a large value", lambda: owner.json("GET", f"/v1/kv/{space}")["full"], 30)
         if program:
             other.stop()
+        for i in range(overflow):
+            owner.ask("DELETE", f"/v1/kv/{space}/large{i}")
         owner.json("DELETE", f"/v1/kv/{space}/deleted")
         owner.json("DELETE", f"/v1/spaces/{space}/members/{other.id}", expect=(204,))
         wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1, 60)
@@ -168,6 +176,8 @@ def check_forgotten_member(program, while_stopped=None):
         check(churn() == "", "the purge has freed no room")
         restart(other)
         put(other, space, "new", "1")
+        for i in range(overflow):
+            other.json("DELETE", f"/v1/kv/{space}/large{i}")
         if program:  # An earlier release keeps its copy, which the owner refuses.
             wait_for("the refusal", lambda: "before a purge" in str(owner.json("GET", "/v1/spaces")), 60)
         else:
@@ -251,6 +261,13 @@ def a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key():
 
 
 @extended
+def an_owner_that_was_full_reports_why_it_still_refuses_entries():
+    if not os.environ.get("GN_OLD_PROGRAM"):
+        return "SKIPPED: GN_OLD_PROGRAM is not set"
+    return check_forgotten_member(os.environ["GN_OLD_PROGRAM"].split(":")[0], overflow=20)
+
+
+@extended
 def a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them():
     with Swarm() as swarm:
         owner, lost, late = swarm.start(3)
@@ -328,6 +345,7 @@ if __name__ == "__main__":
          a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
          a_node_that_is_full_of_small_keys_can_leave_the_space,
          an_absent_member_delays_a_purge_and_revives_no_key, a_member_of_an_earlier_release_delays_a_purge_and_revives_no_key,
+         an_owner_that_was_full_reports_why_it_still_refuses_entries,
          a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them,
          a_member_that_has_left_delays_no_purge, a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
          a_purge_during_a_partition_keeps_the_writes_of_the_other_side,
