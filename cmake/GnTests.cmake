@@ -35,6 +35,9 @@ function(gn_development_program name)
     if(GN_PRESET STREQUAL "release")
         set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()
+    if(GN_HAS_LLD AND NOT GN_LTO)
+        target_link_options(${name} PRIVATE -fuse-ld=lld LINKER:--threads=1,-O0,--build-id=none)
+    endif()
 endfunction()
 
 # gn_test_program(NAME SOURCE LIBRARY...) builds an executable with gn_flags, _GNU_SOURCE and the test helpers.
@@ -46,9 +49,6 @@ function(gn_test_program name source)
     # keep LTO, so that they measure the code as it is shipped.
     if(GN_LTO AND NOT name MATCHES "^bench_" AND NOT "${ARGN}" MATCHES "gn_(sim|cli)")
         target_link_options(${name} PRIVATE -fno-lto)
-    endif()
-    if(GN_HAS_LLD AND NOT GN_LTO)
-        target_link_options(${name} PRIVATE -fuse-ld=lld LINKER:--threads=1,-O0,--build-id=none)
     endif()
     # Optimising a test's own code takes longer than running that code.
     if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND name MATCHES "^(unit|e2e|conformance|bench)_")
