@@ -41,8 +41,8 @@ function(gn_folder name)
     if(GN_PRESET STREQUAL "asan" AND name MATCHES "^(rpc|node|cli)$")
         target_compile_options(gn_${name} PRIVATE -O0) # Optimising these folders takes longer than the tests spend in them.
     endif()
-    if(GN_QUICK)
-        target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},rpc;node;cli>:-O1>")
+    if(GN_QUICK) # The other folders keep -O2, because they hash the files and run the simulations.
+        target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},transport;rpc;node>:-O1>" $<$<STREQUAL:${name},cli>:-Og>)
     endif()
     # Reading the system's headers is a quarter of the work in these folders. The other builds still find a missing #include.
     if((GN_QUICK OR GN_PRESET STREQUAL "asan") AND name MATCHES "^(node|cli)$")
