@@ -51,7 +51,7 @@ function(gn_test_program name source)
         target_link_options(${name} PRIVATE -fno-lto)
     endif()
     # Optimising a test's own code takes longer than running that code.
-    if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND name MATCHES "^(unit|e2e|conformance|bench)_")
+    if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT GN_FUZZ)
         target_compile_options(${name} PRIVATE -O0)
     endif()
     # The tests use small 64-bit values as sizes. A property of the source takes precedence over gn_flags.

@@ -8,6 +8,7 @@ endif()
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${tests_dir}/world/*.c)
 gn_world_program(world ${sources} ${tests_dir}/support/mainline_model.c)
 target_compile_definitions(world PRIVATE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Debug>:-O0>) # See gn_test_program.
 if(GN_HAS_LLD) # Each reverted fix links this program again.
     target_link_options(world PRIVATE -fuse-ld=lld LINKER:--threads=1)
 endif()
