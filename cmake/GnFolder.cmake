@@ -38,11 +38,8 @@ function(gn_folder name)
     if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
         target_compile_options(gn_${name} PRIVATE -O3) # These folders contain the simulator's hot paths.
     endif()
-    if(GN_PRESET STREQUAL "asan") # Optimising these folders takes longer than the tests spend in them.
-        target_compile_options(gn_${name} PRIVATE "$<$<IN_LIST:${name},rpc;node;cli>:-O0>")
-        set(cold_sources ${sources})
-        list(FILTER cold_sources INCLUDE REGEX "/(transport/(http|tls)|overlay/spaces|sim/(replay|scenario))/")
-        set_property(SOURCE ${cold_sources} APPEND PROPERTY COMPILE_OPTIONS -O0)
+    if(GN_PRESET STREQUAL "asan" AND name MATCHES "^(rpc|node|cli)$")
+        target_compile_options(gn_${name} PRIVATE -O0) # Optimising these folders takes longer than the tests spend in them.
     endif()
     if(GN_QUICK) # The other folders keep -O2, because they hash the files and run the simulations.
         target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},transport;rpc;node>:-O1>" $<$<STREQUAL:${name},cli>:-Og>)
