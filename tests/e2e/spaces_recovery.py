@@ -163,7 +163,7 @@ def check_forgotten_member(program, while_stopped=None, overflow=0):
         if program:
             other.stop()
         for i in range(overflow):
-            owner.ask("DELETE", f"/v1/kv/{space}/large{i}")
+            owner.json("DELETE", f"/v1/kv/{space}/large{i}", expect=(200, 404))  # The owner has refused some of the values.
         owner.json("DELETE", f"/v1/kv/{space}/deleted")
         owner.json("DELETE", f"/v1/spaces/{space}/members/{other.id}", expect=(204,))
         wait_for("the purge", lambda: owner.json("GET", "/v1/spaces")["spaces"][0]["entries"] == 1, 60)
