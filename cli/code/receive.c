@@ -13,7 +13,7 @@
 #include "cli/code/times.h"
 #include "cli/web/web.h"
 #include "node/codes/offer.h"
-#include "node/files/target.h"
+#include "node/files/fetch/target.h"
 #include "rpc/json/json.h"
 
 #define RUNNING_MAX 32U /* Maximum number of items that are downloaded concurrently. */

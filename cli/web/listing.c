@@ -9,7 +9,7 @@
 #include "base/os_compat_file.h"
 #include "cli/code/settings.h"
 #include "node/config/service_spec.h"
-#include "node/files/os_walk.h"
+#include "node/files/share/os_walk.h"
 #include "node/system/own_files.h"
 
 #define SHOWN_MAX 512U

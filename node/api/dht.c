@@ -8,7 +8,7 @@
 #include "node/api/api.h"
 #include "node/api/op.h"
 #include "node/events/events.h"
-#include "node/files/announce.h"
+#include "node/files/catalog/announce.h"
 #include "overlay/files/discovery.h"
 #include "overlay/msg/record.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
-#include "node/files/entries.h"
+#include "node/files/catalog/entries.h"
 #include "node/files/state.h"
 #include "storage/blob/os_blob_guard.h"
 #include "storage/blob/os_blob_part.h"

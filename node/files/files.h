@@ -14,7 +14,7 @@
 #include "base/alloc.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/files/share.h"
+#include "node/files/share/share.h"
 #include "node/host/host.h"
 #include "rpc/api/api.h"
 #include "storage/store/store.h"

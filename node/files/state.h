@@ -2,14 +2,14 @@
 #ifndef GN_NODE_FILES_STATE_H
 #define GN_NODE_FILES_STATE_H
 
-#include "node/files/download.h"
+#include "node/files/catalog/folder_stats.h"
+#include "node/files/fetch/download.h"
 #include "node/files/files.h"
-#include "node/files/folder_stats.h"
-#include "node/files/import.h"
-#include "node/files/quota.h"
-#include "node/files/reader.h"
-#include "node/files/server.h"
-#include "node/files/verify.h"
+#include "node/files/serve/reader.h"
+#include "node/files/serve/server.h"
+#include "node/files/share/import.h"
+#include "node/files/upkeep/quota.h"
+#include "node/files/upkeep/verify.h"
 
 struct gn_files {
     struct gn_files_env env;

@@ -27,7 +27,7 @@ PATIENCE_S = 30
 LONG_S = 48 * 3600  # longer no value lives
 PAUSE_S = 0.2  # while it is prepared: eight nodes ask each other for everything, and take 20 queries a second from an address
 LASTING, SLOTS, CONTENTS, KEYS = 60, 20, 24, 200  # values, mutable values, files, keys of the space
-TRANSFERS_LISTED = 256  # as node/files/download.c keeps
+TRANSFERS_LISTED = 256  # as node/files/fetch/download.c keeps
 CLONE_NEWNET = 0x40000000
 TOPIC = "soak"
 

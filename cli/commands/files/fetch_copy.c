@@ -15,9 +15,9 @@
 #include "cli/commands/files/os_save.h"
 #include "cli/commands/files/transfer.h"
 #include "cli/term/progress.h"
-#include "node/files/catalog.h"
+#include "node/files/catalog/catalog.h"
+#include "node/files/fetch/target.h"
 #include "node/files/selection.h"
-#include "node/files/target.h"
 #include "overlay/files/manifest_path.h"
 
 #define ATTEMPTS_MAX 3U

@@ -18,7 +18,7 @@
 #include "cli/commands/files/transfer.h"
 #include "cli/commands/network/reach.h"
 #include "cli/term/table.h"
-#include "node/files/target.h"
+#include "node/files/fetch/target.h"
 #include "overlay/files/link.h"
 #include "rpc/api/files.h"
 

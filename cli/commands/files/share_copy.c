@@ -13,7 +13,7 @@
 #include "cli/args/service.h"
 #include "cli/commands/common/same_path.h"
 #include "cli/term/progress.h"
-#include "node/files/os_walk.h"
+#include "node/files/share/os_walk.h"
 #include "node/system/os_datadir.h"
 #include "node/system/own_files.h"
 #include "overlay/files/bundle.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/files/os_part.h"
+#include "node/files/fetch/os_part.h"
 #include "tests/support/failing_disk.h"
 #include "tests/support/files_world.h"
 #include "tests/support/gn_cmocka.h"

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/os_file.h"
-#include "node/files/os_walk.h"
+#include "node/files/share/os_walk.h"
 #include "tests/support/gn_cmocka.h"
 
 static void the_folder_with_the_keys_is_never_shared(void **state)

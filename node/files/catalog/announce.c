@@ -1,0 +1,209 @@
+/* node/files/catalog/announce.c - the queue of keys to announce, and the announcements in flight. */
+#include "node/files/catalog/announce.h"
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/os_clock.h"
+#include "overlay/files/discovery.h"
+
+#define IN_FLIGHT_MAX 32U
+#define RECORDS_SEEN 8U
+#define STALE_PER_TICK 256U
+#define STALE_PATIENCE GN_MINUTES(2)
+
+struct announcement {
+    /* The announcer that started this announcement, or NULL if this entry is unused. */
+    struct gn_files_announcer *announcer;
+    struct gn_id key;
+    bool withdrawn;
+};
+
+struct gn_files_announcer {
+    const struct gn_files_env *env;
+    struct gn_map queued; /* The set of keys that wait to be announced. */
+    uint32_t cursor;
+    /* Content ids that were announced before the node started and must now be withdrawn. The DHT layer can withdraw
+     * a record only after it has loaded the record from the store, so the withdrawal is repeated until the record is
+     * deleted. */
+    struct gn_map stale;
+    gn_time_us stale_until;
+    struct announcement in_flight[IN_FLIGHT_MAX];
+};
+
+static void start_queued(struct gn_files_announcer *a);
+
+static void log_failure(const struct gn_files_announcer *a, const struct gn_id *key, enum gn_err err)
+{
+    if (err && err != GN_E_CLOSED)
+        GN_LOG(a->env->log, GN_LOG_WARN, "files.announce.failed", GN_F_ID("content", key), GN_F_ERR("err", err));
+}
+
+static void enqueue(struct gn_files_announcer *a, const struct gn_id *key)
+{
+    log_failure(a, key, gn_map_set(&a->queued, key, NULL));
+    gn_files_tick_start(a->env);
+}
+
+static void on_announced(void *data, const struct gn_op_event *ev)
+{
+    struct announcement *slot = data;
+    struct gn_files_announcer *a = slot->announcer;
+    if (ev->type != GN_OPEV_DONE)
+        return;
+    slot->announcer = NULL;
+    if (ev->err == GN_E_FULL && !slot->withdrawn) {
+        enqueue(a, &slot->key); /* The next tick tries again. */
+        return;
+    }
+    if (ev->err)
+        GN_LOG(a->env->log, GN_LOG_DEBUG, "files.announce", GN_F_ERR("err", ev->err), GN_F_U64("stored", ev->stored));
+    start_queued(a);
+}
+
+static bool dequeue(struct gn_files_announcer *a, struct gn_id *out)
+{
+    const void *key = NULL;
+    if (gn_map_len(&a->queued) == 0) {
+        gn_map_fini(&a->queued);
+        a->cursor = 0;
+        return false;
+    }
+    while (!gn_map_next(&a->queued, &a->cursor, &key, NULL))
+        a->cursor = 0;
+    memcpy(out->b, key, sizeof out->b);
+    return gn_map_remove(&a->queued, out);
+}
+
+static void start_queued(struct gn_files_announcer *a)
+{
+    for (size_t i = 0; i < IN_FLIGHT_MAX; i++) {
+        struct announcement *slot = &a->in_flight[i];
+        struct gn_command command = {.type = GN_CMD_PROVIDE, .flags = GN_CMDF_KEEP | GN_CMDF_BACKGROUND};
+        if (slot->announcer)
+            continue;
+        if (!dequeue(a, &command.target))
+            return;
+        const enum gn_err err = gn_files_op(a->env, &command, on_announced, slot);
+        *slot = (struct announcement){.announcer = err ? NULL : a, .key = command.target};
+        log_failure(a, &command.target, err);
+    }
+}
+
+static void on_withdrawn(void *data, const struct gn_op_event *ev)
+{
+    (void)data;
+    (void)ev;
+}
+
+static void withdraw_key(struct gn_files_announcer *a, const struct gn_id *key)
+{
+    const struct gn_command command = {.type = GN_CMD_UNPROVIDE, .target = *key};
+    (void)gn_map_remove(&a->queued, key);
+    for (size_t i = 0; i < IN_FLIGHT_MAX; i++)
+        a->in_flight[i].withdrawn |= gn_id_eq(&a->in_flight[i].key, key);
+    log_failure(a, key, gn_files_op(a->env, &command, on_withdrawn, a));
+}
+
+static bool has_own_record(const struct gn_files_announcer *a, const struct gn_id *key)
+{
+    const struct gn_store_key name = {.kind = GN_STORE_PROVIDER, .target = *key, .sub = *gn_host_id(a->env->host)};
+    struct gn_store_record record;
+    return gn_store_get(a->env->store, &record, &name) == GN_OK && (record.flags & GN_STORE_OWNED);
+}
+
+void gn_files_announce(struct gn_files_announcer *a, const struct gn_id *content, bool is_public)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, content);
+    enqueue(a, &key);
+    if (is_public) {
+        (void)gn_map_remove(&a->stale, content);
+        enqueue(a, content);
+    } else {
+        withdraw_key(a, content);
+    }
+    start_queued(a);
+}
+
+void gn_files_announce_restore(struct gn_files_announcer *a, const struct gn_id *content, bool is_public)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, content);
+    if (!has_own_record(a, &key))
+        enqueue(a, &key);
+    if (is_public == has_own_record(a, content))
+        return;
+    if (is_public) {
+        enqueue(a, content);
+        return;
+    }
+    log_failure(a, content, gn_map_set(&a->stale, content, NULL));
+    a->stale_until = gn_time_add(gn_os_clock_now(), STALE_PATIENCE);
+    gn_files_tick_start(a->env);
+}
+
+void gn_files_announce_withdraw(struct gn_files_announcer *a, const struct gn_id *content)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, content);
+    withdraw_key(a, &key);
+    withdraw_key(a, content);
+}
+
+static bool note_foreign_record(void *data, const struct gn_store_record *record)
+{
+    bool *found = data;
+    *found = !(record->flags & GN_STORE_OWNED);
+    return !*found;
+}
+
+bool gn_files_announce_is_exposed(struct gn_store *store, const struct gn_id *content)
+{
+    bool found = false;
+    return gn_store_list(store, GN_STORE_PROVIDER, content, RECORDS_SEEN, note_foreign_record, &found) == GN_OK &&
+           found;
+}
+
+static void withdraw_stale(struct gn_files_announcer *a)
+{
+    const void *key = NULL;
+    uint32_t cursor = 0;
+    for (unsigned n = 0; n < STALE_PER_TICK && gn_map_next(&a->stale, &cursor, &key, NULL); n++) {
+        struct gn_id id;
+        memcpy(id.b, key, sizeof id.b);
+        if (has_own_record(a, &id))
+            withdraw_key(a, &id);
+        else
+            (void)gn_map_remove(&a->stale, &id);
+    }
+    if (gn_map_len(&a->stale) == 0 || gn_os_clock_now() >= a->stale_until)
+        gn_map_fini(&a->stale);
+}
+
+bool gn_files_announcer_tick(struct gn_files_announcer *a)
+{
+    start_queued(a);
+    withdraw_stale(a);
+    return gn_map_len(&a->queued) > 0 || gn_map_len(&a->stale) > 0;
+}
+
+enum gn_err gn_files_announcer_new(struct gn_files_announcer **out, const struct gn_files_env *env)
+{
+    struct gn_files_announcer *a = gn_alloc_zeroed(env->alloc, 1, sizeof *a);
+    *out = a;
+    if (!a)
+        return GN_E_NO_MEMORY;
+    a->env = env;
+    gn_map_init(&a->queued, env->alloc, GN_ID_BYTES, 0, 0);
+    gn_map_init(&a->stale, env->alloc, GN_ID_BYTES, 0, 0);
+    return GN_OK;
+}
+
+void gn_files_announcer_free(struct gn_files_announcer *a)
+{
+    if (!a)
+        return;
+    gn_map_fini(&a->queued);
+    gn_map_fini(&a->stale);
+    gn_alloc_free(a->env->alloc, a);
+}

@@ -1,0 +1,1225 @@
+/* node/files/catalog/catalog.c - the index of files in memory and in the store, and the deletion of unused files. */
+#include "node/files/catalog/catalog.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/os_clock.h"
+#include "base/os_file.h"
+#include "base/path.h"
+#include "node/files/catalog/announce.h"
+#include "node/names/names.h"
+#include "overlay/files/discovery.h"
+
+#define META_VERSION 1U
+#define OTHERS_MAX (GN_FILES_OTHER_PATHS * (GN_BLOB_PATH_MAX + 1U))
+#define META_MAX \
+    (1U + 8U + 2U + GN_NAME_COMPONENT_MAX + 2U + GN_BLOB_PATH_MAX + 2U + OTHERS_MAX + 2U + GN_PRIVATE_MAX + 9U + 1U + \
+     GN_API_SHARE_PEERS_MAX * GN_ID_BYTES)
+#define ACCESS_FLAGS ((uint32_t)(GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED))
+#define META_NAME_MAX (GN_ID_TEXT_LEN + 6U)
+#define PAGE 256U      /* Number of entries that are read from the store in one call. */
+#define FLUSH_MAX 256U /* Maximum number of entries in one transaction. Each entry needs two writes. */
+#define PENDING_MAX 1024U
+#define USED_EVERY 3600U /* An item's time of last use is written at most once in this many seconds. */
+
+struct gn_files_catalog {
+    const struct gn_files_env *env;
+    bool closing;
+    struct gn_files_announcer *announcer;
+    struct gn_map items; /* Maps a content's discovery key (a hash of its id) to a struct gn_files_item pointer. */
+    size_t listed;
+    uint64_t manifests;     /* Number of times that a manifest was put into the index since the node started. */
+    struct gn_list pending; /* Entries that wait to be written to the store. */
+    size_t pending_len;
+    struct gn_list discards; /* Removed content whose files wait to be deleted from the disk. */
+    struct gn_list claims;
+    struct gn_list audiences; /* The audiences of all restricted shares. */
+    bool index_broken;        /* The stored index has entries that cannot be decoded. */
+    size_t lost;              /* Number of items that have `lost` set. */
+    gn_files_suspect_fn suspect;
+    void *suspect_data;
+};
+
+static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item);
+
+/* ---- items in memory ---- */
+
+struct gn_files_item *gn_files_item_edit(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    struct gn_files_item **item = gn_map_get(&c->items, &key);
+    return item ? *item : NULL;
+}
+
+const struct gn_files_item *gn_files_item_by_key(const struct gn_files_catalog *c, const struct gn_id *key)
+{
+    struct gn_files_item **item = gn_map_get(&c->items, key);
+    return item ? *item : NULL;
+}
+
+const struct gn_files_item *gn_files_item_get(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    return gn_files_item_edit(c, id);
+}
+
+bool gn_files_item_is_cached(const struct gn_files_item *item)
+{
+    return item->name && !item->path && (item->flags & GN_BLOB_FETCHED);
+}
+
+size_t gn_files_catalog_len(const struct gn_files_catalog *c)
+{
+    return gn_map_len(&c->items);
+}
+
+size_t gn_files_catalog_listed(const struct gn_files_catalog *c)
+{
+    return c->listed;
+}
+
+size_t gn_files_catalog_lost(const struct gn_files_catalog *c)
+{
+    return c->lost;
+}
+
+uint64_t gn_files_catalog_manifests(const struct gn_files_catalog *c)
+{
+    return c->manifests;
+}
+
+bool gn_files_catalog_is_closing(const struct gn_files_catalog *c)
+{
+    return c->closing;
+}
+
+const struct gn_files_item *gn_files_item_next(struct gn_files_catalog *c, uint32_t *cursor)
+{
+    void *value = NULL;
+    return gn_map_next(&c->items, cursor, NULL, &value) ? *(struct gn_files_item **)value : NULL;
+}
+
+static void item_free(struct gn_files_catalog *c, struct gn_files_item *item)
+{
+    gn_alloc_free(c->env->alloc, item->name);
+    gn_alloc_free(c->env->alloc, item->path);
+    gn_alloc_free(c->env->alloc, item->copy);
+    gn_alloc_free(c->env->alloc, item->private_files);
+    gn_files_audience_free(item->audience, c->env->alloc);
+    gn_alloc_free(c->env->alloc, item);
+}
+
+static void free_items(struct gn_files_catalog *c)
+{
+    void *value = NULL;
+    for (uint32_t cursor = 0; gn_map_next(&c->items, &cursor, NULL, &value);)
+        item_free(c, *(struct gn_files_item **)value);
+    gn_map_fini(&c->items);
+}
+
+static enum gn_err item_new(struct gn_files_catalog *c, struct gn_files_item **out, const struct gn_id *id)
+{
+    struct gn_files_item *item = gn_alloc_zeroed(c->env->alloc, 1, sizeof *item);
+    *out = NULL;
+    if (!item)
+        return GN_E_NO_MEMORY;
+    item->id = *id;
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    enum gn_err err = gn_map_set(&c->items, &key, &item);
+    if (err)
+        gn_alloc_free(c->env->alloc, item);
+    else
+        *out = item;
+    return err;
+}
+
+size_t gn_files_paths_len(const char *paths)
+{
+    const char *end = paths;
+    while (end && *end)
+        end += strlen(end) + 1U;
+    return (size_t)(end - paths);
+}
+
+/* Returns a new path list with `path` first, followed by up to GN_FILES_OTHER_PATHS different paths from `old`. */
+static char *join_paths(const struct gn_files_catalog *c, const char *path, const char *old)
+{
+    const size_t len = strlen(path) + 1U;
+    char *out = gn_alloc_zeroed(c->env->alloc, 1, len + gn_files_paths_len(old) + 1U);
+    unsigned n = 0;
+    if (!out)
+        return NULL;
+    memcpy(out, path, len);
+    char *end = out + len;
+    for (; old && *old && n < GN_FILES_OTHER_PATHS; old += strlen(old) + 1U) {
+        if (strcmp(old, path) == 0)
+            continue;
+        memcpy(end, old, strlen(old) + 1U);
+        end += strlen(old) + 1U;
+        n++;
+    }
+    return out;
+}
+
+/* Gives the item a name and a path, so that it appears in the list of files. */
+static enum gn_err item_list(struct gn_files_catalog *c, struct gn_files_item *item, const char *name, const char *path,
+                             uint64_t total)
+{
+    char *new_name = gn_files_text(c->env, name);
+    char *new_path = path ? join_paths(c, path, item->path) : NULL;
+    if (!new_name || (path && !new_path)) {
+        gn_alloc_free(c->env->alloc, new_name);
+        gn_alloc_free(c->env->alloc, new_path);
+        return GN_E_NO_MEMORY;
+    }
+    if (!item->name)
+        c->listed++;
+    gn_alloc_free(c->env->alloc, item->name);
+    gn_alloc_free(c->env->alloc, item->path);
+    item->name = new_name;
+    item->path = new_path;
+    item->total = total;
+    return GN_OK;
+}
+
+/* ---- items in the store ---- */
+
+struct pending_write {
+    struct gn_list_node node;
+    struct gn_id id;
+    bool remove;
+    size_t entry_len, meta_len;
+    uint8_t bytes[]; /* The encoded entry, followed by the encoded metadata. */
+};
+
+static void meta_name(char out[META_NAME_MAX], const struct gn_id *id)
+{
+    memcpy(out, "file.", 5);
+    gn_id_print(out + 5, id);
+}
+
+static size_t meta_encode(uint8_t out[META_MAX], const struct gn_files_item *item)
+{
+    struct gn_writer w;
+    const char *path = item->path ? item->path : "";
+    const char *others = item->path ? path + strlen(path) + 1U : item->copy ? item->copy : "";
+    gn_writer_init(&w, out, META_MAX);
+    gn_writer_u8(&w, META_VERSION);
+    gn_writer_u64(&w, item->total);
+    gn_writer_u16(&w, (uint16_t)strlen(item->name));
+    gn_writer_bytes(&w, item->name, strlen(item->name));
+    gn_writer_u16(&w, (uint16_t)strlen(path));
+    gn_writer_bytes(&w, path, strlen(path));
+    /* Earlier releases ignore this field and all following fields. */
+    gn_writer_u16(&w, (uint16_t)gn_files_paths_len(others));
+    gn_writer_bytes(&w, others, gn_files_paths_len(others));
+    const char *private_files = item->private_files ? item->private_files : "";
+    gn_writer_u16(&w, (uint16_t)strlen(private_files));
+    gn_writer_bytes(&w, private_files, strlen(private_files));
+    gn_writer_u8(&w, item->pinned ? 1U : 0U);
+    gn_writer_u64(&w, item->used_at);
+    if (item->audience) {
+        gn_writer_u8(&w, (uint8_t)item->audience->peers_len);
+        gn_writer_bytes(&w, item->audience->peers, item->audience->peers_len * sizeof(struct gn_id));
+    }
+    return w.overflow ? 0 : w.len;
+}
+
+static bool read_meta_text(struct gn_reader *r, char *out, size_t cap)
+{
+    size_t len = gn_reader_u16(r);
+    struct gn_slice s = gn_reader_take(r, len);
+    if (r->failed || len >= cap || (len > 0 && memchr(s.data, '\0', len)))
+        return false;
+    if (len > 0)
+        memcpy(out, s.data, len);
+    out[len] = '\0';
+    return true;
+}
+
+/* Reads the item's other paths, or item->copy if the item has no path. Errors are ignored because these paths are
+ * only hints. */
+static void read_other_paths(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_reader *r)
+{
+    char *all = NULL;
+    const struct gn_slice s = gn_reader_take(r, gn_reader_u16(r));
+    const size_t len = item->path ? strlen(item->path) + 1U : 0;
+    if (r->failed || s.len == 0 || s.data[s.len - 1U] != '\0')
+        return;
+    if (len == 0) {
+        item->copy = join_paths(c, (const char *)s.data, NULL);
+        return;
+    }
+    all = gn_alloc_zeroed(c->env->alloc, 1, len + s.len + 1U);
+    if (!all)
+        return;
+    memcpy(all, item->path, len);
+    memcpy(all + len, s.data, s.len);
+    gn_alloc_free(c->env->alloc, item->path);
+    item->path = all;
+}
+
+/* Reads the peers of a restricted share. If the list is damaged, the share is served to nobody. */
+static enum gn_err read_audience(struct gn_files_catalog *c, const struct gn_files_item *item, struct gn_reader *r)
+{
+    struct gn_id peers[GN_API_SHARE_PEERS_MAX];
+    const size_t len = gn_reader_u8(r);
+    if (len > GN_API_SHARE_PEERS_MAX)
+        return GN_OK;
+    gn_reader_copy(r, peers, len * sizeof *peers);
+    return r->failed ? GN_OK : gn_files_item_admit(c, &item->id, peers, len);
+}
+
+static bool read_meta_head(struct gn_reader *r, uint64_t *total, char name[GN_NAME_COMPONENT_MAX + 1U],
+                           char path[GN_BLOB_PATH_MAX + 1U])
+{
+    const uint8_t version = gn_reader_u8(r);
+    *total = gn_reader_u64(r);
+    return version == META_VERSION && read_meta_text(r, name, GN_NAME_COMPONENT_MAX + 1U) &&
+           read_meta_text(r, path, GN_BLOB_PATH_MAX + 1U);
+}
+
+void gn_files_listing_read(struct gn_store *store, char name[GN_NAME_COMPONENT_MAX + 1U],
+                           char path[GN_BLOB_PATH_MAX + 1U], const struct gn_blob_entry *entry)
+{
+    char key[META_NAME_MAX];
+    struct gn_slice bytes;
+    struct gn_reader r;
+    uint64_t total = 0;
+    name[0] = path[0] = '\0';
+    meta_name(key, &entry->id);
+    if (gn_store_meta_get(store, &bytes, key))
+        return;
+    gn_reader_init(&r, bytes);
+    (void)read_meta_head(&r, &total, name, path);
+}
+
+static enum gn_err meta_decode(struct gn_files_catalog *c, struct gn_files_item *item, struct gn_slice bytes)
+{
+    struct gn_reader r;
+    char name[GN_NAME_COMPONENT_MAX + 1U], path[GN_BLOB_PATH_MAX + 1U], private_files[GN_PRIVATE_MAX + 1U];
+    uint64_t total = 0;
+    gn_reader_init(&r, bytes);
+    if (!read_meta_head(&r, &total, name, path))
+        return GN_E_CORRUPT;
+    enum gn_err err = item_list(c, item, name, path[0] ? path : NULL, total);
+    if (!err)
+        read_other_paths(c, item, &r);
+    if (!err && read_meta_text(&r, private_files, sizeof private_files) && private_files[0])
+        item->private_files = gn_files_text(c->env, private_files);
+    if (!err && gn_reader_left(&r) >= 9U) {
+        item->pinned = gn_reader_u8(&r) != 0;
+        item->used_at = gn_reader_u64(&r);
+    }
+    return err || !(item->flags & GN_BLOB_UNANNOUNCED) ? err : read_audience(c, item, &r);
+}
+
+static enum gn_err queue_bytes(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
+                               const struct gn_files_item *item, struct gn_slice meta)
+{
+    uint8_t bytes[GN_BLOB_ENTRY_MAX];
+    const size_t entry_len = entry ? gn_blob_entry_encode(bytes, entry) : 0;
+    if (entry && entry_len == 0)
+        return GN_E_INVALID;
+    struct pending_write *p = gn_alloc_zeroed(c->env->alloc, 1, sizeof *p + entry_len + meta.len);
+    if (!p)
+        return GN_E_NO_MEMORY;
+    p->id = item->id;
+    p->remove = !entry;
+    p->entry_len = entry_len;
+    p->meta_len = meta.len;
+    if (entry)
+        memcpy(p->bytes, bytes, entry_len);
+    if (meta.len > 0)
+        memcpy(p->bytes + entry_len, meta.data, meta.len);
+    gn_list_push_back(&c->pending, &p->node);
+    c->pending_len++;
+    gn_files_tick_start(c->env);
+    return GN_OK;
+}
+
+static enum gn_err queue_listed(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
+                                const struct gn_files_item *item)
+{
+    uint8_t meta[META_MAX];
+    return queue_bytes(c, entry, item, gn_slice_of(meta, meta_encode(meta, item)));
+}
+
+/* Queues a write to the store. If `entry` is NULL, the item is deleted from the store. */
+static enum gn_err queue_write(struct gn_files_catalog *c, const struct gn_blob_entry *entry,
+                               const struct gn_files_item *item)
+{
+    return entry && item->name ? queue_listed(c, entry, item) : queue_bytes(c, entry, item, gn_slice_of(NULL, 0));
+}
+
+static enum gn_err allow_missing(enum gn_err err)
+{
+    return err == GN_E_NOT_FOUND ? GN_OK : err;
+}
+
+static enum gn_err write_pending(struct gn_files_catalog *c, const struct pending_write *p)
+{
+    char name[META_NAME_MAX];
+    struct gn_store *s = c->env->store;
+    meta_name(name, &p->id);
+    if (p->remove) {
+        enum gn_err err = allow_missing(gn_store_file_del(s, &p->id));
+        return err ? err : allow_missing(gn_store_meta_del(s, name));
+    }
+    enum gn_err err = gn_store_file_put(s, &p->id, gn_slice_of(p->bytes, p->entry_len));
+    if (err)
+        return err;
+    return p->meta_len > 0 ? gn_store_meta_put(s, name, gn_slice_of(p->bytes + p->entry_len, p->meta_len))
+                           : allow_missing(gn_store_meta_del(s, name));
+}
+
+static enum gn_err write_batch(struct gn_files_catalog *c)
+{
+    size_t n = 0;
+    enum gn_err err = gn_store_begin(c->env->store);
+    if (err)
+        return err;
+    GN_LIST_FOR (at, &c->pending) {
+        err = write_pending(c, GN_CONTAINER_OF(at, struct pending_write, node));
+        if (err || ++n == FLUSH_MAX)
+            break;
+    }
+    enum gn_err done = gn_store_commit(c->env->store);
+    if (err || done)
+        return err ? err : done;
+    while (n-- > 0) {
+        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->pending), struct pending_write, node));
+        c->pending_len--;
+    }
+    return GN_OK;
+}
+
+enum gn_err gn_files_items_flush(struct gn_files_catalog *c)
+{
+    enum gn_err err = GN_OK;
+    if (gn_list_is_empty(&c->pending))
+        return GN_OK;
+    gn_host_flush(c->env->host);
+    while (!err && !gn_list_is_empty(&c->pending))
+        err = write_batch(c);
+    if (err)
+        GN_LOG(c->env->log, GN_LOG_ERROR, "files.index.failed", GN_F_ERR("err", err),
+               GN_F_STR("detail", gn_store_error_text(c->env->store)));
+    /* Drop pending index writes, so that a full store cannot exhaust memory. The affected files are hashed again
+     * when they are next shared. */
+    while (c->pending_len > PENDING_MAX || (c->closing && c->pending_len > 0)) {
+        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->pending), struct pending_write, node));
+        c->pending_len--;
+    }
+    return err;
+}
+
+enum gn_err gn_files_item_entry(struct gn_files_catalog *c, struct gn_blob_entry *out, const struct gn_id *id)
+{
+    enum gn_err err = gn_files_items_flush(c); /* The entry may still be in the queue of pending writes. */
+    return err ? err : gn_blob_entry_get(c->env->store, out, id);
+}
+
+/* ---- folders ---- */
+
+enum gn_err gn_files_manifest_read(const struct gn_files_catalog *c, uint8_t **bytes, struct gn_manifest *m,
+                                   const struct gn_id *id)
+{
+    char path[GN_BLOB_PATH_MAX + 1U];
+    size_t len = 0;
+    *bytes = NULL;
+    enum gn_err err = gn_files_own_path(c->env, path, id);
+    if (!err)
+        err = gn_os_file_read(c->env->alloc, bytes, &len, path, GN_MANIFEST_BYTES_MAX);
+    return err ? err : gn_manifest_open(m, gn_slice_of(*bytes, len));
+}
+
+void gn_files_member_id(struct gn_id *out, const struct gn_manifest_entry *e)
+{
+    struct gn_merkle_hash root;
+    memcpy(root.b, e->root, sizeof root.b);
+    gn_merkle_content_id(out, e->length, &root);
+}
+
+enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn_id **out, size_t *len,
+                                     const struct gn_id *id)
+{
+    struct gn_manifest m;
+    struct gn_manifest_entry e;
+    uint8_t *bytes = NULL;
+    enum gn_err err = gn_files_manifest_read(c, &bytes, &m, id);
+    *out = err ? NULL : gn_alloc_zeroed(c->env->alloc, m.files + 1U, sizeof **out);
+    if (!err && !*out)
+        err = GN_E_NO_MEMORY;
+    if (!err) {
+        (*out)[0] = *id;
+        *len = 1;
+    }
+    for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);)
+        if (e.type != GN_MANIFEST_FOLDER && *len <= m.files)
+            gn_files_member_id(&(*out)[(*len)++], &e);
+    gn_alloc_free(c->env->alloc, bytes);
+    return err;
+}
+
+/* ---- restricted shares ---- */
+
+enum gn_err gn_files_item_admit(struct gn_files_catalog *c, const struct gn_id *id, const struct gn_id *peers,
+                                size_t len)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item || !item->name)
+        return GN_E_NOT_FOUND;
+    if (!item->audience) {
+        item->audience = gn_alloc_zeroed(c->env->alloc, 1, sizeof *item->audience);
+        if (!item->audience)
+            return GN_E_NO_MEMORY;
+        item->audience->share = *id;
+        gn_list_push_back(&c->audiences, &item->audience->node);
+    }
+    return gn_files_audience_add(item->audience, peers, len);
+}
+
+/* Returns true if the share is a folder that contains the file `id`. The manifest is read at the first call. */
+static bool is_in_share(struct gn_files_catalog *c, struct gn_files_audience *a, const struct gn_id *id)
+{
+    struct gn_id *contents = NULL;
+    size_t len = 0;
+    if (!a->contents && (gn_files_item_edit(c, &a->share)->flags & GN_BLOB_MANIFEST) &&
+        gn_files_folder_contents(c, &contents, &len, &a->share) == GN_OK)
+        gn_files_audience_set_contents(a, contents, len);
+    return gn_files_audience_has_content(a, id);
+}
+
+bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item *item, const struct gn_id *peer)
+{
+    if (!(item->flags & GN_BLOB_RESTRICTED))
+        return true;
+    if (c->env->names && gn_names_is_removed(c->env->names, peer))
+        return false;
+    if (item->audience && gn_files_audience_has_peer(item->audience, peer))
+        return true;
+    GN_LIST_FOR (n, &c->audiences) {
+        struct gn_files_audience *a = GN_CONTAINER_OF(n, struct gn_files_audience, node);
+        if (gn_files_audience_has_peer(a, peer) && is_in_share(c, a, &item->id))
+            return true;
+    }
+    return false;
+}
+
+bool gn_files_item_is_private(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_list_is_empty(&c->audiences) ? NULL : gn_files_item_get(c, id);
+    if (!item || item->length == 0)
+        return false;
+    GN_LIST_FOR (n, &c->audiences) {
+        if (item->audience || is_in_share(c, GN_CONTAINER_OF(n, struct gn_files_audience, node), id))
+            return true;
+    }
+    return false;
+}
+
+const char *gn_files_catalog_find_restricted(struct gn_files_catalog *c, const char *path)
+{
+    GN_LIST_FOR (n, &c->audiences) {
+        const char *shared = gn_files_item_get(c, &GN_CONTAINER_OF(n, struct gn_files_audience, node)->share)->path;
+        if (shared && (gn_path_below(shared, path) || gn_path_below(path, shared)))
+            return shared;
+    }
+    return NULL;
+}
+
+/* Returns true if the item is a restricted share, and an unrestricted share contains it or one of its files. */
+static bool is_exposed(struct gn_files_catalog *c, const struct gn_files_item *item)
+{
+    struct gn_files_audience *a = item->audience;
+    if ((item->flags & ACCESS_FLAGS) != ACCESS_FLAGS || !a)
+        return (item->flags & ACCESS_FLAGS) == GN_BLOB_UNANNOUNCED;
+    if (!a->is_exposure_known) {
+        (void)is_in_share(c, a, &item->id); /* This call loads a->contents. */
+        a->is_exposure_known = true;
+        a->is_exposed = false;
+        for (size_t i = 0; !a->is_exposed && i < a->contents_len; i++) {
+            const struct gn_files_item *file = gn_files_item_get(c, &a->contents[i]);
+            a->is_exposed = file && file->length > 0 && !(file->flags & GN_BLOB_RESTRICTED);
+        }
+    }
+    return a->is_exposed;
+}
+
+static void forget_exposures(struct gn_files_catalog *c)
+{
+    GN_LIST_FOR (n, &c->audiences)
+        GN_CONTAINER_OF(n, struct gn_files_audience, node)->is_exposure_known = false;
+}
+
+void gn_files_item_unrestrict(struct gn_files_catalog *c, const struct gn_id *id, bool is_root)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item)
+        return;
+    if (item->flags & GN_BLOB_RESTRICTED)
+        forget_exposures(c);
+    item->flags &= ~(is_root ? ACCESS_FLAGS : (uint32_t)GN_BLOB_RESTRICTED);
+}
+
+enum gn_err gn_files_item_restrict(struct gn_files_catalog *c, struct gn_files_item *item)
+{
+    struct gn_blob_entry entry;
+    forget_exposures(c);
+    item->flags |= GN_BLOB_RESTRICTED;
+    const enum gn_err err = gn_blob_entry_get(c->env->store, &entry, &item->id);
+    if (err)
+        return err;
+    entry.flags |= GN_BLOB_RESTRICTED;
+    return queue_write(c, &entry, item);
+}
+
+/* Returns the access flags that `item` has after `entry` was put into the index. `item` is NULL for new content. */
+static uint32_t access_after_put(const struct gn_files_item *item, const struct gn_blob_entry *entry, bool is_named)
+{
+    const uint32_t flags = item ? item->flags & ACCESS_FLAGS : entry->flags & GN_BLOB_RESTRICTED;
+    const bool becomes_root = !(item && item->name) && (is_named || (entry->flags & GN_BLOB_MANIFEST));
+    return becomes_root && ((flags | entry->flags) & GN_BLOB_RESTRICTED) ? flags | GN_BLOB_UNANNOUNCED : flags;
+}
+
+/* ---- announcements and links ---- */
+
+static bool is_unannounced(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_edit(c, id);
+    return item && (item->flags & ACCESS_FLAGS);
+}
+
+static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_edit(c, id);
+    return item && (item->flags & GN_BLOB_PUBLIC);
+}
+
+void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide)
+{
+    if (provide && !is_unannounced(c, id))
+        gn_files_announce(c->announcer, id, is_public_item(c, id));
+    else
+        gn_files_announce_withdraw(c->announcer, id);
+}
+
+void gn_files_provide_restore(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    if (!is_unannounced(c, id))
+        gn_files_announce_restore(c->announcer, id, is_public_item(c, id));
+}
+
+/* Puts the file's raw name into the link, because the catalog stores only the sanitized name. A file that was
+ * fetched under a different name keeps the catalog's name. */
+static void keep_raw_name(struct gn_file_link *link, const struct gn_files_item *item)
+{
+    char shown[GN_NAME_COMPONENT_MAX + 1U];
+    const char *slash = item->path ? strrchr(item->path, '/') : NULL;
+    if (!slash || slash[1] == '\0' || strlen(slash + 1) > GN_NAME_COMPONENT_MAX)
+        return;
+    gn_name_sanitize(shown, gn_slice_str(slash + 1));
+    if (strcmp(shown, link->name) == 0)
+        (void)snprintf(link->file_name, sizeof link->file_name, "%s", slash + 1);
+}
+
+void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 1U], const struct gn_files_item *item)
+{
+    struct gn_file_link link = {.root = item->id, .has_size = true, .size = item->total};
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    link.folder = (item->flags & GN_BLOB_MANIFEST) != 0;
+    link.executable = !link.folder && (item->flags & GN_BLOB_EXECUTABLE);
+    link.is_public = (item->flags & GN_BLOB_PUBLIC) != 0;
+    link.restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0;
+    if (link.folder)
+        (void)snprintf(link.private_files, sizeof link.private_files, "%s",
+                       item->private_files ? item->private_files : "");
+    else if (item->flags & GN_BLOB_PRIVATE)
+        link.private_files[0] = '1';
+    if (item->name)
+        gn_name_sanitize(link.name, gn_slice_str(item->name));
+    keep_raw_name(&link, item);
+    link.peers_len = gn_host_addrs(c->env->host, addrs);
+    for (size_t i = 0; i < link.peers_len; i++)
+        link.peers[i] = (struct gn_contact){.id = *gn_host_id(c->env->host), .addr = addrs[i]};
+    gn_file_link_print(out, &link);
+}
+
+void gn_files_item_describe(struct gn_files_catalog *c, struct gn_api_file *out, char link[GN_FILE_LINK_MAX + 1U],
+                            const struct gn_files_item *item)
+{
+    bool shared = !item->lost; /* A file that has changed and is still being checked is reported as shared. */
+    if (shared)
+        gn_files_item_link(c, link, item);
+    *out = (struct gn_api_file){
+        .root = item->id,
+        .name = item->name ? item->name : "",
+        .path = item->path,
+        .kind = item->flags & GN_BLOB_MANIFEST ? "folder" : "file",
+        .state = !shared || item->changed > 0 ? "changed" : (item->flags & GN_BLOB_FETCHED ? "complete" : "shared"),
+        .link = shared ? link : NULL,
+        .size = item->total,
+        .have = shared ? item->total : 0,
+        .served = item->served + item->sent_members,
+        .kept = !item->path,
+        .pinned = item->pinned,
+        .is_public = (item->flags & GN_BLOB_PUBLIC) != 0,
+        .restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0,
+        .exposed = is_exposed(c, item)};
+}
+
+void gn_files_catalog_describe(struct gn_files_catalog *c, struct gn_api_file *out,
+                               char (*links)[GN_FILE_LINK_MAX + 1U])
+{
+    void *value = NULL;
+    size_t n = 0;
+    for (uint32_t cursor = 0; gn_map_next(&c->items, &cursor, NULL, &value);) {
+        const struct gn_files_item *item = *(struct gn_files_item **)value;
+        if (!item->name)
+            continue;
+        gn_files_item_describe(c, &out[n], links[n], item);
+        n++;
+    }
+    GN_CHECK(n == c->listed);
+}
+
+/* ---- changing items ---- */
+
+enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_entry *entry, const char *name,
+                              const char *path, uint64_t total)
+{
+    struct gn_blob_entry e = *entry, old;
+    struct gn_files_item *item = gn_files_item_edit(c, &entry->id);
+    enum gn_err err = GN_OK;
+    bool known = item != NULL;
+    const uint32_t access = access_after_put(item, entry, name != NULL);
+    const bool shared_by_user =
+        (name && !(entry->flags & GN_BLOB_FETCHED)) || (known && item->name && !(item->flags & GN_BLOB_FETCHED));
+    if (!item)
+        err = item_new(c, &item, &entry->id);
+    if (!err && name)
+        err = item_list(c, item, name, path, total);
+    if (err) {
+        if (!known && item)
+            erase_item(c, item);
+        return err;
+    }
+    if (known && item->state == GN_FILES_SHARED && (item->flags & GN_BLOB_OWN_FILE) && !(e.flags & GN_BLOB_OWN_FILE) &&
+        gn_blob_entry_get(c->env->store, &old, &e.id) == GN_OK)
+        /* The copy in the data folder is preferred to the user's file, because no other program modifies it. */
+        e = old;
+    e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);
+    e.flags = (e.flags & ~ACCESS_FLAGS) | access;
+    if (!item->name)
+        e.flags |= GN_BLOB_MEMBER;
+    /* Content that the user has shared is never evicted, even if it was also fetched or repaired. */
+    if (shared_by_user)
+        e.flags &= ~(uint32_t)GN_BLOB_FETCHED;
+    if (e.added_at == 0)
+        e.added_at = gn_os_clock_wall();
+    item->used_at = gn_os_clock_wall();
+    item->root = e.root;
+    item->length = e.length;
+    item->flags = e.flags;
+    item->state = GN_FILES_SHARED;
+    c->lost -= item->lost;
+    item->lost = false;
+    item->changed = 0;
+    if (item->spare && !(e.flags & GN_BLOB_OWN_FILE))
+        gn_files_discard(c, &item->id, GN_BLOB_OWN_FILE);
+    item->spare = false;
+    c->manifests += (e.flags & GN_BLOB_MANIFEST) != 0;
+    gn_files_open_forget(c->env->opens, &item->id);
+    return queue_write(c, &e, item);
+}
+
+enum gn_err gn_files_item_private(struct gn_files_catalog *c, const struct gn_id *id, const char *private_files)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    char *copy = private_files[0] ? gn_files_text(c->env, private_files) : NULL;
+    if (!item || (private_files[0] && !copy)) {
+        gn_alloc_free(c->env->alloc, copy);
+        return item ? GN_E_NO_MEMORY : GN_E_NOT_FOUND;
+    }
+    gn_alloc_free(c->env->alloc, item->private_files);
+    item->private_files = copy;
+    return GN_OK;
+}
+
+static void erase_item(struct gn_files_catalog *c, struct gn_files_item *item)
+{
+    struct gn_id id = item->id;
+    uint32_t flags = item->flags;
+    GN_CHECK((!item->name || c->listed > 0) && (!item->lost || c->lost > 0));
+    c->lost -= item->lost;
+    gn_files_open_forget(c->env->opens, &item->id);
+    if (item->name) {
+        c->listed--;
+        gn_files_provide(c, &item->id, false);
+    }
+    if (queue_write(c, NULL, item))
+        GN_LOG(c->env->log, GN_LOG_WARN, "files.remove.failed", GN_F_ID("content", &item->id));
+    struct gn_id key;
+    gn_discovery_key(&key, &id);
+    (void)gn_map_remove(&c->items, &key);
+    item_free(c, item);
+    gn_files_discard(c, &id, flags);
+}
+
+void gn_files_item_remove(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (item)
+        erase_item(c, item);
+}
+
+enum gn_err gn_files_item_rewrite(struct gn_files_catalog *c, const struct gn_files_item *item)
+{
+    struct gn_blob_entry entry;
+    enum gn_err err = gn_files_item_entry(c, &entry, &item->id);
+    return err ? err : queue_write(c, &entry, item);
+}
+
+void gn_files_item_served(struct gn_files_catalog *c, const struct gn_id *id, uint64_t bytes)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item)
+        return;
+    item->served += bytes;
+    const gn_wall_s now = gn_os_clock_wall();
+    if (!item->name || now < item->used_at + USED_EVERY)
+        return;
+    item->used_at = now;
+    /* An error is ignored. The only effect is that the item has an older time of last use after a restart. */
+    (void)!gn_files_item_rewrite(c, item);
+}
+
+void gn_files_item_sent(struct gn_files_catalog *c, const struct gn_id *id, uint64_t members)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (item)
+        item->sent_members = members;
+}
+
+void gn_files_item_promise(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (item)
+        item->promised = until;
+}
+
+void gn_files_item_withhold(struct gn_files_catalog *c, const struct gn_id *id, gn_time_us until)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (item)
+        item->withheld = until;
+}
+
+enum gn_err gn_files_item_copied(struct gn_files_catalog *c, const struct gn_id *id, const char *path)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item || !gn_files_item_is_cached(item))
+        return GN_OK;
+    char *copy = join_paths(c, path, NULL);
+    if (!copy)
+        return GN_E_NO_MEMORY;
+    gn_alloc_free(c->env->alloc, item->copy);
+    item->copy = copy;
+    return gn_files_item_rewrite(c, item);
+}
+
+enum gn_err gn_files_item_pin(struct gn_files_catalog *c, const struct gn_id *id, bool pinned)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item || !item->name)
+        return GN_E_NOT_FOUND;
+    item->pinned = pinned;
+    enum gn_err err = gn_files_item_rewrite(c, item);
+    return err ? err : gn_files_items_flush(c);
+}
+
+enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, const struct gn_id *id, bool is_public)
+{
+    struct gn_blob_entry entry;
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item || !item->name)
+        return GN_E_NOT_FOUND;
+    if (is_public && (item->flags & ACCESS_FLAGS))
+        return GN_E_REFUSED;
+    enum gn_err err = gn_files_item_entry(c, &entry, id);
+    if (err)
+        return err;
+    entry.flags = is_public ? entry.flags | GN_BLOB_PUBLIC : entry.flags & ~(uint32_t)GN_BLOB_PUBLIC;
+    err = queue_write(c, &entry, item);
+    if (err)
+        return err;
+    item->flags = entry.flags;
+    gn_files_provide(c, id, !item->lost);
+    return gn_files_items_flush(c);
+}
+
+void gn_files_item_unlist(struct gn_files_catalog *c, struct gn_files_item *item)
+{
+    struct gn_blob_entry entry;
+    if (!item->name)
+        return;
+    c->listed--;
+    gn_alloc_free(c->env->alloc, item->name);
+    gn_alloc_free(c->env->alloc, item->path);
+    item->name = NULL;
+    item->path = NULL;
+    gn_files_audience_free(item->audience, c->env->alloc);
+    item->audience = NULL;
+    item->flags = (item->flags | GN_BLOB_MEMBER) & ~(uint32_t)(GN_BLOB_PUBLIC | GN_BLOB_UNANNOUNCED);
+    gn_files_provide(c, &item->id, false);
+    if (gn_files_item_entry(c, &entry, &item->id))
+        return;
+    entry.flags = (entry.flags | GN_BLOB_MEMBER) & ~(uint32_t)(GN_BLOB_PUBLIC | GN_BLOB_UNANNOUNCED);
+    if (queue_write(c, &entry, item))
+        GN_LOG(c->env->log, GN_LOG_WARN, "files.unlist.failed", GN_F_ID("content", &item->id));
+}
+
+/* ---- deleting files from the disk ----
+ *
+ * The Merkle trees and cached copies of removed content are deleted later. A running share, upload or fetch may have
+ * created the same tree again without having indexed it yet, so deletion waits for their claims. Each tick deletes
+ * only some files, because a folder can have a million. discard_orphans finds the trees that remain when the node
+ * stops.
+ */
+
+#define DELETE_SLICE GN_MS(10) /* Time that each tick may spend on deleting files. */
+#define DELETE_LAST_SLICE GN_MS(300)
+
+struct discard {
+    struct gn_list_node node;
+    struct gn_id id;
+    uint32_t flags;
+};
+
+static void delete_content(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
+{
+    const struct gn_files_item *item = gn_files_item_edit(c, id);
+    struct gn_blob_entry entry = {.id = *id, .flags = flags};
+    if (!item)
+        gn_blob_forget(c->env->dir, &entry);
+    /* The content has been shared again from a different path, so delete only its copy in the data folder. */
+    else if (!(item->flags & GN_BLOB_OWN_FILE))
+        gn_blob_forget_copy(c->env->dir, &entry);
+}
+
+void gn_files_claim(struct gn_files_catalog *c, struct gn_files_claim *claim, enum gn_files_claim_type type,
+                    const struct gn_id *id)
+{
+    gn_list_remove(&claim->node);
+    claim->type = type;
+    claim->id = id ? *id : (struct gn_id){{0}};
+    gn_list_push_back(&c->claims, &claim->node);
+}
+
+void gn_files_claim_drop(struct gn_files_claim *claim)
+{
+    gn_list_remove(&claim->node);
+}
+
+/* Returns true while a share or an upload is running. Its content ids are not known yet, so nothing may be deleted. */
+static bool is_hashing(const struct gn_files_catalog *c)
+{
+    GN_LIST_FOR (n, &c->claims) {
+        if (GN_CONTAINER_OF(n, struct gn_files_claim, node)->type != GN_FILES_CLAIM_FETCH)
+            return true;
+    }
+    return false;
+}
+
+bool gn_files_is_claimed(const struct gn_files_catalog *c, enum gn_files_claim_type type, const struct gn_id *id)
+{
+    GN_LIST_FOR (n, &c->claims) {
+        const struct gn_files_claim *claim = GN_CONTAINER_OF(n, struct gn_files_claim, node);
+        if (claim->type == type && gn_id_eq(&claim->id, id))
+            return true;
+    }
+    return false;
+}
+
+void gn_files_discard(struct gn_files_catalog *c, const struct gn_id *id, uint32_t flags)
+{
+    struct discard *d = gn_alloc_zeroed(c->env->alloc, 1, sizeof *d);
+    if (!d) {
+        /* Memory ran out, so delete the files immediately instead of queuing them. A running job may then have to be
+         * repeated. */
+        delete_content(c, id, flags);
+        return;
+    }
+    d->id = *id;
+    d->flags = flags;
+    gn_list_push_back(&c->discards, &d->node);
+    gn_files_tick_start(c->env);
+}
+
+static void delete_discards(struct gn_files_catalog *c, gn_time_us slice)
+{
+    const gn_time_us until = gn_os_clock_now() + slice;
+    if (is_hashing(c))
+        return;
+    GN_LIST_FOR_SAFE (n, after, &c->discards) {
+        if (gn_os_clock_now() >= until)
+            return;
+        struct discard *d = GN_CONTAINER_OF(n, struct discard, node);
+        if (gn_files_is_claimed(c, GN_FILES_CLAIM_FETCH, &d->id))
+            continue;
+        gn_list_remove(n);
+        delete_content(c, &d->id, d->flags);
+        gn_alloc_free(c->env->alloc, d);
+    }
+}
+
+static void delete_remaining(struct gn_files_catalog *c)
+{
+    delete_discards(c, DELETE_LAST_SLICE);
+    while (!gn_list_is_empty(&c->discards))
+        gn_alloc_free(c->env->alloc, GN_CONTAINER_OF(gn_list_pop_front(&c->discards), struct discard, node));
+}
+
+struct orphans {
+    struct gn_job work;
+    struct gn_files_catalog *catalog;
+    struct gn_map found, loading;
+    enum gn_err err;
+};
+
+static bool note_orphan(void *data, const struct gn_id *id)
+{
+    struct orphans *s = data;
+    s->err = gn_map_set(&s->found, id, NULL);
+    return !s->err;
+}
+
+static bool note_loading(void *data, const struct gn_id *id)
+{
+    struct orphans *s = data;
+    s->err = gn_map_set(&s->loading, id, NULL);
+    return !s->err;
+}
+
+static void run_list_orphans(struct gn_job *w)
+{
+    static const char *const kinds[] = {".tree", ".state"};
+    struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
+    for (size_t i = 0; !s->err && i < GN_ARRAY_LEN(kinds); i++) {
+        enum gn_err err = gn_blob_dir_list(s->catalog->env->dir, kinds[i], i == 0 ? note_orphan : note_loading, s);
+        s->err = err ? err : s->err;
+    }
+}
+
+static void on_orphans_listed(struct gn_job *w)
+{
+    struct orphans *s = GN_CONTAINER_OF(w, struct orphans, work);
+    struct gn_files_catalog *c = s->catalog;
+    const void *id = NULL;
+    uint64_t orphans = 0;
+    for (uint32_t cursor = 0; !s->err && !c->closing && gn_map_next(&s->found, &cursor, &id, NULL);) {
+        if (gn_files_item_edit(c, id) || gn_map_get(&s->loading, id))
+            continue;
+        orphans++;
+        /* Delete only the Merkle tree, which can be rebuilt. Keep the data file, which may be the only copy. */
+        gn_files_discard(c, id, 0);
+    }
+    if (orphans > 0)
+        GN_LOG(c->env->log, GN_LOG_INFO, "files.strays", GN_F_U64("contents", orphans));
+    gn_map_fini(&s->found);
+    gn_map_fini(&s->loading);
+    gn_alloc_free(c->env->alloc, s);
+}
+
+static void discard_orphans(struct gn_files_catalog *c)
+{
+    /* Do not delete any Merkle trees if the index is empty or damaged, because the index may be restored from a
+     * backup and would then need them. */
+    struct orphans *s =
+        c->index_broken || gn_map_len(&c->items) == 0 ? NULL : gn_alloc_zeroed(c->env->alloc, 1, sizeof *s);
+    if (!s)
+        return; /* The search for unused Merkle trees is repeated at the next start. */
+    s->catalog = c;
+    gn_map_init(&s->found, c->env->alloc, GN_ID_BYTES, 0, 0);
+    gn_map_init(&s->loading, c->env->alloc, GN_ID_BYTES, 0, 0);
+    gn_job_start(&s->work, c->env->group, GN_JOB_HEAVY, run_list_orphans, on_orphans_listed);
+}
+
+/* ---- opening files, and reporting changed files ---- */
+
+enum gn_err gn_files_item_changed(struct gn_files_catalog *c, const struct gn_id *id, enum gn_err err)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    return item ? c->suspect(c->suspect_data, item) : err;
+}
+
+void gn_files_item_damaged(struct gn_files_catalog *c, const struct gn_id *id)
+{
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    struct gn_blob_entry entry;
+    if (!item || item->state != GN_FILES_SHARED || gn_files_item_entry(c, &entry, id))
+        return;
+    entry.mtime_ns = GN_FILES_DAMAGED_MTIME;
+    if (queue_write(c, &entry, item) == GN_OK && gn_files_items_flush(c) == GN_OK)
+        (void)c->suspect(c->suspect_data, item);
+}
+
+enum gn_err gn_files_item_open(struct gn_files_catalog *c, struct gn_files_open **out, struct gn_files_waiter *w,
+                               const struct gn_id *id)
+{
+    struct gn_blob_entry entry;
+    if (gn_files_open_find(c->env->opens, out, w, id))
+        return GN_OK;
+    if (c->closing)
+        return GN_E_CLOSED;
+    struct gn_files_item *item = gn_files_item_edit(c, id);
+    if (!item)
+        return GN_E_NOT_FOUND;
+    if (item->state != GN_FILES_SHARED)
+        return c->suspect(c->suspect_data, item);
+    enum gn_err err = gn_files_item_entry(c, &entry, id);
+    return err ? err : gn_files_open_new(c->env->opens, w, &entry);
+}
+
+void gn_files_item_lose(struct gn_files_catalog *c, struct gn_files_item *item)
+{
+    GN_CHECK(!item->lost);
+    item->lost = true;
+    c->lost++;
+    if (item->name)
+        gn_files_provide(c, &item->id, false);
+}
+
+/* ---- life cycle ---- */
+
+struct page {
+    struct gn_blob_entry *entries;
+    size_t len;
+};
+
+static bool collect_entry(void *data, const struct gn_blob_entry *e)
+{
+    struct page *p = data;
+    p->entries[p->len++] = *e;
+    return true;
+}
+
+static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_entry *e)
+{
+    char name[META_NAME_MAX];
+    struct gn_files_item *item = NULL;
+    struct gn_slice meta;
+    enum gn_err err = item_new(c, &item, &e->id);
+    if (err)
+        return err;
+    item->root = e->root;
+    item->length = e->length;
+    item->total = e->length;
+    item->flags = e->flags;
+    if (e->flags & GN_BLOB_MEMBER)
+        return GN_OK;
+    meta_name(name, &e->id);
+    err = gn_store_meta_get(c->env->store, &meta, name);
+    if (!err)
+        err = meta_decode(c, item, meta);
+    /* A file whose metadata is lost is still listed, under a placeholder name. */
+    if (err == GN_E_NOT_FOUND || err == GN_E_CORRUPT)
+        err = item_list(c, item, "unnamed", e->path, e->length);
+    return err;
+}
+
+static enum gn_err load_index(struct gn_files_catalog *c)
+{
+    struct page p = {.entries = gn_alloc_zeroed(c->env->alloc, PAGE, sizeof *p.entries)};
+    struct gn_id after;
+    size_t broken = 0;
+    bool first = true;
+    enum gn_err err = p.entries ? GN_OK : GN_E_NO_MEMORY;
+    do {
+        size_t bad = 0;
+        p.len = 0;
+        if (!err)
+            err = gn_blob_entry_list(c->env->store, &bad, first ? NULL : &after, PAGE, collect_entry, &p);
+        broken += bad;
+        for (size_t i = 0; !err && i < p.len; i++)
+            err = load_item(c, &p.entries[i]);
+        if (p.len > 0)
+            after = p.entries[p.len - 1U].id;
+        first = false;
+    } while (!err && p.len > 0);
+    c->index_broken = broken > 0;
+    if (broken > 0)
+        GN_LOG(c->env->log, GN_LOG_WARN, "files.index.broken", GN_F_U64("entries", broken));
+    gn_alloc_free(c->env->alloc, p.entries);
+    return err;
+}
+
+enum gn_err gn_files_catalog_new(struct gn_files_catalog **out, const struct gn_files_env *env,
+                                 gn_files_suspect_fn suspect, void *data)
+{
+    struct gn_files_catalog *c = gn_alloc_zeroed(env->alloc, 1, sizeof *c);
+    *out = NULL;
+    if (!c)
+        return GN_E_NO_MEMORY;
+    c->env = env;
+    c->suspect = suspect;
+    c->suspect_data = data;
+    gn_map_init(&c->items, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_item *), GN_FILES_ITEMS_MAX);
+    gn_list_init(&c->pending);
+    gn_list_init(&c->discards);
+    gn_list_init(&c->claims);
+    gn_list_init(&c->audiences);
+    enum gn_err err = gn_files_announcer_new(&c->announcer, env);
+    if (!err)
+        err = load_index(c);
+    if (err)
+        gn_files_catalog_free(c);
+    else
+        *out = c;
+    return err;
+}
+
+void gn_files_catalog_start(struct gn_files_catalog *c)
+{
+    const struct gn_files_item *item;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(c, &cursor));) {
+        if (item->name)
+            gn_files_provide_restore(c, &item->id);
+    }
+    discard_orphans(c);
+}
+
+void gn_files_catalog_close(struct gn_files_catalog *c)
+{
+    (void)!gn_files_items_flush(c);
+    c->closing = true;
+}
+
+void gn_files_catalog_finish(struct gn_files_catalog *c)
+{
+    GN_CHECK(c->closing && gn_list_is_empty(&c->claims));
+    (void)!gn_files_items_flush(c);
+    delete_remaining(c);
+}
+
+void gn_files_catalog_free(struct gn_files_catalog *c)
+{
+    if (!c)
+        return;
+    gn_files_announcer_free(c->announcer);
+    free_items(c);
+    gn_alloc_free(c->env->alloc, c);
+}
+
+bool gn_files_catalog_tick(struct gn_files_catalog *c)
+{
+    (void)!gn_files_items_flush(c); /* An error is logged, and the next tick tries again. */
+    delete_discards(c, DELETE_SLICE);
+    const bool announcing = !c->closing && gn_files_announcer_tick(c->announcer);
+    return announcing || !gn_list_is_empty(&c->pending) || !gn_list_is_empty(&c->discards);
+}

@@ -1,0 +1,657 @@
+/* node/files/fetch/part.c - opens, writes, checkpoints and finishes the files that are being fetched. */
+#include "node/files/fetch/part.h"
+
+#include "base/check.h"
+#include "base/map.h"
+#include "base/os_clock.h"
+#include "overlay/files/wire.h"
+
+#define SAVE_BYTES (UINT64_C(64) * 1024U * 1024U)
+#define SAVE_EVERY GN_SECONDS(5)
+#define RETRY_AFTER GN_MS(500)
+#define AWAITED_FOR GN_SECONDS(1)
+#define TRIES_MAX 60U
+/* Maximum number of small files that are downloaded concurrently. They are held in memory and need no descriptor. */
+#define SHORT_MAX 1024U
+/* Number of worker threads per file. The kernel serializes writes to a file, so one thread hashes while the other
+ * writes. */
+#define WRITERS 2U
+
+struct gn_files_parts {
+    const struct gn_files_env *env;
+    struct gn_files_catalog *catalog;
+    struct gn_list list;
+    /* Number of active file downloads, not counting small files that are held in memory, and the limit on that
+     * number. */
+    size_t active, max;
+    size_t short_active, waiting;
+    /* Maps a content's discovery key (a hash of its id) to the active download of that content. */
+    struct gn_map by_key;
+    uint64_t next_serial;
+    bool closing;
+};
+
+/* The proofs of this many groups are kept, in about 0.5 MiB. Larger files have blocks that dwarf their proofs. */
+#define PROOFS_MAX 64U
+
+struct gn_files_part {
+    struct gn_list_node node;
+    struct gn_files_parts *all;
+    struct gn_files_part_config config;
+    struct gn_id key; /* The content's discovery key, which is a hash of its id. */
+    uint64_t serial;
+    enum gn_files_part_state state;
+    /* The download's state on disk. While `busy` is set, only the worker thread may use this struct, except for
+     * disk.part. */
+    struct gn_os_part disk;
+    struct gn_files_claim claim; /* Protects the content from deletion while it is being downloaded. */
+    unsigned works;              /* Number of unfinished worker jobs that verify, write or checkpoint this file. */
+    unsigned pins;               /* Number of streams that are serving this incomplete file to peers. */
+    unsigned writers;            /* Number of worker threads that are writing to this file. */
+    struct gn_list writes;       /* Writes that wait for a worker thread. */
+    /* True while a worker thread is opening the file, moving it to its target, or saving its state for the last
+     * time. */
+    bool busy;
+    bool want_finish, discard, saved;
+    /* True if the job that wrote a small file also moved it to its target. `err` holds the result, which has not
+     * been reported yet. */
+    bool placed;
+    bool checkpointing;
+    struct gn_merkle_hash *proofs[PROOFS_MAX];
+    uint64_t unsaved; /* Bytes written since the last checkpoint. */
+    gn_time_us saved_at, retry_at;
+    gn_time_us awaited_until; /* The time until which a reader counts as waiting, or 0 if none has ever waited. */
+    unsigned tries;
+    enum gn_err err;
+    struct gn_job work, checkpoint_work;
+};
+
+/* ---- creating parts ---- */
+
+enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
+                               struct gn_files_catalog *catalog, size_t max)
+{
+    struct gn_files_parts *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
+    *out = all;
+    if (!all)
+        return GN_E_NO_MEMORY;
+    *all = (struct gn_files_parts){.env = env, .catalog = catalog, .max = max, .next_serial = 1};
+    gn_list_init(&all->list);
+    gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_part *), 0);
+    return GN_OK;
+}
+
+void gn_files_parts_free(struct gn_files_parts *all)
+{
+    if (!all)
+        return;
+    GN_CHECK(gn_list_is_empty(&all->list) && all->active == 0 && all->short_active == 0);
+    gn_map_fini(&all->by_key);
+    gn_alloc_free(all->env->alloc, all);
+}
+
+void gn_files_parts_close(struct gn_files_parts *all)
+{
+    all->closing = true;
+}
+
+size_t gn_files_parts_max(const struct gn_files_parts *all)
+{
+    return all->max;
+}
+
+enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
+                              const struct gn_files_part_config *config)
+{
+    struct gn_files_part *g = gn_alloc_zeroed(all->env->alloc, 1, sizeof *g);
+    *out = g;
+    if (!g)
+        return GN_E_NO_MEMORY;
+    g->all = all;
+    g->config = *config;
+    gn_discovery_key(&g->key, &config->what.id);
+    g->serial = all->next_serial++;
+    g->disk = (struct gn_os_part){.dir = all->env->dir,
+                                  .what = config->what,
+                                  .kind = config->kind,
+                                  .policy = config->policy,
+                                  .resumed = config->resumed};
+    gn_list_init(&g->writes);
+    gn_list_push_back(&all->list, &g->node);
+    all->waiting++;
+    gn_group_hold(all->env->group);
+    return GN_OK;
+}
+
+/* ---- accessors ---- */
+
+enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g)
+{
+    return g->state;
+}
+
+bool gn_files_part_is_finishing(const struct gn_files_part *g)
+{
+    return g->want_finish || g->state == GN_FILES_PART_FINISHING;
+}
+
+bool gn_files_part_is_other_kind(const struct gn_files_part *g)
+{
+    return g->disk.other_kind;
+}
+
+bool gn_files_part_is_guarded(const struct gn_files_part *g)
+{
+    return g->disk.guarded;
+}
+
+const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g)
+{
+    return &g->disk.what;
+}
+
+struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g)
+{
+    const bool opened = g->state == GN_FILES_PART_RUNNING || g->state == GN_FILES_PART_FINISHING;
+    return opened ? g->disk.part : NULL; /* Until the file is open, only a worker thread may use disk.part. */
+}
+
+const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g)
+{
+    GN_CHECK(!g->busy);
+    return g->disk.have_entry ? &g->disk.entry : NULL;
+}
+
+uint64_t gn_files_part_serial(const struct gn_files_part *g)
+{
+    return g->serial;
+}
+
+bool gn_files_part_is_short(const struct gn_files_part *g)
+{
+    return g->config.kind == GN_PART_FOLDER ||
+           (g->config.kind == GN_PART_QUICK && g->disk.what.length <= GN_TRANSFER_SHORT);
+}
+
+void gn_files_part_await(struct gn_files_part *g)
+{
+    g->awaited_until = gn_time_add(gn_os_clock_now(), AWAITED_FOR);
+}
+
+bool gn_files_part_is_awaited(const struct gn_files_part *g)
+{
+    return g->awaited_until > 0 && gn_os_clock_now() < g->awaited_until;
+}
+
+bool gn_files_part_is_in_blocks(const struct gn_files_part *g)
+{
+    return g->config.kind == GN_PART_SINGLE;
+}
+
+uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
+{
+    return gn_files_part_is_in_blocks(g) ? gn_file_wire_block_leaves(g->config.what.length) : GN_MERKLE_GROUP_LEAVES;
+}
+
+/* Starts a worker job that opens or finishes the download. For a large file it is queued as a long-running job,
+ * because it may read the whole file. */
+static void start_disk_work(struct gn_files_part *g, void (*run)(struct gn_job *), void (*done)(struct gn_job *))
+{
+    g->busy = true;
+    if (gn_files_part_is_short(g))
+        gn_job_start(&g->work, g->all->env->group, GN_JOB_SHORT, run, done);
+    else
+        gn_job_start(&g->work, g->all->env->group, GN_JOB_HEAVY, run, done);
+}
+
+struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t serial)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        if (g->serial == serial)
+            return g->state == GN_FILES_PART_RUNNING && !g->want_finish ? g : NULL;
+    }
+    return NULL;
+}
+
+/* ---- opening a part ---- */
+
+static bool is_active(const struct gn_files_part *g)
+{
+    return g->state != GN_FILES_PART_WAITING;
+}
+
+static struct gn_files_part *find_by_key(const struct gn_files_parts *all, const struct gn_id *key)
+{
+    struct gn_files_part **g = gn_map_get(&all->by_key, key);
+    return g ? *g : NULL;
+}
+
+/* Returns the active download of the same content, or NULL. Two downloads must not write the same content
+ * concurrently. */
+static struct gn_files_part *find_same_content(const struct gn_files_part *g)
+{
+    return g->config.kind == GN_PART_FOLDER ? NULL : find_by_key(g->all, &g->key);
+}
+
+void *gn_files_part_blocker(const struct gn_files_part *g)
+{
+    const struct gn_files_part *other = g->state == GN_FILES_PART_WAITING ? find_same_content(g) : NULL;
+    return other && other->state != GN_FILES_PART_ENDED ? other->config.owner : NULL;
+}
+
+static void run_open_part(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->disk.held = w->held;
+    g->err = gn_os_part_open(&g->disk);
+}
+
+static void deactivate(struct gn_files_part *g)
+{
+    size_t *count = gn_files_part_is_short(g) ? &g->all->short_active : &g->all->active;
+    GN_CHECK(*count > 0);
+    --*count;
+}
+
+static void release_content(struct gn_files_part *g)
+{
+    if (find_by_key(g->all, &g->key) == g)
+        (void)gn_map_remove(&g->all->by_key, &g->key);
+    if (gn_map_len(&g->all->by_key) == 0)
+        gn_map_fini(&g->all->by_key);
+    gn_files_claim_drop(&g->claim);
+}
+
+void gn_files_part_retry(struct gn_files_part *g, gn_time_us at)
+{
+    GN_CHECK(g->state == GN_FILES_PART_OPENING && !g->busy && !g->disk.part);
+    g->state = GN_FILES_PART_WAITING;
+    g->retry_at = at;
+    g->all->waiting++;
+    deactivate(g);
+    release_content(g);
+}
+
+static void on_part_opened(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->busy = false;
+    if (g->state == GN_FILES_PART_ENDED) {
+        gn_files_part_end(g, g->discard);
+        return;
+    }
+    if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) {
+        gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), RETRY_AFTER));
+        return;
+    }
+    g->saved_at = gn_os_clock_now();
+    if (!g->err && g->disk.part) {
+        g->state = GN_FILES_PART_RUNNING;
+        g->config.opened(g->config.owner, g, GN_OK);
+    } else if (!g->err) { /* The file already existed at its target, or was copied from a local file. */
+        g->state = GN_FILES_PART_FINISHING;
+        g->config.finished(g->config.owner, g, GN_OK);
+    } else {
+        g->config.opened(g->config.owner, g, g->err);
+    }
+}
+
+static void start_part(struct gn_files_part *g)
+{
+    struct gn_files_parts *all = g->all;
+    const struct gn_id *id = &g->config.what.id;
+    const struct gn_files_item *item = g->config.kind == GN_PART_FOLDER ? NULL : gn_files_item_get(all->catalog, id);
+    GN_CHECK(g->state == GN_FILES_PART_WAITING && !g->busy);
+    if (g->config.kind != GN_PART_FOLDER && gn_map_set(&all->by_key, &g->key, &g))
+        return; /* The next tick tries again. */
+    const bool known = item && gn_files_item_entry(all->catalog, &g->disk.entry, id) == GN_OK;
+    g->disk.copied = known && item->state == GN_FILES_SHARED;
+    g->disk.known_at = known ? g->disk.entry.added_at : 0;
+    g->state = GN_FILES_PART_OPENING;
+    all->waiting--;
+    ++*(gn_files_part_is_short(g) ? &all->short_active : &all->active);
+    if (g->config.kind != GN_PART_FOLDER)
+        gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
+    start_disk_work(g, run_open_part, on_part_opened);
+}
+
+void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
+{
+    if (all->closing)
+        return;
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        if (all->waiting == 0)
+            return;
+        const size_t extra = gn_files_part_is_awaited(g) ? GN_FILES_PARTS_AWAITED : 0;
+        const bool has_slot =
+            gn_files_part_is_short(g) ? all->short_active < SHORT_MAX + extra : all->active < all->max + extra;
+        if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
+            start_part(g);
+    }
+}
+
+/* ---- verifying and writing ---- */
+
+static void finish_if_idle(struct gn_files_part *g);
+static void end_finish(struct gn_files_part *g);
+static void free_if_idle(struct gn_files_part *g);
+
+static void finish_or_free_if_idle(struct gn_files_part *g)
+{
+    if (g->state == GN_FILES_PART_ENDED)
+        free_if_idle(g);
+    else
+        finish_if_idle(g);
+}
+
+static void end_work(struct gn_files_part *g)
+{
+    GN_CHECK(g->works > 0);
+    g->works--;
+    finish_or_free_if_idle(g);
+}
+
+static void accept_now(struct gn_files_accept *a)
+{
+    a->err = gn_blob_part_accept(a->part->disk.part, a->first, a->count, a->leaves, a->uncles, a->uncles_len);
+}
+
+static void run_accept(struct gn_job *w)
+{
+    accept_now(GN_CONTAINER_OF(w, struct gn_files_accept, work));
+}
+
+const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf)
+{
+    return leaf / GN_MERKLE_GROUP_LEAVES < PROOFS_MAX ? g->proofs[leaf / GN_MERKLE_GROUP_LEAVES] : NULL;
+}
+
+static void keep_proof(struct gn_files_part *g, const struct gn_files_accept *a)
+{
+    const uint64_t group = a->first / GN_MERKLE_GROUP_LEAVES;
+    if (group >= PROOFS_MAX || g->proofs[group] || gn_files_part_range_leaves(g) == GN_MERKLE_GROUP_LEAVES)
+        return;
+    struct gn_merkle_hash *proof = gn_alloc_zeroed(g->all->env->alloc, a->uncles_len + (size_t)a->count, sizeof *proof);
+    if (!proof)
+        return;
+    memcpy(proof, a->uncles, a->uncles_len * sizeof *proof);
+    memcpy(proof + a->uncles_len, a->leaves, (size_t)a->count * sizeof *proof);
+    g->proofs[group] = proof;
+}
+
+static void on_range_accepted(struct gn_job *w)
+{
+    struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
+    struct gn_files_part *g = a->part;
+    if (!a->err)
+        keep_proof(g, a);
+    a->done(a);
+    end_work(g);
+}
+
+void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
+{
+    GN_CHECK(g->state == GN_FILES_PART_RUNNING);
+    a->part = g;
+    g->works++;
+    gn_job_start(&a->work, g->all->env->group, GN_JOB_NORMAL, run_accept, on_range_accepted);
+}
+
+/* Verifies and writes one buffer at a time, so that each buffer is still in the CPU cache when it is written. */
+static void run_write(struct gn_job *work)
+{
+    struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
+    uint64_t at = 0;
+    if (w->proof) {
+        w->proof->part = w->part;
+        accept_now(w->proof);
+        w->err = w->proof->err;
+    }
+    struct gn_files_part *g = w->part;
+    for (unsigned i = 0; i < w->bufs_len && !w->err; i++) {
+        const struct gn_transfer_buf *b = w->bufs[i];
+        const uint64_t count = gn_merkle_leaves(b->len);
+        w->err =
+            gn_blob_part_write(g->disk.part, NULL, w->first + at, count, w->leaves + at, gn_slice_of(b->data, b->len));
+        at += count;
+        if (!w->err)
+            w->written += b->len;
+    }
+    if (!w->err && gn_files_part_is_short(g) && !g->placed && gn_blob_part_complete(g->disk.part)) {
+        g->disk.held = work->held;
+        g->err = gn_os_part_finish(&g->disk);
+        g->placed = true;
+    }
+}
+
+static void start_write(struct gn_files_write *w);
+
+static void on_leaves_written(struct gn_job *work)
+{
+    struct gn_files_write *w = GN_CONTAINER_OF(work, struct gn_files_write, work);
+    struct gn_files_part *g = w->part;
+    GN_CHECK(g->writers > 0);
+    g->writers--;
+    struct gn_list_node *next = gn_list_pop_front(&g->writes);
+    if (next)
+        start_write(GN_CONTAINER_OF(next, struct gn_files_write, node));
+    g->unsaved += w->written;
+    w->done(w);
+    if (g->placed && g->want_finish && g->works == 1U && g->state == GN_FILES_PART_RUNNING) {
+        g->works--;
+        g->want_finish = false;
+        end_finish(g);
+    } else {
+        end_work(g);
+    }
+}
+
+static void start_write(struct gn_files_write *w)
+{
+    w->part->writers++;
+    if (gn_files_part_is_short(w->part))
+        gn_job_start(&w->work, w->part->all->env->group, GN_JOB_SHORT, run_write, on_leaves_written);
+    else
+        gn_job_start(&w->work, w->part->all->env->group, GN_JOB_NORMAL, run_write, on_leaves_written);
+}
+
+void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
+{
+    GN_CHECK(g->state == GN_FILES_PART_RUNNING);
+    w->part = g;
+    g->works++;
+    if (g->writers < (gn_files_part_is_short(g) ? 1U : WRITERS))
+        start_write(w);
+    else
+        gn_list_push_back(&g->writes, &w->node);
+}
+
+/* ---- checkpoints ---- */
+
+static void run_checkpoint(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, checkpoint_work);
+    enum gn_err err = gn_blob_part_checkpoint(g->disk.part);
+    if (err)
+        GN_LOG(g->all->env->log, GN_LOG_WARN, "files.checkpoint", GN_F_ERR("err", err));
+}
+
+static void on_checkpoint(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, checkpoint_work);
+    g->checkpointing = false;
+    g->saved_at = gn_os_clock_now();
+    end_work(g);
+}
+
+static void start_checkpoint(struct gn_files_part *g)
+{
+    g->checkpointing = true;
+    g->unsaved = 0;
+    g->works++;
+    gn_job_start(&g->checkpoint_work, g->all->env->group, GN_JOB_HEAVY, run_checkpoint, on_checkpoint);
+}
+
+bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct gn_files_part *g = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        if (now >= g->retry_at)
+            finish_if_idle(g);
+        if (g->state != GN_FILES_PART_RUNNING || g->checkpointing || g->unsaved == 0 || g->config.kind == GN_PART_QUICK)
+            continue;
+        if (g->unsaved >= SAVE_BYTES || gn_time_sub(now, g->saved_at) >= SAVE_EVERY)
+            start_checkpoint(g);
+    }
+    gn_files_parts_start(all, now);
+    return !gn_list_is_empty(&all->list);
+}
+
+/* ---- finishing a part ---- */
+
+static void run_finish(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->disk.held = w->held;
+    if (!g->placed)
+        g->err = gn_os_part_finish(&g->disk);
+}
+
+/* Reports the result of moving the file to its target, or retries later if no descriptor was available. */
+static void end_finish(struct gn_files_part *g)
+{
+    g->placed = false;
+    if (g->err == GN_E_DESCRIPTORS && ++g->tries < TRIES_MAX) {
+        /* Retry later. A small file is held in memory, so it first needs a descriptor here, when it is created on
+         * disk. */
+        g->state = GN_FILES_PART_RUNNING;
+        g->want_finish = true;
+        g->retry_at = gn_time_add(gn_os_clock_now(), RETRY_AFTER);
+        gn_files_tick_start(g->all->env);
+        return;
+    }
+    g->state = GN_FILES_PART_FINISHING;
+    g->disk.have_entry = !g->err;
+    if (g->err == GN_E_CORRUPT || g->err == GN_E_AGAIN) {
+        g->err = GN_E_CORRUPT;
+        g->state = GN_FILES_PART_RUNNING;
+    }
+    g->config.finished(g->config.owner, g, g->err);
+}
+
+static void on_part_finished(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->busy = false;
+    if (g->state == GN_FILES_PART_ENDED)
+        gn_files_part_end(g, g->discard);
+    else
+        end_finish(g);
+}
+
+static void finish_if_idle(struct gn_files_part *g)
+{
+    if (!g->want_finish || g->works > 0 || g->busy || g->state != GN_FILES_PART_RUNNING)
+        return;
+    g->want_finish = false;
+    g->state = GN_FILES_PART_FINISHING;
+    start_disk_work(g, run_finish, on_part_finished);
+}
+
+void gn_files_part_finish(struct gn_files_part *g)
+{
+    g->want_finish = true;
+    finish_if_idle(g);
+}
+
+/* ---- ending a part ---- */
+
+static void run_save(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    /* An error is ignored. The data written since the last checkpoint is then hashed again when the download
+     * resumes. */
+    (void)!gn_blob_part_checkpoint(g->disk.part);
+}
+
+static void on_saved(struct gn_job *w)
+{
+    struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
+    g->busy = false;
+    free_if_idle(g);
+}
+
+static void free_if_idle(struct gn_files_part *g)
+{
+    struct gn_files_parts *all = g->all;
+    struct gn_blob_part *part = g->disk.part;
+    GN_CHECK(g->state == GN_FILES_PART_ENDED);
+    if (g->works > 0 || g->pins > 0 || g->busy)
+        return;
+    if (part && !g->discard && !g->disk.have_entry && !g->saved) {
+        g->saved = true;
+        g->busy = true;
+        gn_job_start(&g->work, all->env->group, GN_JOB_HEAVY, run_save, on_saved);
+        return;
+    }
+    /* A small file within a folder has no state file, so its download cannot be resumed. */
+    if (part && (g->discard || g->config.kind == GN_PART_QUICK) && !g->disk.have_entry)
+        gn_blob_part_discard(part);
+    /* A download into the data folder may have been cancelled while a worker thread was renaming its file. */
+    if (part && g->discard && !g->disk.have_entry && (g->disk.what.flags & GN_BLOB_OWN_FILE) &&
+        gn_blob_part_complete(part))
+        gn_files_discard(all->catalog, &g->disk.what.id, GN_BLOB_OWN_FILE);
+    gn_blob_part_close(part);
+    release_content(g);
+    gn_list_remove(&g->node);
+    for (unsigned i = 0; i < PROOFS_MAX; i++)
+        gn_alloc_free(all->env->alloc, g->proofs[i]);
+    gn_alloc_free(all->env->alloc, g);
+    gn_files_parts_start(all, gn_os_clock_now());
+    gn_files_ended(all->env);
+}
+
+void gn_files_part_end(struct gn_files_part *g, bool discard)
+{
+    if (gn_files_part_blob(g))
+        gn_blob_part_cancel(g->disk.part);
+    if (g->state != GN_FILES_PART_ENDED && is_active(g))
+        deactivate(g);
+    g->all->waiting -= g->state == GN_FILES_PART_WAITING;
+    g->state = GN_FILES_PART_ENDED;
+    g->discard = discard;
+    atomic_store(&g->disk.is_cancelled, true);
+    g->want_finish = false;
+    free_if_idle(g);
+}
+
+/* ---- serving a part ---- */
+
+const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key)
+{
+    const struct gn_files_part *g = find_by_key(all, key);
+    return g ? &g->config.what.id : NULL;
+}
+
+struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct gn_id *id)
+{
+    struct gn_id key;
+    gn_discovery_key(&key, id);
+    struct gn_files_part *g = find_by_key(all, &key);
+    const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
+    /* A download without any data yet is served only if it is fetched in blocks, because other downloaders then
+     * track its progress. */
+    if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_part_is_in_blocks(g)))
+        return NULL;
+    g->pins++;
+    return g;
+}
+
+void gn_files_part_unpin(struct gn_files_part *g)
+{
+    GN_CHECK(g->pins > 0);
+    g->pins--;
+    finish_or_free_if_idle(g);
+}

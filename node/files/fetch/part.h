@@ -1,0 +1,145 @@
+/* node/files/fetch/part.h - a part is one file that is being fetched, together with its jobs on worker threads.
+ *
+ * Only one part at a time writes a given content, and the number of open parts is limited by the available
+ * descriptors. Other parts wait. After gn_files_part_end, a part frees itself when its last job has finished. All
+ * functions must be called on the event loop's thread.
+ */
+#ifndef GN_NODE_FILES_FETCH_PART_H
+#define GN_NODE_FILES_FETCH_PART_H
+
+#include "node/files/catalog/catalog.h"
+#include "node/files/fetch/os_part.h"
+
+#define GN_FILES_PARTS_AWAITED \
+    8U /* Number of files that may be opened beyond the limits, because readers await them. */
+
+struct gn_files_parts; /* The set of all files that are being downloaded. */
+struct gn_files_part;
+
+GN_MUST_CHECK enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
+                                             struct gn_files_catalog *catalog, size_t max);
+void gn_files_parts_free(struct gn_files_parts *all); /* Frees the set, which must be empty. */
+/* Prevents the downloads that are still waiting from being started. */
+void gn_files_parts_close(struct gn_files_parts *all);
+/* Returns the maximum number of concurrent file downloads, not counting small files that are held in memory. */
+size_t gn_files_parts_max(const struct gn_files_parts *all);
+/* Starts as many waiting file downloads as the limits allow. */
+void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now);
+/* Starts waiting file downloads, and saves the checkpoints that are due. Returns true while any download exists. */
+bool gn_files_parts_tick(struct gn_files_parts *all, gn_time_us now);
+
+struct gn_files_part_config {
+    struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
+    enum gn_os_part_kind kind;
+    enum gn_place_policy policy; /* The treatment of an existing file. See os_part.h. */
+    bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
+    void *owner;
+    /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports
+     * GN_E_AGAIN, the disk is not mounted and the owner may call gn_files_part_retry. `finished` reports that the
+     * file is at its target. If it reports GN_E_CORRUPT, some data must be fetched again. After any other error, the
+     * owner must call gn_files_part_end. */
+    void (*opened)(void *owner, struct gn_files_part *g, enum gn_err err);
+    void (*finished)(void *owner, struct gn_files_part *g, enum gn_err err);
+};
+
+enum gn_files_part_state {
+    GN_FILES_PART_WAITING, /* Another transfer is fetching the same content, or no descriptor is free. */
+    GN_FILES_PART_OPENING,
+    GN_FILES_PART_RUNNING,
+    GN_FILES_PART_FINISHING,
+    GN_FILES_PART_ENDED,
+};
+
+/* Creates a file download in the waiting state, which gn_files_parts_start later opens. Copies `config`. Returns
+ * GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
+                                            const struct gn_files_part_config *config);
+/* Moves the complete file to its target as soon as its last job has finished. */
+void gn_files_part_finish(struct gn_files_part *g);
+/* Puts a file download that could not be opened back into the waiting state until the time `at`. */
+void gn_files_part_retry(struct gn_files_part *g, gn_time_us at);
+/* Releases the file download, after which no callback is called. With `discard`, the unfinished data is deleted from
+ * the disk. */
+void gn_files_part_end(struct gn_files_part *g, bool discard);
+
+enum gn_files_part_state gn_files_part_state(const struct gn_files_part *g);
+/* Returns true if the file is being moved to its target, or will be moved after its last worker job. */
+bool gn_files_part_is_finishing(const struct gn_files_part *g);
+/* Returns true if `finished` reported GN_E_UNSUPPORTED because a supposed file is a manifest, or the reverse. */
+bool gn_files_part_is_other_kind(const struct gn_files_part *g);
+/* Returns true if GN_E_REFUSED was reported to protect the files in the data folder. */
+bool gn_files_part_is_guarded(const struct gn_files_part *g);
+const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g);
+/* Returns the incomplete file on disk, or NULL if it is not open. */
+struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g);
+/* Returns the index entry of a finished file, or NULL if the index already has the content. */
+const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
+/* If `g` is waiting for another download of the same content, returns the owner of that download. Otherwise returns
+ * NULL. */
+void *gn_files_part_blocker(const struct gn_files_part *g);
+
+/* Records that a reader is waiting for the file. For the next second, arriving data is written without batching, and
+ * the file may be opened although the limit on open files is reached. */
+void gn_files_part_await(struct gn_files_part *g);
+bool gn_files_part_is_awaited(const struct gn_files_part *g);
+
+/* ---- for channels, whose data may arrive after the part has ended ---- */
+
+/* Returns a serial number that identifies this file download and is never reused. */
+uint64_t gn_files_part_serial(const struct gn_files_part *g);
+/* Returns the file download with this serial number, or NULL if it no longer accepts data. */
+struct gn_files_part *gn_files_part_find(struct gn_files_parts *all, uint64_t serial);
+
+/* A worker job that verifies a Merkle proof. gn_files_part_accept sets `part`, and `err` is set before `done` is
+ * called. */
+struct gn_files_accept {
+    struct gn_job work;
+    struct gn_files_part *part;
+    uint64_t first, count;
+    const struct gn_merkle_hash *leaves, *uncles;
+    size_t uncles_len;
+    enum gn_err err;
+    void (*done)(struct gn_files_accept *a);
+};
+void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
+/* Returns the verified uncle hashes and leaf hashes of the group that contains `leaf`, or NULL. The other blocks of
+ * that group then need no proof from any provider. */
+const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf);
+/* Returns true if the file is requested in blocks, which can be smaller than the usual 4 MiB groups
+ * (overlay/files/wire.h). The files of a folder are always requested in whole groups. */
+bool gn_files_part_is_in_blocks(const struct gn_files_part *g);
+uint32_t gn_files_part_range_leaves(const struct gn_files_part *g);
+/* Returns true if the file is so small that one worker job verifies its Merkle proof and writes its data. */
+bool gn_files_part_is_short(const struct gn_files_part *g);
+
+#define GN_FILES_WRITE_BUFS \
+    4U /* Maximum number of buffers that one job writes, 1 MiB in total. They are batched because waking a thread \
+          costs as much as hashing half a buffer. */
+/* A worker job that verifies and writes consecutive leaves (16 KiB pieces of a file). */
+struct gn_files_write {
+    struct gn_job work;
+    struct gn_list_node node;
+    struct gn_files_part *part;
+    /* The Merkle proof for the leaf hashes, which this job verifies before it writes any data. The proof's own
+     * `done` callback is not called. NULL if the proof has already been verified. */
+    struct gn_files_accept *proof;
+    uint64_t first;                      /* Index of the first leaf. */
+    const struct gn_merkle_hash *leaves; /* The hashes of the leaves, starting with leaf `first`. */
+    struct gn_transfer_buf *bufs[GN_FILES_WRITE_BUFS];
+    unsigned bufs_len;
+    size_t written; /* Bytes that the job has written. */
+    enum gn_err err;
+    void (*done)(struct gn_files_write *w); /* Called on the event loop. It may free the memory that contains `w`. */
+};
+void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w);
+
+/* ---- for the server and the readers ---- */
+
+/* Returns the id of the content that is being fetched and has this discovery key (a hash of the id), or NULL. */
+const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key);
+/* Returns the open download of this content, or NULL. Its data stays readable until gn_files_part_unpin, even if the
+ * download ends. */
+struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct gn_id *id);
+void gn_files_part_unpin(struct gn_files_part *g);
+
+#endif

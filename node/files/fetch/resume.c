@@ -1,0 +1,126 @@
+/* node/files/fetch/resume.c - encodes the running transfers as two values of the store.
+ *
+ * Transfers of a part of a folder have their own value. An earlier release does not read that value, so it cannot
+ * mistake them for transfers of the whole folder.
+ */
+#include "node/files/fetch/resume.h"
+
+#include "node/files/selection.h"
+#include "overlay/files/link.h"
+
+#define SAVED_NAME "files.transfers"
+#define SELECTIONS_NAME "files.selections" /* The same format, with the patterns at the end of each entry. */
+
+/* Version 1 of the stored list had no folder_ino. */
+#define SAVED_VERSION 2U
+#define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX)
+
+_Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
+               "the list of transfers must fit into one stored value");
+_Static_assert(3U + GN_FILES_SELECTIONS_MAX * (SAVED_ENTRY_MAX + 2U + GN_FILES_ONLY_BYTES) <= GN_STORE_META_MAX,
+               "the list of selections must fit into one stored value");
+
+static void write_saved_text(struct gn_writer *w, const char *text)
+{
+    size_t len = text ? strlen(text) : 0;
+    gn_writer_u16(w, (uint16_t)len);
+    gn_writer_bytes(w, text, len);
+}
+
+/* Stores either the transfers that have patterns, or the other transfers. */
+static enum gn_err save_list(const struct gn_files_env *env, const struct gn_files_saved *saved, size_t len,
+                             bool selections)
+{
+    struct gn_writer w;
+    struct gn_slice stored;
+    size_t count = 0;
+    for (size_t i = 0; i < len; i++)
+        count += (saved[i].only != NULL) == selections;
+    if (selections && count == 0)
+        return gn_store_meta_get(env->store, &stored, SELECTIONS_NAME) ? GN_OK
+                                                                       : gn_store_meta_del(env->store, SELECTIONS_NAME);
+    const size_t cap = 3U + count * (SAVED_ENTRY_MAX + (selections ? 2U + GN_FILES_ONLY_BYTES : 0U));
+    uint8_t *bytes = gn_alloc_zeroed(env->alloc, 1, cap);
+    if (!bytes)
+        return GN_E_NO_MEMORY;
+    gn_writer_init(&w, bytes, cap);
+    gn_writer_u8(&w, SAVED_VERSION);
+    gn_writer_u16(&w, (uint16_t)count);
+    for (size_t i = 0; i < len; i++) {
+        if ((saved[i].only != NULL) != selections)
+            continue;
+        gn_writer_u64(&w, saved[i].id);
+        gn_writer_u8(&w, saved[i].overwrite ? 1U : 0U);
+        gn_writer_u64(&w, saved[i].folder_ino);
+        write_saved_text(&w, saved[i].link);
+        write_saved_text(&w, saved[i].path);
+        if (selections)
+            write_saved_text(&w, saved[i].only);
+    }
+    const enum gn_err err =
+        gn_store_meta_put(env->store, selections ? SELECTIONS_NAME : SAVED_NAME, gn_slice_of(bytes, w.len));
+    gn_alloc_free(env->alloc, bytes);
+    return err;
+}
+
+enum gn_err gn_files_resume_save(const struct gn_files_env *env, const struct gn_files_saved *saved, size_t len)
+{
+    gn_host_flush(env->host);
+    const enum gn_err err = save_list(env, saved, len, false);
+    return err ? err : save_list(env, saved, len, true);
+}
+
+static char *read_saved_text(const struct gn_files_env *env, struct gn_reader *r)
+{
+    struct gn_slice s = gn_reader_take(r, gn_reader_u16(r));
+    char *text = r->failed ? NULL : gn_alloc_zeroed(env->alloc, 1, s.len + 1U);
+    if (text && s.len > 0)
+        memcpy(text, s.data, s.len);
+    return text;
+}
+
+static void load_transfer(const struct gn_files_env *env, struct gn_reader *r, uint8_t version, bool selections,
+                          gn_files_resume_fn fn, void *data)
+{
+    struct gn_files_saved saved = {.id = gn_reader_u64(r)};
+    saved.overwrite = gn_reader_u8(r) != 0;
+    saved.folder_ino = version >= 2U ? gn_reader_u64(r) : 0;
+    char *link = read_saved_text(env, r);
+    char *path = read_saved_text(env, r);
+    char *only = selections ? read_saved_text(env, r) : NULL;
+    saved.link = link;
+    saved.only = only;
+    saved.path = path && path[0] ? path : NULL;
+    const enum gn_err err = link && path && (only || !selections) ? fn(data, &saved) : GN_E_CORRUPT;
+    if (err)
+        GN_LOG(env->log, GN_LOG_WARN, "files.transfer.lost", GN_F_U64("transfer", saved.id), GN_F_ERR("err", err));
+    gn_alloc_free(env->alloc, link);
+    gn_alloc_free(env->alloc, path);
+    gn_alloc_free(env->alloc, only);
+}
+
+static void load_list(const struct gn_files_env *env, bool selections, gn_files_resume_fn fn, void *data)
+{
+    struct gn_slice stored;
+    struct gn_reader r;
+    if (gn_store_meta_get(env->store, &stored, selections ? SELECTIONS_NAME : SAVED_NAME))
+        return;
+    /* The value is copied because `fn` uses the store, which invalidates `stored`. */
+    uint8_t *copy = gn_alloc_zeroed(env->alloc, 1, stored.len + 1U);
+    if (!copy)
+        return;
+    if (stored.len > 0)
+        memcpy(copy, stored.data, stored.len);
+    gn_reader_init(&r, gn_slice_of(copy, stored.len));
+    const uint8_t version = gn_reader_u8(&r);
+    const uint16_t n = gn_reader_u16(&r);
+    for (uint16_t i = 0; version >= 1U && version <= SAVED_VERSION && i < n && !r.failed; i++)
+        load_transfer(env, &r, version, selections, fn, data);
+    gn_alloc_free(env->alloc, copy);
+}
+
+void gn_files_resume_load(const struct gn_files_env *env, gn_files_resume_fn fn, void *data)
+{
+    load_list(env, false, fn, data);
+    load_list(env, true, fn, data);
+}

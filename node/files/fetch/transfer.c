@@ -1,0 +1,1284 @@
+/* node/files/fetch/transfer.c - moves one transfer through its phases, and carries out its scheduler's actions. */
+#include "node/files/fetch/transfer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/name.h"
+#include "base/os_clock.h"
+#include "base/os_file.h"
+#include "node/files/catalog/eviction.h"
+#include "node/files/fetch/active.h"
+#include "node/files/fetch/availability.h"
+#include "node/files/fetch/os_part.h"
+#include "node/files/fetch/status.h"
+#include "node/files/fetch/target.h"
+#include "node/files/selection.h"
+#include "node/limits/limits.h"
+#include "overlay/files/manifest_path.h"
+#include "storage/blob/os_blob_sync.h"
+
+enum transfer_state { TRANSFER_RUNNING, TRANSFER_DONE, TRANSFER_FAILED, TRANSFER_CANCELLED };
+
+/* The phases of a running transfer, in order. A single file skips the phases that only a folder has. */
+enum transfer_phase {
+    PHASE_INFO,       /* The content's length and Merkle root are being requested. */
+    PHASE_MANIFEST,   /* The folder's manifest is being fetched. */
+    PHASE_READING,    /* A worker thread is reading the folder's manifest. */
+    PHASE_ADMISSION,  /* The transfer waits for space in the data folder. */
+    PHASE_FILES,      /* The folder's files are being fetched, and the manifest may list more. */
+    PHASE_LAST_FILES, /* Every file has been started. */
+    PHASE_SYNCING,    /* A worker thread is syncing the folder's small files to disk. */
+    PHASE_SYNCED,
+};
+
+/* Whether the download scheduler is idle, is running now, or will run after the current batch of small files. */
+enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
+
+struct gn_files_transfer {
+    struct gn_files_transfer_shared *shared;
+    void *owner;
+    uint64_t id;
+    enum gn_files_transfer_origin origin;
+    enum transfer_state state;
+    enum transfer_phase phase;
+    enum transfer_pump pump;
+    enum gn_err err;
+    struct gn_files_status status;
+
+    struct gn_file_link link;
+    char *link_text;
+    char *path;        /* The path that the user requested, or NULL for the data folder. */
+    char *target;      /* The path of the resulting file or folder, or NULL for the data folder. */
+    char *only;        /* The patterns that select a part of the folder, or NULL. */
+    bool list;         /* Only the folder's manifest is fetched. */
+    bool link_is_file; /* The link of a partial transfer describes a single file. */
+    bool overwrite;    /* The user allows different files at the target to be replaced. */
+    /* True if link.folder has been determined from the content itself, instead of being only a hint from the ghost:
+     * link. */
+    bool kind_known;
+    bool announced; /* This node is announced in the DHT as a provider of the content. */
+    struct gn_merkle_hash root;
+    uint64_t length;     /* Length of the content. The content of a folder is its manifest. */
+    uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
+
+    struct gn_fetch *fetch;               /* The scheduler, or NULL once the transfer has ended. */
+    struct gn_files_providers *providers; /* The transfer's providers, or NULL after gn_files_transfer_trim. */
+    uint32_t info_file; /* The scheduler's file number for the INFO request, or UINT32_MAX after PHASE_INFO. */
+    uint32_t dropped;   /* Number of providers that were dropped for wrong data or for stalling. */
+    gn_time_us help_at, help_search_at;
+
+    uint8_t *manifest_bytes;
+    struct gn_manifest manifest;
+    struct gn_files_selection
+        selection;               /* The entries of the manifest that are fetched, and those that were started. */
+    struct gn_files_claim claim; /* Marks the folder as being fetched, so that its finished files are kept. */
+    uint32_t lost_seen; /* The number of failed fsync calls on the disk that this transfer has already handled. */
+    unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
+    struct gn_job work;
+    enum gn_err work_err;
+
+    struct gn_files_active active;
+    uint64_t total; /* Total size of all files, or 0 if it is not known. */
+    uint64_t have;  /* Total size of the finished files. */
+};
+
+static void complete_transfer(struct gn_files_transfer *t);
+static void fill_files(struct gn_files_transfer *t);
+static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err);
+static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err err);
+static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail);
+static void pump_transfer(struct gn_files_transfer *t);
+
+/* ---- open files and progress ---- */
+
+static bool is_worker_busy(const struct gn_files_transfer *t)
+{
+    return t->phase == PHASE_READING || t->phase == PHASE_SYNCING;
+}
+
+static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32_t number)
+{
+    return t->fetch ? gn_files_active_find(&t->active, number) : NULL;
+}
+
+static uint64_t count_have(const struct gn_files_transfer *t)
+{
+    return t->have + (t->state == TRANSFER_RUNNING && t->phase >= PHASE_FILES ? gn_files_active_bytes(&t->active) : 0);
+}
+
+/* ---- reporting a stalled transfer ---- */
+
+/* Returns the file's path relative to the fetched folder, or the link's name if there is no such path. */
+static const char *shown_name_of(const struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    if (!g || t->phase < PHASE_FILES || !t->link.folder || !t->target)
+        return t->link.name;
+    return gn_files_part_target(g)->target + strlen(t->target) + 1U;
+}
+
+/* Returns true if the transfer is waiting for data from providers, and not for a worker thread or a missing disk. */
+static bool expects_bytes(const struct gn_files_transfer *t)
+{
+    return t->status.wait != GN_FILES_WAIT_DISK && (t->phase == PHASE_INFO || gn_files_active_expects_data(&t->active));
+}
+
+static void update_status(struct gn_files_transfer *t, gn_time_us now)
+{
+    if (!gn_files_status_measure(&t->status, count_have(t), expects_bytes(t), t->shared->stuck_after, now))
+        return;
+    const struct gn_files_part *g = find_file(t, gn_files_providers_stalled_file(t->providers));
+    gn_files_status_stalled(&t->status, t->providers, shown_name_of(t, g ? g : gn_files_active_waiting(&t->active)));
+}
+
+#define HELP_EVERY GN_SECONDS(1)
+
+/* If `t` waits for a file that a different transfer is already fetching, passes the providers of `t` to that
+ * transfer. */
+static void help_waiting_files(struct gn_files_transfer *t, gn_time_us now)
+{
+    bool waits = false;
+    if (now < t->help_at)
+        return;
+    t->help_at = gn_time_add(now, HELP_EVERY);
+    for (size_t i = 0; i < t->active.len; i++) {
+        struct gn_files_transfer *blocker = gn_files_part_blocker(t->active.files[i].part);
+        if (!blocker || blocker == t)
+            continue;
+        gn_files_providers_copy(t->providers, blocker->providers);
+        waits = true;
+    }
+    if (waits && now >= t->help_search_at) {
+        /* The scheduler does not search for providers while it has no open file, so the search is started here. */
+        t->help_search_at = gn_time_add(now, GN_FETCH_SEARCH_AGAIN);
+        gn_files_providers_search(t->providers);
+    }
+}
+
+/* ---- starting the file, or the files of a folder ---- */
+
+#define DISK_RETRY GN_SECONDS(2) /* Interval between attempts to open a file whose disk is not mounted. */
+#define ROUNDS_MAX 2U
+#define QUICK_MAX \
+    GN_FETCH_RANGE_BYTES /* Files of a folder up to this size have no state file, so they are fetched again after a \
+                            crash. */
+
+static void fail_transfer(struct gn_files_transfer *t, enum gn_err err, const char *detail)
+{
+    end_transfer(t, TRANSFER_FAILED, err, detail);
+}
+
+static enum gn_os_part_kind part_kind_of(const struct gn_files_transfer *t, const struct gn_blob_state *what)
+{
+    if (t->phase < PHASE_FILES)
+        return t->phase == PHASE_MANIFEST && !t->kind_known ? GN_PART_MAYBE_MANIFEST : GN_PART_FILE;
+    if (!t->link.folder)
+        return GN_PART_SINGLE;
+    return what->length <= QUICK_MAX ? GN_PART_QUICK : GN_PART_FILE;
+}
+
+static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, struct gn_slice path,
+                                   bool folder)
+{
+    struct gn_files_part_config config = {
+        .what = *what,
+        .kind = folder ? GN_PART_FOLDER : part_kind_of(t, what),
+        .policy = t->origin == GN_FILES_TRANSFER_REPAIR ? GN_PLACE_KEEP_COPY
+                  : t->overwrite                        ? GN_PLACE_REPLACE
+                                                        : GN_PLACE_REFUSE,
+        .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
+        .owner = t,
+        .opened = on_part_opened,
+        .finished = on_part_finished,
+    };
+    if (t->link.restricted)
+        config.what.flags |= GN_BLOB_RESTRICTED;
+    return gn_files_active_add(&t->active, t->shared->parts, &config, path);
+}
+
+/* Sets the target to "<data folder>/<id>.data". */
+static enum gn_err set_own_target(const struct gn_files_transfer *t, struct gn_blob_state *what)
+{
+    what->flags |= GN_BLOB_OWN_FILE;
+    return gn_files_own_path(t->shared->env, what->target, &what->id);
+}
+
+/* ---- the size limit of the data folder, which quota.c enforces by eviction ---- */
+
+static uint64_t space_limit(const struct gn_files_transfer *t)
+{
+    const struct gn_files_env *env = t->shared->env;
+    const uint64_t limit = env->limits && !t->target ? gn_limits_value(env->limits, GN_LIMIT_FETCHED) : 0;
+    return limit > 0 ? limit : UINT64_MAX;
+}
+
+void gn_files_transfer_refuse(struct gn_files_transfer *t)
+{
+    fail_transfer(t, GN_E_QUOTA,
+                  "the download exceeds the 'fetched' limit, and no other file can be evicted. Raise the limit, or "
+                  "download to a path outside the data folder");
+}
+
+static bool has_space(const struct gn_files_transfer *t)
+{
+    const uint64_t limit = space_limit(t);
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    /* Content that is already in the data folder needs no more space. */
+    return limit == UINT64_MAX || (item && item->name && !item->path) ||
+           t->total + t->shared->reserved_bytes(t->owner) + gn_files_cached_bytes(t->shared->catalog) <= limit;
+}
+
+/* Returns true if the files may start now. Otherwise the transfer waits in PHASE_ADMISSION, or has failed. */
+static bool request_admission(struct gn_files_transfer *t)
+{
+    t->phase = PHASE_ADMISSION;
+    if (t->total > space_limit(t)) {
+        gn_files_transfer_refuse(t);
+        return false;
+    }
+    if (has_space(t))
+        return true;
+    (void)snprintf(t->status.detail, sizeof t->status.detail, "freeing space in the data folder");
+    return false;
+}
+
+static enum gn_err add_single(struct gn_files_transfer *t)
+{
+    struct gn_blob_state what = {.id = t->link.root,
+                                 .root = t->root,
+                                 .length = t->length,
+                                 .started_at = gn_os_clock_wall(),
+                                 .folder_ino = t->target ? t->folder_ino : 0,
+                                 .flags = t->link.private_files[0] ? GN_BLOB_PRIVATE : 0U};
+    enum gn_err err = GN_OK;
+    if (t->link.executable)
+        what.flags |= GN_BLOB_EXECUTABLE;
+    t->total = t->length;
+    t->phase = PHASE_LAST_FILES;
+    if (t->target)
+        (void)snprintf(what.target, sizeof what.target, "%s", t->target);
+    else
+        err = set_own_target(t, &what);
+    /* The folder is stored before the first write, so that a restart never mistakes a bare mount point for it. A
+     * download with a state file has recorded its folder already. */
+    if (t->target && t->folder_ino == 0 && gn_os_part_is_new(t->shared->env->dir, &what.id, NULL)) {
+        t->folder_ino = what.folder_ino = gn_os_part_folder_ino(&what);
+        t->shared->changed(t->owner);
+    }
+    return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
+}
+
+static enum gn_err add_manifest(struct gn_files_transfer *t)
+{
+    t->phase = PHASE_MANIFEST;
+    struct gn_blob_state what = {.id = t->link.root,
+                                 .root = t->root,
+                                 .length = t->length,
+                                 .flags = GN_BLOB_MANIFEST,
+                                 .started_at = gn_os_clock_wall()};
+    enum gn_err err = set_own_target(t, &what);
+    return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
+}
+
+/* Frees the manifest, which can take 64 MiB, and ends the tracking of the folder's unsynced files. */
+static void drop_manifest(struct gn_files_transfer *t)
+{
+    if (is_worker_busy(t))
+        return; /* The job's completion callback calls this function again. */
+    if (t->manifest_bytes && t->phase >= PHASE_FILES)
+        gn_blob_sync_end(t->shared->env->dir);
+    gn_alloc_free(t->shared->env->alloc, t->manifest_bytes);
+    t->manifest_bytes = NULL;
+    t->manifest = (struct gn_manifest){0};
+    gn_files_selection_fini(&t->selection);
+}
+
+static void run_read_manifest(struct gn_job *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    struct gn_blob_state what = {.id = t->link.root};
+    size_t len = 0;
+    t->work_err = set_own_target(t, &what);
+    if (!t->work_err)
+        t->work_err =
+            gn_os_file_read(t->shared->env->alloc, &t->manifest_bytes, &len, what.target, GN_MANIFEST_BYTES_MAX);
+    if (!t->work_err)
+        t->work_err = gn_manifest_open(&t->manifest, gn_slice_of(t->manifest_bytes, len));
+    if (!t->work_err && !t->list)
+        t->work_err = gn_files_selection_init(&t->selection, t->shared->env->alloc, &t->manifest, t->only);
+}
+
+static void begin_folder_files(struct gn_files_transfer *t)
+{
+    gn_files_providers_require_proofs(t->providers);
+    if (!t->only)
+        gn_files_claim(t->shared->catalog, &t->claim, GN_FILES_CLAIM_FETCH, &t->link.root);
+    t->lost_seen = gn_blob_sync_begin(t->shared->env->dir);
+    t->phase = PHASE_FILES;
+    fill_files(t);
+    pump_transfer(t);
+}
+
+/* Ends a partial transfer successfully. The folder stays unlisted and unannounced, because it is incomplete. */
+static void complete_partial(struct gn_files_transfer *t)
+{
+    const enum gn_err err = gn_files_items_flush(t->shared->catalog);
+    if (t->list)
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the list of the folder's entries");
+    else
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u",
+                       t->selection.count, t->manifest.entries);
+    end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
+}
+
+static void on_manifest_read(struct gn_job *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    t->phase = PHASE_ADMISSION;
+    if (!t->fetch) {
+        drop_manifest(t);
+        return;
+    }
+    if (t->work_err) {
+        const char *detail =
+            gn_err_class(t->work_err) == GN_ERR_CLASS_PEER ? "the folder's list of files is malformed" : NULL;
+        fail_transfer(t, t->work_err, t->selection.problem[0] ? t->selection.problem : detail);
+        return;
+    }
+    t->total = t->selection.total;
+    if (t->list)
+        complete_partial(t);
+    else if (request_admission(t))
+        begin_folder_files(t);
+}
+
+static void start_reading_manifest(struct gn_files_transfer *t)
+{
+    GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->active.len == 0);
+    t->phase = PHASE_READING;
+    gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
+}
+
+/* A file that is selected for the data folder is listed under its own name, because its folder is not listed. The
+ * user could otherwise neither see nor delete the file. */
+static bool lists_each_file(const struct gn_files_transfer *t)
+{
+    return t->only && !t->target && t->phase >= PHASE_FILES;
+}
+
+/* Starts the download of an entry, which ends at the offset `end` of the manifest. */
+static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end)
+{
+    struct gn_blob_state what = {.length = e->length, .started_at = gn_os_clock_wall()};
+    bool folder = e->type == GN_MANIFEST_FOLDER;
+    memcpy(what.root.b, e->root, sizeof what.root.b);
+    if (!folder)
+        gn_merkle_content_id(&what.id, e->length, &what.root);
+    if (e->type == GN_MANIFEST_PROGRAM)
+        what.flags |= GN_BLOB_EXECUTABLE;
+    if (!folder && gn_private_has(t->link.private_files, end))
+        what.flags |= GN_BLOB_PRIVATE;
+    const struct gn_files_item *item = lists_each_file(t) ? gn_files_item_get(t->shared->catalog, &what.id) : NULL;
+    if (!folder && item && item->state == GN_FILES_SHARED) {
+        t->have += e->length; /* The node can already read this file, so a copy in the data folder would be useless. */
+        return GN_OK;
+    }
+    if (!t->target) {
+        const enum gn_err err = folder ? GN_OK : set_own_target(t, &what);
+        return err || folder ? err : add_wanted_file(t, &what, e->path, false);
+    }
+    char path[GN_NAME_PATH_MAX + 1U];
+    gn_manifest_path_decode(path, e->path);
+    int n = snprintf(what.target, sizeof what.target, "%s/%s", t->target, path);
+    if (n < 0 || (size_t)n >= sizeof what.target)
+        return GN_E_LIMIT;
+    what.root_len = (uint16_t)strlen(t->target);
+    what.folder_ino = t->folder_ino;
+    what.again = t->rounds > 0 && e->length <= QUICK_MAX;
+    return add_wanted_file(t, &what, e->path, folder);
+}
+
+/* ---- completing the transfer ---- */
+
+/* Puts the content into the catalog under its name, so that it is listed and served. */
+static enum gn_err list_content(struct gn_files_transfer *t)
+{
+    const struct gn_files_transfer_shared *shared = t->shared;
+    struct gn_blob_entry entry;
+    enum gn_err err = gn_files_item_entry(shared->catalog, &entry, &t->link.root);
+    if (!err && t->link.restricted)
+        entry.flags |= GN_BLOB_RESTRICTED;
+    if (!err && t->link.folder)
+        err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files);
+    if (!err)
+        err = gn_files_item_put(shared->catalog, &entry, t->link.name, t->target, t->total);
+    return err ? err : gn_files_items_flush(shared->catalog);
+}
+
+static void run_sync_small_files(struct gn_job *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
+    if (!t->work_err && t->link.folder)
+        t->work_err = gn_blob_sync_target(t->target);
+}
+
+/* Goes through the folder's manifest again after a failed fsync, because any small file may have been lost. Returns
+ * false after ROUNDS_MAX tries. */
+static bool write_small_files_again(struct gn_files_transfer *t)
+{
+    if (t->rounds == ROUNDS_MAX)
+        return false;
+    GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &t->link.root),
+           GN_F_ERR("err", t->work_err));
+    t->rounds++;
+    gn_files_selection_rewind(&t->selection);
+    t->phase = PHASE_FILES;
+    t->have = 0;
+    return true;
+}
+
+static void on_small_files_synced(struct gn_job *w)
+{
+    struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
+    t->phase = PHASE_SYNCED;
+    if (!t->fetch) {
+        drop_manifest(t);
+        return;
+    }
+    if (t->work_err && write_small_files_again(t))
+        fill_files(t);
+    else if (t->work_err)
+        fail_transfer(t, t->work_err, NULL);
+    else
+        complete_transfer(t);
+}
+
+static void complete_transfer(struct gn_files_transfer *t)
+{
+    if (t->link.folder && t->phase != PHASE_SYNCED) {
+        t->phase = PHASE_SYNCING;
+        gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_sync_small_files, on_small_files_synced);
+        return;
+    }
+    if (t->only) {
+        complete_partial(t);
+        return;
+    }
+    enum gn_err err = t->target ? gn_files_item_copied(t->shared->catalog, &t->link.root, t->target) : GN_OK;
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (!err && t->link.folder && t->manifest.entries == 0 && t->target)
+        err = gn_os_part_mkdirs(t->shared->env->dir, t->target);
+    if (!err && item && (!item->name || (t->target && item->path && strcmp(t->target, item->path) != 0)))
+        /* The catalog had the content without a name or at another path, so this copy is recorded too. */
+        err = list_content(t);
+    else if (!err)
+        err = gn_files_items_flush(t->shared->catalog);
+    if (!err && item && t->link.is_public)
+        err = gn_files_item_set_public(t->shared->catalog, &t->link.root, true);
+    if (err) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    t->have = t->total;
+    gn_files_provide(t->shared->catalog, &t->link.root, true);
+    end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
+}
+
+/* Starts the download of an entry. Returns false if the transfer has failed. */
+static bool start_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end)
+{
+    const enum gn_err err = add_manifest_entry(t, e, end);
+    if (err)
+        fail_transfer(t, err,
+                      err == GN_E_LIMIT ? "a path in the folder would exceed 4095 bytes. Download to a shorter path"
+                                        : NULL);
+    return !err;
+}
+
+static void fill_files(struct gn_files_transfer *t)
+{
+    struct gn_manifest_entry e;
+    size_t end = 0;
+    if (!t->fetch || (t->phase != PHASE_FILES && t->phase != PHASE_LAST_FILES))
+        return;
+    const gn_time_us rtt = gn_files_providers_rtt(t->providers);
+    const bool add = gn_files_active_may_start_batch(&t->active, rtt);
+    while (t->phase == PHASE_FILES && add && gn_files_active_may_open(&t->active, t->shared->parts, rtt)) {
+        if (!gn_files_selection_next(&t->selection, &e, &end))
+            t->phase = PHASE_LAST_FILES;
+        else if (!start_entry(t, &e, end))
+            return;
+    }
+    if (t->phase == PHASE_LAST_FILES && t->active.len == 0)
+        complete_transfer(t);
+    else
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
+}
+
+static enum gn_err choose_target(struct gn_files_transfer *t)
+{
+    char target[GN_BLOB_PATH_MAX + 1U];
+    const enum gn_err err = t->path ? gn_files_target_choose(target, &t->link, t->path) : GN_OK;
+    if (err || !t->path)
+        return err;
+    t->target = gn_files_text(t->shared->env, target);
+    return t->target ? GN_OK : GN_E_NO_MEMORY;
+}
+
+/* Returns GN_E_UNSUPPORTED for a partial transfer, which needs a folder. */
+static enum gn_err switch_kind(struct gn_files_transfer *t)
+{
+    if (gn_files_transfer_is_partial(t))
+        return GN_E_UNSUPPORTED;
+    gn_alloc_free(t->shared->env->alloc, t->target);
+    t->target = NULL;
+    t->folder_ino = 0;
+    t->link.folder = !t->link.folder;
+    const enum gn_err err = choose_target(t);
+    t->shared->changed(t->owner);
+    return err;
+}
+
+/* Corrects whether the content is treated as a file or a folder, because the ghost: link's `kind` is only a hint.
+ * The content's length can rule out a folder manifest. If the content may be a manifest and a folder exists at the
+ * target, an earlier fetch has probably created that folder. */
+static enum gn_err guess_kind(struct gn_files_transfer *t)
+{
+    const bool may_be_manifest = t->length >= GN_MANIFEST_BEGIN && t->length <= GN_MANIFEST_BYTES_MAX;
+    if (t->kind_known)
+        return GN_OK;
+    const bool size_fits_file = t->link.has_size && t->link.size == t->length;
+    if (t->link.folder)
+        return may_be_manifest && !(t->link_is_file && size_fits_file) ? GN_OK : switch_kind(t);
+    return may_be_manifest && !size_fits_file && t->target && gn_os_part_is_folder(t->target) ? switch_kind(t) : GN_OK;
+}
+
+/* Starts the manifest or the single file. The content's length and root must be known. */
+static void begin_wanted_files(struct gn_files_transfer *t)
+{
+    enum gn_err err = guess_kind(t);
+    if (err) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    t->total = t->link.folder ? 0 : t->length;
+    const uint32_t range_leaves = t->link.folder ? GN_MERKLE_GROUP_LEAVES : gn_file_wire_block_leaves(t->length);
+    gn_fetch_set_range_bytes(t->fetch, (uint64_t)range_leaves * GN_MERKLE_LEAF);
+    if (!t->link.folder && !request_admission(t))
+        return;
+    err = t->link.folder ? add_manifest(t) : add_single(t);
+    if (err)
+        fail_transfer(t, err, NULL);
+    else
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
+}
+
+/* ---- opening and finishing files ---- */
+
+/* Runs the download scheduler after a file was opened or finished. For small files, it runs only once, after the
+ * whole batch. */
+static void pump_after(struct gn_files_transfer *t, bool is_short)
+{
+    if (!is_short) {
+        pump_transfer(t);
+    } else if (t->pump == PUMP_IDLE) {
+        t->pump = PUMP_DEFERRED;
+        t->shared->pump_deferred = true;
+    }
+}
+
+static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g)
+{
+    if (gn_blob_part_complete(gn_files_part_blob(g))) {
+        gn_files_part_finish(g);
+        return;
+    }
+    enum gn_err err =
+        gn_fetch_file_add(t->fetch, &gn_files_active_entry(&t->active, g)->number, gn_files_part_target(g)->length);
+    if (err) {
+        fail_transfer(t, err, NULL);
+        return;
+    }
+    gn_files_availability_local(t->fetch, gn_files_active_entry(&t->active, g)->number, g);
+    pump_after(t, gn_files_part_is_short(g));
+}
+
+static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
+{
+    char detail[GN_FILES_DETAIL];
+    if (err == GN_E_EXISTS && gn_os_part_is_special(gn_files_part_target(g)->target))
+        err = GN_E_REFUSED; /* Overwriting would not help. */
+    fail_transfer(t, err, gn_files_status_part_error(detail, g, err) ? detail : NULL);
+}
+
+/* Retries the file later. The target folder is missing or has another inode, so its disk is probably not mounted. */
+static void wait_for_disk(struct gn_files_transfer *t, struct gn_files_part *g)
+{
+    gn_files_status_wait_for_disk(&t->status, t->target);
+    gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), DISK_RETRY));
+}
+
+static void note_target_folder(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    const struct gn_blob_state *what = gn_files_part_target(g);
+    gn_files_status_end_wait(&t->status, GN_FILES_WAIT_DISK);
+    if (t->folder_ino != 0 || !t->target || (what->flags & GN_BLOB_OWN_FILE))
+        return;
+    t->folder_ino = what->folder_ino;
+    if (t->folder_ino != 0)
+        t->shared->changed(t->owner);
+}
+
+static void on_part_opened(void *owner, struct gn_files_part *g, enum gn_err err)
+{
+    struct gn_files_transfer *t = owner;
+    if (err == GN_E_AGAIN) {
+        wait_for_disk(t, g);
+        return;
+    }
+    if (!err)
+        note_target_folder(t, g);
+    if (err)
+        fail_part(t, g, err);
+    else
+        schedule_ranges(t, g);
+}
+
+static enum gn_err index_file(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    char name[GN_NAME_COMPONENT_MAX + 1U];
+    bool single = !t->link.folder;
+    if (!gn_files_part_entry(g))
+        return GN_OK;
+    struct gn_blob_entry entry = *gn_files_part_entry(g);
+    entry.flags |= gn_files_part_target(g)->flags;
+    if (lists_each_file(t)) {
+        gn_name_sanitize(name, gn_files_entry_name(gn_files_active_entry(&t->active, g)->path));
+        return gn_files_item_put(t->shared->catalog, &entry, name, NULL, entry.length);
+    }
+    return gn_files_item_put(t->shared->catalog, &entry, single ? t->link.name : NULL, single ? t->target : NULL,
+                             t->total);
+}
+
+/* Restarts the transfer because a supposed file has turned out to be a folder's manifest, or the reverse. */
+static void restart_as_other_kind(struct gn_files_transfer *t, struct gn_files_part *g)
+{
+    gn_files_active_remove(&t->active, g);
+    gn_files_part_end(g, true);
+    t->kind_known = true;
+    const enum gn_err err = switch_kind(t);
+    if (err)
+        fail_transfer(t, err, NULL);
+    else
+        begin_wanted_files(t);
+    pump_transfer(t);
+}
+
+static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err err)
+{
+    struct gn_files_transfer *t = owner;
+    if (err == GN_E_UNSUPPORTED && gn_files_part_is_other_kind(g)) {
+        restart_as_other_kind(t, g);
+        return;
+    }
+    if (err == GN_E_CORRUPT) { /* The disk has lost some ranges of the file, so they are fetched again. */
+        GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &gn_files_part_target(g)->id));
+        schedule_ranges(t, g);
+        return;
+    }
+    if (!err) {
+        /* A file that already existed at its target is finished without an `opened` callback. */
+        note_target_folder(t, g);
+        err = index_file(t, g);
+    }
+    if (err) {
+        fail_part(t, g, err);
+        return;
+    }
+    const bool is_short = gn_files_part_is_short(g);
+    if (t->phase >= PHASE_FILES)
+        t->have += gn_files_part_target(g)->length;
+    gn_files_active_remove(&t->active, g);
+    gn_files_part_end(g, false);
+    if (t->phase == PHASE_MANIFEST)
+        start_reading_manifest(t);
+    else
+        fill_files(t);
+    pump_after(t, is_short);
+}
+
+/* Counts verified bytes, and announces this node as a provider when the first bytes have been written. */
+static void note_written(struct gn_files_transfer *t, uint64_t bytes)
+{
+    t->shared->fetched_bytes += bytes;
+    if (!t->announced && !t->link.restricted && t->fetch && !t->shared->closing && !gn_files_transfer_is_partial(t)) {
+        t->announced = true; /* Peers can fetch the finished ranges before the download is complete. */
+        gn_files_provide(t->shared->catalog, &t->link.root, true);
+    }
+}
+
+/* ---- ending the transfer ---- */
+
+/* Ends a running transfer. If `detail` is NULL, the status message is derived from `err`. */
+static void end_transfer(struct gn_files_transfer *t, enum transfer_state state, enum gn_err err, const char *detail)
+{
+    const struct gn_files_transfer_shared *shared = t->shared;
+    struct gn_fetch *fetch = t->fetch;
+    gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
+    if (!fetch)
+        return;
+    t->have = count_have(t);
+    t->state = state;
+    t->err = err;
+    t->status.rate = 0;
+    if (!detail && err == GN_E_UNSUPPORTED && gn_files_transfer_is_partial(t) && t->phase <= PHASE_MANIFEST)
+        detail = "the link names a single file, and not a folder";
+    if (err && !shared->closing)
+        gn_files_status_fail(&t->status, err, detail, t->target);
+    t->fetch = NULL; /* Channel events must not reach the scheduler after this point. */
+    gn_files_providers_stop(t->providers);
+    gn_fetch_free(fetch);
+    const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
+    gn_files_active_end(&t->active, discard);
+    drop_manifest(t);
+    gn_files_claim_drop(&t->claim);
+    const struct gn_files_item *item = gn_files_item_get(shared->catalog, &t->link.root);
+    const bool listed = item && item->name;
+    if (t->announced && state != TRANSFER_DONE && !listed && !shared->has_sibling(t->owner, true))
+        gn_files_provide(shared->catalog, &t->link.root, false);
+    if (discard && item && !listed && !gn_files_transfer_is_partial(t) && !shared->has_sibling(t->owner, false))
+        /* This removes the folder's files that were already indexed. */
+        gn_files_unshare(shared->unsharer, NULL, &t->link.root);
+    GN_LOG(shared->env->log, err && state == TRANSFER_FAILED ? GN_LOG_WARN : GN_LOG_INFO, "files.transfer.ended",
+           GN_F_U64("transfer", t->id), GN_F_ERR("err", err), GN_F_U64("bytes", t->have));
+    shared->changed(t->owner);
+}
+
+/* ---- replies from providers ---- */
+
+static void learn_content(struct gn_files_transfer *t, uint32_t provider, uint32_t file,
+                          const struct gn_file_wire_info *info)
+{
+    gn_time_us now = gn_os_clock_now();
+    struct gn_merkle_hash root;
+    if (!t->fetch)
+        return;
+    if (file != t->info_file) {
+        gn_files_availability_info(t->fetch, find_file(t, file), provider, file, info);
+        return;
+    }
+    memcpy(root.b, info->root, sizeof root.b);
+    if (gn_merkle_verify_id(&t->link.root, info->length, &root)) {
+        gn_fetch_failed(t->fetch, provider, file, 0, GN_FETCH_F_LIE, now);
+        return;
+    }
+    gn_files_providers_confirm(t->providers, provider);
+    t->length = info->length;
+    t->root = root;
+    gn_fetch_done(t->fetch, provider, file, 0, now);
+}
+
+static void end_range(struct gn_files_transfer *t, const struct gn_files_channel_event *ev)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!t->fetch)
+        return;
+    if (!ev->err && ev->tail) {
+        gn_fetch_tail_done(t->fetch, ev->provider, ev->file, ev->range);
+    } else if (!ev->err) {
+        gn_fetch_done(t->fetch, ev->provider, ev->file, ev->range, now);
+    } else if (gn_err_class(ev->err) == GN_ERR_CLASS_PEER) {
+        GN_LOG(t->shared->env->log, GN_LOG_WARN, "files.range.wrong",
+               GN_F_ID("peer", gn_fetch_provider_id(t->fetch, ev->provider)), GN_F_ID("content", &t->link.root),
+               GN_F_U64("range", ev->range));
+        gn_fetch_failed(t->fetch, ev->provider, ev->file, ev->range, GN_FETCH_F_LIE, now);
+    } else if (ev->err != GN_E_CANCELLED) {
+        end_transfer(t, TRANSFER_FAILED, ev->err, NULL);
+    }
+}
+
+static void on_provider_event(void *owner, const struct gn_files_channel_event *ev)
+{
+    struct gn_files_transfer *t = owner;
+    switch (ev->type) {
+    case GN_FILES_CHANNEL_READ:
+        /* Data that arrives in the middle of a range counts as progress, so a slow provider is not reported as
+         * stalled. */
+        if (ev->moving)
+            t->status.progress_at = gn_os_clock_now();
+        if (ev->idle)
+            return;
+        break;
+    case GN_FILES_CHANNEL_INFO:
+        learn_content(t, ev->provider, ev->file, ev->info);
+        return; /* The READ event that follows runs the scheduler. */
+    case GN_FILES_CHANNEL_REFUSED:
+        if (t->fetch)
+            gn_files_availability_refusal(t->fetch, ev, t->info_file);
+        return;
+    case GN_FILES_CHANNEL_RANGE:
+        if (ev->bytes > 0)
+            note_written(t, ev->bytes);
+        if (ev->ended)
+            end_range(t, ev);
+        if (ev->bytes == 0 && !ev->ended)
+            return;
+        break;
+    case GN_FILES_CHANNEL_UP:
+    case GN_FILES_CHANNEL_ARRIVED:
+    case GN_FILES_CHANNEL_LOST:
+    case GN_FILES_CHANNEL_FREED:
+        break;
+    }
+    pump_transfer(t);
+}
+
+static void on_providers_found(void *owner)
+{
+    pump_transfer(owner);
+}
+
+/* ---- the scheduler's actions ---- */
+
+static void query_file(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
+    const struct gn_files_part *g = find_file(t, act->file);
+    const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_part_target(g)->id : NULL;
+    const bool in_blocks = g && gn_files_part_is_in_blocks(g);
+    if (content && (!c || (in_blocks ? gn_files_channel_query_blocks(c, act->file, content)
+                                     : gn_files_channel_query(c, act->file, content))))
+        gn_files_providers_disconnect(t->providers, act->provider);
+}
+
+/* Returns true if the first block will probably be requested from this provider once the INFO reply has arrived. The
+ * request reveals the file's size, so the provider must be known to have the content id. */
+static bool is_worth_prefetching(const struct gn_files_transfer *t, uint32_t provider)
+{
+    struct gn_fetch_stats stats;
+    gn_fetch_stats(t->fetch, &stats);
+    return t->link.has_size && !t->link.folder && t->origin == GN_FILES_TRANSFER_FETCH && stats.in_flight == 1U &&
+           gn_files_providers_knows_id(t->providers, provider) && !t->shared->has_sibling(t->owner, false) &&
+           has_space(t) && gn_os_part_is_new(t->shared->env->dir, &t->link.root, t->target);
+}
+
+static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
+    const struct gn_files_part *g = find_file(t, act->file);
+    enum gn_err err = GN_E_CLOSED;
+    if (act->file == t->info_file)
+        err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
+    else if (g && c)
+        err = gn_files_channel_request(c, g, act);
+    if (!err && act->file == t->info_file && is_worth_prefetching(t, act->provider))
+        gn_files_channel_prefetch(c, &t->link.root, t->link.size);
+    else if (err == GN_E_CANCELLED)
+        gn_files_providers_reconnect(t->providers, act->provider);
+    else if (err == GN_E_EXISTS)
+        gn_fetch_done(t->fetch, act->provider, act->file, act->range, gn_os_clock_now());
+    else if (err)
+        gn_files_providers_disconnect(t->providers, act->provider);
+}
+
+static void note_dropped(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    static const char *const reasons[] = {"lied", "stalled", "not_found", "unreachable"};
+    gn_files_providers_dropped(t->providers, act->provider, act->reason);
+    t->dropped += act->reason == GN_FETCH_LIED || act->reason == GN_FETCH_STALLED;
+    GN_LOG(t->shared->env->log, GN_LOG_INFO, "files.provider.dropped",
+           GN_F_ID("peer", gn_fetch_provider_id(t->fetch, act->provider)), GN_F_STR("reason", reasons[act->reason]),
+           GN_F_U64("transfer", t->id));
+}
+
+static void end_scheduled_file(struct gn_files_transfer *t, uint32_t file)
+{
+    struct gn_files_part *g = find_file(t, file);
+    if (file == t->info_file) {
+        t->info_file = UINT32_MAX;
+        begin_wanted_files(t);
+    } else if (g) {
+        gn_files_active_entry(&t->active, g)->number = UINT32_MAX;
+        gn_files_part_finish(g);
+    }
+}
+
+static void do_fetch_act(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    switch (act->type) {
+    case GN_FETCH_CONNECT:
+        gn_files_providers_connect(t->providers, act->provider);
+        return;
+    case GN_FETCH_QUERY:
+        query_file(t, act);
+        return;
+    case GN_FETCH_REQUEST:
+        request_range(t, act);
+        return;
+    case GN_FETCH_CLOSE:
+        gn_files_providers_close(t->providers, act->provider);
+        return;
+    case GN_FETCH_DROPPED:
+        note_dropped(t, act);
+        return;
+    case GN_FETCH_SEARCH:
+        gn_files_providers_search(t->providers);
+        return;
+    case GN_FETCH_FILE_DONE:
+        end_scheduled_file(t, act->file);
+        return;
+    }
+}
+
+/* Carries out the scheduler's actions. A nested call returns immediately, because the outer loop continues. */
+static void pump_transfer(struct gn_files_transfer *t)
+{
+    struct gn_fetch_act act;
+    if (t->pump == PUMP_ACTIVE)
+        return;
+    t->pump = PUMP_ACTIVE;
+    while (t->fetch && gn_fetch_next(t->fetch, &act, gn_os_clock_now()))
+        do_fetch_act(t, &act);
+    t->pump = PUMP_IDLE;
+}
+
+void gn_files_transfer_settle(struct gn_files_transfer *t)
+{
+    if (t->pump == PUMP_DEFERRED)
+        pump_transfer(t);
+}
+
+/* ---- data that readers are waiting for ---- */
+
+/* Reports whether the transfer will deliver the demanded file. A file of a folder is started ahead of its turn. */
+static void cover_demand(struct gn_files_transfer *t, struct gn_files_demand *demand)
+{
+    struct gn_manifest_entry e;
+    size_t end = 0;
+    if (!demand->entry) {
+        demand->coming = true;
+        if (!t->link.folder && t->phase >= PHASE_FILES) {
+            demand->name = t->link.name;
+            demand->length = t->length;
+        }
+        return;
+    }
+    if (t->list || (t->phase >= PHASE_FILES && !gn_files_selection_has(&t->selection, demand->entry)))
+        return;
+    demand->coming = true;
+    if (t->phase == PHASE_FILES && demand->waits && t->active.len < GN_FETCH_FILES_MAX &&
+        gn_files_selection_take(&t->selection, &e, &end, demand->entry))
+        (void)start_entry(t, &e, end);
+}
+
+static void focus_file(struct gn_files_transfer *t, const struct gn_files_active_file *file,
+                       struct gn_files_demand *demand)
+{
+    const struct gn_blob_part *part = gn_files_part_blob(file->part);
+    uint64_t leaf = 0, run = 0;
+    if (demand->waits)
+        gn_files_part_await(file->part);
+    if (gn_files_part_state(file->part) == GN_FILES_PART_WAITING)
+        gn_files_parts_start(t->shared->parts, gn_os_clock_now());
+    if (!part || file->number == UINT32_MAX ||
+        !gn_blob_part_missing(part, &leaf, &run, demand->offset / GN_MERKLE_LEAF, 1))
+        return;
+    const struct gn_fetch_focus focus = {
+        .reader = demand->reader, .file = file->number, .offset = leaf * GN_MERKLE_LEAF, .seek = demand->seek};
+    gn_fetch_set_focus(t->fetch, &focus, gn_os_clock_now());
+    demand->focused = true;
+}
+
+void gn_files_transfer_prefer(struct gn_files_transfer *t, struct gn_files_demand *demand)
+{
+    if (gn_files_transfer_fetches(t, demand->root)) {
+        cover_demand(t, demand);
+        demand->has_provider |=
+            t->status.wait != GN_FILES_WAIT_PROVIDERS || !gn_files_providers_are_exhausted(t->providers);
+    }
+    /* The file may be open in a transfer of another link, because only one transfer at a time writes a content. */
+    for (size_t i = 0; demand->content && i < t->active.len; i++) {
+        if (gn_id_eq(&gn_files_part_target(t->active.files[i].part)->id, demand->content))
+            focus_file(t, &t->active.files[i], demand);
+    }
+    if (demand->focused && demand->seek)
+        pump_transfer(t);
+}
+
+/* ---- creating and controlling a transfer ---- */
+
+static enum gn_err create_scheduler(struct gn_files_transfer *t)
+{
+    struct gn_files_transfer_shared *s = t->shared;
+    const struct gn_files_providers_config config = {.env = s->env,
+                                                     .channels = s->channels,
+                                                     .crypto = &s->crypto,
+                                                     .link = &t->link,
+                                                     .event = on_provider_event,
+                                                     .wake = on_providers_found,
+                                                     .owner = t};
+    const enum gn_err err = gn_fetch_new(&t->fetch, &(struct gn_fetch_config){.alloc = s->env->alloc, .rng = &s->rng});
+    return err ? err : gn_files_providers_new(&t->providers, &config, t->fetch);
+}
+
+static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_files_saved *params)
+{
+    const enum gn_err err = gn_file_link_parse(&t->link, params->link, strlen(params->link));
+    if (err)
+        return err;
+    const struct gn_files_item *known = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (known && (known->name || (known->flags & GN_BLOB_MANIFEST)))
+        t->link.folder = (known->flags & GN_BLOB_MANIFEST) != 0;
+    t->list = params->list;
+    t->only = params->only ? gn_files_text(t->shared->env, params->only) : NULL;
+    if (params->only && !t->only)
+        return GN_E_NO_MEMORY;
+    if (gn_files_transfer_is_partial(t)) {
+        t->link_is_file = !t->link.folder;
+        t->link.folder = true;
+    }
+    t->id = params->id;
+    t->status = (struct gn_files_status){.log = t->shared->env->log, .transfer = t->id};
+    t->overwrite = params->overwrite;
+    t->folder_ino = params->folder_ino;
+    t->total = t->link.has_size && !gn_files_transfer_is_partial(t) ? t->link.size : 0;
+    t->link_text = gn_files_text(t->shared->env, params->link);
+    t->path = params->path ? gn_files_text(t->shared->env, params->path) : NULL;
+    if (!t->link_text || (params->path && !t->path))
+        return GN_E_NO_MEMORY;
+    gn_files_target_name(&t->link, t->path);
+    return choose_target(t);
+}
+
+enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_files_transfer_shared *shared,
+                                  const struct gn_files_saved *params, enum gn_files_transfer_origin origin,
+                                  void *owner)
+{
+    struct gn_files_transfer *t = gn_alloc_zeroed(shared->env->alloc, 1, sizeof *t);
+    *out = NULL;
+    if (!t)
+        return GN_E_NO_MEMORY;
+    t->shared = shared;
+    t->owner = owner;
+    t->origin = origin;
+    t->info_file = UINT32_MAX;
+    t->active.files = gn_alloc_zeroed(shared->env->alloc, GN_FETCH_FILES_MAX, sizeof *t->active.files);
+    enum gn_err err = t->active.files ? parse_params(t, params) : GN_E_NO_MEMORY;
+    if (!err)
+        err = create_scheduler(t);
+    if (err) {
+        gn_files_transfer_free(t);
+        return err;
+    }
+    t->announced = origin == GN_FILES_TRANSFER_RESUMED && !t->link.restricted && !gn_files_transfer_is_partial(t);
+    if (t->announced)
+        gn_files_provide_restore(shared->catalog, &t->link.root);
+    *out = t;
+    return GN_OK;
+}
+
+bool gn_files_transfer_trim(struct gn_files_transfer *t)
+{
+    if (t->fetch || (t->providers && !gn_files_providers_is_idle(t->providers)))
+        return false;
+    gn_files_providers_free(t->providers);
+    gn_alloc_free(t->shared->env->alloc, t->active.files);
+    t->providers = NULL;
+    t->active.files = NULL;
+    return !is_worker_busy(t);
+}
+
+void gn_files_transfer_free(struct gn_files_transfer *t)
+{
+    const struct gn_alloc *alloc = t->shared->env->alloc;
+    GN_CHECK(t->active.len == 0 && !is_worker_busy(t));
+    gn_files_providers_free(t->providers);
+    gn_fetch_free(t->fetch);
+    gn_alloc_free(alloc, t->active.files);
+    gn_alloc_free(alloc, t->manifest_bytes);
+    gn_alloc_free(alloc, t->only);
+    gn_alloc_free(alloc, t->link_text);
+    gn_alloc_free(alloc, t->path);
+    gn_alloc_free(alloc, t->target);
+    gn_alloc_free(alloc, t);
+}
+
+/* Returns true if the length and root are known without a request, because the content is empty or in the catalog. */
+static bool is_known_already(struct gn_files_transfer *t)
+{
+    struct gn_id empty;
+    gn_merkle_content_id(&empty, 0, &(struct gn_merkle_hash){{0}});
+    if (gn_id_eq(&empty, &t->link.root))
+        return true;
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (!item || item->state != GN_FILES_SHARED)
+        return false;
+    t->length = item->length;
+    t->root = item->root;
+    return true;
+}
+
+void gn_files_transfer_start(struct gn_files_transfer *t)
+{
+    gn_files_tick_start(t->shared->env);
+    gn_files_providers_add_link(t->providers, &t->link);
+    if (is_known_already(t)) {
+        begin_wanted_files(t);
+        pump_transfer(t);
+        return;
+    }
+    /* The INFO request is given to the scheduler as if it were a file with one range, so that it gets the same
+     * timeouts and retries as other requests. */
+    enum gn_err err = gn_fetch_file_add(t->fetch, &t->info_file, 1);
+    if (err)
+        end_transfer(t, TRANSFER_FAILED, err, NULL);
+    else
+        pump_transfer(t);
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+    return a && b ? strcmp(a, b) == 0 : a == b;
+}
+
+bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
+{
+    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->target, t->target) ||
+        !is_same_text(other->only, t->only) || other->list != t->list)
+        return false;
+    other->link.is_public = other->link.is_public || t->link.is_public;
+    gn_files_providers_add_link(other->providers, &t->link);
+    pump_transfer(other);
+    return true;
+}
+
+void gn_files_transfer_admit(struct gn_files_transfer *t)
+{
+    if (!gn_files_transfer_awaits_space(t) || !has_space(t))
+        return;
+    t->status.detail[0] = '\0';
+    if (t->link.folder)
+        begin_folder_files(t);
+    else
+        begin_wanted_files(t);
+}
+
+void gn_files_transfer_cancel(struct gn_files_transfer *t)
+{
+    end_transfer(t, TRANSFER_CANCELLED, GN_E_CANCELLED, "cancelled");
+}
+
+void gn_files_transfer_suspend(struct gn_files_transfer *t)
+{
+    fail_transfer(t, GN_E_CANCELLED, "the download was stopped. Fetch the link again to resume it");
+}
+
+void gn_files_transfer_close(struct gn_files_transfer *t)
+{
+    fail_transfer(t, GN_E_CLOSED, NULL);
+}
+
+/* ---- accessors and progress ---- */
+
+bool gn_files_transfer_is_running(const struct gn_files_transfer *t)
+{
+    return t->state == TRANSFER_RUNNING;
+}
+
+bool gn_files_transfer_is_sibling(const struct gn_files_transfer *t, const struct gn_files_transfer *other)
+{
+    return other != t && other->fetch && gn_id_eq(&other->link.root, &t->link.root);
+}
+
+bool gn_files_transfer_fetches(const struct gn_files_transfer *t, const struct gn_id *root)
+{
+    return t->fetch && gn_id_eq(&t->link.root, root);
+}
+
+bool gn_files_transfer_is_partial(const struct gn_files_transfer *t)
+{
+    return t->only || t->list;
+}
+
+bool gn_files_transfer_awaits_space(const struct gn_files_transfer *t)
+{
+    return t->fetch && t->phase == PHASE_ADMISSION;
+}
+
+bool gn_files_transfer_is_admitted(const struct gn_files_transfer *t)
+{
+    return t->fetch && !t->target && t->phase >= PHASE_FILES;
+}
+
+uint64_t gn_files_transfer_size(const struct gn_files_transfer *t)
+{
+    return t->total;
+}
+
+void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_saved *out)
+{
+    *out = (struct gn_files_saved){.id = t->id,
+                                   .link = t->link_text,
+                                   .path = t->target,
+                                   .overwrite = t->overwrite,
+                                   .folder_ino = t->folder_ino,
+                                   .only = t->only,
+                                   .list = t->list};
+}
+
+bool gn_files_transfer_describe_file(const struct gn_files_transfer *t, struct gn_api_file *out)
+{
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    if (!t->fetch || t->list || (item && item->name))
+        return false;
+    *out = (struct gn_api_file){.root = t->link.root,
+                                .name = t->link.name,
+                                .path = t->target,
+                                .kind = t->link.folder ? "folder" : "file",
+                                .state = "fetching",
+                                .restricted = t->link.restricted,
+                                .link = t->link_text,
+                                .size = t->total,
+                                .have = count_have(t)};
+    return true;
+}
+
+static const char *transfer_state_name(const struct gn_files_transfer *t)
+{
+    static const char *const ended[] = {"", "done", "failed", "cancelled"};
+    if (t->state != TRANSFER_RUNNING)
+        return ended[t->state];
+    if (t->phase == PHASE_INFO || t->status.wait == GN_FILES_WAIT_PROVIDERS)
+        return "searching";
+    return t->phase == PHASE_LAST_FILES && gn_files_active_are_finishing(&t->active) ? "verifying" : "fetching";
+}
+
+void gn_files_transfer_describe(const struct gn_files_transfer *t, struct gn_api_transfer *out)
+{
+    struct gn_fetch_stats stats = {0};
+    if (t->fetch)
+        gn_fetch_stats(t->fetch, &stats);
+    *out = (struct gn_api_transfer){.id = t->id,
+                                    .root = t->link.root,
+                                    .name = t->link.name,
+                                    .path = t->target,
+                                    .state = transfer_state_name(t),
+                                    .size = t->total,
+                                    .have = count_have(t),
+                                    .rate = t->status.rate,
+                                    .providers = stats.connected,
+                                    .dropped = t->dropped,
+                                    .err = t->err,
+                                    .detail = t->status.detail[0] ? t->status.detail : NULL};
+}
+
+void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now)
+{
+    gn_fetch_set_window(t->fetch, window);
+    gn_files_providers_tick(t->providers, now);
+    update_status(t, now);
+    help_waiting_files(t, now);
+    pump_transfer(t);
+}

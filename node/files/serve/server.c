@@ -1,0 +1,654 @@
+/* node/files/serve/server.c - parses the requests for shared files, and reads the replies on worker threads.
+ *
+ * A stream lends QUIC as many buffers as its send buffer holds. One read fills READ_BUFS buffers, because waking a
+ * thread costs as much as reading a buffer. Consecutive requests for small files are bundled into one job and one
+ * buffer.
+ */
+#include "node/files/serve/server.h"
+
+#include <string.h>
+
+#include "base/check.h"
+#include "base/os_clock.h"
+#include "node/transfer/server.h"
+#include "overlay/files/upload_slots.h"
+#include "overlay/files/wire.h"
+
+#define READ_BUFS GN_TRANSFER_READ_BUFS /* Number of buffers that one job fills, 1 MiB in total. */
+
+/* Maximum number of blocks of a file, 16 GiB in total, for which the server remembers who received them. Requests
+ * for later blocks are never redirected to other downloaders. */
+#define SENT_BLOCKS_MAX 4096U
+
+#define BUNDLE_MAX 16U /* Maximum number of replies that one job reads. */
+
+/* The requests for complete small files at the front of a stream's queue, which one job answers. */
+struct bundle {
+    /* `done` counts the replies that were read. If it is less than `len`, the next file could not be read. */
+    unsigned len, done;
+    struct gn_blob_entry entries[BUNDLE_MAX];
+    bool proofs[BUNDLE_MAX];
+};
+
+struct stream {
+    struct gn_transfer_stream base;
+    /* True if the next request must be handled by itself instead of being batched with other requests for small
+     * files. */
+    bool alone;
+    struct bundle *bundle; /* The batch of small files that is being read. Its requests are still in the queue. */
+    /* Identifies a file and, in `sent_blocks`, the blocks of it that were sent on this stream. The peer can serve
+     * these blocks to other downloaders. */
+    struct gn_id sent_content;
+    uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
+    /* The following fields describe the request that is being served. */
+    struct gn_file_wire_request now;
+    struct gn_files_waiter waiter;
+    struct gn_files_open *open;     /* The complete file that is being served, or NULL. */
+    struct gn_files_part *download; /* The unfinished download that is being served, or NULL. */
+    /* The data of `download`. It stays readable while the download is pinned, even after the download has finished. */
+    struct gn_blob_part *part;
+    struct gn_merkle_hash root;
+    uint64_t length, at, end; /* The file's length, and the byte offsets of the next read and of the range's end. */
+    bool begun;               /* The reply's header has been written. */
+    enum gn_err err;
+    size_t head_len;
+    uint8_t head[GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF_MAX];
+};
+
+struct gn_files_server {
+    struct gn_transfer_server base;
+    const struct gn_files_env *env;
+    struct gn_files_catalog *catalog;
+    struct gn_files_parts *parts;
+    struct gn_files_eviction *eviction;
+    uint64_t served_bytes;
+    struct gn_upload_slots slots;
+};
+
+static struct stream *stream_of(struct gn_transfer_stream *base)
+{
+    return GN_CONTAINER_OF(base, struct stream, base);
+}
+
+static struct gn_files_server *server_of(const struct stream *s)
+{
+    return GN_CONTAINER_OF(s->base.server, struct gn_files_server, base);
+}
+
+#define STREAMS_MAX 512U
+/* Number of buffers that a stream may always pass to QUIC. With their Merkle proofs, they fit the stream's initial
+ * send buffer of 4 MiB. */
+#define LENT_ALWAYS 15U
+/* Maximum number of buffers for a stream whose send buffer has grown with the bandwidth-delay product. */
+#define LENT_MAX 112U
+#define HEADS_ROOM ((uint64_t)64 * 1024U)
+
+_Static_assert(GN_CONTACT_TEXT_MAX <= GN_FILE_WIRE_CONTACT_MAX, "a referral must have space for any contact");
+
+/* Returns true if the stream's send buffer has space for `bufs` more buffers of `bytes` in total. */
+static bool can_lend(const struct stream *s, unsigned bufs, uint64_t bytes)
+{
+    return s->base.lent + bufs <= LENT_ALWAYS ||
+           (s->base.lent + bufs <= LENT_MAX && gn_link_room(s->base.link) > bytes + HEADS_ROOM);
+}
+
+_Static_assert(GN_FILE_WIRE_GROUP == GN_MERKLE_GROUP_LEAVES && GN_FILE_WIRE_LEAF == GN_MERKLE_LEAF, "one shape");
+
+/* ---- ending a request or a stream ---- */
+
+static void end_served_request(struct stream *s)
+{
+    if (s->open)
+        gn_files_open_put(s->open);
+    if (s->download)
+        gn_files_part_unpin(s->download);
+    s->open = NULL;
+    s->download = NULL;
+    s->base.working = false;
+}
+
+static void release_stream(struct gn_transfer_stream *base)
+{
+    struct stream *s = stream_of(base);
+    gn_files_open_cancel(&s->waiter);
+    gn_alloc_free(base->server->alloc, s->bundle);
+    end_served_request(s);
+}
+
+/* ---- replies ---- */
+
+static uint8_t status_of(enum gn_err err)
+{
+    if (err == GN_E_NOT_FOUND)
+        return GN_FILE_WIRE_NOT_FOUND;
+    if (err == GN_E_AGAIN)
+        return GN_FILE_WIRE_NOT_HERE;
+    if (err == GN_E_CHANGED)
+        return GN_FILE_WIRE_CHANGED;
+    if (err == GN_E_INVALID)
+        return GN_FILE_WIRE_BAD_RANGE;
+    if (err == GN_E_DESCRIPTORS || err == GN_E_NO_MEMORY || err == GN_E_FULL || err == GN_E_CLOSED)
+        return GN_FILE_WIRE_BUSY;
+    return GN_FILE_WIRE_FAILED;
+}
+
+/* Ends the request with a reply that needs no buffer. */
+static void send_reply(struct stream *s, const uint8_t *bytes, size_t len)
+{
+    end_served_request(s);
+    if (gn_transfer_stream_is_open(&s->base) && gn_link_write(s->base.link, gn_slice_of(bytes, len), false))
+        gn_link_abort(s->base.link, GN_LINK_INTERNAL);
+}
+
+static void send_status(struct stream *s, enum gn_err err)
+{
+    uint8_t bytes[GN_FILE_WIRE_REPLY];
+    struct gn_file_wire_reply r = {.op = s->now.op, .status = status_of(err)};
+    gn_file_wire_reply_write(bytes, &r);
+    send_reply(s, bytes, sizeof bytes);
+}
+
+/* Sets a bit for each complete run of `unit` leaves of a file that is being fetched. */
+static void fill_info_bits(const struct gn_blob_part *p, uint8_t *bits, uint64_t leaves, uint32_t unit)
+{
+    uint64_t at, run; /* `at` is the next missing leaf. It is kept across groups to avoid a search for each group. */
+    (void)gn_blob_part_missing(p, &at, &run, 0, 1);
+    for (uint64_t first = 0, group = 0; first < leaves; first += unit, group++) {
+        uint64_t count = leaves - first < unit ? leaves - first : unit;
+        if (at < first)
+            (void)gn_blob_part_missing(p, &at, &run, first, 1);
+        if (at >= first + count)
+            gn_file_wire_bit_set(bits, group);
+    }
+}
+
+static void send_info(struct stream *s)
+{
+    bool all = s->open != NULL;
+    const bool by_block = !all && (s->now.flags & GN_FILE_WIRE_IN_BLOCKS);
+    const uint32_t unit = by_block ? gn_file_wire_block_leaves(s->length) : GN_MERKLE_GROUP_LEAVES;
+    size_t bits_len = all ? 0 : gn_file_wire_bits_len_by(s->length, unit);
+    size_t len = GN_FILE_WIRE_INFO + bits_len;
+    uint8_t *bytes = gn_alloc_zeroed(server_of(s)->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
+    if (!bytes) {
+        send_status(s, GN_E_NO_MEMORY);
+        return;
+    }
+    struct gn_file_wire_reply r = {
+        .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
+    if (by_block)
+        r.flags = GN_FILE_WIRE_BY_BLOCK;
+    if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
+        gn_files_eviction_promise(server_of(s)->eviction, &s->now.content, &s->base.peer))
+        r.flags |= GN_FILE_WIRE_PROMISED;
+    gn_file_wire_reply_write(bytes, &r);
+    gn_file_wire_info_write(bytes + GN_FILE_WIRE_REPLY, s->length, s->root.b);
+    if (!all)
+        fill_info_bits(s->part, bytes + GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO, gn_merkle_leaves(s->length), unit);
+    send_reply(s, bytes, GN_FILE_WIRE_REPLY + len);
+    gn_alloc_free(server_of(s)->env->alloc, bytes);
+}
+
+/* ---- reading on a worker thread ---- */
+
+/* Writes the proof of the group that contains leaf `at`, and adds its length to *len. The hashes come from `blob`,
+ * or from `part` if `blob` is NULL. */
+static enum gn_err write_proof(uint8_t *out, size_t *len, struct gn_blob *blob, struct gn_blob_part *part,
+                               uint64_t length, uint64_t at)
+{
+    struct gn_merkle_hash hashes[GN_MERKLE_UNCLES_MAX + GN_MERKLE_GROUP_LEAVES], leaves[GN_MERKLE_GROUP_LEAVES];
+    uint64_t first = 0;
+    size_t uncles = 0;
+    uint64_t count = gn_merkle_range_at(&first, length, at, GN_MERKLE_GROUP_LEAVES);
+    enum gn_err err = blob ? gn_blob_prove(blob, leaves, hashes, &uncles, first, count)
+                           : gn_blob_part_prove(part, leaves, hashes, &uncles, first, count);
+    if (err)
+        return err;
+    gn_file_wire_proof_write(out, uncles, (size_t)count);
+    memcpy(out + GN_FILE_WIRE_PROOF, hashes, uncles * sizeof hashes[0]);
+    memcpy(out + GN_FILE_WIRE_PROOF + uncles * sizeof hashes[0], leaves, (size_t)count * sizeof leaves[0]);
+    *len += GN_FILE_WIRE_PROOF + (uncles + (size_t)count) * sizeof hashes[0];
+    return GN_OK;
+}
+
+static void run_read_bufs(struct gn_job *w)
+{
+    struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
+    s->err = GN_OK;
+    if (!s->begun) {
+        s->head_len = GN_FILE_WIRE_REPLY;
+        if (s->now.flags & GN_FILE_WIRE_WANT_PROOF)
+            s->err = write_proof(s->head + GN_FILE_WIRE_REPLY, &s->head_len,
+                                 s->open ? gn_files_open_blob(s->open) : NULL, s->part, s->length, s->now.first);
+    }
+    uint64_t at = s->at;
+    for (unsigned i = 0; i < s->base.bufs_len && !s->err; i++) {
+        const struct gn_transfer_buf *b = s->base.bufs[i];
+        s->err = s->open ? gn_blob_read(gn_files_open_blob(s->open), b->data, at, b->len)
+                         : gn_blob_part_read(s->part, b->data, at, b->len);
+        at += b->len;
+    }
+}
+
+static void count_served(struct stream *s, const struct gn_id *content, uint64_t bytes)
+{
+    server_of(s)->served_bytes += bytes;
+    gn_files_item_served(server_of(s)->catalog, content, bytes);
+}
+
+static void write_reply_head(struct stream *s)
+{
+    bool proof = s->head_len > GN_FILE_WIRE_REPLY;
+    struct gn_file_wire_reply r = {.op = s->now.op,
+                                   .status = GN_FILE_WIRE_OK,
+                                   .flags = proof ? GN_FILE_WIRE_HAS_PROOF : 0U,
+                                   .len = (uint32_t)(s->head_len - GN_FILE_WIRE_REPLY + (s->end - s->at))};
+    gn_file_wire_reply_write(s->head, &r);
+    s->begun = true;
+    s->base.head = gn_slice_of(s->head, s->head_len);
+}
+
+static void fail_read(struct stream *s)
+{
+    gn_transfer_stream_drop_bufs(&s->base);
+    if (s->err == GN_E_CHANGED && s->open)
+        s->err = gn_files_item_changed(server_of(s)->catalog, &s->now.content, s->err);
+    if (s->begun) { /* The header has announced data that cannot be sent, so the stream must be reset. */
+        end_served_request(s);
+        gn_link_abort(s->base.link, GN_LINK_INTERNAL);
+    } else {
+        send_status(s, s->err);
+    }
+}
+
+static void on_bufs_read(struct gn_transfer_stream *base)
+{
+    struct stream *s = stream_of(base);
+    if (s->err) {
+        fail_read(s);
+        return;
+    }
+    if (!s->begun)
+        write_reply_head(s);
+    for (unsigned i = 0; i < base->bufs_len; i++) {
+        s->at += base->bufs[i]->len;
+        count_served(s, &s->now.content, base->bufs[i]->len);
+    }
+    if (s->at == s->end)
+        end_served_request(s);
+}
+
+/* ---- serving single requests ---- */
+
+/* Returns the stream of another downloader that was sent this block of the current request's file, or NULL. */
+static const struct stream *find_receiver(const struct stream *s, uint32_t block)
+{
+    GN_LIST_FOR (n, &s->base.server->streams) {
+        const struct stream *other = GN_CONTAINER_OF(n, struct stream, base.node);
+        if (gn_file_wire_bit(gn_slice_of(other->sent_blocks, sizeof other->sent_blocks), block) &&
+            gn_id_eq(&other->sent_content, &s->now.content) && gn_transfer_stream_is_open(&other->base) &&
+            !gn_id_eq(&other->base.peer, &s->base.peer))
+            return other;
+    }
+    return NULL;
+}
+
+/* Redirects the request to a downloader that was already sent the block, and returns true if it did so. This node
+ * then spends its upload bandwidth on blocks that no downloader has, and the two downloaders learn of each other. */
+static bool refer_request(struct stream *s, uint32_t block)
+{
+    uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
+    char *text = (char *)reply + GN_FILE_WIRE_REPLY;
+    const struct stream *other = s->open && (s->now.flags & GN_FILE_WIRE_MAY_REFER) ? find_receiver(s, block) : NULL;
+    if (!other)
+        return false;
+    const struct gn_contact contact = {.id = other->base.peer, .addr = gn_link_addr(other->base.link)};
+    if (gn_addr_is_relayed(&contact.addr))
+        gn_id_print(text, &contact.id);
+    else
+        gn_contact_print(text, &contact);
+    const size_t len = strlen(text);
+    gn_file_wire_reply_write(
+        reply, &(struct gn_file_wire_reply){.op = s->now.op, .status = GN_FILE_WIRE_ELSEWHERE, .len = (uint32_t)len});
+    send_reply(s, reply, GN_FILE_WIRE_REPLY + len);
+    return true;
+}
+
+/* Returns true if the downloaders of the requested file serve its blocks to each other. */
+static bool is_swarm_request(const struct stream *s)
+{
+    const struct gn_files_item *item = gn_files_item_get(server_of(s)->catalog, &s->now.content);
+    return (s->now.flags & GN_FILE_WIRE_IN_BLOCKS) && gn_merkle_leaves(s->length) > GN_FILE_WIRE_GROUP &&
+           (item ? !(item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)) : s->download != NULL);
+}
+
+/* The requesting stream counts too while it is receiving a block, so that the downloaders take turns. */
+static bool has_upload_slot(const struct stream *s)
+{
+    struct gn_files_server *server = server_of(s);
+    uint64_t unacked = 0, in_flight = 0;
+    uint32_t busy = 0;
+    GN_LIST_FOR (n, &server->base.streams) {
+        const struct stream *each = GN_CONTAINER_OF(n, struct stream, base.node);
+        if (!gn_transfer_stream_is_open(&each->base) || each->base.lent + each->base.bufs_len == 0)
+            continue;
+        unacked += gn_link_unacked(each->base.link, &in_flight);
+        busy += gn_id_eq(&each->sent_content, &s->now.content);
+    }
+    const uint64_t delivered = server->served_bytes > unacked ? server->served_bytes - unacked : 0;
+    return gn_upload_slots_admit(&server->slots, busy, delivered, gn_os_clock_now());
+}
+
+static void note_block_sent(struct stream *s, uint32_t block)
+{
+    if (!(s->now.flags & GN_FILE_WIRE_IN_BLOCKS) || block >= SENT_BLOCKS_MAX)
+        return;
+    if (!gn_id_eq(&s->sent_content, &s->now.content))
+        memset(s->sent_blocks, 0, sizeof s->sent_blocks);
+    s->sent_content = s->now.content;
+    gn_file_wire_bit_set(s->sent_blocks, block);
+}
+
+static void begin_served_range(struct stream *s)
+{
+    if (s->now.first + (uint64_t)s->now.count > gn_merkle_leaves(s->length)) {
+        send_status(s, GN_E_INVALID);
+        return;
+    }
+    const uint32_t block = s->now.first / gn_file_wire_block_leaves(s->length);
+    if (is_swarm_request(s)) {
+        if (refer_request(s, block))
+            return;
+        if (!has_upload_slot(s)) {
+            send_status(s, GN_E_FULL);
+            return;
+        }
+    }
+    note_block_sent(s, block);
+    s->at = (uint64_t)s->now.first * GN_MERKLE_LEAF;
+    s->end = s->at + gn_merkle_range_len(s->length, s->now.first, s->now.count);
+    s->begun = false;
+}
+
+static void serve_source(struct stream *s)
+{
+    if (s->now.op == GN_FILE_WIRE_OP_INFO)
+        send_info(s);
+    else
+        begin_served_range(s);
+}
+
+static void serve_open(struct stream *s, struct gn_files_open *o, enum gn_err err)
+{
+    s->open = o;
+    if (err) {
+        send_status(s, err);
+        return;
+    }
+    s->length = gn_blob_length(gn_files_open_blob(o));
+    s->root = *gn_blob_root(gn_files_open_blob(o));
+    serve_source(s);
+}
+
+static void on_source_open(struct gn_files_waiter *w, struct gn_files_open *o, enum gn_err err)
+{
+    struct stream *s = GN_CONTAINER_OF(w, struct stream, waiter);
+    serve_open(s, o, err);
+    gn_transfer_stream_pump(&s->base);
+}
+
+static const struct gn_file_wire_request *queued_request(const struct stream *s, unsigned n)
+{
+    return gn_transfer_queue_at(&s->base.queue, n);
+}
+
+static void begin_next_request(struct stream *s)
+{
+    struct gn_files_server *server = server_of(s);
+    s->now = *queued_request(s, 0);
+    gn_transfer_queue_pop(&s->base.queue, 1);
+    s->alone = false;
+    s->base.working = true;
+    const struct gn_files_item *item = gn_files_item_get(server->catalog, &s->now.content);
+    s->download = item ? NULL : gn_files_part_pin(server->parts, &s->now.content);
+    /* A peer without access gets the same reply as for unknown content. */
+    if ((item && !gn_files_item_allows(server->catalog, item, &s->base.peer)) ||
+        (s->download && (gn_files_part_target(s->download)->flags & GN_BLOB_RESTRICTED))) {
+        send_status(s, GN_E_NOT_FOUND);
+        return;
+    }
+    if (s->download) {
+        s->part = gn_files_part_blob(s->download);
+        s->length = gn_files_part_target(s->download)->length;
+        s->root = gn_files_part_target(s->download)->root;
+        serve_source(s);
+        return;
+    }
+    struct gn_files_open *open = NULL;
+    s->waiter.ready = on_source_open;
+    enum gn_err err = gn_files_item_open(server->catalog, &open, &s->waiter, &s->now.content);
+    if (err || open)
+        serve_open(s, open, err);
+}
+
+/* ---- bundling requests for small files ---- */
+
+/* Maximum size of the header and the proof in the reply for a small file. */
+#define BUNDLE_HEAD \
+    (GN_FILE_WIRE_REPLY + GN_FILE_WIRE_PROOF + 32U * (GN_MERKLE_UNCLES_MAX + GN_TRANSFER_SHORT / GN_MERKLE_LEAF))
+
+_Static_assert(BUNDLE_MAX *BUNDLE_HEAD + 2U * GN_TRANSFER_SHORT <= GN_TRANSFER_BUF,
+               "two bundled replies must fit into one buffer");
+
+/* Returns the item if the n-th queued request is for a complete small file, and NULL otherwise. */
+static const struct gn_files_item *small_file_wanted(const struct stream *s, unsigned n)
+{
+    if (n >= s->base.queue.len)
+        return NULL;
+    const struct gn_file_wire_request *r = queued_request(s, n);
+    if (r->op != GN_FILE_WIRE_OP_RANGE || r->first != 0)
+        return NULL;
+    const struct gn_files_item *item = gn_files_item_get(server_of(s)->catalog, &r->content);
+    const bool small = item && item->state == GN_FILES_SHARED && item->length <= GN_TRANSFER_SHORT &&
+                       gn_files_item_allows(server_of(s)->catalog, item, &s->base.peer);
+    return small && r->count == gn_merkle_leaves(item->length) ? item : NULL;
+}
+
+static enum gn_err read_bundled(struct gn_blob_dir *dir, const struct gn_blob_entry *entry, bool proof,
+                                struct gn_transfer_buf *buf)
+{
+    struct gn_blob *blob = NULL;
+    uint8_t *out = buf->data + buf->len;
+    size_t len = GN_FILE_WIRE_REPLY;
+    enum gn_err err = gn_blob_open(&blob, dir, entry);
+    if (!err && proof)
+        err = write_proof(out + len, &len, blob, NULL, entry->length, 0);
+    if (!err)
+        err = gn_blob_read(blob, out + len, 0, (size_t)entry->length);
+    gn_blob_close(blob);
+    if (err)
+        return err;
+    len += (size_t)entry->length;
+    const struct gn_file_wire_reply r = {.op = GN_FILE_WIRE_OP_RANGE,
+                                         .status = GN_FILE_WIRE_OK,
+                                         .flags = proof ? GN_FILE_WIRE_HAS_PROOF : 0U,
+                                         .len = (uint32_t)(len - GN_FILE_WIRE_REPLY)};
+    gn_file_wire_reply_write(out, &r);
+    buf->len += len;
+    return GN_OK;
+}
+
+static void run_read_bundle(struct gn_job *w)
+{
+    const struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
+    struct bundle *b = s->bundle;
+    while (b->done < b->len &&
+           !read_bundled(server_of(s)->env->dir, &b->entries[b->done], b->proofs[b->done], s->base.bufs[0]))
+        b->done++;
+}
+
+static void on_bundle_read(struct gn_transfer_stream *base)
+{
+    struct stream *s = stream_of(base);
+    struct bundle *b = s->bundle;
+    for (unsigned i = 0; i < b->done; i++)
+        count_served(s, &b->entries[i].id, b->entries[i].length);
+    gn_transfer_queue_pop(&base->queue, b->done);
+    /* The file that failed is read again alone, which determines the error status for its reply. */
+    s->alone = b->done < b->len;
+    s->bundle = NULL;
+    gn_alloc_free(base->server->alloc, b);
+}
+
+/* Adds queued requests for small files to the bundle while their replies fit one buffer. */
+static void fill_bundle(const struct stream *s, struct bundle *b)
+{
+    const struct gn_files_item *item;
+    for (size_t room = GN_TRANSFER_BUF; b->len < BUNDLE_MAX && (item = small_file_wanted(s, b->len)); b->len++) {
+        const size_t need = BUNDLE_HEAD + (size_t)item->length;
+        const struct gn_id id = item->id;
+        if (need > room || gn_files_item_entry(server_of(s)->catalog, &b->entries[b->len], &id))
+            break;
+        b->proofs[b->len] = queued_request(s, b->len)->flags & GN_FILE_WIRE_WANT_PROOF;
+        room -= need;
+    }
+}
+
+/* Starts to read a batch of small files, or waits for a buffer to do so. Returns false if the next request must be
+ * handled by itself. */
+static bool begin_bundle(struct stream *s)
+{
+    if (s->alone || !small_file_wanted(s, 0) || !small_file_wanted(s, 1))
+        return false;
+    if (!can_lend(s, 1, GN_TRANSFER_BUF) || !gn_transfer_stream_take_bufs(&s->base, 1))
+        return true; /* The batch of small files is read when a buffer is released. */
+    s->base.bufs[0]->len = 0;
+    s->bundle = gn_alloc_zeroed(server_of(s)->env->alloc, 1, sizeof *s->bundle);
+    if (s->bundle)
+        fill_bundle(s, s->bundle);
+    if (!s->bundle || s->bundle->len == 0) {
+        gn_alloc_free(server_of(s)->env->alloc, s->bundle);
+        s->bundle = NULL;
+        s->alone = true;
+        gn_transfer_stream_drop_bufs(&s->base);
+        return false;
+    }
+    gn_transfer_stream_start_job(&s->base, GN_JOB_SHORT, run_read_bundle, on_bundle_read);
+    return true;
+}
+
+static bool serve_stream(struct gn_transfer_stream *base)
+{
+    struct stream *s = stream_of(base);
+    if (base->working) {
+        if (!gn_list_is_linked(&s->waiter.node) && can_lend(s, READ_BUFS, READ_BUFS * GN_TRANSFER_BUF) &&
+            gn_transfer_stream_take_bufs(base, s->end - s->at))
+            gn_transfer_stream_start_job(base, GN_JOB_NORMAL, run_read_bufs, on_bufs_read);
+        return false;
+    }
+    if (!can_lend(s, 0, 0) || begin_bundle(s))
+        return false;
+    begin_next_request(s);
+    return true;
+}
+
+/* ---- the stream ---- */
+
+/* Decodes a request. A request may name the content only by a hash, with a proof that the peer
+ * knows the content id. If that proof is valid, the request gets the real id. Otherwise it gets an id that no
+ * content has, so a wrong proof gets the same reply as unknown content. */
+static enum gn_err read_request(const struct stream *s, struct gn_file_wire_request *out, const uint8_t *bytes)
+{
+    const struct gn_files_server *server = server_of(s);
+    if (bytes[0] != GN_FILE_WIRE_BLIND_VERSION)
+        return gn_file_wire_request_read(out, bytes);
+    const enum gn_err err = gn_file_wire_blind_read(out, bytes);
+    if (err)
+        return err;
+    const struct gn_files_item *item = gn_files_item_by_key(server->catalog, &out->content);
+    const struct gn_id *id = item ? &item->id : gn_files_parts_id_by_key(server->parts, &out->content);
+    const bool proved =
+        id && gn_discovery_verify(bytes + GN_FILE_WIRE_REQUEST, id, &s->base.peer, gn_host_id(server->env->host));
+    out->content = proved ? *id : (struct gn_id){{0}};
+    return GN_OK;
+}
+
+static enum gn_link_code queue_request(struct gn_transfer_stream *base, const uint8_t *bytes)
+{
+    struct gn_file_wire_request r;
+    const bool blind = bytes[0] == GN_FILE_WIRE_BLIND_VERSION;
+    /* If the queue is full and the request has a hashed content id, send BUSY. BAD_REQUEST would make the peer assume
+     * that this node runs an earlier release. */
+    if (base->queue.len >= (blind ? GN_FILE_WIRE_BLIND_PENDING_MAX : GN_FILE_WIRE_PENDING_MAX))
+        return blind ? GN_LINK_BUSY : GN_LINK_BAD_REQUEST;
+    if (read_request(stream_of(base), &r, bytes))
+        return GN_LINK_BAD_REQUEST;
+    gn_transfer_queue_push(&base->queue, &r);
+    return GN_LINK_DONE;
+}
+
+static const struct gn_transfer_protocol protocol = {.stream_size = sizeof(struct stream),
+                                                     .encoded_size = GN_FILE_WIRE_BLIND,
+                                                     .request_size = sizeof(struct gn_file_wire_request),
+                                                     .requests_max = GN_FILE_WIRE_BLIND_PENDING_MAX,
+                                                     .streams_max = STREAMS_MAX,
+                                                     .bufs_max = GN_FILES_SERVER_BUFS,
+                                                     .read_bufs = READ_BUFS,
+                                                     .collect = gn_file_wire_collect_request,
+                                                     .parse = queue_request,
+                                                     .serve = serve_stream,
+                                                     .release = release_stream};
+
+/* ---- life cycle ---- */
+
+enum gn_err gn_files_server_new(struct gn_files_server **out, const struct gn_files_env *env,
+                                struct gn_files_catalog *catalog, struct gn_files_parts *parts,
+                                struct gn_files_eviction *eviction)
+{
+    struct gn_files_server *server = gn_alloc_zeroed(env->alloc, 1, sizeof *server);
+    *out = server;
+    if (!server)
+        return GN_E_NO_MEMORY;
+    *server = (struct gn_files_server){.env = env, .catalog = catalog, .parts = parts, .eviction = eviction};
+    server->base = (struct gn_transfer_server){.protocol = &protocol,
+                                               .group = env->group,
+                                               .buffers = env->buffers,
+                                               .alloc = env->alloc,
+                                               .log = env->log,
+                                               .budget = env->budget};
+    gn_transfer_server_init(&server->base);
+    return GN_OK;
+}
+
+void gn_files_server_start(struct gn_files_server *server)
+{
+    if (server->env->links)
+        gn_transfer_server_listen(&server->base, server->env->links, GN_LINK_FILE);
+}
+
+void gn_files_server_close(struct gn_files_server *server)
+{
+    if (server->env->links)
+        gn_links_serve(server->env->links, GN_LINK_FILE, NULL, NULL);
+    gn_transfer_server_close(&server->base);
+}
+
+bool gn_files_server_is_idle(const struct gn_files_server *server)
+{
+    return gn_list_is_empty(&server->base.streams);
+}
+
+void gn_files_server_free(struct gn_files_server *server)
+{
+    if (!server)
+        return;
+    GN_CHECK(gn_list_is_empty(&server->base.streams) && server->base.bufs_lent == 0);
+    gn_alloc_free(server->env->alloc, server);
+}
+
+void gn_files_server_stats(const struct gn_files_server *server, struct gn_files_server_stats *out)
+{
+    *out = (struct gn_files_server_stats){.bytes = server->served_bytes, .bufs_lent = server->base.bufs_lent};
+    GN_LIST_FOR (n, &server->base.streams)
+        out->streams++;
+}

@@ -1,0 +1,1140 @@
+/* node/files/share/import.c - walks a shared path, hashes its files on two threads, builds the manifest, and indexes
+ * and announces the result. Uploads are stored in the data folder. An uploaded bundle is unpacked, and then continues
+ * as a share. */
+#include "node/files/share/import.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/os_compat_file.h"
+#include "base/os_file.h"
+#include "base/os_io.h"
+#include "node/files/share/os_unpack.h"
+#include "node/files/share/os_walk.h"
+#include "node/limits/limits.h"
+#include "overlay/files/manifest.h"
+#include "storage/blob/os_blob_folder.h"
+#include "storage/blob/os_place.h"
+
+struct gn_files_import {
+    const struct gn_files_env *env;
+    struct gn_files_catalog *catalog;
+    const struct gn_files_unsharer *unsharer;
+    struct gn_list shares; /* The shares that are in progress. */
+    struct gn_list uploads;
+    uint64_t next_handle;
+    bool closing;
+};
+
+/* The peers for which a share or an upload is meant. */
+struct access {
+    bool restricted;
+    bool exposes; /* The share is unrestricted, and has a file of a restricted share. */
+    size_t to_len;
+    struct gn_id to[GN_API_SHARE_PEERS_MAX];
+};
+
+struct share;
+static bool is_share_idle(const struct share *s);
+static void index_some_files(struct share *s);
+static void feed_hashers(struct share *s);
+
+#define HASHERS 2U
+/* Bytes that one job hashes, which takes a few hundredths of a second. */
+#define HASH_STEP (UINT64_C(64) * 1024U * 1024U)
+#define INDEX_AT_ONCE 256U
+#define TRIES_MAX 3U /* Maximum number of attempts to hash a file that is modified during hashing. */
+/* Maximum number of small files in one job. Waking a thread takes longer than hashing one small file. */
+#define RUN_MAX 32U
+
+struct share;
+
+/* A worker that hashes a file, or helps the other hasher with a large file. */
+struct hasher {
+    struct gn_job work;
+    struct share *share;
+    size_t index; /* Index of the current file in the list of files to share. */
+    /* Index, in the list of files to share, at which the sequence of small files that this worker handles ends. */
+    size_t end;
+    size_t run_files; /* Number of small files that the last job completed before the current file. */
+    uint64_t run_bytes;
+    /* The state of hashing the current file. While `busy` is set, only the worker thread may use this pointer. */
+    struct gn_blob_hash *hash;
+    /* A copy of the pointer `hash`, which the event loop and a second worker that helps with the file may read. */
+    struct gn_blob_hash *open;
+    struct hasher *helps; /* The hasher whose file this hasher is helping with, or NULL. */
+    unsigned helpers;     /* Number of other hashers that are working on this hasher's file. */
+    bool busy, finished;
+    /* The reason why the current file cannot be shared. The folder is then shared without the file. */
+    enum gn_err unreadable;
+    unsigned tries;
+    bool repeat; /* The current file must be hashed again. */
+    enum gn_err err;
+    struct gn_blob_entry entry;
+};
+
+struct share {
+    struct gn_list_node node;
+    struct gn_files_claim claim;
+    struct gn_files_import *import;
+    struct gn_api_call *call; /* The API call that waits for the result, or NULL if there is none. */
+    char *path;
+    struct access access;
+    struct gn_walk walk;
+    struct gn_unpack *unpack; /* The temporary files of an uploaded bundle, or NULL if a path is shared in place. */
+    atomic_bool stop;
+    bool busy; /* A job is walking the folder, building the manifest, or pausing between batches of index writes. */
+    struct gn_job work;
+    struct hasher hashers[HASHERS];
+    size_t next;
+    size_t left;     /* Number of files that are not hashed yet. */
+    uint8_t **found; /* The encoded index entry of each hashed file, or NULL for folders and skipped files. */
+    uint16_t *found_len;
+    uint64_t hashed; /* Total size of the files that are completely hashed. */
+    size_t indexed;
+    bool indexing; /* Indexing has started, so a folder's manifest is already in the index. */
+    bool was_listed;
+    struct gn_blob_entry manifest;
+    /* The list of the folder's files that only their owner may read, in the format of overlay/files/private.h. */
+    char private_files[GN_PRIVATE_MAX + 1U];
+    enum gn_err err;
+    char detail[256];
+};
+
+/* ---- restricted shares ---- */
+
+static void copy_access(struct access *out, const struct gn_files_share *req)
+{
+    GN_CHECK(req->to_len <= GN_API_SHARE_PEERS_MAX);
+    *out = (struct access){.restricted = req->restricted, .to_len = req->to_len};
+    for (size_t i = 0; i < req->to_len; i++)
+        out->to[i] = req->to[i];
+}
+
+/* Returns an error message if the content is already listed with the other kind of access, and NULL otherwise.
+ * Switching would either break the links that were handed out, or give restricted content to every holder of a link. */
+static const char *find_conflict(const struct gn_files_import *import, const struct access *a, const struct gn_id *id)
+{
+    const struct gn_files_item *item = gn_files_item_get(import->catalog, id);
+    if (!item || !item->name || a->restricted == ((item->flags & GN_BLOB_UNANNOUNCED) != 0))
+        return NULL;
+    return a->restricted ? "this content is already shared with everyone who has its link. To restrict it, first "
+                           "remove it with 'ghostnet files --unshare ID'"
+                         : "this content is restricted to named peers. To share it with everyone who has its link, "
+                           "first remove it with 'ghostnet files --unshare ID'";
+}
+
+/* Prepares `entry` and the catalog for the gn_files_item_put that adds a file of the share. */
+static void apply_access(struct gn_files_import *import, struct access *a, struct gn_blob_entry *entry, bool is_root)
+{
+    a->exposes = a->exposes || (!a->restricted && gn_files_item_is_private(import->catalog, &entry->id));
+    if (a->restricted)
+        entry->flags |= GN_BLOB_RESTRICTED;
+    else
+        gn_files_item_unrestrict(import->catalog, &entry->id, is_root);
+}
+
+/* Adds the shared file or folder to the list of files. After an error, `*detail` is a message or NULL. */
+static enum gn_err list_root(struct gn_files_import *import, const char **detail, struct access *a,
+                             const struct gn_blob_entry *root, const struct gn_api_file *file)
+{
+    struct gn_blob_entry entry = *root;
+    *detail = find_conflict(import, a, &entry.id);
+    if (*detail)
+        return GN_E_EXISTS;
+    apply_access(import, a, &entry, true);
+    enum gn_err err = gn_files_item_put(import->catalog, &entry, file->name, file->path, file->size);
+    if (!err && a->restricted) {
+        err = gn_files_item_admit(import->catalog, &entry.id, a->to, a->to_len);
+        *detail = err == GN_E_LIMIT ? "too many peers: a file or folder can be shared with at most 64" : NULL;
+        if (!err)
+            err = gn_files_item_rewrite(import->catalog, gn_files_item_get(import->catalog, &entry.id));
+    }
+    return err ? err : gn_files_items_flush(import->catalog);
+}
+
+/* ---- ending a share ---- */
+
+struct cleanup {
+    struct gn_job work;
+    const struct gn_alloc *alloc;
+    struct gn_unpack *unpack;
+};
+
+static void run_cleanup(struct gn_job *w)
+{
+    gn_os_unpack_discard(GN_CONTAINER_OF(w, struct cleanup, work)->unpack);
+}
+
+static void on_cleaned_up(struct gn_job *w)
+{
+    struct cleanup *c = GN_CONTAINER_OF(w, struct cleanup, work);
+    gn_os_unpack_free(c->unpack);
+    gn_alloc_free(c->alloc, c);
+}
+
+/* Frees `unpack`, which may be NULL. A worker thread deletes its temporary files, because there can be a million. */
+static void release_unpack(struct gn_files_import *import, struct gn_unpack *unpack)
+{
+    struct cleanup *c = unpack && !import->closing ? gn_alloc_zeroed(import->env->alloc, 1, sizeof *c) : NULL;
+    if (c) {
+        c->alloc = import->env->alloc;
+        c->unpack = unpack;
+        gn_job_start(&c->work, import->env->group, GN_JOB_HEAVY, run_cleanup, on_cleaned_up);
+    } else if (unpack) {
+        gn_os_unpack_free(unpack);
+    }
+}
+
+static void forget_tree(struct share *s, size_t i)
+{
+    struct gn_blob_entry e;
+    if (s->found[i] && !gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i])) &&
+        (s->unpack || !gn_files_item_get(s->import->catalog, &e.id)))
+        gn_files_discard(s->import->catalog, &e.id, e.flags & GN_BLOB_OWN_FILE);
+}
+
+static void free_share(struct share *s)
+{
+    struct gn_files_import *import = s->import;
+    GN_CHECK(is_share_idle(s));
+    gn_list_remove(&s->node);
+    /* Releasing this claim allows unused Merkle trees to be deleted again, unless another share is running. */
+    gn_files_claim_drop(&s->claim);
+    if (s->err && s->indexing && !s->was_listed)
+        gn_files_unshare(import->unsharer, NULL, &s->manifest.id);
+    else if (s->err && (s->manifest.flags & GN_BLOB_OWN_FILE) && !gn_files_item_get(import->catalog, &s->manifest.id))
+        gn_files_discard(import->catalog, &s->manifest.id, s->manifest.flags);
+    for (size_t i = 0; s->found && i < s->walk.len; i++) {
+        if (s->err)
+            forget_tree(s, i);
+        gn_alloc_free(import->env->alloc, s->found[i]);
+    }
+    gn_alloc_free(import->env->alloc, s->found);
+    gn_alloc_free(import->env->alloc, s->found_len);
+    gn_os_walk_free(&s->walk);
+    release_unpack(import, s->unpack);
+    gn_alloc_free(import->env->alloc, s->path);
+    gn_alloc_free(import->env->alloc, s);
+    gn_files_ended(import->env);
+}
+
+static void end_share(struct share *s)
+{
+    char link[GN_FILE_LINK_MAX + 1U];
+    struct gn_api_file out;
+    struct gn_api_call *call = s->call;
+    const struct gn_files_item *item = gn_files_item_get(s->import->catalog, &s->manifest.id);
+    if (!s->err && !item)
+        s->err = GN_E_NO_MEMORY;
+    if (call) {
+        call->work = NULL;
+        call->cancel = NULL;
+        if (s->err) {
+            gn_api_fail(call, s->err, s->detail[0] ? s->detail : NULL);
+        } else {
+            gn_files_item_describe(s->import->catalog, &out, link, item);
+            out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
+            /* The paths are compared too, because a file that was edited since `--to` has another content id. */
+            out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
+            gn_api_done(call, &out);
+        }
+    }
+    free_share(s);
+}
+
+static bool is_share_idle(const struct share *s)
+{
+    for (size_t i = 0; i < HASHERS; i++) {
+        if (s->hashers[i].busy)
+            return false;
+    }
+    return !s->busy;
+}
+
+/* Records the share's first error, and tells all hashers to stop. */
+static void fail_share(struct share *s, enum gn_err err, const char *name)
+{
+    if (s->err)
+        return;
+    s->err = err;
+    atomic_store(&s->stop, true);
+    if (name && err != GN_E_CANCELLED)
+        (void)snprintf(s->detail, sizeof s->detail, "%.160s: %s", name[0] ? name : s->path, gn_err_text(err));
+    for (size_t i = 0; i < HASHERS; i++) {
+        if (s->hashers[i].open)
+            gn_blob_hash_cancel(s->hashers[i].open);
+    }
+}
+
+static void end_share_if_idle(struct share *s)
+{
+    if (!is_share_idle(s))
+        return;
+    for (size_t i = 0; i < HASHERS; i++) {
+        gn_blob_hash_close(s->hashers[i].hash);
+        s->hashers[i].hash = NULL;
+        s->hashers[i].open = NULL;
+    }
+    end_share(s);
+}
+
+static void report_progress(struct share *s, const char *stage, const char *name)
+{
+    struct gn_api_progress p = {.stage = stage,
+                                .name = name && name[0] ? name : s->path,
+                                .done = s->hashed,
+                                .total = s->walk.total,
+                                .files = s->walk.len};
+    for (size_t i = 0; i < HASHERS; i++) {
+        if (s->hashers[i].open)
+            p.done += gn_blob_hash_bytes(s->hashers[i].open);
+    }
+    if (s->call)
+        gn_api_part(s->call, &p);
+}
+
+/* ---- indexing ---- */
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash && slash[1] ? slash + 1 : "root";
+}
+
+static void run_nothing(struct gn_job *w)
+{
+    (void)w;
+}
+
+static void on_pause_over(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    s->busy = false;
+    if (s->err)
+        end_share_if_idle(s);
+    else
+        index_some_files(s);
+}
+
+/* Adds the folder's manifest to the index before its files. A concurrent unshare then sees that the files are
+ * needed, and the next start can clean up after an interrupted share. */
+static enum gn_err begin_indexing(struct share *s)
+{
+    const struct gn_files_item *item = gn_files_item_get(s->import->catalog, &s->manifest.id);
+    const char *conflict = find_conflict(s->import, &s->access, &s->manifest.id);
+    if (conflict) {
+        (void)snprintf(s->detail, sizeof s->detail, "%s", conflict);
+        return GN_E_EXISTS;
+    }
+    apply_access(s->import, &s->access, &s->manifest, true);
+    s->was_listed = item && item->name;
+    s->indexing = true;
+    gn_files_claim(s->import->catalog, &s->claim, GN_FILES_CLAIM_INDEX, &s->manifest.id);
+    return s->walk.folder ? gn_files_item_put(s->import->catalog, &s->manifest, NULL, NULL, s->walk.total) : GN_OK;
+}
+
+static void list_share(struct share *s)
+{
+    struct gn_files_import *import = s->import;
+    char name[GN_NAME_COMPONENT_MAX + 1U];
+    gn_name_sanitize(name, gn_slice_str(s->unpack ? s->path : base_name(s->walk.root)));
+    enum gn_err err =
+        s->walk.folder ? gn_files_item_private(import->catalog, &s->manifest.id, s->private_files) : GN_OK;
+    const struct gn_api_file file = {.name = name, .path = s->unpack ? NULL : s->walk.root, .size = s->walk.total};
+    const char *detail = NULL;
+    if (!err)
+        err = list_root(import, &detail, &s->access, &s->manifest, &file);
+    if (detail)
+        (void)snprintf(s->detail, sizeof s->detail, "%s", detail);
+    if (err)
+        fail_share(s, err, NULL);
+    else
+        gn_files_provide(import->catalog, &s->manifest.id, true);
+    end_share_if_idle(s);
+}
+
+/* Indexes the next batch of files. A large folder is indexed in batches, so that it does not block the event loop. */
+static void index_some_files(struct share *s)
+{
+    struct gn_blob_entry e;
+    enum gn_err err = s->indexing ? GN_OK : begin_indexing(s);
+    size_t end = s->indexed + INDEX_AT_ONCE < s->walk.len ? s->indexed + INDEX_AT_ONCE : s->walk.len;
+    for (; !err && s->walk.folder && s->indexed < end; s->indexed++) {
+        if (!s->found[s->indexed])
+            continue;
+        err = gn_blob_entry_decode(&e, gn_slice_of(s->found[s->indexed], s->found_len[s->indexed]));
+        if (err)
+            break;
+        apply_access(s->import, &s->access, &e, false);
+        err = gn_files_item_put(s->import->catalog, &e, NULL, NULL, e.length);
+    }
+    if (!err)
+        err = gn_files_items_flush(s->import->catalog);
+    if (err) {
+        fail_share(s, err, NULL);
+        end_share_if_idle(s);
+    } else if (s->walk.folder && s->indexed < s->walk.len) {
+        s->busy = true;
+        gn_job_start(&s->work, s->import->env->group, GN_JOB_NORMAL, run_nothing, on_pause_over);
+    } else {
+        list_share(s);
+    }
+}
+
+/* ---- building the manifest ---- */
+
+static struct gn_slice listed_path(const struct share *s, size_t i)
+{
+    const struct gn_walk_file *file = &s->walk.files[i];
+    return gn_slice_str(file->coded ? file->coded : file->path);
+}
+
+static bool is_path_inside(struct gn_slice path, struct gn_slice folder)
+{
+    return path.len > folder.len && path.data[folder.len] == '/' && memcmp(path.data, folder.data, folder.len) == 0;
+}
+
+/* Returns true if skipping entry `i` leaves its parent folder empty, and sets `folder` to that parent. `last` is the
+ * previous path in the manifest. */
+static bool leaves_empty(const struct share *s, struct gn_slice *folder, struct gn_slice last, size_t i)
+{
+    const struct gn_slice path = listed_path(s, i);
+    const uint8_t *slash = memrchr(path.data, '/', path.len);
+    if (!slash)
+        return false;
+    *folder = gn_slice_of(path.data, (size_t)(slash - path.data));
+    return !is_path_inside(last, *folder) &&
+           (i + 1U == s->walk.len || !is_path_inside(listed_path(s, i + 1U), *folder));
+}
+
+static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b)
+{
+    struct gn_blob_entry e;
+    struct gn_slice last = {0};
+    enum gn_err err = GN_OK;
+    bool before = false; /* True if only its owner may read the previous entry. */
+    for (size_t i = 0; !err && i < s->walk.len; i++) {
+        struct gn_manifest_entry m = {.type = GN_MANIFEST_FOLDER, .path = listed_path(s, i)};
+        if (!s->found[i] && !s->walk.files[i].folder && !leaves_empty(s, &m.path, last, i))
+            continue;
+        if (s->found[i]) {
+            err = gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i]));
+            m.type = e.flags & GN_BLOB_EXECUTABLE ? GN_MANIFEST_PROGRAM : GN_MANIFEST_FILE;
+            m.length = e.length;
+            memcpy(m.root, e.root.b, sizeof m.root);
+        }
+        if (!err)
+            err = gn_manifest_builder_add(b, &m);
+        const bool is_private = s->found[i] && (e.flags & GN_BLOB_PRIVATE);
+        if (!err && is_private)
+            gn_private_add(s->private_files, b->len, before);
+        before = is_private;
+        last = m.path;
+    }
+    return err;
+}
+
+static void run_keep_manifest(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    struct gn_manifest_builder b;
+    gn_manifest_builder_init(&b, s->import->env->alloc);
+    enum gn_err err = build_manifest(s, &b);
+    struct gn_slice bytes = gn_manifest_builder_bytes(&b);
+    if (!err && bytes.len == 0)
+        err = GN_E_NO_MEMORY;
+    if (!err)
+        err = gn_blob_keep(s->import->env->dir, &s->manifest, bytes);
+    gn_manifest_builder_fini(&b);
+    s->manifest.flags |= GN_BLOB_MANIFEST;
+    s->hashers[0].err = err;
+}
+
+static void on_manifest_kept(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    s->busy = false;
+    if (s->hashers[0].err)
+        fail_share(s, s->hashers[0].err, NULL);
+    if (s->err)
+        end_share_if_idle(s);
+    else
+        index_some_files(s);
+}
+
+/* Reports the skipped entries to the caller and to the log. */
+static void report_left_out(struct share *s)
+{
+    char more[48];
+    const struct gn_walk *w = &s->walk;
+    for (size_t i = 0; i < w->skipped && i < GN_WALK_SKIPS_LISTED; i++)
+        report_progress(s, "skip", w->left_out[i]);
+    (void)snprintf(more, sizeof more, "%zu more",
+                   w->skipped > GN_WALK_SKIPS_LISTED ? w->skipped - GN_WALK_SKIPS_LISTED : 0);
+    if (w->skipped > GN_WALK_SKIPS_LISTED)
+        report_progress(s, "skip", more);
+    if (w->skipped > 0)
+        GN_LOG(s->import->env->log, GN_LOG_INFO, "files.share.skipped", GN_F_U64("entries", w->skipped),
+               GN_F_STR("first", w->left_out[0]));
+}
+
+static void make_root(struct share *s)
+{
+    if (!s->walk.folder) {
+        if (gn_blob_entry_decode(&s->manifest, gn_slice_of(s->found[0], s->found_len[0])))
+            fail_share(s, GN_E_CORRUPT, NULL);
+        index_some_files(s);
+        return;
+    }
+    s->busy = true;
+    gn_job_start(&s->work, s->import->env->group, GN_JOB_HEAVY, run_keep_manifest, on_manifest_kept);
+}
+
+/* Gives the uploaded files their final names. Of two files with the same content, the later file replaces the earlier
+ * one, as its entry does in the index. */
+static void run_keep_unpacked(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    struct gn_blob_entry e;
+    enum gn_err err = gn_os_unpack_sync(s->unpack);
+    for (size_t i = 0; !err && i < s->walk.len; i++) {
+        if (!s->found[i])
+            continue;
+        err = gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i]));
+        if (!err)
+            err = gn_os_unpack_keep(s->unpack, i, e.path);
+    }
+    s->hashers[0].err = err ? err : gn_os_file_sync_dir(s->import->env->path);
+}
+
+static void on_unpacked_kept(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    s->busy = false;
+    if (s->hashers[0].err)
+        fail_share(s, s->hashers[0].err, NULL);
+    if (s->err)
+        end_share_if_idle(s);
+    else
+        make_root(s);
+}
+
+static void finish_hashing(struct share *s)
+{
+    GN_CHECK(s->left == 0 && !s->indexing);
+    report_left_out(s);
+    report_progress(s, "announce", NULL);
+    if (!s->unpack) {
+        make_root(s);
+        return;
+    }
+    s->busy = true;
+    gn_job_start(&s->work, s->import->env->group, GN_JOB_HEAVY, run_keep_unpacked, on_unpacked_kept);
+}
+
+/* ---- hashing ---- */
+
+static enum gn_err open_next_hash(struct hasher *h)
+{
+    struct share *s = h->share;
+    char path[GN_BLOB_PATH_MAX + 1U];
+    if (s->unpack) {
+        gn_os_unpack_path(s->unpack, path, h->index);
+        return gn_blob_hash_open(&h->hash, s->import->env->dir, path);
+    }
+    const char *relative = s->walk.files[h->index].path;
+    int n = relative[0] ? snprintf(path, sizeof path, "%s/%s", s->walk.root, relative)
+                        : snprintf(path, sizeof path, "%s", s->walk.root);
+    if (n < 0 || (size_t)n >= sizeof path)
+        return GN_E_LIMIT;
+    return gn_blob_hash_open(&h->hash, s->import->env->dir, path);
+}
+
+static void finish_hash(struct hasher *h)
+{
+    const struct share *s = h->share;
+    h->err = gn_blob_hash_finish(h->hash, &h->entry);
+    if (!h->err && s->unpack) {
+        h->entry.flags = s->walk.files[h->index].flags | GN_BLOB_OWN_FILE;
+        h->err = gn_files_own_path(s->import->env, h->entry.path, &h->entry.id);
+    }
+    h->finished = !h->err;
+}
+
+static enum gn_err keep_found(struct hasher *h);
+
+static void hash_some(struct hasher *h)
+{
+    bool first = !h->hash;
+    if (first)
+        h->err = open_next_hash(h);
+    if (!h->err && !gn_blob_hash_done(h->hash))
+        h->err = gn_blob_hash_step(h->hash, HASH_STEP);
+    if (!h->err && first && gn_blob_hash_done(h->hash))
+        finish_hash(h);
+}
+
+/* Hashes a run of small files, or the next HASH_STEP bytes of a large file so that the other hasher can help. */
+static void run_hash_some(struct gn_job *w)
+{
+    struct hasher *h = GN_CONTAINER_OF(w, struct hasher, work);
+    h->err = GN_OK;
+    if (h->helps) {
+        h->err = gn_blob_hash_step(h->helps->open, HASH_STEP);
+        return;
+    }
+    hash_some(h);
+    while (h->finished && h->index + 1U < h->end && !atomic_load(&h->share->stop)) {
+        h->err = keep_found(h);
+        if (h->err)
+            return;
+        h->run_files++;
+        h->run_bytes += h->entry.length;
+        gn_blob_hash_close(h->hash);
+        h->hash = NULL;
+        h->finished = false;
+        h->tries = 0;
+        h->index++;
+        hash_some(h);
+    }
+}
+
+static void run_finish_hash(struct gn_job *w)
+{
+    finish_hash(GN_CONTAINER_OF(w, struct hasher, work));
+}
+
+static enum gn_err keep_found(struct hasher *h)
+{
+    struct share *s = h->share;
+    uint8_t bytes[GN_BLOB_ENTRY_MAX];
+    size_t len = gn_blob_entry_encode(bytes, &h->entry);
+    if (len == 0)
+        return GN_E_LIMIT;
+    s->found[h->index] = gn_alloc_zeroed(s->import->env->alloc, 1, len);
+    if (!s->found[h->index])
+        return GN_E_NO_MEMORY;
+    memcpy(s->found[h->index], bytes, len);
+    s->found_len[h->index] = (uint16_t)len;
+    return GN_OK;
+}
+
+/* Returns true if the folder can be shared without this file, because the file was deleted, modified or unreadable. */
+static bool may_be_left_out(const struct share *s, enum gn_err err)
+{
+    return s->walk.folder && !s->unpack && !s->err &&
+           (err == GN_E_NOT_FOUND || err == GN_E_CHANGED || err == GN_E_PERMISSION);
+}
+
+static const char *explain_left_out(enum gn_err err)
+{
+    if (err == GN_E_CHANGED)
+        return "the file kept changing while it was read";
+    return err == GN_E_PERMISSION ? "permission denied" : "deleted while the folder was being read";
+}
+
+/* Retries or skips the file that could not be hashed. No hasher may be working on the file. */
+static void set_file_aside(struct hasher *h)
+{
+    struct share *s = h->share;
+    gn_blob_hash_close(h->hash);
+    h->hash = NULL;
+    h->open = NULL;
+    h->repeat = h->unreadable == GN_E_CHANGED && ++h->tries < TRIES_MAX;
+    if (!h->repeat) {
+        gn_os_walk_skip(&s->walk, s->walk.files[h->index].path, explain_left_out(h->unreadable));
+        s->left--;
+    }
+    h->unreadable = GN_OK;
+}
+
+static void on_hashed(struct gn_job *w)
+{
+    struct hasher *h = GN_CONTAINER_OF(w, struct hasher, work);
+    struct share *s = h->share;
+    struct hasher *owner = h->helps ? h->helps : h;
+    const char *name = s->walk.files[owner->index].path;
+    h->busy = false;
+    s->left -= h->run_files;
+    s->hashed += h->run_bytes;
+    h->run_files = 0;
+    h->run_bytes = 0;
+    if (h->helps) {
+        h->helps->helpers--;
+        h->helps = NULL;
+    }
+    if (h->err && may_be_left_out(s, h->err)) {
+        owner->unreadable = h->err;
+        h->err = GN_OK;
+    }
+    if (owner->unreadable && !owner->busy && owner->helpers == 0)
+        set_file_aside(owner);
+    if (!h->err && h->finished)
+        h->err = keep_found(h);
+    if (h->err)
+        fail_share(s, h->err, name);
+    if (h->finished) {
+        h->finished = false;
+        s->hashed += h->entry.length;
+        s->left--;
+        gn_blob_hash_close(h->hash);
+        h->hash = NULL;
+    }
+    if (h->open != h->hash) /* The pointer is written only if it has changed, because a helper may be reading it. */
+        h->open = h->hash;
+    report_progress(s, "hash", name);
+    if (s->err)
+        end_share_if_idle(s);
+    else
+        feed_hashers(s);
+}
+
+static bool is_small(const struct share *s, size_t i)
+{
+    return !s->walk.files[i].folder && s->walk.files[i].size <= GN_TRANSFER_SHORT;
+}
+
+static bool choose_next_file(struct hasher *h)
+{
+    struct share *s = h->share;
+    h->tries = 0;
+    if (h->index + 1U < h->end) {
+        /* An error interrupted this worker's sequence of small files, so continue with the next file in that
+         * sequence. */
+        h->index++;
+        return true;
+    }
+    while (s->next < s->walk.len && s->walk.files[s->next].folder)
+        s->next++;
+    if (s->next == s->walk.len)
+        return false;
+    h->index = s->next++;
+    while (s->next - h->index < RUN_MAX && s->next < s->walk.len && is_small(s, s->next - 1U) && is_small(s, s->next))
+        s->next++;
+    h->end = s->next;
+    return true;
+}
+
+static void start_hasher(struct hasher *h, void (*run)(struct gn_job *))
+{
+    h->busy = true;
+    gn_job_start(&h->work, h->share->import->env->group, GN_JOB_HEAVY, run, on_hashed);
+}
+
+static void feed_hasher(struct hasher *h)
+{
+    struct share *s = h->share;
+    if (h->busy || h->unreadable)
+        return;
+    if (h->hash && gn_blob_hash_done(h->hash)) {
+        if (h->helpers == 0)
+            start_hasher(h, run_finish_hash);
+        return;
+    }
+    if (h->hash || h->repeat || choose_next_file(h)) {
+        h->repeat = false;
+        start_hasher(h, run_hash_some);
+        return;
+    }
+    for (size_t i = 0; i < HASHERS; i++) {
+        struct hasher *other = &s->hashers[i];
+        if (other != h && other->open && !other->unreadable && !gn_blob_hash_done(other->open)) {
+            h->helps = other;
+            other->helpers++;
+            start_hasher(h, run_hash_some);
+            return;
+        }
+    }
+}
+
+static void feed_hashers(struct share *s)
+{
+    for (size_t i = 0; i < HASHERS; i++)
+        feed_hasher(&s->hashers[i]);
+    if (s->left == 0 && is_share_idle(s))
+        finish_hashing(s);
+}
+
+/* ---- walking the folder ---- */
+
+static void run_walk(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    s->hashers[0].err = s->unpack ? gn_os_unpack_end(s->unpack, &s->walk) : gn_os_walk(&s->walk, s->path, &s->stop);
+}
+
+static void on_walked(struct gn_job *w)
+{
+    struct share *s = GN_CONTAINER_OF(w, struct share, work);
+    enum gn_err err = s->hashers[0].err;
+    s->busy = false;
+    if (err) {
+        fail_share(s, err, NULL);
+        (void)snprintf(s->detail, sizeof s->detail, "%s",
+                       s->unpack ? "invalid bundle: it ends inside a record" : s->walk.detail);
+    } else if (!s->err) {
+        s->found = gn_alloc_zeroed(s->import->env->alloc, s->walk.len + 1U, sizeof *s->found);
+        s->found_len = gn_alloc_zeroed(s->import->env->alloc, s->walk.len + 1U, sizeof *s->found_len);
+        if (!s->found || !s->found_len)
+            fail_share(s, GN_E_NO_MEMORY, NULL);
+    }
+    if (s->err) {
+        end_share_if_idle(s);
+        return;
+    }
+    for (size_t i = 0; i < s->walk.len; i++)
+        s->left += !s->walk.files[i].folder;
+    report_progress(s, "scan", NULL);
+    feed_hashers(s);
+}
+
+static void on_share_cancel(struct gn_api_call *call)
+{
+    struct share *s = call->work;
+    fail_share(s, GN_E_CANCELLED, NULL);
+    /* The call is finished when the worker threads have stopped. */
+}
+
+/* Shares `path` in place, or shares the files of `unpack` under the name `path`. Takes `unpack` if it returns true.
+ * Otherwise the call has failed. */
+static bool start_share(struct gn_files_import *import, struct gn_api_call *call, const char *path,
+                        const struct access *access, const char *never, struct gn_unpack *unpack)
+{
+    struct share *s = import->closing ? NULL : gn_alloc_zeroed(import->env->alloc, 1, sizeof *s);
+    if (!s || !(s->path = gn_files_text(import->env, path))) {
+        gn_alloc_free(import->env->alloc, s);
+        gn_api_fail(call, import->closing ? GN_E_CLOSED : GN_E_NO_MEMORY, NULL);
+        return false;
+    }
+    s->import = import;
+    s->call = call;
+    s->walk.alloc = import->env->alloc;
+    s->walk.never = never;
+    s->walk.guard = import->env->guard;
+    s->unpack = unpack;
+    s->access = *access;
+    atomic_init(&s->stop, false);
+    for (size_t i = 0; i < HASHERS; i++)
+        s->hashers[i].share = s;
+    call->work = s;
+    call->cancel = on_share_cancel;
+    gn_list_push_back(&import->shares, &s->node);
+    gn_group_hold(import->env->group);
+    gn_files_claim(import->catalog, &s->claim, GN_FILES_CLAIM_HASH, NULL);
+    s->busy = true;
+    gn_job_start(&s->work, import->env->group, GN_JOB_HEAVY, run_walk, on_walked);
+    return true;
+}
+
+void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
+{
+    struct access access;
+    if (!req->path || req->path[0] != '/') {
+        gn_api_fail(call, GN_E_INVALID, "the path to share must be absolute");
+        return;
+    }
+    copy_access(&access, req);
+    (void)start_share(import, call, req->path, &access, req->never ? req->never : import->env->never, NULL);
+}
+
+static void close_shares(struct gn_files_import *import)
+{
+    GN_LIST_FOR (n, &import->shares)
+        fail_share(GN_CONTAINER_OF(n, struct share, node), GN_E_CANCELLED, NULL);
+}
+
+/* ---- uploads, which are written to a temporary file, hashed and renamed ---- */
+
+#define UPLOADS_MAX 16U
+
+struct upload {
+    struct gn_list_node node;
+    struct gn_files_claim claim; /* Protects the uploaded content from deletion while it is being hashed and renamed. */
+    struct gn_files_import *import;
+    uint64_t handle;
+    struct access access;
+    char name[GN_NAME_COMPONENT_MAX + 1U];
+    char path[GN_BLOB_PATH_MAX + 1U]; /* Path of the temporary file, or an empty string after the commit. */
+    int fd;
+    struct gn_unpack *unpack; /* Receives the bytes of a bundle, in place of `path` and `fd`. */
+    const char *problem;      /* Explains why the bundle is invalid, or NULL. */
+    uint64_t at;
+    struct gn_slice data;
+    struct gn_api_call *call; /* The write or commit that is in progress, or NULL. */
+    struct gn_job work;
+    enum gn_err err;
+    struct gn_blob_entry entry;
+};
+
+static struct upload *find_upload(struct gn_files_import *import, uint64_t handle)
+{
+    GN_LIST_FOR (n, &import->uploads) {
+        struct upload *u = GN_CONTAINER_OF(n, struct upload, node);
+        if (u->handle == handle)
+            return u;
+    }
+    return NULL;
+}
+
+static void free_upload(struct upload *u)
+{
+    struct gn_files_import *import = u->import;
+    if (u->fd >= 0)
+        (void)close(u->fd);
+    if (u->path[0])
+        (void)unlink(u->path);
+    release_unpack(import, u->unpack);
+    gn_list_remove(&u->node);
+    gn_alloc_free(import->env->alloc, u);
+    gn_files_ended(import->env);
+}
+
+static enum gn_err create_temporary(struct upload *u, bool bundle)
+{
+    u->fd = -1;
+    if (bundle) {
+        u->unpack = gn_os_unpack_new(u->import->env, u->handle);
+        return u->unpack ? GN_OK : GN_E_NO_MEMORY;
+    }
+    const int len = snprintf(u->path, sizeof u->path, "%s/upload-%" PRIu64 ".tmp", u->import->env->path, u->handle);
+    if (len < 0 || (size_t)len >= sizeof u->path) {
+        u->path[0] = '\0';
+        return GN_E_LIMIT;
+    }
+    u->fd = open(u->path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return u->fd >= 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+void gn_files_import_open(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req)
+{
+    size_t n = 0;
+    GN_LIST_FOR (at, &import->uploads)
+        n++;
+    struct upload *u = n < UPLOADS_MAX && !import->closing ? gn_alloc_zeroed(import->env->alloc, 1, sizeof *u) : NULL;
+    if (!u) {
+        gn_api_fail(call, import->closing ? GN_E_CLOSED : GN_E_FULL,
+                    import->closing ? NULL : "too many uploads: at most 16 can run at the same time");
+        return;
+    }
+    u->import = import;
+    copy_access(&u->access, req);
+    u->handle = import->next_handle++;
+    gn_name_sanitize(u->name, gn_slice_str(req->path ? req->path : ""));
+    gn_list_push_back(&import->uploads, &u->node);
+    gn_group_hold(import->env->group);
+    const enum gn_err err = create_temporary(u, req->bundle);
+    if (err) {
+        free_upload(u);
+        gn_api_fail(call, err, NULL);
+        return;
+    }
+    struct gn_api_handle out = {.handle = u->handle};
+    gn_api_done(call, &out);
+}
+
+static void run_write_upload(struct gn_job *w)
+{
+    struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
+    u->err = u->unpack ? gn_os_unpack_write(u->unpack, &u->problem, u->data)
+                       : gn_os_io_write_at(u->fd, u->data.data, u->data.len, u->at);
+}
+
+static void on_upload_written(struct gn_job *w)
+{
+    struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
+    struct gn_api_call *call = u->call;
+    u->call = NULL;
+    if (u->err) {
+        char detail[GN_API_DETAIL_MAX];
+        (void)snprintf(detail, sizeof detail, "%s: %s",
+                       u->problem ? "invalid bundle" : "the node cannot store the upload in its data folder",
+                       u->problem ? u->problem : gn_err_text(u->err));
+        gn_api_fail(call, u->err, detail);
+        return;
+    }
+    u->at += u->data.len;
+    gn_api_done(call, NULL);
+}
+
+/* Returns true if `more` bytes fit the 'uploaded' limit, counting finished and running uploads. */
+static bool has_space_for(const struct gn_files_import *import, uint64_t more)
+{
+    const uint64_t limit = import->env->limits ? gn_limits_value(import->env->limits, GN_LIMIT_UPLOADED) : 0;
+    const struct gn_files_item *item;
+    uint64_t bytes = more;
+    if (limit == 0)
+        return true;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(import->catalog, &cursor));)
+        bytes += item->name && !item->path && !(item->flags & GN_BLOB_FETCHED) ? item->total : 0;
+    GN_LIST_FOR (n, &import->uploads)
+        bytes += GN_CONTAINER_OF(n, struct upload, node)->at;
+    return bytes <= limit;
+}
+
+void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_chunk *req)
+{
+    struct upload *u = find_upload(import, req->handle);
+    if (!u || u->call) {
+        gn_api_fail(call, GN_E_NOT_FOUND, "the upload does not exist, or is still handling another request");
+        return;
+    }
+    if (req->data.len > GN_MERKLE_LENGTH_MAX - u->at) {
+        gn_api_fail(call, GN_E_LIMIT, "the upload exceeds the maximum file size of 16 TiB");
+        return;
+    }
+    if (!has_space_for(import, req->data.len)) {
+        gn_limits_bind(import->env->limits, GN_LIMIT_UPLOADED);
+        gn_api_fail(call, GN_E_QUOTA,
+                    "the upload exceeds the 'uploaded' limit. Delete uploaded files, or raise the limit");
+        return;
+    }
+    u->call = call;
+    u->data = req->data;
+    gn_job_start(&u->work, u->import->env->group, GN_JOB_NORMAL, run_write_upload, on_upload_written);
+}
+
+/* ---- committing and aborting an upload ---- */
+
+static enum gn_err hash_upload(struct upload *u)
+{
+    struct gn_blob_hash *h = NULL;
+    enum gn_err err = gn_blob_hash_open(&h, u->import->env->dir, u->path);
+    while (!err && !gn_blob_hash_done(h))
+        err = gn_blob_hash_step(h, HASH_STEP);
+    if (!err)
+        err = gn_blob_hash_finish(h, &u->entry);
+    gn_blob_hash_close(h);
+    return err;
+}
+
+static enum gn_err place_upload(const struct upload *u, const char *path)
+{
+    struct gn_place place = {.fd = u->fd,
+                             .part_folder = AT_FDCWD,
+                             .part = u->path,
+                             .name = gn_blob_folder_name(path),
+                             .policy = GN_PLACE_REPLACE,
+                             .flags = GN_BLOB_PRIVATE};
+    enum gn_err err = gn_blob_folder_open(&place.folder, path, 0, false);
+    if (err)
+        return err;
+    err = gn_place_commit(&place);
+    (void)close(place.folder);
+    return err;
+}
+
+static void run_commit_upload(struct gn_job *w)
+{
+    struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
+    char path[GN_BLOB_PATH_MAX + 1U];
+    u->err = hash_upload(u);
+    if (!u->err)
+        u->err = gn_files_own_path(u->import->env, path, &u->entry.id);
+    if (!u->err)
+        u->err = place_upload(u, path);
+    if (u->err)
+        return;
+    u->path[0] = '\0';
+    memcpy(u->entry.path, path, sizeof path);
+    u->entry.flags = GN_BLOB_OWN_FILE;
+}
+
+static void on_upload_committed(struct gn_job *w)
+{
+    struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
+    struct gn_files_import *import = u->import;
+    struct gn_api_call *call = u->call;
+    char link[GN_FILE_LINK_MAX + 1U];
+    struct gn_api_file out;
+    enum gn_err err = u->err;
+    gn_files_claim_drop(&u->claim);
+    const char *detail = NULL;
+    if (!err)
+        err = list_root(import, &detail, &u->access, &u->entry,
+                        &(struct gn_api_file){.name = u->name, .size = u->entry.length});
+    if (detail && err == GN_E_EXISTS)
+        gn_files_discard(import->catalog, &u->entry.id, GN_BLOB_OWN_FILE);
+    const struct gn_files_item *item = gn_files_item_get(import->catalog, &u->entry.id);
+    if (err || !item) {
+        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, detail);
+    } else {
+        gn_files_provide(import->catalog, &item->id, true);
+        gn_files_item_describe(import->catalog, &out, link, item);
+        out.exposed |= u->access.exposes;
+        gn_api_done(call, &out);
+    }
+    free_upload(u);
+}
+
+void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_handle *req)
+{
+    struct upload *u = find_upload(import, req->handle);
+    if (!u || u->call) {
+        gn_api_fail(call, GN_E_NOT_FOUND, "the upload does not exist, or is still handling another request");
+        return;
+    }
+    if (u->unpack) {
+        if (start_share(import, call, u->name, &u->access, NULL, u->unpack))
+            u->unpack = NULL;
+        free_upload(u);
+        return;
+    }
+    u->call = call;
+    gn_files_claim(import->catalog, &u->claim, GN_FILES_CLAIM_HASH, NULL);
+    gn_job_start(&u->work, u->import->env->group, GN_JOB_HEAVY, run_commit_upload, on_upload_committed);
+}
+
+void gn_files_import_abort(struct gn_files_import *import, uint64_t handle)
+{
+    struct upload *u = find_upload(import, handle);
+    if (u && !u->call)
+        free_upload(u);
+}
+
+static void close_uploads(struct gn_files_import *import)
+{
+    GN_LIST_FOR_SAFE (n, after, &import->uploads) {
+        struct upload *u = GN_CONTAINER_OF(n, struct upload, node);
+        if (!u->call)
+            /* Free only idle uploads. An upload with a call in progress is ended later, when it is committed or
+             * aborted. */
+            free_upload(u);
+    }
+}
+
+/* ---- life cycle ---- */
+
+enum gn_err gn_files_import_new(struct gn_files_import **out, const struct gn_files_env *env,
+                                struct gn_files_catalog *catalog, const struct gn_files_unsharer *unsharer)
+{
+    struct gn_files_import *import = gn_alloc_zeroed(env->alloc, 1, sizeof *import);
+    *out = import;
+    if (!import)
+        return GN_E_NO_MEMORY;
+    *import = (struct gn_files_import){.env = env, .catalog = catalog, .unsharer = unsharer, .next_handle = 1};
+    gn_list_init(&import->shares);
+    gn_list_init(&import->uploads);
+    return GN_OK;
+}
+
+void gn_files_import_close(struct gn_files_import *import)
+{
+    import->closing = true;
+    close_shares(import);
+    close_uploads(import);
+}
+
+void gn_files_import_free(struct gn_files_import *import)
+{
+    if (!import)
+        return;
+    GN_CHECK(gn_list_is_empty(&import->shares) && gn_list_is_empty(&import->uploads));
+    gn_alloc_free(import->env->alloc, import);
+}

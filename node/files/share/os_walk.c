@@ -1,0 +1,289 @@
+/* node/files/share/os_walk.c - walks a folder of any depth with one descriptor. */
+#include "node/files/share/os_walk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/array.h"
+#include "base/check.h"
+#include "base/path.h"
+#include "node/system/own_files.h"
+#include "overlay/files/manifest.h"
+#include "overlay/files/manifest_path.h"
+#include "overlay/folder/disk.h"
+
+#define SHOWN_MAX 160U /* Maximum size of a path in a message. */
+
+/* A stack of the folders that have not been read yet, as paths relative to the root. */
+struct todo {
+    char **paths;
+    size_t len, cap;
+};
+
+static const char why_full_path[] = "the absolute path exceeds the limit of 4095 bytes";
+static const char why_too_long[] = "too long to share: the limits are 255 bytes for a name and 4000 for a path";
+static const char why_secret[] = "the node's secret files are never shared";
+
+static void show_walk_name(char out[SHOWN_MAX], const char *path)
+{
+    if (gn_name_escape(out, SHOWN_MAX, gn_slice_str(path), true))
+        (void)snprintf(out, SHOWN_MAX, "a file");
+}
+
+static enum gn_err fail_walk(struct gn_walk *w, enum gn_err err, const char *path)
+{
+    char shown[SHOWN_MAX];
+    show_walk_name(shown, path);
+    (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, gn_err_text(err));
+    return err;
+}
+
+/* Fails the walk because `path` exceeds the limit that `why` names. */
+static enum gn_err fail_limit(struct gn_walk *w, const char *path, const char *why)
+{
+    char shown[SHOWN_MAX];
+    show_walk_name(shown, path);
+    (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, why);
+    return GN_E_LIMIT;
+}
+
+void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why)
+{
+    char shown[SHOWN_MAX];
+    show_walk_name(shown, path);
+    size_t slot = w->skipped;
+    /* A secret file is named even if the list is full of other entries. */
+    for (size_t i = 0; why == why_secret && slot >= GN_WALK_SKIPS_LISTED && i < GN_WALK_SKIPS_LISTED; i++)
+        slot = strstr(w->left_out[i], why_secret) ? slot : i;
+    if (slot < GN_WALK_SKIPS_LISTED)
+        (void)snprintf(w->left_out[slot], GN_WALK_MESSAGE_MAX, "%s: %s", shown, why);
+    w->skipped++;
+}
+
+static char *copy_walk_text(const struct gn_alloc *alloc, const char *text)
+{
+    size_t len = strlen(text) + 1U;
+    char *copy = gn_alloc_zeroed(alloc, 1, len);
+    if (copy)
+        memcpy(copy, text, len);
+    return copy;
+}
+
+enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder, uint64_t size)
+{
+    size_t depth = 1;
+    for (const char *at = coded; *at; at++)
+        depth += *at == '/';
+    if (depth > GN_MANIFEST_DEPTH_MAX)
+        return fail_limit(w, path, "the path exceeds the limit of 128 levels");
+    if (w->len == GN_MANIFEST_ENTRIES_MAX)
+        return fail_limit(w, path, "the folder exceeds the limit of 1000000 entries");
+    if (GN_ARRAY_RESERVE(w->alloc, &w->files, &w->cap, w->len + 1U, 64U, SIZE_MAX))
+        return GN_E_NO_MEMORY;
+    struct gn_walk_file file = {.path = copy_walk_text(w->alloc, path), .folder = folder, .size = size};
+    if (strcmp(path, coded) != 0)
+        file.coded = copy_walk_text(w->alloc, coded);
+    if (!file.path || (strcmp(path, coded) != 0 && !file.coded)) {
+        gn_alloc_free(w->alloc, file.path);
+        return GN_E_NO_MEMORY;
+    }
+    w->files[w->len++] = file;
+    w->total += size;
+    return GN_OK;
+}
+
+static enum gn_err push_folder(const struct gn_walk *w, struct todo *t, const char *path)
+{
+    if (GN_ARRAY_RESERVE(w->alloc, &t->paths, &t->cap, t->len + 1U, 16U, SIZE_MAX))
+        return GN_E_NO_MEMORY;
+    char *copy = copy_walk_text(w->alloc, path);
+    if (!copy)
+        return GN_E_NO_MEMORY;
+    t->paths[t->len++] = copy;
+    return GN_OK;
+}
+
+static bool join_walk_path(char out[GN_BLOB_PATH_MAX + 1U], const char *a, const char *b)
+{
+    int n = *a ? snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s/%s", a, b) : snprintf(out, GN_BLOB_PATH_MAX + 1U, "%s", b);
+    return n >= 0 && (size_t)n <= GN_BLOB_PATH_MAX;
+}
+
+/* Returns true if the directory `full` holds the state of a synced folder. The user's own directory of that name does
+ * not. */
+static bool is_sync_state(const char *full, const char *name)
+{
+    static const char *const signs[] = {GN_FOLDER_MARKER, GN_FOLDER_TRASH_DIR};
+    char path[GN_BLOB_PATH_MAX + 1U];
+    struct stat st;
+    if (strcmp(name, GN_FOLDER_OWN_DIR) != 0)
+        return false;
+    for (size_t i = 0; i < GN_ARRAY_LEN(signs); i++)
+        if (!join_walk_path(path, full, signs[i] + sizeof GN_FOLDER_OWN_DIR) || lstat(path, &st) == 0)
+            return true;
+    return false;
+}
+
+static bool is_inside_synced_folder(const char *path)
+{
+    char marker[PATH_MAX + sizeof GN_FOLDER_MARKER];
+    struct stat st;
+    for (const char *slash = path; slash; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(marker, sizeof marker, "%.*s/" GN_FOLDER_MARKER, (int)(slash - path), path);
+        if (lstat(marker, &st) == 0)
+            return true;
+    }
+    return false;
+}
+
+static const char *why_left_out(struct gn_walk *w, const struct stat *st, const char *full, const char *name)
+{
+    if (S_ISLNK(st->st_mode))
+        return "symbolic links are not shared";
+    if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
+        return "not a regular file or folder";
+    if (gn_blob_guard_is_secret(w->guard, st))
+        return why_secret;
+    if (gn_path_is_part(name))
+        return "unfinished downloads are not shared";
+    if (S_ISDIR(st->st_mode) && is_sync_state(full, name)) {
+        w->is_synced = true;
+        return "the trash and state of a synced folder are not shared";
+    }
+    const bool is_data_folder =
+        S_ISDIR(st->st_mode) && ((w->never && strcmp(full, w->never) == 0) || gn_own_files_is_data_folder(full));
+    return is_data_folder ? "the node's data folder is never shared" : NULL;
+}
+
+/* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
+static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, const char *folder, const char *name)
+{
+    char relative[GN_BLOB_PATH_MAX + 1U], full[GN_BLOB_PATH_MAX + 1U], coded[GN_NAME_PATH_MAX + 1U];
+    struct stat st;
+    if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+        return GN_OK;
+    if (!join_walk_path(relative, folder, name) || !join_walk_path(full, w->root, relative))
+        return fail_limit(w, name, why_full_path);
+    if (lstat(full, &st) != 0)
+        return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
+    const char *why = why_left_out(w, &st, full, name);
+    if (!why && gn_manifest_path_encode(coded, gn_slice_str(relative)))
+        why = why_too_long;
+    if (why) {
+        gn_os_walk_skip(w, relative, why);
+        return GN_OK;
+    }
+    *kept = true;
+    return S_ISDIR(st.st_mode) ? push_folder(w, t, relative)
+                               : gn_os_walk_add(w, relative, coded, false, (uint64_t)st.st_size);
+}
+
+/* Adds an entry for an empty folder, which no file's path would imply. */
+static enum gn_err add_folder(struct gn_walk *w, const char *folder)
+{
+    char coded[GN_NAME_PATH_MAX + 1U];
+    enum gn_err err = gn_manifest_path_encode(coded, gn_slice_str(folder));
+    return err ? fail_limit(w, folder, why_too_long) : gn_os_walk_add(w, folder, coded, true, 0);
+}
+
+static enum gn_err read_folder(struct gn_walk *w, struct todo *t, const char *folder, const atomic_bool *stop)
+{
+    char full[GN_BLOB_PATH_MAX + 1U];
+    bool kept = false;
+    enum gn_err err = GN_OK;
+    if (!*folder)
+        (void)snprintf(full, sizeof full, "%s", w->root);
+    else if (!join_walk_path(full, w->root, folder))
+        return fail_limit(w, folder, why_full_path);
+    DIR *dir = opendir(full);
+    if (!dir && *folder && (errno == ENOENT || errno == EACCES)) {
+        gn_os_walk_skip(w, folder, errno == ENOENT ? "deleted while the folder was being read" : "permission denied");
+        return GN_OK;
+    }
+    if (!dir)
+        return fail_walk(w, gn_err_from_errno(errno), *folder ? folder : full);
+    while (!err) {
+        errno = 0;
+        const struct dirent *e = readdir(dir);
+        if (!e) {
+            err = errno ? fail_walk(w, gn_err_from_errno(errno), folder) : GN_OK;
+            break;
+        }
+        err = atomic_load(stop) ? GN_E_CANCELLED : visit_name(w, t, &kept, folder, e->d_name);
+    }
+    (void)closedir(dir);
+    if (!err && !kept && *folder)
+        err = add_folder(w, folder);
+    return err;
+}
+
+static int compare_walk_files(const void *a, const void *b)
+{
+    const struct gn_walk_file *fa = a, *fb = b;
+    return gn_manifest_compare(gn_slice_str(fa->coded ? fa->coded : fa->path),
+                               gn_slice_str(fb->coded ? fb->coded : fb->path));
+}
+
+static enum gn_err walk_folder(struct gn_walk *w, const atomic_bool *stop)
+{
+    struct todo t = {0};
+    enum gn_err err = push_folder(w, &t, "");
+    while (!err && t.len > 0) {
+        char *folder = t.paths[--t.len];
+        err = read_folder(w, &t, folder, stop);
+        gn_alloc_free(w->alloc, folder);
+    }
+    while (t.len > 0)
+        gn_alloc_free(w->alloc, t.paths[--t.len]);
+    gn_alloc_free(w->alloc, t.paths);
+    if (!err && w->len > 1)
+        qsort(w->files, w->len, sizeof *w->files, compare_walk_files);
+    return err;
+}
+
+enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop)
+{
+    char real[PATH_MAX], shown[SHOWN_MAX];
+    struct stat st;
+    if (!realpath(path, real) || stat(real, &st) != 0)
+        return fail_walk(w, gn_err_from_errno(errno), path);
+    if ((w->never && gn_path_below(w->never, real)) || gn_own_files_is_data_folder(real) ||
+        gn_own_files_belongs_to_node("", real)) {
+        (void)snprintf(w->detail, sizeof w->detail,
+                       "cannot share the data folder or a path inside it, because it holds the node's private keys");
+        return GN_E_PERMISSION;
+    }
+    (void)snprintf(w->root, sizeof w->root, "%s", real);
+    w->is_synced = is_inside_synced_folder(real);
+    w->folder = S_ISDIR(st.st_mode);
+    if (w->folder)
+        return walk_folder(w, stop);
+    if (!S_ISREG(st.st_mode)) {
+        show_walk_name(shown, path);
+        (void)snprintf(w->detail, sizeof w->detail, "%s: only regular files and folders can be shared", shown);
+        return GN_E_INVALID;
+    }
+    if (gn_blob_guard_is_secret(w->guard, &st)) {
+        show_walk_name(shown, path);
+        (void)snprintf(w->detail, sizeof w->detail, "%s: %s", shown, why_secret);
+        return GN_E_PERMISSION;
+    }
+    return gn_os_walk_add(w, "", "", false, (uint64_t)st.st_size);
+}
+
+void gn_os_walk_free(struct gn_walk *w)
+{
+    for (size_t i = 0; i < w->len; i++) {
+        gn_alloc_free(w->alloc, w->files[i].path);
+        gn_alloc_free(w->alloc, w->files[i].coded);
+    }
+    gn_alloc_free(w->alloc, w->files);
+    w->files = NULL;
+    w->len = 0;
+    w->cap = 0;
+}

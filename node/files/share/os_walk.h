@@ -1,0 +1,60 @@
+/* node/files/share/os_walk.h - lists the files of a folder that is to be shared.
+ *
+ * The walk skips symbolic links, special files, unfinished downloads, any node's data folder, secret files, unreadable
+ * folders, and names that are too long for a manifest. Skipped entries are counted, and the first few are described. A
+ * file that is deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The
+ * walk blocks, so it runs on a worker thread.
+ */
+#ifndef GN_NODE_FILES_SHARE_OS_WALK_H
+#define GN_NODE_FILES_SHARE_OS_WALK_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/alloc.h"
+#include "base/err.h"
+#include "storage/blob/blob_entry.h"
+#include "storage/blob/os_blob_guard.h"
+
+#define GN_WALK_SKIPS_LISTED 16U
+#define GN_WALK_MESSAGE_MAX 224U
+
+struct gn_walk_file {
+    char *path;     /* The path relative to the folder, or an empty string for a single file. */
+    char *coded;    /* The path in the manifest's encoding, or NULL if it equals `path`. */
+    bool folder;    /* The entry is an empty folder. */
+    uint32_t flags; /* GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE of an uploaded file. The walk does not set them. */
+    uint64_t size;
+};
+
+struct gn_walk {
+    const struct gn_alloc *alloc;
+    const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
+    struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
+    bool folder;                      /* The root is a folder instead of a single file. */
+    bool is_synced;                   /* The root is inside a synced folder, or contains one. */
+    char root[GN_BLOB_PATH_MAX + 1U]; /* The absolute path of the root, without symbolic links. */
+    struct gn_walk_file *files;       /* The entries, sorted in manifest order. */
+    size_t len, cap;
+    uint64_t total; /* Total size of the files in bytes. */
+    size_t skipped; /* Number of skipped entries. */
+    /* A message with the path and the reason for each of the first skipped entries. */
+    char left_out[GN_WALK_SKIPS_LISTED][GN_WALK_MESSAGE_MAX];
+    char detail[256]; /* A message that explains why the walk failed. */
+};
+
+/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `never` and `guard`. Returns
+ * GN_E_CANCELLED once *stop is true, and GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`.
+ * Returns GN_E_INVALID for a special file, and GN_E_LIMIT for too many files or an overlong path. Other errors are
+ * GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
+GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
+/* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,
+                                         uint64_t size);
+/* Records that `path` is skipped for the reason `why`. */
+void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why);
+void gn_os_walk_free(struct gn_walk *w);
+
+#endif

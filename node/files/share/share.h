@@ -1,0 +1,21 @@
+/* node/files/share/share.h - a request to the file service to share a path or an upload. */
+#ifndef GN_NODE_FILES_SHARE_SHARE_H
+#define GN_NODE_FILES_SHARE_SHARE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/id.h"
+
+struct gn_files_share {
+    const char *path; /* The absolute path to share, or the display name of an upload. */
+    bool bundle;      /* The upload is a bundle (overlay/files/bundle.h), and not the content of one file. */
+    bool restricted;  /* The content is not announced, and is served only to the peers in `to`. */
+    const struct gn_id *to;
+    size_t to_len; /* At most GN_API_SHARE_PEERS_MAX. */
+    /* The canonical path of a folder to leave out in place of the node's data folder, or NULL. The string must stay
+     * valid until the call has finished. */
+    const char *never;
+};
+
+#endif
