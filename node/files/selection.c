@@ -6,7 +6,7 @@
 
 #include "base/utf8.h"
 #include "overlay/files/manifest_path.h"
-#include "overlay/folder/ignore.h"
+#include "overlay/folder/scan/ignore.h"
 
 #define PATTERN_SHOWN 100U
 

@@ -2,9 +2,9 @@
 #ifndef GN_OVERLAY_FOLDER_LOCAL_H
 #define GN_OVERLAY_FOLDER_LOCAL_H
 
-#include "overlay/folder/author.h"
-#include "overlay/folder/dirty.h"
-#include "overlay/folder/rules.h"
+#include "overlay/folder/publish/author.h"
+#include "overlay/folder/scan/dirty.h"
+#include "overlay/folder/scan/rules.h"
 
 /* The engine owns all of these objects. */
 struct gn_folder_local {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "overlay/folder/ignore.h"
+#include "overlay/folder/scan/ignore.h"
 #include "tests/support/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "overlay/folder/history.h"
-#include "overlay/folder/index.h"
+#include "overlay/folder/index/history.h"
+#include "overlay/folder/index/index.h"
 #include "overlay/folder/path.h"
 #include "tests/support/failing_alloc.h"
 #include "tests/support/folder/oracle.h"

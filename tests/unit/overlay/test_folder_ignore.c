@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "overlay/folder/ignore.h"
+#include "overlay/folder/scan/ignore.h"
 
 /* A path that ends with a slash is a directory. */
 static bool ignores(const char *rules, const char *path)

@@ -1,0 +1,45 @@
+/* overlay/folder/apply/wants.h - the content that the engine has requested, and the paths that wait for content or a
+ * scan. */
+#ifndef GN_OVERLAY_FOLDER_APPLY_WANTS_H
+#define GN_OVERLAY_FOLDER_APPLY_WANTS_H
+
+#include "overlay/folder/local.h"
+
+struct gn_folder_wants {
+    struct gn_folder_local local;
+    struct gn_folder_output output;
+    struct gn_map wants; /* Open requests and staged files, by root. Surplus staged files are forgotten. */
+    uint32_t open;       /* Number of requests without an answer. */
+    uint64_t open_bytes;
+    bool has_answers;   /* Some answers have not been processed. */
+    bool has_abandoned; /* Some open requests may have lost their last path. */
+    bool has_litter;    /* GN_FOLDER_TMP_DIR may contain files that nothing needs. */
+};
+
+void gn_folder_wants_init(struct gn_folder_wants *w, const struct gn_folder_local *local,
+                          const struct gn_folder_output *output);
+void gn_folder_wants_fini(struct gn_folder_wants *w);
+
+/* Returns the staging file of `root` in scratch memory if the content has arrived, and otherwise NULL. */
+const char *gn_folder_wants_staged(struct gn_folder_wants *w, const struct gn_folder_root *root);
+/* Forgets a staging file, because it has moved or is unusable. */
+void gn_folder_wants_drop(struct gn_folder_wants *w, const struct gn_folder_root *root);
+/* Makes the row's path wait for the content of `version`, and requests the content if necessary. Returns false if
+ * GN_FOLDER_FETCHES_MAX requests are open. */
+bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_row *row,
+                             const struct gn_folder_record *version);
+/* Requests a scan of `path`, and makes the path wait for it. */
+void gn_folder_wants_await_scan(struct gn_folder_wants *w, const char *path);
+/* Ends the wait of `path`, if it has one. */
+void gn_folder_wants_stop_waiting(struct gn_folder_wants *w, const char *path);
+/* Queues the paths that wait for a scan, and also those that wait for content if `all` is true. */
+void gn_folder_wants_requeue(struct gn_folder_wants *w, bool all);
+
+/* Records an answer in memory. */
+void gn_folder_wants_answer(struct gn_folder_wants *w, const struct gn_folder_root *root, enum gn_err result);
+/* Queues the paths whose content has arrived, and reports the paths whose request has failed. */
+void gn_folder_wants_process_answers(struct gn_folder_wants *w);
+/* Cancels the requests that no path waits for, and deletes litter. Call this when the planner's queue is empty. */
+void gn_folder_wants_tidy(struct gn_folder_wants *w);
+
+#endif

@@ -1,0 +1,47 @@
+/* overlay/folder/scan/ignore.h - matches paths against rules in the syntax of gitignore.
+ *
+ * Each line is a pattern. Empty lines and lines that start with '#' are skipped, '!' negates a pattern, and the last
+ * matching pattern decides. A trailing '/' restricts a pattern to directories. A pattern with any other '/' is
+ * relative to the root, and a pattern without one matches a name at any depth. The wildcards are '*', '?', '[...]' and
+ * the component "**". Patterns match bytes, and are case-sensitive. No pattern takes exponential time.
+ */
+#ifndef GN_OVERLAY_FOLDER_SCAN_IGNORE_H
+#define GN_OVERLAY_FOLDER_SCAN_IGNORE_H
+
+#include <stdbool.h>
+
+#include "base/buffer.h"
+#include "base/err.h"
+#include "base/slice.h"
+
+#define GN_FOLDER_IGNORE_MAX 65536U /* Maximum size of a file with rules. */
+
+/* Returns true if `rules` match `path` or one of its parent directories. Each call parses the rules again. */
+bool gn_folder_ignore_match(struct gn_slice rules, struct gn_slice path, bool is_dir);
+
+/* ---- Parsed rules, for matching many paths. A zeroed struct has no rules. ---- */
+
+struct gn_folder_ignore {
+    uint8_t *text;
+    struct gn_buffer patterns;
+};
+
+enum gn_folder_verdict { GN_FOLDER_UNMATCHED, GN_FOLDER_IGNORED, GN_FOLDER_INCLUDED };
+
+/* Receives a line number, which starts at 1, and a static clause that explains the fault. */
+typedef void (*gn_folder_ignore_fault_fn)(void *data, unsigned line, const char *fault);
+
+/* Parses a file in UTF-8 or UTF-16 into the zeroed `out`. Returns GN_E_MALFORMED if the file is not text, or
+ * GN_E_NO_MEMORY. Call gn_folder_ignore_fini after any result. */
+GN_MUST_CHECK enum gn_err gn_folder_ignore_parse(struct gn_folder_ignore *out, const struct gn_alloc *alloc,
+                                                 struct gn_slice file);
+void gn_folder_ignore_fini(struct gn_folder_ignore *rules, const struct gn_alloc *alloc);
+/* Matches the relative `path` itself. The caller has already checked the path's parents. */
+enum gn_folder_verdict gn_folder_ignore_judge(const struct gn_folder_ignore *rules, struct gn_slice path, bool is_dir);
+/* Returns true if a pattern that depends on a path's parents may match below `dir`. */
+bool gn_folder_ignore_is_anchored_in(const struct gn_folder_ignore *rules, struct gn_slice dir);
+/* Reports at most `max` patterns that cannot do what their author meant, and returns their number. `fn` may be NULL. */
+size_t gn_folder_ignore_faults(const struct gn_folder_ignore *rules, size_t max, gn_folder_ignore_fault_fn fn,
+                               void *data);
+
+#endif
