@@ -11,7 +11,7 @@
  *   lifecycle.c   nodes join, leave, crash and sleep; partitions start and end
  *   workload.c    lookups, puts and gets, and the tracking of operations
  *   partition.c   measures the recovery from a partition
- *   check.c       invariant checks and the scoring of lookups
+ *   oracle_checks.c invariant checks and the scoring of lookups
  *   report.c      the final metrics
  *   record.c      data for the report; graph.c samples the connectivity
  *   testbed.c       helpers for alarms, random choices and routing tables
@@ -336,7 +336,7 @@ void gn_sim_put_done(struct gn_sim *s, const struct gn_sim_op *op, const struct 
 void gn_sim_orphan_values(struct gn_sim *s, uint32_t place);
 void gn_sim_get_done(struct gn_sim *s, const struct gn_sim_op *op, const struct gn_op_event *event);
 
-/* ---- check.c: lookups ---- */
+/* ---- oracle_checks.c: lookups ---- */
 /* Returns a 64-bit hash of the whole id. A prefix would not be unique, because hostile nodes choose their prefixes. */
 uint64_t gn_sim_id_hash(const struct gn_id *id);
 bool gn_sim_is_calm(const struct gn_sim *s);
@@ -369,7 +369,7 @@ void gn_sim_record_tick(struct gn_sim *s);
  * snapshots. */
 void gn_sim_record_graph(struct gn_sim *s, const char *label);
 
-/* ---- check.c: invariants ---- */
+/* ---- oracle_checks.c: invariants ---- */
 GN_MUST_CHECK enum gn_err gn_sim_inspectors_new(struct gn_sim *s);
 void gn_sim_check_tables(struct gn_sim *s);
 /* Copies a bucket's contacts, without replacement contacts, to s->inspectors[0].peers and returns their number. */

@@ -1,4 +1,4 @@
-/* sim/run/check.c - checks lookups and routing tables against the oracle, which knows all nodes.
+/* sim/run/oracle_checks.c - checks lookups and routing tables against the oracle, which knows all nodes.
  *
  * A lookup is correct if its first result is the closest node among those that had joined when the lookup started or
  * when it finished. An even closer node that is still joining is also accepted. The requesting node is excluded, and
