@@ -28,7 +28,7 @@ endfunction()
 
 add_library(gn_flags INTERFACE)
 target_include_directories(gn_flags INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
-if((PROJECT_IS_TOP_LEVEL AND NOT GN_QUICK) OR GN_WERROR)
+if(PROJECT_IS_TOP_LEVEL OR GN_WERROR)
     target_compile_options(gn_flags INTERFACE
         -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wstrict-prototypes -Wmissing-prototypes -Wvla
         -Wcast-qual -Wformat=2 -Wswitch-enum -Wnull-dereference)
@@ -78,6 +78,8 @@ endif()
 if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
     target_compile_options(gn_flags INTERFACE -flto=auto -ffat-lto-objects)
     target_link_options(gn_flags INTERFACE -flto=auto)
+endif()
+if(GN_TUNE)
     # By default, GCC clears and copies structs with `rep` instructions. Their startup cost of about 30 cycles adds up to 5% of
     # a simulation's time, so vector loops are used instead.
     set(GN_STRINGS vector_loop:1024:noalign,libcall:-1:noalign)
@@ -98,17 +100,6 @@ if(GN_SANITIZE)
     set(GN_SANITIZE_FLAGS -fsanitize=${GN_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
     target_compile_options(gn_flags INTERFACE ${GN_SANITIZE_FLAGS})
     target_link_options(gn_flags INTERFACE ${GN_SANITIZE_FLAGS})
-endif()
-if(GN_PRESET STREQUAL "asan")
-    # These checks guard every use of a pointer, and their messages would be a sixth of the code. A violation is therefore an
-    # illegal instruction, which AddressSanitizer reports with a stack trace if ASAN_OPTIONS has handle_sigill=1.
-    target_compile_options(gn_flags INTERFACE -fsanitize-trap=null,alignment,object-size,pointer-overflow)
-    # A position-independent program would relocate all addresses in the sanitizers' tables at every start.
-    set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
-    target_compile_options(gn_flags INTERFACE -fno-pie)
-    target_link_options(gn_flags INTERFACE -no-pie)
-    # With these options, a program registers all of its global variables in one call, instead of one call for each file.
-    target_compile_options(gn_flags INTERFACE -fdata-sections -fsanitize-address-globals-dead-stripping)
 endif()
 if(GN_FUZZ)
     if(NOT CMAKE_C_COMPILER_ID MATCHES "Clang")

@@ -35,19 +35,8 @@ function(gn_folder name)
             endif()
         endif()
     endforeach()
-    if(GN_LTO AND name MATCHES "^(base|overlay|sim)$")
+    if(GN_TUNE AND name MATCHES "^(base|overlay|sim)$")
         target_compile_options(gn_${name} PRIVATE -O3) # These folders contain the simulator's hot paths.
-    endif()
-    if(GN_PRESET STREQUAL "asan" AND name MATCHES "^(rpc|node|cli)$")
-        target_compile_options(gn_${name} PRIVATE -O0) # Optimising these folders takes longer than the tests spend in them.
-    endif()
-    if(GN_QUICK) # The other folders keep -O2, because they hash the files and run the simulations.
-        target_compile_options(gn_${name} PRIVATE -g1 "$<$<IN_LIST:${name},transport;rpc;node>:-O1>" $<$<STREQUAL:${name},cli>:-Og>)
-    endif()
-    # Reading the system's headers is a quarter of the work in these folders. The other builds still find a missing #include.
-    if((GN_QUICK OR GN_PRESET STREQUAL "asan") AND name MATCHES "^(node|cli)$")
-        target_compile_definitions(gn_${name} PRIVATE _GNU_SOURCE)
-        target_precompile_headers(gn_${name} PRIVATE <inttypes.h> <jansson.h> <sodium.h> <string.h> <uv.h>)
     endif()
     # Only the main program links this folder, so its files need not be compiled to machine code before the program's link.
     if(GN_LTO AND CMAKE_C_COMPILER_ID STREQUAL "GNU" AND name STREQUAL "cli")

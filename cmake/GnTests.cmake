@@ -36,7 +36,7 @@ function(gn_development_program name)
         set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()
     if(GN_HAS_LLD AND NOT GN_LTO)
-        target_link_options(${name} PRIVATE -fuse-ld=lld LINKER:--threads=1,-O0,--build-id=none)
+        target_link_options(${name} PRIVATE -fuse-ld=lld)
     endif()
 endfunction()
 
@@ -104,11 +104,8 @@ if(GN_TEST_WRAPPER)
     file(CHMOD ${program} PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE)
 endif()
 
-string(JOIN ":" asan_options abort_on_error=1 handle_sigill=1 detect_leaks=1 strict_string_checks=1 detect_stack_use_after_return=1
-    detect_odr_violation=0 # The linker refuses a second definition, because the programs link our code statically.
-    malloc_context_size=8)
 set(test_environment
-    "ASAN_OPTIONS=${asan_options}"
+    "ASAN_OPTIONS=abort_on_error=1:detect_leaks=1:strict_string_checks=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1" "TSAN_OPTIONS=second_deadlock_stack=1"
     "PYTHONDONTWRITEBYTECODE=" # Otherwise, each of several hundred cases would compile the tests' modules again.
     "GN_PROGRAM=${program}"
@@ -135,11 +132,6 @@ function(gn_register name label timeout)
     set(environment ${test_environment})
     if(label STREQUAL "sim") # This check costs 25% of a simulation's time. Unit and step tests still use it.
         list(TRANSFORM environment REPLACE "after_return=1" "after_return=0")
-        # Overwriting the shadow memory of a large block is cheaper than mapping that memory again.
-        list(TRANSFORM environment APPEND ":clear_shadow_mmap_threshold=16777216" REGEX "^ASAN_OPTIONS=")
-    endif()
-    if(name MATCHES "^(lint_.*|sim_compilers)$") # With large pages, a compiler spends less time on page faults.
-        list(APPEND environment GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=16777216)
     endif()
     if(CMAKE_CROSSCOMPILING) # An emulator is about ten times slower.
         math(EXPR timeout "${timeout} * 10")

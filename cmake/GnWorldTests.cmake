@@ -10,7 +10,7 @@ gn_world_program(world ${sources} ${tests_dir}/support/mainline_model.c)
 target_compile_definitions(world PRIVATE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Debug>:-O0>) # See gn_test_program.
 if(GN_HAS_LLD) # Each reverted fix links this program again.
-    target_link_options(world PRIVATE -fuse-ld=lld LINKER:--threads=1)
+    target_link_options(world PRIVATE -fuse-ld=lld)
 endif()
 
 # Each plan once exposed a bug. The sweep is shorter under sanitizers, which make a run about three times slower.
