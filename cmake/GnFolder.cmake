@@ -23,7 +23,8 @@ function(gn_folder name)
     endif()
 
     add_library(gn_${name} STATIC ${sources})
-    target_link_libraries(gn_${name} PRIVATE gn_flags PUBLIC ${arg_BELOW} PRIVATE ${arg_THIRD} Threads::Threads)
+    # A folder's headers include those of its libraries, so the folders above it need the same include paths.
+    target_link_libraries(gn_${name} PRIVATE gn_flags Threads::Threads PUBLIC ${arg_BELOW} ${arg_THIRD})
     foreach(source IN LISTS sources)
         if(name MATCHES "^(node|cli)$" OR source MATCHES "/(os|uv|lmdb)_[^/]*$")
             set_property(SOURCE ${source} APPEND PROPERTY COMPILE_DEFINITIONS _GNU_SOURCE)

@@ -167,6 +167,8 @@ function(gn_scripts kind timeout)
     endforeach()
 endfunction()
 
+gn_third(gn_cmocka cmocka)
+
 # The test helpers form a static library, so a test links only the helpers that it uses.
 file(GLOB_RECURSE support CONFIGURE_DEPENDS ${tests_dir}/support/*.c)
 list(FILTER support EXCLUDE REGEX "/fuzz_main\\.c$")
@@ -174,6 +176,8 @@ if(support)
     add_library(gn_test_support STATIC EXCLUDE_FROM_ALL ${support})
     target_compile_definitions(gn_test_support PRIVATE _GNU_SOURCE)
     target_link_libraries(gn_test_support PRIVATE gn_flags)
+    target_include_directories(gn_test_support SYSTEM PUBLIC
+        $<TARGET_PROPERTY:gn_node,INTERFACE_INCLUDE_DIRECTORIES> $<TARGET_PROPERTY:gn_cmocka,INTERFACE_INCLUDE_DIRECTORIES>)
     if(CMAKE_CROSSCOMPILING) # gn_register multiplies the timeouts by the same factor.
         target_compile_definitions(gn_test_support PRIVATE GN_TEST_SLOWDOWN=10U)
     endif()
@@ -204,7 +208,6 @@ foreach(source IN LISTS fuzz_sources)
     gn_register(${name} fuzz-replay 120 ${name} ${tests_dir}/fuzz/corpus/${corpus})
 endforeach()
 
-gn_third(gn_cmocka cmocka)
 add_custom_target(unit_tests)
 foreach(folder base overlay storage transport rpc node sim cli)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${tests_dir}/unit/${folder}/test_*.c)

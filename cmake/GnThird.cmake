@@ -73,11 +73,15 @@ target_include_directories(gn_portmap SYSTEM INTERFACE ${GN_NATPMP_INCLUDE})
 target_link_libraries(gn_portmap INTERFACE ${GN_NATPMP_LIBRARY})
 target_link_libraries(gn_uv INTERFACE gn_portmap) # Only event loop code uses the port mapping libraries.
 
-# pkg-config supplies only the name of the msgpack library, because Debian 13's msgpack-c.pc contains relative paths.
+# pkg-config supplies only the name of the msgpack library and hints, because Debian 13's msgpack-c.pc contains relative paths.
 pkg_search_module(GN_PC_MSGPACK REQUIRED msgpack-c>=4.0 msgpack>=4.0)
-find_path(GN_MSGPACK_INCLUDE msgpack.h REQUIRED)
-find_library(GN_MSGPACK_LIBRARY NAMES msgpack-c msgpackc REQUIRED)
+find_path(GN_MSGPACK_INCLUDE msgpack.h HINTS ${GN_PC_MSGPACK_INCLUDEDIR} ${GN_PC_MSGPACK_PREFIX}/include REQUIRED)
+find_library(GN_MSGPACK_LIBRARY NAMES msgpack-c msgpackc HINTS ${GN_PC_MSGPACK_LIBDIR} ${GN_PC_MSGPACK_PREFIX}/lib REQUIRED)
 add_library(gn_msgpack INTERFACE)
 target_include_directories(gn_msgpack SYSTEM INTERFACE ${GN_MSGPACK_INCLUDE})
 target_link_libraries(gn_msgpack INTERFACE ${GN_MSGPACK_LIBRARY})
+foreach(library ${GN_NATPMP_LIBRARY} ${GN_MSGPACK_LIBRARY})
+    cmake_path(GET library PARENT_PATH folder)
+    list(APPEND GN_LINKS -L${folder})
+endforeach()
 list(APPEND GN_LINKS -lnatpmp -l${GN_PC_MSGPACK_LIBRARIES})
