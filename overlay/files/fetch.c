@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/delay.h"
+#include "overlay/files/wire.h"
 
 #define GN_FETCH_NONE UINT32_MAX
 #define REQUERY_AGE_PARTS 10U
@@ -20,8 +21,8 @@
 struct gn_fetch_file {
     bool used;
     uint32_t number;
-    uint64_t length;
-    uint64_t order; /* Increases with each file that is opened. Files that were opened earlier are requested first. */
+    uint64_t length, range_bytes;
+    uint32_t entry; /* The index in the progress maps, or GN_FETCH_NONE. */
     uint32_t ranges, done;
     uint32_t first;       /* Index of the file's first range that has not been downloaded yet. */
     uint32_t unrequested; /* Number of missing ranges that have no request in flight. */
@@ -31,7 +32,12 @@ struct gn_fetch_file {
     uint8_t *referred;
 };
 
-enum gn_fetch_have_state { GN_FETCH_HAVE_ALL, GN_FETCH_HAVE_SOME, GN_FETCH_HAVE_NOTHING };
+enum gn_fetch_have_state {
+    GN_FETCH_HAVE_ALL,
+    GN_FETCH_HAVE_SOME,
+    GN_FETCH_HAVE_NOTHING,
+    GN_FETCH_HAVE_UNSTARTED, /* The provider's progress map has not shown the file yet. */
+};
 
 /* The ranges of one open file that a provider has. */
 struct gn_fetch_have {
@@ -47,6 +53,7 @@ struct gn_fetch_have {
 struct gn_fetch_request {
     uint32_t file, range;
     gn_time_us since;
+    uint64_t bytes;
     uint64_t ahead; /* Bytes in flight at the provider when this request was sent, including this range. */
     /* When to check whether the request is late, or GN_TIME_NEVER while the provider's rate is unknown. */
     gn_time_us late_at;
@@ -95,6 +102,10 @@ struct gn_fetch_provider {
     /* The ranges that this provider has of each file, indexed like the file table. An entry is valid while its file
      * is open. */
     struct gn_fetch_have *have;
+    /* The schedule of the queries for the progress map. The state is SOME if the provider has sent a map, UNSTARTED if
+     * a map is expected, and otherwise ALL. */
+    struct gn_fetch_have map;
+    uint64_t range_bytes; /* The range size of the file that was last requested from the provider. */
     struct gn_fetch_path path;
     bool is_partial;
     uint64_t burst, last_burst; /* Bytes received in the current round trip and in the previous round trip. */
@@ -104,14 +115,15 @@ struct gn_fetch_provider {
 struct gn_fetch {
     struct gn_fetch_config config;
     struct gn_fetch_file files[GN_FETCH_FILES_MAX];
-    uint32_t files_len; /* Number of entries of the file table that have ever been used. */
+    uint32_t files_len;                /* Number of entries of the file table that have ever been used. */
+    uint16_t open[GN_FETCH_FILES_MAX]; /* The table indexes of the open files, oldest first. */
+    uint32_t open_len;
     uint64_t range_bytes;
     bool in_swarm;                       /* The file has small ranges, and other downloaders of it are known. */
     struct gn_fetch_provider *providers; /* The table of providers, with GN_FETCH_PROVIDERS_MAX entries. */
     uint32_t providers_len;              /* Number of entries of `providers` that have ever been used. */
     uint32_t turn;                       /* The provider that is considered first for the next request. */
-    uint64_t orders;
-    uint64_t version; /* Incremented whenever a new range may have become available to request. */
+    uint64_t version;                    /* Incremented whenever a new range may have become available to request. */
     uint64_t in_flight;
     gn_time_us search_at;
     unsigned searches;
@@ -127,31 +139,34 @@ static inline uint32_t gn_fetch_slot(const struct gn_fetch_file *file)
 
 static struct gn_fetch_file *fetch_file_of(struct gn_fetch *f, uint32_t number);
 
-static uint64_t range_len(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
+static uint64_t range_len(const struct gn_fetch_file *file, uint32_t range)
 {
-    const uint64_t left = file->length - range * f->range_bytes;
-    return left < f->range_bytes ? left : f->range_bytes;
+    const uint64_t left = file->length - range * file->range_bytes;
+    return left < file->range_bytes ? left : file->range_bytes;
 }
 
-static bool has_small_ranges(const struct gn_fetch *f)
+static bool has_small_ranges(const struct gn_fetch_file *file)
 {
-    return f->range_bytes < GN_FETCH_RANGE_BYTES;
+    return file->range_bytes < GN_FETCH_RANGE_BYTES;
 }
 
 /* Returns how long to wait before asking the provider again which ranges it has. The interval grows while the reply
  * stays the same. A slow provider is asked only a few times for each range, because the replies share its uplink. */
-static gn_time_us requery_interval(const struct gn_fetch *f, const struct gn_fetch_provider *p,
+static gn_time_us requery_interval(uint64_t range_bytes, const struct gn_fetch_provider *p,
                                    const struct gn_fetch_have *h, gn_time_us now)
 {
     const gn_time_us by_age = gn_time_max(GN_FETCH_REQUERY_SWARM, gn_time_sub(now, h->changed_at) / REQUERY_AGE_PARTS);
-    const gn_time_us by_rate = p->rate > 0 ? f->range_bytes * GN_SECONDS(1) / p->rate / REQUERIES_PER_RANGE : 0;
-    return has_small_ranges(f) ? gn_time_min(gn_time_max(by_age, by_rate), GN_FETCH_REQUERY) : GN_FETCH_REQUERY;
+    const gn_time_us by_rate = p->rate > 0 ? range_bytes * GN_SECONDS(1) / p->rate / REQUERIES_PER_RANGE : 0;
+    return range_bytes < GN_FETCH_RANGE_BYTES ? gn_time_min(gn_time_max(by_age, by_rate), GN_FETCH_REQUERY)
+                                              : GN_FETCH_REQUERY;
 }
 
 /* ---- choosing the next range ---- */
 
 /* Maximum number of ranges that are compared by rarity. This covers a whole file of up to 4 GiB. */
 #define CANDIDATES 1024U
+/* Later files are ignored once this many ranges are equally rare, so that few large files are incomplete at a time. */
+#define CHOICES_ENOUGH 64U
 
 /* Returns true if the provider is believed to have the range. */
 static bool fetch_pick_has(const struct gn_fetch_provider *p, uint32_t slot, uint32_t range)
@@ -205,26 +220,32 @@ static uint32_t pick_first(const struct gn_fetch_file *file, const struct gn_fet
     return GN_FETCH_NONE;
 }
 
-/* Returns the rarest of up to CANDIDATES ranges, starting at a random position. Ties are broken at random, so that
- * concurrent downloaders fetch different ranges and can serve each other. */
-static uint32_t pick_rarest(struct gn_fetch *f, const struct gn_fetch_file *file, const struct gn_fetch_provider *p)
+struct choice {
+    uint32_t file, range, holders;
+    uint32_t seen, equal; /* The number of compared ranges, and of those that have `holders` holders. */
+};
+
+/* Compares the file's ranges with the rarest range so far, starting at a random position. Ties are broken at random,
+ * so that concurrent downloaders fetch different ranges and can serve each other. */
+static void pick_rarest(struct gn_fetch *f, struct choice *best, const struct gn_fetch_file *file,
+                        const struct gn_fetch_provider *p)
 {
     const uint32_t slot = gn_fetch_slot(file);
-    uint32_t best = GN_FETCH_NONE, best_holders = UINT32_MAX, seen = 0, equal = 0;
     uint32_t at = file->ranges <= CANDIDATES ? 0 : (uint32_t)gn_rng_below(f->config.rng, file->ranges);
-    for (uint32_t i = 0; i < file->ranges && seen < CANDIDATES; i++, at = at + 1U == file->ranges ? 0 : at + 1U) {
+    for (uint32_t i = 0; i < file->ranges && best->seen < CANDIDATES; i++, at = at + 1U == file->ranges ? 0 : at + 1U) {
         if (file->state[at] != 0 || !fetch_pick_has(p, slot, at))
             continue;
-        seen++;
+        best->seen++;
         uint32_t n = count_range_holders(f, slot, at) + (file->referred && file->referred[at]);
-        if (n > best_holders)
+        if (n > best->holders)
             continue;
-        equal = n < best_holders ? 1U : equal + 1U;
-        if (equal == 1U || gn_rng_below(f->config.rng, equal) == 0)
-            best = at;
-        best_holders = n;
+        best->equal = n < best->holders ? 1U : best->equal + 1U;
+        best->holders = n;
+        if (best->equal == 1U || gn_rng_below(f->config.rng, best->equal) == 0) {
+            best->file = file->number;
+            best->range = at;
+        }
     }
-    return best;
 }
 
 static bool is_requested_from(const struct gn_fetch_provider *p, uint32_t file, uint32_t range)
@@ -239,14 +260,13 @@ static bool is_requested_from(const struct gn_fetch_provider *p, uint32_t file, 
 /* Returns true if the idle provider `p` would deliver a range in less than half the time that provider `owes` needs.
  * The range is that of the request at index `last` of `owes`. The margin is needed because a redundant copy wastes
  * the provider's uplink. An unknown rate justifies a copy only if no other downloader needs that uplink. */
-static bool is_quicker(struct gn_fetch *f, const struct gn_fetch_provider *p, const struct gn_fetch_provider *owes,
-                       uint32_t last)
+static bool is_quicker(const struct gn_fetch *f, const struct gn_fetch_provider *p,
+                       const struct gn_fetch_provider *owes, uint32_t last)
 {
     /* `ahead` is the size of all requests up to `last`, and `bytes` is the size of request `last`. */
     uint64_t ahead = 0, bytes = 0;
     for (uint32_t i = 0; i <= last; i++) {
-        const struct gn_fetch_file *file = fetch_file_of(f, owes->requests[i].file);
-        bytes = file ? range_len(f, file, owes->requests[i].range) : 0;
+        bytes = owes->requests[i].bytes;
         ahead += bytes;
     }
     ahead -= owes->partial < ahead ? owes->partial : ahead;
@@ -280,17 +300,6 @@ static bool pick_copy(struct gn_fetch *f, const struct gn_fetch_provider *p, boo
     return fewest < GN_FETCH_COPIES;
 }
 
-static const struct gn_fetch_file *next_file(const struct gn_fetch *f, uint64_t after)
-{
-    const struct gn_fetch_file *best = NULL;
-    for (uint32_t i = 0; i < f->files_len; i++) {
-        const struct gn_fetch_file *file = &f->files[i];
-        if (file->used && file->unrequested > 0 && file->order > after && (!best || file->order < best->order))
-            best = file;
-    }
-    return best;
-}
-
 /* Number of ranges at and after a focus that are requested before all others. */
 #define FOCUS_RANGES 4U
 
@@ -301,13 +310,13 @@ static bool pick_focused(struct gn_fetch *f, const struct gn_fetch_provider *p, 
         for (uint32_t i = f->focuses_len; i > 0; i--) {
             const struct gn_fetch_focus *focus = &f->focuses[i - 1U].at;
             const struct gn_fetch_file *file = fetch_file_of(f, focus->file);
-            const uint32_t range = (uint32_t)(focus->offset / f->range_bytes) + distance;
+            const uint32_t range = file ? (uint32_t)(focus->offset / file->range_bytes) + distance : 0;
             if (!file || range >= file->ranges || file->state[range] != 0 ||
                 !fetch_pick_has(p, gn_fetch_slot(file), range))
                 continue;
             out->file = focus->file;
             out->range = range;
-            out->skip = distance == 0 ? focus->offset % f->range_bytes : 0;
+            out->skip = distance == 0 ? focus->offset % file->range_bytes : 0;
             return true;
         }
     }
@@ -321,18 +330,29 @@ static bool fetch_pick(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t
         return false;
     if (pick_copy(f, p, true, file, range))
         return true;
-    const struct gn_fetch_file *at = next_file(f, 0);
-    for (; at; at = next_file(f, at->order)) {
-        if (at->done == at->ranges || p->have[gn_fetch_slot(at)].state == GN_FETCH_HAVE_NOTHING)
+    struct choice best = {.range = GN_FETCH_NONE, .holders = UINT32_MAX};
+    bool all_requested = true;
+    for (uint32_t i = 0; i < f->open_len; i++) {
+        const struct gn_fetch_file *at = &f->files[f->open[i]];
+        const enum gn_fetch_have_state has = p->have[f->open[i]].state;
+        all_requested = all_requested && at->unrequested == 0;
+        if (at->unrequested == 0 || (has != GN_FETCH_HAVE_ALL && has != GN_FETCH_HAVE_SOME))
             continue;
-        *file = at->number;
-        *range =
-            at->referred || any_provider_has_part(f, gn_fetch_slot(at)) ? pick_rarest(f, at, p) : pick_first(at, p);
-        if (*range != GN_FETCH_NONE)
-            return true;
+        if (f->in_swarm || at->referred || any_provider_has_part(f, f->open[i])) {
+            pick_rarest(f, &best, at, p);
+        } else {
+            best.file = at->number;
+            best.range = pick_first(at, p);
+        }
+        if (f->in_swarm ? best.equal >= CHOICES_ENOUGH && best.holders == 1U : best.range != GN_FETCH_NONE)
+            break;
     }
+    *file = best.file;
+    *range = best.range;
+    if (best.range != GN_FETCH_NONE)
+        return true;
     /* In a swarm, other downloaders need the provider's uplink, so only the last ranges are worth a second copy. */
-    if (p->requests_len == 0 && !(f->in_swarm && next_file(f, 0)) && pick_copy(f, p, false, file, range))
+    if (p->requests_len == 0 && (!f->in_swarm || all_requested) && pick_copy(f, p, false, file, range))
         return true;
     p->version = f->version;
     return false;
@@ -369,18 +389,12 @@ static struct gn_fetch_provider *provider_of(struct gn_fetch *f, uint32_t provid
 
 /* ---- requests ---- */
 
-static uint64_t request_bytes(struct gn_fetch *f, const struct gn_fetch_request *a)
-{
-    const struct gn_fetch_file *file = fetch_file_of(f, a->file);
-    return file ? range_len(f, file, a->range) : 0;
-}
-
 /* Removes the provider's request at `index`, which makes an unfinished range available again. */
 static void remove_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t index)
 {
     struct gn_fetch_request a = p->requests[index];
     struct gn_fetch_file *file = fetch_file_of(f, a.file);
-    uint64_t bytes = request_bytes(f, &a);
+    uint64_t bytes = a.bytes;
     GN_CHECK(index < p->requests_len && p->in_flight >= bytes && f->in_flight >= bytes);
     memmove(&p->requests[index], &p->requests[index + 1U], (p->requests_len - index - 1U) * sizeof p->requests[0]);
     p->requests_len--;
@@ -484,6 +498,7 @@ enum gn_err gn_fetch_provider_add(struct gn_fetch *f, uint32_t *provider, const 
         return GN_E_NO_MEMORY;
     }
     *provider = (uint32_t)(p - f->providers);
+    p->range_bytes = f->range_bytes;
     p->path.requests_max = GN_FETCH_REQUESTS_MAX;
     p->state = GN_FETCH_P_IDLE;
     p->id = *id;
@@ -544,10 +559,19 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
     p->pause_until = 0;
     begin_trial(p, now);
     const bool may_be_partial = p->is_partial || (f->in_swarm && !p->delivered);
+    if (may_be_partial && p->map.state == GN_FETCH_HAVE_ALL)
+        p->map.state = GN_FETCH_HAVE_UNSTARTED;
+    /* Every stream asks for the map, because that request also tells the provider which folder is being fetched. */
+    p->map.querying = false;
+    p->map.query_at = 0;
     for (uint32_t i = 0; i < f->files_len; i++) {
         p->have[i].querying = false;
-        if (may_be_partial && f->files[i].used && p->have[i].state == GN_FETCH_HAVE_ALL)
+        if (!may_be_partial || !f->files[i].used || p->have[i].state != GN_FETCH_HAVE_ALL)
+            continue;
+        if (f->files[i].entry == GN_FETCH_NONE)
             p->have[i] = (struct gn_fetch_have){.state = GN_FETCH_HAVE_NOTHING, .query_at = now};
+        else if (p->map.state != GN_FETCH_HAVE_SOME)
+            p->have[i].state = GN_FETCH_HAVE_UNSTARTED;
     }
     f->version++;
 }
@@ -616,7 +640,11 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
     if (bits.len != h->bits_len || (bits.len > 0 && h->bits && memcmp(bits.data, h->bits, bits.len) != 0))
         h->changed_at = now;
     h->querying = false;
-    h->query_at = gn_time_add(now, requery_interval(f, p, h, now));
+    h->query_at = gn_time_add(now, at->ranges > 1U ? requery_interval(at->range_bytes, p, h, now) : GN_FETCH_REQUERY);
+    if (h->state == GN_FETCH_HAVE_UNSTARTED && !all && bits.len == 0) {
+        h->query_at = GN_TIME_NEVER;
+        return;
+    }
     h->state = GN_FETCH_HAVE_NOTHING;
     f->version++;
     if (all) {
@@ -625,12 +653,49 @@ void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bo
         h->query_at = GN_TIME_NEVER;
     } else if (bits.len > 0 && copy_bits(f, h, bits)) {
         h->state = GN_FETCH_HAVE_SOME;
-        f->in_swarm = has_small_ranges(f);
+        f->in_swarm |= has_small_ranges(at);
     } else {
         h->query_at = gn_time_add(now, REQUERY_EMPTY);
         if (is_useless(f, p))
             drop_provider(f, p, GN_FETCH_NOT_FOUND, now);
     }
+}
+
+void gn_fetch_mapped(struct gn_fetch *f, uint32_t provider, uint32_t page, struct gn_slice map, gn_time_us now)
+{
+    struct gn_fetch_provider *p = provider_of(f, provider);
+    const uint32_t first = page * GN_FILE_WIRE_PAGE_ENTRIES;
+    const bool is_first_map = map.len > 0 && p->map.state != GN_FETCH_HAVE_SOME;
+    if (!is_connected(p))
+        return;
+    if (is_first_map)
+        p->map.changed_at = now;
+    for (uint32_t i = 0; i < f->open_len; i++) {
+        const uint32_t entry = f->files[f->open[i]].entry;
+        struct gn_fetch_have *h = &p->have[f->open[i]];
+        if (is_first_map && entry != GN_FETCH_NONE && h->state == GN_FETCH_HAVE_ALL)
+            h->state = GN_FETCH_HAVE_UNSTARTED;
+        if (h->state != GN_FETCH_HAVE_UNSTARTED)
+            continue;
+        if (map.len > 0 &&
+            (entry < first || (entry - first) / GN_FILE_WIRE_PAGE_ENTRIES >= map.len / GN_FILE_WIRE_PAGE)) {
+            /* The file is queried by itself unless a later map covers it. */
+            h->query_at = gn_time_min(h->query_at, gn_time_add(now, GN_FETCH_REQUERY));
+            continue;
+        }
+        const unsigned progress = map.len > 0 ? gn_file_wire_map_get(map, entry - first) : GN_FILE_WIRE_COMPLETE;
+        h->query_at = progress == GN_FILE_WIRE_STARTED ? now : GN_TIME_NEVER;
+        if (progress == 0)
+            continue;
+        h->state = progress == GN_FILE_WIRE_STARTED ? GN_FETCH_HAVE_NOTHING : GN_FETCH_HAVE_ALL;
+        p->map.changed_at = now;
+        f->version++;
+    }
+    const gn_time_us interval = requery_interval((uint64_t)GN_FILE_WIRE_BLOCK_MIN * GN_FILE_WIRE_LEAF, p, &p->map, now);
+    p->map.state = map.len > 0 ? GN_FETCH_HAVE_SOME : GN_FETCH_HAVE_ALL;
+    p->map.query_at = map.len > 0 ? gn_time_add(now, interval) : GN_TIME_NEVER;
+    p->map.querying = false;
+    f->in_swarm |= map.len > 0;
 }
 
 /* Records that the provider lacks a range that it was believed to have. */
@@ -702,15 +767,15 @@ static uint64_t recent_burst(const struct gn_fetch_provider *p)
 /* Returns the maximum number of bytes that may be in flight at `p`. */
 static uint64_t fetch_provider_window(const struct gn_fetch *f, const struct gn_fetch_provider *p)
 {
-    if (p->rate == 0 && !p->delivered && !has_small_ranges(f))
+    if (p->rate == 0 && !p->delivered && p->range_bytes == GN_FETCH_RANGE_BYTES)
         return GN_FETCH_RANGE_BYTES;
-    uint64_t window = f->in_swarm ? f->range_bytes + WINDOW_ROUND_TRIPS_SWARM * recent_burst(p)
+    uint64_t window = f->in_swarm ? p->range_bytes + WINDOW_ROUND_TRIPS_SWARM * recent_burst(p)
                                   : WINDOW_FIRST + WINDOW_ROUND_TRIPS * recent_burst(p);
     const uint64_t by_rate = p->rate / (GN_SECONDS(1) / WINDOW_US);
     window = window > by_rate ? window : by_rate;
     /* At a slow provider in a swarm, a second request would reserve a range that another provider can send sooner. */
-    if (window < 2U * f->range_bytes)
-        return f->in_swarm ? f->range_bytes : 2U * f->range_bytes;
+    if (window < 2U * p->range_bytes)
+        return f->in_swarm ? p->range_bytes : 2U * p->range_bytes;
     return window < WINDOW_MAX ? window : WINDOW_MAX;
 }
 
@@ -757,10 +822,15 @@ static bool is_slot_wanted(const struct gn_fetch *f, gn_time_us now)
     return waits && taken >= f->config.connected_max;
 }
 
+static bool is_downloader(const struct gn_fetch_provider *p, const struct gn_fetch_file *file)
+{
+    return p->map.state == GN_FETCH_HAVE_SOME || p->have[gn_fetch_slot(file)].state == GN_FETCH_HAVE_SOME;
+}
+
 /* Returns true if `p` is another downloader from which nothing is requested. */
 static bool is_replaceable(const struct gn_fetch_provider *p, const struct gn_fetch_file *file)
 {
-    return is_connected(p) && p->requests_len == 0 && p->have[gn_fetch_slot(file)].state == GN_FETCH_HAVE_SOME;
+    return is_connected(p) && p->requests_len == 0 && is_downloader(p, file);
 }
 
 static void note_referred(struct gn_fetch *f, struct gn_fetch_file *file, uint32_t range)
@@ -769,7 +839,7 @@ static void note_referred(struct gn_fetch *f, struct gn_fetch_file *file, uint32
         file->referred = gn_alloc_zeroed(f->config.alloc, file->ranges, 1);
     if (file->referred)
         file->referred[range] = 1;
-    f->in_swarm = has_small_ranges(f);
+    f->in_swarm |= has_small_ranges(file);
 }
 
 static void note_delivered(struct gn_fetch_provider *p)
@@ -795,10 +865,11 @@ void gn_fetch_tail_done(struct gn_fetch *f, uint32_t provider, uint32_t file, ui
     struct gn_fetch_provider *p = provider_of(f, provider);
     if (remove_request_for(f, p, file, range))
         note_delivered(p);
-    for (uint32_t i = 0; i < f->focuses_len; i++) {
+    const struct gn_fetch_file *at = fetch_file_of(f, file);
+    for (uint32_t i = 0; at && i < f->focuses_len; i++) {
         struct gn_fetch_focus *focus = &f->focuses[i].at;
-        if (focus->file == file && focus->offset / f->range_bytes == range)
-            focus->offset = (range + UINT64_C(1)) * f->range_bytes;
+        if (focus->file == file && focus->offset / at->range_bytes == range)
+            focus->offset = (range + UINT64_C(1)) * at->range_bytes;
     }
 }
 
@@ -843,17 +914,18 @@ void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint3
 
 /* Returns how many bytes `p` will send before the byte at the focus. If the byte has not been requested from `p`, that
  * is the whole queue. */
-static uint64_t bytes_before(struct gn_fetch *f, const struct gn_fetch_provider *p, const struct gn_fetch_focus *focus)
+static uint64_t bytes_before(const struct gn_fetch_file *file, const struct gn_fetch_provider *p,
+                             const struct gn_fetch_focus *focus)
 {
-    const uint64_t within = focus->offset % f->range_bytes;
+    const uint64_t within = focus->offset % file->range_bytes;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < p->requests_len; i++) {
         const struct gn_fetch_request *a = &p->requests[i];
-        if (a->file == focus->file && a->range == focus->offset / f->range_bytes && a->skip <= within) {
+        if (a->file == focus->file && a->range == focus->offset / file->range_bytes && a->skip <= within) {
             bytes += within - a->skip;
             break;
         }
-        bytes += request_bytes(f, a) - a->skip;
+        bytes += a->bytes > a->skip ? a->bytes - a->skip : 0;
     }
     return bytes > p->partial ? bytes - p->partial : 0;
 }
@@ -878,8 +950,8 @@ static struct gn_fetch_provider *provider_for_seek(struct gn_fetch *f, const str
 static void clear_queue_for(struct gn_fetch *f, const struct gn_fetch_file *file, const struct gn_fetch_focus *focus,
                             gn_time_us now)
 {
-    struct gn_fetch_provider *p = provider_for_seek(f, file, (uint32_t)(focus->offset / f->range_bytes));
-    const uint64_t queue = p ? bytes_before(f, p, focus) : 0;
+    struct gn_fetch_provider *p = provider_for_seek(f, file, (uint32_t)(focus->offset / file->range_bytes));
+    const uint64_t queue = p ? bytes_before(file, p, focus) : 0;
     if (queue <= SEEK_QUEUE_BYTES || queue <= SEEK_QUEUE_ROUND_TRIPS * recent_burst(p))
         return;
     replace_stream(f, p, now);
@@ -1083,7 +1155,7 @@ static struct gn_fetch_file *fetch_file_of(struct gn_fetch *f, uint32_t number)
 
 void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes)
 {
-    GN_CHECK(bytes > 0 && bytes <= GN_FETCH_RANGE_BYTES && f->in_flight == 0);
+    GN_CHECK(bytes > 0 && bytes <= GN_FETCH_RANGE_BYTES);
     f->range_bytes = bytes;
 }
 
@@ -1103,17 +1175,30 @@ enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t lengt
         *at = (struct gn_fetch_file){.used = true,
                                      .number = uses << GN_FETCH_SLOTS_BITS | slot,
                                      .length = length,
-                                     .order = ++f->orders,
+                                     .range_bytes = f->range_bytes,
+                                     .entry = GN_FETCH_NONE,
                                      .ranges = ranges,
                                      .unrequested = ranges,
                                      .state = state};
         f->files_len = slot < f->files_len ? f->files_len : slot + 1U;
+        f->open[f->open_len++] = (uint16_t)slot;
         fetch_provider_forget_file(f, slot);
         f->version++;
         *file = at->number;
         return GN_OK;
     }
     return GN_E_FULL;
+}
+
+void gn_fetch_file_set_entry(struct gn_fetch *f, uint32_t file, uint32_t entry)
+{
+    struct gn_fetch_file *at = fetch_file_of(f, file);
+    GN_CHECK(at != NULL);
+    at->entry = entry;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        if (f->providers[i].map.state != GN_FETCH_HAVE_ALL)
+            f->providers[i].have[gn_fetch_slot(at)].state = GN_FETCH_HAVE_UNSTARTED;
+    }
 }
 
 void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range)
@@ -1134,6 +1219,11 @@ void gn_fetch_file_remove(struct gn_fetch *f, uint32_t file)
     if (!at)
         return;
     fetch_provider_forget_file(f, gn_fetch_slot(at));
+    uint32_t i = 0;
+    while (f->open[i] != gn_fetch_slot(at))
+        i++;
+    f->open_len--;
+    memmove(&f->open[i], &f->open[i + 1U], (f->open_len - i) * sizeof f->open[0]);
     gn_alloc_free(f->config.alloc, at->state);
     gn_alloc_free(f->config.alloc, at->referred);
     *at = (struct gn_fetch_file){.number = file};
@@ -1232,6 +1322,40 @@ static bool next_connect(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_u
     return set_fetch_act(out, GN_FETCH_CONNECT, best);
 }
 
+#define MAP_PAGES_MAX 32U
+
+/* Returns the number of pages of the progress map that are needed from `p`, and sets *first to the first page. */
+static uint32_t needed_pages(const struct gn_fetch *f, const struct gn_fetch_provider *p, uint32_t *first)
+{
+    uint32_t last = 0;
+    *first = GN_FETCH_NONE;
+    for (uint32_t i = 0; is_connected(p) && !p->map.querying && i < f->open_len; i++) {
+        const uint32_t entry = f->files[f->open[i]].entry, page = entry / GN_FILE_WIRE_PAGE_ENTRIES;
+        if (entry == GN_FETCH_NONE || (p->map.query_at != 0 && p->have[f->open[i]].state != GN_FETCH_HAVE_UNSTARTED))
+            continue;
+        *first = page < *first ? page : *first;
+        last = page > last ? page : last;
+    }
+    return *first == GN_FETCH_NONE ? 0 : last - *first < MAP_PAGES_MAX ? last - *first + 1U : MAP_PAGES_MAX;
+}
+
+static bool next_map_query(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
+{
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        struct gn_fetch_provider *p = &f->providers[i];
+        uint32_t first = 0;
+        const uint32_t pages = now >= p->map.query_at ? needed_pages(f, p, &first) : 0;
+        if (pages == 0)
+            continue;
+        p->map.querying = true;
+        (void)set_fetch_act(out, GN_FETCH_MAP, i);
+        out->range = first;
+        out->pages = pages;
+        return true;
+    }
+    return false;
+}
+
 static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
@@ -1240,7 +1364,7 @@ static bool next_availability_query(struct gn_fetch *f, struct gn_fetch_act *out
             struct gn_fetch_have *h = &p->have[j];
             if (!f->files[j].used || h->querying || now < h->query_at)
                 continue;
-            h->query_at = gn_time_add(now, requery_interval(f, p, h, now));
+            h->query_at = gn_time_add(now, requery_interval(f->files[j].range_bytes, p, h, now));
             if (!fetch_pick_lacks(p, &f->files[j]))
                 continue;
             h->querying = true;
@@ -1256,14 +1380,15 @@ static bool has_request_room(const struct gn_fetch *f, const struct gn_fetch_pro
 {
     return p->state == GN_FETCH_P_CONNECTED && now >= p->pause_until && p->requests_len < p->path.requests_max &&
            p->in_flight < fetch_provider_window(f, p) &&
-           (f->in_flight == 0 || f->in_flight + f->range_bytes <= f->config.window_bytes);
+           (f->in_flight == 0 || f->in_flight + p->range_bytes <= f->config.window_bytes);
 }
 
 static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_t file, uint32_t range, gn_time_us now)
 {
     struct gn_fetch_file *at = fetch_file_of(f, file);
     GN_CHECK(at != NULL);
-    uint64_t bytes = range_len(f, at, range);
+    uint64_t bytes = range_len(at, range);
+    p->range_bytes = at->range_bytes;
     at->unrequested -= at->state[range]++ == 0;
     if (p->requests_len == 0) { /* The provider was idle, so its stall timer and its rate measurement start now. */
         p->received_at = now;
@@ -1272,31 +1397,54 @@ static void add_request(struct gn_fetch *f, struct gn_fetch_provider *p, uint32_
     }
     p->in_flight += bytes;
     p->requests[p->requests_len++] = (struct gn_fetch_request){
-        .file = file, .range = range, .since = now, .ahead = p->in_flight, .late_at = GN_TIME_NEVER};
+        .file = file, .range = range, .since = now, .bytes = bytes, .ahead = p->in_flight, .late_at = GN_TIME_NEVER};
     f->in_flight += bytes;
+}
+
+void gn_fetch_request_shrink(struct gn_fetch *f, const struct gn_fetch_act *act, uint64_t bytes)
+{
+    struct gn_fetch_provider *p = provider_of(f, act->provider);
+    struct gn_fetch_request *a = p->requests_len > 0 ? &p->requests[p->requests_len - 1U] : NULL;
+    if (!a || a->file != act->file || a->range != act->range || a->skip > 0 || bytes >= a->bytes)
+        return;
+    p->in_flight -= a->bytes - bytes;
+    f->in_flight -= a->bytes - bytes;
+    a->ahead = p->in_flight;
+    a->bytes = bytes;
 }
 
 /* Returns true if the provider may usefully redirect the request to another downloader. That is the case if no other
  * downloader is known to have or to expect the range. */
 static bool may_be_referred(const struct gn_fetch *f, const struct gn_fetch_file *file, uint32_t range)
 {
-    if (!file || file->ranges < 2U || file->state[range] != 0 || (file->referred && file->referred[range]))
+    if (!file || (file->ranges < 2U && file->entry == GN_FETCH_NONE) || file->state[range] != 0 ||
+        (file->referred && file->referred[range]))
         return false;
     for (uint32_t i = 0; i < f->providers_len; i++) {
         const struct gn_fetch_provider *p = &f->providers[i];
-        if (is_connected(p) && p->have[gn_fetch_slot(file)].state == GN_FETCH_HAVE_SOME &&
-            fetch_pick_has(p, gn_fetch_slot(file), range))
+        if (is_connected(p) && is_downloader(p, file) && fetch_pick_has(p, gn_fetch_slot(file), range))
             return false;
     }
     return true;
 }
 
-static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
+/* Returns the longest round trip at which a provider counts as near. */
+static gn_time_us near_rtt(const struct gn_fetch *f)
+{
+    gn_time_us shortest = GN_FETCH_LAST_STALL;
+    for (uint32_t i = 0; i < f->providers_len; i++) {
+        if (is_connected(&f->providers[i]))
+            shortest = gn_time_min(shortest, f->providers[i].path.rtt);
+    }
+    return 2U * shortest + ROUND_TRIP_MIN;
+}
+
+static bool next_range_request(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us rtt_max, gn_time_us now)
 {
     for (uint32_t i = 0; i < f->providers_len; i++) {
         uint32_t at = (f->turn + i) % f->providers_len;
         struct gn_fetch_provider *p = &f->providers[at];
-        if (!has_request_room(f, p, now))
+        if (p->path.rtt > rtt_max || !has_request_room(f, p, now))
             continue;
         (void)set_fetch_act(out, GN_FETCH_REQUEST, at);
         const bool focused = pick_focused(f, p, out);
@@ -1339,8 +1487,9 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
     end_failed_trials(f, now);
     while (f->focuses_len > 0 && now >= f->focuses[0].expires_at)
         remove_focus(f, 0);
-    return next_ending(f, out) || next_connect(f, out, now) || next_availability_query(f, out, now) ||
-           next_range_request(f, out, now) || next_search(f, out, now);
+    return next_ending(f, out) || next_connect(f, out, now) || next_map_query(f, out, now) ||
+           next_availability_query(f, out, now) || next_range_request(f, out, near_rtt(f), now) ||
+           next_range_request(f, out, GN_TIME_NEVER, now) || next_search(f, out, now);
 }
 
 /* ---- deadlines and statistics ---- */
@@ -1362,6 +1511,9 @@ static gn_time_us provider_deadline(const struct gn_fetch *f, const struct gn_fe
         if (!p->requests[i].late)
             at = gn_time_min(at, p->requests[i].late_at);
     }
+    uint32_t page = 0;
+    if (needed_pages(f, p, &page) > 0)
+        at = gn_time_min(at, p->map.query_at);
     if (p->pause_until != 0)
         at = gn_time_min(at, p->pause_until);
     for (uint32_t i = 0; i < f->files_len; i++) {
@@ -1380,6 +1532,11 @@ gn_time_us gn_fetch_deadline(const struct gn_fetch *f)
     if (incomplete && wants_providers(f))
         at = gn_time_min(at, f->search_at);
     return at;
+}
+
+bool gn_fetch_is_in_swarm(const struct gn_fetch *f)
+{
+    return f->in_swarm;
 }
 
 void gn_fetch_stats(const struct gn_fetch *f, struct gn_fetch_stats *out)

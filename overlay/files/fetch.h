@@ -10,6 +10,9 @@
  *   availability.
  * - Ranges are requested in order. Once other downloaders are known, the rarest range is requested first, with ties
  *   broken at random. A range that a provider has referred to another downloader counts as having one more holder.
+ * - One progress map tells which files of a folder another downloader has. Only the files that it has started are
+ *   queried individually.
+ * - A distant provider gets a range only if no near provider can take the request.
  * - Another downloader that is busy gives its connection slot to a waiting provider, which spreads the load.
  * - A focus is a position at which a local reader needs data. The ranges that follow it are requested before all
  *   others. If the reader has just jumped there, a long queue of earlier requests is cancelled.
@@ -79,6 +82,8 @@ struct gn_fetch_config {
 enum gn_fetch_act_type {
     GN_FETCH_CONNECT, /* Open a channel to `provider`, and then call gn_fetch_connected or gn_fetch_disconnected. */
     GN_FETCH_QUERY,   /* Ask `provider` which ranges of `file` it has, and then call gn_fetch_available. */
+    /* Ask `provider` for `pages` pages of its progress map from page `range` on, and then call gn_fetch_mapped. */
+    GN_FETCH_MAP,
     GN_FETCH_REQUEST, /* Request `range` of `file` from `provider`, and then call gn_fetch_done or gn_fetch_failed. */
     /* Close the channel to `provider`. The caller need not report the close or the failure of the pending requests. */
     GN_FETCH_CLOSE,
@@ -90,7 +95,7 @@ enum gn_fetch_reason { GN_FETCH_LIED, GN_FETCH_STALLED, GN_FETCH_NOT_FOUND, GN_F
 
 struct gn_fetch_act {
     enum gn_fetch_act_type type;
-    uint32_t provider, file, range;
+    uint32_t provider, file, range, pages;
     enum gn_fetch_reason reason;
     /* For GN_FETCH_REQUEST: the provider may redirect this node to another downloader instead of sending the range. */
     bool may_refer;
@@ -122,11 +127,13 @@ struct gn_fetch_stats {
 GN_MUST_CHECK enum gn_err gn_fetch_new(struct gn_fetch **out, const struct gn_fetch_config *config);
 void gn_fetch_free(struct gn_fetch *f);
 
-/* Sets the size of a range, at most GN_FETCH_RANGE_BYTES. It must be called while no file is open. */
+/* Sets the size of a range for the files that are added afterwards, at most GN_FETCH_RANGE_BYTES. */
 void gn_fetch_set_range_bytes(struct gn_fetch *f, uint64_t bytes);
 /* Adds a file of 1 to GN_FETCH_FILE_MAX bytes to the transfer, and sets *file to its number. Returns GN_E_FULL if
  * GN_FETCH_FILES_MAX files are open. The only other error is GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_fetch_file_add(struct gn_fetch *f, uint32_t *file, uint64_t length);
+/* Declares that the file that was just added has the index `entry` in the providers' progress maps (wire.h). */
+void gn_fetch_file_set_entry(struct gn_fetch *f, uint32_t file, uint32_t entry);
 /* Marks a range as already present, so that it is not requested. */
 void gn_fetch_file_mark(struct gn_fetch *f, uint32_t file, uint32_t range);
 /* Returns true if the file was added, and is neither complete nor removed. */
@@ -163,12 +170,16 @@ void gn_fetch_reconnect(struct gn_fetch *f, uint32_t provider);
  * range. */
 void gn_fetch_available(struct gn_fetch *f, uint32_t provider, uint32_t file, bool all, struct gn_slice bits,
                         gn_time_us now);
+/* Reports the provider's progress map from `page` on. A provider with an empty map is assumed to have every file. */
+void gn_fetch_mapped(struct gn_fetch *f, uint32_t provider, uint32_t page, struct gn_slice map, gn_time_us now);
+/* Reports that the request of `act` asks for only `bytes` bytes, which leaves more of the window to other requests. */
+void gn_fetch_request_shrink(struct gn_fetch *f, const struct gn_fetch_act *act, uint64_t bytes);
 /* Reports bytes received from the provider. A value of 0 only resets the stall timer, for a delay that is not the
  * provider's fault. */
 void gn_fetch_progress(struct gn_fetch *f, uint32_t provider, uint64_t bytes, gn_time_us now);
 /* Reports that the range was verified and written. */
 void gn_fetch_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, gn_time_us now);
-/* Reports that a request which omitted the start of its range has finished. The start is requested later. */
+/* Reports that a request which omitted a part of its range has finished. That part is requested later. */
 void gn_fetch_tail_done(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range);
 void gn_fetch_failed(struct gn_fetch *f, uint32_t provider, uint32_t file, uint32_t range, enum gn_fetch_failure why,
                      gn_time_us now);
@@ -188,6 +199,8 @@ bool gn_fetch_next(struct gn_fetch *f, struct gn_fetch_act *out, gn_time_us now)
 gn_time_us gn_fetch_deadline(const struct gn_fetch *f);
 /* Returns true if the range of the open file is verified and written. */
 bool gn_fetch_has(const struct gn_fetch *f, uint32_t file, uint32_t range);
+/* Returns true if other downloaders are known, with which this node exchanges small ranges. */
+bool gn_fetch_is_in_swarm(const struct gn_fetch *f);
 void gn_fetch_set_window(struct gn_fetch *f, uint64_t bytes);
 void gn_fetch_stats(const struct gn_fetch *f, struct gn_fetch_stats *out);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define BLOCKS_WANTED 256U
+#define MAP_FIRST (UINT32_C(1) << 29U)
 #define LENGTH_MAX ((uint64_t)GN_FILE_WIRE_LEAVES_MAX * GN_FILE_WIRE_LEAF)
 #define RANGE_BYTES_MAX (GN_FILE_WIRE_PROOF_MAX + GN_FILE_WIRE_GROUP * GN_FILE_WIRE_LEAF)
 
@@ -92,8 +93,8 @@ static bool reply_ok(const struct gn_file_wire_reply *r)
     if (r->op == GN_FILE_WIRE_OP_INFO) {
         if ((r->flags & ~(unsigned)GN_FILE_WIRE_PROMISED) == GN_FILE_WIRE_ALL)
             return r->len == GN_FILE_WIRE_INFO;
-        return (r->flags == 0 || r->flags == GN_FILE_WIRE_BY_BLOCK) && r->len > GN_FILE_WIRE_INFO &&
-               r->len <= GN_FILE_WIRE_INFO + GN_FILE_WIRE_BITS_MAX;
+        return (r->flags == 0 || r->flags == GN_FILE_WIRE_BY_BLOCK || r->flags == GN_FILE_WIRE_BY_MEMBER_BLOCK) &&
+               r->len > GN_FILE_WIRE_INFO && r->len <= GN_FILE_WIRE_INFO + GN_FILE_WIRE_BITS_MAX;
     }
     if (r->flags == GN_FILE_WIRE_HAS_PROOF)
         return r->len > GN_FILE_WIRE_PROOF + 32U && r->len <= RANGE_BYTES_MAX;
@@ -128,9 +129,13 @@ static uint64_t count_units(uint64_t length, uint32_t leaves)
 
 uint32_t gn_file_wire_block_leaves(uint64_t length)
 {
+    return count_units(length, GN_FILE_WIRE_GROUP) <= 1U ? GN_FILE_WIRE_GROUP
+                                                         : gn_file_wire_member_block_leaves(length);
+}
+
+uint32_t gn_file_wire_member_block_leaves(uint64_t length)
+{
     uint32_t leaves = GN_FILE_WIRE_BLOCK_MIN;
-    if (count_units(length, GN_FILE_WIRE_GROUP) <= 1U)
-        return GN_FILE_WIRE_GROUP;
     while (leaves < GN_FILE_WIRE_GROUP && count_units(length, leaves) > BLOCKS_WANTED)
         leaves *= 2U;
     return leaves;
@@ -159,8 +164,10 @@ enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, struct gn_slic
         return GN_E_MALFORMED;
     if (info.length > LENGTH_MAX)
         return GN_E_LIMIT;
-    info.by_block = (flags & GN_FILE_WIRE_BY_BLOCK) != 0;
-    const uint32_t leaves = info.by_block ? gn_file_wire_block_leaves(info.length) : GN_FILE_WIRE_GROUP;
+    const uint32_t leaves = flags & GN_FILE_WIRE_BY_MEMBER_BLOCK ? gn_file_wire_member_block_leaves(info.length)
+                            : flags & GN_FILE_WIRE_BY_BLOCK      ? gn_file_wire_block_leaves(info.length)
+                                                                 : GN_FILE_WIRE_GROUP;
+    info.bit_leaves = leaves;
     size_t want = all ? 0 : gn_file_wire_bits_len_by(info.length, leaves);
     if (gn_reader_left(&r) != want || (!all && info.length == 0))
         return GN_E_MALFORMED;
@@ -180,6 +187,29 @@ bool gn_file_wire_bit(struct gn_slice bits, uint64_t group)
 void gn_file_wire_bit_set(uint8_t *bits, uint64_t group)
 {
     bits[group / 8U] |= (uint8_t)(0x80U >> (group % 8U));
+}
+
+/* ---- progress maps ---- */
+
+uint32_t gn_file_wire_map_first(uint32_t page)
+{
+    return MAP_FIRST + page * GN_FILE_WIRE_GROUP;
+}
+
+bool gn_file_wire_map_page(uint32_t *page, const struct gn_file_wire_request *r)
+{
+    *page = r->first % MAP_FIRST / GN_FILE_WIRE_GROUP;
+    return r->op == GN_FILE_WIRE_OP_RANGE && r->flags == 0 && r->first == gn_file_wire_map_first(*page);
+}
+
+unsigned gn_file_wire_map_get(struct gn_slice map, uint32_t entry)
+{
+    return entry / 4U < map.len ? ((unsigned)map.data[entry / 4U] >> (6U - 2U * (entry % 4U))) & 3U : 0;
+}
+
+void gn_file_wire_map_set(uint8_t *map, uint32_t entry, enum gn_file_wire_progress progress)
+{
+    map[entry / 4U] |= (uint8_t)((unsigned)progress << (6U - 2U * (entry % 4U)));
 }
 
 /* ---- proofs ---- */

@@ -17,6 +17,9 @@
  * The bitmap has one bit for each group of 256 leaves, or for each block with the flag BY_BLOCK. It starts with the
  * highest bit of the first byte. A range never crosses a group boundary. Its proof consists of the group's uncle
  * hashes, lowest first, and the hashes of all leaves in the group.
+ *
+ * A RANGE request far beyond the end of a manifest asks for the folder's progress map, which has two bits for each
+ * entry. A provider that is not downloading the folder replies BAD_RANGE, and so does every earlier release.
  */
 #ifndef GN_OVERLAY_FILES_WIRE_H
 #define GN_OVERLAY_FILES_WIRE_H
@@ -54,6 +57,12 @@
 #define GN_FILE_WIRE_BLOCK_MIN 16U
 #define GN_FILE_WIRE_CONTACT_MAX 128U /* Maximum size of the body of an ELSEWHERE reply. */
 
+#define GN_FILE_WIRE_PAGE_ENTRIES 64U /* Number of entries in one page of a progress map. */
+#define GN_FILE_WIRE_PAGE 16U         /* Size of a page in bytes. */
+
+/* The state of an entry in a progress map. */
+enum gn_file_wire_progress { GN_FILE_WIRE_STARTED = 1U, GN_FILE_WIRE_COMPLETE = 2U };
+
 enum gn_file_wire_op { GN_FILE_WIRE_OP_INFO = 1, GN_FILE_WIRE_OP_RANGE = 2 };
 enum gn_file_wire_request_flag {
     GN_FILE_WIRE_WANT_PROOF = 1U,
@@ -69,6 +78,7 @@ enum gn_file_wire_reply_flag {
     GN_FILE_WIRE_HAS_PROOF = 2U,
     GN_FILE_WIRE_PROMISED = 4U,
     GN_FILE_WIRE_BY_BLOCK = 8U,
+    GN_FILE_WIRE_BY_MEMBER_BLOCK = 16U, /* Replaces BY_BLOCK on a stream that has requested a progress map. */
 };
 
 enum gn_file_wire_status {
@@ -101,9 +111,9 @@ struct gn_file_wire_reply {
 struct gn_file_wire_info {
     uint64_t length;
     uint8_t root[32];
-    bool all;      /* The provider has the complete file. */
-    bool promised; /* The provider promises to keep the file for at least the time GN_FILE_WIRE_PROMISE. */
-    bool by_block; /* Each bit of `bits` represents one block instead of one group of 256 leaves. */
+    bool all;            /* The provider has the complete file. */
+    bool promised;       /* The provider promises to keep the file for at least the time GN_FILE_WIRE_PROMISE. */
+    uint32_t bit_leaves; /* Number of leaves that each bit of `bits` represents. */
     /* The availability bitmap, which is empty if `all` is set. It points into the reply's body. */
     struct gn_slice bits;
 };
@@ -135,12 +145,22 @@ GN_MUST_CHECK enum gn_err gn_file_wire_info_read(struct gn_file_wire_info *out, 
  * group has a single block. Otherwise a block is the smallest power of two from 16 to 256 leaves that divides the file
  * into at most 256 blocks, so that small files spread quickly and large files need few requests. */
 uint32_t gn_file_wire_block_leaves(uint64_t length);
+/* Like gn_file_wire_block_leaves for a file in a folder, where a file of one group is divided into blocks too. */
+uint32_t gn_file_wire_member_block_leaves(uint64_t length);
 /* Returns the size of the availability bitmap for a file of `length` bytes, at one bit for every `leaves` leaves. */
 size_t gn_file_wire_bits_len_by(uint64_t length, uint32_t leaves);
 /* Returns the size of the availability bitmap for a file of `length` bytes, at one bit per group of 256 leaves. */
 size_t gn_file_wire_bits_len(uint64_t length);
 bool gn_file_wire_bit(struct gn_slice bits, uint64_t group);
 void gn_file_wire_bit_set(uint8_t *bits, uint64_t group);
+
+/* Returns the field `first` of a request for the progress map from `page` on. The field `count` counts pages. */
+uint32_t gn_file_wire_map_first(uint32_t page);
+/* Returns true and sets *page if `r` has the form of a request for a progress map. Its content must be a manifest. */
+bool gn_file_wire_map_page(uint32_t *page, const struct gn_file_wire_request *r);
+/* Returns the entry's bits of enum gn_file_wire_progress, or 0 beyond the end of the map. */
+unsigned gn_file_wire_map_get(struct gn_slice map, uint32_t entry);
+void gn_file_wire_map_set(uint8_t *map, uint32_t entry, enum gn_file_wire_progress progress);
 
 /* Writes the fixed part of a proof, which precedes its hashes. */
 void gn_file_wire_proof_write(uint8_t out[GN_FILE_WIRE_PROOF], size_t uncles, size_t leaves);

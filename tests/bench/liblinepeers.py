@@ -24,7 +24,8 @@ def ghostnet(lab: Lab, fetchers: list[str], cold: bool = False) -> Fetch:
         return lab.start_node(host, lab.folder / f"node-{host}", f"{lab.ip[host]}:4747", "--no-mdns", "--no-portmap", *options).address
 
     def fetch(host: str) -> None:
-        lab.run(host, program, "fetch", link, "-o", lab.folder / host / "data", "--timeout", f"{LIMIT_S}s", "--data-dir", lab.folder / f"node-{host}")
+        lab.run(host, program, "fetch", link, "-o", lab.folder / host / "data", *(["--force"] if (lab.folder / host / "data").exists() else []),
+                "--timeout", f"{LIMIT_S}s", "--data-dir", lab.folder / f"node-{host}")
 
     provider = start("a")
     link = lab.run("a", program, "share", lab.folder / "src/data", "--data-dir", lab.folder / "node-a").strip()

@@ -27,6 +27,12 @@ FIBRE = Line(300, 300, 20, 20)
 FAR = Line(200, 200, 150, 75)
 MOBILE = Line(30, 10, 50, 100, jitter_ms=10, loss_percent=2, burst=4)
 SATELLITE = Line(20, 3, 600, 300)
+OFFICE = Line(100, 100, 10)
+
+# The file sizes of three folders of about 16 MiB.
+LARGE = [5_592_405] * 3
+SMALL = [34_952] * 480
+MIXED = [6_000_000, 3_000_000] + [1_000_000] * 3 + [100_000] * 30 + [9_000] * 200
 
 Figures = dict[tuple[str, str], float]  # by metric and unit
 
@@ -41,6 +47,14 @@ def create_data(lab: Lab, mib: float) -> int:
             return sum(out.write(rng.randbytes(65536)) for _ in range(int(mib * 16)))
     data.mkdir()
     return sum((data / f"file{i}").write_bytes(rng.randbytes(rng.randint(1024, 8192))) for i in range(3000))
+
+
+def create_folder(lab: Lab, sizes: list[int]) -> int:
+    """Creates a folder whose files have these sizes, in a random order. Returns the size in bytes."""
+    for name in "src", "src/data", *lab.lines:
+        (lab.folder / name).mkdir()
+    rng = random.Random(1)
+    return sum((lab.folder / f"src/data/file{i}").write_bytes(rng.randbytes(size)) for i, size in enumerate(rng.sample(sizes, len(sizes))))
 
 
 def timed(lab: Lab, fetch: Fetch, hosts: list[str], size: int) -> Figures:
@@ -87,11 +101,30 @@ def neighbour(system: str) -> Figures:
         return {("time", "s"): figures["time", "s"], ("share left to CUBIC", ""): (lab.sent("c") - before) * 8e-6 / figures["time", "s"] / DSL.down}
 
 
-def swarm(source: Line, line: Line, count: int, system: str) -> Figures:
+def swarm(source: Line, line: Line, count: int, system: str, sizes: list[int] | None = None) -> Figures:
     fetchers = [f"b{i}" for i in range(count)]
     with Lab(a=source, **dict.fromkeys(fetchers, line)) as lab:
-        size = create_data(lab, 16)
+        size = create_folder(lab, sizes) if sizes else create_data(lab, 16)
         return timed(lab, SYSTEMS[system](lab, fetchers), fetchers, size)
+
+
+def lan(system: str) -> Figures:
+    with Lab(a=Line(20, 20, 100), b=Line(), c=Line()) as lab:
+        size = create_folder(lab, SMALL)
+        fetch = SYSTEMS[system](lab, ["b", "c"])
+        fetch("c")
+        return timed(lab, fetch, ["b"], size)
+
+
+def update(system: str) -> Figures:
+    with Lab(a=Line(), b=FIBRE) as lab:
+        size = create_data(lab, 100)
+        old = bytearray((lab.folder / "src/data").read_bytes())
+        for at in size // 3, 2 * size // 3:
+            old[at] ^= 1
+        (lab.folder / "b/data").write_bytes(old)
+        figures = timed(lab, SYSTEMS[system](lab, ["b"]), ["b"], size)
+        return {("time", "s"): figures["time", "s"], ("bytes sent", "MB"): figures["bytes sent", "x"] * size / 1e6}
 
 
 def bloat(system: str) -> Figures:
@@ -124,9 +157,14 @@ ROWS = {
     "full-uplink": Row("256 KiB while an upload keeps a queue of 2.5 s full", full_uplink, TCP),
     "folder": Row("3,000 small files, 200 Mbit/s, 150 ms", partial(transfer, FAR, 0), ["rsync", "syncthing"], False),
     "neighbour": Row("48 MiB on DSL beside a CUBIC download", neighbour, ["tcp-bbr"]),
-    "swarm": Row("five fetchers, 16 MiB, one uplink of 10 Mbit/s", partial(swarm, DSL, Line(100, 100, 10), 5), ["libtorrent"]),
+    "swarm": Row("five fetchers, 16 MiB, one uplink of 10 Mbit/s", partial(swarm, DSL, OFFICE, 5), ["libtorrent"]),
+    "swarm-large": Row("the same with a folder of 3 files", partial(swarm, DSL, OFFICE, 5, sizes=LARGE), ["libtorrent"]),
+    "swarm-small": Row("the same with a folder of 480 files", partial(swarm, DSL, OFFICE, 5, sizes=SMALL), ["libtorrent"]),
     "fleet-1": Row("one fetcher, 16 MiB, an uplink of 5 Mbit/s", partial(swarm, BRANCH, BRANCH, 1), ["libtorrent"]),
     "fleet-32": Row("32 fetchers, 16 MiB, uplinks of 5 Mbit/s", partial(swarm, BRANCH, BRANCH, 32), ["libtorrent"], False),
+    "fleet-mixed": Row("the same with a folder of 235 files", partial(swarm, BRANCH, BRANCH, 32, sizes=MIXED), ["libtorrent"], False),
+    "lan": Row("480 files from a distant publisher while a LAN peer has them", lan, []),
+    "update": Row("two changed bytes in a file of 100 MiB, 300 Mbit/s, 20 ms", update, []),
     "bloat": Row("ping beside an upload, 10 Mbit/s, a queue of 500 ms", bloat, TCP),
 } | {f"new-{name}": Row(f"2 MiB over a new connection, {name}", partial(transfer, line, 2, cold=True), TCP, name == "satellite")
      for name, line in {"dsl": DSL, "fibre": FIBRE, "far": FAR, "mobile": MOBILE, "satellite": SATELLITE}.items()}

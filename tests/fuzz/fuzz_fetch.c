@@ -60,7 +60,7 @@ static void act_on(struct world *w, const struct gn_fetch_act *a)
         w->asks[at].file = a->file;
         w->asks[at].range = a->range;
         w->asks[at].given_up = false;
-    } else if (a->type == GN_FETCH_QUERY) {
+    } else if (a->type == GN_FETCH_QUERY || a->type == GN_FETCH_MAP) {
         GN_CHECK(w->connected[a->provider]);
     } else if (a->type == GN_FETCH_CLOSE) {
         w->connected[a->provider] = w->connecting[a->provider] = false;
@@ -132,6 +132,10 @@ static void event(struct world *w, uint8_t kind, uint8_t value)
             gn_fetch_progress(w->f, p, (uint64_t)value << 12U, w->now);
         return;
     case 5:
+        if (w->connected[p] && kind >= 128U)
+            gn_fetch_mapped(w->f, p, 0, gn_slice_of((uint8_t[16]){kind, value}, value & 64U ? 16 : 0), w->now);
+        news_of_an_ask(w, value, true);
+        return;
     case 6:
         news_of_an_ask(w, value, true);
         return;
@@ -148,8 +152,8 @@ static void event(struct world *w, uint8_t kind, uint8_t value)
             for (size_t i = 0; i < w->asks_len; i++)
                 w->asks[i].given_up = true;
         }
-        if (w->file == UINT32_MAX && gn_fetch_file_add(w->f, &w->file, LENGTH) != GN_OK)
-            w->file = UINT32_MAX;
+        if (w->file == UINT32_MAX && gn_fetch_file_add(w->f, &w->file, LENGTH) == GN_OK && (value & 2U))
+            gn_fetch_file_set_entry(w->f, w->file, value / 3U);
         return;
     }
 }

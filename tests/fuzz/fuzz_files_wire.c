@@ -49,8 +49,7 @@ static void check_reply(struct gn_slice in)
     struct gn_slice body = gn_slice_of(in.data + GN_FILE_WIRE_REPLY, in.len - GN_FILE_WIRE_REPLY);
     if (r.op == GN_FILE_WIRE_OP_INFO && gn_file_wire_info_read(&info, body, r.flags) == GN_OK) {
         GN_CHECK(info.all == (info.bits.len == 0) && info.length <= UINT64_C(1) << 44U);
-        const uint64_t unit =
-            (uint64_t)GN_FILE_WIRE_LEAF * (info.by_block ? gn_file_wire_block_leaves(info.length) : GN_FILE_WIRE_GROUP);
+        const uint64_t unit = (uint64_t)GN_FILE_WIRE_LEAF * info.bit_leaves;
         for (uint64_t i = info.length / unit + 1U; i < info.bits.len * 8U + 9U; i++)
             GN_CHECK(!gn_file_wire_bit(info.bits, i));
     }

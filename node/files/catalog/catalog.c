@@ -420,8 +420,12 @@ enum gn_err gn_files_items_flush(struct gn_files_catalog *c)
 
 enum gn_err gn_files_item_entry(struct gn_files_catalog *c, struct gn_blob_entry *out, const struct gn_id *id)
 {
-    enum gn_err err = gn_files_items_flush(c); /* The entry may still be in the queue of pending writes. */
-    return err ? err : gn_blob_entry_get(c->env->store, out, id);
+    for (struct gn_list_node *n = gn_list_last(&c->pending); n; n = gn_list_prev(&c->pending, n)) {
+        const struct pending_write *p = GN_CONTAINER_OF(n, struct pending_write, node);
+        if (gn_id_eq(&p->id, id))
+            return p->remove ? GN_E_NOT_FOUND : gn_blob_entry_decode(out, gn_slice_of(p->bytes, p->entry_len));
+    }
+    return gn_blob_entry_get(c->env->store, out, id);
 }
 
 /* ---- folders ---- */
@@ -710,7 +714,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
         return err;
     }
     if (known && item->state == GN_FILES_SHARED && (item->flags & GN_BLOB_OWN_FILE) && !(e.flags & GN_BLOB_OWN_FILE) &&
-        gn_blob_entry_get(c->env->store, &old, &e.id) == GN_OK)
+        gn_files_item_entry(c, &old, &e.id) == GN_OK)
         /* The copy in the data folder is preferred to the user's file, because no other program modifies it. */
         e = old;
     e.flags = (e.flags & ~(uint32_t)(GN_BLOB_MEMBER | GN_BLOB_PUBLIC)) | (item->flags & GN_BLOB_PUBLIC);

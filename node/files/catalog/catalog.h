@@ -104,7 +104,7 @@ const struct gn_files_item *gn_files_item_next(struct gn_files_catalog *c, uint3
  * on any thread. Fails if the manifest cannot be read. */
 GN_MUST_CHECK enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn_id **out, size_t *len,
                                                    const struct gn_id *id);
-/* Flushes the pending writes, and reads the item's entry from the store. Returns the errors of the store. */
+/* Reads the item's entry from the pending writes or from the store. Returns the errors of the store. */
 GN_MUST_CHECK enum gn_err gn_files_item_entry(struct gn_files_catalog *c, struct gn_blob_entry *out,
                                               const struct gn_id *id);
 /* Opens the item's file. If the file is already open, sets *out, which must be released with gn_files_open_put.

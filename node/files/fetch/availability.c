@@ -24,17 +24,17 @@ void gn_files_availability_local(struct gn_fetch *fetch, uint32_t file, const st
  * has at most 256 blocks. */
 #define BLOCK_BITS_MAX 32U
 
-/* Returns a bitmap of the data that the provider has, with one bit for each range that can be requested. Earlier
- * releases report only whole 4 MiB groups, which are converted. */
+/* Returns a bitmap of the data that the provider has, with one bit for each range that can be requested. A bitmap
+ * with another unit is converted. */
 static struct gn_slice bits_by_range(uint8_t blocks[BLOCK_BITS_MAX], const struct gn_files_part *g,
                                      const struct gn_file_wire_info *info)
 {
     const uint32_t size = gn_files_part_range_leaves(g);
-    if (info->all || info->by_block || size == GN_MERKLE_GROUP_LEAVES)
+    if (info->all || info->bit_leaves == size)
         return info->bits;
     memset(blocks, 0, BLOCK_BITS_MAX);
     for (uint32_t block = 0; block < 8U * BLOCK_BITS_MAX; block++) {
-        if (gn_file_wire_bit(info->bits, block * size / GN_MERKLE_GROUP_LEAVES))
+        if (gn_file_wire_bit(info->bits, block * size / info->bit_leaves))
             gn_file_wire_bit_set(blocks, block);
     }
     return gn_slice_of(blocks, BLOCK_BITS_MAX);

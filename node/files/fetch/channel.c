@@ -34,7 +34,7 @@ struct gn_files_channels {
 
 enum step {
     STEP_REPLY, /* The header of a reply is expected. */
-    STEP_INFO,  /* The body of an INFO reply is expected. */
+    STEP_INFO,  /* The body of an INFO reply or a progress map is expected. */
     /* The parser expects the body of an ELSEWHERE reply, which names a different peer that has the data. */
     STEP_REFERRAL,
     STEP_PROOF,  /* The parser expects the fixed-size header of a Merkle proof. */
@@ -46,6 +46,7 @@ enum step {
 /* A request whose reply has not been received completely. */
 struct expect {
     uint8_t op, flags;
+    bool is_map;           /* True if the request asks for a progress map, from the page in `range` on. */
     bool unclaimed;        /* True if this request is a prefetch that the download has not asked for yet. */
     bool tail;             /* True if the request omits missing leaves at the start of its range. */
     uint32_t file, range;  /* The numbers by which the caller identifies the file and the range. */
@@ -463,6 +464,26 @@ static enum gn_err receive_info_reply(struct gn_files_channel *c)
     return err == GN_E_LIMIT ? GN_E_MALFORMED : err;
 }
 
+static enum gn_err receive_map(struct gn_files_channel *c)
+{
+    uint8_t *bytes = c->info;
+    const struct gn_files_channel_event ev = {
+        .type = GN_FILES_CHANNEL_MAP, .range = expected_reply(c)->range, .map = gn_slice_of(bytes, c->reply.len)};
+    c->info = NULL;
+    await_next_reply(c);
+    send_channel_event(c, ev);
+    gn_alloc_free(c->all->env->alloc, bytes);
+    return GN_OK;
+}
+
+static enum gn_err begin_map(struct gn_files_channel *c)
+{
+    if (c->reply.status != GN_FILE_WIRE_OK)
+        return receive_map(c);
+    return c->reply.flags == 0 && c->reply.len == expected_reply(c)->count * GN_FILE_WIRE_PAGE ? begin_info(c)
+                                                                                               : GN_E_MALFORMED;
+}
+
 static enum gn_err receive_referral(struct gn_files_channel *c)
 {
     struct gn_contact other = {0};
@@ -562,6 +583,8 @@ static enum gn_err begin_reply(struct gn_files_channel *c)
         gn_collect_begin(&c->client.in, c->small, c->reply.len);
         return expected_reply(c)->flags & GN_FILE_WIRE_MAY_REFER ? GN_OK : GN_E_MALFORMED;
     }
+    if (expected_reply(c)->is_map)
+        return begin_map(c);
     if (c->reply.status != GN_FILE_WIRE_OK) {
         receive_refusal_reply(c, NULL);
         return GN_OK;
@@ -612,7 +635,7 @@ static enum gn_err receive_part(struct gn_files_channel *c)
     case STEP_REPLY:
         return begin_reply(c);
     case STEP_INFO:
-        return receive_info_reply(c);
+        return expected_reply(c)->is_map ? receive_map(c) : receive_info_reply(c);
     case STEP_REFERRAL:
         return receive_referral(c);
     case STEP_PROOF:
@@ -725,6 +748,17 @@ enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t 
                         GN_FILE_WIRE_WANT_PROMISE);
 }
 
+enum gn_err gn_files_channel_query_map(struct gn_files_channel *c, const struct gn_id *root,
+                                       const struct gn_fetch_act *act)
+{
+    const struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
+                             .is_map = true,
+                             .range = act->range,
+                             .first = gn_file_wire_map_first(act->range),
+                             .count = act->pages};
+    return send_request(c, &e, root, 0);
+}
+
 void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length)
 {
     const uint64_t leaves = gn_merkle_leaves(length), block = gn_file_wire_block_leaves(length);
@@ -787,8 +821,8 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
                        .serial = gn_files_part_serial(g)};
     const bool has_proof = gn_files_part_proof(g, first) ||
                            (is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e)));
-    unsigned flags = has_proof && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal && !tail && gn_files_part_is_in_blocks(g))
+    unsigned flags = has_proof && size < leaves && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
+    if (!c->reveal && !tail && gn_files_part_config(g)->spreads)
         flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
     c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};
     if (c->prefetch.bytes)
@@ -906,7 +940,7 @@ static bool owes_reply(const struct gn_files_channel *c, bool range_only)
 {
     for (unsigned i = 0; i < c->client.pending.len; i++) {
         const struct expect *e = gn_transfer_queue_at(&c->client.pending, i);
-        if (!e->unclaimed && (!range_only || e->op == GN_FILE_WIRE_OP_RANGE))
+        if (!e->unclaimed && !e->is_map && (!range_only || e->op == GN_FILE_WIRE_OP_RANGE))
             return true;
     }
     return false;

@@ -20,7 +20,8 @@ enum gn_files_channel_event_type {
      * error is a local failure. `moving` is set while a range is still arriving. `idle` is set if the download
      * scheduler need not run now. */
     GN_FILES_CHANNEL_READ,
-    GN_FILES_CHANNEL_INFO,    /* `info` describes the ranges of `file` that the provider has. */
+    GN_FILES_CHANNEL_INFO, /* `info` describes the ranges of `file` that the provider has. */
+    GN_FILES_CHANNEL_MAP,  /* `map` is the provider's progress map from page `range` on, or is empty if it has none. */
     GN_FILES_CHANNEL_REFUSED, /* The provider has refused the request `op` for `file` and `range` with `status`. */
     /* `bytes` more bytes of `range` were verified and written. If `ended` is set, `err` is the range's result. */
     GN_FILES_CHANNEL_RANGE,
@@ -43,6 +44,7 @@ struct gn_files_channel_event {
     bool too_old;
     uint8_t op, status; /* The operation and the status of a reply, as defined in overlay/files/wire.h. */
     const struct gn_file_wire_info *info;
+    struct gn_slice map;
     /* For GN_FILES_CHANNEL_REFUSED with the status ELSEWHERE: a different downloader that has the range. */
     const struct gn_contact *other;
 };
@@ -84,6 +86,9 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query(struct gn_files_channel *c, uin
  * is in info->promised. A provider that does not support promises resets the stream. */
 GN_MUST_CHECK enum gn_err gn_files_channel_query_promise(struct gn_files_channel *c, uint32_t file,
                                                          const struct gn_id *content);
+/* Carries out a GN_FETCH_MAP action for the folder `root`. Returns the errors of gn_files_channel_query. */
+GN_MUST_CHECK enum gn_err gn_files_channel_query_map(struct gn_files_channel *c, const struct gn_id *root,
+                                                     const struct gn_fetch_act *act);
 /* Requests the first block of a file whose unconfirmed length is `length`, directly after the channel's only pending
  * request. The reply is buffered. It is verified and written only if the next request is gn_files_channel_request for
  * the same leaves, and is discarded otherwise. Does nothing if the channels have too much memory in such buffers. */

@@ -21,6 +21,7 @@ struct gn_files_parts {
     const struct gn_files_env *env;
     struct gn_files_catalog *catalog;
     struct gn_list list;
+    struct gn_list progresses; /* List of struct gn_files_progress. */
     /* Number of active file downloads, not counting small files that are held in memory, and the limit on that
      * number. */
     size_t active, max;
@@ -77,6 +78,7 @@ enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_file
         return GN_E_NO_MEMORY;
     *all = (struct gn_files_parts){.env = env, .catalog = catalog, .max = max, .next_serial = 1};
     gn_list_init(&all->list);
+    gn_list_init(&all->progresses);
     gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_part *), 0);
     return GN_OK;
 }
@@ -183,14 +185,15 @@ bool gn_files_part_is_awaited(const struct gn_files_part *g)
     return g->awaited_until > 0 && gn_os_clock_now() < g->awaited_until;
 }
 
-bool gn_files_part_is_in_blocks(const struct gn_files_part *g)
+const struct gn_files_part_config *gn_files_part_config(const struct gn_files_part *g)
 {
-    return g->config.kind == GN_PART_SINGLE;
+    return &g->config;
 }
 
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
 {
-    return gn_files_part_is_in_blocks(g) ? gn_file_wire_block_leaves(g->config.what.length) : GN_MERKLE_GROUP_LEAVES;
+    const uint64_t length = g->config.what.length;
+    return g->config.is_member ? gn_file_wire_member_block_leaves(length) : gn_file_wire_block_leaves(length);
 }
 
 /* Starts a worker job that opens or finishes the download. For a large file it is queued as a long-running job,
@@ -629,6 +632,21 @@ void gn_files_part_end(struct gn_files_part *g, bool discard)
 
 /* ---- serving a part ---- */
 
+void gn_files_parts_add_progress(struct gn_files_parts *all, struct gn_files_progress *progress)
+{
+    gn_list_push_back(&all->progresses, &progress->node);
+}
+
+const struct gn_files_progress *gn_files_parts_progress(const struct gn_files_parts *all, const struct gn_id *root)
+{
+    GN_LIST_FOR (n, &all->progresses) {
+        const struct gn_files_progress *progress = GN_CONTAINER_OF(n, struct gn_files_progress, node);
+        if (gn_id_eq(&progress->root, root))
+            return progress;
+    }
+    return NULL;
+}
+
 const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key)
 {
     const struct gn_files_part *g = find_by_key(all, key);
@@ -640,10 +658,7 @@ struct gn_files_part *gn_files_part_pin(struct gn_files_parts *all, const struct
     struct gn_id key;
     gn_discovery_key(&key, id);
     struct gn_files_part *g = find_by_key(all, &key);
-    const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
-    /* A download without any data yet is served only if it is fetched in blocks, because other downloaders then
-     * track its progress. */
-    if (!part || (gn_blob_part_leaves_done(part) == 0 && !gn_files_part_is_in_blocks(g)))
+    if (!g || !gn_files_part_blob(g))
         return NULL;
     g->pins++;
     return g;

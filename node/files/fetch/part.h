@@ -32,7 +32,10 @@ struct gn_files_part_config {
     struct gn_blob_state what; /* The content's id, Merkle root, length, flags and target path. */
     enum gn_os_part_kind kind;
     enum gn_place_policy policy; /* The treatment of an existing file. See os_part.h. */
-    bool resumed; /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
+    bool resumed;   /* The transfer was interrupted, so an empty file at the target may be the result of a power cut. */
+    bool spreads;   /* This node passes the file's blocks on, so providers may name it to other downloaders. */
+    bool is_member; /* The file belongs to a folder. */
+    uint32_t entry; /* The file's index in the folder's manifest. */
     void *owner;
     /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports
      * GN_E_AGAIN, the disk is not mounted and the owner may call gn_files_part_retry. `finished` reports that the
@@ -69,6 +72,7 @@ bool gn_files_part_is_finishing(const struct gn_files_part *g);
 bool gn_files_part_is_other_kind(const struct gn_files_part *g);
 /* Returns true if GN_E_REFUSED was reported to protect the files in the data folder. */
 bool gn_files_part_is_guarded(const struct gn_files_part *g);
+const struct gn_files_part_config *gn_files_part_config(const struct gn_files_part *g);
 const struct gn_blob_state *gn_files_part_target(const struct gn_files_part *g);
 /* Returns the incomplete file on disk, or NULL if it is not open. */
 struct gn_blob_part *gn_files_part_blob(const struct gn_files_part *g);
@@ -105,9 +109,7 @@ void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
 /* Returns the verified uncle hashes and leaf hashes of the group that contains `leaf`, or NULL. The other blocks of
  * that group then need no proof from any provider. */
 const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf);
-/* Returns true if the file is requested in blocks, which can be smaller than the usual 4 MiB groups
- * (overlay/files/wire.h). The files of a folder are always requested in whole groups. */
-bool gn_files_part_is_in_blocks(const struct gn_files_part *g);
+/* Returns the number of leaves in each of the ranges that the scheduler requests. */
 uint32_t gn_files_part_range_leaves(const struct gn_files_part *g);
 /* Returns true if the file is so small that one worker job verifies its Merkle proof and writes its data. */
 bool gn_files_part_is_short(const struct gn_files_part *g);
@@ -135,6 +137,17 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w);
 
 /* ---- for the server and the readers ---- */
 
+/* The progress map of a folder that is being fetched (overlay/files/wire.h). Its transfer owns the struct. */
+struct gn_files_progress {
+    struct gn_list_node node;
+    struct gn_id root;
+    uint8_t *map; /* NULL until the manifest has been read. */
+    size_t len;
+};
+/* Offers the map to peers until its node is removed from the list. */
+void gn_files_parts_add_progress(struct gn_files_parts *all, struct gn_files_progress *progress);
+/* Returns the map of the folder `root`, or NULL. */
+const struct gn_files_progress *gn_files_parts_progress(const struct gn_files_parts *all, const struct gn_id *root);
 /* Returns the id of the content that is being fetched and has this discovery key (a hash of the id), or NULL. */
 const struct gn_id *gn_files_parts_id_by_key(const struct gn_files_parts *all, const struct gn_id *key);
 /* Returns the open download of this content, or NULL. Its data stays readable until gn_files_part_unpin, even if the

@@ -433,6 +433,10 @@ static void on_channel_event(void *owner, const struct gn_files_channel_event *e
         if (all->fetch && ev->file == PROOF_FILE)
             accept_provider(all, ev->provider, ev->info);
         break;
+    case GN_FILES_CHANNEL_MAP:
+        if (all->fetch)
+            gn_fetch_mapped(all->fetch, ev->provider, ev->range, ev->map, gn_os_clock_now());
+        return;
     case GN_FILES_CHANNEL_REFUSED:
         if (all->fetch)
             note_refusal(all, ev);
@@ -489,7 +493,7 @@ void gn_files_providers_dropped(struct gn_files_providers *all, uint32_t provide
 
 gn_time_us gn_files_providers_rtt(const struct gn_files_providers *all)
 {
-    return all->rtt;
+    return gn_fetch_is_in_swarm(all->fetch) ? gn_time_max(all->rtt, GN_FETCH_REQUERY_SWARM) : all->rtt;
 }
 
 void gn_files_providers_tick(struct gn_files_providers *all, gn_time_us now)

@@ -20,7 +20,7 @@ struct gn_files_providers_config {
     struct gn_files_channels *channels;
     const struct gn_crypto *crypto;
     const struct gn_file_link *link;
-    /* Receives the events of all channels, except ARRIVED and the replies to this module's own requests. */
+    /* Receives the events of all channels, except ARRIVED, MAP and the replies to this module's own requests. */
     gn_files_channel_fn event;
     void (*wake)(void *owner); /* Called when a lookup has found a provider or has ended. */
     void *owner;
@@ -60,7 +60,8 @@ bool gn_files_providers_knows_id(const struct gn_files_providers *all, uint32_t 
 void gn_files_providers_require_proofs(struct gn_files_providers *all);
 /* Records why the scheduler has dropped the provider. */
 void gn_files_providers_dropped(struct gn_files_providers *all, uint32_t provider, enum gn_fetch_reason reason);
-/* Returns the shortest round trip measured to any provider, or 0 if none was measured. */
+/* Returns the shortest round trip measured to any provider, or 0 if none was measured. In a swarm, the result
+ * is at least the time that this node needs to learn of a new block. */
 gn_time_us gn_files_providers_rtt(const struct gn_files_providers *all);
 
 /* Returns true if no lookup is running, and every known provider is unreachable or no longer has the content. */

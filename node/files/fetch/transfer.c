@@ -73,12 +73,14 @@ struct gn_files_transfer {
     struct gn_manifest manifest;
     struct gn_files_selection
         selection;               /* The entries of the manifest that are fetched, and those that were started. */
+    uint32_t entry;              /* The index of the entry that was started last. */
     struct gn_files_claim claim; /* Marks the folder as being fetched, so that its finished files are kept. */
     uint32_t lost_seen; /* The number of failed fsync calls on the disk that this transfer has already handled. */
     unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
     struct gn_job work;
     enum gn_err work_err;
 
+    struct gn_files_progress progress;
     struct gn_files_active active;
     uint64_t total; /* Total size of all files, or 0 if it is not known. */
     uint64_t have;  /* Total size of the finished files. */
@@ -106,6 +108,27 @@ static struct gn_files_part *find_file(const struct gn_files_transfer *t, uint32
 static uint64_t count_have(const struct gn_files_transfer *t)
 {
     return t->have + (t->state == TRANSFER_RUNNING && t->phase >= PHASE_FILES ? gn_files_active_bytes(&t->active) : 0);
+}
+
+/* Returns true if this node passes the content on while it is downloading. */
+static bool spreads(const struct gn_files_transfer *t)
+{
+    return !t->link.restricted && !gn_files_transfer_is_partial(t);
+}
+
+static void mark_progress(struct gn_files_transfer *t, const struct gn_files_part *g,
+                          enum gn_file_wire_progress progress)
+{
+    if (t->progress.map)
+        gn_file_wire_map_set(t->progress.map, gn_files_part_config(g)->entry, progress);
+}
+
+/* Tells other downloaders that some blocks of the file are here. A file of one block appears once it is complete. */
+static void mark_started(struct gn_files_transfer *t, const struct gn_files_part *g)
+{
+    const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
+    if (part && gn_blob_part_leaves_done(part) > 0 && gn_blob_part_leaves(part) > GN_FILE_WIRE_BLOCK_MIN)
+        mark_progress(t, g, GN_FILE_WIRE_STARTED);
 }
 
 /* ---- reporting a stalled transfer ---- */
@@ -188,6 +211,9 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
                   : t->overwrite                        ? GN_PLACE_REPLACE
                                                         : GN_PLACE_REFUSE,
         .resumed = t->origin == GN_FILES_TRANSFER_RESUMED,
+        .spreads = spreads(t),
+        .is_member = path.len > 0,
+        .entry = t->entry,
         .owner = t,
         .opened = on_part_opened,
         .finished = on_part_finished,
@@ -311,6 +337,12 @@ static void run_read_manifest(struct gn_job *w)
 
 static void begin_folder_files(struct gn_files_transfer *t)
 {
+    t->progress.len = t->manifest.entries / 4U + 1U;
+    t->progress.map = gn_alloc_zeroed(t->shared->env->alloc, t->progress.len, 1);
+    if (!t->progress.map) {
+        fail_transfer(t, GN_E_NO_MEMORY, NULL);
+        return;
+    }
     gn_files_providers_require_proofs(t->providers);
     if (!t->only)
         gn_files_claim(t->shared->catalog, &t->claim, GN_FILES_CLAIM_FETCH, &t->link.root);
@@ -487,8 +519,9 @@ static void complete_transfer(struct gn_files_transfer *t)
 }
 
 /* Starts the download of an entry. Returns false if the transfer has failed. */
-static bool start_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end)
+static bool start_entry(struct gn_files_transfer *t, const struct gn_manifest_entry *e, size_t end, uint32_t index)
 {
+    t->entry = index;
     const enum gn_err err = add_manifest_entry(t, e, end);
     if (err)
         fail_transfer(t, err,
@@ -508,7 +541,7 @@ static void fill_files(struct gn_files_transfer *t)
     while (t->phase == PHASE_FILES && add && gn_files_active_may_open(&t->active, t->shared->parts, rtt)) {
         if (!gn_files_selection_next(&t->selection, &e, &end))
             t->phase = PHASE_LAST_FILES;
-        else if (!start_entry(t, &e, end))
+        else if (!start_entry(t, &e, end, t->selection.next.index - 1U))
             return;
     }
     if (t->phase == PHASE_LAST_FILES && t->active.len == 0)
@@ -564,8 +597,6 @@ static void begin_wanted_files(struct gn_files_transfer *t)
         return;
     }
     t->total = t->link.folder ? 0 : t->length;
-    const uint32_t range_leaves = t->link.folder ? GN_MERKLE_GROUP_LEAVES : gn_file_wire_block_leaves(t->length);
-    gn_fetch_set_range_bytes(t->fetch, (uint64_t)range_leaves * GN_MERKLE_LEAF);
     if (!t->link.folder && !request_admission(t))
         return;
     err = t->link.folder ? add_manifest(t) : add_single(t);
@@ -595,13 +626,17 @@ static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g
         gn_files_part_finish(g);
         return;
     }
-    enum gn_err err =
-        gn_fetch_file_add(t->fetch, &gn_files_active_entry(&t->active, g)->number, gn_files_part_target(g)->length);
+    uint32_t *number = &gn_files_active_entry(&t->active, g)->number;
+    gn_fetch_set_range_bytes(t->fetch, (uint64_t)gn_files_part_range_leaves(g) * GN_MERKLE_LEAF);
+    const enum gn_err err = gn_fetch_file_add(t->fetch, number, gn_files_part_target(g)->length);
     if (err) {
         fail_transfer(t, err, NULL);
         return;
     }
-    gn_files_availability_local(t->fetch, gn_files_active_entry(&t->active, g)->number, g);
+    if (spreads(t) && gn_files_part_config(g)->is_member)
+        gn_fetch_file_set_entry(t->fetch, *number, gn_files_part_config(g)->entry);
+    mark_started(t, g);
+    gn_files_availability_local(t->fetch, *number, g);
     pump_after(t, gn_files_part_is_short(g));
 }
 
@@ -697,6 +732,7 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
         fail_part(t, g, err);
         return;
     }
+    mark_progress(t, g, GN_FILE_WIRE_COMPLETE);
     const bool is_short = gn_files_part_is_short(g);
     if (t->phase >= PHASE_FILES)
         t->have += gn_files_part_target(g)->length;
@@ -710,10 +746,11 @@ static void on_part_finished(void *owner, struct gn_files_part *g, enum gn_err e
 }
 
 /* Counts verified bytes, and announces this node as a provider when the first bytes have been written. */
-static void note_written(struct gn_files_transfer *t, uint64_t bytes)
+static void note_written(struct gn_files_transfer *t, uint32_t file, uint64_t bytes)
 {
+    mark_started(t, find_file(t, file));
     t->shared->fetched_bytes += bytes;
-    if (!t->announced && !t->link.restricted && t->fetch && !t->shared->closing && !gn_files_transfer_is_partial(t)) {
+    if (!t->announced && spreads(t) && t->fetch && !t->shared->closing) {
         t->announced = true; /* Peers can fetch the finished ranges before the download is complete. */
         gn_files_provide(t->shared->catalog, &t->link.root, true);
     }
@@ -740,6 +777,9 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     t->fetch = NULL; /* Channel events must not reach the scheduler after this point. */
     gn_files_providers_stop(t->providers);
     gn_fetch_free(fetch);
+    gn_list_remove(&t->progress.node);
+    gn_alloc_free(shared->env->alloc, t->progress.map);
+    t->progress.map = NULL;
     const bool discard = state == TRANSFER_CANCELLED || err == GN_E_QUOTA;
     gn_files_active_end(&t->active, discard);
     drop_manifest(t);
@@ -820,13 +860,14 @@ static void on_provider_event(void *owner, const struct gn_files_channel_event *
         return;
     case GN_FILES_CHANNEL_RANGE:
         if (ev->bytes > 0)
-            note_written(t, ev->bytes);
+            note_written(t, ev->file, ev->bytes);
         if (ev->ended)
             end_range(t, ev);
         if (ev->bytes == 0 && !ev->ended)
             return;
         break;
     case GN_FILES_CHANNEL_UP:
+    case GN_FILES_CHANNEL_MAP:
     case GN_FILES_CHANNEL_ARRIVED:
     case GN_FILES_CHANNEL_LOST:
     case GN_FILES_CHANNEL_FREED:
@@ -847,9 +888,14 @@ static void query_file(struct gn_files_transfer *t, const struct gn_fetch_act *a
     struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
     const struct gn_files_part *g = find_file(t, act->file);
     const struct gn_id *content = act->file == t->info_file ? &t->link.root : g ? &gn_files_part_target(g)->id : NULL;
-    const bool in_blocks = g && gn_files_part_is_in_blocks(g);
-    if (content && (!c || (in_blocks ? gn_files_channel_query_blocks(c, act->file, content)
-                                     : gn_files_channel_query(c, act->file, content))))
+    if (content && (!c || gn_files_channel_query_blocks(c, act->file, content)))
+        gn_files_providers_disconnect(t->providers, act->provider);
+}
+
+static void query_map(struct gn_files_transfer *t, const struct gn_fetch_act *act)
+{
+    struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
+    if (!c || gn_files_channel_query_map(c, &t->link.root, act))
         gn_files_providers_disconnect(t->providers, act->provider);
 }
 
@@ -914,6 +960,9 @@ static void do_fetch_act(struct gn_files_transfer *t, const struct gn_fetch_act 
     case GN_FETCH_QUERY:
         query_file(t, act);
         return;
+    case GN_FETCH_MAP:
+        query_map(t, act);
+        return;
     case GN_FETCH_REQUEST:
         request_range(t, act);
         return;
@@ -970,7 +1019,7 @@ static void cover_demand(struct gn_files_transfer *t, struct gn_files_demand *de
     demand->coming = true;
     if (t->phase == PHASE_FILES && demand->waits && t->active.len < GN_FETCH_FILES_MAX &&
         gn_files_selection_take(&t->selection, &e, &end, demand->entry))
-        (void)start_entry(t, &e, end);
+        (void)start_entry(t, &e, end, demand->entry->index);
 }
 
 static void focus_file(struct gn_files_transfer *t, const struct gn_files_active_file *file,
@@ -1072,7 +1121,7 @@ enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, struct gn_file
         gn_files_transfer_free(t);
         return err;
     }
-    t->announced = origin == GN_FILES_TRANSFER_RESUMED && !t->link.restricted && !gn_files_transfer_is_partial(t);
+    t->announced = origin == GN_FILES_TRANSFER_RESUMED && spreads(t);
     if (t->announced)
         gn_files_provide_restore(shared->catalog, &t->link.root);
     *out = t;
@@ -1123,6 +1172,9 @@ static bool is_known_already(struct gn_files_transfer *t)
 void gn_files_transfer_start(struct gn_files_transfer *t)
 {
     gn_files_tick_start(t->shared->env);
+    t->progress.root = t->link.root;
+    if (spreads(t))
+        gn_files_parts_add_progress(t->shared->parts, &t->progress);
     gn_files_providers_add_link(t->providers, &t->link);
     if (is_known_already(t)) {
         begin_wanted_files(t);

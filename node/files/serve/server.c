@@ -16,9 +16,15 @@
 
 #define READ_BUFS GN_TRANSFER_READ_BUFS /* Number of buffers that one job fills, 1 MiB in total. */
 
-/* Maximum number of blocks of a file, 16 GiB in total, for which the server remembers who received them. Requests
- * for later blocks are never redirected to other downloaders. */
+/* Size of the table of recently sent blocks. A block replaces an older block with the same index. */
 #define SENT_BLOCKS_MAX 4096U
+/* A downloader that gets an upload slot keeps it for this many leaves, which may belong to many small files. */
+#define TURN_LEAVES GN_FILE_WIRE_BLOCK_MIN
+
+struct sent_block {
+    uint64_t tag;    /* Identifies the swarm, the file and the block. */
+    uint64_t stream; /* The serial number of the stream whose peer can pass the block on. */
+};
 
 #define BUNDLE_MAX 16U /* Maximum number of replies that one job reads. */
 
@@ -36,10 +42,10 @@ struct stream {
      * files. */
     bool alone;
     struct bundle *bundle; /* The batch of small files that is being read. Its requests are still in the queue. */
-    /* Identifies a file and, in `sent_blocks`, the blocks of it that were sent on this stream. The peer can serve
-     * these blocks to other downloaders. */
-    struct gn_id sent_content;
-    uint8_t sent_blocks[SENT_BLOCKS_MAX / 8U];
+    uint64_t serial;       /* Identifies the stream once it has been sent a block. */
+    bool in_folder;        /* The peer has asked for a progress map, so it fetches and serves a whole folder. */
+    struct gn_id swarm;    /* The id of that folder, or else of the file that was last sent in blocks. */
+    uint32_t turn_left;    /* Number of leaves that the stream may request before it needs an upload slot again. */
     /* The following fields describe the request that is being served. */
     struct gn_file_wire_request now;
     struct gn_files_waiter waiter;
@@ -63,6 +69,8 @@ struct gn_files_server {
     struct gn_files_eviction *eviction;
     uint64_t served_bytes;
     struct gn_upload_slots slots;
+    uint64_t serials;
+    struct sent_block *sent; /* The table of sent blocks, or NULL before the first block. */
 };
 
 static struct stream *stream_of(struct gn_transfer_stream *base)
@@ -166,7 +174,9 @@ static void send_info(struct stream *s)
 {
     bool all = s->open != NULL;
     const bool by_block = !all && (s->now.flags & GN_FILE_WIRE_IN_BLOCKS);
-    const uint32_t unit = by_block ? gn_file_wire_block_leaves(s->length) : GN_MERKLE_GROUP_LEAVES;
+    const uint32_t unit = !by_block      ? GN_MERKLE_GROUP_LEAVES
+                          : s->in_folder ? gn_file_wire_member_block_leaves(s->length)
+                                         : gn_file_wire_block_leaves(s->length);
     size_t bits_len = all ? 0 : gn_file_wire_bits_len_by(s->length, unit);
     size_t len = GN_FILE_WIRE_INFO + bits_len;
     uint8_t *bytes = gn_alloc_zeroed(server_of(s)->env->alloc, 1, GN_FILE_WIRE_REPLY + len);
@@ -177,7 +187,7 @@ static void send_info(struct stream *s)
     struct gn_file_wire_reply r = {
         .op = s->now.op, .status = GN_FILE_WIRE_OK, .flags = all ? GN_FILE_WIRE_ALL : 0U, .len = (uint32_t)len};
     if (by_block)
-        r.flags = GN_FILE_WIRE_BY_BLOCK;
+        r.flags = s->in_folder ? GN_FILE_WIRE_BY_MEMBER_BLOCK : GN_FILE_WIRE_BY_BLOCK;
     if (all && (s->now.flags & GN_FILE_WIRE_WANT_PROMISE) &&
         gn_files_eviction_promise(server_of(s)->eviction, &s->now.content, &s->base.peer))
         r.flags |= GN_FILE_WIRE_PROMISED;
@@ -187,6 +197,22 @@ static void send_info(struct stream *s)
         fill_info_bits(s->part, bytes + GN_FILE_WIRE_REPLY + GN_FILE_WIRE_INFO, gn_merkle_leaves(s->length), unit);
     send_reply(s, bytes, GN_FILE_WIRE_REPLY + len);
     gn_alloc_free(server_of(s)->env->alloc, bytes);
+}
+
+/* Answers a request for a progress map. `item` is the folder's manifest, or NULL if this node does not have it yet. */
+static void send_map(struct stream *s, const struct gn_files_item *item, uint32_t page)
+{
+    uint8_t reply[GN_FILE_WIRE_REPLY + GN_FILE_WIRE_GROUP * GN_FILE_WIRE_PAGE] = {0};
+    const struct gn_files_progress *progress = gn_files_parts_progress(server_of(s)->parts, &s->now.content);
+    const uint32_t at = page * GN_FILE_WIRE_PAGE, len = s->now.count * GN_FILE_WIRE_PAGE;
+    if (!progress || (item && item->name && item->changed == 0)) {
+        send_status(s, item ? GN_E_INVALID : GN_E_NOT_FOUND);
+        return;
+    }
+    if (progress->map && at < progress->len)
+        memcpy(reply + GN_FILE_WIRE_REPLY, progress->map + at, progress->len - at < len ? progress->len - at : len);
+    gn_file_wire_reply_write(reply, &(struct gn_file_wire_reply){.op = s->now.op, .len = len});
+    send_reply(s, reply, GN_FILE_WIRE_REPLY + len);
 }
 
 /* ---- reading on a worker thread ---- */
@@ -278,30 +304,47 @@ static void on_bufs_read(struct gn_transfer_stream *base)
         end_served_request(s);
 }
 
-/* ---- serving single requests ---- */
+/* ---- dividing the uplink among the downloaders of a swarm ---- */
 
-/* Returns the stream of another downloader that was sent this block of the current request's file, or NULL. */
-static const struct stream *find_receiver(const struct stream *s, uint32_t block)
+/* Returns true if the downloaders serve the requested block to each other. `length` is the length of the file. */
+static bool is_swarm_request(const struct stream *s, const struct gn_file_wire_request *r,
+                             const struct gn_files_item *item, uint64_t length)
 {
+    return r->op == GN_FILE_WIRE_OP_RANGE && (r->flags & GN_FILE_WIRE_IN_BLOCKS) &&
+           r->first + (uint64_t)r->count <= gn_merkle_leaves(length) &&
+           (s->in_folder || gn_merkle_leaves(length) > GN_FILE_WIRE_GROUP) &&
+           !(item && (item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)));
+}
+
+/* The tag includes the folder, so that a common file does not introduce the downloaders of different folders. */
+static uint64_t block_tag(const struct stream *s, const struct gn_file_wire_request *r, uint64_t length)
+{
+    return gn_load_u64(r->content.b) ^ (s->in_folder ? gn_load_u64(s->swarm.b) : 0) ^
+           (r->first / gn_file_wire_member_block_leaves(length));
+}
+
+/* Returns the stream of another downloader to which the request can be referred, or NULL. */
+static const struct stream *find_receiver(const struct stream *s, const struct gn_file_wire_request *r, uint64_t length)
+{
+    const uint64_t tag = block_tag(s, r, length);
+    const struct sent_block *sent = server_of(s)->sent ? &server_of(s)->sent[tag % SENT_BLOCKS_MAX] : NULL;
+    if (!(r->flags & GN_FILE_WIRE_MAY_REFER) || !sent || sent->tag != tag || sent->stream == 0)
+        return NULL;
     GN_LIST_FOR (n, &s->base.server->streams) {
         const struct stream *other = GN_CONTAINER_OF(n, struct stream, base.node);
-        if (gn_file_wire_bit(gn_slice_of(other->sent_blocks, sizeof other->sent_blocks), block) &&
-            gn_id_eq(&other->sent_content, &s->now.content) && gn_transfer_stream_is_open(&other->base) &&
+        if (other->serial == sent->stream && gn_transfer_stream_is_open(&other->base) &&
             !gn_id_eq(&other->base.peer, &s->base.peer))
             return other;
     }
     return NULL;
 }
 
-/* Redirects the request to a downloader that was already sent the block, and returns true if it did so. This node
- * then spends its upload bandwidth on blocks that no downloader has, and the two downloaders learn of each other. */
-static bool refer_request(struct stream *s, uint32_t block)
+/* Redirects the request to a downloader that was already sent the block. This node then spends its upload bandwidth
+ * on blocks that no downloader has, and the two downloaders learn of each other. */
+static void refer_request(struct stream *s, const struct stream *other)
 {
     uint8_t reply[GN_FILE_WIRE_REPLY + GN_CONTACT_TEXT_MAX];
     char *text = (char *)reply + GN_FILE_WIRE_REPLY;
-    const struct stream *other = s->open && (s->now.flags & GN_FILE_WIRE_MAY_REFER) ? find_receiver(s, block) : NULL;
-    if (!other)
-        return false;
     const struct gn_contact contact = {.id = other->base.peer, .addr = gn_link_addr(other->base.link)};
     if (gn_addr_is_relayed(&contact.addr))
         gn_id_print(text, &contact.id);
@@ -311,15 +354,6 @@ static bool refer_request(struct stream *s, uint32_t block)
     gn_file_wire_reply_write(
         reply, &(struct gn_file_wire_reply){.op = s->now.op, .status = GN_FILE_WIRE_ELSEWHERE, .len = (uint32_t)len});
     send_reply(s, reply, GN_FILE_WIRE_REPLY + len);
-    return true;
-}
-
-/* Returns true if the downloaders of the requested file serve its blocks to each other. */
-static bool is_swarm_request(const struct stream *s)
-{
-    const struct gn_files_item *item = gn_files_item_get(server_of(s)->catalog, &s->now.content);
-    return (s->now.flags & GN_FILE_WIRE_IN_BLOCKS) && gn_merkle_leaves(s->length) > GN_FILE_WIRE_GROUP &&
-           (item ? !(item->flags & (GN_BLOB_RESTRICTED | GN_BLOB_UNANNOUNCED)) : s->download != NULL);
 }
 
 /* The requesting stream counts too while it is receiving a block, so that the downloaders take turns. */
@@ -333,20 +367,58 @@ static bool has_upload_slot(const struct stream *s)
         if (!gn_transfer_stream_is_open(&each->base) || each->base.lent + each->base.bufs_len == 0)
             continue;
         unacked += gn_link_unacked(each->base.link, &in_flight);
-        busy += gn_id_eq(&each->sent_content, &s->now.content);
+        busy += gn_id_eq(&each->swarm, &s->swarm) && (each != s || each->base.lent > 0);
     }
     const uint64_t delivered = server->served_bytes > unacked ? server->served_bytes - unacked : 0;
     return gn_upload_slots_admit(&server->slots, busy, delivered, gn_os_clock_now());
 }
 
-static void note_block_sent(struct stream *s, uint32_t block)
+/* Records that the requested block is being sent. Returns false instead if the stream gets no upload slot. */
+static bool admit_block(struct stream *s, const struct gn_file_wire_request *r, uint64_t length)
 {
-    if (!(s->now.flags & GN_FILE_WIRE_IN_BLOCKS) || block >= SENT_BLOCKS_MAX)
-        return;
-    if (!gn_id_eq(&s->sent_content, &s->now.content))
-        memset(s->sent_blocks, 0, sizeof s->sent_blocks);
-    s->sent_content = s->now.content;
-    gn_file_wire_bit_set(s->sent_blocks, block);
+    struct gn_files_server *server = server_of(s);
+    const uint64_t tag = block_tag(s, r, length);
+    if (!s->in_folder)
+        s->swarm = r->content;
+    if (s->turn_left < r->count) {
+        if (!has_upload_slot(s))
+            return false;
+        s->turn_left = TURN_LEAVES;
+    }
+    s->turn_left -= r->count < s->turn_left ? r->count : s->turn_left;
+    if (s->serial == 0)
+        s->serial = ++server->serials;
+    if (!server->sent)
+        server->sent = gn_alloc_zeroed(server->env->alloc, SENT_BLOCKS_MAX, sizeof *server->sent);
+    if (server->sent)
+        server->sent[tag % SENT_BLOCKS_MAX] = (struct sent_block){.tag = tag, .stream = s->serial};
+    return true;
+}
+
+/* Answers the current request with ELSEWHERE or BUSY if the swarm is better served so. Returns true if it did. */
+static bool defer_request(struct stream *s, const struct gn_files_item *item)
+{
+    const uint64_t length = item ? item->length : s->download ? gn_files_part_target(s->download)->length : 0;
+    if (!is_swarm_request(s, &s->now, item, length))
+        return false;
+    const struct stream *other = item ? find_receiver(s, &s->now, length) : NULL;
+    if (other)
+        refer_request(s, other);
+    else if (admit_block(s, &s->now, length))
+        return false;
+    else
+        send_status(s, GN_E_FULL);
+    return true;
+}
+
+/* ---- serving single requests ---- */
+
+/* A peer that fetches an unrestricted folder passes its files on. It therefore gets no restricted file on that
+ * stream, even if it may have the file, because anyone can list a file's id in a manifest. */
+static bool may_serve(const struct stream *s, const struct gn_files_item *item)
+{
+    return !(s->in_folder && (item->flags & GN_BLOB_RESTRICTED)) &&
+           gn_files_item_allows(server_of(s)->catalog, item, &s->base.peer);
 }
 
 static void begin_served_range(struct stream *s)
@@ -355,16 +427,6 @@ static void begin_served_range(struct stream *s)
         send_status(s, GN_E_INVALID);
         return;
     }
-    const uint32_t block = s->now.first / gn_file_wire_block_leaves(s->length);
-    if (is_swarm_request(s)) {
-        if (refer_request(s, block))
-            return;
-        if (!has_upload_slot(s)) {
-            send_status(s, GN_E_FULL);
-            return;
-        }
-    }
-    note_block_sent(s, block);
     s->at = (uint64_t)s->now.first * GN_MERKLE_LEAF;
     s->end = s->at + gn_merkle_range_len(s->length, s->now.first, s->now.count);
     s->begun = false;
@@ -410,13 +472,22 @@ static void begin_next_request(struct stream *s)
     s->alone = false;
     s->base.working = true;
     const struct gn_files_item *item = gn_files_item_get(server->catalog, &s->now.content);
+    const bool allowed = item && may_serve(s, item);
+    uint32_t page = 0;
+    if (gn_file_wire_map_page(&page, &s->now) && !(allowed && item->length > GN_MANIFEST_BYTES_MAX)) {
+        s->in_folder = !(allowed && (item->flags & GN_BLOB_RESTRICTED));
+        s->swarm = s->now.content;
+        send_map(s, allowed ? item : NULL, page);
+        return;
+    }
     s->download = item ? NULL : gn_files_part_pin(server->parts, &s->now.content);
     /* A peer without access gets the same reply as for unknown content. */
-    if ((item && !gn_files_item_allows(server->catalog, item, &s->base.peer)) ||
-        (s->download && (gn_files_part_target(s->download)->flags & GN_BLOB_RESTRICTED))) {
+    if ((item && !allowed) || (s->download && (gn_files_part_target(s->download)->flags & GN_BLOB_RESTRICTED))) {
         send_status(s, GN_E_NOT_FOUND);
         return;
     }
+    if (defer_request(s, item))
+        return;
     if (s->download) {
         s->part = gn_files_part_blob(s->download);
         s->length = gn_files_part_target(s->download)->length;
@@ -450,7 +521,7 @@ static const struct gn_files_item *small_file_wanted(const struct stream *s, uns
         return NULL;
     const struct gn_files_item *item = gn_files_item_get(server_of(s)->catalog, &r->content);
     const bool small = item && item->state == GN_FILES_SHARED && item->length <= GN_TRANSFER_SHORT &&
-                       gn_files_item_allows(server_of(s)->catalog, item, &s->base.peer);
+                       may_serve(s, item) && !find_receiver(s, r, item->length);
     return small && r->count == gn_merkle_leaves(item->length) ? item : NULL;
 }
 
@@ -501,7 +572,7 @@ static void on_bundle_read(struct gn_transfer_stream *base)
 }
 
 /* Adds queued requests for small files to the bundle while their replies fit one buffer. */
-static void fill_bundle(const struct stream *s, struct bundle *b)
+static void fill_bundle(struct stream *s, struct bundle *b)
 {
     const struct gn_files_item *item;
     for (size_t room = GN_TRANSFER_BUF; b->len < BUNDLE_MAX && (item = small_file_wanted(s, b->len)); b->len++) {
@@ -509,7 +580,10 @@ static void fill_bundle(const struct stream *s, struct bundle *b)
         const struct gn_id id = item->id;
         if (need > room || gn_files_item_entry(server_of(s)->catalog, &b->entries[b->len], &id))
             break;
-        b->proofs[b->len] = queued_request(s, b->len)->flags & GN_FILE_WIRE_WANT_PROOF;
+        const struct gn_file_wire_request *r = queued_request(s, b->len);
+        if (is_swarm_request(s, r, item, item->length) && !admit_block(s, r, item->length))
+            break;
+        b->proofs[b->len] = r->flags & GN_FILE_WIRE_WANT_PROOF;
         room -= need;
     }
 }
@@ -643,6 +717,7 @@ void gn_files_server_free(struct gn_files_server *server)
     if (!server)
         return;
     GN_CHECK(gn_list_is_empty(&server->base.streams) && server->base.bufs_lent == 0);
+    gn_alloc_free(server->env->alloc, server->sent);
     gn_alloc_free(server->env->alloc, server);
 }
 

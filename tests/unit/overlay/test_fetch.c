@@ -121,6 +121,9 @@ static void act_on(const struct gn_fetch_act *act)
         p->connects++;
         p->connect_at = now_ms + p->latency_ms;
         return;
+    case GN_FETCH_MAP:
+        fail_msg("a single file has no progress map");
+        return;
     case GN_FETCH_QUERY:
         assert_true(p->connected);
         look(p);

@@ -1,5 +1,6 @@
 /* tests/unit/overlay/test_fetch_paths.c - the scheduler on long round trips and among other downloaders. */
 #include "overlay/files/fetch.h"
+#include "overlay/files/wire.h"
 #include "tests/support/gn_cmocka.h"
 
 #define BLOCK ((uint64_t)256 * 1024U)
@@ -124,11 +125,57 @@ static void requests_that_another_provider_has_served_are_cancelled(void **state
     assert_true(act.type == GN_FETCH_CLOSE && act.provider == slow);
 }
 
+static void a_progress_map_decides_which_files_are_requested_and_queried(void **state)
+{
+    uint8_t map[GN_FILE_WIRE_PAGE] = {0};
+    uint32_t complete = 0, missing = 0;
+    struct gn_fetch_act act;
+    (void)state;
+    gn_fetch_file_set_entry(f, file, 64);
+    assert_int_equal(gn_fetch_file_add(f, &missing, 1000), GN_OK);
+    gn_fetch_file_set_entry(f, missing, 65);
+    assert_int_equal(gn_fetch_file_add(f, &complete, 1000), GN_OK);
+    gn_fetch_file_set_entry(f, complete, 66);
+    const uint32_t peer = add_provider(1);
+    gn_fetch_provider_is_partial(f, peer);
+    connect_provider(peer, GN_MS(30));
+    assert_true(next_act(GN_FETCH_MAP, &act) && act.range == 1 && act.pages == 1);
+    assert_false(next_act(GN_FETCH_REQUEST, &act));
+
+    gn_file_wire_map_set(map, 0, GN_FILE_WIRE_STARTED);
+    gn_file_wire_map_set(map, 2, GN_FILE_WIRE_COMPLETE);
+    assert_int_equal(map[0], 0x48);
+    gn_fetch_mapped(f, peer, 1, gn_slice_of(map, sizeof map), now);
+    assert_true(next_act(GN_FETCH_QUERY, &act) && act.file == file);
+    assert_true(next_act(GN_FETCH_REQUEST, &act) && act.file == complete && !act.may_refer);
+    assert_false(next_act(GN_FETCH_REQUEST, &act));
+
+    now += GN_FETCH_REQUERY_SWARM;
+    assert_true(next_act(GN_FETCH_MAP, &act));
+    gn_fetch_mapped(f, peer, 1, gn_slice_of(NULL, 0), now); /* The peer has finished. */
+    assert_true(next_act(GN_FETCH_REQUEST, &act) && act.file == missing);
+}
+
+static void a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_take(void **state)
+{
+    struct gn_fetch_act act;
+    (void)state;
+    const uint32_t distant = add_provider(1), near = add_provider(2);
+    connect_provider(distant, GN_MS(100));
+    connect_provider(near, GN_MS(1));
+    for (unsigned i = 0; i < 3U; i++) {
+        assert_true(next_act(GN_FETCH_REQUEST, &act));
+        assert_int_equal(act.provider, i < 2U ? near : distant);
+    }
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, start, end)
     const struct CMUnitTest tests[] = {
         T(the_stall_timeout_follows_the_round_trip_and_doubles),
+        T(a_progress_map_decides_which_files_are_requested_and_queried),
+        T(a_distant_provider_gets_only_the_ranges_that_a_near_provider_cannot_take),
         T(the_last_provider_keeps_its_stream_through_a_long_silence),
         T(a_referred_block_is_requested_last_and_cannot_be_referred_again),
         T(requests_that_another_provider_has_served_are_cancelled),
