@@ -403,6 +403,19 @@ def a_deletion_of_an_expired_key_wins_against_a_renewal() -> None:
         Client(b.redis, space, token_of(b)).expect("GET late", None)
 
 
+def deleting_an_absent_key_notifies_no_watcher() -> None:
+    with Swarm(LISTEN) as swarm:
+        (a, b), space = make_team(swarm, ["write"])
+        writer, *watchers = (Client(node.redis, space, token_of(node)) for node in (a, a, b))
+        for watcher in watchers:
+            watcher.call("PSUBSCRIBE __keyspace@0__:*")
+        for commands, event in (["SET k 1"], b"set"), (["DEL k", "DEL k"], b"del"), (["DEL k", "DEL k never", "SET k 2"], b"set"):
+            writer.pipeline(*commands)
+            for watcher in watchers:
+                check(watcher.read()[2:] == [b"__keyspace@0__:k", event], f"the notification of {commands}")
+            check(writer.pipeline("DEL other", "WAIT 1 0") == [0, 1], "the deletion was not replicated")
+
+
 def members_confirm_and_notify_and_expire_does_not_undo_a_logout() -> None:
     def connect(node: Any) -> Client:
         return Client(node.redis, space, token_of(node))
@@ -472,7 +485,7 @@ if __name__ == "__main__":
     main(random_commands_get_the_replies_of_a_real_redis, real_clients_need_only_an_address_and_credentials, tokens_keep_their_limits,
          bad_commands_fail_alone_and_give_the_reason, members_confirm_and_notify_and_expire_does_not_undo_a_logout,
          commands_that_depend_on_a_refused_command_fail,
-         inline_commands_accept_quoted_words,
+         inline_commands_accept_quoted_words, deleting_an_absent_key_notifies_no_watcher,
          a_pipeline_that_is_too_large_gets_an_error,
          listings_continue_after_many_deleted_keys,
          a_member_with_a_slow_clock_serves_reads_and_refuses_short_expiries,

@@ -62,6 +62,8 @@ struct gn_replica {
     struct gn_replica_purge purge;
     struct gn_space_groups groups;
     struct gn_conflict_store losers;
+    gn_replica_put_fn on_put;
+    void *on_put_owner;
     bool news;
 };
 
@@ -375,6 +377,7 @@ static enum gn_err read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
         return GN_E_CORRUPT;
     slot->rank = gn_kv_rank_of(&slot->entry, &row.hash);
     slot->group = row.group;
+    slot->change = row.change;
     return GN_OK;
 }
 
@@ -520,6 +523,12 @@ enum gn_err gn_replica_reserve_urgent(struct gn_replica *r)
     return open_reserve_batch(r->store);
 }
 
+void gn_replica_on_put(struct gn_replica *r, gn_replica_put_fn on_put, void *owner)
+{
+    r->on_put = on_put;
+    r->on_put_owner = owner;
+}
+
 enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *slot, const struct gn_kv_entry *e,
                            const struct gn_id *hash, unsigned index)
 {
@@ -543,6 +552,8 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
         err = gn_space_groups_release(&r->groups, slot->group, &slot->rank.hash);
     if (!err)
         err = gn_lmdb_space_put(r->store->db, r->number, &row);
+    if (!err && r->on_put)
+        r->on_put(r->on_put_owner, row.change, slot);
     if (!err && slot->found)
         err = gn_renewals_follow(&r->losers, slot->place, &slot->entry, e);
     if (!err)

@@ -229,8 +229,12 @@ struct gn_replica_slot {
     bool is_seen; /* A local write sets this, because it replaces the entry knowingly. */
     struct gn_kv_rank rank;
     uint64_t group;           /* The entry's reference to its group (groups.h). */
+    uint64_t change;          /* The entry's change number. */
     struct gn_kv_entry entry; /* Its slices are valid until the next call on the store. */
 };
+/* Reports that the entry with the number `change` has replaced `old` in the open batch. Must not call the store. */
+typedef void (*gn_replica_put_fn)(void *owner, uint64_t change, const struct gn_replica_slot *old);
+void gn_replica_on_put(struct gn_replica *r, gn_replica_put_fn on_put, void *owner); /* `on_put` may be NULL. */
 /* Reads the state of `key`, which must be in the form that gn_replica_seal produces. */
 GN_MUST_CHECK enum gn_err gn_replica_lookup(struct gn_replica *r, struct gn_replica_slot *out, struct gn_slice key);
 /* Works like gn_replica_lookup, but reads only the entry. Returns GN_E_NOT_FOUND if there is no entry. */

@@ -16,6 +16,7 @@
 #define WORK_TURN 10000U
 #define BYTES_PER_WORK 512U /* A large entry counts as several changes. */
 #define BUCKETS 4096U
+#define ABSENT_MAX 512U /* If more changes are waiting, the earlier deletions of absent keys are reported. */
 /* The prefixes are hashed with FNV-1a, because one pass over a key then gives the hashes of all its prefixes. */
 #define FNV_BASIS 2166136261U
 #define FNV_PRIME 16777619U
@@ -31,6 +32,8 @@ struct gn_watches {
     struct gn_list behind; /* The watches that must read the changes on their own. */
     uint64_t turn;         /* Number of calls of gn_watches_report. */
     size_t work;
+    /* The numbers of the recent changes whose keys were absent for the watches in `buckets`, modulo ABSENT_MAX. */
+    uint64_t absent[ABSENT_MAX];
 };
 
 struct watch {
@@ -43,6 +46,7 @@ struct watch {
     /* The change number of the last deletion that the replica had forgotten when the watch began (see
      * gn_replica_horizon). */
     uint64_t horizon;
+    uint64_t caught_up_at; /* The last change that was stored before the watch entered its bucket. */
     uint64_t turn;
     size_t reported; /* Number of changes sent in that turn. */
     bool marks;      /* True until the watch has reported that it has caught up. */
@@ -176,6 +180,28 @@ static struct gn_list *bucket_of(const struct gn_watches *all, uint32_t hash)
     return &all->buckets[(hash ^ (hash >> 16U)) % BUCKETS];
 }
 
+static bool key_was_absent(const struct gn_watches *all, uint64_t change)
+{
+    return all->absent[change % ABSENT_MAX] == change;
+}
+
+/* A key is not absent for the watches while its deletion is waiting to be reported. */
+static void on_entry_stored(void *owner, uint64_t change, const struct gn_replica_slot *old)
+{
+    struct gn_watches *all = owner;
+    const bool is_absent = !old->found || ((old->entry.flags & GN_KV_TOMBSTONE) &&
+                                           (old->change <= all->delivered || key_was_absent(all, old->change)));
+    all->absent[change % ABSENT_MAX] = is_absent ? change : 0;
+}
+
+/* Such a deletion is not reported, because a watcher that deletes a key after each change would loop. */
+static bool deletes_absent_key(const struct watch *w, const struct gn_space_entry *row,
+                               const struct gn_api_kv_event *change)
+{
+    return change->base.deleted && !change->expired && !change->conflict && !row->removed &&
+           row->change > w->caught_up_at && key_was_absent(w->all, row->change);
+}
+
 static void send_to_current_watch(struct watch *w, const struct gn_api_kv_event *change)
 {
     w->cursor = w->cursor > w->all->delivered ? w->cursor : w->all->delivered;
@@ -201,7 +227,7 @@ static bool dispatch_change(void *data, const struct gn_space_entry *row)
                 continue;
             is_reported = is_read ? is_reported : read_change(all, &change, row);
             is_read = true;
-            if (is_reported)
+            if (is_reported && !deletes_absent_key(w, row, &change))
                 send_to_current_watch(w, &change);
         }
         hash = len < row->key.len ? extend_hash(hash, row->key.data[len]) : hash;
@@ -289,6 +315,7 @@ static void catch_up(struct watch *w, uint64_t last, struct gn_list *waiting)
     } else if (err) {
         end_watch(w, err);
     } else if (!w->paused) {
+        w->caught_up_at = gn_spaces_store_last_change(w->all->shared->store);
         gn_list_push_back(w->marks ? waiting : bucket_of(w->all, hash), &w->queue_node);
     } else if (!w->call->full) {
         gn_list_push_back(waiting, &w->queue_node);
@@ -418,6 +445,8 @@ struct gn_watches *gn_watches_new(struct gn_watches_shared *shared, struct gn_re
     *all = (struct gn_watches){.shared = shared, .replica = replica, .first_sync = first_sync};
     gn_list_init(&all->watches);
     gn_list_init(&all->behind);
+    if (replica)
+        gn_replica_on_put(replica, on_entry_stored, all);
     return all;
 }
 
@@ -426,6 +455,8 @@ void gn_watches_free(struct gn_watches *all)
     if (!all)
         return;
     GN_CHECK(gn_list_is_empty(&all->watches));
+    if (all->replica)
+        gn_replica_on_put(all->replica, NULL, NULL);
     gn_alloc_free(all->shared->env->alloc, all->buckets);
     gn_alloc_free(all->shared->env->alloc, all);
 }
