@@ -101,7 +101,8 @@ def accepting_asks_about_existing_files_and_repeated_offers_add_one_writer():
         done = subprocess.run([PROGRAM, "--data-dir", laptop.node.dir, "folder", "accept", "Notes", laptop.root], stdin=terminal,
                               capture_output=True, timeout=60, check=False)
         check(done.returncode == 6 and b"2 files" in done.stderr and not say(laptop.node, "folder", "list"), done.stderr)
-        done = laptop.node.cli("folder", "accept", "Notes", str(laptop.root))
+        check(b"Merge the directory" in os.read(keyboard, 4096), "the terminal does not show the question")
+        done = subprocess.run([*done.args, "--json"], stdin=terminal, capture_output=True, timeout=60, check=False)
         check(done.returncode == 0 and b"already has 2 files" in done.stderr, done.stderr)
         for _ in range(2):
             desk.folder("offer", "laptop", "--write")

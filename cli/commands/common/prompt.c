@@ -9,6 +9,13 @@
 
 __attribute__((format(printf, 1, 0))) static void print_question(const char *question, va_list args)
 {
+    if (!isatty(STDERR_FILENO) && isatty(STDIN_FILENO)) { /* Otherwise, the user would not see the question. */
+        va_list copy;
+        va_copy(copy, args);
+        (void)vdprintf(STDIN_FILENO, question, copy);
+        (void)dprintf(STDIN_FILENO, " [y/N] ");
+        va_end(copy);
+    }
     (void)vfprintf(stderr, question, args);
     (void)fputs(" [y/N] ", stderr);
 }

@@ -65,7 +65,8 @@ int gn_cli_folder_confirm_merge(struct gn_cli *cli, size_t *unconfirmed, const c
     if (code || (*folder.id && !folder.is_reader && !gn_cli_value(cli, "replace")))
         return code;
     const size_t files = count_existing_files(directory);
-    if (files == 0 || gn_prompt_is_skipped(cli, GN_PROMPT_PROCEED)) {
+    const bool is_script = cli->json && !isatty(STDERR_FILENO); /* A script inherits the terminal as its stdin. */
+    if (files == 0 || is_script || gn_prompt_is_skipped(cli, GN_PROMPT_PROCEED)) {
         *unconfirmed = files;
         return GN_EXIT_DONE;
     }
