@@ -361,6 +361,8 @@ def a_forward_waits_for_its_port_a_target_may_be_a_name_and_a_guest_gets_a_separ
         tickets = {succeeds(server.cli("service", "invite", "echo", *more)) for more in ([], ["--expires", "1h"], ["--ttl", "2h"])}
         lasting = [ticket["name"] for ticket in server.json("GET", "/v1/streams")["tickets"] if ticket["expires"] is None]
         check(len(tickets) == 3 and lasting == ["default"], f"{len(tickets)} tickets, of which {lasting} never expire")
+        check(b"--name default" in server.cli("service", "invite", "echo", "--expires", "1h").stderr, "no advice on renewing")
+        check(server.cli("service", "revoke", "echo", "default").stderr.count(b"the ticket guest-") == 3, "the remaining tickets")
         swarm.drain()
 
 

@@ -336,12 +336,23 @@ static int list_streams(struct gn_cli *cli)
     return code;
 }
 
-static void report_revocation(const struct gn_cli *cli, const char *kind)
+static void report_revocation(struct gn_cli *cli, const char *kind)
 {
-    gn_cli_say(cli,
-               "revoked the %s %s for the service '%s', and ended the streams that depended on it. Other peers and "
-               "tickets still have access: see 'ghostnet service members %s'",
-               kind, cli->args[1], cli->args[0], cli->args[0]);
+    json_t *response = NULL, *ticket = NULL;
+    size_t i = 0;
+    gn_cli_say(
+        cli,
+        "revoked the %s %s for the service '%s', and ended the streams that depended on it. To see who still has "
+        "access, run 'ghostnet service members %s'",
+        kind, cli->args[1], cli->args[0], cli->args[0]);
+    (void)gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/streams"}, REQUEST_TIMEOUT, NULL,
+                         &response);
+    json_array_foreach(json_object_get(response, "tickets"), i, ticket)
+    {
+        if (strcmp(gn_cli_text(ticket, "service"), cli->args[0]) == 0)
+            gn_cli_say(cli, "the ticket %s is still valid", gn_cli_text(ticket, "name"));
+    }
+    json_decref(response);
 }
 
 static int revoke_access(struct gn_cli *cli, const char *collection)
@@ -418,6 +429,10 @@ static int cmd_service_invite(struct gn_cli *cli)
         code = avoid_taken_name(cli, chosen);
     if (!code)
         code = print_ticket(cli, stdout, cli->args[0], name ? name : chosen);
+    if (!code && strcmp(chosen, DEFAULT_TICKET) != 0)
+        gn_cli_warn("this is the separate ticket %s, and the earlier ticket is unchanged. To renew the earlier ticket, "
+                    "pass --name " DEFAULT_TICKET,
+                    chosen);
     if (!code && !cli->json && fflush(stdout) == 0)
         gn_cli_say(cli, "%s this ticket can connect to the service. On the other machine, run \"ghostnet %s 'TICKET'\"",
                    gn_cli_value(cli, "once") ? "Only the first device that uses" : "Anyone who has",
