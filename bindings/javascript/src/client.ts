@@ -59,9 +59,10 @@ export class BaseClient {
 
   // ---- Spaces ----
 
-  /** Returns the space with this id or local name. "own" and the id of a node select that node's own keys. */
-  space(id = "own"): Space {
-    return new Space(this.api, id);
+  /** Returns the space with this id or local name. "own", no argument and the id of a node select that node's own keys. */
+  space(...id: [id?: string | undefined]): Space {
+    // Every node can read the own keys, so an unset variable must not select them. Requests with an empty id fail.
+    return new Space(this.api, id.length === 0 ? "own" : id[0] ?? "");
   }
 
   /** Creates a replicated space. Only members can read the space, unless it is public. */

@@ -21,6 +21,7 @@ async function keysAndBatchesWork({ node, text }) {
   await fails(space.entry(key), "NotFound");
   for (const value of [{}, 5, undefined, new Uint8Array(70000)]) await fails(space.put("bad", value), "Invalid");
   await fails(space.delete(""), "Invalid");
+  await fails(node.space(undefined).put("secret", "x"), "Invalid");
 
   await space.batch(Array.from({ length: 1001 }, (_, i) => ({ key: `n/${1000 + i}`, value: `é${i}` })));
   const entries = await space.entries("n/");
