@@ -4,6 +4,13 @@
 # These programs link the same libraries as ghostnet. Their own definitions replace libuv, and the linker's --wrap option
 # redirects calls of the C library. See docs/design/whole-node-simulator.md.
 
+# The main program finds ghostnet-world by this path. A relative path keeps the installation relocatable.
+set(libexec ${CMAKE_INSTALL_LIBEXECDIR})
+if(NOT IS_ABSOLUTE ${libexec})
+    file(RELATIVE_PATH libexec ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR})
+endif()
+set_property(SOURCE ${PROJECT_SOURCE_DIR}/cli/sim/whole.c APPEND PROPERTY COMPILE_DEFINITIONS GN_LIBEXEC="${libexec}")
+
 include(CheckSymbolExists)
 check_symbol_exists(__GLIBC__ stdio.h GN_HAS_GLIBC)
 check_linker_flag(C -Wl,--wrap=gn_unused GN_HAS_WRAP)
@@ -64,7 +71,7 @@ foreach(folder sim/world/workloads bindings/python/ghostnet)
     cmake_path(GET folder FILENAME name)
     file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${folder} ${PROJECT_BINARY_DIR}/${world_folder}/${name} SYMBOLIC)
     if(GN_INSTALL)
-        install(DIRECTORY ${folder} DESTINATION ${world_folder} PATTERN __pycache__ EXCLUDE)
+        install(DIRECTORY ${folder} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ghostnet PATTERN __pycache__ EXCLUDE)
     endif()
 endforeach()
 
@@ -77,6 +84,6 @@ if(CMAKE_SIZEOF_VOID_P EQUAL 8)
     target_include_directories(ghostnet-world PRIVATE ${PROJECT_BINARY_DIR}/fingerprint)
     set_target_properties(ghostnet-world PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/${world_folder})
     if(GN_INSTALL)
-        install(TARGETS ghostnet-world RUNTIME DESTINATION ${world_folder})
+        install(TARGETS ghostnet-world RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ghostnet)
     endif()
 endif()

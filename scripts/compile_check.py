@@ -62,7 +62,7 @@ def main() -> int:
         options = ["-target", target, "-std=c11", "-fsyntax-only", "-nostdinc", "-I.", "-Iinclude", "-Wall", "-Wextra",
                    "-Werror", "-fno-caret-diagnostics", '-DGN_BUILD="check"', "-DGN_HTTP2=1", "-DGN_HTTP3=1", "-DGN_SLOW_CHECKS",
                    f'-DGN_VERSION="{(ROOT / "CMakeLists.txt").read_text().split("ghostnet VERSION ")[1].split()[0]}"',
-                   *(f"-isystem{folder}" for folder in system_folders)]
+                   '-DGN_LIBEXEC="libexec"', *(f"-isystem{folder}" for folder in system_folders)]
         if args.system == "freebsd":
             options.append("-D__FreeBSD_version=1400000")  # zig's headers expect the compiler to define this.
         if args.system == "macos":

@@ -19,7 +19,7 @@
 #include "sim/run/action.h"
 #include "sim/run/expand.h"
 
-#define PROGRAM "libexec/ghostnet/ghostnet-world"
+#define PROGRAM "ghostnet/ghostnet-world"
 
 struct run {
     const struct gn_sim_options *options;
@@ -115,20 +115,22 @@ static void warn_of_untested(const struct run *run)
 
 /* ---- Starting ---- */
 
-/* A build folder has libexec beside this program, and an installation has it one level higher. */
+/* A build folder has libexec beside this program. GN_LIBEXEC is absolute, or relative to the installed program. */
 static bool find_world(char out[PATH_MAX])
 {
-    char folder[PATH_MAX - sizeof PROGRAM];
+    char folder[PATH_MAX - sizeof "/libexec/" GN_LIBEXEC PROGRAM];
     size_t len = sizeof folder;
+    char *slash = uv_exepath(folder, &len) == 0 ? strrchr(folder, '/') : NULL;
 
-    for (unsigned level = uv_exepath(folder, &len) == 0 ? 0 : 2; level < 2 && strrchr(folder, '/'); level++) {
-        *strrchr(folder, '/') = '\0';
-        (void)snprintf(out, PATH_MAX, "%s/" PROGRAM, folder);
-        if (access(out, X_OK) == 0) {
-            return true;
-        }
+    if (!slash) {
+        return false;
     }
-    return false;
+    slash[1] = '\0';
+    (void)snprintf(out, PATH_MAX, "%slibexec/" PROGRAM, folder);
+    if (access(out, X_OK) != 0) {
+        (void)snprintf(out, PATH_MAX, "%s" GN_LIBEXEC "/" PROGRAM, GN_LIBEXEC[0] == '/' ? "" : folder);
+    }
+    return access(out, X_OK) == 0;
 }
 
 static bool write_job(struct run *r, FILE *file)
