@@ -32,6 +32,7 @@ option(GN_SHARED "Build libghostnet.so" ON)
 # A project that includes ghostnet with add_subdirectory or FetchContent builds only the library targets that it links.
 option(GN_PROGRAM "Build the ghostnet program" ${PROJECT_IS_TOP_LEVEL})
 option(GN_TESTS "Build the tests and examples" ${PROJECT_IS_TOP_LEVEL})
+option(GN_ALL_TESTS "Add the tests that need other programs, root or much time, as the presets do" OFF)
 option(GN_INSTALL "Generate the install rules" ${PROJECT_IS_TOP_LEVEL})
 option(GN_DASHBOARD "Embed the web dashboard in the program" ON)
 set(GN_SANITIZE "" CACHE STRING "Value of -fsanitize, for example address,undefined")
@@ -39,6 +40,9 @@ set(GN_PRESET "none" CACHE STRING "Name of the preset, shown by `ghostnet versio
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GnMinimal)
+if(DEFINED BUILD_TESTING AND NOT BUILD_TESTING)
+    set(GN_TESTS OFF)
+endif()
 if(GN_TESTS AND NOT GN_PROGRAM)
     message(FATAL_ERROR "The tests require GN_PROGRAM. Add -DGN_TESTS=OFF to build without the program.")
 endif()

@@ -17,6 +17,7 @@
 #   tests/fuzz/fuzz_X.c          -> fuzz_X            label fuzz-replay  libFuzzer under the preset fuzz
 #   tests/bench/bench_X.c        -> bench_X           not run as a test
 # Scripts whose names begin with lib or _ are helper modules, and are not registered.
+# Without GN_ALL_TESTS, only the unit tests, the quick step tests and the fuzz corpora are registered.
 
 # The system's Python is preferred, because the tests import modules from the system's packages.
 find_program(Python3_EXECUTABLE python3 HINTS /usr/bin)
@@ -29,10 +30,10 @@ if(NOT GN_LTO AND NOT CMAKE_CROSSCOMPILING)
     check_linker_flag(C -fuse-ld=lld GN_HAS_LLD)
 endif()
 
-# gn_development_program(NAME SOURCE...) adds a program that is not installed. The release preset builds it only on request.
+# gn_development_program(NAME SOURCE...) adds a program that is not installed. Release builds compile it only on request.
 function(gn_development_program name)
     add_executable(${name} ${ARGN})
-    if(GN_PRESET STREQUAL "release")
+    if(GN_PRESET MATCHES "^(release|debian)$")
         set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
     endif()
     if(GN_HAS_LLD AND NOT GN_LTO)
@@ -45,14 +46,14 @@ function(gn_test_program name source)
     gn_development_program(${name} ${source})
     target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
     target_link_libraries(${name} PRIVATE gn_flags gn_test_support ${ARGN} gn_sodium)
-    # Tests are linked without LTO to save build time, unless they use sim or cli, which have only LTO objects. Benchmarks
+    # Tests are linked without LTO to save build time, unless they use cli, which has only LTO objects. Benchmarks
     # keep LTO, so that they measure the code as it is shipped.
-    if(GN_LTO AND NOT name MATCHES "^bench_" AND NOT "${ARGN}" MATCHES "gn_(sim|cli)")
+    if(GN_LTO AND NOT name MATCHES "^bench_" AND NOT "${ARGN}" MATCHES "gn_cli")
         target_link_options(${name} PRIVATE -fno-lto)
     endif()
     # Optimising a test's own code takes longer than running that code.
-    if(CMAKE_BUILD_TYPE STREQUAL "Debug" AND NOT GN_FUZZ)
-        target_compile_options(${name} PRIVATE -O0)
+    if(NOT GN_FUZZ AND (CMAKE_BUILD_TYPE STREQUAL "Debug" OR NOT name MATCHES "^bench_"))
+        set_property(SOURCE ${source} APPEND PROPERTY COMPILE_OPTIONS -O0 -U_FORTIFY_SOURCE -fno-lto)
     endif()
     # The tests use small 64-bit values as sizes. A property of the source takes precedence over gn_flags.
     if(CMAKE_SIZEOF_VOID_P EQUAL 4)
@@ -137,6 +138,9 @@ function(gn_register name label timeout)
         math(EXPR timeout "${timeout} * 10")
     endif()
     if(name MATCHES "^(${extended_tests})$")
+        if(NOT GN_ALL_TESTS)
+            return()
+        endif()
         list(APPEND label extended)
     endif()
     if(GN_SANITIZE AND name MATCHES "^sim_(attack|scenarios)$") # With sanitizers, only `./dev soak` has time for these.
@@ -226,6 +230,27 @@ foreach(source IN LISTS sources)
     gn_register(${name} step 300 ${name})
 endforeach()
 
+# Each folder in examples/ that contains C files is built as one program with the folder's name.
+add_custom_target(examples)
+file(GLOB folders CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*)
+foreach(folder IN LISTS folders)
+    file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)
+    if(sources)
+        cmake_path(GET folder FILENAME name)
+        gn_development_program(${name} ${sources})
+        add_dependencies(examples ${name})
+        target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_NO_DEPRECATED)
+        target_link_libraries(${name} PRIVATE gn_flags ${all_folders} gn_uv gn_jansson)
+        if(GN_LTO AND NOT name STREQUAL "conformance-server") # The HTTP benchmarks measure that program.
+            target_link_options(${name} PRIVATE -fno-lto)
+        endif()
+    endif()
+endforeach()
+
+if(NOT GN_ALL_TESTS)
+    return()
+endif()
+
 file(GLOB sources CONFIGURE_DEPENDS ${tests_dir}/sim/test_*.c)
 foreach(source IN LISTS sources)
     gn_test_name(name sim ${source})
@@ -277,21 +302,4 @@ foreach(source IN LISTS sources)
     gn_test_name(name bench ${source})
     gn_libraries(libraries ${source})
     gn_test_program(${name} ${source} ${libraries})
-endforeach()
-
-# Each folder in examples/ that contains C files is built as one program with the folder's name.
-add_custom_target(examples)
-file(GLOB folders CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*)
-foreach(folder IN LISTS folders)
-    file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)
-    if(sources)
-        cmake_path(GET folder FILENAME name)
-        gn_development_program(${name} ${sources})
-        add_dependencies(examples ${name})
-        target_compile_definitions(${name} PRIVATE _GNU_SOURCE GN_NO_DEPRECATED)
-        target_link_libraries(${name} PRIVATE gn_flags ${all_folders} gn_uv gn_jansson)
-        if(GN_LTO AND NOT name STREQUAL "conformance-server") # The HTTP benchmarks measure that program.
-            target_link_options(${name} PRIVATE -fno-lto)
-        endif()
-    endif()
 endforeach()

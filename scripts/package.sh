@@ -24,7 +24,7 @@ stamp_changelog() {
 # build_packages FOLDER: builds FOLDER/*.deb from the source in FOLDER/src.
 build_packages() {
     say "building packages in $1"
-    (cd "$1/src" && DEB_BUILD_OPTIONS="parallel=$jobs" dpkg-buildpackage -b -us -uc) >"$(log_of package)" 2>&1 || {
+    (cd "$1/src" && DEB_BUILD_OPTIONS="parallel=$jobs ${DEB_BUILD_OPTIONS:-}" dpkg-buildpackage -b -us -uc) >"$(log_of package)" 2>&1 || {
         tail -n 30 build/log/package.log >&2
         die "building the packages failed: see build/log/package.log"
     }
@@ -76,7 +76,7 @@ cmd_package() {
 test_packages() {
     local tree=$root/build/package-tree suite old
     [ "$(id -u)" = 0 ] || die "creating a Debian chroot requires root. Run: sudo ./dev package test"
-    build_packages "$root/build/package-again/elsewhere"
+    DEB_BUILD_OPTIONS=nocheck build_packages "$root/build/package-again/elsewhere"
     (cd build/package && sha256sum ./*.deb) | (cd build/package-again/elsewhere && sha256sum --check) ||
         die "two builds of one source differ"
     rm -rf build/package-again

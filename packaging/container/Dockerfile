@@ -18,7 +18,7 @@ COPY . /src
 RUN if [ -d /src/.git ]; then mkdir -p /src/.git/objects /src/.git/refs; fi
 RUN apt-get update && apt-get install -y --no-install-recommends devscripts equivs git \
     && cd /src && mk-build-deps --install --remove --tool 'apt-get -y --no-install-recommends' debian/control \
-    && DEB_BUILD_OPTIONS=noautodbgsym dpkg-buildpackage -b -us -uc
+    && DEB_BUILD_OPTIONS='noautodbgsym nocheck' dpkg-buildpackage -b -us -uc
 
 FROM $BASE
 COPY --from=build /ghostnet_*.deb /tmp/
