@@ -54,7 +54,7 @@ pack_tarball() {
 The libraries in lib/ are unmodified files of Debian $(debian_version). Each file in this folder is the licence of the Debian package
 with that name. To get a library's source code, run 'apt-get source PACKAGE' or visit https://sources.debian.org/.
 TEXT
-    cp LICENSE "$folder/"
+    cp LICENSE NOTICE "$folder/"
     xargs cp -r --parents -t "$folder/doc" <cmake/manual_files.txt
     cp packaging/systemd/{config.ini,ghostnet.sysusers} "$folder/systemd/"
     for unit in ghostnet.service.in:ghostnet.service ghostnet.user.service.in:user/ghostnet.service; do
