@@ -1,15 +1,28 @@
 #!/usr/bin/env bash
-# chroot.sh deb13 | bare 12|13|testing - builds and tests the project in a Debian chroot. See `./dev help`.
+# chroot.sh deb13 [syntax] | bare 12|13|testing - builds and tests the project in a Debian chroot. See `./dev help`.
 set -euo pipefail
 # shellcheck source=../dev
 . "$(dirname "${BASH_SOURCE[0]}")/../dev"
 # shellcheck source=trees.sh
 . scripts/trees.sh
 
+# Runs in the chroot. The two targets generate headers.
+check_syntax() {
+    CI=true build dev ghostnet_commit gn_fingerprint
+    say "checking all C files with $(gcc --version | sed -n 1p)"
+    python3 scripts/check_syntax.py build/dev "$jobs"
+}
+
 cmd_deb13() {
+    local command=(/src/dev unit)
+    case $1 in
+    '') ;;
+    syntax) command=(/src/scripts/chroot.sh check-syntax) ;;
+    *) die "invalid argument '$1' for deb13: expected none, or syntax" ;;
+    esac
     make_tree trixie "$deb13_tree"
     copy_source "$deb13_tree/src"
-    in_tree "$deb13_tree" /src/dev unit
+    in_tree "$deb13_tree" "${command[@]}"
 }
 
 cmd_bare() {
@@ -33,7 +46,8 @@ cmd_bare() {
 }
 
 case ${1:-} in
-deb13) cmd_deb13 ;;
+deb13) cmd_deb13 "${2:-}" ;;
+check-syntax) check_syntax ;;
 bare) cmd_bare "${2:-}" ;;
-*) die "usage: scripts/chroot.sh deb13 | bare 12|13|testing" ;;
+*) die "usage: scripts/chroot.sh deb13 [syntax] | bare 12|13|testing" ;;
 esac

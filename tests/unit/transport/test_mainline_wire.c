@@ -88,7 +88,7 @@ static void assert_query(struct gn_krpc_query q, const char *expected)
     q.target = (const uint8_t *)"mnopqrstuvwxyz123456";
     q.token = gn_slice_str("aoeusnth");
     assert_int_equal(gn_krpc_write(out, &q), strlen(expected));
-    assert_string_equal(out, expected);
+    assert_string_equal((const char *)out, expected);
 }
 
 static void queries_are_read_only_and_have_sorted_keys(void **state)

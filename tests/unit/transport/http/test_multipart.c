@@ -54,7 +54,7 @@ static void expect_with(struct gn_multipart_config config, const char *body, enu
         if (err)
             assert_non_null(strstr(gn_multipart_error(m), expected));
         else
-            assert_string_equal(transcript.data, expected);
+            assert_string_equal((const char *)transcript.data, expected);
         gn_buffer_fini(&transcript, NULL);
         gn_multipart_free(m);
     }
