@@ -1,22 +1,20 @@
 #!/usr/bin/env python3
 """abi.py - programs that were linked with this libghostnet.so.N go on working with it, as long as N stays.
 
-tests/lint/abi/libghostnet.so.N.xml.xz says how functions, structures and constants of the installed headers looked when
-N began. abidiff holds the library against it; more functions are no difference. Whoever has to change what is there
-counts SOVERSION up (cmake/GnLibrary.cmake) and runs `tests/lint/abi.py --write`, which replaces the file.
+Each file tests/lint/abi/libghostnet.so.N-VERSION.xml.xz records the functions, structures and constants of one release, and
+`tests/lint/abi.py --write` creates that file. abidiff compares the library with every record of its N, and ignores added functions.
+An incompatible change needs a new SOVERSION in cmake/GnLibrary.cmake.
 """
-import json
 import lzma
 import os
 import pathlib
 import re
-import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 
-from _lint import BUILD, ROOT, finish, must_accept, must_refuse, output_of, skip
+from _lint import BUILD, ROOT, finish, must_accept, must_refuse, output_of, skip, text
 
 KEPT = ROOT / "tests" / "lint" / "abi"
 LIBRARY = BUILD / "libghostnet.so"
@@ -30,24 +28,6 @@ def soname() -> str:
     return re.search(r"SONAME\s+(\S+)", output_of("objdump", "-p", LIBRARY)).group(1)
 
 
-def library_with_types(folder: pathlib.Path) -> pathlib.Path:
-    """The build has only line tables, so the files that define the library's exports are compiled again with their types."""
-    exports = set(output_of("nm", "-D", "--defined-only", "--without-symbol-versions", "-j", LIBRARY).split())
-    link = shlex.split(output_of("ninja", "-C", BUILD, "-t", "commands", "-s", LIBRARY.resolve().name).split("&&")[1])
-    symbols = output_of("nm", "-g", "--defined-only", "--print-file-name", *(BUILD / word for word in link if word.endswith(".o")))
-    exporting = {line.rpartition(":")[0] for line in symbols.splitlines() if line.split()[-1] in exports}
-    for entry in json.loads((BUILD / "compile_commands.json").read_text()):
-        command = shlex.split(entry["command"])
-        at = command.index("-o") + 1
-        if str(BUILD / command[at]) in exporting:
-            index = link.index(command[at])
-            link[index] = command[at] = str(folder / f"{index}.o")
-            subprocess.run([*command, "-O0", "-g2", "-w"], cwd=BUILD, check=True)
-    link[link.index("-o") + 1] = str(folder / LIBRARY.name)
-    subprocess.run(link, cwd=BUILD, check=True)
-    return folder / LIBRARY.name
-
-
 def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
     """Fills `out` with what the installed headers promise."""
     subprocess.run(["cmake", f"-DSOURCE={ROOT}", f"-DHEADERS={headers}", "-P", ROOT / "cmake" / "write_deprecated_headers.cmake"],
@@ -56,7 +36,7 @@ def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
     subprocess.run(["abidw", "--headers-dir", headers, "--drop-private-types", "--exported-interfaces-only",
                     "--no-show-locs", "--no-comp-dir-path", "--no-corpus-path", "--no-elf-needed", "--no-architecture",
                     "--no-parameter-names", "--no-write-default-sizes", "--type-id-style", "hash", "--out-file", out,
-                    library_with_types(out.parent)], check=True)
+                    LIBRARY], check=True)
 
 
 def differences(old: pathlib.Path, new: pathlib.Path) -> list[str]:
@@ -84,16 +64,14 @@ if not LIBRARY.exists():
 with tempfile.TemporaryDirectory() as folder:
     tmp = pathlib.Path(folder)
     write_interface(tmp / "new.xml", tmp / "headers")
-    kept = KEPT / f"{soname()}.xml.xz"
+    version = re.search(r"project\(ghostnet VERSION (\S+)", text("CMakeLists.txt"))[1]
+    kept = KEPT / f"{soname()}-{version}.xml.xz"
     if sys.argv[1:] == ["--write"]:
-        KEPT.mkdir(exist_ok=True)
-        for old in KEPT.glob("*.xz"):
-            old.unlink()
+        if kept.exists():
+            sys.exit(f"{os.path.relpath(kept)} already exists. Set the new version first")
         kept.write_bytes(lzma.compress((tmp / "new.xml").read_bytes(), preset=9))
-        sys.exit(f"{os.path.relpath(kept)} is written")
     if not kept.exists():
-        sys.exit(f"{kept.relative_to(ROOT)} is missing: the number is new? Then run tests/lint/abi.py --write")
-    (tmp / "old.xml").write_bytes(lzma.decompress(kept.read_bytes()))
+        sys.exit(f"{kept.relative_to(ROOT)} is missing. For a new release, run tests/lint/abi.py --write")
 
     interface = (tmp / "new.xml").read_text(encoding="utf-8")
     (tmp / "grown.xml").write_text(
@@ -104,7 +82,13 @@ with tempfile.TemporaryDirectory() as folder:
     must_refuse(differences(tmp / "grown.xml", tmp / "new.xml"), "a structure that has grown")
     must_refuse(differences(tmp / "new.xml", tmp / "less.xml"), "a function that is missing")
 
-    problems = differences(tmp / "old.xml", tmp / "new.xml")
+    problems = []
+    for record in sorted(KEPT.glob(f"{soname()}-*.xml.xz")):
+        (tmp / "old.xml").write_bytes(lzma.decompress(record.read_bytes()))
+        problems += [f"{record.name}: {line}" for line in differences(tmp / "old.xml", tmp / "new.xml")]
     if problems:
         problems.append("programs would have to be compiled again: keep what was there, or see the head of this file")
+    headers = "".join(path.read_text() for path in ROOT.glob("include/ghostnet/*.h"))
+    problems += [f"abidw found no types for {name}" for name in re.findall(r"^GN_EXPORT [^(]*?(\w+)\(", headers, re.M)
+                 if f"elf-symbol-id='{name}'" not in interface]
     finish(problems, interface.count("<elf-symbol "), "functions")
