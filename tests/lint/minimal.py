@@ -21,7 +21,7 @@ add_executable(client "{ROOT}/tests/lint/package/client.c" headers.c)
 target_link_libraries(client ghostnet::ghostnet other uv)
 """
 # Another library's util.h is not hidden, and the short paths of an earlier release still work.
-HEADERS = '#include <ghostnet/ghostnet.h>\n#include <util.h>\n#include "base/id.h"\nother_text version(void) { return gn_version(); }\n'
+HEADERS = '#include <ghostnet/ghostnet.h>\n#include <util.h>\n#include <tls.h>\n#include "base/id.h"\nother_text version(void) { return gn_version(); }\n'
 
 
 def run(*command):
@@ -42,8 +42,9 @@ def build_project(folder):
     (folder / "CMakeLists.txt").write_text(PROJECT)
     run("cmake", "-G", "Ninja", "-S", folder, "-B", folder / "build", f"-DCMAKE_PREFIX_PATH={folder}/usr")
     run("cmake", "--build", folder / "build")
-    flags = output_of("pkg-config", "--cflags", next(folder.rglob("ghostnet.pc"))).split()
-    run("cc", "-std=c99", "-pedantic", "-Werror", "-fsyntax-only", *flags, f"-I{folder}/other", folder / "headers.c")
+    for option in "--cflags", "--cflags-only-I":
+        flags = output_of("pkg-config", option, next(folder.rglob("ghostnet.pc"))).split()
+        run("cc", "-std=c99", "-pedantic", "-Werror", "-fsyntax-only", *flags, f"-I{folder}/other", folder / "headers.c")
     run("cc", "-fsyntax-only", f"-I{folder}/usr/include", folder / "usr/include/ghostnet/ghostnet.h")
 
 
