@@ -145,4 +145,5 @@ nav:
       - Contributing:
           - DEVELOPERS.md
           - docs/TESTING.md
+          - docs/RELEASING.md
           - SECURITY.md
