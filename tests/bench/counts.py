@@ -22,6 +22,8 @@ BUILD = pathlib.Path(os.environ["GN_BUILD_DIR"])
 BEFORE = HERE / "counts.json"
 FOLDER = pathlib.Path(tempfile.mkdtemp(prefix="gn-counts-"))
 VALGRIND = ["valgrind", "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null"]
+# Valgrind counts each byte of `rep stosb` and `rep movsb` as an instruction, so glibc must clear and copy with vector loops.
+os.environ["GLIBC_TUNABLES"] = "glibc.cpu.x86_rep_stosb_threshold=1000000000:glibc.cpu.x86_rep_movsb_threshold=1000000000"
 
 # Nodes are started by this: "wrapped" in its name gives them more time.
 WRAPPED = FOLDER / "wrapped"
