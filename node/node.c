@@ -40,6 +40,7 @@
 #include "node/system/private_network.h"
 #include "node/topics/topics.h"
 #include "node/traversal/nat.h"
+#include "node/traversal/resolve.h"
 #include "node/traversal/traversal.h"
 #include "storage/store/lmdb_store.h"
 
@@ -1014,6 +1015,7 @@ void gn_node_free(struct gn_node *n)
         return;
     gn_node_close(n);
     (void)uv_run(&n->loop, UV_RUN_DEFAULT);
+    gn_resolve_release(&n->loop);
     const int busy = uv_loop_close(&n->loop);
     GN_CHECK_SLOW(busy == 0);
     (void)busy;

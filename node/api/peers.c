@@ -211,7 +211,8 @@ static void on_joined(void *data, enum gn_err err, const struct gn_contact *peer
 {
     struct connect_call *c = data;
     if (err == GN_E_NOT_FOUND)
-        gn_api_fail(c->call, err, "the host name does not resolve to a usable address");
+        gn_api_fail(c->call, err,
+                    "the host name does not resolve to a usable address, or the DNS server did not respond in time");
     else if (err)
         gn_api_fail(c->call, err, "the peer does not respond. Check the address, the network name and the network key");
     else
@@ -235,7 +236,7 @@ void gn_api_peer_connect(void *node, struct gn_api_call *call, const struct gn_a
     gn_time_us timeout = GN_SECONDS(req->timeout_s ? req->timeout_s : CONNECT_TIMEOUT_S);
     char expanded[GN_NAMES_ADDRESS_MAX];
     const char *address = gn_names_expand_peer(c->node->names, expanded, req->address);
-    enum gn_err err = gn_bootstrap_peer(c->node->bootstrap, address, timeout, on_joined, c);
+    enum gn_err err = gn_bootstrap_peer_within(c->node->bootstrap, address, timeout, on_joined, c);
     if (err) {
         free(c);
         gn_api_fail(call, err, "invalid address: expected ID@HOST:PORT or HOST:PORT");

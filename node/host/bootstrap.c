@@ -188,6 +188,9 @@ struct joining {
     gn_bootstrap_fn fn;
     void *data;
     gn_time_us timeout_us;
+    gn_time_us deadline;        /* The time limit of the lookup and the attempts together, or 0. */
+    struct gn_resolve *resolve; /* The running lookup, or NULL. */
+    struct gn_alarm lookup_limit;
     /* The peer's id, if known. The address is set only if the peer was given by IP address. */
     struct gn_contact contact;
     /* One attempt for each chosen address of the name. All attempts run concurrently. */
@@ -351,6 +354,10 @@ static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr
 {
     struct joining *j = owner;
     struct gn_seeds temporary = {0}, *seeds = j->configured ? &j->configured->seeds : &temporary;
+    if (j->resolve && j->deadline)
+        j->timeout_us = gn_time_max(gn_time_sub(j->deadline, gn_os_clock_now()), 1);
+    j->resolve = NULL;
+    gn_alarm_stop(&j->lookup_limit);
     if (j->bootstrap->stopped) /* During a shutdown, the host may already be closed. */
         err = GN_E_CANCELLED;
     if (j->configured)
@@ -368,8 +375,15 @@ static void on_resolved(void *owner, enum gn_err err, const struct gn_addr *addr
     run_attempts(j);
 }
 
-static enum gn_err begin_joining(struct gn_bootstrap *b, struct configured *configured, const char *typed,
-                                 gn_time_us timeout_us, gn_bootstrap_fn fn, void *data)
+static void abandon_lookup(void *joining)
+{
+    const struct joining *j = joining;
+    if (j->resolve)
+        gn_resolve_abandon(j->resolve);
+}
+
+/* `request` sets only the callback, the time limits and `configured`. */
+static enum gn_err begin_joining(struct gn_bootstrap *b, const char *typed, const struct joining *request)
 {
     char text[TEXT_MAX];
     if (gn_typed_peer(text, sizeof text, typed))
@@ -377,13 +391,11 @@ static enum gn_err begin_joining(struct gn_bootstrap *b, struct configured *conf
     struct joining *j = calloc(1, sizeof *j);
     if (!j)
         return GN_E_NO_MEMORY;
+    *j = *request;
     gn_group_hold(&b->group);
     gn_list_push_back(&b->joinings, &j->node);
     j->bootstrap = b;
-    j->configured = configured;
-    j->fn = fn;
-    j->data = data;
-    j->timeout_us = timeout_us;
+    gn_alarm_init(&j->lookup_limit, &b->group, abandon_lookup, j);
     enum gn_err err = GN_OK;
     const char *at = strchr(text, '@');
     if (at)
@@ -401,20 +413,32 @@ static enum gn_err begin_joining(struct gn_bootstrap *b, struct configured *conf
             return GN_OK;
         }
     }
-    struct gn_resolve *resolve = NULL;
     if (!err)
-        err = gn_resolve_begin(&resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
+        err = gn_resolve_begin(&j->resolve, b->config.loop, gn_alloc_default(), host_port, on_resolved, j);
     if (err)
         free_joining(j);
-    else if (configured && gn_readiness_is_waiting(&b->readiness))
-        gn_resolve_repeat(resolve); /* Readiness depends on all addresses of the name. */
+    else if (b->stopped)
+        abandon_lookup(j);
+    else if (j->deadline)
+        gn_alarm_at(&j->lookup_limit, j->deadline);
+    else if (j->configured && gn_readiness_is_waiting(&b->readiness))
+        gn_resolve_repeat(j->resolve); /* Readiness depends on all addresses of the name. */
     return err;
 }
 
 enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us, gn_bootstrap_fn fn,
                               void *data)
 {
-    return b ? begin_joining(b, NULL, typed, timeout_us, fn, data) : GN_E_CLOSED;
+    const struct joining request = {.timeout_us = timeout_us, .fn = fn, .data = data};
+    return b ? begin_joining(b, typed, &request) : GN_E_CLOSED;
+}
+
+enum gn_err gn_bootstrap_peer_within(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us,
+                                     gn_bootstrap_fn fn, void *data)
+{
+    const struct joining request = {
+        .timeout_us = timeout_us, .deadline = gn_time_add(gn_os_clock_now(), timeout_us), .fn = fn, .data = data};
+    return b ? begin_joining(b, typed, &request) : GN_E_CLOSED;
 }
 
 /* ---- The rounds of the configured bootstrap names ---- */
@@ -535,7 +559,9 @@ static void join_configured(struct configured *c)
     struct gn_bootstrap *b = c->bootstrap;
     GN_CHECK(!b->stopped && c->rounds < ROUNDS_MAX);
     c->rounds++;
-    const enum gn_err err = begin_joining(b, c, c->text, b->first_round_done ? ROUND : FIRST_ROUND, end_round, c);
+    const struct joining request = {
+        .configured = c, .timeout_us = b->first_round_done ? ROUND : FIRST_ROUND, .fn = end_round, .data = c};
+    const enum gn_err err = begin_joining(b, c->text, &request);
     if (err)
         end_round(c, err, NULL, 0);
 }
@@ -783,6 +809,8 @@ void gn_bootstrap_stop(struct gn_bootstrap *b)
     gn_alarm_stop(&b->timer);
     gn_alarm_stop(&b->resample);
     gn_alarm_stop(&b->departure);
+    GN_LIST_FOR (n, &b->joinings)
+        abandon_lookup(GN_CONTAINER_OF(n, struct joining, node));
     gn_host_watch_responders(b->config.host, NULL, NULL);
 }
 

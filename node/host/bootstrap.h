@@ -67,8 +67,12 @@ const char *gn_bootstrap_failure(const struct gn_bootstrap *b, enum gn_err *err)
 
 typedef void (*gn_bootstrap_fn)(void *data, enum gn_err err, const struct gn_contact *peer, gn_time_us rtt_us);
 /* Resolves `typed` ("ID@HOST:PORT" or "HOST:PORT") and joins through that peer. If the function returns GN_OK, `fn` is
- * called exactly once, with the peer or with an error. Returns GN_E_CLOSED if `b` is NULL. */
+ * called exactly once, with the peer or with an error. The timeout starts after the name lookup. Returns GN_E_CLOSED if
+ * `b` is NULL. */
 GN_MUST_CHECK enum gn_err gn_bootstrap_peer(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us,
                                             gn_bootstrap_fn fn, void *data);
+/* Works like gn_bootstrap_peer, but the timeout includes the lookup. A late lookup is reported as GN_E_NOT_FOUND. */
+GN_MUST_CHECK enum gn_err gn_bootstrap_peer_within(struct gn_bootstrap *b, const char *typed, gn_time_us timeout_us,
+                                                   gn_bootstrap_fn fn, void *data);
 
 #endif

@@ -1,4 +1,4 @@
-/* node/traversal/resolve.c - runs getaddrinfo on libuv's thread pool. */
+/* node/traversal/resolve.c - collects and orders the addresses that the resolver finds for HOST:PORT. */
 #include "node/traversal/resolve.h"
 
 #include <netdb.h>
@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "transport/http/client/uv_http_lookup.h"
 #include "transport/udp/os_sockaddr.h"
 
 #define QUERIES_MAX 32U
@@ -18,7 +19,7 @@ struct addr_list {
 };
 
 struct gn_resolve {
-    uv_getaddrinfo_t request;
+    struct gn_http_lookup *lookup;
     const struct gn_alloc *alloc;
     uv_loop_t *loop;
     char host[GN_RESOLVE_TEXT_MAX];
@@ -87,15 +88,16 @@ static enum gn_err collect_addrs(const struct gn_resolve *r, struct addr_list *o
     return out->len > 0 ? GN_OK : GN_E_NOT_FOUND;
 }
 
-static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results);
+static void on_resolved(void *data, const struct addrinfo *results, int status);
 
-static bool start_query(struct gn_resolve *r)
+static enum gn_err start_query(struct gn_resolve *r)
 {
-    static const struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_ADDRCONFIG};
+    struct gn_http_resolver *resolver = r->loop->data;
+    const enum gn_err err = gn_http_lookup_start(&r->lookup, &resolver, r->loop, r->host, on_resolved, r);
 
+    r->loop->data = resolver;
     r->queries++;
-    r->request.data = r;
-    return uv_getaddrinfo(r->loop, &r->request, on_resolved, r->host, NULL, &hints) == 0;
+    return err;
 }
 
 static bool should_repeat(const struct gn_resolve *r, bool has_grown)
@@ -104,15 +106,14 @@ static bool should_repeat(const struct gn_resolve *r, bool has_grown)
            gn_os_clock_now() < r->repeat_until;
 }
 
-static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *results)
+static void on_resolved(void *data, const struct addrinfo *results, int status)
 {
-    struct gn_resolve *r = request->data;
+    struct gn_resolve *r = data;
     const size_t known = r->found.len;
-    const enum gn_err failure = r->repeat_until != 0 && status == UV_EAI_AGAIN ? GN_E_TIMEOUT : GN_E_NOT_FOUND;
+    const enum gn_err failure = r->repeat_until != 0 && status == EAI_AGAIN ? GN_E_TIMEOUT : GN_E_NOT_FOUND;
     const enum gn_err err = status || !results ? failure : collect_addrs(r, &r->found, results);
 
-    uv_freeaddrinfo(results);
-    if (!err && should_repeat(r, r->found.len > known) && start_query(r))
+    if (!err && should_repeat(r, r->found.len > known) && start_query(r) == GN_OK)
         return;
     if (r->fn)
         r->fn(r->owner, known > 0 ? GN_OK : err, r->found.addrs, r->found.len);
@@ -137,9 +138,11 @@ enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const str
     const size_t len = (size_t)(colon - text) - 2 * brackets;
 
     memcpy(r->host, text + brackets, len);
-    if (!start_query(r)) {
+    const enum gn_err err = start_query(r);
+
+    if (err) {
         gn_alloc_free(alloc, r);
-        return GN_E_INVALID;
+        return err;
     }
     *out = r;
     return GN_OK;
@@ -155,5 +158,17 @@ void gn_resolve_cancel(struct gn_resolve *r)
     if (!r)
         return;
     r->fn = NULL;
-    (void)uv_cancel((uv_req_t *)&r->request); /* libuv still calls on_resolved, which frees `r`. */
+    gn_resolve_abandon(r); /* on_resolved still runs, and frees `r`. */
+}
+
+void gn_resolve_abandon(struct gn_resolve *r)
+{
+    r->queries = QUERIES_MAX;
+    gn_http_lookup_abandon(r->lookup);
+}
+
+void gn_resolve_release(uv_loop_t *loop)
+{
+    gn_http_resolver_release(loop->data);
+    loop->data = NULL;
 }

@@ -1,7 +1,7 @@
 /* node/traversal/resolve.h - resolves HOST:PORT for bootstrap nodes, STUN servers and TURN servers.
  *
  * A lookup frees itself after its callback or its cancellation. All functions must be called on the event loop's
- * thread.
+ * thread. All lookups of a node share one resolver, which this module keeps in the `data` field of the node's loop.
  */
 #ifndef GN_NODE_TRAVERSAL_RESOLVE_H
 #define GN_NODE_TRAVERSAL_RESOLVE_H
@@ -22,7 +22,7 @@ typedef void (*gn_resolve_fn)(void *owner, enum gn_err err, const struct gn_addr
 bool gn_resolve_is_host_port(const char *text);
 /* Resolves the name without caching. `fn` is called from the event loop with all distinct usable addresses. The
  * address families alternate, starting with the one that the system prefers (RFC 8305, section 4). Returns
- * GN_E_INVALID if `text` is not HOST:PORT. */
+ * GN_E_INVALID if `text` is not HOST:PORT, or else GN_E_NO_MEMORY or GN_E_SYSTEM. */
 GN_MUST_CHECK enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *loop, const struct gn_alloc *alloc,
                                            const char *text, gn_resolve_fn fn, void *owner);
 /* Makes the lookup repeat its query, because some servers return only a few of the addresses in each response. The
@@ -31,5 +31,9 @@ GN_MUST_CHECK enum gn_err gn_resolve_begin(struct gn_resolve **out, uv_loop_t *l
 void gn_resolve_repeat(struct gn_resolve *r);
 /* Cancels the lookup, so that its callback is not called. `r` may be NULL. */
 void gn_resolve_cancel(struct gn_resolve *r);
+/* Stops waiting for the DNS server. The event loop then calls the callback as if that server had failed. */
+void gn_resolve_abandon(struct gn_resolve *r);
+/* Releases the loop's resolver without waiting for its threads. */
+void gn_resolve_release(uv_loop_t *loop);
 
 #endif

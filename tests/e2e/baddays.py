@@ -371,7 +371,10 @@ def a_name_that_is_still_looked_up_holds_up_no_end():
         if not env:
             return f"SKIPPED: {why}"
         node = Node(swarm, 0, ["--bootstrap", "seed.example:4747"], env=env).start().wait_ready()
-        node.stop(20)  # The lookup never returns.
+        problem = node.json("POST", "/v1/peers?timeout=1", {"address": "other.example:4747"}, expect=(404,))
+        check("DNS server" in problem["detail"], f"the timeout must include the lookup: {problem}")
+        node.stop(20)  # The lookups never return.
+        check("node.drain.late" not in log_of(node), "the shutdown waited for a lookup")
 
 
 def a_name_with_a_dead_address_still_leads_to_the_living_one():

@@ -115,6 +115,7 @@ static void free_client(struct gn_http_client *c)
     free_credentials(c);
     GN_LIST_FOR_SAFE (node, after, &c->names)
         drop_name(c, GN_CONTAINER_OF(node, struct gn_http_name, node));
+    gn_http_resolver_release(c->resolver);
     gn_rng_wipe(&c->rng);
     gn_alloc_free(c->config.alloc, c->trust);
     gn_alloc_free(c->config.alloc, c);
@@ -153,7 +154,6 @@ enum gn_err gn_http_client_new(struct gn_http_client **out, const struct gn_http
     gn_list_init(&c->transfers);
     gn_list_init(&c->origins);
     gn_list_init(&c->names);
-    gn_list_init(&c->resolving);
     enum gn_err err = copy_config(c, config);
     if (err) {
         free_client(c);
@@ -176,7 +176,6 @@ static void on_turns_closed(struct gn_http_turns *turns)
     struct gn_http_client *c = GN_CONTAINER_OF(turns, struct gn_http_client, turns);
     gn_http_transfer_drop_all(c); /* The callback must run from the event loop, not from inside the caller. */
     gn_http_link_free_all(c);
-    gn_http_dial_abandon_lookups(c);
     c->turns_closed = true; /* From now on, finish_close may call the application, which may free the client. */
     finish_close(c);
 }

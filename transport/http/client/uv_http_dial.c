@@ -30,7 +30,7 @@ void gn_http_dial_close_tries(struct gn_http_link *l)
     GN_LIST_FOR_SAFE (node, after, &l->tries)
         gn_http_dial_close_socket(GN_CONTAINER_OF(node, struct gn_http_socket, node));
     if (l->lookup)
-        gn_http_lookup_unref(l->lookup); /* on_lookup still runs, and ignores the result. */
+        gn_http_lookup_abandon(l->lookup); /* on_lookup still runs, and ignores the result. */
 }
 
 static enum gn_err dial_error_of(int status)
@@ -172,14 +172,13 @@ static void dial_addrs(struct gn_http_link *l, struct gn_addr *addrs, size_t len
         dial_due_addrs(l);
 }
 
-static void on_lookup(void *data, const struct addrinfo *info, const char *failure)
+static void on_lookup(void *data, const struct addrinfo *info, int status)
 {
     struct gn_http_link *l = data;
     struct gn_addr addrs[ADDRS_MAX];
     char why[GN_HTTP_WHY_MAX];
     size_t len = 0;
     l->lookup = NULL;
-    gn_list_remove(&l->resolving);
     for (const struct addrinfo *i = info; i && len < ADDRS_MAX; i = i->ai_next) {
         struct sockaddr_storage sys = {0};
         memcpy(&sys, i->ai_addr, i->ai_addrlen);
@@ -189,7 +188,8 @@ static void on_lookup(void *data, const struct addrinfo *info, const char *failu
     if (l->state == GN_HTTP_LINK_DIALING && len > 0) {
         dial_addrs(l, addrs, len);
     } else if (l->state == GN_HTTP_LINK_DIALING) {
-        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l), info ? "the host name has no address" : failure);
+        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l),
+                       info ? "the host name has no address" : gai_strerror(status));
         l->last_err = GN_E_UNREACHABLE;
         l->on_dial(l, GN_HTTP_DIAL_FAILED, why);
     }
@@ -198,19 +198,13 @@ static void on_lookup(void *data, const struct addrinfo *info, const char *failu
 
 static enum gn_err look_up_host(struct gn_http_link *l)
 {
-    const enum gn_err err = gn_http_lookup_start(&l->lookup, l->client->config.loop, host_of(l), on_lookup, l);
+    const enum gn_err err =
+        gn_http_lookup_start(&l->lookup, &l->client->resolver, l->client->config.loop, host_of(l), on_lookup, l);
     if (err)
         return err;
-    gn_list_push_back(&l->client->resolving, &l->resolving);
     l->handles++;
     gn_http_turns_set(&l->client->turns, &l->timer, l->give_up_at);
     return GN_OK;
-}
-
-void gn_http_dial_abandon_lookups(struct gn_http_client *c)
-{
-    GN_LIST_FOR (node, &c->resolving)
-        gn_http_lookup_abandon(GN_CONTAINER_OF(node, struct gn_http_link, resolving)->lookup);
 }
 
 static enum gn_err dial_unix(struct gn_http_link *l)

@@ -57,10 +57,8 @@ struct gn_http_client {
     size_t origins_len;
     struct gn_list names; /* Host names whose addresses were set with gn_http_client_resolve. */
     size_t names_len;
-    size_t links_len; /* Number of connections, including those that libuv is still closing. */
-    /* The connections with a pending name lookup. They count towards links_max even after they have closed, which
-     * limits the number of resolver threads. */
-    struct gn_list resolving;
+    size_t links_len;                  /* Number of connections, including those that libuv is still closing. */
+    struct gn_http_resolver *resolver; /* NULL before the first name lookup. */
     struct gn_http_client_counters counters;
     struct gn_http_quic *quic;                     /* The QUIC endpoint, or NULL until it is needed. */
     void (*part_closed)(struct gn_http_client *c); /* Called when a connection or the QUIC endpoint has been freed. */
@@ -176,7 +174,6 @@ struct gn_http_link {
     unsigned handles;
     /* The following fields are used while connecting. */
     struct gn_http_lookup *lookup; /* The pending name lookup, or NULL. */
-    struct gn_list_node resolving; /* Entry in the client's list `resolving`. */
     struct gn_eyeballs eyeballs;
     struct gn_list tries;
     gn_time_us give_up_at;
@@ -291,8 +288,6 @@ GN_MUST_CHECK enum gn_err gn_http_dial(struct gn_http_link *l);
 /* Tries the next address, or fails if the connect timeout has expired. */
 void gn_http_dial_on_timer(struct gn_http_link *l);
 void gn_http_dial_close_tries(struct gn_http_link *l);
-/* Stops waiting for the resolver, so that the closed connections can be freed. */
-void gn_http_dial_abandon_lookups(struct gn_http_client *c);
 void gn_http_dial_close_socket(struct gn_http_socket *s);
 /* Returns the addresses that gn_http_client_resolve has set for `host`, or NULL. */
 struct gn_http_name *gn_http_dial_name(const struct gn_http_client *c, const char *host);

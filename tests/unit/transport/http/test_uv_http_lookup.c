@@ -5,12 +5,14 @@
 
 #include "tests/support/client_rig.h"
 #include "tests/support/gn_cmocka.h"
+#include "transport/http/client/uv_http_lookup.h"
 
 static uv_sem_t entered, released, freed;
 
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name) */
 
-/* Every name except unknown.test is 127.0.0.1. The lookup of silent.test blocks until the test releases it. */
+/* The names known.test and silent.test are 127.0.0.1. The lookups of silent.test and of names that start with "slow"
+ * block until the test releases them. */
 int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **out)
 {
     static struct sockaddr_in addr;
@@ -19,6 +21,11 @@ int getaddrinfo(const char *host, const char *service, const struct addrinfo *hi
     (void)hints;
     if (strcmp(host, "unknown.test") == 0)
         return EAI_NONAME;
+    if (strncmp(host, "slow", 4) == 0) {
+        uv_sem_post(&entered);
+        uv_sem_wait(&released);
+        return EAI_NONAME;
+    }
     if (strcmp(host, "silent.test") == 0) {
         uv_sem_post(&entered);
         uv_sem_wait(&released);
@@ -76,10 +83,49 @@ static void a_silent_lookup_delays_neither_other_requests_nor_the_close(void **s
     uv_sem_wait(&freed);
 }
 
+static void count_missing_name(void *count, const struct addrinfo *results, int status)
+{
+    assert_null(results);
+    *(unsigned *)count += status == EAI_NONAME;
+}
+
+static void lookups_of_one_name_share_a_thread_and_further_names_wait(void **state)
+{
+    enum { NAMES = GN_HTTP_RESOLVER_THREADS + 2 };
+    struct gn_http_resolver *resolver = NULL;
+    struct gn_http_lookup *lookups[2 * NAMES];
+    unsigned missing = 0;
+    uv_loop_t loop;
+    char host[32];
+    (void)state;
+    assert_int_equal(uv_loop_init(&loop), 0);
+    for (unsigned i = 0; i < 2 * NAMES; i++) {
+        (void)snprintf(host, sizeof host, "slow%u.test", i / 2);
+        assert_int_equal(gn_http_lookup_start(&lookups[i], &resolver, &loop, host, count_missing_name, &missing),
+                         GN_OK);
+    }
+    for (unsigned i = 0; i < GN_HTTP_RESOLVER_THREADS; i++)
+        uv_sem_wait(&entered);
+    for (unsigned i = 2 * NAMES - 3; i < 2 * NAMES; i++) /* Only the last name loses both of its lookups. */
+        gn_http_lookup_abandon(lookups[i]);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_int_not_equal(uv_sem_trywait(&entered), 0);
+
+    for (unsigned i = 0; i < NAMES - 1; i++)
+        uv_sem_post(&released);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(missing, 2 * NAMES - 3);
+    assert_int_equal(uv_sem_trywait(&entered), 0);
+    assert_int_not_equal(uv_sem_trywait(&entered), 0);
+    gn_http_resolver_release(resolver);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_lookup_delays_neither_other_requests_nor_the_close),
+        cmocka_unit_test(lookups_of_one_name_share_a_thread_and_further_names_wait),
     };
     if (uv_sem_init(&entered, 0) || uv_sem_init(&released, 0) || uv_sem_init(&freed, 0))
         return 1;
