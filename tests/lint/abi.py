@@ -18,8 +18,7 @@ from _lint import BUILD, ROOT, finish, must_accept, must_refuse, output_of, skip
 
 KEPT = ROOT / "tests" / "lint" / "abi"
 LIBRARY = BUILD / "libghostnet.so"
-# gn_peer_config says its own size: programs with a shorter one are understood.
-MAY_GROW = "[suppress_type]\nname = gn_peer_config\nhas_data_member_inserted_at = end\nhas_size_change = yes\n"
+CONFIG = re.compile(r"(<class-decl name='gn_peer_config' size-in-bits=')(\d+)(.*?)</class-decl>", re.S)
 # libuv's structures belong to libuv's interface, and their private fields differ between its versions.
 LIBUV = "[suppress_type]\nname_regexp = ^uv_.*_s$\n"
 
@@ -39,11 +38,25 @@ def write_interface(out: pathlib.Path, headers: pathlib.Path) -> None:
                     LIBRARY], check=True)
 
 
+def without_added_settings(new: str, old: str) -> str:
+    """gn_peer_config states its own size, so members may follow that size. A suppression rule would hide every change to that struct."""
+    size = int(CONFIG.search(old)[2])
+
+    def truncate(config: re.Match) -> str:
+        members = re.sub(r"<data-member [^>]*offset-in-bits='(\d+)'.*?</data-member>",
+                         lambda member: member[0] if int(member[1]) < size else "", config[3], flags=re.S)
+        return f"{config[1]}{min(size, int(config[2]))}{members}</class-decl>"
+
+    return CONFIG.sub(truncate, new)
+
+
 def differences(old: pathlib.Path, new: pathlib.Path) -> list[str]:
     """abidiff ends with a sum: 1 an error, 2 wrong usage, 4 a difference, 8 one that breaks every program."""
     rules = new.with_suffix(".rules")
-    rules.write_text(MAY_GROW + LIBUV, encoding="utf-8")
-    result = subprocess.run(["abidiff", "--no-added-syms", "--no-corpus-path", "--suppressions", rules, old, new],
+    rules.write_text(LIBUV, encoding="utf-8")
+    compared = new.with_suffix(".compared")
+    compared.write_text(without_added_settings(new.read_text(), old.read_text()))
+    result = subprocess.run(["abidiff", "--no-added-syms", "--no-corpus-path", "--suppressions", rules, old, compared],
                             capture_output=True, text=True, check=False)
     if result.returncode & 3:
         sys.exit(f"abidiff fails: {result.stderr or result.stdout}")
@@ -81,6 +94,9 @@ with tempfile.TemporaryDirectory() as folder:
     must_accept(differences(tmp / "new.xml", tmp / "new.xml"), "the library itself")
     must_refuse(differences(tmp / "grown.xml", tmp / "new.xml"), "a structure that has grown")
     must_refuse(differences(tmp / "new.xml", tmp / "less.xml"), "a function that is missing")
+    for name in "gn_peer_config", "gn_peer_write":
+        (tmp / "moved.xml").write_text(changed(interface, rf"(?s)(<class-decl name='{name}' size.*?offset-in-bits=')0", r"\g<1>8"))
+        must_refuse(differences(tmp / "new.xml", tmp / "moved.xml"), f"a member of {name} that has moved")
 
     problems = []
     for record in sorted(KEPT.glob(f"{soname()}-*.xml.xz")):
