@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/files/upkeep/damage.h"
+#include "storage/blob/os_sha256.h"
 
 #define READERS_MAX 64U
 /* Maximum number of readers of incomplete files. The other slots stay free, so stalled downloads cannot block all
@@ -23,6 +25,7 @@ struct gn_files_reader {
     struct gn_list readers;
     uint64_t next_handle;
     uint64_t round; /* Counts the passes over the waiting readers. */
+    enum gn_sha256_variant sha256;
     bool closing;
 };
 
@@ -43,6 +46,7 @@ struct reader {
     bool sought;  /* A scheduler has been told that this reader has jumped to its position. */
     bool
         is_patient; /* The client has chosen a timeout or received data, so it also waits while there is no provider. */
+    bool distrusts_part;      /* The part file had wrong bytes, so the reader waits for the finished file. */
     bool unrestricted_only;   /* The client may read only complete content that any peer may download. */
     struct gn_api_call *call; /* The open or read call that is in progress, or NULL. */
     enum reader_wait wait;
@@ -58,6 +62,8 @@ struct reader {
     uint64_t offset;
     size_t len;
     enum gn_err err;
+    uint64_t proven_first, proven_count; /* The group of leaves whose hashes are in `proven`. */
+    struct gn_merkle_hash proven[GN_MERKLE_GROUP_LEAVES];
     size_t path_len;
     char path[]; /* The path of an entry in the folder `root`, or an empty string. */
 };
@@ -193,11 +199,67 @@ static void on_file_open(struct gn_files_waiter *w, struct gn_files_open *o, enu
 
 /* ---- reading ---- */
 
+/* Returns GN_E_CORRUPT unless the file's Merkle root proves `hash` for the leaf `index`. */
+static enum gn_err verify_leaf(struct reader *r, uint64_t index, const struct gn_merkle_hash *hash)
+{
+    struct gn_merkle_hash uncles[GN_MERKLE_UNCLES_MAX];
+    size_t uncles_len = 0;
+    if (index - r->proven_first >= r->proven_count) {
+        const uint64_t first = index - index % GN_MERKLE_GROUP_LEAVES, left = gn_merkle_leaves(r->length) - first;
+        const uint64_t count = left < GN_MERKLE_GROUP_LEAVES ? left : GN_MERKLE_GROUP_LEAVES;
+        const enum gn_err err =
+            r->part ? gn_blob_part_prove(r->blob, r->proven, uncles, &uncles_len, first, count)
+                    : gn_blob_prove(gn_files_open_blob(r->open), r->proven, uncles, &uncles_len, first, count);
+        r->proven_first = first;
+        r->proven_count = err ? 0 : count;
+        if (err)
+            return err == GN_E_AGAIN ? GN_E_CORRUPT : err;
+    }
+    return memcmp(hash, &r->proven[index - r->proven_first], sizeof *hash) == 0 ? GN_OK : GN_E_CORRUPT;
+}
+
+/* Reads and verifies complete leaves. */
+static enum gn_err read_leaves(struct reader *r, uint8_t *out, uint64_t offset, size_t len)
+{
+    struct gn_merkle_hash hashes[GN_TRANSFER_BUF / GN_MERKLE_LEAF + 1U];
+    enum gn_err err = r->part ? gn_blob_part_read(r->blob, out, offset, len)
+                              : gn_blob_read(gn_files_open_blob(r->open), out, offset, len);
+    if (!err)
+        gn_merkle_leaf_hashes(hashes, gn_slice_of(out, len), r->all->sha256);
+    for (uint64_t i = 0; !err && i < gn_merkle_leaves(len); i++)
+        err = verify_leaf(r, offset / GN_MERKLE_LEAF + i, &hashes[i]);
+    return err;
+}
+
+/* A range that starts or ends inside a leaf is read through a larger buffer. */
 static void run_read_some(struct gn_job *w)
 {
     struct reader *r = GN_CONTAINER_OF(w, struct reader, work);
-    r->err = r->part ? gn_blob_part_read(r->blob, r->buf->data, r->offset, r->buf->len)
-                     : gn_blob_read(gn_files_open_blob(r->open), r->buf->data, r->offset, r->buf->len);
+    const uint64_t start = r->offset - r->offset % GN_MERKLE_LEAF;
+    const uint64_t end = gn_merkle_leaves(r->offset + r->buf->len) * GN_MERKLE_LEAF;
+    const size_t len = (size_t)((end < r->length ? end : r->length) - start);
+    uint8_t *bytes = len == r->buf->len ? r->buf->data : gn_alloc_resize(r->all->env->alloc, NULL, len);
+    r->err = bytes ? read_leaves(r, bytes, start, len) : GN_E_NO_MEMORY;
+    if (!bytes || bytes == r->buf->data)
+        return;
+    memcpy(r->buf->data, bytes + (r->offset - start), r->buf->len);
+    gn_alloc_free(r->all->env->alloc, bytes);
+}
+
+/* Stops serving the damaged copy, and lists it for `files --check --repair`. */
+static void report_damage(const struct reader *r)
+{
+    const struct gn_files_env *env = r->all->env;
+    struct gn_files_damage list;
+    struct gn_blob_entry entry;
+    if (gn_files_item_entry(r->all->catalog, &entry, &r->id) || entry.mtime_ns == GN_FILES_DAMAGED_MTIME)
+        return;
+    GN_LOG(env->log, GN_LOG_ERROR, "files.damaged", GN_F_ID("content", &r->id), GN_F_STR("path", entry.path));
+    gn_files_damage_load(&list, env);
+    if (gn_files_damage_add(&list, env, &entry) == GN_OK)
+        (void)!gn_files_damage_save(&list, env);
+    gn_files_damage_fini(&list, env);
+    gn_files_item_damaged(r->all->catalog, &r->id);
 }
 
 static void on_some_read(struct gn_job *w)
@@ -206,7 +268,13 @@ static void on_some_read(struct gn_job *w)
     struct gn_files_reader *all = r->all;
     struct gn_transfer_buf *buf = r->buf;
     const struct gn_slice out = gn_slice_of(buf->data, buf->len);
-    const bool lost = r->part && r->err == GN_E_AGAIN; /* A failed sync has made the leaves missing again. */
+    const bool damaged = r->err == GN_E_CORRUPT;
+    /* GN_E_AGAIN means that a failed sync has made the leaves missing again. */
+    const bool lost = r->part && (damaged || r->err == GN_E_AGAIN);
+    if (damaged && r->part)
+        r->distrusts_part = true;
+    else if (damaged)
+        report_damage(r);
     if (r->part)
         gn_files_part_unpin(r->part);
     r->part = NULL;
@@ -215,6 +283,8 @@ static void on_some_read(struct gn_job *w)
         (void)gn_files_item_changed(all->catalog, &r->id, r->err);
     if (lost)
         advance_reader(r);
+    else if (damaged)
+        fail_call(r, GN_E_CHANGED, "this node's copy of the file is damaged. Fetch the link again");
     else if (r->err)
         fail_call(r, r->err, r->err == GN_E_CHANGED ? "the file was modified while it was being read" : NULL);
     else
@@ -285,7 +355,7 @@ static bool admit_follower(struct reader *r)
 /* Continues a call whose file is not complete. Returns false if no running transfer will deliver the file. */
 static bool follow_download(struct reader *r)
 {
-    const size_t len = r->opened ? pin_verified_bytes(r) : 0;
+    const size_t len = r->opened && !r->distrusts_part ? pin_verified_bytes(r) : 0;
     struct gn_files_demand demand = {.root = &r->root,
                                      .entry = r->found ? &r->position : NULL,
                                      .content = r->opened ? &r->id : NULL,
@@ -468,8 +538,12 @@ enum gn_err gn_files_reader_new(struct gn_files_reader **out, const struct gn_fi
     *out = all;
     if (!all)
         return GN_E_NO_MEMORY;
-    *all = (struct gn_files_reader){
-        .env = env, .catalog = catalog, .parts = parts, .download = download, .next_handle = 1};
+    *all = (struct gn_files_reader){.env = env,
+                                    .catalog = catalog,
+                                    .parts = parts,
+                                    .download = download,
+                                    .next_handle = 1,
+                                    .sha256 = gn_os_sha256_choose()};
     gn_list_init(&all->readers);
     return GN_OK;
 }
