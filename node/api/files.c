@@ -1,9 +1,15 @@
 /* node/api/files.c - registers the operations of the file service. */
 #include "node/api/api.h"
 
+static void upload_open_limited(void *files, struct gn_api_call *call, const struct gn_api_share *req)
+{
+    gn_files_open_upload(files, call, &(struct gn_files_share){.path = req->path, .limited = true});
+}
+
 const struct gn_api_ops gn_api_files_ops = {
     .share = gn_files_api_share,
     .upload_open = gn_files_api_upload_open,
+    .upload_open_limited = upload_open_limited,
     .upload_write = gn_files_api_upload_write,
     .upload_commit = gn_files_api_upload_commit,
     .upload_abort = gn_files_api_upload_abort,
@@ -23,6 +29,7 @@ const struct gn_api_ops gn_api_files_ops = {
     .entries = gn_files_api_entries,
     .fetch = gn_files_api_fetch,
     .fetch_part = gn_files_api_fetch_part,
+    .fetch_with = gn_files_api_fetch_with,
     .transfers = gn_files_api_transfers,
     .transfer_watch = gn_files_api_transfer_watch,
     .transfer_cancel = gn_files_api_transfer_cancel,

@@ -34,6 +34,8 @@ static uint64_t used_of(struct gn_node *n, const struct gn_limit_state *state, e
 {
     if (which == GN_LIMIT_CONNECTIONS)
         return gn_links_len(gn_host_links(n->host));
+    if (which == GN_LIMIT_UPLOADED && n->files)
+        return gn_files_uploaded_bytes(n->files);
     return which == GN_LIMIT_MONTH || (which == GN_LIMIT_MEMORY && state->used > 0) ? state->used : UINT64_MAX;
 }
 

@@ -38,12 +38,17 @@ static bool resolve_peers(const struct gn_node *n, struct gn_api_call *call, str
     return true;
 }
 
-static void share_to(void *node, struct gn_api_call *call, const struct gn_api_share_to *req)
+static void share_with(void *node, struct gn_api_call *call, const struct gn_api_share_with *with)
 {
     const struct gn_node *n = node;
+    const struct gn_api_share_to *req = &with->share;
     struct gn_id peers[GN_API_SHARE_PEERS_MAX];
-    const struct gn_files_share share = {.path = req->path, .restricted = true, .to = peers, .to_len = req->to_len};
-    if (resolve_peers(n, call, peers, req))
+    const struct gn_files_share share = {.path = req->path,
+                                         .restricted = req->to != NULL,
+                                         .symlinks = with->symlinks,
+                                         .to = peers,
+                                         .to_len = req->to_len};
+    if ((!req->to && n->files) || resolve_peers(n, call, peers, req))
         gn_files_share(n->files, call, &share);
 }
 
@@ -81,7 +86,7 @@ static void file_peers(void *node, struct gn_api_call *call, const struct gn_id 
     gn_api_done(call, &out);
 }
 
-const struct gn_api_ops gn_api_restricted_ops = {.share_to = share_to,
+const struct gn_api_ops gn_api_restricted_ops = {.share_with = share_with,
                                                  .upload_open_to = upload_open_to,
                                                  .upload_open_bundle = upload_open_bundle,
                                                  .file_peers = file_peers};

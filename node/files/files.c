@@ -299,6 +299,11 @@ void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out)
                                    .fetched_bytes = gn_files_download_bytes(f->download)};
 }
 
+uint64_t gn_files_uploaded_bytes(const struct gn_files *f)
+{
+    return gn_files_import_uploaded(f->import);
+}
+
 bool gn_files_find_changed(struct gn_files *f, char *path, size_t cap)
 {
     struct gn_blob_entry entry;
@@ -518,7 +523,12 @@ void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_a
 
 void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req)
 {
-    gn_files_download_fetch_part(((struct gn_files *)files)->download, call, req);
+    gn_files_api_fetch_with(files, call, &(struct gn_api_fetch_with){.part = *req});
+}
+
+void gn_files_api_fetch_with(void *files, struct gn_api_call *call, const struct gn_api_fetch_with *req)
+{
+    gn_files_download_fetch_with(((struct gn_files *)files)->download, call, req);
 }
 
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)

@@ -60,6 +60,8 @@ struct gn_files_stats {
     uint64_t served_bytes, fetched_bytes;
 };
 void gn_files_stats(const struct gn_files *f, struct gn_files_stats *out);
+/* Returns the usage of the limit `uploaded`. */
+uint64_t gn_files_uploaded_bytes(const struct gn_files *f);
 
 /* Calls `visit` for the destination of each running download, and for "/" while any share or upload is being hashed. */
 void gn_files_visit_busy_paths(struct gn_files *f, void (*visit)(void *data, const char *path), void *data);
@@ -111,6 +113,7 @@ void gn_files_api_file_read(void *files, struct gn_api_call *call, const struct 
 void gn_files_api_file_close(void *files, uint64_t handle);
 void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_api_fetch *req);
 void gn_files_api_fetch_part(void *files, struct gn_api_call *call, const struct gn_api_fetch_part *req);
+void gn_files_api_fetch_with(void *files, struct gn_api_call *call, const struct gn_api_fetch_with *req);
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);
 void gn_files_api_entry_open(void *files, struct gn_api_call *call, const struct gn_api_entry_open *req);
 void gn_files_api_entries_unrestricted(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req);

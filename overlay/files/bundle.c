@@ -10,12 +10,16 @@
 
 #define MODE_FILE 0100000U
 #define MODE_FOLDER 0040000U
+#define MODE_SYMLINK 0120000U
 #define MODE_TYPE 0170000U
 #define MODE_MAX 0177777U
 
 size_t gn_bundle_header(char out[GN_BUNDLE_HEADER_MAX], const struct gn_bundle_record *record)
 {
-    const unsigned mode = (record->folder ? MODE_FOLDER : MODE_FILE) | (record->permissions & 0777U);
+    const unsigned mode = (record->folder    ? MODE_FOLDER
+                           : record->symlink ? MODE_SYMLINK
+                                             : MODE_FILE) |
+                          (record->permissions & 0777U);
     const int len = snprintf(out, GN_BUNDLE_HEADER_MAX, "%o %" PRIu64 " %s", mode, record->size, record->path);
     GN_CHECK(len > 0 && (size_t)len < GN_BUNDLE_HEADER_MAX);
     return (size_t)len + 1U;
@@ -48,19 +52,21 @@ static const char *parse_header(struct gn_bundle_reader *r)
     uint64_t mode = 0, size = 0;
     if (!parse_number(&mode, &path, 8, MODE_MAX) || !parse_number(&size, &path, 10, GN_MANIFEST_FILE_MAX))
         return "expected the header MODE SIZE PATH, with a size of at most 16 TiB";
-    const bool folder = (mode & MODE_TYPE) == MODE_FOLDER;
-    if (folder ? size != 0 : (mode & MODE_TYPE) != MODE_FILE)
-        return "expected the mode of a regular file, or that of a folder with the size 0";
-    if (*path ? gn_manifest_path_encode(coded, gn_slice_str(path)) != GN_OK : folder)
+    const bool folder = (mode & MODE_TYPE) == MODE_FOLDER, symlink = (mode & MODE_TYPE) == MODE_SYMLINK;
+    if (symlink && (size == 0 || size > GN_MANIFEST_TARGET_MAX))
+        return "expected a symbolic link with a target of 1 to 4000 bytes";
+    if (folder ? size != 0 : !symlink && (mode & MODE_TYPE) != MODE_FILE)
+        return "expected the mode of a regular file, of a symbolic link, or of a folder with the size 0";
+    if (*path ? gn_manifest_path_encode(coded, gn_slice_str(path)) != GN_OK : folder || symlink)
         return "expected a relative path of at most 4000 bytes, without '.' or '..'";
     if (r->records > 0 && !may_follow(r->coded, coded))
         return "expected distinct paths in manifest order, none of which is inside another";
-    r->path_bytes += strlen(coded);
+    r->path_bytes += strlen(coded) + (symlink ? (size_t)size : 0U);
     if (++r->records > GN_MANIFEST_ENTRIES_MAX || r->path_bytes > GN_MANIFEST_BYTES_MAX)
         return "expected at most 1,000,000 entries and 64 MiB of paths";
     memcpy(r->coded, coded, strlen(coded) + 1U);
     r->record = (struct gn_bundle_record){
-        .folder = folder, .permissions = (uint32_t)(mode & 0777U), .size = size, .path = path};
+        .folder = folder, .symlink = symlink, .permissions = (uint32_t)(mode & 0777U), .size = size, .path = path};
     r->left = size;
     return NULL;
 }

@@ -1,7 +1,8 @@
 /* overlay/files/bundle.h - the bundle, which carries a file or a folder from a client to its node as one byte stream.
  *
  * A bundle is a sequence of records in manifest order (manifest.h). A record is the header "MODE SIZE PATH" with a
- * final NUL, followed by SIZE bytes. MODE is st_mode in octal, and describes a regular file or an empty folder. PATH is
+ * final NUL, followed by SIZE bytes. MODE is st_mode in octal, and describes a regular file, an empty folder, or a
+ * symbolic link, whose bytes are its target. PATH is
  * relative, and may contain any bytes. A single file is one record with an empty PATH.
  */
 #ifndef GN_OVERLAY_FILES_BUNDLE_H
@@ -12,7 +13,7 @@
 #define GN_BUNDLE_HEADER_MAX (GN_NAME_PATH_MAX + 32U)
 
 struct gn_bundle_record {
-    bool folder;
+    bool folder, symlink;
     uint32_t permissions; /* The lowest nine bits of the mode. */
     uint64_t size;
     const char *path;

@@ -9,7 +9,7 @@
 #define SCHEME "ghost:"
 #define SCHEME_LEN 6U
 #define RESTRICTED "/restricted"
-#define RESTRICTED_LEN 11U
+#define SYMLINKS "/symlinks"
 #define VALUE_MAX 1024U /* Maximum size of a parameter's value after decoding. */
 
 /* ---- reading ---- */
@@ -160,6 +160,16 @@ static enum gn_err read_parameter(struct gn_file_link *out, struct gn_slice p)
     return err;
 }
 
+/* Returns true and consumes `marker` if *rest starts with it. */
+static bool read_marker(struct gn_slice *rest, const char *marker)
+{
+    const size_t len = strlen(marker);
+    if (rest->len < len || !is_key(gn_slice_of(rest->data, len), marker))
+        return false;
+    *rest = gn_slice_of(rest->data + len, rest->len - len);
+    return true;
+}
+
 enum gn_err gn_file_link_parse(struct gn_file_link *out, const char *text, size_t len)
 {
     char link[GN_FILE_LINK_MAX + 1U];
@@ -171,9 +181,8 @@ enum gn_err gn_file_link_parse(struct gn_file_link *out, const char *text, size_
         return GN_E_INVALID;
     err = gn_id_parse(&out->root, link, GN_ID_TEXT_LEN);
     struct gn_slice rest = gn_slice_of(link + GN_ID_TEXT_LEN, len - GN_ID_TEXT_LEN);
-    out->restricted = rest.len >= RESTRICTED_LEN && is_key(gn_slice_of(rest.data, RESTRICTED_LEN), RESTRICTED);
-    if (out->restricted)
-        rest = gn_slice_of(rest.data + RESTRICTED_LEN, rest.len - RESTRICTED_LEN);
+    out->restricted = read_marker(&rest, RESTRICTED);
+    out->has_symlinks = read_marker(&rest, SYMLINKS);
     /* Browsers add a slash after the id. */
     if (rest.len > 0 && rest.data[0] == '/' && (rest.len == 1 || rest.data[1] == '?'))
         rest = gn_slice_of(rest.data + 1, rest.len - 1U);
@@ -244,7 +253,9 @@ void gn_file_link_print(char out[GN_FILE_LINK_MAX + 1U], const struct gn_file_li
     append_link_text(&t, SCHEME, SCHEME_LEN);
     append_link_text(&t, id, GN_ID_TEXT_LEN);
     if (link->restricted)
-        append_link_text(&t, RESTRICTED, RESTRICTED_LEN);
+        append_link_text(&t, RESTRICTED, strlen(RESTRICTED));
+    if (link->has_symlinks)
+        append_link_text(&t, SYMLINKS, strlen(SYMLINKS));
     if (link->file_name[0] != '\0' || link->name[0] != '\0')
         put_parameter(&t, "name", link->file_name[0] != '\0' ? link->file_name : link->name);
     if (link->has_size) {

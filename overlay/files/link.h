@@ -6,7 +6,8 @@
  * against the content id alone. Unknown parameters are skipped, so that later releases can add more.
  *
  * The link of a restricted share has "/restricted" after <root>. Earlier releases reject such a link, which keeps them
- * from serving the content to other peers.
+ * from serving the content to other peers. "/symlinks" follows if the folder has symbolic links, because those
+ * releases would save its manifest as a file.
  */
 #ifndef GN_OVERLAY_FILES_LINK_H
 #define GN_OVERLAY_FILES_LINK_H
@@ -33,6 +34,7 @@ struct gn_file_link {
     bool is_public;
     bool restricted; /* The content is shared with named peers only, so a downloader must not serve or announce it. */
     bool executable; /* Set by exec=1 in the link of a single file. A folder's manifest marks its own files. */
+    bool has_symlinks;
     bool has_size;
     uint64_t size; /* Size of the file, or the total size of the folder's files. */
     /* The sanitized name for display, or an empty string if the link has no name. */

@@ -1,7 +1,7 @@
 /* overlay/files/manifest.c - encodes manifests, and rejects every encoding that is not canonical.
  *
  *   header  "GNMF" | version u8 | entries u32
- *   entry   type u8 | path length u16 | path | for files: length u64 | root 32
+ *   entry   type u8 | path length u16 | path | for files: length u64 | root 32 | for links: target length u16 | target
  */
 #include "overlay/files/manifest.h"
 
@@ -53,17 +53,20 @@ static bool is_safe(struct gn_slice path)
     return depth <= GN_MANIFEST_DEPTH_MAX;
 }
 
-static bool is_file(uint8_t type)
+static uint8_t manifest_version(uint32_t symlinks)
 {
-    return type != GN_MANIFEST_FOLDER;
+    return symlinks > 0 ? GN_MANIFEST_VERSION_SYMLINKS : GN_MANIFEST_VERSION;
 }
 
 static bool entry_ok(const struct gn_manifest_entry *e)
 {
     static const uint8_t zero[32];
-    if (e->type > GN_MANIFEST_FOLDER || !is_safe(e->path))
+    if (e->type > GN_MANIFEST_SYMLINK || !is_safe(e->path))
         return false;
-    if (!is_file(e->type))
+    if (e->type == GN_MANIFEST_SYMLINK)
+        return e->target.len > 0 && e->target.len <= GN_MANIFEST_TARGET_MAX &&
+               !memchr(e->target.data, '\0', e->target.len);
+    if (e->type == GN_MANIFEST_FOLDER)
         return true;
     return e->length <= GN_MANIFEST_FILE_MAX && (e->length > 0 || memcmp(e->root, zero, sizeof zero) == 0);
 }
@@ -75,9 +78,11 @@ static bool read_entry(struct gn_reader *r, struct gn_manifest_entry *out)
     memset(out, 0, sizeof *out);
     out->type = gn_reader_u8(r);
     out->path = gn_reader_take(r, gn_reader_u16(r));
-    if (is_file(out->type)) {
+    if (gn_manifest_is_file(out)) {
         out->length = gn_reader_u64(r);
         gn_reader_copy(r, out->root, sizeof out->root);
+    } else if (out->type == GN_MANIFEST_SYMLINK) {
+        out->target = gn_reader_take(r, gn_reader_u16(r));
     }
     return !r->failed;
 }
@@ -93,7 +98,8 @@ static enum gn_err check_entries(struct gn_manifest *m)
             return GN_E_MALFORMED;
         if (i > 0 && !may_path_follow(last.path, e.path))
             return GN_E_MALFORMED;
-        m->files += is_file(e.type);
+        m->files += gn_manifest_is_file(&e);
+        m->symlinks += e.type == GN_MANIFEST_SYMLINK;
         m->total += e.length; /* The sum cannot overflow, because a million files of 2^44 bytes fit in 64 bits. */
         last = e;
     }
@@ -117,12 +123,14 @@ enum gn_err gn_manifest_open(struct gn_manifest *out, struct gn_slice bytes)
     uint32_t entries = gn_reader_u32(&r);
     if (r.failed || memcmp(magic.data, MAGIC, MAGIC_LEN) != 0)
         return GN_E_MALFORMED;
-    if (version != GN_MANIFEST_VERSION)
+    if (version != GN_MANIFEST_VERSION && version != GN_MANIFEST_VERSION_SYMLINKS)
         return GN_E_VERSION;
     if (entries > GN_MANIFEST_ENTRIES_MAX)
         return GN_E_LIMIT;
     struct gn_manifest m = {.bytes = bytes, .entries = entries};
     enum gn_err err = check_entries(&m);
+    if (err == GN_OK && version != manifest_version(m.symlinks))
+        err = GN_E_MALFORMED;
     if (err == GN_OK)
         *out = m;
     return err;
@@ -160,7 +168,7 @@ static enum gn_err reserve_manifest(struct gn_manifest_builder *b, size_t more)
 static void write_header(struct gn_manifest_builder *b)
 {
     memcpy(b->bytes, MAGIC, MAGIC_LEN);
-    b->bytes[MAGIC_LEN] = GN_MANIFEST_VERSION;
+    b->bytes[MAGIC_LEN] = manifest_version(b->symlinks);
     gn_store_u32(b->bytes + MAGIC_LEN + 1U, b->entries);
     if (b->len == 0)
         b->len = HEADER;
@@ -178,7 +186,8 @@ enum gn_err gn_manifest_builder_add(struct gn_manifest_builder *b, const struct 
     }
     if (b->entries == GN_MANIFEST_ENTRIES_MAX)
         return GN_E_LIMIT;
-    size_t size = ENTRY_FIXED + e->path.len + (is_file(e->type) ? FILE_FIXED : 0U);
+    size_t size = ENTRY_FIXED + e->path.len + (gn_manifest_is_file(e) ? FILE_FIXED : 0U);
+    size += e->type == GN_MANIFEST_SYMLINK ? 2U + e->target.len : 0U;
     enum gn_err err = reserve_manifest(b, size);
     if (err != GN_OK)
         return err;
@@ -188,9 +197,13 @@ enum gn_err gn_manifest_builder_add(struct gn_manifest_builder *b, const struct 
     gn_writer_u8(&w, e->type);
     gn_writer_u16(&w, (uint16_t)e->path.len);
     gn_writer_bytes(&w, e->path.data, e->path.len);
-    if (is_file(e->type)) {
+    if (gn_manifest_is_file(e)) {
         gn_writer_u64(&w, e->length);
         gn_writer_bytes(&w, e->root, sizeof e->root);
+    } else if (e->type == GN_MANIFEST_SYMLINK) {
+        gn_writer_u16(&w, (uint16_t)e->target.len);
+        gn_writer_bytes(&w, e->target.data, e->target.len);
+        b->symlinks++;
     }
     b->len += w.len;
     b->entries++;

@@ -1,10 +1,10 @@
 /* overlay/files/manifest.h - the manifest, which lists the files of a shared folder (docs/protocol/files.md,
  * "Manifests").
  *
- * The entries are files and empty folders. They are sorted bytewise by path, with '/' before every other byte, so
- * that the contents of a folder are adjacent. Every path satisfies gn_name_path_ok: it is relative, is valid UTF-8,
- * and has no "." or ".." component. The encoding is canonical, so the same folder always has the same content id. A
- * file's content id is derived from its length and root.
+ * The entries are files, empty folders and symbolic links. They are sorted bytewise by path, with '/' before every
+ * other byte, so that the contents of a folder are adjacent. Every path satisfies gn_name_path_ok: it is relative, is
+ * valid UTF-8, and has no "." or ".." component. The encoding is canonical, so the same folder always has the same
+ * content id. A file's content id is derived from its length and root.
  */
 #ifndef GN_OVERLAY_FILES_MANIFEST_H
 #define GN_OVERLAY_FILES_MANIFEST_H
@@ -19,6 +19,8 @@
 
 #define GN_MANIFEST_BEGIN 4U
 #define GN_MANIFEST_VERSION 1U
+#define GN_MANIFEST_VERSION_SYMLINKS 2U /* The version of exactly those manifests that have a symbolic link. */
+#define GN_MANIFEST_TARGET_MAX 4000U    /* Maximum size of the target of a symbolic link. */
 #define GN_MANIFEST_BYTES_MAX ((size_t)64 * 1024U * 1024U)
 #define GN_MANIFEST_ENTRIES_MAX 1000000U
 #define GN_MANIFEST_DEPTH_MAX 128U               /* Maximum number of components in a path. */
@@ -28,14 +30,21 @@ enum gn_manifest_type {
     GN_MANIFEST_FILE = 0,
     GN_MANIFEST_PROGRAM = 1, /* An executable file. */
     GN_MANIFEST_FOLDER = 2,  /* An empty folder. */
+    GN_MANIFEST_SYMLINK = 3,
 };
 
 struct gn_manifest_entry {
     uint8_t type; /* An enum gn_manifest_type value. */
     struct gn_slice path;
-    uint64_t length;  /* Length of the file in bytes. It is not used for a folder. */
-    uint8_t root[32]; /* Root of a file's Merkle tree. It is all zeros for an empty file. */
+    uint64_t length;        /* Length of the file in bytes. It is 0 for the other types. */
+    uint8_t root[32];       /* Root of a file's Merkle tree. It is all zeros for an empty file. */
+    struct gn_slice target; /* The unchecked target of a symbolic link, which may contain any byte except NUL. */
 };
+
+static inline bool gn_manifest_is_file(const struct gn_manifest_entry *e)
+{
+    return e->type == GN_MANIFEST_FILE || e->type == GN_MANIFEST_PROGRAM;
+}
 
 /* Compares two paths in manifest order. Returns a negative value, zero or a positive value, like strcmp. */
 int gn_manifest_compare(struct gn_slice a, struct gn_slice b);
@@ -45,7 +54,7 @@ int gn_manifest_compare(struct gn_slice a, struct gn_slice b);
 struct gn_manifest {
     struct gn_slice bytes;
     uint32_t entries;
-    uint32_t files;
+    uint32_t files, symlinks;
     uint64_t total; /* Total size of all files in bytes. */
 };
 /* Returns true if some content starts with the magic number of a manifest. `begin` holds at least its first
@@ -65,7 +74,7 @@ struct gn_manifest_builder {
     uint8_t *bytes;
     size_t len, cap;
     size_t last; /* Offset of the last entry in `bytes`. */
-    uint32_t entries;
+    uint32_t entries, symlinks;
 };
 void gn_manifest_builder_init(struct gn_manifest_builder *b, const struct gn_alloc *alloc);
 /* Appends a copy of the entry. Returns GN_E_INVALID for an unknown type, or for a path that is unsafe, out of order

@@ -143,7 +143,7 @@ struct gn_api_entries_request {
 };
 struct gn_api_entry {
     struct gn_slice path;
-    const char *kind; /* "file", "executable" or "folder". Only empty folders are entries. */
+    const char *kind; /* "file", "executable", "symlink" or "folder". Only empty folders are entries. */
     uint64_t size;
     struct gn_id id; /* The content id of a file, or zero for a folder. */
     bool local;      /* This node has the complete file. */
@@ -174,7 +174,7 @@ struct gn_api_transfer {
     uint32_t providers;
     uint32_t dropped;   /* Providers that were dropped because they stalled or sent invalid data. */
     enum gn_err err;    /* The error of a failed transfer. */
-    const char *detail; /* Why the transfer failed, is waiting or is only partial, or NULL. */
+    const char *detail; /* Why the transfer failed, is waiting or is only partial, a report of its changes, or NULL. */
 };
 struct gn_api_transfers {
     const struct gn_api_transfer *items;

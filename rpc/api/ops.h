@@ -230,7 +230,12 @@
     /* These work like `entry_open` and `entries`, but find only complete content that any peer may download. */ \
     REQUEST(entry_open_unrestricted, struct gn_api_entry_open, struct gn_api_open_file) \
     REQUEST(entries_unrestricted, struct gn_api_entries_request, struct gn_api_entries) \
-    REQUEST(folder_takeover, struct gn_api_folder_takeover, struct gn_api_takeover)
+    REQUEST(folder_takeover, struct gn_api_folder_takeover, struct gn_api_takeover) \
+    /* These work like `share_to` and `fetch_part`, with the options of rpc/api/sharing.h. */ \
+    REQUEST(share_with, struct gn_api_share_with, struct gn_api_shared) \
+    REQUEST(fetch_with, struct gn_api_fetch_with, struct gn_api_transfer) \
+    /* Works like `upload_open`, but the upload neither renames nor describes another share of the same content. */ \
+    REQUEST(upload_open_limited, struct gn_api_share, struct gn_api_handle)
 
 /* Defines gn_api_NAME_request and gn_api_NAME_result for each operation, so that routes can be type-checked. */
 #define GN_API_TYPES_(name, request, result) \

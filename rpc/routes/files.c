@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "rpc/api/sharing.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
 #include "rpc/server/state.h"
@@ -13,7 +14,7 @@ GN_JSON_TABLE(gn_rpc_file_json, struct gn_api_file, "File", GN_FIELD(root), GN_F
               GN_FIELD(path, GN_NULLABLE, .write = gn_rpc_path_write), GN_FIELD(kind, .choices = "file|folder"),
               GN_FIELD(state), GN_FIELD(link, GN_NULLABLE), GN_FIELD(size), GN_FIELD(have), GN_FIELD(served),
               GN_FIELD(kept), GN_FIELD(pinned), GN_FIELD_AS("public", is_public), GN_FIELD(restricted),
-              GN_FIELD(exposed));
+              GN_FIELD(exposed), GN_FIELD_COMPUTED("skipped", GN_TYPE_UINT, GN_OPTIONAL));
 
 static GN_JSON_TABLE(files_json, struct gn_api_files, NULL, GN_FIELD_LIST("files", items, len, gn_rpc_file_json));
 
@@ -27,6 +28,7 @@ struct share_request {
     struct gn_rpc_path path;
     const struct gn_slice *to; /* NULL if the request has no such field. */
     size_t to_len;
+    enum gn_api_symlinks symlinks;
 };
 
 struct upload_request {
@@ -38,6 +40,7 @@ struct upload_request {
 static GN_JSON_TABLE(share_json, struct share_request, NULL, GN_FIELD_AS("path", path.path),
                      GN_FIELD_AS("escaped", path.escaped, GN_OPTIONAL),
                      GN_FIELD_VALUES("to", to, to_len, GN_OPTIONAL, .max = GN_API_SHARE_PEERS_MAX),
+                     GN_FIELD(symlinks, GN_OPTIONAL, .choices = "skip|keep|follow"),
                      GN_FIELD_COMPUTED("to", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_AS_QUERY),
                      GN_FIELD_COMPUTED("bytes", GN_TYPE_SLICE, GN_AS_BYTES));
@@ -59,8 +62,8 @@ static GN_JSON_TABLE(entries_request_json, struct gn_api_entries_request, NULL, 
                      GN_FIELD(limit, GN_AS_QUERY, .default_number = GN_API_ENTRIES_MAX));
 
 static GN_JSON_TABLE(entry_json, struct gn_api_entry, "Entry", GN_FIELD(path),
-                     GN_FIELD(kind, .choices = "file|executable|folder"), GN_FIELD(size), GN_FIELD(id, GN_NULL_IF_ZERO),
-                     GN_FIELD(local));
+                     GN_FIELD(kind, .choices = "file|executable|folder|symlink"), GN_FIELD(size),
+                     GN_FIELD(id, GN_NULL_IF_ZERO), GN_FIELD(local));
 
 static GN_JSON_TABLE(entries_json, struct gn_api_entries, NULL, GN_FIELD_LIST("entries", items, len, entry_json),
                      GN_FIELD(count), GN_FIELD(size), GN_FIELD(next, GN_NULL_IF_ZERO));
@@ -207,6 +210,8 @@ static void open_upload(struct gn_rpc_task *t, const struct upload_request *uplo
         GN_RPC_CALL(t, upload_open_bundle, &req, on_opened, NULL);
     else if (restricted)
         GN_RPC_CALL(t, upload_open_to, &req, on_opened, NULL);
+    else if (t->limited)
+        GN_RPC_CALL(t, upload_open_limited, &plain, on_opened, NULL);
     else
         GN_RPC_CALL(t, upload_open, &plain, on_opened, NULL);
 }
@@ -229,18 +234,23 @@ static void on_bundle_head(struct gn_rpc_task *t)
         gn_rpc_request_parse(t, upload_json, gn_slice_of(NULL, 0), begin_bundle);
 }
 
+static void on_shared(struct gn_rpc_task *t, const void *result)
+{
+    const struct gn_api_shared *shared = result;
+    struct gn_json j = {.object = gn_json_write(gn_rpc_file_json, &shared->file)};
+    gn_json_set(&j, "skipped", json_integer((json_int_t)shared->skipped));
+    gn_rpc_task_result(t, t->route->status, gn_json_end(&j));
+}
+
 static void begin_share(struct gn_rpc_task *t, void *request)
 {
     char buffer[GN_RPC_PATH_MAX];
-    struct gn_api_share req;
     const struct share_request *share = request;
-    if (!gn_rpc_path_decode(t, &req.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
-        return;
-    const struct gn_api_share_to restricted = {.path = req.path, .to = share->to, .to_len = share->to_len};
-    if (share->to)
-        GN_RPC_CALL(t, share_to, &restricted, gn_rpc_respond, t->lines ? gn_rpc_respond_part : NULL);
-    else
-        gn_rpc_request_run(t, &req, t->lines);
+    struct gn_api_share_with req = {.share = {.to = share->to, .to_len = share->to_len}, .symlinks = share->symlinks};
+    if (req.symlinks == GN_API_SYMLINKS_FOLLOW && !t->x->request.from_unix)
+        gn_rpc_task_fail(t, GN_E_PERMISSION, "\"symlinks\": \"follow\" is accepted only on the Unix socket");
+    else if (gn_rpc_path_decode(t, &req.share.path, buffer, &share->path, GN_RPC_PATH_CONTENT))
+        GN_RPC_CALL(t, share_with, &req, on_shared, t->lines ? gn_rpc_respond_part : NULL);
 }
 
 /* Chooses between sharing a local path and receiving an upload, according to the Content-Type. */
@@ -260,7 +270,7 @@ const struct gn_rpc_route gn_rpc_files_routes[] = {
     {GN_HTTP_POST, "/v1/files", "shareFile",
      "Share an uploaded file or a local file or folder. Anyone who has the link can fetch the "
      "content, unless \"to\" names the peers",
-     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(share), .request = share_json, .response = gn_rpc_file_json,
+     .right = GN_RPC_RIGHT_FILE_WRITE, .op = GN_RPC_OP(share_with), .request = share_json, .response = gn_rpc_file_json,
      .status = 201, .part_name = "progress", .part = progress_json, .on_head = on_post_head, .begin = begin_share},
     {GN_HTTP_POST, "/v1/bundles", "shareBundle",
      "Share a copy of a file or folder that is uploaded as one stream of records. Anyone who has the link can fetch "

@@ -164,10 +164,15 @@ bool gn_blob_guard_is_secret(struct gn_blob_guard *g, const struct stat *st)
     return is_used_file(g, st, true);
 }
 
-bool gn_blob_guard_is_in_use(const struct gn_blob_dir *d, int folder, const char *name)
+bool gn_blob_guard_uses(struct gn_blob_guard *g, int folder, const char *name)
 {
     struct stat st;
-    return fstatat(folder, name, &st, 0) == 0 && is_used_file(d->guard, &st, false);
+    return fstatat(folder, name, &st, 0) == 0 && is_used_file(g, &st, false);
+}
+
+bool gn_blob_guard_is_in_use(const struct gn_blob_dir *d, int folder, const char *name)
+{
+    return gn_blob_guard_uses(d->guard, folder, name);
 }
 
 /* ---- The data folder ---- */

@@ -46,6 +46,8 @@ enum gn_blob_zone gn_blob_guard_zone(const struct gn_blob_dir *d, int folder);
 bool gn_blob_guard_is_reserved(const struct gn_blob_dir *d, enum gn_blob_zone zone, const char *name);
 /* Returns true if the entry `name` of the open `folder` leads to a file that was added with gn_blob_guard_add. */
 bool gn_blob_guard_is_in_use(const struct gn_blob_dir *d, int folder, const char *name);
+/* Works like gn_blob_guard_is_in_use without a blob folder. `g` may be NULL. */
+bool gn_blob_guard_uses(struct gn_blob_guard *g, int folder, const char *name);
 /* Checks the absolute `path` before its missing parent folders are created. Returns GN_E_REFUSED if a reserved name
  * would be used. Returns GN_E_NOT_FOUND if ".." follows a missing folder, because the destination cannot be checked in
  * advance. */

@@ -107,6 +107,20 @@ bool gn_place_make_executable(int fd)
            ((st.st_mode & S_IXUSR) || fchmod(fd, executable_mode(st.st_mode)) == 0);
 }
 
+void gn_place_apply_flags(int folder, const char *name, uint32_t flags)
+{
+    struct stat st;
+    const int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW);
+    if (fd < 0)
+        return;
+    if (flags & GN_BLOB_EXECUTABLE)
+        (void)gn_place_make_executable(fd);
+    const mode_t removed = (flags & GN_BLOB_EXECUTABLE ? 0U : 0111U) | (flags & GN_BLOB_PRIVATE ? 0077U : 0U);
+    if (fstat(fd, &st) == 0 && (st.st_mode & removed))
+        (void)fchmod(fd, st.st_mode & 0777U & ~removed);
+    (void)close(fd);
+}
+
 /* ---- The policies. A function that returns an int returns 0 or an errno value. ---- */
 
 static int rename_if_free(const struct gn_place *p)

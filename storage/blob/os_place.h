@@ -49,6 +49,9 @@ GN_MUST_CHECK enum gn_err gn_place_commit(struct gn_place *p);
 bool gn_place_is_replaceable(int folder, const char *name);
 /* Lets everyone who may read the regular file `fd` run it. Returns false if the file system refuses. */
 bool gn_place_make_executable(int fd);
+/* Applies GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE to the regular file `name`, which gains no read or write permission.
+ * Errors are ignored, because some file systems have no permissions. */
+void gn_place_apply_flags(int folder, const char *name, uint32_t flags);
 
 /* Is called between reads, and returns true to end the hashing with GN_E_CANCELLED. */
 typedef bool (*gn_place_cancel_fn)(void *data);

@@ -1,8 +1,40 @@
 /* tests/fuzz/fuzz_manifest.c - manifests from strangers: accepted bytes are exactly the encoding of what they list. */
+#include <string.h>
+
 #include "base/check.h"
 #include "base/name.h"
+#include "node/files/fetch/tree.h"
 #include "overlay/files/manifest.h"
 #include "tests/support/fuzz.h"
+
+/* Returns the depth after following `path` from `depth`, or -1 if the path leaves the folder. */
+static int follow_path(int depth, struct gn_slice path)
+{
+    for (size_t at = 0, len = 0; depth >= 0 && at < path.len; at += len + 1U) {
+        const uint8_t *slash = memchr(path.data + at, '/', path.len - at);
+        len = (slash ? (size_t)(slash - path.data) : path.len) - at;
+        if (len > 2U || memcmp(path.data + at, "..", len) != 0)
+            depth++;
+        else if (len == 2U)
+            depth--;
+    }
+    return depth;
+}
+
+static void check_links(const struct gn_manifest *m)
+{
+    struct gn_files_selection all;
+    struct gn_files_tree tree;
+    GN_CHECK(gn_files_selection_init(&all, gn_alloc_default(), m, NULL) == GN_OK);
+    GN_CHECK(gn_files_tree_init(&tree, &all) == GN_OK);
+    for (const struct gn_manifest_entry *e = tree.entries; e < tree.entries + tree.len; e++) {
+        GN_CHECK(gn_files_tree_find(&tree, e->path) == e);
+        if (e->type == GN_MANIFEST_SYMLINK && gn_files_tree_confines(&tree, e, NULL, NULL))
+            GN_CHECK(e->target.data[0] != '/' && follow_path(follow_path(0, e->path) - 1, e->target) >= 0);
+    }
+    gn_files_tree_fini(&tree);
+    gn_files_selection_fini(&all);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -22,5 +54,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     GN_CHECK(entries == m.entries);
     GN_CHECK(gn_slice_eq(gn_manifest_builder_bytes(&b), gn_slice_of(data, size)));
     gn_manifest_builder_fini(&b);
+    check_links(&m);
     return 0;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "rpc/api/events.h"
+#include "rpc/api/sharing.h"
 
 const struct gn_id gn_fake_api_root = {{7, 7, 7}};
 
@@ -352,18 +353,18 @@ static const struct gn_api_file *fake_file(const struct gn_fake_api *f, struct g
     return out;
 }
 
-static void op_share(void *node, struct gn_api_call *call, const struct gn_api_share *req)
+static void op_share(void *node, struct gn_api_call *call, const struct gn_api_share_with *req)
 {
     struct gn_fake_api *f = node;
     struct gn_api_file file;
-    (void)snprintf(f->last_path, sizeof f->last_path, "%s", req->path);
+    (void)snprintf(f->last_path, sizeof f->last_path, "%s", req->share.path);
     if (taken(f, call))
         return;
     for (unsigned i = 0; i < f->parts; i++) {
         const struct gn_api_progress p = {.stage = "hash", .name = "x", .done = i, .total = f->parts};
         gn_api_part(call, &p);
     }
-    gn_api_done(call, fake_file(f, &file));
+    gn_api_done(call, &(struct gn_api_shared){.file = *fake_file(f, &file)});
 }
 
 static void op_upload_open(void *node, struct gn_api_call *call, const struct gn_api_share *req)
@@ -571,8 +572,9 @@ const struct gn_api_ops gn_fake_api_ops = {
     .kv_put = op_kv_put,
     .kv_del = op_kv_del,
     .kv_list = op_kv_list,
-    .share = op_share,
+    .share_with = op_share,
     .upload_open = op_upload_open,
+    .upload_open_limited = op_upload_open,
     .upload_write = op_upload_write,
     .upload_commit = op_upload_commit,
     .upload_abort = op_close,

@@ -464,7 +464,7 @@ enum gn_err gn_files_folder_contents(const struct gn_files_catalog *c, struct gn
         *len = 1;
     }
     for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);)
-        if (e.type != GN_MANIFEST_FOLDER && *len <= m.files)
+        if (gn_manifest_is_file(&e) && *len <= m.files)
             gn_files_member_id(&(*out)[(*len)++], &e);
     gn_alloc_free(c->env->alloc, bytes);
     return err;
@@ -602,7 +602,7 @@ static bool is_unannounced(struct gn_files_catalog *c, const struct gn_id *id)
 static bool is_public_item(struct gn_files_catalog *c, const struct gn_id *id)
 {
     const struct gn_files_item *item = gn_files_item_edit(c, id);
-    return item && (item->flags & GN_BLOB_PUBLIC);
+    return item && (item->flags & (GN_BLOB_PUBLIC | GN_BLOB_SYMLINKS));
 }
 
 void gn_files_provide(struct gn_files_catalog *c, const struct gn_id *id, bool provide)
@@ -638,6 +638,7 @@ void gn_files_item_link(struct gn_files_catalog *c, char out[GN_FILE_LINK_MAX + 
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
     link.folder = (item->flags & GN_BLOB_MANIFEST) != 0;
     link.executable = !link.folder && (item->flags & GN_BLOB_EXECUTABLE);
+    link.has_symlinks = (item->flags & GN_BLOB_SYMLINKS) != 0;
     link.is_public = (item->flags & GN_BLOB_PUBLIC) != 0;
     link.restricted = (item->flags & GN_BLOB_UNANNOUNCED) != 0;
     if (link.folder)

@@ -392,7 +392,7 @@ static void search_folder(const struct search *s, struct suspect *folder, bool f
     struct gn_id id;
     enum gn_err err = gn_files_manifest_read(s->relocator->catalog, &bytes, &m, &folder->id);
     for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
-        if (e.type == GN_MANIFEST_FOLDER)
+        if (!gn_manifest_is_file(&e))
             continue;
         gn_files_member_id(&id, &e);
         struct hit *hit = gn_map_get(&s->hits, &id);

@@ -71,7 +71,7 @@ static enum gn_err find_members(struct unshare *u)
         u->members = gn_alloc_zeroed(u->unsharer->env->alloc, m.files, sizeof *u->members);
         err = u->members ? GN_OK : GN_E_NO_MEMORY;
         for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
-            if (e.type != GN_MANIFEST_FOLDER)
+            if (gn_manifest_is_file(&e))
                 gn_files_member_id(&u->members[u->members_len++], &e);
         }
     }
@@ -87,7 +87,7 @@ static enum gn_err find_needed_members(struct unshare *u, const struct gn_id *ot
     uint8_t *bytes = NULL;
     enum gn_err err = read_members_manifest(u->unsharer->catalog, &bytes, &m, other);
     for (size_t at = 0; !err && gn_manifest_next(&m, &e, &at);) {
-        if (e.type == GN_MANIFEST_FOLDER)
+        if (!gn_manifest_is_file(&e))
             continue;
         gn_files_member_id(&id, &e);
         if (!gn_map_get(&u->needed, &id))

@@ -317,14 +317,16 @@ static const char *explain_refusal(enum gn_err err)
 }
 
 /* Starts a transfer. `only` holds the request's patterns as one text, or is NULL. */
-static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch_part *part,
+static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch_with *with,
                         const char *only, enum gn_files_transfer_origin origin)
 {
+    const struct gn_api_fetch_part *part = &with->part;
     const struct gn_api_fetch *req = &part->fetch;
     const struct gn_files_saved params = {.id = d->next_transfer,
                                           .link = req->link,
                                           .path = req->path,
                                           .overwrite = req->overwrite,
+                                          .prunes = with->prunes,
                                           .only = only,
                                           .list = part->list};
     struct entry *e = NULL;
@@ -349,7 +351,7 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
 
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
 {
-    start_fetch(d, call, &(struct gn_api_fetch_part){.fetch = *req}, NULL, GN_FILES_TRANSFER_FETCH);
+    start_fetch(d, call, &(struct gn_api_fetch_with){.part.fetch = *req}, NULL, GN_FILES_TRANSFER_FETCH);
 }
 
 static size_t count_selections(const struct gn_files_download *d)
@@ -363,19 +365,22 @@ static size_t count_selections(const struct gn_files_download *d)
     return count;
 }
 
-void gn_files_download_fetch_part(struct gn_files_download *d, struct gn_api_call *call,
-                                  const struct gn_api_fetch_part *req)
+void gn_files_download_fetch_with(struct gn_files_download *d, struct gn_api_call *call,
+                                  const struct gn_api_fetch_with *with)
 {
+    const struct gn_api_fetch_part *req = &with->part;
     char only[GN_FILES_ONLY_BYTES + 1U];
     const char *problem = gn_files_selection_join(only, req->only, req->only_len);
     if (req->list && (req->only_len > 0 || req->fetch.path))
         problem = "the field \"list\" cannot be combined with \"only\" or \"path\"";
+    if (with->prunes && (!req->fetch.path || !req->fetch.overwrite || req->only_len > 0))
+        problem = "the field \"delete\" requires \"path\" and \"overwrite\", and cannot be combined with \"only\"";
     if (problem)
         gn_api_fail(call, GN_E_INVALID, problem);
     else if (req->only_len > 0 && count_selections(d) >= GN_FILES_SELECTIONS_MAX)
         gn_api_fail(call, GN_E_FULL, "too many transfers: at most 32 can fetch a part of a folder at the same time");
     else
-        start_fetch(d, call, req, req->only_len > 0 ? only : NULL, GN_FILES_TRANSFER_FETCH);
+        start_fetch(d, call, with, req->only_len > 0 ? only : NULL, GN_FILES_TRANSFER_FETCH);
 }
 
 void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand)
@@ -388,7 +393,7 @@ void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_deman
 
 void gn_files_download_repair(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req)
 {
-    start_fetch(d, call, &(struct gn_api_fetch_part){.fetch = *req}, NULL, GN_FILES_TRANSFER_REPAIR);
+    start_fetch(d, call, &(struct gn_api_fetch_with){.part.fetch = *req}, NULL, GN_FILES_TRANSFER_REPAIR);
 }
 
 void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *call)

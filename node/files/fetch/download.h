@@ -9,6 +9,7 @@
 #include "node/files/catalog/unshare.h"
 #include "node/files/fetch/demand.h"
 #include "node/files/fetch/part.h"
+#include "rpc/api/sharing.h"
 
 struct gn_files_download;
 
@@ -46,9 +47,9 @@ size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_fil
 
 /* Implements the `fetch` operation of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
-/* Implements the `fetch_part` operation. */
-void gn_files_download_fetch_part(struct gn_files_download *d, struct gn_api_call *call,
-                                  const struct gn_api_fetch_part *req);
+/* Implements the `fetch_with` operation. */
+void gn_files_download_fetch_with(struct gn_files_download *d, struct gn_api_call *call,
+                                  const struct gn_api_fetch_with *req);
 /* Tells all running transfers which data a reader needs, and fills the results in `demand`. */
 void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand);
 /* Fetches known content again to replace damaged files. Files that the user has modified are left alone. */

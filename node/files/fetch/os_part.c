@@ -383,6 +383,10 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
 {
     distrust_index(g);
     enum gn_err err = g->what.again ? distrust_target(g, folder) : check_target(g, folder);
+    if (!err && g->policy == GN_PLACE_REPLACE && is_user_target(g)) {
+        gn_place_apply_flags(folder, gn_blob_folder_name(g->what.target), g->what.flags);
+        g->entry.flags &= g->what.flags | ~(uint32_t)GN_BLOB_EXECUTABLE;
+    }
     if (err == GN_E_EXISTS && g->policy == GN_PLACE_REFUSE && is_left_over(g, folder))
         g->policy = GN_PLACE_REPLACE;
     if (err == GN_E_EXISTS && choose_policy(g, folder) != GN_PLACE_REFUSE)

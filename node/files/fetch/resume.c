@@ -13,6 +13,8 @@
 
 /* Version 1 of the stored list had no folder_ino. */
 #define SAVED_VERSION 2U
+/* The value of the byte `overwrite` for a transfer that also deletes. An earlier release only overwrites. */
+#define SAVED_PRUNES 2U
 #define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX)
 
 _Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
@@ -50,7 +52,7 @@ static enum gn_err save_list(const struct gn_files_env *env, const struct gn_fil
         if ((saved[i].only != NULL) != selections)
             continue;
         gn_writer_u64(&w, saved[i].id);
-        gn_writer_u8(&w, saved[i].overwrite ? 1U : 0U);
+        gn_writer_u8(&w, saved[i].prunes ? SAVED_PRUNES : saved[i].overwrite ? 1U : 0U);
         gn_writer_u64(&w, saved[i].folder_ino);
         write_saved_text(&w, saved[i].link);
         write_saved_text(&w, saved[i].path);
@@ -83,7 +85,9 @@ static void load_transfer(const struct gn_files_env *env, struct gn_reader *r, u
                           gn_files_resume_fn fn, void *data)
 {
     struct gn_files_saved saved = {.id = gn_reader_u64(r)};
-    saved.overwrite = gn_reader_u8(r) != 0;
+    const uint8_t overwrite = gn_reader_u8(r);
+    saved.overwrite = overwrite != 0;
+    saved.prunes = overwrite == SAVED_PRUNES;
     saved.folder_ino = version >= 2U ? gn_reader_u64(r) : 0;
     char *link = read_saved_text(env, r);
     char *path = read_saved_text(env, r);

@@ -14,6 +14,7 @@ struct gn_files_saved {
     const char *link;
     const char *path; /* The target path, or NULL for the data folder. */
     bool overwrite;
+    bool prunes;         /* Entries that the folder does not list are deleted. This requires `overwrite`. */
     uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
     const char *only;    /* The patterns that select a part of a folder (node/files/selection.h), or NULL. */
     bool list;           /* Only the folder's manifest is fetched. Such a transfer is not stored. */

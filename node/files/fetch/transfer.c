@@ -12,6 +12,7 @@
 #include "node/files/fetch/active.h"
 #include "node/files/fetch/availability.h"
 #include "node/files/fetch/os_part.h"
+#include "node/files/fetch/os_update.h"
 #include "node/files/fetch/status.h"
 #include "node/files/fetch/target.h"
 #include "node/files/selection.h"
@@ -79,6 +80,8 @@ struct gn_files_transfer {
     unsigned rounds;    /* Number of times that the small files were fetched again after a failed sync. */
     struct gn_job work;
     enum gn_err work_err;
+    struct gn_update update; /* Its root is NULL unless a folder is fetched to a path. */
+    enum gn_err update_err;
 
     struct gn_files_progress progress;
     struct gn_files_active active;
@@ -333,6 +336,8 @@ static void run_read_manifest(struct gn_job *w)
         t->work_err = gn_manifest_open(&t->manifest, gn_slice_of(t->manifest_bytes, len));
     if (!t->work_err && !t->list)
         t->work_err = gn_files_selection_init(&t->selection, t->shared->env->alloc, &t->manifest, t->only);
+    if (!t->work_err && t->update.root)
+        t->update_err = gn_os_update_begin(&t->update);
 }
 
 static void begin_folder_files(struct gn_files_transfer *t)
@@ -359,8 +364,8 @@ static void complete_partial(struct gn_files_transfer *t)
     if (t->list)
         (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the list of the folder's entries");
     else
-        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u",
-                       t->selection.count, t->manifest.entries);
+        (void)snprintf(t->status.detail, sizeof t->status.detail, "fetched only the selected entries, %u of %u%s%.190s",
+                       t->selection.count, t->manifest.entries, t->update.message[0] ? "; " : "", t->update.message);
     end_transfer(t, err ? TRANSFER_FAILED : TRANSFER_DONE, err, NULL);
 }
 
@@ -379,7 +384,9 @@ static void on_manifest_read(struct gn_job *w)
         return;
     }
     t->total = t->selection.total;
-    if (t->list)
+    if (t->update_err)
+        fail_transfer(t, t->update_err, t->update.message);
+    else if (t->list)
         complete_partial(t);
     else if (request_admission(t))
         begin_folder_files(t);
@@ -389,6 +396,7 @@ static void start_reading_manifest(struct gn_files_transfer *t)
 {
     GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->active.len == 0);
     t->phase = PHASE_READING;
+    t->update.root = t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target;
     gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
 }
 
@@ -404,6 +412,8 @@ static enum gn_err add_manifest_entry(struct gn_files_transfer *t, const struct 
 {
     struct gn_blob_state what = {.length = e->length, .started_at = gn_os_clock_wall()};
     bool folder = e->type == GN_MANIFEST_FOLDER;
+    if (e->type == GN_MANIFEST_SYMLINK)
+        return GN_OK; /* gn_os_update_finish creates the links. */
     memcpy(what.root.b, e->root, sizeof what.root.b);
     if (!folder)
         gn_merkle_content_id(&what.id, e->length, &what.root);
@@ -441,6 +451,8 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     enum gn_err err = gn_files_item_entry(shared->catalog, &entry, &t->link.root);
     if (!err && t->link.restricted)
         entry.flags |= GN_BLOB_RESTRICTED;
+    if (!err && t->manifest.symlinks > 0)
+        entry.flags |= GN_BLOB_SYMLINKS;
     if (!err && t->link.folder)
         err = gn_files_item_private(shared->catalog, &t->link.root, t->link.private_files);
     if (!err)
@@ -454,6 +466,8 @@ static void run_sync_small_files(struct gn_job *w)
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
     if (!t->work_err && t->link.folder)
         t->work_err = gn_blob_sync_target(t->target);
+    if (!t->work_err && t->update.root)
+        t->update_err = gn_os_update_finish(&t->update);
 }
 
 /* Goes through the folder's manifest again after a failed fsync, because any small file may have been lost. Returns
@@ -483,6 +497,8 @@ static void on_small_files_synced(struct gn_job *w)
         fill_files(t);
     else if (t->work_err)
         fail_transfer(t, t->work_err, NULL);
+    else if (t->update_err)
+        fail_transfer(t, t->update_err, t->update.message);
     else
         complete_transfer(t);
 }
@@ -514,6 +530,8 @@ static void complete_transfer(struct gn_files_transfer *t)
         return;
     }
     t->have = t->total;
+    gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
+    (void)snprintf(t->status.detail, sizeof t->status.detail, "%s", t->update.message);
     gn_files_provide(t->shared->catalog, &t->link.root, true);
     end_transfer(t, TRANSFER_DONE, GN_OK, NULL);
 }
@@ -767,6 +785,7 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     if (!fetch)
         return;
     t->have = count_have(t);
+    atomic_store(&t->update.stop, true);
     t->state = state;
     t->err = err;
     t->status.rate = 0;
@@ -1091,6 +1110,12 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     t->id = params->id;
     t->status = (struct gn_files_status){.log = t->shared->env->log, .transfer = t->id};
     t->overwrite = params->overwrite;
+    t->update = (struct gn_update){.selection = &t->selection,
+                                   .guard = t->shared->env->guard,
+                                   .dir = t->shared->env->dir,
+                                   .overwrite = params->overwrite,
+                                   .prunes = params->prunes,
+                                   .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED};
     t->folder_ino = params->folder_ino;
     t->total = t->link.has_size && !gn_files_transfer_is_partial(t) ? t->link.size : 0;
     t->link_text = gn_files_text(t->shared->env, params->link);
@@ -1198,7 +1223,7 @@ static bool is_same_text(const char *a, const char *b)
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
 {
     if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->target, t->target) ||
-        !is_same_text(other->only, t->only) || other->list != t->list)
+        !is_same_text(other->only, t->only) || other->list != t->list || other->update.prunes != t->update.prunes)
         return false;
     other->link.is_public = other->link.is_public || t->link.is_public;
     gn_files_providers_add_link(other->providers, &t->link);
@@ -1275,6 +1300,7 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
                                    .link = t->link_text,
                                    .path = t->target,
                                    .overwrite = t->overwrite,
+                                   .prunes = t->update.prunes,
                                    .folder_ino = t->folder_ino,
                                    .only = t->only,
                                    .list = t->list};

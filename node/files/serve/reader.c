@@ -162,7 +162,7 @@ static void run_find_entry(struct gn_job *w)
     uint8_t *bytes = NULL;
     r->err = gn_files_manifest_read(r->all->catalog, &bytes, &manifest, &r->root);
     r->found = !r->err && gn_files_entry_find(&e, &r->position, &manifest, gn_slice_of(r->path, r->path_len)) &&
-               e.type != GN_MANIFEST_FOLDER;
+               gn_manifest_is_file(&e);
     if (r->found) {
         gn_files_member_id(&r->id, &e);
         r->length = e.length;

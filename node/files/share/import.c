@@ -34,7 +34,7 @@ struct gn_files_import {
 
 /* The peers for which a share or an upload is meant. */
 struct access {
-    bool restricted;
+    bool restricted, limited;
     bool exposes; /* The share is unrestricted, and has a file of a restricted share. */
     size_t to_len;
     struct gn_id to[GN_API_SHARE_PEERS_MAX];
@@ -112,7 +112,7 @@ struct share {
 static void copy_access(struct access *out, const struct gn_files_share *req)
 {
     GN_CHECK(req->to_len <= GN_API_SHARE_PEERS_MAX);
-    *out = (struct access){.restricted = req->restricted, .to_len = req->to_len};
+    *out = (struct access){.restricted = req->restricted, .limited = req->limited, .to_len = req->to_len};
     for (size_t i = 0; i < req->to_len; i++)
         out->to[i] = req->to[i];
 }
@@ -149,7 +149,12 @@ static enum gn_err list_root(struct gn_files_import *import, const char **detail
     if (*detail)
         return GN_E_EXISTS;
     apply_access(import, a, &entry, true);
-    enum gn_err err = gn_files_item_put(import->catalog, &entry, file->name, file->path, file->size);
+    const struct gn_files_item *item = gn_files_item_get(import->catalog, &entry.id);
+    const bool keeps_listing = a->limited && item && item->name;
+    if (keeps_listing)
+        entry.flags |= item->flags & (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_MANIFEST | GN_BLOB_SYMLINKS);
+    enum gn_err err =
+        gn_files_item_put(import->catalog, &entry, keeps_listing ? NULL : file->name, file->path, file->size);
     if (!err && a->restricted) {
         err = gn_files_item_admit(import->catalog, &entry.id, a->to, a->to_len);
         *detail = err == GN_E_LIMIT ? "too many peers: a file or folder can be shared with at most 64" : NULL;
@@ -243,7 +248,7 @@ static void end_share(struct share *s)
             out.exposed |= s->access.exposes || (s->access.restricted && s->walk.is_synced);
             /* The paths are compared too, because a file that was edited since `--to` has another content id. */
             out.exposed |= !s->access.restricted && gn_files_catalog_find_restricted(s->import->catalog, s->path);
-            gn_api_done(call, &out);
+            gn_api_done(call, &(struct gn_api_shared){.file = out, .skipped = s->walk.skipped});
         }
     }
     free_share(s);
@@ -396,6 +401,11 @@ static struct gn_slice listed_path(const struct share *s, size_t i)
     return gn_slice_str(file->coded ? file->coded : file->path);
 }
 
+static bool is_regular(const struct share *s, size_t i)
+{
+    return !s->walk.files[i].folder && !s->walk.files[i].target;
+}
+
 static bool is_path_inside(struct gn_slice path, struct gn_slice folder)
 {
     return path.len > folder.len && path.data[folder.len] == '/' && memcmp(path.data, folder.data, folder.len) == 0;
@@ -422,8 +432,12 @@ static enum gn_err build_manifest(struct share *s, struct gn_manifest_builder *b
     bool before = false; /* True if only its owner may read the previous entry. */
     for (size_t i = 0; !err && i < s->walk.len; i++) {
         struct gn_manifest_entry m = {.type = GN_MANIFEST_FOLDER, .path = listed_path(s, i)};
-        if (!s->found[i] && !s->walk.files[i].folder && !leaves_empty(s, &m.path, last, i))
+        if (!s->found[i] && is_regular(s, i) && !leaves_empty(s, &m.path, last, i))
             continue;
+        if (s->walk.files[i].target) {
+            m.type = GN_MANIFEST_SYMLINK;
+            m.target = gn_slice_str(s->walk.files[i].target);
+        }
         if (s->found[i]) {
             err = gn_blob_entry_decode(&e, gn_slice_of(s->found[i], s->found_len[i]));
             m.type = e.flags & GN_BLOB_EXECUTABLE ? GN_MANIFEST_PROGRAM : GN_MANIFEST_FILE;
@@ -452,8 +466,8 @@ static void run_keep_manifest(struct gn_job *w)
         err = GN_E_NO_MEMORY;
     if (!err)
         err = gn_blob_keep(s->import->env->dir, &s->manifest, bytes);
+    s->manifest.flags |= GN_BLOB_MANIFEST | (b.symlinks > 0 ? GN_BLOB_SYMLINKS : 0U);
     gn_manifest_builder_fini(&b);
-    s->manifest.flags |= GN_BLOB_MANIFEST;
     s->hashers[0].err = err;
 }
 
@@ -698,7 +712,7 @@ static void on_hashed(struct gn_job *w)
 
 static bool is_small(const struct share *s, size_t i)
 {
-    return !s->walk.files[i].folder && s->walk.files[i].size <= GN_TRANSFER_SHORT;
+    return is_regular(s, i) && s->walk.files[i].size <= GN_TRANSFER_SHORT;
 }
 
 static bool choose_next_file(struct hasher *h)
@@ -711,7 +725,7 @@ static bool choose_next_file(struct hasher *h)
         h->index++;
         return true;
     }
-    while (s->next < s->walk.len && s->walk.files[s->next].folder)
+    while (s->next < s->walk.len && !is_regular(s, s->next))
         s->next++;
     if (s->next == s->walk.len)
         return false;
@@ -790,7 +804,7 @@ static void on_walked(struct gn_job *w)
         return;
     }
     for (size_t i = 0; i < s->walk.len; i++)
-        s->left += !s->walk.files[i].folder;
+        s->left += is_regular(s, i);
     report_progress(s, "scan", NULL);
     feed_hashers(s);
 }
@@ -802,13 +816,13 @@ static void on_share_cancel(struct gn_api_call *call)
     /* The call is finished when the worker threads have stopped. */
 }
 
-/* Shares `path` in place, or shares the files of `unpack` under the name `path`. Takes `unpack` if it returns true.
+/* Shares req->path in place, or shares the files of `unpack` under that name. Takes `unpack` if it returns true.
  * Otherwise the call has failed. */
-static bool start_share(struct gn_files_import *import, struct gn_api_call *call, const char *path,
-                        const struct access *access, const char *never, struct gn_unpack *unpack)
+static bool start_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req,
+                        const struct access *access, struct gn_unpack *unpack)
 {
     struct share *s = import->closing ? NULL : gn_alloc_zeroed(import->env->alloc, 1, sizeof *s);
-    if (!s || !(s->path = gn_files_text(import->env, path))) {
+    if (!s || !(s->path = gn_files_text(import->env, req->path))) {
         gn_alloc_free(import->env->alloc, s);
         gn_api_fail(call, import->closing ? GN_E_CLOSED : GN_E_NO_MEMORY, NULL);
         return false;
@@ -816,7 +830,8 @@ static bool start_share(struct gn_files_import *import, struct gn_api_call *call
     s->import = import;
     s->call = call;
     s->walk.alloc = import->env->alloc;
-    s->walk.never = never;
+    s->walk.never = req->never ? req->never : import->env->never;
+    s->walk.symlinks = req->symlinks;
     s->walk.guard = import->env->guard;
     s->unpack = unpack;
     s->access = *access;
@@ -841,7 +856,7 @@ void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *c
         return;
     }
     copy_access(&access, req);
-    (void)start_share(import, call, req->path, &access, req->never ? req->never : import->env->never, NULL);
+    (void)start_share(import, call, req, &access, NULL);
 }
 
 static void close_shares(struct gn_files_import *import)
@@ -963,19 +978,21 @@ static void on_upload_written(struct gn_job *w)
     gn_api_done(call, NULL);
 }
 
-/* Returns true if `more` bytes fit the 'uploaded' limit, counting finished and running uploads. */
-static bool has_space_for(const struct gn_files_import *import, uint64_t more)
+uint64_t gn_files_import_uploaded(const struct gn_files_import *import)
 {
-    const uint64_t limit = import->env->limits ? gn_limits_value(import->env->limits, GN_LIMIT_UPLOADED) : 0;
     const struct gn_files_item *item;
-    uint64_t bytes = more;
-    if (limit == 0)
-        return true;
+    uint64_t bytes = 0;
     for (uint32_t cursor = 0; (item = gn_files_item_next(import->catalog, &cursor));)
         bytes += item->name && !item->path && !(item->flags & GN_BLOB_FETCHED) ? item->total : 0;
     GN_LIST_FOR (n, &import->uploads)
         bytes += GN_CONTAINER_OF(n, struct upload, node)->at;
-    return bytes <= limit;
+    return bytes;
+}
+
+static bool has_space_for(const struct gn_files_import *import, uint64_t more)
+{
+    const uint64_t limit = import->env->limits ? gn_limits_value(import->env->limits, GN_LIMIT_UPLOADED) : 0;
+    return limit == 0 || gn_files_import_uploaded(import) + more <= limit;
 }
 
 void gn_files_import_write(struct gn_files_import *import, struct gn_api_call *call, const struct gn_api_chunk *req)
@@ -1046,6 +1063,14 @@ static void run_commit_upload(struct gn_job *w)
     u->entry.flags = GN_BLOB_OWN_FILE;
 }
 
+/* Describes the upload as if no other share had its content. */
+static void describe_alone(struct upload *u, struct gn_api_file *out, char link[GN_FILE_LINK_MAX + 1U])
+{
+    const struct gn_files_item alone = {.id = u->entry.id, .name = u->name, .total = u->entry.length};
+    gn_files_item_describe(u->import->catalog, out, link, &alone);
+    out->exposed = false;
+}
+
 static void on_upload_committed(struct gn_job *w)
 {
     struct upload *u = GN_CONTAINER_OF(w, struct upload, work);
@@ -1068,6 +1093,8 @@ static void on_upload_committed(struct gn_job *w)
         gn_files_provide(import->catalog, &item->id, true);
         gn_files_item_describe(import->catalog, &out, link, item);
         out.exposed |= u->access.exposes;
+        if (u->access.limited)
+            describe_alone(u, &out, link);
         gn_api_done(call, &out);
     }
     free_upload(u);
@@ -1081,7 +1108,7 @@ void gn_files_import_commit(struct gn_files_import *import, struct gn_api_call *
         return;
     }
     if (u->unpack) {
-        if (start_share(import, call, u->name, &u->access, NULL, u->unpack))
+        if (start_share(import, call, &(struct gn_files_share){.path = u->name}, &u->access, u->unpack))
             u->unpack = NULL;
         free_upload(u);
         return;

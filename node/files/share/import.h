@@ -16,6 +16,8 @@ GN_MUST_CHECK enum gn_err gn_files_import_new(struct gn_files_import **out, cons
                                               const struct gn_files_unsharer *unsharer);
 void gn_files_import_close(struct gn_files_import *import); /* Cancels all shares and all idle uploads. */
 void gn_files_import_free(struct gn_files_import *import);  /* Frees the module. No share or upload may be left. */
+/* Returns the size of the finished and running uploads, to which the limit `uploaded` applies. */
+uint64_t gn_files_import_uploaded(const struct gn_files_import *import);
 
 /* The following functions implement the share and upload operations of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_import_share(struct gn_files_import *import, struct gn_api_call *call, const struct gn_files_share *req);

@@ -8,6 +8,7 @@
 
 #include "base/os_io.h"
 #include "overlay/files/bundle.h"
+#include "overlay/files/manifest.h"
 #include "storage/blob/os_blob_sync.h"
 
 struct gn_unpack {
@@ -18,6 +19,7 @@ struct gn_unpack {
     int fd;      /* The file of the current record, or -1. */
     size_t kept; /* The entries before this index have no temporary file any more. */
     uint32_t lost_seen;
+    char target[GN_MANIFEST_TARGET_MAX + 1U]; /* The received part of the target of a symbolic link. */
 };
 
 struct gn_unpack *gn_os_unpack_new(const struct gn_files_env *env, uint64_t number)
@@ -43,14 +45,25 @@ static enum gn_err open_record(struct gn_unpack *u)
 {
     char path[GN_BLOB_PATH_MAX + 1U];
     const struct gn_bundle_record *r = &u->reader.record;
-    const enum gn_err err = gn_os_walk_add(&u->walk, r->path, u->reader.coded, r->folder, r->size);
-    if (err || r->folder)
+    const enum gn_err err = gn_os_walk_add(&u->walk, r->path, u->reader.coded, r->folder, r->symlink ? 0 : r->size);
+    if (err || r->folder || r->symlink)
         return err;
     u->walk.files[u->walk.len - 1U].flags =
         (r->permissions & 0111U ? GN_BLOB_EXECUTABLE : 0U) | (r->permissions & 0077U ? 0U : GN_BLOB_PRIVATE);
     gn_os_unpack_path(u, path, u->walk.len - 1U);
     u->fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     return u->fd >= 0 ? GN_OK : gn_err_from_errno(errno);
+}
+
+static enum gn_err collect_target(struct gn_unpack *u, struct gn_slice data)
+{
+    const size_t end = (size_t)(u->reader.record.size - u->reader.left);
+    memcpy(u->target + end - data.len, data.data, data.len);
+    u->target[end] = '\0';
+    if (strlen(u->target) == end)
+        return u->reader.left > 0 ? GN_OK : gn_os_walk_set_target(&u->walk, u->target);
+    u->reader.problem = "expected the target of a symbolic link without NUL bytes";
+    return GN_E_INVALID;
 }
 
 static enum gn_err close_record(struct gn_unpack *u)
@@ -70,6 +83,8 @@ enum gn_err gn_os_unpack_write(struct gn_unpack *u, const char **problem, struct
             err = GN_E_INVALID;
         else if (event == GN_BUNDLE_RECORD)
             err = open_record(u);
+        else if (event == GN_BUNDLE_DATA && u->reader.record.symlink)
+            err = collect_target(u, data);
         else if (event == GN_BUNDLE_DATA)
             err = gn_os_io_write_at(u->fd, data.data, data.len, u->reader.record.size - u->reader.left - data.len);
         if (!err && u->fd >= 0 && u->reader.left == 0)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/array.h"
 #include "base/check.h"
@@ -97,6 +98,12 @@ enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *code
     return GN_OK;
 }
 
+enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target)
+{
+    w->files[w->len - 1U].target = copy_walk_text(w->alloc, target);
+    return w->files[w->len - 1U].target ? GN_OK : GN_E_NO_MEMORY;
+}
+
 static enum gn_err push_folder(const struct gn_walk *w, struct todo *t, const char *path)
 {
     if (GN_ARRAY_RESERVE(w->alloc, &t->paths, &t->cap, t->len + 1U, 16U, SIZE_MAX))
@@ -143,9 +150,9 @@ static bool is_inside_synced_folder(const char *path)
 
 static const char *why_left_out(struct gn_walk *w, const struct stat *st, const char *full, const char *name)
 {
-    if (S_ISLNK(st->st_mode))
-        return "symbolic links are not shared";
-    if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode))
+    if (S_ISLNK(st->st_mode) && w->symlinks != GN_API_SYMLINKS_KEEP)
+        return "symbolic links are not shared without 'share --symlinks'";
+    if (!S_ISREG(st->st_mode) && !S_ISDIR(st->st_mode) && !S_ISLNK(st->st_mode))
         return "not a regular file or folder";
     if (gn_blob_guard_is_secret(w->guard, st))
         return why_secret;
@@ -160,10 +167,41 @@ static const char *why_left_out(struct gn_walk *w, const struct stat *st, const 
     return is_data_folder ? "the node's data folder is never shared" : NULL;
 }
 
+/* Returns true if the directory `st` is one of the parents through which the walk has reached `full`. */
+static bool is_walk_parent(const struct stat *st, const char *full)
+{
+    char path[GN_BLOB_PATH_MAX + 1U];
+    struct stat parent;
+    for (const char *slash = full; slash; slash = strchr(slash + 1, '/')) {
+        (void)snprintf(path, sizeof path, "%.*s", (int)(slash + 1 - full), full);
+        if (stat(path, &parent) == 0 && parent.st_dev == st->st_dev && parent.st_ino == st->st_ino)
+            return true;
+    }
+    return false;
+}
+
+/* Replaces `st` with the status of the link's destination. The destination is left out if a walk would leave out the
+ * destination itself or one of its parents. */
+static const char *follow_link(struct gn_walk *w, struct stat *st, const char *full)
+{
+    char real[PATH_MAX];
+    struct stat step;
+    const char *why = NULL;
+    if (!realpath(full, real) || stat(real, st) != 0)
+        return errno == EACCES ? "permission denied" : "the symbolic link is broken";
+    if (S_ISDIR(st->st_mode) && is_walk_parent(st, full))
+        return "the symbolic link leads to one of its own parents";
+    w->is_synced = w->is_synced || is_inside_synced_folder(real);
+    for (char *slash; !why && !gn_path_below(real, w->root) && (slash = strrchr(real, '/')); *slash = '\0')
+        why = stat(real, &step) == 0 ? why_left_out(w, &step, real, slash + 1) : "the symbolic link is broken";
+    return why;
+}
+
 /* Handles one directory entry. Sets *kept if the entry becomes part of the share. */
 static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, const char *folder, const char *name)
 {
     char relative[GN_BLOB_PATH_MAX + 1U], full[GN_BLOB_PATH_MAX + 1U], coded[GN_NAME_PATH_MAX + 1U];
+    char target[GN_MANIFEST_TARGET_MAX + 1U];
     struct stat st;
     if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
         return GN_OK;
@@ -171,16 +209,23 @@ static enum gn_err visit_name(struct gn_walk *w, struct todo *t, bool *kept, con
         return fail_limit(w, name, why_full_path);
     if (lstat(full, &st) != 0)
         return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
-    const char *why = why_left_out(w, &st, full, name);
-    if (!why && gn_manifest_path_encode(coded, gn_slice_str(relative)))
+    const bool follows = S_ISLNK(st.st_mode) && w->symlinks == GN_API_SYMLINKS_FOLLOW;
+    const char *why = follows ? follow_link(w, &st, full) : why_left_out(w, &st, full, name);
+    const ssize_t target_len = !why && S_ISLNK(st.st_mode) ? readlink(full, target, sizeof target) : 0;
+    if (target_len < 0)
+        return errno == ENOENT ? GN_OK : fail_walk(w, gn_err_from_errno(errno), relative);
+    if (!why && ((size_t)target_len == sizeof target || gn_manifest_path_encode(coded, gn_slice_str(relative))))
         why = why_too_long;
     if (why) {
         gn_os_walk_skip(w, relative, why);
         return GN_OK;
     }
     *kept = true;
-    return S_ISDIR(st.st_mode) ? push_folder(w, t, relative)
-                               : gn_os_walk_add(w, relative, coded, false, (uint64_t)st.st_size);
+    if (S_ISDIR(st.st_mode))
+        return push_folder(w, t, relative);
+    target[target_len] = '\0';
+    const enum gn_err err = gn_os_walk_add(w, relative, coded, false, *target ? 0 : (uint64_t)st.st_size);
+    return err || !*target ? err : gn_os_walk_set_target(w, target);
 }
 
 /* Adds an entry for an empty folder, which no file's path would imply. */
@@ -281,6 +326,7 @@ void gn_os_walk_free(struct gn_walk *w)
     for (size_t i = 0; i < w->len; i++) {
         gn_alloc_free(w->alloc, w->files[i].path);
         gn_alloc_free(w->alloc, w->files[i].coded);
+        gn_alloc_free(w->alloc, w->files[i].target);
     }
     gn_alloc_free(w->alloc, w->files);
     w->files = NULL;

@@ -1,6 +1,6 @@
 /* node/files/share/os_walk.h - lists the files of a folder that is to be shared.
  *
- * The walk skips symbolic links, special files, unfinished downloads, any node's data folder, secret files, unreadable
+ * The walk skips special files, unfinished downloads, any node's data folder, secret files, unreadable
  * folders, and names that are too long for a manifest. Skipped entries are counted, and the first few are described. A
  * file that is deleted during the walk is ignored. A name may contain any bytes (overlay/files/manifest_path.h). The
  * walk blocks, so it runs on a worker thread.
@@ -15,6 +15,7 @@
 
 #include "base/alloc.h"
 #include "base/err.h"
+#include "rpc/api/sharing.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_guard.h"
 
@@ -24,6 +25,7 @@
 struct gn_walk_file {
     char *path;     /* The path relative to the folder, or an empty string for a single file. */
     char *coded;    /* The path in the manifest's encoding, or NULL if it equals `path`. */
+    char *target;   /* The target of a symbolic link, or NULL for the other types. */
     bool folder;    /* The entry is an empty folder. */
     uint32_t flags; /* GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE of an uploaded file. The walk does not set them. */
     uint64_t size;
@@ -31,6 +33,7 @@ struct gn_walk_file {
 
 struct gn_walk {
     const struct gn_alloc *alloc;
+    enum gn_api_symlinks symlinks;
     const char *never;                /* The canonical path of the data folder, which must not be shared, or NULL. */
     struct gn_blob_guard *guard;      /* The node's secret files, which must not be shared, or NULL. */
     bool folder;                      /* The root is a folder instead of a single file. */
@@ -45,14 +48,16 @@ struct gn_walk {
     char detail[256]; /* A message that explains why the walk failed. */
 };
 
-/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `never` and `guard`. Returns
- * GN_E_CANCELLED once *stop is true, and GN_E_PERMISSION for an unreadable path, a secret file or a path in `never`.
- * Returns GN_E_INVALID for a special file, and GN_E_LIMIT for too many files or an overlong path. Other errors are
- * GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
+/* Lists the files under `path` in `w`, which must be zeroed except for `alloc`, `symlinks`, `never` and `guard`.
+ * Returns GN_E_CANCELLED once *stop is true, and GN_E_PERMISSION for an unreadable path, a secret file or a path in
+ * `never`. Returns GN_E_INVALID for a special file, and GN_E_LIMIT for too many files or an overlong path. Other errors
+ * are GN_E_NOT_FOUND, GN_E_NO_MEMORY, GN_E_DESCRIPTORS and GN_E_IO. */
 GN_MUST_CHECK enum gn_err gn_os_walk(struct gn_walk *w, const char *path, const atomic_bool *stop);
 /* Appends an entry. `coded` is the path in the manifest's encoding. Returns GN_E_LIMIT or GN_E_NO_MEMORY. */
 GN_MUST_CHECK enum gn_err gn_os_walk_add(struct gn_walk *w, const char *path, const char *coded, bool folder,
                                          uint64_t size);
+/* Makes the last entry a symbolic link. Copies `target`. Returns GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_os_walk_set_target(struct gn_walk *w, const char *target);
 /* Records that `path` is skipped for the reason `why`. */
 void gn_os_walk_skip(struct gn_walk *w, const char *path, const char *why);
 void gn_os_walk_free(struct gn_walk *w);

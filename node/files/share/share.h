@@ -6,11 +6,14 @@
 #include <stddef.h>
 
 #include "base/id.h"
+#include "rpc/api/sharing.h"
 
 struct gn_files_share {
     const char *path; /* The absolute path to share, or the display name of an upload. */
     bool bundle;      /* The upload is a bundle (overlay/files/bundle.h), and not the content of one file. */
     bool restricted;  /* The content is not announced, and is served only to the peers in `to`. */
+    bool limited;     /* The upload comes from a limited token, which may neither see nor rename other shares. */
+    enum gn_api_symlinks symlinks;
     const struct gn_id *to;
     size_t to_len; /* At most GN_API_SHARE_PEERS_MAX. */
     /* The canonical path of a folder to leave out in place of the node's data folder, or NULL. The string must stay

@@ -154,7 +154,9 @@ static void changed_cut_and_lengthened_bytes_are_no_second_encoding(void **state
     memcpy(bytes, good.data, good.len);
     bytes[good.len] = 0;
     assert_int_equal(gn_manifest_open(&m, gn_slice_of(bytes, good.len + 1U)), GN_E_MALFORMED);
-    bytes[4] = 2;
+    bytes[4] = GN_MANIFEST_VERSION_SYMLINKS;
+    assert_int_equal(gn_manifest_open(&m, gn_slice_of(bytes, good.len)), GN_E_MALFORMED);
+    bytes[4] = 3;
     assert_int_equal(gn_manifest_open(&m, gn_slice_of(bytes, good.len)), GN_E_VERSION);
     memset(bytes + 5, 0xff, 4);
     bytes[4] = 1;
