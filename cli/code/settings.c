@@ -178,7 +178,8 @@ static int apply_options(struct gn_config *out, const struct gn_cli *cli)
     for (size_t i = 0; i < cli->given_len; i++) {
         const char *name = cli->given[i].option->name, *value = cli->given[i].value;
         enum gn_config_key key = GN_CONF_BOOTSTRAP;
-        if (strcmp(name, "via") != 0 && !gn_config_by_flag(name, &key))
+        /* An option without a value, such as `fetch --public`, is not the setting of that name. */
+        if (!cli->given[i].option->metavar || (strcmp(name, "via") != 0 && !gn_config_by_flag(name, &key)))
             continue;
         if (key == GN_CONF_NETWORK_KEY && gn_config_resolve_path(path, NULL, value) == GN_OK)
             value = path;

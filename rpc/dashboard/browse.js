@@ -69,17 +69,18 @@ function childrenOf(entries, prefix) {
     const whole = entry.kind === "folder" ? `${entry.path}/` : entry.path;
     if (!whole.startsWith(prefix) || whole === prefix) continue;
     const slash = whole.indexOf("/", prefix.length), path = slash < 0 ? whole : whole.slice(0, slash + 1);
-    if (!children.has(path)) children.set(path, { path, name: path.slice(prefix.length), folder: slash >= 0, size: 0, files: 0, local: 0 });
+    if (!children.has(path)) children.set(path, { path, name: path.slice(prefix.length), folder: slash >= 0, symlinks: 0, size: 0, files: 0, local: 0 });
     const child = children.get(path);
     child.size += entry.size;
-    child.files += entry.kind !== "folder";
+    child.files += entry.id !== null;
+    child.symlinks += entry.kind === "symlink";
     child.local += entry.local;
   }
   return [...children.values()];
 }
 
-function presence({ folder, files, local }) {
-  if (files === 0) return "empty";
+function presence({ folder, files, local, symlinks }) {
+  if (files === 0) return symlinks === 0 ? "empty" : folder ? count(symlinks, "symbolic link") : "symbolic link";
   if (local === files) return "on this node";
   return folder && local > 0 ? `${local} of ${count(files, "file")} on this node` : "not downloaded";
 }
@@ -157,7 +158,7 @@ export class Browser {
   actions(child) {
     const { root } = this.folder;
     return h("span", { class: "actions" },
-      !child.folder && mediaOf(child.name) && quiet("View", async () => {
+      !child.folder && child.files > 0 && mediaOf(child.name) && quiet("View", async () => {
         const wholeFolder = state.files?.some((f) => f.root === root && f.state === "fetching" && f.size === this.size);
         if (!child.local && !wholeFolder) await this.fetch([child.path]);
         await view(root, child.name, child.path);

@@ -73,10 +73,10 @@ function dropZone(peers) {
   return box;
 }
 
-async function sharePaths(paths, to) {
+async function sharePaths(paths, to, symlinks) {
   for (const path of paths) {
     const skipped = [];
-    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, ...(to.length > 0 && { to }) });
+    const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, ...(to.length > 0 && { to }) });
     const warning = exposureOf(shared) + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
     toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
     await loadFiles();
@@ -86,7 +86,9 @@ async function sharePaths(paths, to) {
 function shareButton(typed) {
   return h("button", { type: "button", onclick: act(null, () => {
     const peers = peersField(typed.values());
-    return pick({ title: "Share by link", verb: "Share", selects: true, fields: peers.element, onChoose: (paths) => sharePaths(paths, peers.values()),
+    const links = h("select", {}, h("option", { value: "skip" }, "Skip them"), h("option", { value: "keep" }, "Keep them as links"));
+    const fields = [peers.element, field("Symbolic links in a folder", links)];
+    return pick({ title: "Share by link", verb: "Share", selects: true, fields, onChoose: (paths) => sharePaths(paths, peers.values(), links.value),
       note: "The files stay in place, and a folder includes its hidden files. A large folder takes a while." });
   }) }, "Share from the node's disk");
 }

@@ -130,6 +130,24 @@ def a_copy_has_the_link_of_a_direct_share_and_outlives_the_original():
 
 
 @extended
+def a_member_gets_an_exact_tree_through_the_service():
+    if os.geteuid() != 0 or "wrapped" in PROGRAM:
+        return "SKIPPED: running the program as other users requires root and no wrapper"
+    with machine() as m:
+        photos = make_photos(os.path.dirname(m.home))
+        m.member("fetch", m.other.json("POST", "/v1/files", {"path": photos})["link"], "-o", "live")
+        shutil.rmtree(photos + "/twin")
+        os.symlink("deep", photos + "/twin")
+        os.remove(photos + "/empty")
+        os.mkdir(photos + "/empty")
+        os.chmod(photos + "/big", 0o700)
+        link = m.other.json("POST", "/v1/files", {"path": photos, "symlinks": "keep"})["link"]
+        m.member("fetch", link, "-o", "live", "--force", "--delete", text="deleted 4")
+        check(tree(m.home + "/live") == tree(photos) and os.readlink(m.home + "/live/twin") == "deep", "the trees differ")
+        check(without_peers(m.member("share", "live", "--symlinks", "keep"))[0][:67] == link[:67], "the copy has another id")
+
+
+@extended
 def a_member_owns_a_download_and_loses_no_file():
     if os.geteuid() != 0 or "wrapped" in PROGRAM:
         return "SKIPPED: running the program as other users requires root and no wrapper"
@@ -276,7 +294,8 @@ def no_request_reaches_the_files_of_the_node():
 def an_invalid_bundle_is_rejected_and_leaves_nothing():
     with Swarm() as swarm:
         node, = swarm.start(1)
-        for bundle in (b"100644 1 ../a\0x", b"100644 1 /a\0x", b"120777 1 a\0x", b"100644 1 b\0x100644 1 a\0x",
+        for bundle in (b"100644 1 ../a\0x", b"100644 1 /a\0x", b"10644 1 a\0x", b"120777 0 a\0", b"120777 2 a\0x\0", b"120777 1 \0x",
+                       b"100644 1 b\0x100644 1 a\0x",
                        b"100644 1 a\0x100644 1 a/b\0x", b"100644 1 \0x100644 1 a\0x", b"100644 9 a\0short", b"1006"):
             status, _, body = node.ask("POST", "/v1/bundles?name=n", bundle, BYTES)
             check(status == 400 and b"invalid bundle" in body, f"{bundle} gave {status} {body}")
@@ -288,6 +307,6 @@ def an_invalid_bundle_is_rejected_and_leaves_nothing():
 if __name__ == "__main__":
     os.umask(0o022)
     main(a_copy_has_the_link_of_a_direct_share_and_outlives_the_original, a_member_owns_a_download_and_loses_no_file,
-         a_repeated_fetch_deletes_the_copy_that_its_first_run_left,
+         a_repeated_fetch_deletes_the_copy_that_its_first_run_left, a_member_gets_an_exact_tree_through_the_service,
          limits_are_saved_although_the_settings_are_read_only, no_request_reaches_the_files_of_the_node,
          an_invalid_bundle_is_rejected_and_leaves_nothing)

@@ -22,12 +22,16 @@ export interface SpaceOptions {
 export interface ShareOptions {
   /** The names or ids of the only peers that may download the content, instead of anyone who has the link. A limited token cannot set them. */
   to?: string[];
+  /** The treatment of the symbolic links inside a folder, "skip" by default. "follow" needs the Unix socket. */
+  symlinks?: "skip" | "keep" | "follow";
 }
 
 export interface FetchOptions {
   /** The destination on the node's machine, which a limited token cannot set. The default is the node's data folder. */
   path?: string;
   overwrite?: boolean;
+  /** Finally deletes the entries of `path` that the folder does not list. Needs `overwrite` and the Unix socket. */
+  delete?: boolean;
   /** The gitignore-style patterns that select a part of a folder. */
   only?: string[];
   /** Throws Timeout if no data arrives for this many seconds, 60 by default. The node continues the download. */

@@ -736,13 +736,15 @@ class Client:
     # ---- Files ----
 
     async def share(self, path: Path, *, to: Iterable[str] | None = None,
-                    progress: Callable[[ShareProgress], object] | None = None) -> File:
+                    progress: Callable[[ShareProgress], object] | None = None, symlinks: str | None = None) -> File:
         """Shares a file or folder without copying it. Other nodes download it with the `link` of the result.
 
+        `symlinks` is "skip" (the default), "keep" or "follow", and applies to the symbolic links inside a folder.
         With `to`, only the peers with these names or complete ids can download the content.
         Without `to`, anyone who has the link can download the content.
         """
-        body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)})}
+        body = {**_path_fields(path), **({} if to is None else {"to": _peer_list(to)}),
+                **({} if symlinks is None else {"symlinks": symlinks})}
         request = Request("POST", "/v1/files", body=body)
         with contextlib.closing(await self._http.stream(request)) as connection:
             while "result" not in (line := await connection.read_object(None)):
@@ -765,15 +767,16 @@ class Client:
 
     async def fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False, timeout: float | None = 60,
                     progress: Callable[[Transfer], object] | None = None,
-                    only: str | Iterable[str] | None = None) -> Transfer:
+                    only: str | Iterable[str] | None = None, delete: bool = False) -> Transfer:
         """Downloads and verifies a file or folder. Without `path`, the content is stored in the data folder.
 
         `only` selects a part of a folder by gitignore-style patterns. Raises NotFound if a pattern matches nothing.
+        `delete` needs `overwrite`, and finally deletes the entries of `path` that the folder does not list.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
         interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
-        body = {"link": link, "overwrite": overwrite, "only": _patterns(only),
+        body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **({"delete": True} if delete else {}),
                 **({} if path is None else _path_fields(path))}
         return await self._run_transfer(body, timeout, progress)
 
@@ -790,12 +793,12 @@ class Client:
         return entries
 
     async def start_fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False,
-                          only: str | Iterable[str] | None = None) -> Transfer:
+                          only: str | Iterable[str] | None = None, delete: bool = False) -> Transfer:
         """Starts a download like `fetch`, and returns immediately. `read_file` works while the download runs.
 
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
-        body = {"link": link, "overwrite": overwrite, "only": _patterns(only),
+        body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **({"delete": True} if delete else {}),
                 **({} if path is None else _path_fields(path))}
         return decode(Transfer, await self._http.call(Request("POST", "/v1/transfers", body=body)))
 

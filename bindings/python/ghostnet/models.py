@@ -236,6 +236,7 @@ class File:
     public: bool
     restricted: bool = False
     exposed: bool = False
+    skipped: int = 0
 
 
 @dataclass(frozen=True)
@@ -250,7 +251,7 @@ class ShareProgress:
 
 @dataclass(frozen=True)
 class FolderEntry:
-    """A file or an empty folder inside a shared folder. `local` is true if the node has the complete file."""
+    """A file, symbolic link or empty folder in a shared folder. `local` is true if the node has the complete file."""
     path: str
     kind: str
     size: int

@@ -78,6 +78,8 @@ static const char *continuation_hint(const struct gn_cli *cli)
 {
     if (!is_command(cli, "fetch"))
         return "";
+    if (gn_cli_value(cli, "standalone"))
+        return ". To resume the download, run the same command again";
     return gn_cli_service_is_other_user(cli)
                ? ". The node continues the download into its data folder. To get the files, run the same command again"
                : ". The node continues the download in the background; see 'ghostnet files'";
@@ -104,8 +106,9 @@ static int report_request_error(struct gn_cli *cli, enum gn_err err, const struc
     if (gn_rpc_client_interrupted(cli->client))
         return gn_cli_fail(GN_EXIT_INTERRUPTED, "%s: interrupted%s", cli->command->name, continuation_hint(cli));
     if (err == GN_E_UNREACHABLE && gn_rpc_client_no_node(cli->client))
-        return gn_cli_fail(GN_EXIT_NO_NODE, "no node is running on the data folder %s. Start one with 'ghostnet run'%s",
-                           cli->data_dir, gn_cli_service_hint(cli));
+        return gn_cli_fail(GN_EXIT_NO_NODE,
+                           "no node is running on the data folder %s. Start one with 'ghostnet run'%s%s", cli->data_dir,
+                           is_command(cli, "fetch") ? ", or pass --standalone" : "", gn_cli_service_hint(cli));
     if (err == GN_E_TIMEOUT && response->status != 0 && *continuation_hint(cli))
         return gn_cli_fail(GN_EXIT_TIMEOUT, "%s: timed out%s", cli->command->name, continuation_hint(cli));
     if (err == GN_E_TIMEOUT && response->status == 200 && cli->listening && cli->timeout_us)

@@ -16,8 +16,11 @@
 #include "cli/commands/files/transfer.h"
 #include "cli/term/progress.h"
 #include "node/files/catalog/catalog.h"
+#include "node/files/fetch/os_update.h"
 #include "node/files/fetch/target.h"
 #include "node/files/selection.h"
+#include "node/system/os_datadir.h"
+#include "node/system/own_files.h"
 #include "overlay/files/manifest_path.h"
 
 #define ATTEMPTS_MAX 3U
@@ -42,6 +45,7 @@ struct copy {
     size_t bytes_len;
     struct gn_manifest manifest;
     struct gn_files_selection selection;
+    struct gn_update update;
     bool *present; /* For each selected entry, whether its target already has the right content. */
     uint64_t total, written;
     struct gn_save save;
@@ -98,16 +102,18 @@ static void single_target(const struct copy *c, struct gn_save_target *out, uint
     memcpy(out->path, c->target, sizeof out->path);
 }
 
-/* Describes the next selected entry of the folder. Returns false at the end, or after an error in *code. */
+/* Describes the next selected file or empty folder. Returns false at the end, or after an error in *code. */
 static bool next_target(struct copy *c, struct gn_save_target *out, int *code)
 {
     char path[GN_NAME_PATH_MAX + 1U];
     struct gn_manifest_entry e;
     size_t end = 0;
-    if (*code || !gn_files_selection_next(&c->selection, &e, &end)) {
-        gn_files_selection_rewind(&c->selection);
-        return false;
-    }
+    do {
+        if (*code || !gn_files_selection_next(&c->selection, &e, &end)) {
+            gn_files_selection_rewind(&c->selection);
+            return false;
+        }
+    } while (e.type == GN_MANIFEST_SYMLINK);
     *out = (struct gn_save_target){.root_len = strlen(c->target),
                                    .size = e.length,
                                    .folder = e.type == GN_MANIFEST_FOLDER,
@@ -275,6 +281,30 @@ static int select_entries(struct copy *c)
                : GN_EXIT_DONE;
 }
 
+static int init_update(struct copy *c)
+{
+    char own[PATH_MAX];
+    c->update = (struct gn_update){.root = c->target,
+                                   .selection = &c->selection,
+                                   .overwrite = gn_cli_value(c->cli, "force") != NULL,
+                                   .prunes = gn_cli_value(c->cli, "delete") != NULL,
+                                   .trusts_files = true};
+    enum gn_err err = gn_blob_guard_new(&c->update.guard, c->cli->data_dir);
+    if (!err)
+        err = gn_own_files_add_node(c->update.guard, c->cli->data_dir);
+    if (!err && gn_datadir_default(own) == GN_OK)
+        err = gn_own_files_add_node(c->update.guard, own);
+    return err ? fail_target(c, c->target, err) : GN_EXIT_DONE;
+}
+
+static int report_update(struct copy *c, enum gn_err err)
+{
+    if (!err)
+        return GN_EXIT_DONE;
+    gn_progress_end(&c->bar);
+    return gn_cli_fail(gn_cli_exit_of(err), "fetch: %s", c->update.message);
+}
+
 static int load_manifest(struct copy *c)
 {
     c->bytes_len = 0;
@@ -282,7 +312,9 @@ static int load_manifest(struct copy *c)
     if (!code)
         code =
             request_content(c, (struct gn_rpc_request){.method = "GET", .on_bytes = on_manifest_bytes}, &c->link->root);
-    return code ? code : select_entries(c);
+    if (!code)
+        code = select_entries(c);
+    return code ? code : init_update(c);
 }
 
 static int copy_folder(struct copy *c)
@@ -293,6 +325,8 @@ static int copy_folder(struct copy *c)
     int code = check_target(c, &exists, &top);
     if (!code && !c->present)
         code = load_manifest(c);
+    if (!code)
+        code = report_update(c, gn_os_update_begin(&c->update));
     for (size_t i = 0; next_target(c, &target, &code); i++) {
         code = check_target(c, &c->present[i], &target);
         complete = complete && (c->present[i] || target.folder);
@@ -308,6 +342,8 @@ static int copy_folder(struct copy *c)
     const enum gn_err err = code ? GN_OK : gn_os_save_sync(c->target);
     if (err)
         return fail_target(c, c->target, err);
+    if (!code)
+        code = report_update(c, gn_os_update_finish(&c->update));
     gn_progress_end(&c->bar);
     while (gn_cli_value(c->cli, "only") && next_target(c, &target, &code))
         code = target.folder ? GN_EXIT_DONE : remove_copy(c, &target.id);
@@ -362,7 +398,20 @@ static json_t *describe(const struct copy *c)
                              (json_int_t)c->total, "rate", 0, "providers", 0, "dropped", 0, "error");
     (void)json_object_del(c->done, "path");
     (void)json_object_update(done, c->done);
+    if (c->update.message[0])
+        (void)json_object_set_new(done, "detail", json_string(c->update.message));
     return done;
+}
+
+static void free_copy(struct copy *c)
+{
+    gn_blob_guard_free(c->update.guard);
+    gn_files_selection_fini(&c->selection);
+    free(c->present);
+    free(c->bytes);
+    json_decref(c->before);
+    json_decref(c->after);
+    json_decref(c->done);
 }
 
 static void open_resume(struct copy *c)
@@ -398,11 +447,37 @@ int gn_cli_fetch_copy(struct gn_cli *cli, json_t **done, const struct gn_file_li
         gn_resume_mark(&c.resume, link, false);
     gn_resume_close(&c.resume);
     *done = code ? NULL : describe(&c);
-    gn_files_selection_fini(&c.selection);
-    free(c.present);
-    free(c.bytes);
-    json_decref(c.before);
-    json_decref(c.after);
-    json_decref(c.done);
+    free_copy(&c);
     return code || *done ? code : gn_cli_fail(GN_EXIT_FAILED, "fetch: out of memory");
+}
+
+static void print_deletion(void *data, const char *path)
+{
+    char shown[PATH_SHOWN];
+    const struct gn_cli *cli = data;
+    show_path(shown, path);
+    json_t *item = json_pack("{s:s}", "path", shown);
+    gn_cli_sanitize(shown, sizeof shown, shown);
+    if (cli->json)
+        gn_cli_print_json(item);
+    else
+        (void)printf("%s\n", shown);
+    json_decref(item);
+}
+
+int gn_cli_fetch_preview(struct gn_cli *cli, const struct gn_file_link *link, const char *text, const char *path)
+{
+    struct copy c = {.cli = cli, .link = link, .link_text = text, .path = path, .folder = true};
+    gn_progress_init(&c.bar, cli);
+    int code = choose_target(&c);
+    if (!code)
+        code = load_manifest(&c);
+    if (code == REPEAT_COPY)
+        code = gn_cli_fail(GN_EXIT_FAILED, "fetch: the node has lost the folder's list of entries. Try again");
+    if (!code)
+        code = report_update(&c, gn_os_update_preview(&c.update, print_deletion, cli));
+    if (!code && fflush(stdout) == 0)
+        gn_cli_say(cli, "nothing was changed. Without --dry-run, the command deletes any paths listed above");
+    free_copy(&c);
+    return code;
 }

@@ -11,5 +11,7 @@
  * the caller releases. Returns an exit code. */
 int gn_cli_fetch_copy(struct gn_cli *cli, json_t **done, const struct gn_file_link *link, const char *text,
                       const char *path);
+/* Prints the paths that `fetch --delete` would delete, and downloads only the manifest. Returns an exit code. */
+int gn_cli_fetch_preview(struct gn_cli *cli, const struct gn_file_link *link, const char *text, const char *path);
 
 #endif

@@ -270,11 +270,11 @@ static void run_cleaner(struct piped *p, int notes)
 }
 
 /* A signal handler could not do this work, because the command is often blocked in a write. If the process cannot be
- * started, the command works without it. */
+ * started, the command works without it. A temporary node needs no such process. */
 static void start_cleaner(struct piped *p)
 {
     int ends[2];
-    if (pipe(ends) != 0)
+    if (gn_cli_value(p->cli, "standalone") || pipe(ends) != 0)
         return;
     const pid_t pid = fork();
     if (pid == 0) {
@@ -355,6 +355,8 @@ static int choose_entry(struct piped *p)
                            gn_cli_number(page, "count"));
     else if (strcmp(gn_cli_text(entry, "kind"), "folder") == 0)
         code = gn_cli_fail(GN_EXIT_USAGE, is_folder);
+    else if (strcmp(gn_cli_text(entry, "kind"), "symlink") == 0)
+        code = gn_cli_fail(GN_EXIT_USAGE, "cannot write a symbolic link to stdout. Select the file that it leads to");
     gn_rpc_target_query(&p->target, "path", gn_slice_str(gn_cli_text(entry, "path")));
     if (!code && p->target.overflow)
         code = gn_cli_fail(GN_EXIT_FAILED, "the file's path is too long for '-o -'. Use -o PATH to download the file");

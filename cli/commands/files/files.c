@@ -10,14 +10,17 @@
 #include "base/id.h"
 #include "base/units.h"
 #include "cli/args/service.h"
+#include "cli/code/settings.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/same_path.h"
 #include "cli/commands/files/fetch_copy.h"
 #include "cli/commands/files/fetch_stdout.h"
 #include "cli/commands/files/share_copy.h"
+#include "cli/commands/files/standalone.h"
 #include "cli/commands/files/transfer.h"
 #include "cli/commands/network/reach.h"
 #include "cli/term/table.h"
+#include "node/files/fetch/os_update.h"
 #include "node/files/fetch/target.h"
 #include "overlay/files/link.h"
 #include "rpc/api/files.h"
@@ -98,27 +101,32 @@ static void warn_about_exposure(const json_t *file)
                     gn_cli_text(file, "root"));
 }
 
-static int share_one(struct gn_cli *cli, const char *argument)
+static int share_one(struct gn_cli *cli, const char *argument, enum gn_api_symlinks symlinks)
 {
     char path[PATH_MAX], name[LABEL_SHOWN], size[GN_UNITS_TEXT_MAX];
     json_t *file = NULL;
     int code = gn_cli_absolute(path, argument);
     if (!code)
         code = strcmp(argument, "-") == 0 && access(path, F_OK) != 0 ? gn_cli_share_stdin(cli, &file)
-                                                                     : gn_cli_share_copy(cli, &file, path);
+                                                                     : gn_cli_share_copy(cli, &file, path, symlinks);
     const bool copied = file != NULL;
     if (!code && !copied)
         code = gn_cli_same_path_source(cli, path);
-    if (!code && !copied)
-        code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(json_object(), path)), &file);
+    if (!code && !copied) {
+        json_t *body = json_pack("{s:s*}", "symlinks", gn_cli_value(cli, "symlinks"));
+        code = gn_cli_transfer_post(cli, "/v1/files", with_peers(cli, gn_cli_with_path(body, path)), &file);
+    }
     if (!code)
         load_peers(cli, file);
-    /* Only the response to the share itself reports an overlap, and make_public replaces that response. */
+    /* Only the response to the share itself reports these fields, and make_public replaces that response. */
     const bool is_exposed = json_is_true(json_object_get(file, "exposed"));
+    const json_int_t skipped = json_integer_value(json_object_get(file, "skipped"));
     if (!code && gn_cli_value(cli, "public"))
         code = make_public(cli, &file);
     if (!code && is_exposed)
         (void)json_object_set_new(file, "exposed", json_true());
+    if (!code)
+        (void)json_object_set_new(file, "skipped", json_integer(skipped));
     if (!code && cli->json)
         gn_cli_print_json(file);
     else if (!code) {
@@ -137,17 +145,26 @@ static int share_one(struct gn_cli *cli, const char *argument)
     }
     if (!code && is_exposed)
         warn_about_exposure(file);
+    if (!code && skipped > 0 && gn_cli_number(file, "size") == 0)
+        gn_cli_warn("the share contains no data, because its entries were skipped%s",
+                    symlinks ? "" : ". To share symbolic links, pass --symlinks keep or --symlinks follow");
     json_decref(file);
     return code;
 }
 
 static int cmd_share(struct gn_cli *cli)
 {
+    const char *mode = gn_cli_value(cli, "symlinks") ? gn_cli_value(cli, "symlinks") : "skip";
+    const enum gn_api_symlinks symlinks = strcmp(mode, "keep") == 0     ? GN_API_SYMLINKS_KEEP
+                                          : strcmp(mode, "follow") == 0 ? GN_API_SYMLINKS_FOLLOW
+                                                                        : GN_API_SYMLINKS_SKIP;
     int code = GN_EXIT_DONE;
+    if (symlinks == GN_API_SYMLINKS_SKIP && strcmp(mode, "skip") != 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "invalid --symlinks '%.40s': expected keep, follow or skip", mode);
     if (gn_cli_value(cli, "to") && gn_cli_value(cli, "public"))
         return gn_cli_fail(GN_EXIT_USAGE, "--to and --public cannot be combined");
     for (int i = 0; i < cli->args_len; i++) {
-        int one = share_one(cli, cli->args[i]);
+        int one = share_one(cli, cli->args[i], symlinks);
         if (one == GN_EXIT_NO_NODE)
             return one;
         code = one ? one : code;
@@ -162,6 +179,7 @@ static const struct gn_cli_option share_options[] = {
     {"public", 0, NULL, "announce the content id openly, so that any node of the network can fetch the content"},
     {"copy", 0, NULL, "share a copy in the node's data folder, so that the original may be changed or deleted"},
     {"to", 0, "PEER", "serve the content only to the peer with this name or complete id; can be repeated"},
+    {"symlinks", 0, "MODE", "keep the symbolic links in a folder as links, follow them, or skip them (default: skip)"},
     {0},
 };
 
@@ -216,6 +234,8 @@ static int fetch_in_place(struct gn_cli *cli, json_t **done, const char *link, c
         return code;
     json_t *body =
         gn_cli_with_path(json_pack("{s:s,s:b}", "link", link, "overwrite", gn_cli_value(cli, "force") != NULL), path);
+    if (gn_cli_value(cli, "delete"))
+        (void)json_object_set_new(body, "delete", json_true());
     code = gn_cli_transfer_post(cli, "/v1/transfers", gn_cli_transfer_with_only(cli, body), done);
     return code ? code : check_visible(gn_cli_text(*done, "path"));
 }
@@ -238,25 +258,43 @@ static int check_hidden_target(struct gn_file_link link, const char *path)
                        shown);
 }
 
-static int cmd_fetch(struct gn_cli *cli)
+/* The node repeats this check, but may have a different $HOME. */
+static int check_pruned_target(struct gn_file_link link, const char *path)
 {
-    char path[PATH_MAX], size[GN_UNITS_TEXT_MAX], text[GN_FILE_LINK_MAX + 1U];
+    char target[GN_BLOB_PATH_MAX + 1U];
+    struct gn_update update = {.root = target};
+    gn_files_target_name(&link, path);
+    const enum gn_err err = gn_files_target_choose(target, &link, path) ? GN_OK : gn_os_update_check_root(&update);
+    return err ? gn_cli_fail(gn_cli_exit_of(err), "fetch: %s", update.message) : GN_EXIT_DONE;
+}
+
+static int check_fetch_options(const struct gn_cli *cli, const struct gn_file_link *link)
+{
+    static const struct gn_cli_option network[] = {GN_TEMP_NODE_OPTIONS};
+    const char *output = gn_cli_value(cli, "output");
+    for (size_t i = 0; i < GN_ARRAY_LEN(network); i++) {
+        if (gn_cli_value(cli, network[i].name) && !gn_cli_value(cli, "standalone"))
+            return gn_cli_fail(GN_EXIT_USAGE, "--%s requires --standalone", network[i].name);
+    }
+    if (!gn_cli_value(cli, "delete"))
+        return gn_cli_value(cli, "dry-run") ? gn_cli_fail(GN_EXIT_USAGE, "--dry-run requires --delete") : GN_EXIT_DONE;
+    if (!output || strcmp(output, "-") == 0 || !gn_cli_value(cli, "force"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--delete requires -o DIR and --force");
+    if (gn_cli_value(cli, "only"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--delete and --only cannot be combined");
+    return link->folder ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_USAGE, "--delete requires the complete link of a folder");
+}
+
+static int run_fetch(struct gn_cli *cli, const struct gn_cli_fetch *f)
+{
+    char size[GN_UNITS_TEXT_MAX];
     json_t *done = NULL;
-    struct gn_file_link link;
-    const char *output = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output")
-                         : cli->args_len > 1         ? cli->args[1]
-                                                     : NULL;
-    int code = gn_cli_transfer_link(cli, &link, text);
-    if (code)
-        return code;
-    if (output && strcmp(output, "-") == 0)
-        return gn_cli_fetch_stdout(cli, &link, text);
-    code = target_path(cli, path);
-    if (!code && gn_cli_value(cli, "force"))
-        code = check_hidden_target(link, path);
-    if (!code)
-        code = gn_cli_service_is_other_user(cli) ? gn_cli_fetch_copy(cli, &done, &link, text, path)
-                                                 : fetch_in_place(cli, &done, text, path);
+    if (!f->path[0])
+        return gn_cli_fetch_stdout(cli, &f->link, f->text);
+    if (gn_cli_value(cli, "dry-run"))
+        return gn_cli_fetch_preview(cli, &f->link, f->text, f->path);
+    const int code = gn_cli_service_is_other_user(cli) ? gn_cli_fetch_copy(cli, &done, &f->link, f->text, f->path)
+                                                       : fetch_in_place(cli, &done, f->text, f->path);
     if (!code && cli->json)
         gn_cli_print_json(done);
     else if (!code) {
@@ -264,9 +302,31 @@ static int cmd_fetch(struct gn_cli *cli)
         (void)printf("%s\n", gn_cli_text(done, "path"));
         gn_cli_say(cli, "%s fetched and verified%s", size,
                    gn_cli_value(cli, "only") ? " (only the selected entries)" : "");
+        if (*gn_cli_text(done, "detail"))
+            gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
     }
     json_decref(done);
     return code;
+}
+
+static int cmd_fetch(struct gn_cli *cli)
+{
+    struct gn_cli_fetch f = {.path = ""};
+    const char *output = gn_cli_value(cli, "output") ? gn_cli_value(cli, "output")
+                         : cli->args_len > 1         ? cli->args[1]
+                                                     : "";
+    int code = gn_cli_transfer_link(cli, &f.link, f.text);
+    if (!code)
+        code = check_fetch_options(cli, &f.link);
+    if (!code && strcmp(output, "-") != 0)
+        code = target_path(cli, f.path);
+    if (!code && f.path[0] && gn_cli_value(cli, "force"))
+        code = check_hidden_target(f.link, f.path);
+    if (!code && gn_cli_value(cli, "delete"))
+        code = check_pruned_target(f.link, f.path);
+    if (code)
+        return code;
+    return gn_cli_value(cli, "standalone") ? gn_cli_standalone(cli, &f, run_fetch) : run_fetch(cli, &f);
 }
 
 static const struct gn_cli_option fetch_options[] = {
@@ -274,7 +334,12 @@ static const struct gn_cli_option fetch_options[] = {
      "file or folder to write, or '-' for stdout (default: the shared name, in the current folder)"},
     {"only", 0, "PATTERN", "fetch only the entries of a folder that match this gitignore-style pattern (repeatable)"},
     {"force", 'f', NULL, "overwrite existing files"},
+    {"delete", 0, NULL, "with -o and --force: after the download, delete the entries that the folder does not list"},
+    {"dry-run", 'n', NULL, "with --delete: only list the paths that would be deleted"},
     {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},
+    {"standalone", 0, NULL,
+     "use a temporary node instead of a running node; the following options configure that node"},
+    GN_TEMP_NODE_OPTIONS,
     {0},
 };
 

@@ -24,7 +24,8 @@ static void print_entry(const json_t *entry)
     const bool folder = strcmp(kind, "folder") == 0;
     gn_units_show_size(size, (uint64_t)gn_cli_number(entry, "size"));
     show_path(path, gn_cli_text(entry, "path"));
-    (void)printf("%-10s %10s  %s%s\n", kind, folder ? "-" : size, path, folder ? "/" : "");
+    (void)printf("%-10s %10s  %s%s\n", kind, folder || strcmp(kind, "symlink") == 0 ? "-" : size, path,
+                 folder ? "/" : "");
 }
 
 static int print_entries(struct gn_cli *cli, const struct gn_id *root)

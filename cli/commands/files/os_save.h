@@ -18,9 +18,9 @@ struct gn_save_target {
     bool executable, is_private, overwrite;
 };
 
-/* Sets *present if the target already has the right content. Returns GN_E_EXISTS if another file is at the target and
- * may not be replaced, GN_E_INVALID if the target is of a type that is never replaced, and GN_E_REFUSED if a symbolic
- * link leaves the fetched folder. Can also return a system error. */
+/* Sets *present if the target already has the right content, and then applies its flags if `overwrite` is set. Returns
+ * GN_E_EXISTS if another file is at the target and may not be replaced, GN_E_INVALID if the target is of a type that is
+ * never replaced, and GN_E_REFUSED if a symbolic link leaves the fetched folder. Can also return a system error. */
 GN_MUST_CHECK enum gn_err gn_os_save_check(bool *present, const struct gn_save_target *target);
 /* Creates an empty folder and its parents. */
 GN_MUST_CHECK enum gn_err gn_os_save_folder(const struct gn_save_target *target);

@@ -32,6 +32,7 @@ struct sender {
     size_t header_at, header_len;
     int fd; /* The file that is being sent, or -1. */
     struct stat before;
+    const char *target; /* The unsent part of the target of a symbolic link. */
     uint64_t left, sent;
     bool failed; /* An error has been printed. */
     struct gn_progress bar;
@@ -60,6 +61,8 @@ static int ask_about_entry(struct sender *s, bool *readable, const char **checke
     const char *relative = s->walk.files[i].path, *previous = *checked;
     size_t len = parent_len(relative);
     full_path(s, path, relative);
+    if (s->walk.files[i].target) /* To read a link, the node must be able to read its folder. */
+        *strrchr(path, '/') = '\0';
     if (access(path, R_OK) != 0 || stat(path, &st) != 0)
         return GN_EXIT_DONE; /* A copy would not contain this entry either. */
     *checked = relative;
@@ -129,8 +132,15 @@ static enum gn_err begin_entry(struct sender *s)
         queue_header(s, &(struct gn_bundle_record){.folder = true, .path = entry->path});
         return GN_OK;
     }
+    if (entry->target) {
+        s->target = entry->target;
+        queue_header(s, &(struct gn_bundle_record){.symlink = true, .size = strlen(s->target), .path = entry->path});
+        s->left = 0;
+        return GN_OK;
+    }
     /* The file may have been replaced by a symbolic link or a FIFO since the walk. */
-    s->fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    s->fd =
+        open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (s->walk.symlinks == GN_API_SYMLINKS_FOLLOW ? 0 : O_NOFOLLOW));
     if (s->fd < 0 && s->walk.folder && (errno == ENOENT || errno == EACCES)) {
         skip_entry(s, entry->path, errno == EACCES ? "permission denied" : "deleted while the folder was being read");
         return GN_OK;
@@ -177,6 +187,8 @@ static enum gn_err produce(void *data, uint8_t *out, size_t *len, size_t cap)
     for (*len = 0; !err && *len < cap;) {
         if (s->header_at < s->header_len)
             out[(*len)++] = (uint8_t)s->header[s->header_at++];
+        else if (*s->target)
+            out[(*len)++] = (uint8_t)*s->target++;
         else if (s->left > 0)
             err = read_entry(s, out + *len, len, cap - *len);
         else if (s->fd >= 0)
@@ -236,6 +248,7 @@ static int upload(struct sender *s, json_t **file)
         return code ? code : GN_EXIT_FAILED;
     report_skipped(s);
     *file = json_loadb((const char *)response.body.data, response.body.len, 0, NULL);
+    (void)json_object_set_new(*file, "skipped", json_integer((json_int_t)s->walk.skipped));
     return *file ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "share: the node's response is not valid JSON");
 }
 
@@ -266,7 +279,7 @@ static int walk_and_upload(struct sender *s, json_t **file, const char *path, bo
     return code || readable ? code : upload(s, file);
 }
 
-int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path)
+int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path, enum gn_api_symlinks symlinks)
 {
     const bool required = gn_cli_value(cli, "copy") != NULL;
     *file = NULL;
@@ -278,7 +291,8 @@ int gn_cli_share_copy(struct gn_cli *cli, json_t **file, const char *path)
         return gn_cli_fail(GN_EXIT_FAILED, "share: out of memory");
     s->cli = cli;
     s->walk.alloc = gn_alloc_default();
-    s->last = "";
+    s->walk.symlinks = symlinks;
+    s->last = s->target = "";
     s->fd = -1;
     const int code = walk_and_upload(s, file, path, required);
     gn_blob_guard_free(s->walk.guard);
