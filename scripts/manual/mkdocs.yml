@@ -73,6 +73,7 @@ nav:
           - docs/guides/folders.md
           - docs/recipes/sync-a-folder.md
           - docs/recipes/send-a-folder.md
+          - docs/recipes/distribute-a-release.md
       - Reference:
           - docs/reference/send.md
           - docs/reference/files.md
