@@ -32,11 +32,29 @@ struct listing {
     gn_time_us asked_at;
 };
 
+/* Returns false if the content is listed already. */
+static bool describe_leftover(struct gn_files *f, struct gn_api_file *out, const struct gn_blob_state *what)
+{
+    const struct gn_files_item *item = gn_files_item_get(f->catalog, &what->id);
+    const bool kept = (what->flags & GN_BLOB_OWN_FILE) != 0;
+    *out = (struct gn_api_file){.root = what->id,
+                                .name = gn_blob_folder_name(what->target),
+                                .path = kept ? NULL : what->target,
+                                .kind = "file",
+                                .state = "failed",
+                                .size = what->length,
+                                .kept = kept,
+                                .restricted = (what->flags & GN_BLOB_RESTRICTED) != 0};
+    return !item || !item->name;
+}
+
 static void send_listing(struct gn_files *f, struct gn_api_call *call)
 {
     const size_t listed = gn_files_catalog_listed(f->catalog);
+    struct gn_blob_state *leftovers = NULL;
+    const size_t left = gn_files_download_leftovers(f->download, &leftovers);
     struct gn_api_file *items =
-        gn_alloc_zeroed(f->env.alloc, listed + gn_files_download_running(f->download) + 1U, sizeof *items);
+        gn_alloc_zeroed(f->env.alloc, listed + gn_files_download_running(f->download) + left + 1U, sizeof *items);
     char(*links)[GN_FILE_LINK_MAX + 1U] = gn_alloc_zeroed(f->env.alloc, listed + 1U, sizeof *links);
     if (!items || !links) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
@@ -44,10 +62,13 @@ static void send_listing(struct gn_files *f, struct gn_api_call *call)
         gn_files_catalog_describe(f->catalog, items, links);
         struct gn_api_files out = {.items = items, .len = listed};
         out.len += gn_files_download_describe(f->download, items + listed);
+        for (size_t i = 0; i < left; i++)
+            out.len += describe_leftover(f, &items[out.len], &leftovers[i]);
         gn_api_done(call, &out);
     }
     gn_alloc_free(f->env.alloc, items);
     gn_alloc_free(f->env.alloc, links);
+    gn_alloc_free(f->env.alloc, leftovers);
 }
 
 static void send_listings_before(struct gn_files *f, gn_time_us asked)
@@ -192,7 +213,7 @@ static enum gn_err create_modules(struct gn_files *f, gn_time_us stuck_after)
     if (!err)
         err = gn_files_folder_stats_new(&f->folder_stats, env, f->catalog);
     if (!err)
-        err = gn_files_parts_new(&f->parts, env, f->catalog, clamp_size(PARTS_MIN, ours / 6U, PARTS_MAX));
+        err = gn_files_parts_new(&f->parts, env, f->catalog, f->relocator, clamp_size(PARTS_MIN, ours / 6U, PARTS_MAX));
     if (!err)
         err = gn_files_eviction_new(&f->eviction, env, f->catalog, &f->unsharer, f->parts);
     const struct gn_files_download_config download = {.env = env,
@@ -403,7 +424,9 @@ void gn_files_api_unshare(void *files, struct gn_api_call *call, const struct gn
     const struct gn_files_item *item = gn_files_item_get(f->catalog, root);
     struct gn_files_demand demand = {.root = root};
     gn_files_download_prefer(f->download, &demand);
-    if (item && gn_files_is_unlisted_download(item) && demand.coming)
+    if (gn_files_download_forget_leftover(f->download, root) && !(item && item->name))
+        gn_api_done(call, NULL);
+    else if (item && gn_files_is_unlisted_download(item) && demand.coming)
         gn_api_fail(call, GN_E_NOT_FOUND, "this folder is still being downloaded. Cancel the download instead");
     else if (item && !item->name && !gn_files_is_unlisted_download(item))
         gn_api_fail(call, GN_E_NOT_FOUND, "this file belongs to a shared folder. Unshare the folder instead");

@@ -19,7 +19,8 @@ struct gn_api_shared {
 
 struct gn_api_fetch_with {
     struct gn_api_fetch_part part;
-    bool prunes; /* After the download, delete the entries of the target that the folder does not list. */
+    const char *reuse; /* The absolute path of a folder that may have older versions of the files, or NULL. */
+    bool prunes;       /* After the download, delete the entries of the target that the folder does not list. */
 };
 
 #endif

@@ -9,8 +9,8 @@ import { qrButton } from "./qr.js";
 import { Table } from "./table.js";
 import { state, watch, repeat, loadFiles } from "./state.js";
 
-const STATES = { shared: "shared", complete: "downloaded, sharing", hashing: "hashing", fetching: "downloading", changed: "changed on disk, not shared", missing: "missing from disk" };
-const TROUBLE = ["changed", "missing"];
+const STATES = { shared: "shared", complete: "downloaded, sharing", hashing: "hashing", fetching: "downloading", failed: "incomplete, download failed", changed: "changed on disk, not shared", missing: "missing from disk" };
+const TROUBLE = ["changed", "missing", "failed"];
 const ENDED = ["done", "failed", "cancelled"], ENDED_SHOWN = 8;
 
 /* ---- Sharing ---- */
@@ -168,7 +168,7 @@ const isWhole = (file) => ["shared", "complete"].includes(file.state);
 async function remove(file) {
   if (!file.path && !confirm(`Delete ${file.name}? This node's copy will be deleted from disk.`)) return;
   await api.ask("DELETE", `/v1/files/${file.root}`);
-  toast(!file.path ? `Deleted ${file.name}.` : `${file.name} is no longer shared.${isWhole(file) ? ` The file remains at ${file.path}.` : ""}`);
+  toast(file.state === "failed" ? `Deleted the incomplete download of ${file.name}.` : !file.path ? `Deleted ${file.name}.` : `${file.name} is no longer shared.${isWhole(file) ? ` The file remains at ${file.path}.` : ""}`);
   await loadFiles();
 }
 

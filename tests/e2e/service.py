@@ -203,6 +203,24 @@ def a_repeated_fetch_deletes_the_copy_that_its_first_run_left():
 
 
 @extended
+def an_update_downloads_only_the_changed_files():
+    if os.geteuid() != 0 or "wrapped" in PROGRAM:
+        return "SKIPPED: running the program as other users requires root and no wrapper"
+    with machine() as m:
+        source = pathlib.Path(m.home).parent / "release"
+        source.mkdir()
+        (source / "large").write_bytes(os.urandom(1 << 20))
+        for version, options in enumerate([["-o", "app"], ["-o", "app", "--force"], ["-o", "next", "--reuse", "app"]]):
+            for name in "*a [1]\\ ", "caf\udce9", *(f"{i:0250}" for i in range(40 if version == 2 else 0)):
+                (source / name).write_text(f"{version} {name!r}")
+            m.member("fetch", m.other.json("POST", "/v1/files", {"path": str(source)})["link"], *options)
+            check(subprocess.run(["diff", "-r", source, f"{m.home}/{options[1]}"]).returncode == 0, f"version {version} differs")
+            check(not m.member("files"), "the node keeps a copy")
+        served = max(file["served"] for file in m.other.json("GET", "/v1/files")["files"])
+        check(served < 2 << 20, f"the publisher has sent {served} bytes")
+
+
+@extended
 def limits_are_saved_although_the_settings_are_read_only():
     if os.geteuid() != 0 or "wrapped" in PROGRAM:
         return "SKIPPED: running the program as other users requires root and no wrapper"
@@ -307,6 +325,6 @@ def an_invalid_bundle_is_rejected_and_leaves_nothing():
 if __name__ == "__main__":
     os.umask(0o022)
     main(a_copy_has_the_link_of_a_direct_share_and_outlives_the_original, a_member_owns_a_download_and_loses_no_file,
-         a_repeated_fetch_deletes_the_copy_that_its_first_run_left, a_member_gets_an_exact_tree_through_the_service,
+         a_repeated_fetch_deletes_the_copy_that_its_first_run_left, an_update_downloads_only_the_changed_files, a_member_gets_an_exact_tree_through_the_service,
          limits_are_saved_although_the_settings_are_read_only, no_request_reaches_the_files_of_the_node,
          an_invalid_bundle_is_rejected_and_leaves_nothing)

@@ -69,6 +69,23 @@ def small_and_large_files_are_fetched_both_ways():
             check(filecmp.cmp(source, target, shallow=False), "the copy differs")
 
 
+def a_folder_and_its_update_reach_both():
+    for giver in old[0], new[0]:
+        source = pathlib.Path(mixed.dir, f"folder-{giver.index}")
+        source.mkdir()
+        files = {str(i): os.urandom(size) for i, size in enumerate([5 << 20, 1 << 20] + [20_000] * 20)}
+        for version in b"1", b"2":
+            for name, content in files.items():
+                (source / name).write_bytes(content + version)
+            link = giver.json("POST", "/v1/files", {"path": str(source)})["link"]
+            numbers = {node: node.json("POST", "/v1/transfers", {"link": link, "path": f"{source}-{node.index}", "overwrite": True})["id"]
+                       for node in (old[1], new[1], new[2])}
+            for node, number in numbers.items():
+                wait_for("the folder", lambda: node.json("GET", f"/v1/transfers/{number}")["state"] == "done", 60)
+                check(node.json("GET", f"/v1/transfers/{number}")["dropped"] == 0, f"node {node.index} has dropped a provider")
+                check(subprocess.run(["diff", "-rq", source, f"{source}-{node.index}"]).returncode == 0, "the copy differs")
+
+
 def topics_reach_both():
     heard = {}
     for node in (old[2], new[2]):
@@ -154,4 +171,4 @@ def send_and_receive_work_both_ways():
 with Swarm() as mixed:
     old, new = start(mixed)
     main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
-         streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways)
+         a_folder_and_its_update_reach_both, streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways)

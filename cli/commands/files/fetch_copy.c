@@ -24,6 +24,7 @@
 #include "overlay/files/manifest_path.h"
 
 #define ATTEMPTS_MAX 3U
+#define NAMED_FILES_MAX 2048U /* If more files are missing, the whole folder is downloaded. */
 /* A step's result if a concurrent command has deleted the node's copy, or a temporary file had wrong bytes. */
 #define REPEAT_COPY (-1)
 #define CALL_TIMEOUT GN_SECONDS(30)
@@ -47,6 +48,7 @@ struct copy {
     struct gn_files_selection selection;
     struct gn_update update;
     bool *present; /* For each selected entry, whether its target already has the right content. */
+    bool by_name;  /* Only the missing files are downloaded, and the node lists each of them. */
     uint64_t total, written;
     struct gn_save save;
     enum gn_err write_err;
@@ -135,6 +137,17 @@ static int check_target(struct copy *c, bool *present, const struct gn_save_targ
     return err ? fail_target(c, target->path, err) : GN_EXIT_DONE;
 }
 
+static bool reuse_target(const struct copy *c, const struct gn_save_target *target)
+{
+    char source[2U * PATH_MAX];
+    const char *folder = gn_cli_value(c->cli, "reuse");
+    if (!folder)
+        return false;
+    (void)snprintf(source, sizeof source, "%s%s", folder,
+                   target->root_len > 0 ? target->path + target->root_len : strrchr(target->path, '/'));
+    return gn_os_save_reuse(target, source);
+}
+
 /* ---- requests ---- */
 
 static int list_complete(struct copy *c, json_t **out)
@@ -169,15 +182,17 @@ static int request_content(struct copy *c, struct gn_rpc_request request, const 
     return code == GN_EXIT_NOT_FOUND ? REPEAT_COPY : code;
 }
 
-static int download(struct copy *c)
+/* Downloads the entries that the borrowed array `patterns` selects, or with NULL those that the user has selected. */
+static int download(struct copy *c, json_t *patterns)
 {
     int code = list_complete(c, &c->after);
     if (code || json_object_get(c->after, c->root))
         return code;
     gn_resume_mark(&c->resume, c->link, true);
     json_decref(c->done);
-    json_t *body = gn_cli_transfer_with_only(c->cli, json_pack("{s:s}", "link", c->link_text));
-    code = gn_cli_transfer_post(c->cli, "/v1/transfers", body, &c->done);
+    json_t *body = json_pack("{s:s,s:O*}", "link", c->link_text, "only", patterns);
+    code = gn_cli_transfer_post(c->cli, "/v1/transfers", patterns ? body : gn_cli_transfer_with_only(c->cli, body),
+                                &c->done);
     c->cli->bar = &c->bar;
     if (code == GN_EXIT_REFUSED)
         gn_cli_say(c->cli, "the node runs as another user, so it stores every download in its data folder first");
@@ -317,22 +332,80 @@ static int load_manifest(struct copy *c)
     return code ? code : init_update(c);
 }
 
+/* Returns a pattern that selects only this file of the folder, or NULL. */
+static json_t *pattern_of(const struct gn_save_target *target)
+{
+    char path[GN_NAME_PATH_MAX + 1U], pattern[2U * GN_NAME_PATH_MAX + 1U] = "/";
+    size_t len = 1;
+    if (gn_manifest_path_encode(path, gn_slice_str(target->path + target->root_len + 1U)))
+        return NULL;
+    for (const char *at = path; *at; at++) {
+        if (strchr("*?[\\ ", *at))
+            pattern[len++] = '\\';
+        pattern[len++] = *at;
+    }
+    return json_stringn(pattern, len);
+}
+
+static int download_by_name(struct copy *c, size_t missing)
+{
+    struct gn_save_target target;
+    json_t *patterns = json_array();
+    int code = GN_EXIT_DONE;
+    for (size_t i = 0, bytes = 0; next_target(c, &target, &code); i++) {
+        if (c->present[i] || target.folder)
+            continue;
+        json_t *pattern = pattern_of(&target);
+        bytes += json_string_length(pattern) + 1U;
+        if (json_array_append_new(patterns, pattern)) {
+            code = fail_target(c, target.path, GN_E_NO_MEMORY);
+        } else if (--missing == 0 || json_array_size(patterns) == GN_FILES_ONLY_PATTERNS ||
+                   bytes > GN_FILES_ONLY_BYTES / 2U) {
+            code = download(c, patterns);
+            (void)json_array_clear(patterns);
+            bytes = 0;
+        }
+    }
+    json_decref(patterns);
+    (void)json_object_del(c->done, "size"); /* These fields describe only the last request. */
+    (void)json_object_del(c->done, "have");
+    (void)json_object_del(c->done, "detail");
+    return code;
+}
+
+/* If most of the data is missing, the whole folder is downloaded, because only then do downloaders serve each other. */
+static int download_missing(struct copy *c)
+{
+    struct gn_save_target target;
+    uint64_t bytes = 0;
+    size_t missing = 0;
+    int code = GN_EXIT_DONE;
+    for (size_t i = 0; next_target(c, &target, &code); i++) {
+        if (c->present[i] || target.folder || (c->present[i] = reuse_target(c, &target)))
+            continue;
+        bytes += target.size;
+        missing++;
+    }
+    if (code || missing == 0)
+        return code;
+    c->by_name = missing <= NAMED_FILES_MAX && bytes < c->total - c->total / 4U;
+    return c->by_name ? download_by_name(c, missing) : download(c, NULL);
+}
+
 static int copy_folder(struct copy *c)
 {
     struct gn_save_target top, target;
-    bool exists = false, complete = true;
+    bool exists = false;
     single_target(c, &top, 0);
     int code = check_target(c, &exists, &top);
     if (!code && !c->present)
         code = load_manifest(c);
     if (!code)
         code = report_update(c, gn_os_update_begin(&c->update));
-    for (size_t i = 0; next_target(c, &target, &code); i++) {
+    for (size_t i = 0; next_target(c, &target, &code); i++)
         code = check_target(c, &c->present[i], &target);
-        complete = complete && (c->present[i] || target.folder);
-    }
-    if (!code && !complete)
-        code = download(c);
+    if (!code)
+        code = download_missing(c);
     if (!code)
         code = save_target(c, &top);
     for (size_t i = 0; next_target(c, &target, &code); i++) {
@@ -345,7 +418,7 @@ static int copy_folder(struct copy *c)
     if (!code)
         code = report_update(c, gn_os_update_finish(&c->update));
     gn_progress_end(&c->bar);
-    while (gn_cli_value(c->cli, "only") && next_target(c, &target, &code))
+    while ((c->by_name || gn_cli_value(c->cli, "only")) && next_target(c, &target, &code))
         code = target.folder ? GN_EXIT_DONE : remove_copy(c, &target.id);
     return code;
 }
@@ -361,11 +434,12 @@ static int copy_single(struct copy *c)
     single_target(c, &target, UINT64_MAX);
     const bool may_be_folder = stat(c->target, &st) == 0 && S_ISDIR(st.st_mode);
     int code = may_be_folder ? GN_EXIT_DONE : check_target(c, &present, &target);
+    present = present || (!code && !may_be_folder && reuse_target(c, &target));
     if (!code && present && stat(c->target, &st) == 0)
         c->total = (uint64_t)st.st_size;
     if (code || present)
         return code;
-    code = download(c);
+    code = download(c, NULL);
     const json_t *file = json_object_get(c->after, c->root);
     if (code || !file)
         return code ? code : REPEAT_COPY;

@@ -229,11 +229,15 @@ static int check_visible(const char *path)
 /* Makes the node write the download to `path` itself. */
 static int fetch_in_place(struct gn_cli *cli, json_t **done, const char *link, const char *path)
 {
+    char reuse[PATH_MAX] = "";
     int code = gn_cli_same_path_target(cli, path);
+    if (!code && gn_cli_value(cli, "reuse"))
+        code = gn_cli_absolute(reuse, gn_cli_value(cli, "reuse"));
     if (code)
         return code;
-    json_t *body =
-        gn_cli_with_path(json_pack("{s:s,s:b}", "link", link, "overwrite", gn_cli_value(cli, "force") != NULL), path);
+    json_t *body = gn_cli_with_path(json_pack("{s:s,s:s*,s:b}", "link", link, "reuse", reuse[0] ? reuse : NULL,
+                                              "overwrite", gn_cli_value(cli, "force") != NULL),
+                                    path);
     if (gn_cli_value(cli, "delete"))
         (void)json_object_set_new(body, "delete", json_true());
     code = gn_cli_transfer_post(cli, "/v1/transfers", gn_cli_transfer_with_only(cli, body), done);
@@ -276,6 +280,8 @@ static int check_fetch_options(const struct gn_cli *cli, const struct gn_file_li
         if (gn_cli_value(cli, network[i].name) && !gn_cli_value(cli, "standalone"))
             return gn_cli_fail(GN_EXIT_USAGE, "--%s requires --standalone", network[i].name);
     }
+    if (gn_cli_value(cli, "reuse") && output && strcmp(output, "-") == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "--reuse and '-o -' cannot be combined");
     if (!gn_cli_value(cli, "delete"))
         return gn_cli_value(cli, "dry-run") ? gn_cli_fail(GN_EXIT_USAGE, "--dry-run requires --delete") : GN_EXIT_DONE;
     if (!output || strcmp(output, "-") == 0 || !gn_cli_value(cli, "force"))
@@ -334,6 +340,7 @@ static const struct gn_cli_option fetch_options[] = {
      "file or folder to write, or '-' for stdout (default: the shared name, in the current folder)"},
     {"only", 0, "PATTERN", "fetch only the entries of a folder that match this gitignore-style pattern (repeatable)"},
     {"force", 'f', NULL, "overwrite existing files"},
+    {"reuse", 0, "DIR", "take unchanged files and blocks from the same paths in DIR, such as the previous version"},
     {"delete", 0, NULL, "with -o and --force: after the download, delete the entries that the folder does not list"},
     {"dry-run", 'n', NULL, "with --delete: only list the paths that would be deleted"},
     {"public", 0, NULL, "also search for providers that run older versions; this reveals the link to the network"},
@@ -404,6 +411,25 @@ static int unshare_file(struct gn_cli *cli, const char *which)
     return code ? code : delete_one(cli, target);
 }
 
+/* Deletes the part file that a failed download of `root` has kept. */
+static int delete_part_file(struct gn_cli *cli, const char *root)
+{
+    json_t *response = NULL, *file = NULL;
+    size_t i = 0;
+    bool found = false;
+    const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/files"},
+                                    GN_SECONDS(10), NULL, &response);
+    json_array_foreach(json_object_get(response, "files"), i, file)
+    {
+        found |= strcmp(gn_cli_text(file, "root"), root) == 0 && strcmp(gn_cli_text(file, "state"), "failed") == 0;
+    }
+    json_decref(response);
+    if (code || found)
+        return code ? code : unshare_file(cli, root);
+    return gn_cli_fail(GN_EXIT_NOT_FOUND,
+                       "cannot cancel %.8s: no download of this file is in progress. See 'ghostnet files'", root);
+}
+
 /* Cancels every unfinished download of the file `which`. */
 static int cancel_transfers(struct gn_cli *cli, const char *which)
 {
@@ -428,10 +454,7 @@ static int cancel_transfers(struct gn_cli *cli, const char *which)
         found++;
     }
     json_decref(answer);
-    return code || found > 0
-               ? code
-               : gn_cli_fail(GN_EXIT_NOT_FOUND,
-                             "cannot cancel %.8s: no download of this file is in progress. See 'ghostnet files'", root);
+    return code || found > 0 ? code : delete_part_file(cli, root);
 }
 
 static int print_files(struct gn_cli *cli)
@@ -488,7 +511,8 @@ static const struct gn_cli_option files_options[] = {
     {"pin", 0, "ID", "protect a downloaded file from --gc and from automatic removal"},
     {"unpin", 0, "ID", "remove the protection of --pin from a downloaded file"},
     {"gc", 0, NULL,
-     "delete the least recently used downloads until the 'fetched' limit is met. Files that no peer has are kept"},
+     "delete failed downloads, and the least recently used downloads above the 'fetched' limit. Files that no peer has "
+     "are kept"},
     {"down-to", 0, "SIZE", "with --gc: remove files until SIZE is left; 0 removes every download that a peer also has"},
     {"dry-run", 'n', NULL, "with --gc: only list the files that would be removed"},
     {"force", 'f', NULL, "with --gc: also remove files that no peer has"},

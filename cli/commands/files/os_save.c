@@ -146,6 +146,21 @@ void gn_os_save_close(struct gn_save *s, bool resumable)
         (void)close(s->folder);
 }
 
+bool gn_os_save_reuse(const struct gn_save_target *target, const char *source)
+{
+    struct gn_save s;
+    struct stat st;
+    const int in =
+        gn_place_has_content(AT_FDCWD, source, &target->id) ? open(source, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+    if (in < 0)
+        return false;
+    const bool saved = !gn_os_save_open(&s, target) && fstat(in, &st) == 0 &&
+                       !gn_blob_folder_copy(s.fd, in, (uint64_t)st.st_size) && !gn_os_save_finish(&s);
+    gn_os_save_close(&s, false);
+    (void)close(in);
+    return saved;
+}
+
 enum gn_err gn_os_save_sync(const char *path)
 {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

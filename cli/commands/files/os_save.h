@@ -42,5 +42,7 @@ GN_MUST_CHECK enum gn_err gn_os_save_finish(struct gn_save *s);
 void gn_os_save_close(struct gn_save *s, bool resumable);
 /* Syncs the file system that contains the folder `path`. */
 GN_MUST_CHECK enum gn_err gn_os_save_sync(const char *path);
+/* Copies the file `source` to the target if it has the right content. Returns true if the target is now complete. */
+bool gn_os_save_reuse(const struct gn_save_target *target, const char *source);
 
 #endif

@@ -525,6 +525,12 @@ void gn_files_relocate_search(struct gn_files_relocator *r)
     gn_job_start(&s->work, r->env->group, GN_JOB_HEAVY, run_search_folders, on_folders_searched);
 }
 
+void gn_files_relocate_recount(struct gn_files_relocator *r)
+{
+    r->members_changed = true;
+    gn_files_relocate_search(r);
+}
+
 /* ---- comparing all files with their index entries ---- */
 
 #define CHECKED_AT_ONCE 64U

@@ -30,6 +30,9 @@ void gn_files_relocate_to_copy(struct gn_files_relocator *r, struct gn_files_ite
  * file has changed its state since the last search. */
 void gn_files_relocate_search(struct gn_files_relocator *r);
 
+/* Counts the changed files of each folder again, after a download has restored some files. */
+void gn_files_relocate_recount(struct gn_files_relocator *r);
+
 /* Starts to compare every file's size, time and inode with its index entry. */
 void gn_files_recheck_start(struct gn_files_relocator *r);
 /* Returns true if all files were checked for changes so recently that listing them need not start another check. */

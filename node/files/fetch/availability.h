@@ -4,7 +4,7 @@
 
 #include "node/files/fetch/channel.h"
 
-/* Marks the ranges of the open file `g` that are already on disk. */
+/* Marks the ranges of the open file `g` that are already on disk, or that need no probe. */
 void gn_files_availability_local(struct gn_fetch *fetch, uint32_t file, const struct gn_files_part *g);
 /* Reports a provider's INFO reply. `g` is NULL if the file is no longer being fetched. */
 void gn_files_availability_info(struct gn_fetch *fetch, const struct gn_files_part *g, uint32_t provider, uint32_t file,

@@ -48,7 +48,7 @@ struct expect {
     uint8_t op, flags;
     bool is_map;           /* True if the request asks for a progress map, from the page in `range` on. */
     bool unclaimed;        /* True if this request is a prefetch that the download has not asked for yet. */
-    bool tail;             /* True if the request omits missing leaves at the start of its range. */
+    bool tail;             /* True if the request omits some missing leaves of its range. */
     uint32_t file, range;  /* The numbers by which the caller identifies the file and the range. */
     uint32_t first, count; /* Index of the first requested leaf (16 KiB piece of the file), and the number of leaves. */
     uint64_t serial; /* Serial number of the file download (struct gn_files_part) that the requested data belongs to. */
@@ -127,6 +127,7 @@ struct gn_files_channel {
     struct group requested, proved;
     struct gn_merkle_hash *proof; /* The Merkle proof for the group of leaves in `proved`, or NULL. */
     bool is_proof_verified;
+    bool has_folder; /* The reply to a request for a progress map has shown that the provider has the folder. */
 };
 
 static void send_channel_event(struct gn_files_channel *c, struct gn_files_channel_event ev)
@@ -235,6 +236,7 @@ static void write_piece(struct piece *p)
     }
     p->write.leaves = &r->hashes[r->uncles + (size_t)(p->write.first - r->group_first)];
     p->write.proof = r->is_short ? &r->accept : NULL;
+    p->write.is_from_folder = r->channel->has_folder;
     p->write.done = on_piece_written;
     gn_files_part_write(g, &p->write);
 }
@@ -478,6 +480,7 @@ static enum gn_err receive_map(struct gn_files_channel *c)
 
 static enum gn_err begin_map(struct gn_files_channel *c)
 {
+    c->has_folder = c->reply.status == GN_FILE_WIRE_OK || c->reply.status == GN_FILE_WIRE_BAD_RANGE;
     if (c->reply.status != GN_FILE_WIRE_OK)
         return receive_map(c);
     return c->reply.flags == 0 && c->reply.len == expected_reply(c)->count * GN_FILE_WIRE_PAGE ? begin_info(c)
@@ -794,7 +797,7 @@ static enum gn_err claim_prefetch(struct gn_files_channel *c, const struct expec
     return GN_OK;
 }
 
-enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g,
+enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes, const struct gn_files_part *g,
                                      const struct gn_fetch_act *act)
 {
     const struct gn_blob_part *part = gn_files_part_blob(g);
@@ -805,13 +808,17 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
     uint64_t first = 0, needed = 0, run = 0;
     if (!gn_blob_part_missing(part, &first, &run, start, 1) || first >= end)
         return GN_E_EXISTS;
-    const bool tail = start + act->skip / GN_MERKLE_LEAF > first &&
-                      gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
-    if (tail)
+    const bool is_probe = gn_files_part_probed_leaves(g) > 0;
+    const bool skips = start + act->skip / GN_MERKLE_LEAF > first &&
+                       gn_blob_part_missing(part, &needed, &run, start + act->skip / GN_MERKLE_LEAF, 1) && needed < end;
+    if (skips)
         first = needed;
-    uint64_t last = end; /* Leaves at the end of the range that are already present are not requested. */
-    while (last > first + 1U && gn_blob_part_have(part, last - 1U))
-        last--;
+    uint64_t last = first + 1U;
+    while (!is_probe && last < end && !gn_blob_part_have(part, last))
+        last++;
+    const bool tail = !is_probe && (skips || (gn_blob_part_missing(part, &needed, &run, last, 1) && needed < end));
+    /* A probe counts as a whole group, so that the window also limits the copying. */
+    *bytes = (is_probe ? size : last - first) * GN_MERKLE_LEAF;
     struct expect e = {.op = GN_FILE_WIRE_OP_RANGE,
                        .tail = tail,
                        .file = act->file,
@@ -822,7 +829,7 @@ enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn
     const bool has_proof = gn_files_part_proof(g, first) ||
                            (is_same_group(&c->requested, &e) && (!act->in_swarm || is_same_group(&c->proved, &e)));
     unsigned flags = has_proof && size < leaves && size < GN_MERKLE_GROUP_LEAVES ? 0U : GN_FILE_WIRE_WANT_PROOF;
-    if (!c->reveal && !tail && gn_files_part_config(g)->spreads)
+    if (!c->reveal && !tail && !is_probe && gn_files_part_config(g)->spreads)
         flags |= GN_FILE_WIRE_IN_BLOCKS | (act->may_refer ? GN_FILE_WIRE_MAY_REFER : 0U);
     c->requested = (struct group){.serial = e.serial, .number = first / GN_MERKLE_GROUP_LEAVES};
     if (c->prefetch.bytes)

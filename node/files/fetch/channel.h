@@ -38,7 +38,7 @@ struct gn_files_channel_event {
     uint64_t bytes;
     enum gn_err err;
     bool moving, idle, ended;
-    bool tail; /* For GN_FILES_CHANNEL_RANGE: the request has omitted missing leaves at the start of the range. */
+    bool tail; /* For GN_FILES_CHANNEL_RANGE: the request has omitted some missing leaves of the range. */
     /* For GN_FILES_CHANNEL_LOST: true if the provider runs an earlier release that needs the content id itself in
      * requests. */
     bool too_old;
@@ -93,12 +93,12 @@ GN_MUST_CHECK enum gn_err gn_files_channel_query_map(struct gn_files_channel *c,
  * request. The reply is buffered. It is verified and written only if the next request is gn_files_channel_request for
  * the same leaves, and is discarded otherwise. Does nothing if the channels have too much memory in such buffers. */
 void gn_files_channel_prefetch(struct gn_files_channel *c, const struct gn_id *content, uint64_t length);
-/* Carries out a GN_FETCH_REQUEST action by requesting the missing leaves of its range, which has
- * gn_files_part_range_leaves leaves. If the leaves were prefetched, events can be reported before this function
+/* Carries out a GN_FETCH_REQUEST action by requesting the first run of missing leaves of its range, and sets
+ * *bytes to the size of that run. If the leaves were prefetched, events can be reported before this function
  * returns. Returns GN_E_EXISTS if no leaf is missing. Returns GN_E_CANCELLED if other leaves were prefetched; the
  * caller should then replace the channel, which cancels the prefetch. */
-GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, const struct gn_files_part *g,
-                                                   const struct gn_fetch_act *act);
+GN_MUST_CHECK enum gn_err gn_files_channel_request(struct gn_files_channel *c, uint64_t *bytes,
+                                                   const struct gn_files_part *g, const struct gn_fetch_act *act);
 /* Fills `out` with the timing of the channel's connection, and the number of requests that its provider accepts. */
 void gn_files_channel_path(const struct gn_files_channel *c, struct gn_fetch_path *out);
 

@@ -19,7 +19,7 @@ struct entry {
     struct gn_list_node node;
     struct gn_files_download *download;
     struct gn_files_transfer *transfer;
-    uint64_t id;
+    uint64_t id; /* The id is 0 if a newer transfer has taken it over. Such an entry is not listed. */
     struct gn_list watchers;
 };
 
@@ -50,7 +50,7 @@ static struct entry *find_transfer(struct gn_files_download *d, uint64_t id)
 {
     GN_LIST_FOR (n, &d->transfers) {
         struct entry *e = GN_CONTAINER_OF(n, struct entry, node);
-        if (e->id == id)
+        if (e->id == id && id != 0)
             return e;
     }
     return NULL;
@@ -75,6 +75,39 @@ size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_fil
     GN_LIST_FOR (n, &d->transfers)
         len += gn_files_transfer_describe_file(transfer_at(n), &out[len]);
     return len;
+}
+
+/* ---- part files of failed downloads ---- */
+
+static bool is_part_needed(const struct gn_files_download *d, const struct gn_blob_state *what)
+{
+    struct gn_files_saved saved;
+    GN_LIST_FOR (n, &d->transfers) {
+        gn_files_transfer_save(transfer_at(n), &saved);
+        if (gn_files_transfer_is_running(transfer_at(n)) &&
+            (saved.path ? gn_path_below(saved.path, what->target) != NULL : (what->flags & GN_BLOB_OWN_FILE) != 0))
+            return true;
+    }
+    return gn_files_is_claimed(d->shared.catalog, GN_FILES_CLAIM_FETCH, &what->id);
+}
+
+size_t gn_files_download_leftovers(struct gn_files_download *d, struct gn_blob_state **out)
+{
+    struct gn_files_leftovers *all = gn_files_parts_leftovers(d->shared.parts);
+    size_t len = 0;
+    *out = all->known.len > 0 ? gn_alloc_zeroed(d->shared.env->alloc, all->known.len, sizeof **out) : NULL;
+    for (size_t cursor = 0; *out && gn_files_leftovers_next(all, *out + len, &cursor);)
+        len += !is_part_needed(d, *out + len);
+    return len;
+}
+
+bool gn_files_download_forget_leftover(struct gn_files_download *d, const struct gn_id *id)
+{
+    struct gn_blob_state what;
+    if (gn_blob_part_find(&what, d->shared.env->dir, id) || is_part_needed(d, &what))
+        return false;
+    gn_blob_part_forget(d->shared.env->dir, id);
+    return true;
 }
 
 /* ---- watchers ---- */
@@ -197,6 +230,21 @@ static void on_transfer_changed(void *owner)
     notify_watchers(e, true);
 }
 
+/* The list is in the order of the requests, so the later of two entries has priority. */
+static void on_transfer_planned(void *owner, bool is_complete)
+{
+    struct entry *e = owner;
+    bool is_older = true;
+    GN_LIST_FOR (n, &e->download->transfers) {
+        if (n == &e->node)
+            is_older = false;
+        else if (is_older)
+            gn_files_transfer_yield(transfer_at(n), e->transfer, is_complete);
+        else if (!is_complete)
+            gn_files_transfer_yield(e->transfer, transfer_at(n), false);
+    }
+}
+
 static bool has_sibling(void *owner, bool whole)
 {
     const struct entry *e = owner;
@@ -285,22 +333,34 @@ static void forget_ended_transfers(struct gn_files_download *d)
         len++;
     GN_LIST_FOR_SAFE (n, after, &d->transfers) {
         struct entry *e = GN_CONTAINER_OF(n, struct entry, node);
-        if (!gn_files_transfer_trim(e->transfer) || len <= LISTED_MAX || !gn_list_is_empty(&e->watchers))
+        if (!gn_files_transfer_trim(e->transfer) || (len <= LISTED_MAX && e->id != 0) ||
+            !gn_list_is_empty(&e->watchers))
             continue;
         free_entry(e);
         len--;
     }
 }
 
-/* Starts the entry's transfer, unless a running transfer has the same content and target. Returns the transfer that
+/* Starts the entry's transfer, unless an equal transfer is running well. Returns the transfer that
  * is now running. */
 static const struct gn_files_transfer *start_or_join(struct gn_files_download *d, struct entry *e, bool separate)
 {
     GN_LIST_FOR (n, &d->transfers) {
-        if (!separate && gn_files_transfer_join(e->transfer, transfer_at(n))) {
+        struct entry *old = GN_CONTAINER_OF(n, struct entry, node);
+        if (separate || !gn_files_transfer_is_equal(e->transfer, old->transfer))
+            continue;
+        if (gn_files_transfer_join(e->transfer, old->transfer)) {
             free_entry(e);
-            return transfer_at(n);
+            gn_list_move_back(&d->transfers, n);
+            save_transfers(d);
+            return old->transfer;
         }
+        e->id = old->id;
+        old->id = 0;
+        for (struct gn_list_node *watcher; (watcher = gn_list_pop_front(&old->watchers));)
+            gn_list_push_back(&e->watchers, watcher);
+        gn_files_transfer_take_over(e->transfer, old->transfer);
+        break;
     }
     d->next_transfer++;
     forget_ended_transfers(d);
@@ -327,6 +387,7 @@ static void start_fetch(struct gn_files_download *d, struct gn_api_call *call, c
                                           .path = req->path,
                                           .overwrite = req->overwrite,
                                           .prunes = with->prunes,
+                                          .reuse = with->reuse,
                                           .only = only,
                                           .list = part->list};
     struct entry *e = NULL;
@@ -375,6 +436,8 @@ void gn_files_download_fetch_with(struct gn_files_download *d, struct gn_api_cal
         problem = "the field \"list\" cannot be combined with \"only\" or \"path\"";
     if (with->prunes && (!req->fetch.path || !req->fetch.overwrite || req->only_len > 0))
         problem = "the field \"delete\" requires \"path\" and \"overwrite\", and cannot be combined with \"only\"";
+    if (with->reuse && (!req->fetch.path || with->reuse[0] != '/' || strlen(with->reuse) > GN_FILES_REUSE_MAX))
+        problem = "the field \"reuse\" requires \"path\", and must be an absolute path of at most 1024 bytes";
     if (problem)
         gn_api_fail(call, GN_E_INVALID, problem);
     else if (req->only_len > 0 && count_selections(d) >= GN_FILES_SELECTIONS_MAX)
@@ -407,8 +470,10 @@ void gn_files_download_list(struct gn_files_download *d, struct gn_api_call *cal
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    GN_LIST_FOR (at, &d->transfers)
-        gn_files_transfer_describe(transfer_at(at), &items[out.len++]);
+    GN_LIST_FOR (at, &d->transfers) {
+        if (GN_CONTAINER_OF(at, struct entry, node)->id != 0)
+            gn_files_transfer_describe(transfer_at(at), &items[out.len++]);
+    }
     out.items = items;
     gn_api_done(call, &out);
     gn_alloc_free(d->shared.env->alloc, items);
@@ -464,6 +529,7 @@ bool gn_files_download_tick(struct gn_files_download *d)
 
 void gn_files_download_settle(struct gn_files_download *d)
 {
+    gn_files_parts_start(d->shared.parts, gn_os_clock_now()); /* A search for a local copy may have ended. */
     if (!d->shared.pump_deferred)
         return;
     d->shared.pump_deferred = false;
@@ -476,6 +542,14 @@ static enum gn_err resume_transfer(void *data, const struct gn_files_saved *save
     struct gn_files_download *d = data;
     struct entry *e = NULL;
     const enum gn_err err = add_entry(&e, d, saved, GN_FILES_TRANSFER_RESUMED);
+    /* The transfers with patterns are stored separately, so their ids restore their positions. */
+    GN_LIST_FOR (n, &d->transfers) {
+        if (!err && saved->only && GN_CONTAINER_OF(n, struct entry, node)->id > saved->id) {
+            gn_list_remove(&e->node);
+            gn_list_insert_before(n, &e->node);
+            break;
+        }
+    }
     if (!err && saved->id >= d->next_transfer)
         d->next_transfer = saved->id + 1U;
     return err;
@@ -483,6 +557,7 @@ static enum gn_err resume_transfer(void *data, const struct gn_files_saved *save
 
 void gn_files_download_load(struct gn_files_download *d)
 {
+    gn_files_leftovers_scan(gn_files_parts_leftovers(d->shared.parts));
     gn_files_resume_load(d->shared.env, resume_transfer, d);
     GN_LIST_FOR_SAFE (n, after, &d->transfers)
         gn_files_transfer_start(transfer_at(n));
@@ -502,6 +577,7 @@ enum gn_err gn_files_download_new(struct gn_files_download **out, const struct g
                                                   .parts = config->parts,
                                                   .stuck_after = config->stuck_after,
                                                   .changed = on_transfer_changed,
+                                                  .planned = on_transfer_planned,
                                                   .has_sibling = has_sibling,
                                                   .reserved_bytes = reserved_bytes};
     d->next_transfer = 1;

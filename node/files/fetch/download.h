@@ -45,6 +45,11 @@ bool gn_files_download_refuse(struct gn_files_download *d);
  * for gn_files_download_running entries. */
 size_t gn_files_download_describe(struct gn_files_download *d, struct gn_api_file *out);
 
+/* Returns the number of part files that no running transfer needs. The caller frees *out, which describes them. */
+size_t gn_files_download_leftovers(struct gn_files_download *d, struct gn_blob_state **out);
+/* Deletes such a part file. Returns false if the content has none. */
+bool gn_files_download_forget_leftover(struct gn_files_download *d, const struct gn_id *id);
+
 /* Implements the `fetch` operation of struct gn_api_ops (rpc/api/api.h). */
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
 /* Implements the `fetch_with` operation. */

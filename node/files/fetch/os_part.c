@@ -79,7 +79,7 @@ static void target_folder_of(char out[GN_BLOB_PATH_MAX + 1U], const struct gn_bl
     out[len] = '\0';
 }
 
-uint64_t gn_os_part_folder_ino(const struct gn_blob_state *what)
+static uint64_t target_folder_ino(const struct gn_blob_state *what)
 {
     char folder[GN_BLOB_PATH_MAX + 1U];
     struct stat st;
@@ -98,12 +98,18 @@ static bool is_user_target(const struct gn_os_part *g)
     return !(g->what.flags & GN_BLOB_OWN_FILE);
 }
 
+static bool is_disk_away(const struct gn_os_part *g)
+{
+    char folder[GN_BLOB_PATH_MAX + 1U];
+    target_folder_of(folder, &g->what);
+    return g->what.folder_ino != 0 ? gn_blob_folder_is_away(folder, g->what.folder_ino)
+                                   : gn_files_plan_is_away(g->what.target, g->anchor);
+}
+
 /* Opens the parent folder of `path`, which is not cached, and sets g->zone. */
 static enum gn_err open_uncached(struct gn_os_part *g, int *folder, const char *path, bool make)
 {
-    char whole[GN_BLOB_PATH_MAX + 1U];
-    target_folder_of(whole, &g->what);
-    if (make && g->what.folder_ino != 0 && gn_blob_folder_is_away(whole, g->what.folder_ino))
+    if (make && is_disk_away(g))
         return GN_E_AGAIN;
     enum gn_err err = gn_blob_folder_open(folder, path, g->what.root_len, false);
     if (err == GN_E_NOT_FOUND && make) {
@@ -115,7 +121,7 @@ static enum gn_err open_uncached(struct gn_os_part *g, int *folder, const char *
     if (err)
         return err;
     if (make && g->what.folder_ino == 0)
-        g->what.folder_ino = gn_os_part_folder_ino(&g->what);
+        g->what.folder_ino = target_folder_ino(&g->what);
     g->zone = gn_blob_guard_zone(g->dir, *folder);
     if (g->held) {
         gn_blob_folder_hold(g->held, *folder, path, g->what.root_len, g->what.folder_ino);
@@ -185,17 +191,11 @@ static bool is_target_zero(const struct gn_os_part *g, int folder)
     return zero;
 }
 
-/* Builds the Merkle tree of the file at the target, so that it can be served. Returns GN_E_EXISTS if its content
- * differs. */
-static enum gn_err hash_target(struct gn_os_part *g, int folder)
+/* Builds the Merkle tree of the verified file at the target, so that it can be served. */
+static enum gn_err index_target(struct gn_os_part *g)
 {
     struct gn_blob_hash *h = NULL;
-    struct gn_id id;
-    enum gn_err err = gn_place_identify(&id, folder, gn_blob_folder_name(g->what.target), NULL, NULL);
-    if (!err && !gn_id_eq(&id, &g->what.id))
-        return GN_E_EXISTS;
-    if (!err)
-        err = gn_blob_hash_open(&h, g->dir, g->what.target);
+    enum gn_err err = gn_blob_hash_open(&h, g->dir, g->what.target);
     while (!err && !gn_blob_hash_done(h))
         err = gn_blob_hash_step(h, HASH_STEP);
     if (!err)
@@ -206,6 +206,19 @@ static enum gn_err hash_target(struct gn_os_part *g, int folder)
     g->entry.flags |= g->what.flags | GN_BLOB_FETCHED;
     g->have_entry = true;
     return GN_OK;
+}
+
+/* Indexes the file that was already at the target. Returns GN_E_EXISTS if its content differs. */
+static enum gn_err hash_target(struct gn_os_part *g, int folder)
+{
+    struct gn_id id;
+    enum gn_err err = gn_place_identify(&id, folder, gn_blob_folder_name(g->what.target), NULL, NULL);
+    if (!err)
+        err = gn_id_eq(&id, &g->what.id) ? index_target(g) : GN_E_EXISTS;
+    /* The manifest's author may know only the hash of this file. */
+    if (!err && g->what.root_len > 0 && gn_files_reuse_is_synced(folder))
+        g->entry.flags |= GN_BLOB_RESTRICTED;
+    return err;
 }
 
 /* Returns GN_OK if the target has the requested content, GN_E_EXISTS if it differs, or GN_E_NOT_FOUND if it is
@@ -295,21 +308,8 @@ static enum gn_place_policy choose_policy(struct gn_os_part *g, int folder)
     return is_user_target(g) ? g->policy : GN_PLACE_REPLACE;
 }
 
-/* Copies the local file g->entry.path to the empty file `out`. */
-static enum gn_err copy_file(const struct gn_os_part *g, int out)
-{
-    struct stat st;
-    const int in = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    if (in < 0)
-        return gn_err_from_errno(errno);
-    enum gn_err err = fstat(in, &st) == 0 ? gn_blob_guard_check_read(g->dir, g->entry.path, &st) : GN_E_IO;
-    if (!err)
-        err = gn_blob_folder_copy(out, in, g->what.length);
-    (void)close(in);
-    return err;
-}
-
-static enum gn_err copy_here(struct gn_os_part *g, int folder)
+/* Copies the open file `in` to the target, and verifies the copy. */
+static enum gn_err copy_here(struct gn_os_part *g, int folder, int in)
 {
     char id[GN_ID_TEXT_LEN + 1U], part[GN_NAME_COMPONENT_MAX + 1U];
     struct gn_place place = {.part_folder = folder,
@@ -321,14 +321,12 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder)
                              .defers_sync = g->kind == GN_PART_QUICK};
     gn_id_print(id, &g->what.id);
     (void)snprintf(part, sizeof part, ".%.16s" GN_PATH_PART_SUFFIX, id);
-    enum gn_err err = gn_blob_entry_check(&g->entry);
-    if (!err && g->kind == GN_PART_QUICK)
-        err = gn_blob_sync_note(g->dir, folder);
+    enum gn_err err = g->kind == GN_PART_QUICK ? gn_blob_sync_note(g->dir, folder) : GN_OK;
     if (!err)
         err = gn_place_recreate(&place.fd, folder, part, place.flags);
     if (err)
         return err;
-    err = copy_file(g, place.fd);
+    err = gn_blob_folder_copy(place.fd, in, g->what.length);
     if (!err && !gn_place_has_content(folder, part, place.id))
         err = GN_E_CHANGED; /* The local copy is damaged, or was modified meanwhile. */
     place.policy = choose_policy(g, folder);
@@ -339,6 +337,68 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder)
     if (err)
         (void)unlinkat(folder, part, 0);
     return err;
+}
+
+/* ---- reusing local files ---- */
+
+static bool copy_indexed(struct gn_os_part *g, int folder)
+{
+    struct stat st;
+    const int in = open(g->entry.path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    if (in < 0)
+        return false;
+    const bool copied =
+        fstat(in, &st) == 0 && !gn_blob_guard_check_read(g->dir, g->entry.path, &st) && !copy_here(g, folder, in);
+    (void)close(in);
+    return copied;
+}
+
+static bool copy_named(struct gn_os_part *g, int folder)
+{
+    uint64_t length = 0;
+    const int in = gn_files_reuse_open(&length, g->dir, &g->named, &g->what);
+    if (in < 0)
+        return false;
+    const bool copied = length == g->what.length && gn_place_has_content(AT_FDCWD, g->named.path, &g->what.id) &&
+                        !copy_here(g, folder, in);
+    (void)close(in);
+    return copied;
+}
+
+/* Copies an equal local file to the target. Returns GN_E_NOT_FOUND if there is none. */
+static enum gn_err copy_equal_file(struct gn_os_part *g, int folder)
+{
+    const bool is_current = g->copied && gn_blob_entry_check(&g->entry) == GN_OK;
+    if (is_current && copy_indexed(g, folder))
+        return GN_OK;
+    if (copy_named(g, folder))
+        return index_target(g);
+    g->is_stale = g->copied && !is_current && g->may_search;
+    return g->is_stale ? GN_E_CHANGED : GN_E_NOT_FOUND;
+}
+
+static void measure_older(struct gn_os_part *g, struct gn_files_older *older)
+{
+    uint64_t length = 0;
+    const int fd = gn_files_reuse_open(&length, g->dir, older, &g->what);
+    if (fd >= 0)
+        (void)close(fd);
+    else
+        older->path = NULL;
+    g->older_length = length > g->older_length ? length : g->older_length;
+}
+
+void gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, uint64_t count, const struct gn_merkle_hash *hashes)
+{
+    const struct gn_files_older *olders[] = {&g->replaced, &g->named};
+    uint64_t length = 0;
+    for (size_t i = 0; i < 2U && !atomic_load(&g->is_cancelled); i++) {
+        const int fd = gn_files_reuse_open(&length, g->dir, olders[i], &g->what);
+        if (fd < 0)
+            continue;
+        gn_files_reuse_leaves(g->part, fd, first, count, hashes);
+        (void)close(fd);
+    }
 }
 
 /* ---- starting or resuming a download ---- */
@@ -360,13 +420,16 @@ static enum gn_err resume_part(struct gn_os_part *g)
     struct gn_blob_state what;
     struct gn_blob_part *p = NULL;
     enum gn_err err = gn_blob_part_find(&what, g->dir, &g->what.id);
-    if (!err && strcmp(what.target, g->what.target) != 0) {
-        /* Discard the earlier attempt's data, because it was downloading to a different path. */
+    if (!err && (strcmp(what.target, g->what.target) != 0 || g->needs_provider ||
+                 ((what.flags ^ g->what.flags) & (GN_BLOB_EXECUTABLE | GN_BLOB_PRIVATE | GN_BLOB_RESTRICTED)))) {
+        /* The earlier attempt had another path or other permissions, which this download must not inherit. */
         gn_blob_part_forget(g->dir, &g->what.id);
         return GN_E_NOT_FOUND;
     }
     if (!err)
         err = gn_blob_part_resume(&p, g->dir, &g->what.id);
+    if (err == GN_E_AGAIN && g->anchor.ino != 0 && !is_disk_away(g))
+        err = GN_E_CORRUPT; /* The user has requested the path again since its folder was replaced. */
     if (!err)
         err = recheck_part(g, p);
     if (err) {
@@ -396,16 +459,17 @@ static enum gn_err begin_part(struct gn_os_part *g, int folder)
     if (err == GN_E_EXISTS && g->policy == GN_PLACE_KEEP_COPY && g->kind != GN_PART_SINGLE)
         /* A repair keeps a file that the user has modified, and continues with the folder's other files. */
         return GN_OK;
-    if (err != GN_E_NOT_FOUND)
+    if (err == GN_E_NOT_FOUND && !g->needs_provider)
+        err = copy_equal_file(g, folder);
+    if (err ? err != GN_E_NOT_FOUND : !g->needs_provider)
         return err;
-    if (g->copied && copy_here(g, folder) == GN_OK)
-        return GN_OK;
+    g->have_entry = false;
     g->copied = false;
     return g->kind == GN_PART_QUICK ? gn_blob_part_new_quick(&g->part, g->dir, &g->what)
                                     : gn_blob_part_new(&g->part, g->dir, &g->what);
 }
 
-enum gn_err gn_os_part_open(struct gn_os_part *g)
+static enum gn_err resume_or_begin(struct gn_os_part *g)
 {
     int folder = -1;
     g->have_entry = false;
@@ -419,6 +483,16 @@ enum gn_err gn_os_part_open(struct gn_os_part *g)
         return err;
     err = begin_part(g, folder);
     leave_folder(g, folder);
+    return err;
+}
+
+enum gn_err gn_os_part_open(struct gn_os_part *g)
+{
+    const enum gn_err err = resume_or_begin(g);
+    if (!err && g->part && !g->needs_provider && !gn_blob_is_treeless(g->what.length)) {
+        measure_older(g, &g->replaced);
+        measure_older(g, &g->named);
+    }
     return err;
 }
 

@@ -8,6 +8,8 @@
 
 #include <stdatomic.h>
 
+#include "node/files/fetch/plan.h"
+#include "node/files/fetch/reuse.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob.h"
 #include "storage/blob/os_blob_folder.h"
@@ -36,6 +38,12 @@ struct gn_os_part {
     enum gn_blob_zone zone; /* The zone of the target's folder. */
     bool copied;            /* The index has a local copy of the content, which `entry` describes. */
     bool have_entry;        /* `entry` describes the finished file, and must be put into the index. */
+    bool may_search;        /* Another copy can be searched for if the indexed copy has changed. */
+    bool is_stale;          /* The indexed copy has changed, and nothing was started. */
+    bool needs_provider;    /* Every byte must be downloaded, although this node has the content. */
+    struct gn_files_anchor anchor;
+    struct gn_files_older replaced, named; /* The file at the target, and the file in the folder to reuse. */
+    uint64_t older_length; /* The length of the longer of those two files when the download was opened. */
     /* A cache of the most recently opened folder, which the jobs of one batch share. May be NULL. */
     struct gn_blob_folder_held *held;
     /* The index entry of the local copy at first, and later the entry of the finished file. */
@@ -48,6 +56,8 @@ struct gn_os_part {
  * file is at the target, or an error of storage/blob/os_blob_part.h. Returns GN_E_REFUSED and sets g->guarded if the
  * target is one of the node's own files. */
 GN_MUST_CHECK enum gn_err gn_os_part_open(struct gn_os_part *g);
+/* Copies the leaves of the older versions that match these accepted hashes. Threads may call this concurrently. */
+void gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, uint64_t count, const struct gn_merkle_hash *hashes);
 /* Moves the completely downloaded file to its target, and fills g->entry. Returns GN_E_UNSUPPORTED and sets
  * g->other_kind if a supposed file is a manifest, or the reverse. Other errors are those of gn_blob_part_finish. */
 GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
@@ -55,8 +65,6 @@ GN_MUST_CHECK enum gn_err gn_os_part_finish(struct gn_os_part *g);
  * GN_E_REFUSED if the path is reserved for the node. */
 GN_MUST_CHECK enum gn_err gn_os_part_mkdirs(const struct gn_blob_dir *dir, const char *path);
 bool gn_os_part_is_folder(const char *path);
-/* Returns the inode of the folder into which `what` is downloaded, or 0 if that folder is missing. */
-uint64_t gn_os_part_folder_ino(const struct gn_blob_state *what);
 /* Returns true if `path` leads to $HOME, or to the home folder of its owner. */
 bool gn_os_part_is_home(const char *path);
 /* Returns true if `path` is a device, a FIFO or a socket, or a link to one. */

@@ -20,6 +20,9 @@
 struct gn_files_parts {
     const struct gn_files_env *env;
     struct gn_files_catalog *catalog;
+    struct gn_files_relocator *relocator;
+    struct gn_files_leftovers leftovers;
+    size_t interrupted; /* Number of parts that have `is_interrupted` set. */
     struct gn_list list;
     struct gn_list progresses; /* List of struct gn_files_progress. */
     /* Number of active file downloads, not counting small files that are held in memory, and the limit on that
@@ -58,6 +61,9 @@ struct gn_files_part {
      * been reported yet. */
     bool placed;
     bool checkpointing;
+    bool is_probing;
+    bool has_foreign_bytes; /* A peer that does not provide the folder has sent data. */
+    bool is_interrupted;    /* The part was ended during a job, which may still replace the target. */
     struct gn_merkle_hash *proofs[PROOFS_MAX];
     uint64_t unsaved; /* Bytes written since the last checkpoint. */
     gn_time_us saved_at, retry_at;
@@ -65,18 +71,20 @@ struct gn_files_part {
     unsigned tries;
     enum gn_err err;
     struct gn_job work, checkpoint_work;
+    char named[]; /* The storage of disk.named.path. */
 };
 
 /* ---- creating parts ---- */
 
 enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
-                               struct gn_files_catalog *catalog, size_t max)
+                               struct gn_files_catalog *catalog, struct gn_files_relocator *relocator, size_t max)
 {
     struct gn_files_parts *all = gn_alloc_zeroed(env->alloc, 1, sizeof *all);
     *out = all;
     if (!all)
         return GN_E_NO_MEMORY;
-    *all = (struct gn_files_parts){.env = env, .catalog = catalog, .max = max, .next_serial = 1};
+    *all = (struct gn_files_parts){
+        .env = env, .catalog = catalog, .relocator = relocator, .leftovers.env = env, .max = max, .next_serial = 1};
     gn_list_init(&all->list);
     gn_list_init(&all->progresses);
     gn_map_init(&all->by_key, env->alloc, GN_ID_BYTES, sizeof(struct gn_files_part *), 0);
@@ -102,10 +110,18 @@ size_t gn_files_parts_max(const struct gn_files_parts *all)
     return all->max;
 }
 
+struct gn_files_leftovers *gn_files_parts_leftovers(struct gn_files_parts *all)
+{
+    return &all->leftovers;
+}
+
 enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts *all,
                               const struct gn_files_part_config *config)
 {
-    struct gn_files_part *g = gn_alloc_zeroed(all->env->alloc, 1, sizeof *g);
+    const char *target = config->what.target;
+    const char *below = config->what.root_len > 0 ? target + config->what.root_len + 1 : gn_blob_folder_name(target);
+    const size_t named_size = config->reuse ? strlen(config->reuse) + strlen(below) + 2U : 0;
+    struct gn_files_part *g = gn_alloc_zeroed(all->env->alloc, 1, sizeof *g + named_size);
     *out = g;
     if (!g)
         return GN_E_NO_MEMORY;
@@ -117,7 +133,13 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
                                   .what = config->what,
                                   .kind = config->kind,
                                   .policy = config->policy,
-                                  .resumed = config->resumed};
+                                  .resumed = config->resumed,
+                                  .anchor = config->anchor,
+                                  .may_search = true};
+    if (config->reuses_target)
+        g->disk.replaced = (struct gn_files_older){g->config.what.target, config->what.root_len};
+    if (config->reuse && snprintf(g->named, named_size, "%s/%s", config->reuse, below) <= (int)GN_BLOB_PATH_MAX)
+        g->disk.named = (struct gn_files_older){g->named, strlen(config->reuse)};
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
     all->waiting++;
@@ -190,10 +212,30 @@ const struct gn_files_part_config *gn_files_part_config(const struct gn_files_pa
     return &g->config;
 }
 
-uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
+static uint32_t block_leaves(const struct gn_files_part *g)
 {
     const uint64_t length = g->config.what.length;
     return g->config.is_member ? gn_file_wire_member_block_leaves(length) : gn_file_wire_block_leaves(length);
+}
+
+uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
+{
+    return g->is_probing ? GN_MERKLE_GROUP_LEAVES : block_leaves(g);
+}
+
+uint64_t gn_files_part_probed_leaves(const struct gn_files_part *g)
+{
+    return g->is_probing ? gn_merkle_leaves(g->disk.older_length) : 0;
+}
+
+void gn_files_part_end_probing(struct gn_files_part *g)
+{
+    g->is_probing = false;
+}
+
+bool gn_files_part_unrestricts(const struct gn_files_part *g)
+{
+    return g->disk.needs_provider && !g->has_foreign_bytes;
 }
 
 /* Starts a worker job that opens or finishes the download. For a large file it is queued as a long-running job,
@@ -276,6 +318,17 @@ void gn_files_part_retry(struct gn_files_part *g, gn_time_us at)
     release_content(g);
 }
 
+/* Waits while the shared folders are searched for another copy. Usually a whole folder has been deleted, so all files
+ * are checked, and one search finds them together. */
+static void search_other_copy(struct gn_files_part *g)
+{
+    g->disk.is_stale = g->disk.may_search = false;
+    if (g->config.is_member && !gn_files_recheck_is_fresh(g->all->relocator))
+        gn_files_recheck_start(g->all->relocator);
+    (void)gn_files_item_changed(g->all->catalog, &g->config.what.id, GN_E_CHANGED);
+    gn_files_part_retry(g, 0);
+}
+
 static void on_part_opened(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
@@ -288,8 +341,13 @@ static void on_part_opened(struct gn_job *w)
         gn_files_part_retry(g, gn_time_add(gn_os_clock_now(), RETRY_AFTER));
         return;
     }
+    if (g->disk.is_stale) {
+        search_other_copy(g);
+        return;
+    }
     g->saved_at = gn_os_clock_now();
     if (!g->err && g->disk.part) {
+        g->is_probing = g->disk.older_length > 0;
         g->state = GN_FILES_PART_RUNNING;
         g->config.opened(g->config.owner, g, GN_OK);
     } else if (!g->err) { /* The file already existed at its target, or was copied from a local file. */
@@ -310,6 +368,8 @@ static void start_part(struct gn_files_part *g)
         return; /* The next tick tries again. */
     const bool known = item && gn_files_item_entry(all->catalog, &g->disk.entry, id) == GN_OK;
     g->disk.copied = known && item->state == GN_FILES_SHARED;
+    g->disk.needs_provider = g->config.may_unrestrict && item && (item->flags & GN_BLOB_RESTRICTED) &&
+                             !gn_files_item_is_private(all->catalog, id);
     g->disk.known_at = known ? g->disk.entry.added_at : 0;
     g->state = GN_FILES_PART_OPENING;
     all->waiting--;
@@ -317,6 +377,24 @@ static void start_part(struct gn_files_part *g)
     if (g->config.kind != GN_PART_FOLDER)
         gn_files_claim(all->catalog, &g->claim, GN_FILES_CLAIM_FETCH, id);
     start_disk_work(g, run_open_part, on_part_opened);
+}
+
+static bool must_wait(const struct gn_files_part *g)
+{
+    const struct gn_files_item *item = gn_files_item_by_key(g->all->catalog, &g->key);
+    if (find_same_content(g) ||
+        (item && !item->lost && (item->state == GN_FILES_SUSPECT || item->state == GN_FILES_MISSED)))
+        return true;
+    if (g->all->interrupted == 0)
+        return false;
+    GN_LIST_FOR (n, &g->all->list) {
+        const struct gn_files_part *other = GN_CONTAINER_OF(n, struct gn_files_part, node);
+        /* Only the names are compared, because different paths can lead to one folder. */
+        if (other->is_interrupted &&
+            strcmp(gn_blob_folder_name(other->config.what.target), gn_blob_folder_name(g->config.what.target)) == 0)
+            return true;
+    }
+    return false;
 }
 
 void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
@@ -330,7 +408,7 @@ void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now)
         const size_t extra = gn_files_part_is_awaited(g) ? GN_FILES_PARTS_AWAITED : 0;
         const bool has_slot =
             gn_files_part_is_short(g) ? all->short_active < SHORT_MAX + extra : all->active < all->max + extra;
-        if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !find_same_content(g))
+        if (g->state == GN_FILES_PART_WAITING && has_slot && now >= g->retry_at && !must_wait(g))
             start_part(g);
     }
 }
@@ -363,7 +441,10 @@ static void accept_now(struct gn_files_accept *a)
 
 static void run_accept(struct gn_job *w)
 {
-    accept_now(GN_CONTAINER_OF(w, struct gn_files_accept, work));
+    struct gn_files_accept *a = GN_CONTAINER_OF(w, struct gn_files_accept, work);
+    accept_now(a);
+    if (!a->err && a->is_probe)
+        gn_os_part_reuse(&a->part->disk, a->first, a->count, a->leaves);
 }
 
 const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, uint64_t leaf)
@@ -374,7 +455,7 @@ const struct gn_merkle_hash *gn_files_part_proof(const struct gn_files_part *g, 
 static void keep_proof(struct gn_files_part *g, const struct gn_files_accept *a)
 {
     const uint64_t group = a->first / GN_MERKLE_GROUP_LEAVES;
-    if (group >= PROOFS_MAX || g->proofs[group] || gn_files_part_range_leaves(g) == GN_MERKLE_GROUP_LEAVES)
+    if (group >= PROOFS_MAX || g->proofs[group] || block_leaves(g) == GN_MERKLE_GROUP_LEAVES)
         return;
     struct gn_merkle_hash *proof = gn_alloc_zeroed(g->all->env->alloc, a->uncles_len + (size_t)a->count, sizeof *proof);
     if (!proof)
@@ -398,6 +479,7 @@ void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a)
 {
     GN_CHECK(g->state == GN_FILES_PART_RUNNING);
     a->part = g;
+    a->is_probe = g->is_probing;
     g->works++;
     gn_job_start(&a->work, g->all->env->group, GN_JOB_NORMAL, run_accept, on_range_accepted);
 }
@@ -464,6 +546,7 @@ void gn_files_part_write(struct gn_files_part *g, struct gn_files_write *w)
 {
     GN_CHECK(g->state == GN_FILES_PART_RUNNING);
     w->part = g;
+    g->has_foreign_bytes |= !w->is_from_folder;
     g->works++;
     if (g->writers < (gn_files_part_is_short(g) ? 1U : WRITERS))
         start_write(w);
@@ -606,6 +689,9 @@ static void free_if_idle(struct gn_files_part *g)
     if (part && g->discard && !g->disk.have_entry && (g->disk.what.flags & GN_BLOB_OWN_FILE) &&
         gn_blob_part_complete(part))
         gn_files_discard(all->catalog, &g->disk.what.id, GN_BLOB_OWN_FILE);
+    if (g->saved && g->config.kind != GN_PART_QUICK)
+        gn_files_leftovers_add(&all->leftovers, &g->disk.what.id);
+    all->interrupted -= g->is_interrupted;
     gn_blob_part_close(part);
     release_content(g);
     gn_list_remove(&g->node);
@@ -623,6 +709,10 @@ void gn_files_part_end(struct gn_files_part *g, bool discard)
     if (g->state != GN_FILES_PART_ENDED && is_active(g))
         deactivate(g);
     g->all->waiting -= g->state == GN_FILES_PART_WAITING;
+    if (!g->is_interrupted && (g->busy || g->works > 0)) {
+        g->is_interrupted = true;
+        g->all->interrupted++;
+    }
     g->state = GN_FILES_PART_ENDED;
     g->discard = discard;
     atomic_store(&g->disk.is_cancelled, true);

@@ -7,7 +7,8 @@
 #ifndef GN_NODE_FILES_FETCH_PART_H
 #define GN_NODE_FILES_FETCH_PART_H
 
-#include "node/files/catalog/catalog.h"
+#include "node/files/catalog/relocate.h"
+#include "node/files/fetch/leftovers.h"
 #include "node/files/fetch/os_part.h"
 
 #define GN_FILES_PARTS_AWAITED \
@@ -17,12 +18,14 @@ struct gn_files_parts; /* The set of all files that are being downloaded. */
 struct gn_files_part;
 
 GN_MUST_CHECK enum gn_err gn_files_parts_new(struct gn_files_parts **out, const struct gn_files_env *env,
-                                             struct gn_files_catalog *catalog, size_t max);
+                                             struct gn_files_catalog *catalog, struct gn_files_relocator *relocator,
+                                             size_t max);
 void gn_files_parts_free(struct gn_files_parts *all); /* Frees the set, which must be empty. */
 /* Prevents the downloads that are still waiting from being started. */
 void gn_files_parts_close(struct gn_files_parts *all);
 /* Returns the maximum number of concurrent file downloads, not counting small files that are held in memory. */
 size_t gn_files_parts_max(const struct gn_files_parts *all);
+struct gn_files_leftovers *gn_files_parts_leftovers(struct gn_files_parts *all);
 /* Starts as many waiting file downloads as the limits allow. */
 void gn_files_parts_start(struct gn_files_parts *all, gn_time_us now);
 /* Starts waiting file downloads, and saves the checkpoints that are due. Returns true while any download exists. */
@@ -36,6 +39,10 @@ struct gn_files_part_config {
     bool spreads;   /* This node passes the file's blocks on, so providers may name it to other downloaders. */
     bool is_member; /* The file belongs to a folder. */
     uint32_t entry; /* The file's index in the folder's manifest. */
+    struct gn_files_anchor anchor;
+    bool reuses_target; /* Blocks may be taken from the file that is being replaced. */
+    const char *reuse;  /* A folder that may have an older version, or NULL. Only gn_files_part_new reads the string. */
+    bool may_unrestrict; /* A file that was received from a restricted share is downloaded again, to be served. */
     void *owner;
     /* Both callbacks run on the event loop. `opened` reports that the file is ready for data. If it reports
      * GN_E_AGAIN, the disk is not mounted and the owner may call gn_files_part_retry. `finished` reports that the
@@ -46,7 +53,8 @@ struct gn_files_part_config {
 };
 
 enum gn_files_part_state {
-    GN_FILES_PART_WAITING, /* Another transfer is fetching the same content, or no descriptor is free. */
+    GN_FILES_PART_WAITING, /* Another transfer is fetching the same content, a local copy is being searched for, or no
+                              descriptor is free. */
     GN_FILES_PART_OPENING,
     GN_FILES_PART_RUNNING,
     GN_FILES_PART_FINISHING,
@@ -82,6 +90,14 @@ const struct gn_blob_entry *gn_files_part_entry(const struct gn_files_part *g);
  * NULL. */
 void *gn_files_part_blocker(const struct gn_files_part *g);
 
+/* A file with an older version is fetched in two passes. The first pass probes each group, by requesting one leaf with
+ * the hashes of all leaves, and copies the leaves that match. Returns the number of leaves that this pass covers, or 0
+ * outside that pass. */
+uint64_t gn_files_part_probed_leaves(const struct gn_files_part *g);
+void gn_files_part_end_probing(struct gn_files_part *g);
+/* Returns true if a restricted file may now be served, because providers of the folder have sent all of its bytes. */
+bool gn_files_part_unrestricts(const struct gn_files_part *g);
+
 /* Records that a reader is waiting for the file. For the next second, arriving data is written without batching, and
  * the file may be opened although the limit on open files is reached. */
 void gn_files_part_await(struct gn_files_part *g);
@@ -103,6 +119,7 @@ struct gn_files_accept {
     const struct gn_merkle_hash *leaves, *uncles;
     size_t uncles_len;
     enum gn_err err;
+    bool is_probe;
     void (*done)(struct gn_files_accept *a);
 };
 void gn_files_part_accept(struct gn_files_part *g, struct gn_files_accept *a);
@@ -129,7 +146,8 @@ struct gn_files_write {
     const struct gn_merkle_hash *leaves; /* The hashes of the leaves, starting with leaf `first`. */
     struct gn_transfer_buf *bufs[GN_FILES_WRITE_BUFS];
     unsigned bufs_len;
-    size_t written; /* Bytes that the job has written. */
+    bool is_from_folder; /* The sender is a provider of the folder that is being fetched. */
+    size_t written;      /* Bytes that the job has written. */
     enum gn_err err;
     void (*done)(struct gn_files_write *w); /* Called on the event loop. It may free the memory that contains `w`. */
 };

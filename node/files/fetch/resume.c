@@ -1,7 +1,8 @@
 /* node/files/fetch/resume.c - encodes the running transfers as two values of the store.
  *
  * Transfers of a part of a folder have their own value. An earlier release does not read that value, so it cannot
- * mistake them for transfers of the whole folder.
+ * mistake them for transfers of the whole folder. After its entries, a value has an extension with further fields of
+ * each entry, which release 0.4.0 and earlier ones ignore.
  */
 #include "node/files/fetch/resume.h"
 
@@ -15,7 +16,9 @@
 #define SAVED_VERSION 2U
 /* The value of the byte `overwrite` for a transfer that also deletes. An earlier release only overwrites. */
 #define SAVED_PRUNES 2U
-#define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX)
+#define EXTENSION_VERSION 1U
+#define EXTENSION_MAX (1U + 8U + 2U + 2U + GN_FILES_REUSE_MAX)
+#define SAVED_ENTRY_MAX (8U + 1U + 8U + 2U + GN_FILE_LINK_MAX + 2U + GN_BLOB_PATH_MAX + EXTENSION_MAX)
 
 _Static_assert(3U + GN_FILES_TRANSFERS_MAX * SAVED_ENTRY_MAX <= GN_STORE_META_MAX,
                "the list of transfers must fit into one stored value");
@@ -59,6 +62,14 @@ static enum gn_err save_list(const struct gn_files_env *env, const struct gn_fil
         if (selections)
             write_saved_text(&w, saved[i].only);
     }
+    for (size_t i = 0; i < len; i++) {
+        if ((saved[i].only != NULL) != selections)
+            continue;
+        gn_writer_u8(&w, EXTENSION_VERSION);
+        gn_writer_u64(&w, saved[i].anchor.ino);
+        gn_writer_u16(&w, saved[i].anchor.len);
+        write_saved_text(&w, saved[i].reuse);
+    }
     const enum gn_err err =
         gn_store_meta_put(env->store, selections ? SELECTIONS_NAME : SAVED_NAME, gn_slice_of(bytes, w.len));
     gn_alloc_free(env->alloc, bytes);
@@ -81,17 +92,50 @@ static char *read_saved_text(const struct gn_files_env *env, struct gn_reader *r
     return text;
 }
 
-static void load_transfer(const struct gn_files_env *env, struct gn_reader *r, uint8_t version, bool selections,
-                          gn_files_resume_fn fn, void *data)
+struct stored_list {
+    struct gn_reader entries, extension;
+    uint8_t version;
+    bool selections;
+};
+
+static void find_extension(struct stored_list *list, uint16_t count)
 {
+    struct gn_reader *r = &list->extension;
+    for (*r = list->entries; count > 0; count--) {
+        (void)gn_reader_take(r, list->version >= 2U ? 8U + 1U + 8U : 8U + 1U);
+        for (unsigned texts = list->selections ? 3U : 2U; texts > 0; texts--)
+            (void)gn_reader_take(r, gn_reader_u16(r));
+    }
+}
+
+/* Returns the text that saved->reuse borrows, or NULL. */
+static char *read_extension(const struct gn_files_env *env, struct gn_reader *r, struct gn_files_saved *saved)
+{
+    if (gn_reader_u8(r) != EXTENSION_VERSION)
+        r->failed = true;
+    const uint64_t ino = gn_reader_u64(r);
+    const uint16_t len = gn_reader_u16(r);
+    char *reuse = read_saved_text(env, r);
+    if (reuse) {
+        saved->anchor = (struct gn_files_anchor){.ino = ino, .len = len};
+        saved->reuse = reuse[0] == '/' && strlen(reuse) <= GN_FILES_REUSE_MAX ? reuse : NULL;
+    }
+    return reuse;
+}
+
+static void load_transfer(const struct gn_files_env *env, struct stored_list *list, gn_files_resume_fn fn, void *data)
+{
+    struct gn_reader *r = &list->entries;
+    const bool selections = list->selections;
     struct gn_files_saved saved = {.id = gn_reader_u64(r)};
     const uint8_t overwrite = gn_reader_u8(r);
     saved.overwrite = overwrite != 0;
     saved.prunes = overwrite == SAVED_PRUNES;
-    saved.folder_ino = version >= 2U ? gn_reader_u64(r) : 0;
+    saved.folder_ino = list->version >= 2U ? gn_reader_u64(r) : 0;
     char *link = read_saved_text(env, r);
     char *path = read_saved_text(env, r);
     char *only = selections ? read_saved_text(env, r) : NULL;
+    char *reuse = read_extension(env, &list->extension, &saved);
     saved.link = link;
     saved.only = only;
     saved.path = path && path[0] ? path : NULL;
@@ -101,6 +145,7 @@ static void load_transfer(const struct gn_files_env *env, struct gn_reader *r, u
     gn_alloc_free(env->alloc, link);
     gn_alloc_free(env->alloc, path);
     gn_alloc_free(env->alloc, only);
+    gn_alloc_free(env->alloc, reuse);
 }
 
 static void load_list(const struct gn_files_env *env, bool selections, gn_files_resume_fn fn, void *data)
@@ -118,8 +163,10 @@ static void load_list(const struct gn_files_env *env, bool selections, gn_files_
     gn_reader_init(&r, gn_slice_of(copy, stored.len));
     const uint8_t version = gn_reader_u8(&r);
     const uint16_t n = gn_reader_u16(&r);
-    for (uint16_t i = 0; version >= 1U && version <= SAVED_VERSION && i < n && !r.failed; i++)
-        load_transfer(env, &r, version, selections, fn, data);
+    struct stored_list list = {.entries = r, .version = version, .selections = selections};
+    find_extension(&list, n);
+    for (uint16_t i = 0; version >= 1U && version <= SAVED_VERSION && i < n && !list.entries.failed; i++)
+        load_transfer(env, &list, fn, data);
     gn_alloc_free(env->alloc, copy);
 }
 

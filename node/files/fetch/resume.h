@@ -4,8 +4,10 @@
 #define GN_NODE_FILES_FETCH_RESUME_H
 
 #include "node/files/env.h"
+#include "node/files/fetch/plan.h"
 
 #define GN_FILES_TRANSFERS_MAX 100U /* Maximum number of transfers that run concurrently. */
+#define GN_FILES_REUSE_MAX 1024U    /* Maximum length of the path of a folder to reuse. */
 #define GN_FILES_SELECTIONS_MAX 32U /* Maximum number of running transfers that fetch only a part of a folder. */
 
 /* The parameters from which a transfer can be started. The strings are borrowed. */
@@ -16,8 +18,10 @@ struct gn_files_saved {
     bool overwrite;
     bool prunes;         /* Entries that the folder does not list are deleted. This requires `overwrite`. */
     uint64_t folder_ino; /* Inode of the target folder, or 0 if it is not known yet. */
-    const char *only;    /* The patterns that select a part of a folder (node/files/selection.h), or NULL. */
-    bool list;           /* Only the folder's manifest is fetched. Such a transfer is not stored. */
+    struct gn_files_anchor anchor;
+    const char *reuse; /* A folder that may have older versions of the files, or NULL. */
+    const char *only;  /* The patterns that select a part of a folder (node/files/selection.h), or NULL. */
+    bool list;         /* Only the folder's manifest is fetched. Such a transfer is not stored. */
 };
 
 typedef enum gn_err (*gn_files_resume_fn)(void *data, const struct gn_files_saved *saved);

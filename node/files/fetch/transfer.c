@@ -50,8 +50,12 @@ struct gn_files_transfer {
 
     struct gn_file_link link;
     char *link_text;
-    char *path;        /* The path that the user requested, or NULL for the data folder. */
-    char *target;      /* The path of the resulting file or folder, or NULL for the data folder. */
+    char *path;         /* The path that the user requested, or NULL for the data folder. */
+    char *target;       /* The path of the resulting file or folder, or NULL for the data folder. */
+    char *resolved;     /* `target` without symbolic links, or NULL. */
+    char *reuse;        /* A folder that may have older versions of the files, or NULL. */
+    bool reuses_target; /* Blocks may be taken from the files that are being replaced. */
+    struct gn_files_anchor anchor;
     char *only;        /* The patterns that select a part of the folder, or NULL. */
     bool list;         /* Only the folder's manifest is fetched. */
     bool link_is_file; /* The link of a partial transfer describes a single file. */
@@ -204,6 +208,13 @@ static enum gn_os_part_kind part_kind_of(const struct gn_files_transfer *t, cons
     return what->length <= QUICK_MAX ? GN_PART_QUICK : GN_PART_FILE;
 }
 
+/* Returns true if this node is becoming a provider of an unrestricted folder. */
+static bool is_new_mirror(const struct gn_files_transfer *t)
+{
+    const struct gn_files_item *item = gn_files_item_get(t->shared->catalog, &t->link.root);
+    return spreads(t) && item && !item->name && !(item->flags & GN_BLOB_RESTRICTED);
+}
+
 static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_blob_state *what, struct gn_slice path,
                                    bool folder)
 {
@@ -217,12 +228,18 @@ static enum gn_err add_wanted_file(struct gn_files_transfer *t, const struct gn_
         .spreads = spreads(t),
         .is_member = path.len > 0,
         .entry = t->entry,
+        .may_unrestrict = path.len > 0 && is_new_mirror(t),
         .owner = t,
         .opened = on_part_opened,
         .finished = on_part_finished,
     };
     if (t->link.restricted)
         config.what.flags |= GN_BLOB_RESTRICTED;
+    if (!(what->flags & GN_BLOB_OWN_FILE)) {
+        config.anchor = t->anchor;
+        config.reuse = t->reuse;
+        config.reuses_target = t->reuses_target;
+    }
     return gn_files_active_add(&t->active, t->shared->parts, &config, path);
 }
 
@@ -289,12 +306,6 @@ static enum gn_err add_single(struct gn_files_transfer *t)
         (void)snprintf(what.target, sizeof what.target, "%s", t->target);
     else
         err = set_own_target(t, &what);
-    /* The folder is stored before the first write, so that a restart never mistakes a bare mount point for it. A
-     * download with a state file has recorded its folder already. */
-    if (t->target && t->folder_ino == 0 && gn_os_part_is_new(t->shared->env->dir, &what.id, NULL)) {
-        t->folder_ino = what.folder_ino = gn_os_part_folder_ino(&what);
-        t->shared->changed(t->owner);
-    }
     return err ? err : add_wanted_file(t, &what, gn_slice_of(NULL, 0), false);
 }
 
@@ -351,6 +362,9 @@ static void begin_folder_files(struct gn_files_transfer *t)
     gn_files_providers_require_proofs(t->providers);
     if (!t->only)
         gn_files_claim(t->shared->catalog, &t->claim, GN_FILES_CLAIM_FETCH, &t->link.root);
+    t->shared->planned(t->owner, false); /* The claim keeps the files that a replaced transfer has indexed. */
+    if (!t->fetch)
+        return;
     t->lost_seen = gn_blob_sync_begin(t->shared->env->dir);
     t->phase = PHASE_FILES;
     fill_files(t);
@@ -373,6 +387,7 @@ static void on_manifest_read(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->phase = PHASE_ADMISSION;
+    t->update.overwrite = t->overwrite;
     if (!t->fetch) {
         drop_manifest(t);
         return;
@@ -396,6 +411,7 @@ static void start_reading_manifest(struct gn_files_transfer *t)
 {
     GN_CHECK(t->fetch && t->phase == PHASE_MANIFEST && t->active.len == 0);
     t->phase = PHASE_READING;
+    t->update.overwrite = t->overwrite;
     t->update.root = t->origin == GN_FILES_TRANSFER_REPAIR ? NULL : t->target;
     gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_read_manifest, on_manifest_read);
 }
@@ -510,6 +526,7 @@ static void complete_transfer(struct gn_files_transfer *t)
         gn_job_start(&t->work, t->shared->env->group, GN_JOB_HEAVY, run_sync_small_files, on_small_files_synced);
         return;
     }
+    t->shared->planned(t->owner, true);
     if (t->only) {
         complete_partial(t);
         return;
@@ -529,6 +546,9 @@ static void complete_transfer(struct gn_files_transfer *t)
         fail_transfer(t, err, NULL);
         return;
     }
+    struct gn_files_relocator *relocator = t->shared->unsharer->relocator;
+    if (t->link.folder && item && (item->changed > 0 || gn_files_relocator_is_busy(relocator)))
+        gn_files_relocate_recount(relocator);
     t->have = t->total;
     gn_files_status_end_wait(&t->status, GN_FILES_WAIT_PROVIDERS);
     (void)snprintf(t->status.detail, sizeof t->status.detail, "%s", t->update.message);
@@ -568,6 +588,11 @@ static void fill_files(struct gn_files_transfer *t)
         gn_files_parts_start(t->shared->parts, gn_os_clock_now());
 }
 
+static bool may_reuse(const struct gn_files_transfer *t, const char *path)
+{
+    return t->link.restricted || !gn_files_reuse_is_restricted(t->shared->catalog, path);
+}
+
 static enum gn_err choose_target(struct gn_files_transfer *t)
 {
     char target[GN_BLOB_PATH_MAX + 1U];
@@ -575,7 +600,15 @@ static enum gn_err choose_target(struct gn_files_transfer *t)
     if (err || !t->path)
         return err;
     t->target = gn_files_text(t->shared->env, target);
-    return t->target ? GN_OK : GN_E_NO_MEMORY;
+    if (!t->target)
+        return GN_E_NO_MEMORY;
+    t->reuses_target = t->overwrite && may_reuse(t, target);
+    if (t->origin == GN_FILES_TRANSFER_FETCH)
+        t->anchor = gn_files_plan_anchor(target);
+    gn_files_plan_resolve(target, t->target);
+    gn_alloc_free(t->shared->env->alloc, t->resolved);
+    t->resolved = gn_files_text(t->shared->env, target);
+    return t->resolved ? GN_OK : GN_E_NO_MEMORY;
 }
 
 /* Returns GN_E_UNSUPPORTED for a partial transfer, which needs a folder. */
@@ -707,6 +740,8 @@ static enum gn_err index_file(struct gn_files_transfer *t, const struct gn_files
         return GN_OK;
     struct gn_blob_entry entry = *gn_files_part_entry(g);
     entry.flags |= gn_files_part_target(g)->flags;
+    if (gn_files_part_unrestricts(g))
+        gn_files_item_unrestrict(t->shared->catalog, &entry.id, false);
     if (lists_each_file(t)) {
         gn_name_sanitize(name, gn_files_entry_name(gn_files_active_entry(&t->active, g)->path));
         return gn_files_item_put(t->shared->catalog, &entry, name, NULL, entry.length);
@@ -924,9 +959,10 @@ static bool is_worth_prefetching(const struct gn_files_transfer *t, uint32_t pro
 {
     struct gn_fetch_stats stats;
     gn_fetch_stats(t->fetch, &stats);
-    return t->link.has_size && !t->link.folder && t->origin == GN_FILES_TRANSFER_FETCH && stats.in_flight == 1U &&
-           gn_files_providers_knows_id(t->providers, provider) && !t->shared->has_sibling(t->owner, false) &&
-           has_space(t) && gn_os_part_is_new(t->shared->env->dir, &t->link.root, t->target);
+    return t->link.has_size && !t->link.folder && !t->reuse && t->origin == GN_FILES_TRANSFER_FETCH &&
+           stats.in_flight == 1U && gn_files_providers_knows_id(t->providers, provider) &&
+           !t->shared->has_sibling(t->owner, false) && has_space(t) &&
+           gn_os_part_is_new(t->shared->env->dir, &t->link.root, t->target);
 }
 
 static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act *act)
@@ -934,10 +970,13 @@ static void request_range(struct gn_files_transfer *t, const struct gn_fetch_act
     struct gn_files_channel *c = gn_files_providers_channel(t->providers, act->provider);
     const struct gn_files_part *g = find_file(t, act->file);
     enum gn_err err = GN_E_CLOSED;
+    uint64_t bytes = 0;
     if (act->file == t->info_file)
         err = c ? gn_files_channel_query(c, act->file, &t->link.root) : GN_E_CLOSED;
     else if (g && c)
-        err = gn_files_channel_request(c, g, act);
+        err = gn_files_channel_request(c, &bytes, g, act);
+    if (!err && bytes > 0 && t->fetch)
+        gn_fetch_request_shrink(t->fetch, act, bytes);
     if (!err && act->file == t->info_file && is_worth_prefetching(t, act->provider))
         gn_files_channel_prefetch(c, &t->link.root, t->link.size);
     else if (err == GN_E_CANCELLED)
@@ -966,7 +1005,12 @@ static void end_scheduled_file(struct gn_files_transfer *t, uint32_t file)
         begin_wanted_files(t);
     } else if (g) {
         gn_files_active_entry(&t->active, g)->number = UINT32_MAX;
-        gn_files_part_finish(g);
+        if (gn_files_part_probed_leaves(g) == 0) {
+            gn_files_part_finish(g);
+            return;
+        }
+        gn_files_part_end_probing(g);
+        schedule_ranges(t, g);
     }
 }
 
@@ -1113,10 +1157,12 @@ static enum gn_err parse_params(struct gn_files_transfer *t, const struct gn_fil
     t->update = (struct gn_update){.selection = &t->selection,
                                    .guard = t->shared->env->guard,
                                    .dir = t->shared->env->dir,
-                                   .overwrite = params->overwrite,
                                    .prunes = params->prunes,
-                                   .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED};
+                                   .trusts_files = t->origin == GN_FILES_TRANSFER_RESUMED && params->folder_ino != 0};
     t->folder_ino = params->folder_ino;
+    t->anchor = params->anchor;
+    if (params->reuse && may_reuse(t, params->reuse) && !(t->reuse = gn_files_text(t->shared->env, params->reuse)))
+        return GN_E_NO_MEMORY;
     t->total = t->link.has_size && !gn_files_transfer_is_partial(t) ? t->link.size : 0;
     t->link_text = gn_files_text(t->shared->env, params->link);
     t->path = params->path ? gn_files_text(t->shared->env, params->path) : NULL;
@@ -1173,6 +1219,8 @@ void gn_files_transfer_free(struct gn_files_transfer *t)
     gn_alloc_free(alloc, t->active.files);
     gn_alloc_free(alloc, t->manifest_bytes);
     gn_alloc_free(alloc, t->only);
+    gn_alloc_free(alloc, t->resolved);
+    gn_alloc_free(alloc, t->reuse);
     gn_alloc_free(alloc, t->link_text);
     gn_alloc_free(alloc, t->path);
     gn_alloc_free(alloc, t->target);
@@ -1196,6 +1244,9 @@ static bool is_known_already(struct gn_files_transfer *t)
 
 void gn_files_transfer_start(struct gn_files_transfer *t)
 {
+    t->shared->planned(t->owner, false);
+    if (!t->fetch)
+        return;
     gn_files_tick_start(t->shared->env);
     t->progress.root = t->link.root;
     if (spreads(t))
@@ -1220,15 +1271,81 @@ static bool is_same_text(const char *a, const char *b)
     return a && b ? strcmp(a, b) == 0 : a == b;
 }
 
+bool gn_files_transfer_is_equal(const struct gn_files_transfer *t, const struct gn_files_transfer *other)
+{
+    return gn_files_transfer_is_sibling(t, other) && is_same_text(other->target, t->target) &&
+           is_same_text(other->only, t->only) && other->list == t->list;
+}
+
+/* Returns true if the folder of the running transfer `old` was replaced or emptied before the request for `t`. */
+static bool has_lost_folder(const struct gn_files_transfer *t, const struct gn_files_transfer *old)
+{
+    if (!t->target || old->folder_ino == 0)
+        return t->target && gn_files_plan_is_away(t->target, old->anchor);
+    return old->folder_ino != t->anchor.ino || (old->have > 0 && gn_blob_folder_is_away(t->target, 0));
+}
+
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other)
 {
-    if (!gn_files_transfer_is_sibling(t, other) || !is_same_text(other->target, t->target) ||
-        !is_same_text(other->only, t->only) || other->list != t->list || other->update.prunes != t->update.prunes)
+    const bool is_stuck = other->status.wait == GN_FILES_WAIT_DISK || other->dropped > 0;
+    const bool has_new_options = (t->overwrite && !other->overwrite) || t->update.prunes != other->update.prunes ||
+                                 (t->reuse && !is_same_text(t->reuse, other->reuse));
+    if (t->origin == GN_FILES_TRANSFER_FETCH && (is_stuck || has_new_options || has_lost_folder(t, other)))
         return false;
     other->link.is_public = other->link.is_public || t->link.is_public;
     gn_files_providers_add_link(other->providers, &t->link);
     pump_transfer(other);
     return true;
+}
+
+void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_transfer *old)
+{
+    t->id = t->status.transfer = old->id;
+    t->announced = old->announced;
+    gn_files_providers_copy(old->providers, t->providers);
+    gn_files_transfer_suspend(old);
+}
+
+/* Returns false if the transfer does not know its entries yet. */
+static bool get_plan(const struct gn_files_transfer *t, struct gn_files_plan *out)
+{
+    *out = (struct gn_files_plan){
+        .path = t->resolved, .id = &t->link.root, .selection = t->link.folder ? &t->selection : NULL};
+    return !t->link.folder || t->phase >= PHASE_ADMISSION;
+}
+
+/* Closes the part files of `t` that the folder of `newer` has too, so that they can be resumed. */
+static void hand_over_parts(struct gn_files_transfer *t, const struct gn_files_transfer *newer)
+{
+    struct gn_manifest_entry e;
+    struct gn_files_position at;
+    for (size_t i = t->active.len; i-- > 0;) {
+        struct gn_files_part *g = t->active.files[i].part;
+        const struct gn_files_part_config *config = gn_files_part_config(g);
+        if (config->kind != GN_PART_FILE || !gn_files_entry_find(&e, &at, &newer->manifest, t->active.files[i].path) ||
+            !gn_files_selection_has(&newer->selection, &at) || memcmp(e.root, config->what.root.b, sizeof e.root) != 0)
+            continue;
+        gn_files_active_remove(&t->active, g);
+        gn_files_part_end(g, false);
+    }
+}
+
+void gn_files_transfer_yield(struct gn_files_transfer *t, const struct gn_files_transfer *newer, bool is_complete)
+{
+    struct gn_files_plan ours, theirs;
+    if (!t->fetch || !newer->fetch || !t->target || !newer->target || newer->origin == GN_FILES_TRANSFER_REPAIR ||
+        !gn_files_plan_overlaps(t->resolved, newer->resolved) || !get_plan(newer, &theirs) ||
+        (gn_files_transfer_is_sibling(t, newer) && strcmp(t->resolved, newer->resolved) == 0))
+        return;
+    const bool is_known = get_plan(t, &ours);
+    if (t->update.prunes || newer->update.prunes || (is_known && gn_files_plan_conflicts(&ours, &theirs))) {
+        if (theirs.selection && strcmp(t->target, newer->target) == 0)
+            hand_over_parts(t, newer);
+        end_transfer(t, TRANSFER_CANCELLED, GN_E_CANCELLED,
+                     "a newer download to the same path has replaced this download");
+    } else if (!is_known && is_complete) {
+        t->overwrite = false; /* The end of `newer` stores the change. */
+    }
 }
 
 void gn_files_transfer_admit(struct gn_files_transfer *t)
@@ -1302,6 +1419,8 @@ void gn_files_transfer_save(const struct gn_files_transfer *t, struct gn_files_s
                                    .overwrite = t->overwrite,
                                    .prunes = t->update.prunes,
                                    .folder_ino = t->folder_ino,
+                                   .anchor = t->anchor,
+                                   .reuse = t->reuse,
                                    .only = t->only,
                                    .list = t->list};
 }

@@ -30,6 +30,9 @@ struct gn_files_transfer_shared {
     bool pump_deferred; /* At least one transfer needs a call of gn_files_transfer_settle. */
     /* Called when the transfer has ended, or when the result of gn_files_transfer_save has changed. */
     void (*changed)(void *owner);
+    /* Called when the transfer knows which paths it will write, and again before it reports its success. The callback
+     * may end any transfer with gn_files_transfer_yield. */
+    void (*planned)(void *owner, bool is_complete);
     /* Returns true if another running transfer fetches the same content. With `whole`, partial transfers are ignored.
      */
     bool (*has_sibling)(void *owner, bool whole);
@@ -49,9 +52,16 @@ GN_MUST_CHECK enum gn_err gn_files_transfer_new(struct gn_files_transfer **out, 
                                                 const struct gn_files_saved *params,
                                                 enum gn_files_transfer_origin origin, void *owner);
 void gn_files_transfer_start(struct gn_files_transfer *t);
-/* Returns true if `other` is running with the same content, selection and target. The providers in the link of `t` are
- * then added to `other`, and `t` need not be started. */
+/* Returns true if `other` is running with the same content, selection and target. */
+bool gn_files_transfer_is_equal(const struct gn_files_transfer *t, const struct gn_files_transfer *other);
+/* Adds the providers of `t` to the equal transfer `other`, so that `t` need not be started. Returns false instead if
+ * `other` has other options, is stuck or has lost its folder. */
 bool gn_files_transfer_join(const struct gn_files_transfer *t, struct gn_files_transfer *other);
+/* Ends the equal transfer `old`. `t` has not been started, and continues with its id, providers and verified bytes. */
+void gn_files_transfer_take_over(struct gn_files_transfer *t, struct gn_files_transfer *old);
+/* Cancels `t` if it would undo the work of `newer`. If that is still unknown when `newer` is complete, `t` may no
+ * longer overwrite files. */
+void gn_files_transfer_yield(struct gn_files_transfer *t, const struct gn_files_transfer *newer, bool is_complete);
 /* Handles the timeouts of a running transfer, and limits its requests in flight to `window` bytes. */
 void gn_files_transfer_tick(struct gn_files_transfer *t, uint64_t window, gn_time_us now);
 /* Runs the scheduler if that was deferred until the end of a batch of small files. */

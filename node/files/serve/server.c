@@ -480,7 +480,7 @@ static void begin_next_request(struct stream *s)
         send_map(s, allowed ? item : NULL, page);
         return;
     }
-    s->download = item ? NULL : gn_files_part_pin(server->parts, &s->now.content);
+    s->download = item && !item->lost ? NULL : gn_files_part_pin(server->parts, &s->now.content);
     /* A peer without access gets the same reply as for unknown content. */
     if ((item && !allowed) || (s->download && (gn_files_part_target(s->download)->flags & GN_BLOB_RESTRICTED))) {
         send_status(s, GN_E_NOT_FOUND);

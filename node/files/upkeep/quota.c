@@ -85,16 +85,32 @@ static void free_request(struct request *a)
     gn_alloc_free(alloc, a);
 }
 
-static void on_decided(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_eviction_result result)
+static void add_candidate(const struct request *a, struct candidate_list *list, const struct gn_id *id, uint64_t size,
+                          const char *name)
 {
-    struct request *a = GN_CONTAINER_OF(c, struct request, clean);
-    struct candidate_list *list = &a->lists[result == GN_FILES_ONLY_HERE];
     struct candidate *items = gn_alloc_resize(a->quota->env->alloc, list->items, (list->len + 1U) * sizeof *items);
     if (!items)
         return; /* If memory has run out, the item is omitted from the response. */
     list->items = items;
-    items[list->len++] =
-        (struct candidate){.id = item->id, .size = item->total, .name = gn_files_text(a->quota->env, item->name)};
+    items[list->len++] = (struct candidate){.id = *id, .size = size, .name = gn_files_text(a->quota->env, name)};
+}
+
+static void on_decided(struct gn_files_clean *c, const struct gn_files_item *item, enum gn_files_eviction_result result)
+{
+    struct request *a = GN_CONTAINER_OF(c, struct request, clean);
+    add_candidate(a, &a->lists[result == GN_FILES_ONLY_HERE], &item->id, item->total, item->name);
+}
+
+static void remove_leftovers(struct request *a)
+{
+    struct gn_blob_state *all = NULL;
+    const size_t len = gn_files_download_leftovers(a->quota->download, &all);
+    for (size_t i = 0; i < len; i++) {
+        add_candidate(a, &a->lists[0], &all[i].id, all[i].length, gn_blob_folder_name(all[i].target));
+        if (!a->clean.dry)
+            gn_blob_part_forget(a->quota->env->dir, &all[i].id);
+    }
+    gn_alloc_free(a->quota->env->alloc, all);
 }
 
 static struct gn_api_file *files_of_list(const struct request *a, const struct candidate_list *list)
@@ -152,6 +168,7 @@ void gn_files_quota_clean(struct gn_files_quota *q, struct gn_api_call *call, co
                                        .force = req->force,
                                        .decided = on_decided,
                                        .done = on_request_cleaned};
+    remove_leftovers(a);
     call->work = a;
     call->cancel = on_clean_cancel;
     gn_files_eviction_start(q->eviction, &a->clean);

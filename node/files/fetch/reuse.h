@@ -1,0 +1,33 @@
+/* node/files/fetch/reuse.h - takes the unchanged bytes of a download from an older version of its file.
+ *
+ * A manifest proves only that its author knows a file's hash. An unrestricted download is served to that author, so it
+ * must not take bytes from a restricted share or a synced folder.
+ */
+#ifndef GN_NODE_FILES_FETCH_REUSE_H
+#define GN_NODE_FILES_FETCH_REUSE_H
+
+#include "storage/blob/os_blob_part.h"
+
+struct gn_files_catalog;
+
+/* The location of a possible older version. */
+struct gn_files_older {
+    const char *path; /* A borrowed absolute path, or NULL. */
+    size_t root_len;  /* Symbolic links after this prefix of `path` must not lead out of the prefix. */
+};
+
+/* Returns true if `path` overlaps a restricted share that this node has created or fetched. Call this function on the
+ * event loop's thread. The other functions are for worker threads. */
+bool gn_files_reuse_is_restricted(struct gn_files_catalog *catalog, const char *path);
+/* Returns true if the open `folder` belongs to a synced folder. */
+bool gn_files_reuse_is_synced(int folder);
+/* Opens an older version for the download `what`, and sets *length. Returns -1 unless the path names a regular file
+ * that the download may use. */
+int gn_files_reuse_open(uint64_t *length, const struct gn_blob_dir *dir, const struct gn_files_older *older,
+                        const struct gn_blob_state *what);
+/* Copies the leaves of `fd` that match the accepted hashes of `count` leaves from `first` on. An error only leaves
+ * more to download. */
+void gn_files_reuse_leaves(struct gn_blob_part *part, int fd, uint64_t first, uint64_t count,
+                           const struct gn_merkle_hash *hashes);
+
+#endif
