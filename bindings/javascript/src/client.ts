@@ -32,6 +32,8 @@ export interface FetchOptions {
   overwrite?: boolean;
   /** Finally deletes the entries of `path` that the folder does not list. Needs `overwrite` and the Unix socket. */
   delete?: boolean;
+  /** The absolute path of a folder with an older version, whose unchanged blocks are copied. Needs the Unix socket. */
+  reuse?: string;
   /** The gitignore-style patterns that select a part of a folder. */
   only?: string[];
   /** Throws Timeout if no data arrives for this many seconds, 60 by default. The node continues the download. */

@@ -767,16 +767,19 @@ class Client:
 
     async def fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False, timeout: float | None = 60,
                     progress: Callable[[Transfer], object] | None = None,
-                    only: str | Iterable[str] | None = None, delete: bool = False) -> Transfer:
+                    only: str | Iterable[str] | None = None, delete: bool = False,
+                    reuse: Path | None = None) -> Transfer:
         """Downloads and verifies a file or folder. Without `path`, the content is stored in the data folder.
 
         `only` selects a part of a folder by gitignore-style patterns. Raises NotFound if a pattern matches nothing.
+        `reuse` names a folder with an older version, whose unchanged files and blocks are copied.
         `delete` needs `overwrite`, and finally deletes the entries of `path` that the folder does not list.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
         interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
         body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **({"delete": True} if delete else {}),
+                **({} if reuse is None else {"reuse": os.fsdecode(os.path.abspath(reuse))}),
                 **({} if path is None else _path_fields(path))}
         return await self._run_transfer(body, timeout, progress)
 
@@ -793,12 +796,14 @@ class Client:
         return entries
 
     async def start_fetch(self, link: str, path: Path | None = None, *, overwrite: bool = False,
-                          only: str | Iterable[str] | None = None, delete: bool = False) -> Transfer:
+                          only: str | Iterable[str] | None = None, delete: bool = False,
+                          reuse: Path | None = None) -> Transfer:
         """Starts a download like `fetch`, and returns immediately. `read_file` works while the download runs.
 
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
         body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **({"delete": True} if delete else {}),
+                **({} if reuse is None else {"reuse": os.fsdecode(os.path.abspath(reuse))}),
                 **({} if path is None else _path_fields(path))}
         return decode(Transfer, await self._http.call(Request("POST", "/v1/transfers", body=body)))
 
