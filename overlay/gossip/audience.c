@@ -10,6 +10,7 @@
 
 struct report {
     uint64_t within[HOPS]; /* Element i is the union of the interests within i hops of the sender. */
+    uint64_t batch_hops;   /* All members that are fewer hops from the sender read batches. The maximum is HOPS. */
 };
 
 struct neighbour {
@@ -24,6 +25,7 @@ struct gn_gossip_audience {
     uint64_t tag, interest;
     struct gn_timer timer;
     gn_time_us next_round;
+    bool had_older; /* The last neighbour that was removed led to a member that cannot read batches. */
     struct neighbour links[GN_GOSSIP_LINKS];
 };
 
@@ -42,6 +44,7 @@ void gn_gossip_audience_set_interest(struct gn_gossip_audience *a, uint64_t inte
 void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, const struct gn_gossip_peer *peer)
 {
     GN_CHECK(link < GN_GOSSIP_LINKS);
+    a->had_older = !peer && a->links[link].received.batch_hops < HOPS;
     a->links[link] =
         (struct neighbour){.peer = peer, .awaited_until = peer ? gn_time_add(a->core->now, a->core->second) : 0};
     schedule_reports(a);
@@ -50,7 +53,12 @@ void gn_gossip_audience_set_link(struct gn_gossip_audience *a, unsigned link, co
 /* Combines this node's interest with the reports of all neighbours except the receiver. */
 static struct report compose_report(const struct gn_gossip_audience *a, unsigned receiver)
 {
-    struct report report = {.within = {a->interest}};
+    struct report report = {.within = {a->interest}, .batch_hops = HOPS};
+    for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
+        const struct neighbour *n = &a->links[i];
+        if (i != receiver && n->peer && n->awaited_until == 0 && n->received.batch_hops < report.batch_hops)
+            report.batch_hops = n->received.batch_hops + 1U;
+    }
     for (size_t hops = 1; hops < HOPS; hops++) {
         report.within[hops] = report.within[hops - 1U];
         for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++)
@@ -72,11 +80,9 @@ void gn_gossip_audience_report(struct gn_gossip_audience *a, unsigned link)
     n->has_sent = true;
     gn_writer_init(&out, ids, sizeof ids);
     gn_writer_u64(&out, GN_GOSSIP_INTEREST_ID);
-    for (size_t hops = 0; hops < HOPS; hops++) {
+    for (size_t hops = 0; hops < HOPS; hops++)
         gn_writer_u64(&out, report.within[hops]);
-        if (report.within[hops] == report.within[HOPS - 1U])
-            break;
-    }
+    gn_writer_u64(&out, report.batch_hops);
     const struct gn_gossip_frame frame = {
         .type = GN_GOSSIP_GRAFT, .topic = a->tag, .flags = GN_GOSSIP_OLD, .data = gn_slice_of(ids, out.len)};
     gn_gossip_send(a->core, gn_gossip_peer_contact(n->peer), &frame);
@@ -93,6 +99,7 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
         interest |= gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
         a->links[link].received.within[hops] = interest;
     }
+    a->links[link].received.batch_hops = gn_reader_left(&in) > 0 ? gn_reader_u64(&in) : 0;
     a->links[link].awaited_until = 0;
     schedule_reports(a);
     return true;
@@ -107,7 +114,7 @@ void gn_gossip_audience_timer(struct gn_timer *timer)
         if (n->awaited_until > a->core->now) {
             due = gn_time_min(due, n->awaited_until);
         } else if (n->awaited_until > 0) { /* An earlier release sends no report, and may lead to any subscriber. */
-            memset(&n->received, 0xff, sizeof n->received);
+            memset(n->received.within, 0xff, sizeof n->received.within);
             n->awaited_until = 0;
         }
     }
@@ -127,6 +134,22 @@ struct gn_gossip_reach gn_gossip_audience_reach(const struct gn_gossip_audience 
         reach.is_pending |= a->links[i].awaited_until > 0;
     }
     return reach;
+}
+
+bool gn_gossip_audience_reads_batches(const struct gn_gossip_audience *a, unsigned link)
+{
+    return a->links[link].received.batch_hops > 0;
+}
+
+bool gn_gossip_audience_allows_batches(const struct gn_gossip_audience *a)
+{
+    bool has_neighbour = false;
+    for (unsigned i = 0; i < GN_GOSSIP_LINKS; i++) {
+        if (a->links[i].peer && a->links[i].received.batch_hops < HOPS)
+            return false;
+        has_neighbour |= a->links[i].peer != NULL;
+    }
+    return has_neighbour || !a->had_older;
 }
 
 struct gn_gossip_audience *gn_gossip_audience_new(struct gn_gossip_core *core, uint64_t tag)

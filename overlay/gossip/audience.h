@@ -4,7 +4,8 @@
  * reports to its neighbours the union of the interests within 0, 1, 2, ... hops. A withdrawn interest moves one hop
  * further with each report, so it cannot circulate forever. See docs/protocol/topics.md, "Interest".
  *
- * The reports never affect the delivery of a message. This header is internal to overlay/gossip.
+ * The reports spread the presence of a member that cannot read batches in the same way. This header is internal to
+ * overlay/gossip.
  */
 #ifndef GN_OVERLAY_GOSSIP_AUDIENCE_H
 #define GN_OVERLAY_GOSSIP_AUDIENCE_H
@@ -32,5 +33,9 @@ bool gn_gossip_audience_on_graft(struct gn_gossip_audience *a, unsigned link, st
 void gn_gossip_audience_timer(struct gn_timer *timer); /* Handles a timer of kind GN_GOSSIP_TIMER_AUDIENCE. */
 
 struct gn_gossip_reach gn_gossip_audience_reach(const struct gn_gossip_audience *a, uint64_t interest);
+/* Returns true if the neighbour on `link` has reported that it reads batches. */
+bool gn_gossip_audience_reads_batches(const struct gn_gossip_audience *a, unsigned link);
+/* Returns true if all members read batches. Without a neighbour, the last neighbour's report still applies. */
+bool gn_gossip_audience_allows_batches(const struct gn_gossip_audience *a);
 
 #endif

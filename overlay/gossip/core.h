@@ -9,7 +9,9 @@
  *   view.c      membership of one topic: active view, shuffles, DHT searches
  *   audience.c  the neighbours that lead to a subscriber
  *   passive.c   the passive view
- *   tree.c      broadcast in one topic: eager push, IHAVE and GRAFT
+ *   tree.c      broadcast in one topic: publishing, receiving, and the choice of eager links
+ *   sender.c    the frames and announcements for one neighbour
+ *   repair.c    requests for announced frames
  *   order.c     in-order delivery for each publisher
  *   history.c   ids of seen messages, and the message cache
  *   peer.c      peers that topics share; its callback is the only upward call
@@ -22,9 +24,12 @@
 #include "overlay/gossip/frame.h"
 
 /* Maximum number of links per topic. A link is a neighbour or a pending NEIGHBOR request. Each link has one bit in
- * the masks of struct gn_gossip_seen. */
+ * the masks of struct gn_gossip_kept. */
 #define GN_GOSSIP_LINKS 12U
 #define GN_GOSSIP_KEPT_S 600U /* A message is accepted and remembered for this many seconds after its publication. */
+/* A cached frame costs its length and this many bytes, which cover its entries in all tables. */
+#define GN_GOSSIP_FRAME_COST 400U
+#define GN_GOSSIP_SEEN_MAX 65536U /* The ids that a topic remembers. The default budget holds fewer frames. */
 
 enum gn_gossip_timer { GN_GOSSIP_TIMER_PEERS, GN_GOSSIP_TIMER_VIEW, GN_GOSSIP_TIMER_TREE, GN_GOSSIP_TIMER_AUDIENCE };
 
@@ -39,6 +44,9 @@ struct gn_gossip_core {
     gn_time_us second; /* The unit of all timeouts. It is normally one second, and is longer on a slow network. */
     /* The session number that this node last used in a topic that it has left. A later join must not reuse it. */
     uint32_t spent_session;
+    size_t budget;                        /* The limit on the sum of the next two fields. */
+    size_t cached_bytes, announced_bytes; /* The cost of all cached frames, and of the queues in repair.c. */
+    uint64_t steps, own_frames;
 };
 
 struct gn_map;

@@ -45,6 +45,18 @@ static void read_message(struct gn_reader *r, struct gn_gossip_frame *f)
     f->sig = gn_reader_take(r, 64);
     f->data = gn_reader_take(r, gn_reader_left(r));
     r->failed = r->failed || f->data.len > GN_GOSSIP_MESSAGE_MAX || f->number == 0;
+    f->count = 1;
+}
+
+static void read_batch(struct gn_reader *r, struct gn_gossip_frame *f)
+{
+    struct gn_reader batch;
+    read_message(r, f);
+    gn_reader_init(&batch, f->data);
+    for (f->count = 0; !batch.failed && gn_reader_left(&batch) > 0; f->count++)
+        (void)gn_reader_take(&batch, gn_reader_u16(&batch));
+    r->failed = r->failed || batch.failed || f->count < 2U || f->count > GN_GOSSIP_BATCH_MAX ||
+                f->count - 1U > UINT32_MAX - f->number;
 }
 
 static uint8_t read_flags(struct gn_reader *r, unsigned known)
@@ -105,6 +117,9 @@ static void read_body(struct gn_reader *r, struct gn_gossip_frame *f)
     case GN_GOSSIP_MESSAGE:
         read_message(r, f);
         return;
+    case GN_GOSSIP_BATCH:
+        read_batch(r, f);
+        return;
     case GN_GOSSIP_IHAVE:
     case GN_GOSSIP_GRAFT:
         read_ids(r, f);
@@ -125,7 +140,7 @@ enum gn_err gn_gossip_frame_read(struct gn_gossip_frame *out, struct gn_slice by
     gn_reader_init(&r, bytes);
     memset(out, 0, sizeof *out);
     uint8_t type = gn_reader_u8(&r);
-    if (type < GN_GOSSIP_PING || type > GN_GOSSIP_WINDOW || bytes.len > GN_GOSSIP_FRAME_MAX)
+    if (type < GN_GOSSIP_PING || type > GN_GOSSIP_BATCH || bytes.len > GN_GOSSIP_FRAME_MAX)
         return GN_E_MALFORMED;
     out->type = (enum gn_gossip_frame_type)type;
     if (type > GN_GOSSIP_PONG)
@@ -204,6 +219,7 @@ static void write_body(struct gn_writer *w, const struct gn_gossip_frame *f)
         write_members(w, f);
         return;
     case GN_GOSSIP_MESSAGE:
+    case GN_GOSSIP_BATCH:
         write_message(w, f);
         return;
     case GN_GOSSIP_IHAVE:

@@ -18,6 +18,7 @@
  *     GRAFT            flags u8 | id 8 *                 requests messages and switches the link to eager push
  *     PRUNE                                              switches the link to lazy push
  *     WINDOW           flags u8 | window                 compares recent messages
+ *     BATCH            like MESSAGE, with (length u16 | payload) * as its data
  *   member           length of the address u8 | address 6 or 18 | node id 32
  *   window           minute u32 | n u8 | sum u64 * n
  *
@@ -47,6 +48,7 @@ enum gn_gossip_frame_type {
     GN_GOSSIP_GRAFT = 12,
     GN_GOSSIP_PRUNE = 13,
     GN_GOSSIP_WINDOW = 14,
+    GN_GOSSIP_BATCH = 15,
 };
 
 enum gn_gossip_frame_flag {
@@ -62,6 +64,8 @@ enum gn_gossip_frame_flag {
 
 #define GN_GOSSIP_MESSAGE_HEAD 118U /* Bytes of a MESSAGE frame before its payload. */
 #define GN_GOSSIP_HOPS_AT 9U        /* Offset of the hop count in a MESSAGE frame. */
+#define GN_GOSSIP_PUBLISHER_AT 10U  /* Offset of the publisher in a MESSAGE frame. */
+#define GN_GOSSIP_BATCH_MAX 256U    /* Maximum number of messages in a BATCH frame. */
 #define GN_GOSSIP_IDS_MAX 5000U     /* Maximum number of message ids in an IHAVE or GRAFT frame. */
 #define GN_GOSSIP_CONTACTS_MAX 8U   /* Maximum number of members in a SHUFFLE or SHUFFLED frame. */
 #define GN_GOSSIP_STEPS_MAX 6U
@@ -92,6 +96,7 @@ struct gn_gossip_frame {
     struct gn_gossip_window window;
     struct gn_id publisher;
     uint32_t session, number, at;
+    uint32_t count;       /* The number of messages in a decoded frame, or 0 unless it is a MESSAGE or a BATCH. */
     struct gn_slice sig;  /* Ed25519 signature of 64 bytes. */
     struct gn_slice data; /* The payload of a MESSAGE frame, or the 8-byte message ids of an IHAVE or GRAFT frame. */
 };

@@ -8,6 +8,7 @@
 #include "overlay/gossip/audience.h"
 #include "overlay/gossip/core.h"
 #include "overlay/gossip/peer.h"
+#include "overlay/gossip/tree.h"
 #include "overlay/gossip/view.h"
 
 /* Rate limit, per peer and topic, for frames that require a scan of all messages of the topic. An honest peer sends
@@ -15,6 +16,7 @@
 #define COSTLY_PER_S 1U
 #define COSTLY_BURST 10U
 #define COSTLY_PEERS_MAX 1024U
+#define EVICTION_EFFECTS 512U
 #define TOPICS_LIMIT 1024U /* A larger `topics_max` in the configuration is reduced to this number. */
 
 struct topic {
@@ -183,6 +185,29 @@ static void on_net_changed(struct gn_gossip *g)
         gn_gossip_view_net_changed(g->topics[i].view);
 }
 
+/* A random topic starts, because the first topic with a backlog fills the stream again. */
+static void resume_sending(struct gn_gossip *g, const struct gn_id *peer)
+{
+    const size_t first = (size_t)gn_rng_below(g->core.env->rng, g->topics_len);
+    for (size_t i = 0; i < g->topics_len; i++)
+        gn_gossip_view_writable(g->topics[(first + i) % g->topics_len].view, peer);
+}
+
+/* An eviction can cause deliveries, so a large excess is spread over several steps. */
+static void enforce_budget(struct gn_gossip *g)
+{
+    const struct gn_gossip_core *c = &g->core;
+    const size_t effects_max = gn_gossip_outbox_len(c->out) + EVICTION_EFFECTS;
+    while (c->cached_bytes > 0 && c->cached_bytes + c->announced_bytes > c->budget &&
+           gn_gossip_outbox_len(c->out) < effects_max) {
+        struct gn_gossip_tree *largest = gn_gossip_view_tree(g->topics[0].view);
+        for (size_t i = 1; i < g->topics_len; i++)
+            if (gn_gossip_tree_cost(gn_gossip_view_tree(g->topics[i].view)) > gn_gossip_tree_cost(largest))
+                largest = gn_gossip_view_tree(g->topics[i].view);
+        gn_gossip_tree_shrink(largest);
+    }
+}
+
 static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_gossip_input *in)
 {
     const struct topic *t = NULL;
@@ -196,8 +221,10 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
     case GN_GOSSIP_IN_LEAVE:
         return leave_gossip_topic(g, &in->topic);
     case GN_GOSSIP_IN_PUBLISH:
+    case GN_GOSSIP_IN_POST:
+    case GN_GOSSIP_IN_POST_PROMPT:
         t = find_topic(g, &in->topic);
-        return t ? gn_gossip_view_publish(t->view, in->data) : GN_E_NOT_FOUND;
+        return t ? gn_gossip_view_publish(t->view, in) : GN_E_NOT_FOUND;
     case GN_GOSSIP_IN_FRAME:
         return on_frame(g, in);
     case GN_GOSSIP_IN_DOWN:
@@ -207,9 +234,9 @@ static enum gn_err dispatch_gossip_input(struct gn_gossip *g, const struct gn_go
     case GN_GOSSIP_IN_ROOM:
         p = gn_gossip_peer_find(g->peers, &in->peer.id);
         if (p)
-            gn_gossip_peer_set_full(g->peers, p, in->type == GN_GOSSIP_IN_FULL);
-        for (size_t i = 0; p && in->type == GN_GOSSIP_IN_ROOM && i < g->topics_len; i++)
-            gn_gossip_view_writable(g->topics[i].view, &in->peer.id);
+            gn_gossip_peer_set_full(p, in->type == GN_GOSSIP_IN_FULL);
+        if (p && in->type == GN_GOSSIP_IN_ROOM)
+            resume_sending(g, &in->peer.id);
         return GN_OK;
     case GN_GOSSIP_IN_MEMBERS:
         t = find_topic(g, &in->topic);
@@ -234,7 +261,9 @@ enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out, co
     g->core.out = out;
     g->core.now = gn_time_max(g->core.now, in->now);
     g->core.wall = in->wall;
+    g->core.steps++;
     enum gn_err err = dispatch_gossip_input(g, in);
+    enforce_budget(g);
     g->core.out = NULL;
     return err;
 }
@@ -242,6 +271,11 @@ enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_outbox *out, co
 void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second)
 {
     g->core.second = gn_time_max(second, GN_SECONDS(1));
+}
+
+void gn_gossip_set_budget(struct gn_gossip *g, size_t bytes)
+{
+    g->core.budget = bytes;
 }
 
 gn_time_us gn_gossip_deadline(const struct gn_gossip *g)
@@ -268,6 +302,17 @@ uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic)
 {
     const struct topic *t = find_tag(g, gn_load_u64(topic->b));
     return t ? gn_gossip_view_outages(t->view) : 0;
+}
+
+bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic)
+{
+    const struct topic *t = find_topic(g, topic);
+    return t && gn_gossip_tree_is_sending(gn_gossip_view_tree(t->view));
+}
+
+uint64_t gn_gossip_own_frames(const struct gn_gossip *g)
+{
+    return g->core.own_frames;
 }
 
 void gn_gossip_set_interest(struct gn_gossip *g, const struct gn_id *topic, uint64_t interest)
@@ -306,13 +351,15 @@ size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic
 
 bool gn_gossip_is_sound(const struct gn_gossip *g)
 {
-    size_t links = 0;
+    size_t links = 0, cost = 0;
     for (size_t i = 0; i < g->topics_len; i++) {
         if (!gn_gossip_view_is_sound(g->topics[i].view))
             return false;
+        cost += gn_gossip_tree_cost(gn_gossip_view_tree(g->topics[i].view));
         links += gn_gossip_view_links(g->topics[i].view);
     }
-    return gn_gossip_peers_uses(g->peers) == links && gn_heap_is_sound(&g->core.timers.heap);
+    return gn_gossip_peers_uses(g->peers) == links && cost == g->core.cached_bytes &&
+           gn_heap_is_sound(&g->core.timers.heap);
 }
 
 /* ---- Creation and destruction ---- */
@@ -325,6 +372,7 @@ enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config 
     if (!g)
         return GN_E_NO_MEMORY;
     g->core = (struct gn_gossip_core){.config = *config, .env = env, .now = now, .second = GN_SECONDS(1)};
+    g->core.budget = config->cache_bytes > 0 ? config->cache_bytes : GN_GOSSIP_BUDGET;
     g->core.spent_session = config->began > 0 ? config->began - 1U : 0;
     if (g->core.config.topics_max == 0)
         g->core.config.topics_max = GN_GOSSIP_TOPICS_MAX;

@@ -28,6 +28,7 @@
 #define GN_GOSSIP_PASSIVE_MAX 30U    /* Maximum number of other known members per topic (the passive view). */
 #define GN_GOSSIP_MEMBERS_MAX 20U    /* Maximum number of results that are used from one DHT search. */
 #define GN_GOSSIP_TOPICS_MAX 256U
+#define GN_GOSSIP_BUDGET ((size_t)32 << 20) /* The default memory for the messages of all topics, in bytes. */
 
 /* ---- Inputs ---- */
 
@@ -37,7 +38,7 @@ enum gn_gossip_input_type {
     GN_GOSSIP_IN_JOIN,
     GN_GOSSIP_IN_LEAVE, /* Leaves `topic`. Fails with GN_E_NOT_FOUND if it is not joined. */
     /* Publishes `data` to `topic`, and also delivers it locally. Fails with GN_E_NOT_FOUND if the topic is not
-     * joined, or GN_E_LIMIT if `data` is too long. GN_E_AGAIN means that the streams to the neighbours are full. */
+     * joined, or GN_E_LIMIT if `data` is too long. GN_E_AGAIN means that a neighbour is too far behind. */
     GN_GOSSIP_IN_PUBLISH,
     /* The frame in `data` arrived from `peer`. An error of class PEER means that the frame was rejected. */
     GN_GOSSIP_IN_FRAME,
@@ -47,6 +48,10 @@ enum gn_gossip_input_type {
     GN_GOSSIP_IN_MEMBERS, /* `members` holds the result of a GN_GOSSIP_FX_SEARCH for `topic`. The list may be empty. */
     GN_GOSSIP_IN_NET_CHANGED, /* Addresses or routes changed, or the machine resumed from suspend. */
     GN_GOSSIP_IN_SUGGEST,     /* `peer` is a running member of `topic`, and may become a neighbour. */
+    /* Works like GN_GOSSIP_IN_PUBLISH. If all members read batches, a message that closely follows another one waits
+     * up to 2 ms, and shares a signature with the messages of that time. */
+    GN_GOSSIP_IN_POST,
+    GN_GOSSIP_IN_POST_PROMPT, /* Works like GN_GOSSIP_IN_POST, but never returns GN_E_AGAIN. */
 };
 
 struct gn_gossip_input {
@@ -77,7 +82,8 @@ enum gn_gossip_effect_type {
 };
 
 /* A delivered message. The messages of one publisher are delivered in the order of publication. The engine waits 2 s
- * for a missing message and then skips it. If a skipped message arrives afterwards, it is delivered with `late` set. */
+ * for a missing message, or longer while neighbours are sending announced messages, and then skips it. If a skipped
+ * message arrives afterwards, it is delivered with `late` set. */
 struct gn_gossip_message {
     struct gn_id id; /* BLAKE2b-256 hash that identifies the message. */
     struct gn_id publisher;
@@ -120,7 +126,7 @@ struct gn_gossip_config {
     /* Accept peers with loopback and private addresses. */
     bool allow_private;
     uint32_t topics_max;   /* Maximum number of joined topics. 0 selects GN_GOSSIP_TOPICS_MAX. */
-    uint32_t cache_bytes;  /* Size of each topic's message cache in bytes. 0 selects 1 MiB. */
+    uint32_t cache_bytes;  /* Memory for the messages of all topics. 0 selects GN_GOSSIP_BUDGET. */
     uint32_t keepalive_ms; /* Idle time after which a neighbour is pinged. 0 selects 5,000 ms. */
     /* Start time of this node in seconds since 1970, or 0 if unknown. The value must increase with every restart. */
     uint32_t began;
@@ -149,6 +155,9 @@ GN_MUST_CHECK enum gn_err gn_gossip_step(struct gn_gossip *g, struct gn_gossip_o
 /* Lengthens the timeouts on a slow network. `second` is the time that replaces one second; less than a second has no
  * effect. Once a neighbour's round-trip time is measured, the engine uses that measurement as well. */
 void gn_gossip_set_patience(struct gn_gossip *g, gn_time_us second);
+/* Replaces `cache_bytes` from the next step on. Beyond the budget, the topic that holds the most loses its oldest
+ * messages. */
+void gn_gossip_set_budget(struct gn_gossip *g, size_t bytes);
 /* Returns the time at which the next GN_GOSSIP_IN_TIMER input is due, or GN_TIME_NEVER if no timer is set. */
 gn_time_us gn_gossip_deadline(const struct gn_gossip *g);
 
@@ -177,6 +186,10 @@ size_t gn_gossip_neighbours(const struct gn_gossip *g, const struct gn_id *topic
                             size_t cap);
 /* Returns the number of times that the connection to the last neighbour has failed, or 0 if the topic is not joined. */
 uint64_t gn_gossip_outages(const struct gn_gossip *g, const struct gn_id *topic);
+/* Returns true if messages of the topic wait for their signature, or for the stream to a neighbour. */
+bool gn_gossip_is_sending(const struct gn_gossip *g, const struct gn_id *topic);
+/* Returns the number of frames that this node has started for its own messages. */
+uint64_t gn_gossip_own_frames(const struct gn_gossip *g);
 
 #define GN_GOSSIP_INTEREST_ALL UINT64_MAX
 /* Reports to the topic's members which messages this node's subscribers want. `interest` is a Bloom filter, which is 0

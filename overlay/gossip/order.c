@@ -3,100 +3,112 @@
 
 #include "base/check.h"
 #include "base/map.h"
+#include "overlay/gossip/outbox.h"
 
-#define WAIT_SECONDS 2U  /* How long to wait for a missing message before skipping it. */
-#define WAITING_MAX 256U /* Maximum number of messages per topic that wait for an earlier message. */
+#define WAIT_SECONDS 2U        /* The time in which a neighbour must announce a missing message. */
+#define WAIT_MAX GN_MINUTES(2) /* The longest wait while announced messages are overdue. */
+#define CHECK_EVERY GN_MS(100)
+/* The frames that have waited for a gap are delivered in portions, so that programs can read them in between. */
+#define PORTION_PAUSE GN_MS(5)
 #define PUBLISHERS_MAX 1024U
 
 struct publisher {
-    uint32_t session, next;
-    gn_time_us heard;
+    uint32_t session;
+    uint64_t next;       /* The next number to deliver, or 0 if delivery may start at any number. */
+    uint64_t latest;     /* The id of the last frame that was delivered in order. */
+    gn_time_us advanced; /* The time at which the expected frame last arrived. */
+    struct gn_heap waiting;
 };
 
 struct gn_gossip_order {
     struct gn_gossip_core *core;
-    const struct gn_gossip_history *history;
+    struct gn_gossip_history *history;
     struct gn_id topic;
     gn_wall_s joined;
     struct gn_map publishers; /* Maps a node id to struct publisher. */
-    struct gn_list waiting;   /* Messages that wait for an earlier message, in order of arrival. */
-    size_t waiting_len;
-    /* The latest deadline given to any waiting message. New deadlines are never earlier, so `waiting` stays sorted
-     * when the timeout shrinks. */
-    gn_time_us last_due;
+    gn_time_us due;
     uint64_t delivered, missed;
 };
 
-static void deliver_message(struct gn_gossip_order *o, const struct gn_gossip_kept *m, const struct gn_gossip_frame *f,
-                            uint32_t missed, bool late)
+static bool is_published_before(const struct gn_heap_node *a, const struct gn_heap_node *b)
+{
+    const struct gn_gossip_kept *x = GN_CONTAINER_OF_CONST(a, struct gn_gossip_kept, waiting);
+    const struct gn_gossip_kept *y = GN_CONTAINER_OF_CONST(b, struct gn_gossip_kept, waiting);
+    return x->session != y->session ? x->session < y->session : x->number < y->number;
+}
+
+static struct gn_gossip_kept *first_waiting_frame(const struct publisher *p)
+{
+    struct gn_heap_node *n = gn_heap_peek(&p->waiting);
+    return n ? GN_CONTAINER_OF(n, struct gn_gossip_kept, waiting) : NULL;
+}
+
+/* Delivers the messages of a frame, and passes the frame to the log. Returns the number of messages. */
+static uint32_t deliver_frame(struct gn_gossip_order *o, struct gn_gossip_kept *m, uint32_t missed, bool late)
 {
     struct gn_gossip_core *c = o->core;
-    struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_DELIVER, .topic = o->topic};
-    fx.message = (struct gn_gossip_message){.id = m->id,
-                                            .publisher = f->publisher,
-                                            .session = f->session,
-                                            .number = f->number,
-                                            .at = f->at,
-                                            .missed = missed,
-                                            .hops = f->hops,
-                                            .late = late};
-    o->delivered++;
-    o->missed += missed;
-    c->counters.delivered++;
-    c->counters.missed += missed;
-    c->counters.late += late;
-    gn_gossip_emit(c, &fx, f->data);
-}
-
-static struct gn_gossip_frame read_kept_frame(const struct gn_gossip_kept *m)
-{
     struct gn_gossip_frame f;
-    enum gn_err err = gn_gossip_frame_read(&f, gn_slice_of(m->frame, m->len));
+    struct gn_reader batch;
+    const enum gn_err err = gn_gossip_frame_read(&f, gn_slice_of(m->frame, m->len));
     GN_CHECK(err == GN_OK); /* The same bytes were decoded successfully before they were cached. */
-    return f;
-}
-
-static void release_waiting_message(struct gn_gossip_order *o, struct gn_gossip_kept *m)
-{
-    GN_CHECK(o->waiting_len > 0);
-    gn_list_remove(&m->waiting);
-    o->waiting_len--;
-    gn_gossip_history_release(o->history, m);
-}
-
-/* Delivers the waiting messages of a publisher that are now next in sequence. */
-static void deliver_waiting_messages(struct gn_gossip_order *o, const struct gn_id *publisher, struct publisher *p)
-{
-    bool again = o->waiting_len > 0;
-    while (again) {
-        again = false;
-        GN_LIST_FOR_SAFE (n, after, &o->waiting) {
-            struct gn_gossip_kept *m = GN_CONTAINER_OF(n, struct gn_gossip_kept, waiting);
-            struct gn_gossip_frame f = read_kept_frame(m);
-            if (f.session != p->session || f.number != p->next || !gn_id_eq(&f.publisher, publisher))
-                continue;
-            p->next++;
-            deliver_message(o, m, &f, 0, false);
-            release_waiting_message(o, m);
-            again = true;
-        }
+    struct gn_gossip_effect fx = {.type = GN_GOSSIP_FX_DELIVER, .topic = o->topic};
+    fx.message = (struct gn_gossip_message){
+        .id = m->id, .publisher = f.publisher, .session = f.session, .at = f.at, .hops = f.hops, .late = late};
+    gn_reader_init(&batch, f.data);
+    for (uint32_t i = 0; i < f.count; i++) {
+        fx.message.id.b[0] = (uint8_t)(m->id.b[0] ^ i);
+        fx.message.number = f.number + i;
+        fx.message.missed = i == 0 ? missed : 0;
+        gn_gossip_emit(c, &fx, f.type == GN_GOSSIP_BATCH ? gn_reader_take(&batch, gn_reader_u16(&batch)) : f.data);
     }
+    o->delivered += f.count;
+    o->missed += missed;
+    c->counters.delivered += f.count;
+    c->counters.missed += missed;
+    c->counters.late += late ? f.count : 0;
+    gn_gossip_history_append(o->history, m);
+    return f.count;
 }
 
-/* Delivers a waiting message and skips the missing messages before it. */
-static void deliver_despite_gap(struct gn_gossip_order *o, struct gn_gossip_kept *m)
+/* Delivers the publisher's first waiting frame, and skips any missing messages before that frame. */
+static void deliver_first_frame(struct gn_gossip_order *o, struct publisher *p)
 {
-    struct gn_gossip_frame f = read_kept_frame(m);
-    struct publisher *p = gn_map_get(&o->publishers, f.publisher.b);
-    if (p && p->session == f.session && f.number >= p->next) {
-        uint32_t missed = f.number - p->next;
-        p->next = f.number + 1U;
-        deliver_message(o, m, &f, missed, false);
-        release_waiting_message(o, m);
-        deliver_waiting_messages(o, &f.publisher, p);
-    } else {
-        deliver_message(o, m, &f, 0, true); /* The publisher has started a new session, or its state was evicted. */
-        release_waiting_message(o, m);
+    struct gn_gossip_kept *m = first_waiting_frame(p);
+    GN_CHECK(m != NULL);
+    const uint64_t number = m->number;
+    gn_heap_remove(&p->waiting, &m->waiting);
+    if (m->session < p->session || number < p->next) {
+        (void)deliver_frame(o, m, 0, true);
+        return;
+    }
+    struct gn_gossip_kept *previous = gn_gossip_history_cached(o->history, p->latest);
+    if (previous)
+        previous->is_latest = false;
+    m->is_latest = true;
+    p->latest = gn_load_u64(m->id.b);
+    p->next = number + deliver_frame(o, m, p->next > 0 ? (uint32_t)(number - p->next) : 0, false);
+}
+
+static bool is_deliverable(const struct gn_gossip_order *o, const struct publisher *p, const struct gn_gossip_kept *m,
+                           gn_time_us awaited_since)
+{
+    const struct gn_gossip_core *c = o->core;
+    const gn_time_us waited = gn_time_sub(c->now, gn_time_max(m->arrived, p->advanced));
+    if (m->session < p->session || m->number <= p->next || waited >= WAIT_MAX)
+        return true;
+    if (p->next == 0)
+        return awaited_since > m->arrived;
+    return waited >= WAIT_SECONDS * c->second && gn_time_sub(c->now, awaited_since) < c->second;
+}
+
+static void deliver_waiting_frames(struct gn_gossip_order *o, struct publisher *p, gn_time_us awaited_since)
+{
+    for (const struct gn_gossip_kept *m; (m = first_waiting_frame(p)); deliver_first_frame(o, p)) {
+        const bool has_gap = !is_deliverable(o, p, m, awaited_since);
+        if (has_gap || gn_gossip_outbox_is_busy(o->core->out)) {
+            o->due = gn_time_min(o->due, gn_time_add(o->core->now, has_gap ? CHECK_EVERY : PORTION_PAUSE));
+            return;
+        }
     }
 }
 
@@ -104,11 +116,11 @@ static void forget_oldest_publisher(struct gn_gossip_order *o)
 {
     const void *key = NULL, *oldest = NULL;
     void *value = NULL;
-    gn_time_us heard = GN_TIME_NEVER;
+    gn_time_us advanced = GN_TIME_NEVER;
     for (uint32_t cursor = 0; gn_map_next(&o->publishers, &cursor, &key, &value);) {
         const struct publisher *p = value;
-        if (p->heard < heard) {
-            heard = p->heard;
+        if (p->waiting.len == 0 && p->advanced < advanced) {
+            advanced = p->advanced;
             oldest = key;
         }
     }
@@ -116,67 +128,67 @@ static void forget_oldest_publisher(struct gn_gossip_order *o)
         (void)gn_map_remove(&o->publishers, oldest);
 }
 
-/* Returns the delivery state of the frame's publisher, and creates it if necessary. Returns NULL if memory runs out. */
-static struct publisher *publisher_of(struct gn_gossip_order *o, const struct gn_gossip_frame *f)
+/* Returns the delivery state of the frame's publisher, and creates it if necessary. Returns NULL if that fails. */
+static struct publisher *publisher_of(struct gn_gossip_order *o, const struct gn_gossip_kept *m)
 {
-    void *value = gn_map_get(&o->publishers, f->publisher.b);
+    void *value = gn_map_get(&o->publishers, m->frame + GN_GOSSIP_PUBLISHER_AT);
     struct publisher *p = value;
     if (!p) {
         if (gn_map_len(&o->publishers) == PUBLISHERS_MAX)
             forget_oldest_publisher(o);
-        if (gn_map_add(&o->publishers, &value, f->publisher.b) != GN_OK)
+        if (gn_map_add(&o->publishers, &value, m->frame + GN_GOSSIP_PUBLISHER_AT) != GN_OK)
             return NULL;
         p = value;
-        /* If the publisher joined the topic before this node did, delivery starts at the first message that arrives
-         * from it. */
-        *p = (struct publisher){.session = f->session, .next = f->session > o->joined + 1U ? 1U : f->number};
+        /* A publisher that joined before this node may have sent messages that this node must not expect. */
+        *p = (struct publisher){.session = m->session, .next = m->session > o->joined + 1U ? 1U : 0};
+        gn_heap_init(&p->waiting, is_published_before);
     }
-    if (f->session > p->session) {
-        p->session = f->session;
+    if (m->session > p->session) {
+        p->session = m->session;
         p->next = 1;
     }
-    p->heard = o->core->now;
     return p;
 }
 
-void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m)
+void gn_gossip_order_deliver(struct gn_gossip_order *o, struct gn_gossip_kept *m, bool has_overtaken)
 {
-    struct gn_gossip_frame f = read_kept_frame(m);
-    struct publisher *p = publisher_of(o, &f);
-    if (!p || f.session < p->session || f.number < p->next) {
-        deliver_message(o, m, &f, 0, true);
+    struct publisher *p = publisher_of(o, m);
+    if (!p) {
+        (void)deliver_frame(o, m, 0, true);
         return;
     }
-    if (f.number == p->next) {
-        p->next++;
-        deliver_message(o, m, &f, 0, false);
-        deliver_waiting_messages(o, &f.publisher, p);
-        return;
-    }
-    if (o->waiting_len == WAITING_MAX)
-        deliver_despite_gap(o, GN_CONTAINER_OF(gn_list_first(&o->waiting), struct gn_gossip_kept, waiting));
-    GN_CHECK(o->waiting_len < WAITING_MAX);
-    o->last_due = gn_time_max(o->last_due, gn_time_add(o->core->now, WAIT_SECONDS * o->core->second));
-    m->due = o->last_due;
-    gn_gossip_history_hold(m);
-    gn_list_push_back(&o->waiting, &m->waiting);
-    o->waiting_len++;
+    gn_heap_insert(&p->waiting, &m->waiting);
+    if (p->next == 0 && first_waiting_frame(p) == m && (!has_overtaken || m->number == 1U))
+        p->next = m->number;
+    if (m->number == p->next)
+        p->advanced = o->core->now;
+    if (first_waiting_frame(p) == m)
+        deliver_waiting_frames(o, p, 0);
 }
 
-void gn_gossip_order_timer(struct gn_gossip_order *o)
+void gn_gossip_order_timer(struct gn_gossip_order *o, gn_time_us awaited_since)
 {
-    for (struct gn_list_node *n; (n = gn_list_first(&o->waiting));) {
-        struct gn_gossip_kept *m = GN_CONTAINER_OF(n, struct gn_gossip_kept, waiting);
-        if (m->due > o->core->now)
-            return;
-        deliver_despite_gap(o, m);
-    }
+    void *value = NULL;
+    o->due = GN_TIME_NEVER;
+    for (uint32_t cursor = 0; gn_map_next(&o->publishers, &cursor, NULL, &value);)
+        deliver_waiting_frames(o, value, awaited_since);
+}
+
+bool gn_gossip_order_skip(struct gn_gossip_order *o)
+{
+    struct publisher *longest = NULL;
+    void *value = NULL;
+    for (uint32_t cursor = 0; gn_map_next(&o->publishers, &cursor, NULL, &value);)
+        if (((struct publisher *)value)->waiting.len > (longest ? longest->waiting.len : 0))
+            longest = value;
+    if (longest)
+        deliver_first_frame(o, longest);
+    return longest != NULL;
 }
 
 gn_time_us gn_gossip_order_due(const struct gn_gossip_order *o)
 {
-    const struct gn_list_node *first = gn_list_first(&o->waiting);
-    return first ? GN_CONTAINER_OF_CONST(first, struct gn_gossip_kept, waiting)->due : GN_TIME_NEVER;
+    return o->due;
 }
 
 void gn_gossip_order_counts(const struct gn_gossip_order *o, struct gn_gossip_topic_info *out)
@@ -188,7 +200,7 @@ void gn_gossip_order_counts(const struct gn_gossip_order *o, struct gn_gossip_to
 /* ---- Creation and destruction ---- */
 
 enum gn_err gn_gossip_order_new(struct gn_gossip_order **out, struct gn_gossip_core *core,
-                                const struct gn_gossip_history *history, const struct gn_id *topic)
+                                struct gn_gossip_history *history, const struct gn_id *topic)
 {
     struct gn_gossip_order *o = gn_alloc_zeroed(core->env->alloc, 1, sizeof *o);
     *out = o;
@@ -198,7 +210,7 @@ enum gn_err gn_gossip_order_new(struct gn_gossip_order **out, struct gn_gossip_c
     o->history = history;
     o->topic = *topic;
     o->joined = core->wall;
-    gn_list_init(&o->waiting);
+    o->due = GN_TIME_NEVER;
     gn_map_init(&o->publishers, core->env->alloc, GN_ID_BYTES, sizeof(struct publisher), PUBLISHERS_MAX);
     gn_gossip_core_key_map(core, &o->publishers);
     return GN_OK;
@@ -206,24 +218,23 @@ enum gn_err gn_gossip_order_new(struct gn_gossip_order **out, struct gn_gossip_c
 
 void gn_gossip_order_free(struct gn_gossip_order *o)
 {
+    void *value = NULL;
     if (!o)
         return;
-    for (struct gn_list_node *n; (n = gn_list_first(&o->waiting));)
-        release_waiting_message(o, GN_CONTAINER_OF(n, struct gn_gossip_kept, waiting));
+    for (uint32_t cursor = 0; gn_map_next(&o->publishers, &cursor, NULL, &value);)
+        for (struct gn_heap_node *n; (n = gn_heap_pop(&((struct publisher *)value)->waiting));)
+            gn_gossip_history_evict(o->history, GN_CONTAINER_OF(n, struct gn_gossip_kept, waiting));
     gn_map_fini(&o->publishers);
     gn_alloc_free(o->core->env->alloc, o);
 }
 
 bool gn_gossip_order_is_sound(const struct gn_gossip_order *o)
 {
-    size_t waiting = 0;
-    gn_time_us before = 0;
-    GN_LIST_FOR (n, &o->waiting) {
-        const struct gn_gossip_kept *m = GN_CONTAINER_OF_CONST(n, struct gn_gossip_kept, waiting);
-        if (m->uses == 0 || m->due < before)
+    void *value = NULL;
+    for (uint32_t cursor = 0; gn_map_next(&o->publishers, &cursor, NULL, &value);) {
+        const struct publisher *p = value;
+        if (!gn_heap_is_sound(&p->waiting) || (p->waiting.len > 0 && o->due == GN_TIME_NEVER))
             return false;
-        before = m->due;
-        waiting++;
     }
-    return waiting == o->waiting_len && waiting <= WAITING_MAX;
+    return true;
 }

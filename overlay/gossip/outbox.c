@@ -9,6 +9,8 @@
 
 #define EFFECTS_MAX 16384U
 #define BYTES_MAX ((size_t)16 << 20)
+#define EFFECTS_BUSY 1024U
+#define BYTES_BUSY ((size_t)256 << 10)
 /* gn_gossip_outbox_clear retains buffers up to these sizes, so that a typical step allocates nothing. */
 #define EFFECTS_KEPT 256U
 #define BYTES_KEPT ((size_t)64 << 10)
@@ -107,4 +109,9 @@ bool gn_gossip_outbox_push(struct gn_gossip_outbox *box, const struct gn_gossip_
     if (ok)
         box->entries[box->len++] = (struct entry){.fx = *fx, .at = at};
     return ok;
+}
+
+bool gn_gossip_outbox_is_busy(const struct gn_gossip_outbox *box)
+{
+    return box->len >= EFFECTS_BUSY || box->bytes_len >= BYTES_BUSY;
 }

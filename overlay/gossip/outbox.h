@@ -12,5 +12,7 @@ uint8_t *gn_gossip_outbox_ids(struct gn_gossip_outbox *box);
 bool gn_gossip_outbox_bytes(struct gn_gossip_outbox *box, size_t *at, struct gn_slice bytes);
 /* Appends an effect whose data is at offset `at`. Returns false if the outbox is full. */
 bool gn_gossip_outbox_push(struct gn_gossip_outbox *box, const struct gn_gossip_effect *fx, size_t at);
+/* Returns true if the step has produced so many effects that deliveries should wait for a later step. */
+bool gn_gossip_outbox_is_busy(const struct gn_gossip_outbox *box);
 
 #endif

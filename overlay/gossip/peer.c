@@ -7,7 +7,6 @@
 
 #define KEEPALIVE_MS 5000U
 #define RELAXED_FACTOR 3U /* The longer interval must stay well below the idle timeouts of QUIC and of NATs. */
-#define HOLD_BACK_SECONDS 10U
 /* A peer gets an unsolicited PONG each time this many bytes have arrived from it. If the peer sends faster than its
  * connection allows, its PINGs are stuck in its own queue, and it would otherwise consider this node dead. */
 #define EXTRA_PONG_BYTES 16384U
@@ -16,14 +15,19 @@
 #define SLOWNESS_MAX 7U
 #define LATE GN_MS(750) /* If a timer fires this late, the local node is overloaded and its peers are not to blame. */
 #define DIFFERS_MAX 2U
-/* Rate limit for new messages from one peer. Verifying each signature takes about 40 us. */
+/* Rate limit for the new frames from one peer, each of which has a signature to verify. */
 #define MESSAGES_PER_S 2000U
 #define MESSAGES_BURST 8000U
+/* A sender stays below that limit, with a margin for frames that are delayed and then arrive together. */
+#define SENT_PER_S 1900U
+#define SENT_BURST 4000U
+/* The driver can report a full stream only between steps, so one step sends about this much to a peer. */
+#define STEP_BYTES (128U * 1024U)
 
 /* Rate limit for the messages of one publisher across all peers. It is half of the limit per peer, so that other
  * publishers still get through. */
 #define PUBLISHER_PER_S 1000U
-#define PUBLISHER_BURST 8000U /* After a partition, all cached messages of a topic may arrive in one burst. */
+#define PUBLISHER_BURST GN_GOSSIP_SEEN_MAX /* After a partition, all cached frames may arrive in one burst. */
 #define PUBLISHERS_MAX 1024U
 #define PEERS_MAX (GN_GOSSIP_TOPICS_MAX * GN_GOSSIP_LINKS)
 
@@ -42,9 +46,10 @@ struct gn_gossip_peer {
     gn_time_us first_pinged; /* Time at which the oldest unanswered PING was sent, or 0. */
     gn_time_us ponged;       /* Time at which the last PONG was sent. */
     size_t received;         /* Bytes received since the last PONG was sent. */
-    gn_time_us full_since;
+    uint64_t step;           /* The last step that sent a frame to this peer. */
+    size_t step_bytes;
     bool full; /* The stream to this peer accepts no more data. */
-    struct gn_ratelimit messages;
+    struct gn_ratelimit messages, sent;
 };
 
 struct gn_gossip_peers {
@@ -79,21 +84,24 @@ gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p)
     return p->srtt_us;
 }
 
-bool gn_gossip_peer_is_full(const struct gn_gossip_peer *p)
+void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full)
 {
-    return p->full;
-}
-
-void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, bool full)
-{
-    if (full && !p->full)
-        p->full_since = ps->core->now;
     p->full = full;
 }
 
-bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p)
+gn_time_us gn_gossip_peer_admit(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, size_t len)
 {
-    return p->full && gn_time_sub(ps->core->now, p->full_since) < HOLD_BACK_SECONDS * ps->core->second;
+    const struct gn_gossip_core *c = ps->core;
+    if (p->full)
+        return GN_TIME_NEVER;
+    if (p->step != c->steps)
+        p->step_bytes = 0;
+    p->step = c->steps;
+    /* The pause is random, so that the topics that share this peer take turns. */
+    if (p->step_bytes >= STEP_BYTES || !gn_ratelimit_take(&p->sent, 1, c->now))
+        return gn_time_add(c->now, gn_rng_jitter(c->env->rng, GN_MS(4), 50));
+    p->step_bytes += len;
+    return c->now;
 }
 
 bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p, const struct gn_id *publisher)
@@ -145,6 +153,7 @@ struct gn_gossip_peer *gn_gossip_peer_use(struct gn_gossip_peers *ps, const stru
         (*slot)->contact = *contact;
         (*slot)->heard = ps->core->now;
         gn_ratelimit_init(&(*slot)->messages, MESSAGES_PER_S, MESSAGES_BURST, ps->core->now);
+        gn_ratelimit_init(&(*slot)->sent, SENT_PER_S, SENT_BURST, ps->core->now);
         if (gn_timer_next(&ps->core->timers) == GN_TIME_NEVER || !gn_timer_is_set(&ps->timer))
             gn_timer_set(&ps->core->timers, &ps->timer, due_of(ps, *slot));
     }

@@ -36,12 +36,10 @@ void gn_gossip_peer_toggle_topic(struct gn_gossip_peer *p, uint64_t topic);
 const struct gn_contact *gn_gossip_peer_contact(const struct gn_gossip_peer *p);
 /* Returns the smoothed round-trip time, or 0 if it is unknown. */
 gn_time_us gn_gossip_peer_srtt(const struct gn_gossip_peer *p);
-/* Returns true if the stream to the peer currently accepts no more data. */
-bool gn_gossip_peer_is_full(const struct gn_gossip_peer *p);
-void gn_gossip_peer_set_full(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, bool full);
-/* Returns true if publishing should wait because the peer's stream is full. Returns false again once the stream has
- * been full for too long. */
-bool gn_gossip_peer_holds_back(const struct gn_gossip_peers *ps, const struct gn_gossip_peer *p);
+void gn_gossip_peer_set_full(struct gn_gossip_peer *p, bool full);
+/* Counts a MESSAGE or BATCH frame of `len` bytes and returns the current time, if the frame may be sent to the peer.
+ * Otherwise returns the time of the next attempt, which is GN_TIME_NEVER while the stream is full. */
+gn_time_us gn_gossip_peer_admit(const struct gn_gossip_peers *ps, struct gn_gossip_peer *p, size_t len);
 /* Counts a new message against the rate limits of the peer and the publisher. Returns false if either limit is
  * exceeded. `p` is NULL if the publisher itself sent the message without being a neighbour. */
 GN_MUST_CHECK bool gn_gossip_peer_take_message(struct gn_gossip_peers *ps, struct gn_gossip_peer *p,

@@ -11,7 +11,7 @@
 
 struct gn_gossip_tree;
 
-/* Creates a tree. When `timer` fires, the owner must call gn_gossip_tree_timer and then gn_gossip_tree_skip_gaps. */
+/* Creates a tree. When `timer` fires, the owner must call gn_gossip_tree_timer. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_new(struct gn_gossip_tree **out, struct gn_gossip_core *core,
                                              struct gn_gossip_peers *peers, struct gn_timer *timer,
                                              const struct gn_id *topic);
@@ -19,26 +19,33 @@ void gn_gossip_tree_free(struct gn_gossip_tree *t);
 
 /* Adds a neighbour. Its link uses eager push until either side prunes it. */
 void gn_gossip_tree_add(struct gn_gossip_tree *t, unsigned link, struct gn_gossip_peer *peer);
-/* Sends the first neighbour the recent messages that were published while there was no neighbour. If `peer` is the
- * previous neighbour and has returned in time, it receives all of them. */
-void gn_gossip_tree_begin(struct gn_gossip_tree *t, const struct gn_id *peer);
+/* Queues for the first neighbour the recent messages that were published while there was no neighbour. The previous
+ * neighbour receives all of them if it has returned in time. gn_gossip_tree_catch_up must follow. */
+void gn_gossip_tree_begin(struct gn_gossip_tree *t, unsigned link);
 /* Clears all state of a link, so that another peer can reuse the index. The link need not have become a neighbour. */
 void gn_gossip_tree_remove(struct gn_gossip_tree *t, unsigned link);
-/* Records that a former neighbour has left the topic, so that publishing does not wait for its return. */
+/* Records that a former neighbour has left the topic, so that it counts as a new member if it returns. */
 void gn_gossip_tree_on_left(struct gn_gossip_tree *t, const struct gn_id *peer);
 
 /* The neighbour's stream accepts data again. Sends the cached messages that were held back. */
 void gn_gossip_tree_writable(struct gn_gossip_tree *t, unsigned link);
 
-/* Publishes a message. The errors are those of GN_GOSSIP_IN_PUBLISH. */
-GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data);
-/* Handles a MESSAGE frame, whose encoded form is `frame`. Sets `fresh` if the message is new. Returns GN_E_AUTH for
- * an invalid signature, which is the neighbour's fault because every node verifies before forwarding. */
+/* Records whether the neighbour reads batches. */
+void gn_gossip_tree_set_format(struct gn_gossip_tree *t, unsigned link, bool reads_batches);
+
+/* Returns true if publishing should wait for a neighbour that is behind. */
+bool gn_gossip_tree_must_wait(struct gn_gossip_tree *t);
+/* Publishes a message of a valid length, or adds the message to the open batch. Can return GN_E_NO_MEMORY. */
+GN_MUST_CHECK enum gn_err gn_gossip_tree_publish(struct gn_gossip_tree *t, struct gn_slice data, bool may_batch);
+/* Publishes the open batch. After GN_E_NO_MEMORY, the timer tries again. */
+enum gn_err gn_gossip_tree_close_batch(struct gn_gossip_tree *t);
+/* Handles a MESSAGE or BATCH frame, whose encoded form is `frame`. Sets `fresh` if the message is new. Returns
+ * GN_E_AUTH for an invalid signature, which is the neighbour's fault because every node verifies before forwarding. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_on_message(struct gn_gossip_tree *t, unsigned link,
                                                     const struct gn_gossip_frame *f, struct gn_slice frame,
                                                     bool *fresh);
-/* Handles a MESSAGE frame that its publisher sent although it is no longer a neighbour. Returns GN_E_AUTH for an
- * invalid signature. */
+/* Handles a MESSAGE or BATCH frame that its publisher sent although it is no longer a neighbour. Returns GN_E_AUTH for
+ * an invalid signature. */
 GN_MUST_CHECK enum gn_err gn_gossip_tree_on_direct(struct gn_gossip_tree *t, const struct gn_gossip_frame *f,
                                                    struct gn_slice frame);
 void gn_gossip_tree_on_ihave(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f);
@@ -46,11 +53,12 @@ void gn_gossip_tree_on_graft(struct gn_gossip_tree *t, unsigned link, const stru
 void gn_gossip_tree_on_prune(struct gn_gossip_tree *t, unsigned link);
 void gn_gossip_tree_on_window(struct gn_gossip_tree *t, unsigned link, const struct gn_gossip_frame *f);
 
-/* Sends the IHAVE and GRAFT frames that are due. Returns a bit mask of the links that announced a message but did
- * not send it on request. */
-GN_MUST_CHECK uint16_t gn_gossip_tree_timer(struct gn_gossip_tree *t);
-/* Delivers the messages that have waited too long for earlier messages, and reschedules the timer. */
-void gn_gossip_tree_skip_gaps(struct gn_gossip_tree *t);
+void gn_gossip_tree_timer(struct gn_gossip_tree *t);
+/* Evicts one frame, or delivers a waiting frame so that the next call can evict it. The cache must not be empty. */
+void gn_gossip_tree_shrink(struct gn_gossip_tree *t);
+/* Returns the part of the engine's budget that the cached frames use. */
+size_t gn_gossip_tree_cost(const struct gn_gossip_tree *t);
+bool gn_gossip_tree_is_sending(const struct gn_gossip_tree *t);
 
 /* Fills `out` with one checksum per minute of the message ids seen, which a neighbour compares with its own. */
 void gn_gossip_tree_window(const struct gn_gossip_tree *t, struct gn_gossip_window *out);

@@ -23,7 +23,6 @@
 #define SCORE_BAN (-100)
 #define SCORE_GOOD 1
 #define SCORE_FORGED (-50)
-#define SCORE_UNDELIVERED (-5) /* Penalty for announcing a message and not sending it on request. */
 #define SHUFFLE_EVERY GN_SECONDS(30)
 #define SLOW_SHUFFLE_EVERY GN_MINUTES(3)
 /* A passive view that stays empty means that every member is a neighbour, so a shuffle has nothing to find. After
@@ -273,7 +272,7 @@ static void activate_link(struct gn_gossip_view *v, struct link *l)
         v->lost_at = 0;
     emit_link_change(v, contact, true);
     if (count_neighbours(v) == 1U)
-        gn_gossip_tree_begin(v->tree, &contact->id);
+        gn_gossip_tree_begin(v->tree, index_of(v, l));
     gn_gossip_peer_measure(v->peers, p);
     drop_excess_links(v, &contact->id);
     GN_CHECK_SLOW(l->state == LINK_UP && count_neighbours(v) <= GN_GOSSIP_ACTIVE_MAX);
@@ -788,6 +787,10 @@ static enum gn_err from_neighbour(struct gn_gossip_view *v, struct link *l, cons
                                   struct gn_slice bytes)
 {
     unsigned link = index_of(v, l);
+    const bool is_report =
+        f->type == GN_GOSSIP_GRAFT && v->audience && gn_gossip_audience_on_graft(v->audience, link, f->data);
+    /* A neighbour that reads batches reports that in its first frame. */
+    gn_gossip_tree_set_format(v->tree, link, is_report && gn_gossip_audience_reads_batches(v->audience, link));
     switch (f->type) {
     case GN_GOSSIP_FORWARDJOIN:
         on_forwardjoin(v, gn_gossip_peer_contact(l->peer), f);
@@ -799,12 +802,13 @@ static enum gn_err from_neighbour(struct gn_gossip_view *v, struct link *l, cons
         on_shuffled(v, f);
         break;
     case GN_GOSSIP_MESSAGE:
+    case GN_GOSSIP_BATCH:
         return on_message(v, l, f, bytes);
     case GN_GOSSIP_IHAVE:
         gn_gossip_tree_on_ihave(v->tree, link, f);
         return GN_OK;
     case GN_GOSSIP_GRAFT:
-        if (!v->audience || !gn_gossip_audience_on_graft(v->audience, link, f->data))
+        if (!is_report)
             gn_gossip_tree_on_graft(v->tree, link, f);
         return GN_OK;
     case GN_GOSSIP_PRUNE:
@@ -842,7 +846,7 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
             return from_neighbour(v, l, f, bytes);
         /* A publisher's own message is accepted, because it may have been in flight when this node dropped the link,
          * and may have reached no other member. */
-        if (f->type == GN_GOSSIP_MESSAGE && gn_id_eq(&f->publisher, &from->id) && !is_banned(v, &from->id) &&
+        if (f->count > 0 && gn_id_eq(&f->publisher, &from->id) && !is_banned(v, &from->id) &&
             gn_gossip_tree_on_direct(v->tree, f, bytes) == GN_E_AUTH)
             ban_peer(v, &from->id);
         /* Other frames from a peer that is not a neighbour are ignored. A peer that has accepted our request is not
@@ -855,9 +859,15 @@ enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_co
     return GN_OK;
 }
 
-enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, struct gn_slice data)
+enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in)
 {
-    return gn_gossip_tree_publish(v->tree, data);
+    const bool may_batch =
+        in->type != GN_GOSSIP_IN_PUBLISH && v->audience && gn_gossip_audience_allows_batches(v->audience);
+    if (in->data.len > GN_GOSSIP_MESSAGE_MAX)
+        return GN_E_LIMIT;
+    if (in->type != GN_GOSSIP_IN_POST_PROMPT && gn_gossip_tree_must_wait(v->tree))
+        return GN_E_AGAIN;
+    return gn_gossip_tree_publish(v->tree, in->data, may_batch);
 }
 
 void gn_gossip_view_set_interest(struct gn_gossip_view *v, uint64_t interest)
@@ -895,24 +905,20 @@ void gn_gossip_view_net_changed(struct gn_gossip_view *v)
     gn_gossip_view_schedule(v);
 }
 
-static void on_tree_timer(struct gn_gossip_view *v)
-{
-    uint16_t broken = gn_gossip_tree_timer(v->tree);
-    for (size_t i = 0; i < GN_GOSSIP_LINKS; i++)
-        if ((broken & (1U << i)) && v->links[i].state == LINK_UP)
-            adjust_score(v, &v->links[i], SCORE_UNDELIVERED);
-    gn_gossip_tree_skip_gaps(v->tree);
-}
-
 void gn_gossip_view_timer(struct gn_timer *t)
 {
     if (t->kind == GN_GOSSIP_TIMER_VIEW)
         on_view_timer(GN_CONTAINER_OF(t, struct gn_gossip_view, timer));
     else
-        on_tree_timer(GN_CONTAINER_OF(t, struct gn_gossip_view, tree_timer));
+        gn_gossip_tree_timer(GN_CONTAINER_OF(t, struct gn_gossip_view, tree_timer)->tree);
 }
 
 /* ---- Inspection ---- */
+
+struct gn_gossip_tree *gn_gossip_view_tree(const struct gn_gossip_view *v)
+{
+    return v->tree;
+}
 
 struct gn_gossip_reach gn_gossip_view_reach(const struct gn_gossip_view *v, uint64_t interest)
 {
@@ -1004,6 +1010,7 @@ enum gn_err gn_gossip_view_new(struct gn_gossip_view **out, struct gn_gossip_cor
 
 void gn_gossip_view_leave(struct gn_gossip_view *v)
 {
+    (void)gn_gossip_tree_close_batch(v->tree);
     for (size_t i = 0; i < GN_GOSSIP_LINKS; i++) {
         struct link *l = &v->links[i];
         if (l->state == LINK_FREE)

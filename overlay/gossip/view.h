@@ -20,7 +20,7 @@ void gn_gossip_view_leave(struct gn_gossip_view *v);
 void gn_gossip_view_free(struct gn_gossip_view *v);
 
 /* Publishes a message. The errors are those of GN_GOSSIP_IN_PUBLISH. */
-GN_MUST_CHECK enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, struct gn_slice data);
+GN_MUST_CHECK enum gn_err gn_gossip_view_publish(struct gn_gossip_view *v, const struct gn_gossip_input *in);
 /* Handles a frame for this topic. `bytes` is the encoded form of `f`. */
 GN_MUST_CHECK enum gn_err gn_gossip_view_on_frame(struct gn_gossip_view *v, const struct gn_contact *from,
                                                   const struct gn_gossip_frame *f, struct gn_slice bytes);
@@ -42,6 +42,7 @@ void gn_gossip_view_timer(struct gn_timer *t);
 /* Sets the view's timer. Must be called after any link or deadline changes. */
 void gn_gossip_view_schedule(struct gn_gossip_view *v);
 
+struct gn_gossip_tree *gn_gossip_view_tree(const struct gn_gossip_view *v);
 void gn_gossip_view_info(const struct gn_gossip_view *v, struct gn_gossip_topic_info *out);
 struct gn_gossip_reach gn_gossip_view_reach(const struct gn_gossip_view *v, uint64_t interest);
 uint64_t gn_gossip_view_outages(const struct gn_gossip_view *v);

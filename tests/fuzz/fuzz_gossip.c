@@ -94,7 +94,7 @@ static void give_frame(struct world *w, uint8_t from, struct gn_slice bytes)
 /* Of a known type, about a topic that may exist, with ids that may be known. */
 static void odd_frame(struct world *w, uint8_t from)
 {
-    uint8_t ids[32], bytes[512];
+    uint8_t ids[96] = {0}, bytes[512];
     struct gn_gossip_frame f = {.type = (enum gn_gossip_frame_type)(1U + gn_reader_u8(&w->in) % 14U)};
     f.target = topic(gn_reader_u8(&w->in));
     f.topic = gn_load_u64(f.target.b);
@@ -111,9 +111,15 @@ static void odd_frame(struct world *w, uint8_t from)
         gn_store_u64(ids + 8 * i, i < 3 ? w->ids[gn_reader_u8(&w->in) % GN_ARRAY_LEN(w->ids)] : gn_reader_u64(&w->in));
     if (f.type == GN_GOSSIP_GRAFT && f.steps == 0)
         gn_store_u64(ids, GN_GOSSIP_INTEREST_ID);
-    f.data = gn_slice_of(ids, sizeof ids);
+    ids[sizeof ids - 1U] = from; /* In a long report, this byte is the distance to an earlier release. */
+    f.data = gn_slice_of(ids, f.flags ? sizeof ids : 32U);
     if (f.type == GN_GOSSIP_MESSAGE) {
         uint8_t sig[64];
+        const uint8_t batch[] = {0, 1, from, 0, 0, 0, f.steps % 3U, 0, 0};
+        if (f.flags) {
+            f.type = GN_GOSSIP_BATCH;
+            f.data = gn_slice_of(batch, sizeof batch);
+        }
         memset(sig, gn_reader_u8(&w->in), sizeof sig);
         f.publisher = peer(gn_reader_u8(&w->in)).id;
         f.session = gn_reader_u8(&w->in);
@@ -145,7 +151,7 @@ static void act(struct world *w)
         break;
     case 3:
         gn_gossip_set_interest(w->g, &in.topic, what / 8U);
-        in.type = GN_GOSSIP_IN_PUBLISH;
+        in.type = n & 64U ? GN_GOSSIP_IN_PUBLISH : n & 32U ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST;
         in.data = gn_slice_of(&what, 1);
         break;
     case 4:
@@ -177,7 +183,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gn_rng rng;
     struct gn_crypto crypto = {.hash = hash, .sign = sign, .verify = verify};
     struct gn_env env = {.alloc = gn_alloc_default(), .crypto = &crypto, .rng = &rng};
-    struct gn_gossip_config config = {.topics_max = 2, .cache_bytes = 600, .allow_private = size % 2U == 0};
+    struct gn_gossip_config config = {.topics_max = 2, .cache_bytes = 2400, .allow_private = size % 2U == 0};
     struct world w = {.now = GN_SECONDS(1), .wall = 1800000000};
     gn_rng_init_test(&rng, 1, size);
     gn_reader_init(&w.in, gn_slice_of(data, size < 4096U ? size : 4096U));

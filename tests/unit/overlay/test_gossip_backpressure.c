@@ -2,7 +2,7 @@
  * nothing. */
 #include "tests/support/gn_cmocka.h"
 
-#include "overlay/gossip/frame.h"
+#include "overlay/gossip/core.h"
 #include "tests/support/gossip_bus.h"
 
 static struct gossip_bus bus;
@@ -21,14 +21,71 @@ static void set_stream(size_t from, size_t to, enum gn_gossip_input_type type)
         gossip_bus_step(&bus, from, (struct gn_gossip_input){.type = type, .peer = bus.members[to].contact}), GN_OK);
 }
 
+#define BUDGET ((size_t)1 << 20)
+static const uint8_t kilobyte[1024U - GN_GOSSIP_MESSAGE_HEAD - GN_GOSSIP_FRAME_COST]; /* Its frame costs 1 KiB. */
+
+static unsigned publish_kilobytes(size_t member, enum gn_gossip_input_type type, unsigned count)
+{
+    const struct gn_gossip_input in = {.type = type, .data = gn_slice_of(kilobyte, sizeof kilobyte)};
+    unsigned accepted = 0;
+    gn_gossip_set_budget(bus.members[member].engine, BUDGET);
+    while (accepted < count && gossip_bus_step(&bus, member, in) == GN_OK)
+        accepted++;
+    return accepted;
+}
+
 static void a_publisher_waits_for_one_full_neighbour_but_not_forever(void **state)
 {
     (void)state;
     join_three_members();
     set_stream(0, 2, GN_GOSSIP_IN_FULL);
-    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_E_AGAIN);
+    set_stream(1, 2, GN_GOSSIP_IN_FULL);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 500), 1024 / 8 + 1);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST_PROMPT, 500), 500);
     gossip_bus_run(&bus, GN_SECONDS(11));
-    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2000), 2000);
+    gossip_bus_fini(&bus);
+}
+
+static void a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher(void **state)
+{
+    (void)state;
+    join_three_members();
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(publish_kilobytes(i, GN_GOSSIP_IN_POST, 1), 1);
+    set_stream(0, 2, GN_GOSSIP_IN_FULL);
+    set_stream(1, 2, GN_GOSSIP_IN_FULL);
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(publish_kilobytes(i, GN_GOSSIP_IN_POST_PROMPT, 1500), 1500);
+        gossip_bus_run(&bus, GN_SECONDS(1));
+    }
+    set_stream(0, 2, GN_GOSSIP_IN_ROOM);
+    set_stream(1, 2, GN_GOSSIP_IN_ROOM);
+    gossip_bus_run(&bus, GN_SECONDS(60));
+    const struct gn_gossip_counters *counters = gn_gossip_counters(bus.members[2].engine);
+    assert_in_range(counters->delivered, 1000, 1030);
+    assert_int_equal(counters->delivered + counters->missed, 3002);
+    assert_int_equal(counters->late + counters->banned, 0);
+    gossip_bus_fini(&bus);
+}
+
+static void the_topic_that_holds_the_most_loses_first(void **state)
+{
+    struct gn_gossip_topic_info small, large;
+    (void)state;
+    join_three_members();
+    const struct gn_id first = bus.topic;
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 100), 100);
+    bus.topic.b[0] ^= 1U;
+    assert_int_equal(gossip_bus_join(&bus, 0), GN_OK);
+    assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2000), 2000);
+    assert_true(gn_gossip_topic(bus.members[0].engine, &small, &first));
+    assert_true(gn_gossip_topic(bus.members[0].engine, &large, &bus.topic));
+    assert_int_equal(small.cached, 100);
+    assert_int_equal(large.cached, 924);
+    gossip_bus_run(&bus, GN_MINUTES(11));
+    assert_true(gn_gossip_topic(bus.members[0].engine, &large, &bus.topic));
+    assert_int_equal(large.cached, 0);
     gossip_bus_fini(&bus);
 }
 
@@ -79,7 +136,7 @@ static void pause_subscriber_until_it_is_lost(void)
         gossip_bus_run(&bus, GN_MS(100));
 }
 
-#define BURST 20000U /* The cache holds fewer than half of these messages. */
+#define BURST 20000U /* These messages exceed the burst that a receiver permits. */
 
 /* Returns the number of messages that member 0 accepts. */
 static unsigned publish_burst(void)
@@ -96,10 +153,10 @@ static void the_only_subscriber_receives_every_message_that_was_accepted_during_
     join_two_members();
     pause_subscriber_until_it_is_lost();
     const unsigned accepted = publish_burst();
-    assert_true(accepted > 1000);
+    assert_int_equal(accepted, BURST);
     gossip_bus_run(&bus, GN_SECONDS(15));
     bus.members[1].silent = false;
-    gossip_bus_run(&bus, GN_SECONDS(14));
+    gossip_bus_run(&bus, GN_SECONDS(24));
     assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
     const struct gn_gossip_counters *counters = gn_gossip_counters(bus.members[1].engine);
     assert_int_equal(counters->delivered, accepted + 1U);
@@ -107,16 +164,31 @@ static void the_only_subscriber_receives_every_message_that_was_accepted_during_
     gossip_bus_fini(&bus);
 }
 
-static void a_publisher_waits_30_seconds_for_a_lost_subscriber(void **state)
+static bool forward_directly(void *limited, size_t from, size_t to, uint8_t *bytes, size_t len)
 {
+    struct gn_gossip_outbox *out = NULL;
+    const struct gn_gossip_input in = {.type = GN_GOSSIP_IN_FRAME,
+                                       .wall = bus.wall + 5U,
+                                       .peer = bus.members[from].contact,
+                                       .data = gn_slice_of(bytes, len)};
+    assert_int_equal(gn_gossip_outbox_new(&out, gn_alloc_default()), GN_OK);
+    *(unsigned *)limited += gn_gossip_step(bus.members[to].engine, out, &in) == GN_E_QUOTA;
+    gn_gossip_outbox_free(out);
+    return false;
+}
+
+/* The receiver's clock stands still, so all frames arrive at the same moment. */
+static void frames_above_the_rate_limit_are_dropped_without_a_ban(void **state)
+{
+    unsigned limited = 0;
     (void)state;
     join_two_members();
-    pause_subscriber_until_it_is_lost();
-    assert_true(publish_burst() < BURST);
-    gossip_bus_run(&bus, GN_SECONDS(29));
-    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_E_AGAIN);
-    gossip_bus_run(&bus, GN_SECONDS(1));
-    assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    bus.meddle = forward_directly;
+    bus.meddle_data = &limited;
+    for (unsigned i = 0; i < 8100; i++, bus.now += GN_MS(1))
+        assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
+    assert_int_equal(limited, 100);
+    assert_int_equal(gn_gossip_counters(bus.members[1].engine)->banned, 0);
     gossip_bus_fini(&bus);
 }
 
@@ -136,7 +208,9 @@ int main(void)
         cmocka_unit_test(held_back_messages_are_sent_when_the_stream_drains),
         cmocka_unit_test(a_silent_neighbour_gets_more_time_on_a_slow_network),
         cmocka_unit_test(the_only_subscriber_receives_every_message_that_was_accepted_during_its_pause),
-        cmocka_unit_test(a_publisher_waits_30_seconds_for_a_lost_subscriber),
+        cmocka_unit_test(frames_above_the_rate_limit_are_dropped_without_a_ban),
+        cmocka_unit_test(the_topic_that_holds_the_most_loses_first),
+        cmocka_unit_test(a_subscriber_beyond_the_budget_learns_its_losses_from_each_publisher),
         cmocka_unit_test(a_publisher_does_not_wait_for_a_subscriber_that_has_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
