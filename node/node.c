@@ -487,6 +487,8 @@ static enum gn_err open_topics(struct gn_node *n, char why[GN_WHY_MAX])
                                       .allow_private = gn_config_bool(n->config, GN_CONF_PRIVATE)};
     memcpy(config.net_id, n->net_id, sizeof config.net_id);
     enum gn_err err = gn_topics_new(&n->topics, &config);
+    if (!err)
+        gn_topics_set_memory(n->topics, n->memory);
     return err ? gn_why_fail(why, err, "cannot set up", "topics", "free some memory") : GN_OK;
 }
 

@@ -43,6 +43,11 @@ void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_
 {
     struct gn_node *n = node;
     struct gn_topics_post *post = NULL;
+    struct gn_api_published result;
+    if (gn_topics_try_post(n->topics, &result.neighbours, req->topic, req->data)) {
+        gn_api_done(call, &result);
+        return;
+    }
     enum gn_err err = gn_topics_post(n->topics, &post, req->topic, req->data, on_posted, call);
     if (err) {
         fail_publish(call, err);

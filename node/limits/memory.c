@@ -97,6 +97,11 @@ void gn_memory_set(struct gn_memory *m, uint64_t limit)
     atomic_store(&m->limit, limit);
 }
 
+uint64_t gn_memory_limit(const struct gn_memory *m)
+{
+    return atomic_load(&m->limit);
+}
+
 uint64_t gn_memory_used(const struct gn_memory *m)
 {
     return atomic_load(&m->used);

@@ -21,6 +21,7 @@ void gn_memory_free(struct gn_memory *m); /* `m` may be NULL. */
 const struct gn_alloc *gn_memory_alloc(const struct gn_memory *m);
 /* Changes the limit for future allocations. 0 means unlimited. */
 void gn_memory_set(struct gn_memory *m, uint64_t limit);
+uint64_t gn_memory_limit(const struct gn_memory *m);
 uint64_t gn_memory_used(const struct gn_memory *m);
 /* Returns the number of allocations that the limit has refused. */
 uint64_t gn_memory_refused(const struct gn_memory *m);

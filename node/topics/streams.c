@@ -9,14 +9,10 @@
 #include "overlay/gossip/frame.h"
 
 #define LENGTH_BYTES 2U
-/* If more than this many bytes are queued for a peer, the gossip engine sends it only message ids instead of full
- * messages. */
-#define FULL_AT (256U * 1024U)
-/* A stream also counts as full if the peer has not acknowledged one round of this node's own messages by the end of the
- * next round. QUIC alone would buffer over 30,000 short messages. After a pause, the peer would receive them together,
- * and drop those that exceed its rate limit. */
-#define ROUND_MESSAGES 1000U
-#define POLL_INTERVAL GN_MS(10)
+/* A stream is full while this many bytes have not been sent. Further messages stay in the gossip engine, so that they
+ * do not delay control frames, and are omitted if the peer receives them from another node. */
+#define FULL_AT ((uint64_t)64 << 10)
+#define POLL_INTERVAL GN_MS(4)
 #define QUEUE_MAX (2048U * 1024U) /* A peer with more queued bytes than this is disconnected. */
 /* Maximum number of queued bytes while the peer has not yet closed the previous stream. It is lower than QUEUE_MAX. */
 #define ENDED_QUEUE_MAX (512U * 1024U)
@@ -37,10 +33,7 @@ struct stream {
     bool ended;    /* True if this node has ended the stream. Frames queued since then wait for the next stream. */
     bool full;
     uint64_t queued_total; /* Number of bytes that have ever been queued on this outbound stream. */
-    uint64_t message_end;  /* The value of `queued_total` after the latest MESSAGE frame. */
-    unsigned round_len;    /* Number of this node's own messages in the current round. */
-    /* The values of `queued_total` after the latest complete round, and after the round before it. */
-    uint64_t round_end, awaited_end;
+    uint64_t message_end;  /* The value of `queued_total` after the latest MESSAGE or BATCH frame. */
     /* For an outbound stream, the queued bytes, starting at `at`. For an inbound stream, an incomplete frame. */
     uint8_t *bytes;
     size_t len, cap, at;
@@ -110,9 +103,11 @@ static bool is_acknowledged(const struct stream *s, uint64_t end)
     return gn_link_stands(s->link) && s->len - s->at + gn_link_unacked(s->link, &in_flight) <= s->queued_total - end;
 }
 
-static bool is_lagging(const struct stream *s)
+static bool is_stream_full(const struct stream *s)
 {
-    return s->awaited_end > 0 && !is_acknowledged(s, s->awaited_end);
+    uint64_t in_flight = 0;
+    const uint64_t unacked = gn_link_unacked(s->link, &in_flight);
+    return s->len - s->at + unacked > in_flight + FULL_AT;
 }
 
 static void end_when_sent(struct stream *s)
@@ -138,7 +133,9 @@ static void on_writable(void *user)
     if (s->cap > IDLE_BUFFER_MAX)
         free_buffer(s);
     end_when_sent(s);
-    if (s->full && !is_lagging(s)) {
+    if (s->full && is_stream_full(s)) {
+        gn_alarm_within(&s->set->poll, POLL_INTERVAL);
+    } else if (s->full) {
         s->full = false;
         input_peer_event(s->set, GN_GOSSIP_IN_ROOM, &s->peer);
     }
@@ -151,8 +148,6 @@ static void poll_full_streams(void *data)
         struct stream *s = GN_CONTAINER_OF(n, struct stream, node);
         if (s->full)
             on_writable(s);
-        if (s->full && s->awaited_end > 0)
-            gn_alarm_within(&set->poll, POLL_INTERVAL);
     }
 }
 
@@ -219,17 +214,6 @@ static struct stream *open_stream(struct gn_topic_streams *set, const struct gn_
     return NULL;
 }
 
-static void count_queued_message(struct stream *s, struct gn_slice frame)
-{
-    s->message_end = s->queued_total;
-    /* Forwarded messages do not count, because this node cannot slow their publisher down. */
-    if (frame.data[GN_GOSSIP_HOPS_AT] > 0 || ++s->round_len < ROUND_MESSAGES)
-        return;
-    s->round_len = 0;
-    s->awaited_end = s->round_end;
-    s->round_end = s->queued_total;
-}
-
 static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
 {
     uint8_t head[LENGTH_BYTES];
@@ -242,8 +226,8 @@ static enum gn_err enqueue_frame(struct stream *s, struct gn_slice frame)
     memcpy(s->bytes + s->len + LENGTH_BYTES, frame.data, frame.len);
     s->len += LENGTH_BYTES + frame.len;
     s->queued_total += LENGTH_BYTES + frame.len;
-    if (frame.data[0] == GN_GOSSIP_MESSAGE)
-        count_queued_message(s, frame);
+    if (frame.data[0] == GN_GOSSIP_MESSAGE || frame.data[0] == GN_GOSSIP_BATCH)
+        s->message_end = s->queued_total;
     if (!gn_list_is_linked(&s->unsent))
         gn_list_push_back(&s->set->unsent, &s->unsent);
     return GN_OK;
@@ -261,11 +245,9 @@ void gn_topic_streams_send(struct gn_topic_streams *set, const struct gn_contact
         input_peer_event(set, GN_GOSSIP_IN_DOWN, to);
     } else if (enqueue_frame(s, frame) != GN_OK) {
         gn_link_abort(s->link, GN_LINK_BUSY); /* on_closed then reports the peer as down. */
-    } else if (s->len - s->at > FULL_AT || is_lagging(s)) {
+    } else if (is_stream_full(s)) {
         /* Every frame repeats the report, because the engine forgets it when the peer stops being a neighbour. */
         s->full = true;
-        if (s->awaited_end > 0)
-            gn_alarm_within(&set->poll, POLL_INTERVAL);
         input_peer_event(set, GN_GOSSIP_IN_FULL, to);
     }
 }

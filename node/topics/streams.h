@@ -28,7 +28,7 @@ struct gn_topic_streams {
     struct gn_topic_streams_config config;
     struct gn_map outbound; /* Maps a peer id to a pointer to the outbound stream for that peer. */
     struct gn_list all, unsent;
-    struct gn_alarm poll; /* Runs while a peer lags, because QUIC does not report acknowledgements. */
+    struct gn_alarm poll; /* Runs while a stream is full, because QUIC does not report its progress. */
     bool closing;
 };
 

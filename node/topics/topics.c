@@ -13,6 +13,7 @@
 #include "base/ratelimit.h"
 #include "base/rng.h"
 #include "node/host/best_addr.h"
+#include "node/limits/memory.h"
 #include "node/loop/loop.h"
 #include "node/topics/streams.h"
 #include "overlay/msg/record.h"
@@ -31,8 +32,9 @@
 /* Maximum number of joined topics. It leaves room for the topics of spaces, and for topics whose subscriptions have
  * just ended. */
 #define JOINED_MAX 1024U
-/* Rate and burst limits for publishing. Receivers drop a publisher's messages above 1,000 per second, or above a
- * burst of 8,000. These lower limits leave a margin for messages that are delayed and then arrive together. */
+/* Rate and burst limits for signed frames. Receivers drop a publisher's frames above 1,000 per second, and earlier
+ * releases permit a burst of 8,000. These lower limits leave a margin for messages that are delayed and then arrive
+ * together. */
 #define PUBLISH_PER_S 900U
 #define PUBLISH_BURST 2000U
 
@@ -127,6 +129,8 @@ struct gn_topics {
     size_t posts_len;
     struct gn_topics_counters counters;
     struct gn_ratelimit published; /* Limits the publishing rate of all topics together. */
+    const struct gn_memory *memory;
+    size_t reserved; /* The bytes of gn_topics_reserve. */
     struct gn_topic_streams streams;
     struct gn_addr own_addrs[16]; /* A ring of the addresses that this node has advertised since it started. */
     size_t own_addrs_next;
@@ -460,6 +464,39 @@ static bool report_if_known(struct gn_topics_post *p)
     return true;
 }
 
+/* Returns true if a post before the position `at` has yet to be published to `target`. */
+static bool has_earlier_post(const struct gn_topics *t, const struct gn_list_node *at, const struct gn_id *target)
+{
+    while ((at = gn_list_prev(&t->posts, at))) {
+        const struct gn_topics_post *p = GN_CONTAINER_OF_CONST(at, struct gn_topics_post, node);
+        if (gn_id_eq(&p->target, target))
+            return !p->is_published;
+    }
+    return false;
+}
+
+static enum gn_err publish_post(struct gn_topics *t, struct gn_topics_topic *topic, struct gn_slice data)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (topic->announcement != ANNOUNCED_AS_MEMBER && gn_time_sub(now, topic->joined_at) > LINGER)
+        topics_announce(t, topic);
+    else if (topic->has_published || gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0) == 0)
+        announce_briefly(t, topic);
+    topic->has_published = true;
+    topic->keep_until = gn_time_add(now, LINGER);
+    return gn_topics_publish(t, &topic->target, data);
+}
+
+bool gn_topics_try_post(struct gn_topics *t, size_t *neighbours, struct gn_slice name, struct gn_slice data)
+{
+    struct gn_id target;
+    gn_topics_target(t, &target, name);
+    struct gn_topics_topic *topic = topics_find(t, &target);
+    *neighbours = gn_gossip_reach(t->gossip, &target, GN_GOSSIP_INTEREST_ALL).neighbours;
+    return topic && *neighbours > 0 && !has_earlier_post(t, &t->posts.ends, &target) &&
+           publish_post(t, topic, data) == GN_OK;
+}
+
 /* Tries to publish a waiting message. Returns true if the post has finished, successfully or not, and false if it
  * keeps waiting. */
 static bool publish_if_due(struct gn_topics_post *p)
@@ -488,14 +525,10 @@ static bool publish_if_due(struct gn_topics_post *p)
         p->due = gn_time_add(now, POST_POLL);
         return false;
     }
-    if (topic->announcement != ANNOUNCED_AS_MEMBER && gn_time_sub(now, topic->joined_at) > LINGER)
-        topics_announce(t, topic);
-    else if (neighbours == 0 || topic->has_published)
-        announce_briefly(t, topic);
-    topic->has_published = true;
-    err = gn_topics_publish(t, &p->target, gn_slice_of(p->bytes, p->len));
+    err =
+        has_earlier_post(t, &p->node, &p->target) ? GN_E_AGAIN : publish_post(t, topic, gn_slice_of(p->bytes, p->len));
     if (err == GN_E_AGAIN && now < p->until) {
-        p->due = gn_time_add(now, PUBLISH_RETRY);
+        p->due = (now / PUBLISH_RETRY + 1U) * PUBLISH_RETRY; /* All waiting posts retry together, in their order. */
         return false;
     }
     p->is_published = !err;
@@ -640,6 +673,30 @@ static void check_for_duplicate(struct gn_topics *t, const struct gn_topics_topi
 
 /* ---- Running the gossip engine ---- */
 
+static size_t message_budget(const struct gn_topics *t)
+{
+    const uint64_t third = t->memory ? gn_memory_limit(t->memory) / 3U : 0;
+    return third > 0 && third < GN_GOSSIP_BUDGET ? (size_t)third : GN_GOSSIP_BUDGET;
+}
+
+void gn_topics_set_memory(struct gn_topics *t, const struct gn_memory *memory)
+{
+    t->memory = memory;
+}
+
+bool gn_topics_reserve(struct gn_topics *t, size_t bytes)
+{
+    const bool fits = t->reserved + bytes <= message_budget(t) / 2U;
+    t->reserved += fits ? bytes : 0;
+    return fits;
+}
+
+void gn_topics_release(struct gn_topics *t, size_t bytes)
+{
+    GN_CHECK(bytes <= t->reserved);
+    t->reserved -= bytes;
+}
+
 static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect *fx)
 {
     switch (fx->type) {
@@ -728,15 +785,24 @@ static enum gn_err topics_step(struct gn_topics *t, struct gn_gossip_input *in)
     in->wall = gn_host_wall(t->config.host);
     gn_gossip_set_patience(t->gossip, stretch_timeout(t, GN_SECONDS(1)));
     struct gn_gossip_outbox *outbox = t->outboxes[t->filling];
+    const size_t budget = message_budget(t);
+    const uint64_t frames = gn_gossip_own_frames(t->gossip);
+    const gn_time_us deadline = gn_gossip_deadline(t->gossip);
+    gn_gossip_set_budget(t->gossip, t->reserved < budget ? budget - t->reserved : 0);
     enum gn_err err = gn_gossip_step(t->gossip, outbox, in);
+    if (gn_gossip_own_frames(t->gossip) > frames)
+        (void)gn_ratelimit_take(&t->published, 1, in->now);
+    if (in->type >= GN_GOSSIP_IN_POST && gn_gossip_outbox_len(outbox) == 0 && gn_gossip_deadline(t->gossip) == deadline)
+        return err;   /* The message has only joined the open batch. */
     if (t->executing) /* This call is nested, and the loop in the outer call executes the new effects. */
         return err;
     t->executing = true;
     while (t->executed < gn_gossip_outbox_len(outbox)) {
         struct gn_gossip_effect fx = gn_gossip_outbox_at(outbox, t->executed++);
         run_gossip_effect(t, &fx);
+        if (t->executed == gn_gossip_outbox_len(outbox)) /* A stream that drains causes further effects. */
+            gn_topic_streams_flush(&t->streams);
     }
-    gn_topic_streams_flush(&t->streams);
     t->executing = false;
     deliver_notifications(t);
     topics_arm(t);
@@ -755,6 +821,13 @@ static bool owes_messages(const struct gn_topics_topic *topic)
 static gn_time_us leave_time(const struct gn_topics_topic *topic)
 {
     return gn_time_max(topic->keep_until, owes_messages(topic) ? gn_time_add(topic->published_at, UNHEARD_LINGER) : 0);
+}
+
+/* Returns true if recent messages of this node may still be waiting for a slow neighbour. */
+static bool has_backlog(const struct gn_topics *t, const struct gn_topics_topic *topic)
+{
+    return topic->published_at > 0 && gn_time_sub(gn_os_clock_now(), topic->published_at) < UNHEARD_LINGER &&
+           gn_gossip_is_sending(t->gossip, &topic->target);
 }
 
 static void topic_leave(struct gn_topics *t, struct gn_topics_topic *topic)
@@ -817,6 +890,8 @@ static void on_timer(void *data)
         }
         if (topic->check_at <= now)
             check_isolation(t, topic);
+        if (topic->subscribers == 0 && leave_time(topic) <= now && has_backlog(t, topic))
+            topic->keep_until = gn_time_add(now, LINGER);
         if (topic->subscribers == 0 && leave_time(topic) <= now)
             topic_leave(t, topic);
     }
@@ -881,7 +956,7 @@ static bool make_topic_room(struct gn_topics *t)
     GN_LIST_FOR (n, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         if (topic->subscribers == 0 && (!oldest || topic->keep_until < oldest->keep_until) &&
-            idle_from(t, topic) <= now)
+            idle_from(t, topic) <= now && !has_backlog(t, topic))
             oldest = topic;
     }
     if (oldest)
@@ -1029,17 +1104,18 @@ void gn_topics_unsubscribe(struct gn_topics_subscription *s)
     topics_arm(t);
 }
 
-static enum gn_err publish_data(struct gn_topics *t, const struct gn_id *target, struct gn_slice data, bool is_for_user)
+static enum gn_err publish_data(struct gn_topics *t, const struct gn_id *target, struct gn_slice data,
+                                enum gn_gossip_input_type type, size_t following)
 {
-    struct gn_gossip_input in = {.type = GN_GOSSIP_IN_PUBLISH, .topic = *target, .data = data};
+    const bool is_for_user = type != GN_GOSSIP_IN_PUBLISH;
+    struct gn_gossip_input in = {.type = type, .topic = *target, .data = data};
     const gn_time_us now = gn_os_clock_now();
-    if (gn_ratelimit_level(&t->published, now) == 0)
+    if (gn_ratelimit_level(&t->published, now) <= following)
         return GN_E_AGAIN;
     const bool is_alone = gn_gossip_neighbours(t->gossip, target, NULL, 0) == 0;
     const enum gn_err err = topics_step(t, &in);
     if (err)
         return err;
-    (void)gn_ratelimit_take(&t->published, 1, now);
     t->counters.published += is_for_user;
     t->counters.unheard += is_for_user && is_alone;
     struct gn_topics_topic *topic = is_for_user ? topics_find(t, target) : NULL;
@@ -1053,12 +1129,14 @@ static enum gn_err publish_data(struct gn_topics *t, const struct gn_id *target,
 enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data)
 {
     const struct gn_topics_topic *topic = topics_find(t, target);
-    return publish_data(t, target, data, topic && topic->name[0]);
+    return publish_data(t, target, data, topic && topic->name[0] ? GN_GOSSIP_IN_POST : GN_GOSSIP_IN_PUBLISH, 0);
 }
 
-enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data)
+enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data, bool is_prompt,
+                                       size_t following)
 {
-    return publish_data(s->topics, &s->topic->target, data, true);
+    return publish_data(s->topics, &s->topic->target, data, is_prompt ? GN_GOSSIP_IN_POST_PROMPT : GN_GOSSIP_IN_POST,
+                        following);
 }
 
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late)
@@ -1116,15 +1194,18 @@ static void check_flush(void *data)
     struct gn_topics *t = data;
     const gn_time_us now = gn_os_clock_now();
     const bool is_recent = t->message_at > 0 && gn_time_sub(now, t->message_at) < FLUSH_RECENT;
-    const size_t behind = is_recent ? gn_topic_streams_count_behind(&t->streams) : 0;
-    bool waits = behind > 0;
-    GN_LIST_FOR (n, &t->topics)
+    bool waits = false, is_sending = false;
+    GN_LIST_FOR (n, &t->topics) {
         waits = waits || awaits_neighbour(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node), now);
+        is_sending = is_sending || has_backlog(t, GN_CONTAINER_OF(n, struct gn_topics_topic, node));
+    }
+    const size_t behind = is_recent || is_sending ? gn_topic_streams_count_behind(&t->streams) : 0;
+    waits = waits || is_sending || behind > 0;
     if (waits && now < t->flush_until) {
         gn_alarm_at(&t->flush_timer, gn_time_add(now, FLUSH_POLL));
         return;
     }
-    if (behind > 0)
+    if (behind > 0 || is_sending)
         GN_LOG(t->config.log, GN_LOG_WARN, "topics.flush.incomplete", GN_F_U64("neighbours", behind));
     t->flushed(t->flushed_data);
 }

@@ -20,6 +20,7 @@
 #define GN_TOPICS_NAME_MAX 255U       /* The maximum length of a topic name, in bytes of UTF-8. */
 #define GN_TOPICS_SUBSCRIBED_MAX 256U /* The maximum number of named topics that have a subscription. */
 
+struct gn_memory;
 struct gn_topics;
 struct gn_topics_subscription;
 
@@ -76,6 +77,11 @@ void gn_topics_flush(struct gn_topics *t, gn_time_us until, void (*done)(void *d
 /* Leaves all topics and frees `t`, which may be NULL. Subscriptions end without a callback, and pending posts fail
  * with GN_E_CANCELLED. Call this before gn_host_close. */
 void gn_topics_close(struct gn_topics *t);
+/* Limits the budget for messages to a third of the limit of `memory`, which is borrowed and may be NULL. */
+void gn_topics_set_memory(struct gn_topics *t, const struct gn_memory *memory);
+/* Takes `bytes` from that budget until gn_topics_release. Returns false if more than half would then be reserved. */
+GN_MUST_CHECK bool gn_topics_reserve(struct gn_topics *t, size_t bytes);
+void gn_topics_release(struct gn_topics *t, size_t bytes);
 
 /* Computes the id of the topic `name` in this network, which is BLAKE2b-256("ghostnet/1 topic" | net_id | name). */
 void gn_topics_target(const struct gn_topics *t, struct gn_id *out, struct gn_slice name);
@@ -96,15 +102,17 @@ bool gn_topics_skips_announcement(enum gn_gossip_pace pace, size_t neighbours, s
 void gn_topics_rescue(struct gn_topics_subscription *s);
 /* Offers a running member of the subscribed topic as a neighbour. */
 void gn_topics_suggest(struct gn_topics_subscription *s, const struct gn_contact *member);
-/* Publishes a copy of `data` immediately to a topic that the node has joined.
+/* Publishes a copy of `data` to a topic that the node has joined.
  *
  * Returns GN_E_LIMIT if `data` is longer than GN_GOSSIP_MESSAGE_MAX, and GN_E_NOT_FOUND if the topic is not joined.
- * Returns GN_E_AGAIN if a neighbour is congested or the node has published more than 900 messages per second. In
+ * Returns GN_E_AGAIN if a neighbour is far behind or the node has signed more than 900 frames per second. In
  * that case, try again shortly.
  */
 GN_MUST_CHECK enum gn_err gn_topics_publish(struct gn_topics *t, const struct gn_id *target, struct gn_slice data);
-/* Works like gn_topics_publish, and counts and flushes the message even if the subscribed topic has no name. */
-GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data);
+/* Works like gn_topics_publish, and counts and flushes the message even if the subscribed topic has no name. With
+ * `is_prompt`, no neighbour delays the message. The rate limit must also permit `following` further messages. */
+GN_MUST_CHECK enum gn_err gn_topics_publish_for_user(struct gn_topics_subscription *s, struct gn_slice data,
+                                                     bool is_prompt, size_t following);
 
 /* Receives the result of gn_topics_post, exactly once, from the event loop. `neighbours` is the number of neighbours
  * through which a subscriber may be reached. `err` is GN_E_CANCELLED if the service was closed first. */
@@ -120,6 +128,8 @@ struct gn_topics_post;
  */
 GN_MUST_CHECK enum gn_err gn_topics_post(struct gn_topics *t, struct gn_topics_post **post, struct gn_slice name,
                                          struct gn_slice data, gn_topics_posted_fn fn, void *user);
+/* Works like gn_topics_post if the message need not wait. Otherwise publishes nothing and returns false. */
+bool gn_topics_try_post(struct gn_topics *t, size_t *neighbours, struct gn_slice name, struct gn_slice data);
 /* Discards a post that is still waiting. Its message is not published and its callback is not called. */
 void gn_topics_post_cancel(struct gn_topics_post *post);
 

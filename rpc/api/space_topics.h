@@ -2,17 +2,20 @@
 #ifndef GN_RPC_API_SPACE_TOPICS_H
 #define GN_RPC_API_SPACE_TOPICS_H
 
+#include <string.h>
+
 #include "base/utf8.h"
 #include "rpc/api/topics.h"
 
-#define GN_API_SPACE_MESSAGE_MAX 15360U /* The rest of a gossip message holds the topic's name and the permit. */
+#define GN_API_SPACE_MESSAGE_MAX 15360U        /* The rest of a gossip message holds the topic's name and the permit. */
+#define GN_API_SPACE_LONG_MESSAGE_MAX 1048576U /* The limit in a space with large values. */
 #define GN_API_TOPIC_INVALID "invalid topic name: expected 1 to 255 bytes of UTF-8"
 #define GN_API_TOPIC_OUTAGE "the connection to the last neighbour has failed, so messages may be lost"
 
 struct gn_api_space_publish {
     struct gn_id space;
     struct gn_slice topic, data;
-    bool is_prompt; /* The message does not wait for a subscriber, even if the node has just joined the space. */
+    bool is_prompt; /* The message waits neither for a first subscriber nor for a member that is behind. */
 };
 struct gn_api_space_subscribe {
     struct gn_id space;
@@ -38,6 +41,15 @@ static inline bool gn_api_space_topic_is_valid(struct gn_slice topic)
 static inline struct gn_slice gn_api_space_topic_of(const struct gn_api_message *message)
 {
     return ((const struct gn_api_space_message *)message)->topic;
+}
+
+/* Removes the first line from `text`, which must not be empty, and returns that line without its LF or CRLF. */
+static inline struct gn_slice gn_api_take_line(struct gn_slice *text)
+{
+    const uint8_t *start = text->data, *end = memchr(start, '\n', text->len);
+    const size_t len = end ? (size_t)(end - start) : text->len;
+    *text = end ? gn_slice_of(end + 1, text->len - len - 1U) : gn_slice_of(start + len, 0);
+    return gn_slice_of(start, end && len > 0 && end[-1] == '\r' ? len - 1U : len);
 }
 
 #endif

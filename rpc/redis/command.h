@@ -37,6 +37,14 @@ enum gn_redis_flag {
 /* A client that asks to cache a reply receives an invalidation directly after that reply. */
 enum gn_redis_caching { GN_REDIS_NOT_CACHING, GN_REDIS_CACHING_REQUESTED, GN_REDIS_CACHING_NEXT };
 
+/* The state of publisher.c while it sends the messages of a group. */
+struct gn_redis_publisher {
+    struct gn_api_call call;
+    struct gn_redis_context *context;
+    size_t reply_at;  /* The position of the current message's reply. */
+    size_t shortened; /* The bytes that failed messages have removed from the replies. */
+};
+
 struct gn_redis_context {
     const struct gn_redis_command *command;
     const struct gn_slice *args; /* args[0] is the command's name. */
@@ -46,6 +54,7 @@ struct gn_redis_context {
     struct gn_redis_backend *backend;
     struct gn_redis_login login;
     struct gn_redis_listing *listing; /* The unfinished KEYS or DBSIZE, or NULL. */
+    struct gn_redis_publisher publisher;
     enum gn_redis_caching caching;
     int64_t id;
     char name[GN_REDIS_NAME_MAX + 1U]; /* The name from CLIENT SETNAME. */

@@ -1,6 +1,8 @@
 /* rpc/redis/publisher.c - checks, queues and sends the messages of PUBLISH. */
 #include "rpc/redis/publisher.h"
 
+#include <string.h>
+
 #include "rpc/api/space_topics.h"
 #include "rpc/redis/pattern.h"
 
@@ -24,8 +26,8 @@ static void reply_with_audience(struct gn_api_call *call, enum gn_err err, const
 
 static bool append_field(struct gn_buffer *queue, struct gn_slice field)
 {
-    uint8_t len[2];
-    gn_store_u16(len, (uint16_t)field.len);
+    uint8_t len[4];
+    gn_store_u32(len, (uint32_t)field.len);
     return gn_buffer_append(queue, NULL, len, sizeof len) && gn_buffer_append(queue, NULL, field.data, field.len);
 }
 
@@ -33,22 +35,47 @@ void gn_redis_publisher_add(struct gn_redis_context *c, struct gn_buffer *queue)
 {
     const struct gn_api_space_publish req = {.space = c->login.space, .topic = c->args[1], .data = c->args[2]};
     struct gn_api_call check = {.finish = reply_with_audience, .asker = c};
+    uint8_t reply_at[4];
+    c->publisher = (struct gn_redis_publisher){.context = c};
+    gn_store_u32(reply_at, (uint32_t)c->reply.bytes.len);
     if (gn_redis_publisher_is_reserved(req.topic))
         gn_redis_batch_fail(&c->batch, GN_E_REFUSED, "cannot publish to a channel of keyspace notifications");
     else
         c->backend->ops.space_audience(c->backend->node, &check, &req);
-    if (!c->batch.error[0] && !(append_field(queue, req.topic) && append_field(queue, req.data)))
+    if (!c->batch.error[0] && !(gn_buffer_append(queue, NULL, reply_at, sizeof reply_at) &&
+                                append_field(queue, req.topic) && append_field(queue, req.data)))
         gn_redis_batch_fail(&c->batch, GN_E_NO_MEMORY, NULL);
 }
 
-void gn_redis_publisher_send(const struct gn_redis_context *c, struct gn_buffer *queue, struct gn_api_call *call)
+static void on_message_sent(struct gn_api_call *call, enum gn_err err, const char *detail, const void *result)
 {
+    struct gn_redis_context *c = GN_CONTAINER_OF(call, struct gn_redis_publisher, call)->context;
+    struct gn_api_call *outer = call->asker;
+    if (err && c->batch.len > 0) { /* An error would make the client repeat writes that are already stored. */
+        uint8_t *count = c->reply.bytes.data + c->publisher.reply_at + 1;
+        size_t excess = 0;
+        while (count[excess + 1U] != '\r')
+            excess++;
+        c->reply.bytes.len -= excess;
+        c->publisher.shortened += excess;
+        memmove(count, count + excess, c->reply.bytes.len - c->publisher.reply_at - 1U);
+        *count = '0';
+        err = GN_OK;
+    }
+    outer->finish(outer, err, detail, result);
+}
+
+void gn_redis_publisher_send(const struct gn_redis_context *context, struct gn_buffer *queue, struct gn_api_call *call)
+{
+    struct gn_redis_context *c = context->publisher.context;
     struct gn_api_space_publish req = {.space = c->login.space, .is_prompt = true};
     struct gn_reader in;
     gn_reader_init(&in, gn_buffer_slice(queue));
-    req.topic = gn_reader_take(&in, gn_reader_u16(&in));
-    req.data = gn_reader_take(&in, gn_reader_u16(&in));
+    c->publisher.call = (struct gn_api_call){.finish = on_message_sent, .asker = call};
+    c->publisher.reply_at = gn_reader_u32(&in) - c->publisher.shortened;
+    req.topic = gn_reader_take(&in, gn_reader_u32(&in));
+    req.data = gn_reader_take(&in, gn_reader_u32(&in));
     GN_CHECK(!in.failed);
-    c->backend->ops.space_publish(c->backend->node, call, &req);
+    c->backend->ops.space_publish(c->backend->node, &c->publisher.call, &req);
     gn_buffer_consume(queue, queue->len - gn_reader_left(&in));
 }

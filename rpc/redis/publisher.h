@@ -12,7 +12,8 @@
 bool gn_redis_publisher_is_reserved(struct gn_slice channel);
 /* Runs the context's PUBLISH command, which appends to `queue`. */
 void gn_redis_publisher_add(struct gn_redis_context *c, struct gn_buffer *queue);
-/* Removes the first message from `queue`, publishes it, and finishes `call`. */
-void gn_redis_publisher_send(const struct gn_redis_context *c, struct gn_buffer *queue, struct gn_api_call *call);
+/* Removes the first message from `queue`, publishes it, and finishes `call`. If the message of a stored transaction
+ * fails, `call` succeeds and the reply of that PUBLISH becomes 0. */
+void gn_redis_publisher_send(const struct gn_redis_context *context, struct gn_buffer *queue, struct gn_api_call *call);
 
 #endif

@@ -16,5 +16,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct gn_slice message = gn_envelope_seal(sealed, &e, &key, &rng);
     GN_CHECK(!gn_envelope_open(&copy, plain, message, &other) && gn_envelope_open(&copy, plain, message, &key));
     GN_CHECK(copy.number == e.number && gn_slice_eq(copy.topic, e.topic) && gn_slice_eq(copy.data, e.data));
+    GN_CHECK(copy.total == e.total && copy.offset == e.offset && (e.total == 0 || e.offset + e.data.len <= e.total));
     return 0;
 }

@@ -72,6 +72,11 @@ struct gn_slice gn_envelope_seal(uint8_t buffer[GN_GOSSIP_MESSAGE_MAX], const st
     gn_writer_bytes(&out, e->permit.writer.b, GN_ID_BYTES);
     gn_writer_bytes(&out, e->permit.sig, sizeof e->permit.sig);
     gn_writer_u64(&out, e->number);
+    if (e->total > 0) {
+        gn_writer_u8(&out, 0); /* Earlier releases read an empty topic, and discard the part. */
+        gn_writer_u32(&out, e->total);
+        gn_writer_u32(&out, e->offset);
+    }
     gn_writer_u8(&out, (uint8_t)e->topic.len);
     gn_writer_bytes(&out, e->topic.data, e->topic.len);
     gn_writer_u16(&out, (uint16_t)e->data.len);
@@ -90,8 +95,15 @@ bool gn_envelope_decode(struct gn_envelope *out, struct gn_slice plain)
     gn_reader_copy(&in, out->permit.writer.b, GN_ID_BYTES);
     gn_reader_copy(&in, out->permit.sig, sizeof out->permit.sig);
     out->number = gn_reader_u64(&in);
-    out->topic = gn_reader_take(&in, gn_reader_u8(&in));
+    const uint8_t topic_len = gn_reader_u8(&in);
+    const bool is_part = topic_len == 0;
+    out->total = is_part ? gn_reader_u32(&in) : 0;
+    out->offset = is_part ? gn_reader_u32(&in) : 0;
+    out->topic = gn_reader_take(&in, is_part ? gn_reader_u8(&in) : topic_len);
     out->data = gn_reader_take(&in, gn_reader_u16(&in));
+    if (is_part && (out->data.len == 0 || out->total > GN_API_SPACE_LONG_MESSAGE_MAX ||
+                    (uint64_t)out->offset + out->data.len > out->total))
+        return false;
     return !in.failed && gn_api_space_topic_is_valid(out->topic) && out->data.len <= GN_API_SPACE_MESSAGE_MAX;
 }
 

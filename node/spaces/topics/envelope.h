@@ -18,6 +18,7 @@ struct gn_envelope {
     struct gn_envelope_permit permit;
     uint64_t number; /* Counts the publisher's messages in all topics of the space, from 1 at each start. */
     struct gn_slice topic, data;
+    uint32_t total, offset; /* If `total` is not 0, `data` is the part at `offset` of a message of that length. */
 };
 
 /* Derives the key of a space's topics. `seal_key` is empty unless the space is sealed. */

@@ -7,10 +7,11 @@
 #include "base/map.h"
 #include "base/os_clock.h"
 #include "node/spaces/rekey/rekey.h"
-#include "node/spaces/topics/envelope.h"
+#include "node/spaces/topics/assembly.h"
 #include "node/spaces/topics/subscribers.h"
 
 #define WAITING_MAX 1024U
+#define WAITING_BYTES_MAX ((size_t)16 << 20)
 #define PUBLISHERS_MAX 4096U      /* A full cache of publishers is emptied. */
 #define JOIN_WAIT GN_SECONDS(4)   /* For this long after joining the gossip topic, a message waits for a subscriber. */
 #define SEND_WAIT GN_SECONDS(18)  /* This is less than the timeout of `ghostnet publish`. */
@@ -20,7 +21,8 @@
 /* A node whose permit has been verified. */
 struct publisher {
     struct gn_id writer;
-    uint64_t number; /* The number of its latest message, or 0. */
+    uint64_t next; /* The number of its next message, or 0 if that is unknown. */
+    struct gn_assembly assembly;
 };
 
 /* A waiting message is not encrypted yet, so that it uses the key of any rekey in the meantime. */
@@ -49,7 +51,7 @@ struct gn_space_topics {
     struct gn_envelope_permit permit;
     uint64_t published;
     struct gn_list waiting;
-    size_t waiting_len;
+    size_t waiting_len, waiting_bytes;
     struct gn_alarm send;
 };
 
@@ -119,6 +121,20 @@ static void on_gossip_neighbour(void *data, const struct gn_contact *peer, bool 
 
 /* ---- Receiving ---- */
 
+static void expire_assemblies(struct gn_space_topics *t, gn_time_us now)
+{
+    void *value = NULL;
+    for (uint32_t cursor = 0; gn_map_next(&t->publishers, &cursor, NULL, &value);)
+        if (((struct publisher *)value)->assembly.expires <= now)
+            gn_assembly_clear(&((struct publisher *)value)->assembly, t->env);
+}
+
+static void forget_publishers(struct gn_space_topics *t)
+{
+    expire_assemblies(t, GN_TIME_NEVER);
+    gn_map_fini(&t->publishers);
+}
+
 /* Returns NULL unless a current writer has permitted `node` to publish. */
 static struct publisher *admit_publisher(struct gn_space_topics *t, const struct gn_id *node,
                                          const struct gn_envelope_permit *permit)
@@ -133,9 +149,11 @@ static struct publisher *admit_publisher(struct gn_space_topics *t, const struct
         return known;
     if (!gn_envelope_verify(permit, space_id_of(t), node, gn_replica_crypto(t->replica)))
         return NULL;
-    const struct publisher verified = {.writer = permit->writer, .number = known ? known->number : 0};
+    const struct publisher verified = {.writer = permit->writer, .next = known ? known->next : 0};
+    if (known)
+        gn_assembly_clear(&known->assembly, t->env);
     if (gn_map_len(&t->publishers) == PUBLISHERS_MAX)
-        gn_map_fini(&t->publishers);
+        forget_publishers(t);
     return gn_map_set(&t->publishers, node, &verified) ? NULL : gn_map_get(&t->publishers, node);
 }
 
@@ -151,21 +169,26 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
     const bool is_envelope = gn_envelope_open(&e, plain, m->data, &key); /* Gossiped writes have another key. */
     sodium_memzero(&key, sizeof key);
     struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
-    if (!p)
+    if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(t->replica)->has_large_values)))
         return;
-    const bool follows = !m->late && p->number > 0 && e.number > p->number;
+    if (!m->late && (p->next == 0 || e.number < p->next)) /* The publisher is new, or has restarted. */
+        p->next = e.number;
+    if (e.total > 0 && !gn_assembly_add(&p->assembly, t->env, &e))
+        return;
     const struct gn_api_message message = {.id = m->id,
                                            .publisher = m->publisher,
                                            .number = e.number,
                                            .session = m->session,
                                            .at = m->at,
-                                           .missed = follows ? e.number - p->number - 1U : 0,
+                                           .missed = m->late ? 0 : e.number - p->next,
                                            .late = m->late,
-                                           .data = e.data};
+                                           .data = e.total > 0 ? gn_slice_of(p->assembly.bytes, e.total) : e.data};
     if (!m->late)
-        p->number = e.number;
+        p->next = e.number + 1U;
     gn_topics_note_delivered(t->env->topics, message.missed, message.late);
     gn_subscribers_deliver(&t->subscribers, &(struct gn_api_space_message){.base = message, .topic = e.topic});
+    if (!m->late)
+        gn_assembly_clear(&p->assembly, t->env);
 }
 
 static void update_interest(struct gn_space_topics *t)
@@ -183,7 +206,7 @@ static void on_subscribers_changed(void *data)
     struct gn_space_topics *t = data;
     gn_subscribers_sweep(&t->subscribers);
     if (t->subscribers.len == 0) /* Otherwise the next subscriber would have missed all messages until then. */
-        gn_map_fini(&t->publishers);
+        forget_publishers(t);
     update_interest(t);
     gn_space_topics_tick(t);
 }
@@ -218,12 +241,16 @@ static bool admit_message(const struct gn_space_topics *t, struct gn_api_call *c
 {
     if (!gn_api_space_topic_is_valid(req->topic))
         gn_api_fail(call, GN_E_INVALID, GN_API_TOPIC_INVALID);
-    else if (req->data.len > GN_API_SPACE_MESSAGE_MAX)
-        gn_api_fail(call, GN_E_LIMIT, "the message is larger than the limit of 15 KiB for the topics of a space");
+    else if (req->data.len > GN_API_SPACE_MESSAGE_MAX && !gn_replica_ticket(t->replica)->has_large_values)
+        gn_api_fail(call, GN_E_LIMIT,
+                    "the message is larger than the limit of 15 KiB for the topics of a space without large values");
+    else if (req->data.len > GN_API_SPACE_LONG_MESSAGE_MAX)
+        gn_api_fail(call, GN_E_LIMIT, "the message is larger than the limit of 1 MiB for the topics of a space");
     else if (why_not_publish(t))
         gn_api_fail(call, GN_E_REFUSED, why_not_publish(t));
-    else if (t->waiting_len == WAITING_MAX)
-        gn_api_fail(call, GN_E_FULL, "1024 messages are waiting to be published, which is the limit. Try again later");
+    else if (t->waiting_len == WAITING_MAX || t->waiting_bytes + req->data.len > WAITING_BYTES_MAX)
+        gn_api_fail(call, GN_E_FULL,
+                    "1024 messages or 16 MiB are waiting to be published, which is the limit. Try again later");
     else
         return true;
     return false;
@@ -238,6 +265,7 @@ static struct gn_gossip_reach reach_of_topic(const struct gn_space_topics *t, st
     return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, interest);
 }
 
+/* Only the first part of a long message can wait, so no other message of the space is sent between its parts. */
 static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_space_publish *req)
 {
     uint8_t buffer[GN_GOSSIP_MESSAGE_MAX];
@@ -246,12 +274,23 @@ static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_
         t->permit.writer = *gn_replica_writer(t->replica);
         gn_envelope_sign(&t->permit, space_id_of(t), gn_host_id(t->env->host), gn_replica_crypto(t->replica));
     }
-    const struct gn_envelope e = {
-        .permit = t->permit, .number = t->published + 1U, .topic = req->topic, .data = req->data};
+    size_t following = req->data.len > 0 ? (req->data.len - 1U) / GN_API_SPACE_MESSAGE_MAX : 0;
+    struct gn_envelope e = {.permit = t->permit,
+                            .number = t->published + 1U,
+                            .topic = req->topic,
+                            .data = req->data,
+                            .total = following > 0 ? (uint32_t)req->data.len : 0};
+    enum gn_err err = GN_OK;
     derive_topic_key(t, &key);
-    const struct gn_slice sealed = gn_envelope_seal(buffer, &e, &key, t->env->rng);
+    do {
+        if (e.total > 0)
+            e.data =
+                gn_slice_of(req->data.data + e.offset, following > 0 ? GN_API_SPACE_MESSAGE_MAX : e.total - e.offset);
+        const struct gn_slice sealed = gn_envelope_seal(buffer, &e, &key, t->env->rng);
+        err = gn_topics_publish_for_user(t->gossip, sealed, req->is_prompt || e.offset > 0, following);
+        e.offset += GN_API_SPACE_MESSAGE_MAX;
+    } while (!err && following-- > 0);
     sodium_memzero(&key, sizeof key);
-    const enum gn_err err = gn_topics_publish_for_user(t->gossip, sealed);
     t->published += !err;
     return err;
 }
@@ -263,6 +302,7 @@ static struct gn_api_call *dequeue_message(struct waiting_message *m)
     call->cancel = NULL;
     gn_list_remove(&m->node);
     m->topics->waiting_len--;
+    m->topics->waiting_bytes -= m->req.data.len;
     gn_alloc_free(m->topics->env->alloc, m);
     return call;
 }
@@ -308,15 +348,24 @@ static bool try_to_send(struct gn_space_topics *t, struct waiting_message *m)
     return true;
 }
 
+/* Returns the first waiting message that is prompt, or the first that is not. Only those of one kind keep their order.
+ */
+static struct waiting_message *first_of_kind(const struct gn_space_topics *t, bool is_prompt)
+{
+    GN_LIST_FOR (n, &t->waiting)
+        if (GN_CONTAINER_OF(n, struct waiting_message, node)->req.is_prompt == is_prompt)
+            return GN_CONTAINER_OF(n, struct waiting_message, node);
+    return NULL;
+}
+
 static void send_waiting_messages(void *data)
 {
     struct gn_space_topics *t = data;
-    for (struct gn_list_node *n; (n = gn_list_first(&t->waiting));) {
-        if (!try_to_send(t, GN_CONTAINER_OF(n, struct waiting_message, node))) {
-            gn_alarm_after(&t->send, GN_SPACES_SOON);
-            return;
-        }
-    }
+    for (unsigned kind = 0; kind < 2U; kind++)
+        for (struct waiting_message *m; (m = first_of_kind(t, kind == 0)) && try_to_send(t, m);)
+            continue;
+    if (t->waiting_len > 0)
+        gn_alarm_after(&t->send, GN_SPACES_SOON);
 }
 
 void gn_space_topics_publish(struct gn_space_topics *t, struct gn_api_call *call,
@@ -335,9 +384,11 @@ void gn_space_topics_publish(struct gn_space_topics *t, struct gn_api_call *call
         m->req.data.data = memcpy(m->bytes + req->topic.len, req->data.data, req->data.len);
     gn_list_push_back(&t->waiting, &m->node);
     t->waiting_len++;
+    t->waiting_bytes += req->data.len;
     call->work = m;
     call->cancel = on_message_cancel;
-    gn_alarm_soon(&t->send);
+    if (first_of_kind(t, req->is_prompt) != m || !try_to_send(t, m))
+        gn_alarm_within(&t->send, GN_SPACES_SOON);
 }
 
 void gn_space_topics_audience(struct gn_space_topics *t, struct gn_api_call *call,
@@ -352,6 +403,7 @@ void gn_space_topics_audience(struct gn_space_topics *t, struct gn_api_call *cal
 
 void gn_space_topics_tick(struct gn_space_topics *t)
 {
+    expire_assemblies(t, gn_os_clock_now());
     if (why_excluded(t))
         gn_subscribers_fail(&t->subscribers, GN_E_REFUSED, why_excluded(t));
     else if (t->subscribers.len > 0)
@@ -402,6 +454,7 @@ void gn_space_topics_close(struct gn_space_topics *t, bool has_left)
     const enum gn_err err = has_left ? GN_E_NOT_FOUND : GN_E_CLOSED;
     const char *detail = has_left ? "this node has left the space" : NULL;
     detach_gossip(t);
+    forget_publishers(t);
     gn_subscribers_fail(&t->subscribers, err, detail);
     for (struct gn_list_node *n; (n = gn_list_first(&t->waiting));)
         gn_api_fail(dequeue_message(GN_CONTAINER_OF(n, struct waiting_message, node)), err, detail);
@@ -415,6 +468,5 @@ void gn_space_topics_free(struct gn_space_topics *t)
     gn_subscribers_sweep(&t->subscribers);
     gn_alarm_stop(&t->subscribers_changed);
     gn_alarm_stop(&t->send);
-    gn_map_fini(&t->publishers);
     gn_alloc_free(t->env->alloc, t);
 }

@@ -1,4 +1,4 @@
-/* tests/unit/node/test_topic_streams.c - a publisher stays at most 2,000 messages ahead of its neighbour. */
+/* tests/unit/node/test_topic_streams.c - a stream is full while more than 64 KiB are unsent. */
 #include "tests/support/gn_cmocka.h"
 
 #include "node/topics/streams.h"
@@ -91,33 +91,22 @@ static int close_sides(void **state)
 }
 
 /* The receiver is paused for as long as the event loop does not run. */
-static void a_stream_is_full_until_the_neighbour_acknowledges_the_published_messages(void **state)
+static void a_stream_is_full_until_its_messages_are_sent(void **state)
 {
     (void)state;
     for (unsigned pause = 0; pause < 3; pause++) {
         unsigned ahead = 0;
         for (; !sides[0].full && ahead < 8000; ahead++)
-            send_message(0);
-        assert_int_equal(ahead, 2000);
+            send_message((uint8_t)pause);
+        assert_int_equal(ahead, 65536U / (2U + GN_GOSSIP_MESSAGE_HEAD) + 1U);
         assert_true(world_run_until(&w, has_caught_up, NULL));
     }
-}
-
-static void forwarded_messages_use_the_entire_send_buffer(void **state)
-{
-    (void)state;
-    for (unsigned i = 0; i < 5000; i++)
-        send_message(1);
-    assert_false(sides[0].full);
-    assert_true(world_run_until(&w, has_caught_up, NULL));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_stream_is_full_until_the_neighbour_acknowledges_the_published_messages,
-                                        connect_sides, close_sides),
-        cmocka_unit_test_setup_teardown(forwarded_messages_use_the_entire_send_buffer, connect_sides, close_sides),
+        cmocka_unit_test_setup_teardown(a_stream_is_full_until_its_messages_are_sent, connect_sides, close_sides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
