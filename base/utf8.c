@@ -55,17 +55,8 @@ size_t gn_utf8_char_len(const uint8_t *data, size_t len)
 
 bool gn_utf8_is_valid(const uint8_t *data, size_t len)
 {
-    size_t at = 0;
-
-    while (at < len) {
-        size_t n = gn_utf8_char_len(data + at, len - at);
-
-        if (n == 0) {
-            return false;
-        }
-        at += n;
-    }
-    return true;
+    struct gn_utf8_state s = {0};
+    return gn_utf8_feed(&s, data, len) && gn_utf8_is_whole(&s);
 }
 
 bool gn_utf8_is_text(const uint8_t *data, size_t len)

@@ -1,12 +1,13 @@
 /* rpc/routes/topics.c - routes that list gossip topics, publish to a topic and subscribe to a topic. */
-#include <stdlib.h>
+#include <stdio.h>
+#include <string.h>
 
-#include "base/hex.h"
 #include "base/utf8.h"
 #include "rpc/api/space_topics.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/access.h"
 #include "rpc/server/lasting.h"
+#include "rpc/server/state.h"
 
 static const char *check_topic(const void *member)
 {
@@ -51,18 +52,23 @@ GN_JSON_TABLE(gn_rpc_message_json, struct gn_api_message, "Message", GN_FIELD(id
               GN_FIELD_COMPUTED("text", GN_TYPE_STRING, GN_OPTIONAL),
               GN_FIELD_COMPUTED("hex", GN_TYPE_STRING, GN_OPTIONAL));
 
-/* Adds the payload as the field "text" if it is UTF-8 without NUL, and as the field "hex" otherwise. */
-static void set_payload(struct gn_json *j, struct gn_slice data)
+/* Prints the fields of gn_rpc_message_json. The payload is "text" if it is UTF-8 without NUL, and "hex" otherwise. */
+static void print_message(struct gn_json_printer *p, const struct gn_api_message *m, bool has_topic)
 {
-    if (gn_utf8_is_text(data.data, data.len)) {
-        gn_json_set(j, "text", gn_json_bytes(data));
-        return;
-    }
-    char *hex = malloc(2U * data.len + 1U);
-    if (hex)
-        gn_hex_encode(hex, 2U * data.len + 1U, data.data, data.len);
-    gn_json_set(j, "hex", hex ? gn_json_text(hex) : NULL);
-    free(hex);
+    gn_json_printer_id(p, "{\"id\":", &m->id);
+    gn_json_printer_id(p, ",\"publisher\":", &m->publisher);
+    gn_json_printer_u64(p, ",\"session\":", m->session);
+    gn_json_printer_u64(p, ",\"number\":", m->number);
+    gn_json_printer_u64(p, ",\"at\":", m->at);
+    gn_json_printer_u64(p, ",\"missed\":", m->missed);
+    gn_json_printer_raw(p, gn_slice_str(m->late ? ",\"late\":true" : ",\"late\":false"));
+    if (gn_utf8_is_text(m->data.data, m->data.len))
+        gn_json_printer_text(p, ",\"text\":", m->data);
+    else
+        gn_json_printer_hex(p, ",\"hex\":", m->data);
+    if (has_topic)
+        gn_json_printer_text(p, ",\"topic\":", gn_api_space_topic_of(m));
+    gn_json_printer_raw(p, gn_slice_str("}"));
 }
 
 static bool is_in_space(const struct gn_rpc_task *t)
@@ -72,24 +78,30 @@ static bool is_in_space(const struct gn_rpc_task *t)
 
 static void on_client_message(struct gn_rpc_task *t, struct gn_slice text);
 
+static void send_message(struct gn_rpc_task *t, const struct gn_api_message *m, uint64_t at_ms)
+{
+    struct gn_rpc_event_cache *cache = &t->server->event_cache;
+    const uint64_t details[] = {m->number, m->missed, m->late, is_in_space(t)};
+    const struct gn_slice key[] = {gn_slice_of(m->id.b, GN_ID_BYTES), gn_slice_of(details, sizeof details)};
+    if (!gn_rpc_event_cache_select(cache, key, GN_ARRAY_LEN(key)))
+        print_message(&cache->data, m, is_in_space(t));
+    gn_rpc_feed_send_cached(t, "message", at_ms);
+}
+
 /* The response starts with the first event, so that a refused subscription gets a normal HTTP error. */
 static void on_event(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_topic_event *e = part;
     if (!t->feed.open && !gn_rpc_feed_open(t, on_client_message))
         return;
-    struct gn_json j = {.object = e->message ? gn_json_write(gn_rpc_message_json, e->message) : json_object()};
-    if (e->message) {
-        set_payload(&j, e->message->data);
-        if (is_in_space(t))
-            gn_json_set(&j, "topic", gn_json_bytes(gn_api_space_topic_of(e->message)));
-    } else if (e->neighbours == GN_API_TOPIC_ALONE) {
-        gn_json_set(&j, "count", gn_json_u64(0));
-        gn_json_set(&j, "trouble", gn_json_text(GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
-    } else {
-        gn_json_set(&j, "count", gn_json_u64(e->neighbours));
-    }
-    gn_rpc_feed_send(t, e->message ? "message" : "neighbours", e->at_ms, gn_json_end(&j));
+    if (e->message)
+        send_message(t, e->message, e->at_ms);
+    else if (e->neighbours == GN_API_TOPIC_ALONE)
+        gn_rpc_feed_send(t, "neighbours", e->at_ms,
+                         json_pack("{s:i, s:s}", "count", 0, "trouble",
+                                   GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
+    else
+        gn_rpc_feed_send(t, "neighbours", e->at_ms, json_pack("{s:o}", "count", gn_json_u64(e->neighbours)));
     t->call.full = e->message && t->feed.dropped > 0; /* The node counts the message as lost. */
 }
 
@@ -143,6 +155,80 @@ static void begin_subscribe(struct gn_rpc_task *t, void *request)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, on_client_message);
 }
 
+/* ---- Publishing ---- */
+
+#define LINES_BYTES_MAX 65536U /* This limit bounds the time for which one request occupies the event loop. */
+
+struct line_publisher {
+    struct gn_api_space_publish rest; /* Its `data` has the lines that have not been submitted. */
+    struct gn_api_published result;
+    size_t line;
+    bool is_looping;
+    uint8_t bytes[];
+};
+
+static GN_JSON_TABLE(lines_json, struct gn_api_space_publish, NULL, GN_FIELD(topic, GN_AS_PATH, .check = check_topic),
+                     GN_FIELD(data, GN_AS_BYTES));
+
+/* Receives the result of a line, and submits the following lines until one of them has to wait. */
+static void publish_next_lines(struct gn_rpc_task *t, const void *result)
+{
+    struct line_publisher *p = t->route_state;
+    p->result = *(const struct gn_api_published *)result;
+    if (p->is_looping)
+        return;
+    p->is_looping = true;
+    while (t->x && !t->pending && !t->answered && p->rest.data.len > 0) {
+        struct gn_api_space_publish req = p->rest;
+        req.data = gn_api_take_line(&p->rest.data);
+        const struct gn_api_publish public_req = {.topic = req.topic, .data = req.data};
+        p->line++;
+        if (t->route->op == GN_RPC_OP(space_publish))
+            GN_RPC_CALL(t, space_publish, &req, publish_next_lines, NULL);
+        else
+            GN_RPC_CALL(t, topic_publish, &public_req, publish_next_lines, NULL);
+    }
+    p->is_looping = false;
+    if (!t->pending && !t->answered)
+        gn_rpc_task_json(t, 200, gn_json_write(published_json, &p->result), NULL, 0);
+}
+
+static void on_line_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)
+{
+    char text[GN_API_DETAIL_MAX];
+    (void)snprintf(text, sizeof text, "line %zu: %s", ((const struct line_publisher *)t->route_state)->line,
+                   detail ? detail : gn_err_text(err));
+    gn_rpc_task_fail(t, err, text);
+}
+
+static void free_line_publisher(struct gn_rpc_task *t)
+{
+    gn_alloc_free(t->server->config.alloc, t->route_state);
+}
+
+static void begin_publish_lines(struct gn_rpc_task *t, void *request)
+{
+    const struct gn_api_space_publish *req = request;
+    if (req->data.len > LINES_BYTES_MAX) {
+        gn_rpc_task_fail(t, GN_E_LIMIT, "the body is too large: expected at most 64 KiB of lines");
+        return;
+    }
+    struct line_publisher *p = gn_alloc_zeroed(t->server->config.alloc, 1, sizeof *p + req->topic.len + req->data.len);
+    if (!p) {
+        gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    p->rest = *req;
+    if (req->topic.len > 0)
+        p->rest.topic.data = memcpy(p->bytes, req->topic.data, req->topic.len);
+    if (req->data.len > 0)
+        p->rest.data.data = memcpy(p->bytes + req->topic.len, req->data.data, req->data.len);
+    t->route_state = p;
+    t->on_free = free_line_publisher;
+    t->on_fail = on_line_failed;
+    publish_next_lines(t, &(struct gn_api_published){0});
+}
+
 const struct gn_rpc_route gn_rpc_topics_routes[] = {
     {GN_HTTP_GET, "/v1/topics", "listTopics",
      "List the topics that this node has joined, with their neighbours and counters", .right = GN_RPC_RIGHT_READ,
@@ -150,6 +236,11 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
     {GN_HTTP_POST, "/v1/topics/{topic}", "publish",
      "Publish a message to all subscribers of a topic. Any node of the network can read the message",
      .right = GN_RPC_RIGHT_TOPIC_WRITE, GN_RPC_PLAIN(topic_publish, publish_json, published_json)},
+    {GN_HTTP_POST, "/v1/topics/{topic}/lines", "publishLines",
+     "Publish each line of the body as a message, and stop at the first failure. Any node of the network can read the "
+     "messages",
+     .right = GN_RPC_RIGHT_TOPIC_WRITE, .op = GN_RPC_OP(topic_publish), .request = lines_json,
+     .response = published_json, .begin = begin_publish_lines},
     {GN_HTTP_GET, "/v1/topics/{topic}", "subscribe",
      "Subscribe to a topic as JSON lines, or over a WebSocket that can also publish. Any node of the network can read "
      "the messages",
@@ -158,6 +249,10 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
     {GN_HTTP_POST, "/v1/spaces/{space}/topics/{topic}", "publishToSpace",
      "Publish a message to a topic of a space. Only members can read the message", .right = GN_RPC_RIGHT_SPACE_WRITE,
      GN_RPC_PLAIN(space_publish, space_publish_json, published_json)},
+    {GN_HTTP_POST, "/v1/spaces/{space}/topics/{topic}/lines", "publishLinesToSpace",
+     "Publish each line of the body as a message to a topic of a space, and stop at the first failure",
+     .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_publish, space_publish_json, published_json),
+     .begin = begin_publish_lines},
     {GN_HTTP_GET, "/v1/spaces/{space}/topics/{topic}", "subscribeToSpace",
      "Subscribe to the topics of a space that match a name or a pattern, as JSON lines or over a WebSocket",
      .right = GN_RPC_RIGHT_SPACE_READ, .op = GN_RPC_OP(space_subscribe), .request = space_subscribe_json,

@@ -6,6 +6,7 @@
 #include "rpc/json/problem.h"
 #include "rpc/routes/common.h"
 #include "rpc/server/lasting.h"
+#include "rpc/server/state.h"
 
 /* Change events include a value only up to this many bytes. The client must read a longer value by its key. */
 #define VALUE_SHOWN 4096U
@@ -43,6 +44,19 @@ static GN_JSON_TABLE(change_json, struct gn_api_kv_change, NULL, GN_FIELD(cursor
 GN_JSON_TABLE(gn_rpc_kv_event_json, char, "KvChanged", GN_RPC_FEED_FIELDS,
               GN_FIELD_COMPUTED("data", GN_TYPE_OBJECT, .table = change_json));
 
+static void send_change(struct gn_rpc_task *t, const struct gn_api_kv_event *event)
+{
+    const struct gn_api_kv_change *c = &event->base;
+    struct gn_rpc_event_cache *cache = &t->server->event_cache;
+    const uint64_t details[] = {c->cursor, c->deleted, c->version, c->expires, c->value.len, event->conflict};
+    const struct gn_slice key[] = {
+        gn_slice_of(details, sizeof details), gn_slice_of(c->writer.b, GN_ID_BYTES), c->key,
+        gn_slice_of(c->value.data, !c->deleted && c->value.len <= VALUE_SHOWN ? c->value.len : 0)};
+    if (!gn_rpc_event_cache_select(cache, key, GN_ARRAY_LEN(key)))
+        gn_json_printer_value(&cache->data, gn_json_write(change_json, c));
+    gn_rpc_feed_send_cached(t, "kv.changed", c->at_ms);
+}
+
 static void on_change(struct gn_rpc_task *t, const void *part)
 {
     const struct gn_api_kv_change *c = part;
@@ -51,7 +65,7 @@ static void on_change(struct gn_rpc_task *t, const void *part)
     if (c->key.len == 0)
         gn_rpc_feed_send(t, "kv.caught_up", c->at_ms, json_pack("{s:o}", "cursor", gn_json_u64(c->cursor)));
     else
-        gn_rpc_feed_send(t, "kv.changed", c->at_ms, gn_json_write(change_json, c));
+        send_change(t, part);
 }
 
 static void on_failed(struct gn_rpc_task *t, enum gn_err err, const char *detail)

@@ -85,22 +85,28 @@ static void free_backlog(struct gn_rpc_task *t)
 
 /* ---- Sending ---- */
 
+static enum gn_err write_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms,
+                                 const struct gn_json_printer *data)
+{
+    struct gn_json_printer line = {.has_failed = data->has_failed};
+    (void)gn_buffer_room(&line.text, NULL, data->text.len + 80U); /* One allocation usually holds the whole line. */
+    gn_json_printer_u64(&line, "{\"seq\":", t->feed.seq);
+    gn_json_printer_text(&line, ",\"type\":", gn_slice_str(type));
+    gn_json_printer_u64(&line, ",\"at_ms\":", at_ms);
+    gn_json_printer_raw(&line, gn_slice_str(",\"data\":"));
+    gn_json_printer_raw(&line, gn_buffer_slice(&data->text));
+    gn_json_printer_raw(&line, gn_slice_str("}\n"));
+    const enum gn_err err = line.has_failed ? GN_E_NO_MEMORY : write_or_append(t, gn_buffer_slice(&line.text));
+    gn_buffer_fini(&line.text, NULL);
+    return err;
+}
+
 static enum gn_err write_message(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
 {
-    struct gn_json j;
-    char *text = NULL;
-    size_t len = 0;
-    gn_json_begin(&j);
-    gn_json_set(&j, "seq", gn_json_u64(t->feed.seq));
-    gn_json_set(&j, "type", gn_json_text(type));
-    gn_json_set(&j, "at_ms", gn_json_u64(at_ms));
-    gn_json_set(&j, "data", data);
-    json_t *doc = gn_json_end(&j);
-    enum gn_err err = gn_json_print(&text, &len, doc);
-    if (!err)
-        err = write_or_append(t, gn_slice_of(text, len));
-    gn_json_free_text(text);
-    json_decref(doc);
+    struct gn_json_printer printed = {0};
+    gn_json_printer_value(&printed, data);
+    const enum gn_err err = write_printed(t, type, at_ms, &printed);
+    gn_buffer_fini(&printed.text, NULL);
     return err;
 }
 
@@ -136,20 +142,14 @@ static void on_room(struct gn_rpc_task *t)
     t->call.on_room(&t->call);
 }
 
-void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
+static void send_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms, const struct gn_json_printer *data)
 {
-    enum gn_err err = GN_E_FULL;
-    if (!t->x || !t->feed.open) {
-        json_decref(data);
+    if (!t->x || !t->feed.open)
         return;
-    }
     /* A notice often fits where an event does not. Waiting for on_room gives consecutive losses a single notice. */
     bool reported = !t->feed.awaits_room && report_dropped_events(t);
     t->feed.seq++;
-    if (reported)
-        err = write_message(t, type, at_ms, data);
-    else
-        json_decref(data);
+    const enum gn_err err = reported ? write_printed(t, type, at_ms, data) : GN_E_FULL;
     if (!err)
         return;
     if (err == GN_E_FULL && defer_event(t)) {
@@ -159,6 +159,22 @@ void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, j
     t->feed.awaits_room = t->feed.awaits_room || (reported && err == GN_E_FULL);
     t->feed.dropped++;
     t->feed.dropped_ms = at_ms;
+}
+
+void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
+{
+    struct gn_json_printer printed = {0};
+    gn_json_printer_value(&printed, data);
+    send_printed(t, type, at_ms, &printed);
+    gn_buffer_fini(&printed.text, NULL);
+}
+
+void gn_rpc_feed_send_cached(struct gn_rpc_task *t, const char *type, uint64_t at_ms)
+{
+    struct gn_rpc_event_cache *cache = &t->server->event_cache;
+    send_printed(t, type, at_ms, &cache->data);
+    if (cache->data.text.len > GN_RPC_FEED_ROOM) /* An idle node must not keep a long message. */
+        gn_rpc_event_cache_fini(cache);
 }
 
 void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)

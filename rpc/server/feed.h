@@ -49,6 +49,8 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
 /* Sends a message and takes ownership of `data`. If `data` is NULL, the message counts as dropped. Does nothing if
  * the client has disconnected. */
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
+/* Works like gn_rpc_feed_send for the event in the server's event cache. */
+void gn_rpc_feed_send_cached(struct gn_rpc_task *t, const char *type, uint64_t at_ms);
 /* Works like gn_rpc_feed_send for a message that the client need not receive. If the send buffer is full, the message
  * is discarded without a notice. */
 void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);

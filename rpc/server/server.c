@@ -393,5 +393,6 @@ void gn_rpc_server_free(struct gn_rpc_server *s)
     GN_CHECK(gn_list_is_empty(&s->tasks)); /* The node must have finished every call. */
     gn_uv_http_server_free(s->http);
     gn_tls_cred_free(s->cred);
+    gn_rpc_event_cache_fini(&s->event_cache);
     free_memory(s);
 }

@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "rpc/server/auth.h"
+#include "rpc/server/event_cache.h"
 #include "rpc/server/route.h"
 #include "rpc/server/server.h"
 #include "rpc/server/tokens.h"
@@ -20,6 +21,7 @@ struct gn_rpc_server {
     bool watches_expiry;                  /* The timer of rpc/server/uv_expiry.h is running. */
     size_t lasting[2], lasting_max; /* Lasting responses over TCP ([0]) and the Unix socket ([1]), and their limit. */
     size_t backlog_bytes;           /* Memory of the backlogs of all feeds. */
+    struct gn_rpc_event_cache event_cache;
     struct gn_auth_secret secret;
     struct gn_tokens tokens;
     char *tokens_path; /* NULL if the server has no file for limited tokens. */

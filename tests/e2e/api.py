@@ -169,12 +169,14 @@ def ask_about_streams(api, other):
 def ask_about_topics(api):
     space = api.ask("POST", "/v1/spaces", {})["id"]
     api.ask("POST", "/v1/spaces/{space}/topics/{topic}", b"anybody?", BYTES, space=space, topic="talk")
+    api.ask("POST", "/v1/spaces/{space}/topics/{topic}/lines", b"a\nb", BYTES, space=space, topic="talk")
     api.ask("GET", "/v1/spaces/{space}/topics/{topic}", space=space, topic="talk")
     api.ask("PUT", "/v1/providers/{name}", name="x" * 256)  # The response to a valid name never ends.
     check(api.ask("GET", "/v1/providers/{name}", name="jobs")["providers"] == [], "an unknown name has a provider")
     check(api.ask("POST", "/v1/topics/{topic}", b"anybody?", BYTES, topic="talk")["neighbours"] == 0, "nobody is there")
     # those in which the members of a space find each other are nobody's business
     check([t["name"] for t in api.ask("GET", "/v1/topics")["topics"]] == ["talk"], "it is a member for a while")
+    api.ask("POST", "/v1/topics/{topic}/lines", b"a\nb", BYTES, topic="talk")
     api.ask("GET", "/v1/topics/{topic}", topic="talk")  # no WebSocket: a problem document
 
 

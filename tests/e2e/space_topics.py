@@ -1,4 +1,5 @@
 """space_topics.py - the topics of a space through the command line, Python and Redis, and the count that `publish` reports."""
+import os
 import subprocess
 
 from libredis import OK, QUEUED, Client, is_error, serve, token_of
@@ -77,5 +78,22 @@ def redis_clients_of_two_members_notify_each_other():
         swarm.drain()
 
 
+def long_messages_arrive_whole_and_never_wait_for_an_absent_member():
+    with Swarm() as swarm:
+        a, b = serve(swarm, large_values=True), swarm.start(1)[0]
+        owner, publisher = ghostnet.Client(a.dir).space("app"), Client(a.redis, "app", token_of(a))
+        with join(b, owner.ticket()).subscribe("c*") as messages:
+            wait_for("the subscriber", lambda: publisher.call("PUBLISH nobody x") == 1, 60)
+            publisher.refuses(["PUBLISH", "chat", bytes(2**20 + 1)], "1 MiB")
+            for data in map(os.urandom, (15361, 2 * 15360, 2**20, 1)):
+                publisher.expect(["PUBLISH", "chat", data], 1)
+                check(a.cli("publish", "--space", "app", "chat", stdin=data).returncode == 0, "the command has failed")
+                check([(m.data, m.missed) for m in (messages.next(WAIT), messages.next(WAIT))] == [(data, 0)] * 2, "a message has changed")
+        b.kill()
+        replies = publisher.pipeline(*[["PUBLISH", "chat", bytes(2**20)]] * 6)
+        check(not any(map(is_error, replies)), replies)
+        swarm.drain()
+
+
 main(members_talk_without_a_common_dht, publish_counts_only_neighbours_that_lead_to_a_subscriber,
-     redis_clients_of_two_members_notify_each_other)
+     redis_clients_of_two_members_notify_each_other, long_messages_arrive_whole_and_never_wait_for_an_absent_member)

@@ -31,18 +31,20 @@ def post(node, body):
     return json.loads(answer)["neighbours"]
 
 
-@extended
-def a_burst_is_paced_below_the_limit_of_the_receivers():
+def lines_arrive_unchanged_and_in_order_up_to_the_first_failure():
+    lines = [b"%d" % number for number in range(5000)] + [b"", b'"text":"\\', b"\x01\t\x7f", "\u202e".encode(), b"\xff", b"x" * 16384]
     with Swarm() as swarm:
         publisher, subscriber = swarm.start(2)
-        with subscription(subscriber):
+        path = pathlib.Path(swarm.dir, "output")
+        with path.open("w") as output, subscription(subscriber, output):
             wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
-            began = time.monotonic()
-            for number in range(5000):
-                post(publisher, b"%d" % number)
-            check(5000 <= 2000 + 1000 * (time.monotonic() - began), "the publisher was not slowed down")
-            wait_for("every message", lambda: topic(subscriber)["delivered"] >= 5001)
-            check(topic(subscriber)["missed"] == 0, f"{topic(subscriber)}")
+            result = publisher.cli("--json", "publish", "news", "--lines", stdin=b"\r\n".join([*lines, b"x" * 16385, b"never", b""]))
+            check(result.returncode == 6 and b"16 KiB" in result.stderr and result.stdout.count(b"\n") == len(lines), result.stderr)
+            post(publisher, b"last")
+            wait_for("every message", lambda: b'"last"}\n' in path.read_bytes(), 30)
+        messages = [json.loads(line) for line in path.read_text("ascii").splitlines()][-len(lines) - 1:-1]
+        check([m["text"].encode() if "text" in m else bytes.fromhex(m["hex"]) for m in messages] == lines, "the lines have changed")
+        check(len({m["id"] for m in messages}) == len(lines), "the ids are not unique")
 
 
 @extended
@@ -107,6 +109,6 @@ def publish_prints_the_complete_name_of_a_topic_without_members():
 
 
 if __name__ == "__main__":
-    slow = () if SANITIZED else (a_burst_is_paced_below_the_limit_of_the_receivers, subscribers_find_each_other_after_all_of_them_have_moved)
-    main(*slow, a_subscriber_is_warned_after_its_node_was_suspended,
+    slow = () if SANITIZED else (subscribers_find_each_other_after_all_of_them_have_moved,)
+    main(*slow, lines_arrive_unchanged_and_in_order_up_to_the_first_failure, a_subscriber_is_warned_after_its_node_was_suspended,
          a_slow_reader_finds_its_losses_in_missed, publish_prints_the_complete_name_of_a_topic_without_members)

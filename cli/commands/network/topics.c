@@ -3,15 +3,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/buffer.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/kv/own_keys.h"
 #include "node/topics/topics.h"
 #include "overlay/gossip/gossip.h"
+#include "rpc/api/space_topics.h"
 
 /* Default timeout of `publish`. It includes the time to find the topic's members. */
 #define PUBLISH_TIMEOUT GN_SECONDS(20)
 #define SHOWN_MAX 4096U /* The most bytes of a message that are printed without --json. */
+#define LINES_MAX 256U  /* The most lines and bytes that one request publishes. */
+#define LINES_BYTES 65536U
+#define EVENT_MAX ((size_t)8 << 20) /* JSON needs up to six bytes for each byte of a message. */
 #define NAME_SHOWN 256U
 #define ID_SHOWN 8 /* The number of characters of the publisher's id that are printed. */
 
@@ -50,14 +56,15 @@ static void explain_no_neighbours(struct gn_cli *cli)
 struct publisher {
     struct gn_cli *cli;
     struct gn_rpc_target target;
-    size_t messages;
-    bool was_heard; /* The previous message may have reached a subscriber. */
+    size_t messages, message_max;
+    bool sends_singly; /* The node is an earlier release, which accepts one message in a request. */
+    double neighbours; /* The result of the previous message. */
 };
 
 /* Reports the outcome of the first message, and of each message whose outcome differs from the previous one. */
 static void report_published(const struct publisher *p, double neighbours)
 {
-    if (p->messages > 0 && p->was_heard == (neighbours > 0))
+    if (p->messages > 0 && (p->neighbours > 0) == (neighbours > 0))
         return;
     if (neighbours > 0)
         gn_cli_say(p->cli, "published to %.0f neighbour%s", neighbours, gn_cli_plural(neighbours));
@@ -65,6 +72,16 @@ static void report_published(const struct publisher *p, double neighbours)
         explain_no_neighbours(p->cli);
     if (p->messages == 0 && !gn_cli_value(p->cli, "space"))
         gn_cli_say(p->cli, GN_CLI_NETWORK_READS " this message");
+}
+
+static void count_published(struct publisher *p, double neighbours, size_t messages)
+{
+    for (size_t i = 0; p->cli->json && i < messages; i++)
+        (void)printf("{\"neighbours\":%.0f}\n", neighbours);
+    if (!p->cli->json)
+        report_published(p, neighbours);
+    p->messages += messages;
+    p->neighbours = neighbours;
 }
 
 static int publish_message(struct publisher *p, struct gn_slice message)
@@ -75,13 +92,7 @@ static int publish_message(struct publisher *p, struct gn_slice message)
     const int code = gn_cli_request(p->cli, &request, PUBLISH_TIMEOUT, NULL, &response);
     if (code)
         return code;
-    const double neighbours = gn_cli_number(response, "neighbours");
-    if (p->cli->json)
-        gn_cli_print_json(response);
-    else
-        report_published(p, neighbours);
-    p->messages++;
-    p->was_heard = neighbours > 0;
+    count_published(p, gn_cli_number(response, "neighbours"), 1);
     return GN_EXIT_DONE;
 }
 
@@ -93,29 +104,90 @@ static size_t length_of_line(const char *text, size_t len)
     return len > 1U && text[len - 2U] == '\r' ? len - 2U : len - 1U;
 }
 
-static int publish_lines(struct publisher *p)
+/* Publishes `count` lines with one request, or sets `sends_singly` if the node refuses the request as a whole. */
+static int publish_together(struct publisher *p, struct gn_slice lines, size_t count)
 {
-    char line[GN_GOSSIP_MESSAGE_MAX + 2U]; /* The node refuses a line that has been truncated to this size. */
-    for (;;) {
-        size_t len = 0;
-        for (int c = 0; c != '\n' && len < sizeof line && (c = getchar()) != EOF;)
-            line[len++] = (char)c;
-        if (ferror(stdin))
-            return gn_cli_fail(GN_EXIT_FAILED, "cannot read stdin: %s", strerror(errno));
-        if (len == 0)
-            return GN_EXIT_DONE;
-        const int code = publish_message(p, gn_slice_of(line, length_of_line(line, len)));
-        if (code) {
-            gn_cli_say(p->cli, "stopped at line %zu", p->messages + 1U);
-            return code;
+    json_auto_t *result = NULL;
+    char *reason = NULL;
+    struct gn_rpc_target target = p->target;
+    struct gn_rpc_response response = {.detail = ""};
+    struct gn_rpc_request request = {
+        .method = "POST", .target = target.text, .content_type = "application/octet-stream", .body = lines};
+    gn_rpc_target_raw(&target, "/lines");
+    p->cli->is_optional = true;
+    const int code = gn_cli_request(p->cli, &request, 3U * PUBLISH_TIMEOUT, &response, &result);
+    p->cli->is_optional = false;
+    if (!code) {
+        count_published(p, gn_cli_number(result, "neighbours"), count);
+        return GN_EXIT_DONE;
+    }
+    if (gn_rpc_client_interrupted(p->cli->client))
+        return GN_EXIT_INTERRUPTED;
+    if (response.status < 400U)
+        return gn_cli_fail(code, "publish: %s. Lines %zu to %zu may have been published", response.detail,
+                           p->messages + 1U, p->messages + count);
+    const size_t failed = strncmp(response.detail, "line ", 5) == 0 ? strtoul(response.detail + 5, &reason, 10) : 0;
+    p->sends_singly = failed == 0;
+    if (p->sends_singly)
+        return GN_EXIT_DONE;
+    count_published(p, p->neighbours, failed - 1U);
+    return gn_cli_fail(code, "publish%s", reason);
+}
+
+/* The first line is published alone, because it may wait for the topic's members. */
+static int publish_text(struct publisher *p, struct gn_slice text)
+{
+    int code = GN_EXIT_DONE;
+    while (!code && text.len > 0) {
+        size_t count = 0, len = 0;
+        for (struct gn_slice rest = text; p->messages > 0 && !p->sends_singly && count < LINES_MAX && rest.len > 0;
+             count++) {
+            (void)gn_api_take_line(&rest);
+            if (text.len - rest.len > LINES_BYTES)
+                break;
+            len = text.len - rest.len;
         }
+        code = count > 1U ? publish_together(p, gn_slice_of(text.data, len), count)
+                          : publish_message(p, gn_api_take_line(&text));
+        if (count > 1U && !p->sends_singly)
+            text = gn_slice_of(text.data + len, text.len - len);
         (void)fflush(stdout);
     }
+    if (code)
+        gn_cli_say(p->cli, "stopped at line %zu", p->messages + 1U);
+    return code;
+}
+
+static int publish_lines(struct publisher *p)
+{
+    struct gn_buffer input = {0};
+    int code = GN_EXIT_DONE;
+    for (ssize_t got = 1; !code && got != 0;) {
+        const size_t wanted = LINES_BYTES - input.len % LINES_BYTES;
+        uint8_t *room = gn_buffer_room(&input, NULL, wanted);
+        got = room ? read(STDIN_FILENO, room, wanted) : -1;
+        if (got < 0) {
+            code =
+                errno == EINTR ? GN_EXIT_DONE : gn_cli_fail(GN_EXIT_FAILED, "cannot read stdin: %s", strerror(errno));
+            continue;
+        }
+        gn_buffer_grow(&input, (size_t)got);
+        const uint8_t *start = gn_buffer_slice(&input).data, *last = memrchr(room, '\n', (size_t)got);
+        /* The node refuses an unfinished line that is already too long. */
+        const size_t len = last                                          ? (size_t)(last + 1 - start)
+                           : got == 0 || input.len > p->message_max + 1U ? input.len
+                                                                         : 0;
+        code = publish_text(p, gn_slice_of(start, len));
+        gn_buffer_consume(&input, len);
+    }
+    gn_buffer_fini(&input, NULL);
+    return code;
 }
 
 static int cmd_publish(struct gn_cli *cli)
 {
-    struct publisher p = {.cli = cli};
+    struct publisher p = {
+        .cli = cli, .message_max = gn_cli_value(cli, "space") ? GN_API_SPACE_LONG_MESSAGE_MAX : GN_GOSSIP_MESSAGE_MAX};
     const char *message = cli->args_len > 1 && strcmp(cli->args[1], "-") != 0 ? cli->args[1] : NULL;
     const bool by_line = gn_cli_value(cli, "lines") != NULL;
     uint8_t *data = NULL;
@@ -126,7 +198,7 @@ static int cmd_publish(struct gn_cli *cli)
     if (!code && !message)
         code = gn_cli_expect_stdin(cli, by_line ? "the messages" : "the message");
     if (!code && !by_line)
-        code = gn_cli_read_value(&data, &len, message, GN_GOSSIP_MESSAGE_MAX);
+        code = gn_cli_read_value(&data, &len, message, p.message_max);
     if (code)
         return code;
     code = by_line ? publish_lines(&p) : publish_message(&p, gn_slice_of(data, len));
@@ -148,7 +220,7 @@ const struct gn_cli_command gn_cli_cmd_publish = {
             "from stdin if MESSAGE is '-' or missing. This node does not need to be subscribed.\n"
             "Messages are not stored, but a new subscriber can still receive those of the last 10 seconds.\n\n"
             "Any node of the network can read the message. With --space, only the members of SPACE can read\n"
-            "it, and the limit is 15 KiB.",
+            "it, and the limit is 15 KiB, or 1 MiB in a space with large values.",
     .options = publish_options,
     .args_min = 1,
     .args_max = 2,
@@ -196,9 +268,43 @@ static void print_refusal(struct gn_cli *cli, const json_t *refusal)
                         "subscribe: %s", detail);
 }
 
-static enum gn_err on_line(void *data, struct gn_slice line)
+/* Returns the bytes between `start` and the next `end`. The result's data is NULL if `text` lacks either of them. */
+static struct gn_slice find_between(struct gn_slice text, const char *start, char end)
 {
-    struct gn_cli *cli = data;
+    const uint8_t *at = memmem(text.data, text.len, start, strlen(start));
+    const uint8_t *first = at ? at + strlen(start) : NULL;
+    const uint8_t *last = first ? memchr(first, end, (size_t)(text.data + text.len - first)) : NULL;
+    return last ? gn_slice_of(first, (size_t)(last - first)) : gn_slice_of(NULL, 0);
+}
+
+/* Prints a message in plain ASCII without the cost of a JSON parser. Returns false for any other event. A name in
+ * quotes cannot occur inside a JSON string, so a message cannot imitate a field. */
+static bool print_plain_message(const struct gn_cli *cli, struct gn_slice line)
+{
+    const uint8_t *data = find_between(line, "\"data\":", '{').data;
+    unsigned high = 0;
+    for (size_t i = 0; i < line.len; i++)
+        high |= line.data[i] + 1U;
+    if (high > 0x7fU || !data || !gn_slice_eq(find_between(line, "\"type\":\"", '"'), gn_slice_str("message")))
+        return false;
+    if (cli->json) {
+        (void)printf("%.*s\n", (int)(line.data + line.len - 1 - data), (const char *)data);
+        return true;
+    }
+    const struct gn_slice publisher = find_between(line, "\"publisher\":\"", '"');
+    const struct gn_slice text = find_between(line, "\"missed\":0,\"late\":false,\"text\":\"", '"');
+    const struct gn_slice topic = find_between(line, "\"topic\":\"", '"');
+    if (publisher.len < ID_SHOWN || !text.data || text.len >= SHOWN_MAX || memchr(line.data, '\\', line.len) ||
+        (topic.data && !gn_slice_eq(topic, gn_slice_str(cli->args[0]))))
+        return false;
+    (void)printf("%.*s %.*s\n", ID_SHOWN, (const char *)publisher.data, (int)text.len, (const char *)text.data);
+    return true;
+}
+
+static enum gn_err print_event(struct gn_cli *cli, struct gn_slice line)
+{
+    if (line.len == 0 || print_plain_message(cli, line))
+        return GN_OK;
     json_t *event = json_loadb((const char *)line.data, line.len, 0, NULL);
     const char *type = gn_cli_text(event, "type");
     const json_t *what = json_object_get(event, "data");
@@ -217,7 +323,29 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     else if (strcmp(type, "refused") == 0)
         print_refusal(cli, what);
     json_decref(event);
-    return gn_cli_end_line(cli);
+    return GN_OK;
+}
+
+struct event_reader {
+    struct gn_cli *cli;
+    struct gn_buffer input;
+};
+
+/* Prints the complete events, and flushes the output once for all of them. */
+static enum gn_err on_events(void *data, struct gn_slice bytes)
+{
+    struct event_reader *r = data;
+    enum gn_err err = r->input.len > EVENT_MAX ? GN_E_LIMIT : GN_OK;
+    if (!gn_buffer_append(&r->input, NULL, bytes.data, bytes.len))
+        return GN_E_NO_MEMORY;
+    struct gn_slice rest = gn_buffer_slice(&r->input);
+    while (!err && !ferror(stdout) && rest.len > 0 && memchr(rest.data, '\n', rest.len))
+        err = print_event(r->cli, gn_api_take_line(&rest));
+    gn_buffer_consume(&r->input, r->input.len - rest.len);
+    if (!ferror(stdout))
+        return err ? err : gn_cli_end_line(r->cli);
+    r->cli->write_error = errno;
+    return GN_E_CANCELLED;
 }
 
 /* Users of MQTT, NATS and Redis expect their wildcards to work. */
@@ -240,9 +368,16 @@ static int cmd_subscribe(struct gn_cli *cli)
     if (code)
         return code;
     warn_of_wildcards(cli);
-    struct gn_rpc_request request = {
-        .method = "GET", .target = target.text, .headers = &accept, .headers_len = 1, .on_line = on_line, .data = cli};
-    return gn_cli_listen(cli, &request);
+    struct event_reader reader = {.cli = cli};
+    struct gn_rpc_request request = {.method = "GET",
+                                     .target = target.text,
+                                     .headers = &accept,
+                                     .headers_len = 1,
+                                     .on_bytes = on_events,
+                                     .data = &reader};
+    code = gn_cli_listen(cli, &request);
+    gn_buffer_fini(&reader.input, NULL);
+    return code;
 }
 
 static const struct gn_cli_option subscribe_options[] = {
