@@ -360,6 +360,12 @@ bool nodes_routes_to(unsigned node, unsigned peer)
            gn_addr_same_ip(&addr, &machine_at(peer)->addrs[addr.family == GN_ADDR_V6]);
 }
 
+uint64_t nodes_count_bans(unsigned node)
+{
+    GN_CHECK(nodes.instances[node].node);
+    return gn_gossip_counters(gn_topics_gossip(nodes.instances[node].node->topics))->banned;
+}
+
 bool nodes_stores_value(unsigned node, const struct gn_id *key)
 {
     const struct gn_store_key name = {.kind = GN_STORE_IMMUTABLE, .target = *key};

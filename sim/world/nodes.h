@@ -62,6 +62,8 @@ void nodes_copy_key(unsigned node, unsigned from);
 bool nodes_routes_to(unsigned node, unsigned peer);
 /* Returns true if the store of a running node has this immutable record. */
 bool nodes_stores_value(unsigned node, const struct gn_id *key);
+/* Returns the number of peers that a running node has banned from its topics. */
+uint64_t nodes_count_bans(unsigned node);
 /* Returns the API token of a running node. */
 const char *nodes_token(unsigned node);
 /* Fills `out` with the path of `name` on the node's machine. The data folder is named "data". */

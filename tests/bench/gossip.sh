@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # tests/bench/gossip.sh - 50 nodes in one topic, 256-byte messages at 20 a second, then the same with HashiCorp's memberlist.
-# topic_rate.py then compares the rate of a public topic with that of a space's topic.
+# topic_rate.py then compares bursts with NATS, and watchers.py measures a change with 1,000 watchers.
 # ./dev bench gossip [--json] [NODES]
-# apt: iproute2 python3 golang-go golang-github-hashicorp-memberlist-dev
+# apt: iproute2 python3 nats-server golang-go golang-github-hashicorp-memberlist-dev
 set -euo pipefail
 json=0
 nodes=50
@@ -24,6 +24,7 @@ for program in "$GN_BUILD_DIR/bench_gossip" "$peer"; do
     unshare -Urn sh -c 'ip link set lo up && exec "$@"' sh "$program" "$nodes" 20 600 >>"$out"
 done
 GN_PROGRAM=$GN_BUILD_DIR/ghostnet python3 -B tests/bench/topic_rate.py >>"$out"
+GN_PROGRAM=$GN_BUILD_DIR/ghostnet python3 -B tests/bench/watchers.py >>"$out"
 if [ $json = 1 ]; then
     cat "$out"
     exit
@@ -38,8 +39,8 @@ target = {"p50": 5, "delivered": 100, "bytes_per_payload_byte": 2}
 quoted = {"p50": 11.1, "p95": 349, "p99": 837, "delivered": 84.4, "bytes_per_payload_byte": 12.9, "packets_per_delivery": 23.4,
           "idle_bytes_per_node": 3767}
 print(f"{sys.argv[2]} nodes, 256-byte messages at 20/s; js gossipsub is no part of this run: its figures are from another day")
-print(f"{'metric':26} {'unit':8} {'aim':>6} {'ghostnet':>10} {'memberlist':>11} {'gossipsub':>10}")
+print(f"{'metric':26} {'unit':8} {'aim':>6} {'ghostnet':>10} {'memberlist':>11} {'gossipsub':>10} {'nats':>10}")
 for metric, row in rows.items():
     rival = f"{row['memberlist']:.2f}" if "memberlist" in row else ""
-    print(f"{metric:26} {units[metric]:8} {target.get(metric, ''):>6} {row['ghostnet']:10.2f} {rival:>11} {quoted.get(metric, ''):>10}")
+    print(f"{metric:26} {units[metric]:8} {target.get(metric, ''):>6} {row['ghostnet']:10.2f} {rival:>11} {quoted.get(metric, ''):>10} {row.get('nats', ''):>10}")
 PY

@@ -1118,6 +1118,30 @@ static void generate_any_plan(struct plan *out, uint64_t seed, unsigned nodes, b
         add_small_stores(g);
 }
 
+void generate_bursts_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    struct generator generator = {.plan = out}, *g = &generator;
+    out->seed = seed;
+    out->len = 0;
+    gn_rng_init_test(&g->rng, seed, 0);
+    g->nodes = nodes > 0 ? nodes : 3 + below(g, 8);
+    for (unsigned node = 0; node < g->nodes; node++) {
+        const unsigned delay_ms = PICK(g, 2, 10, 40, 100), kbit = PICK(g, 1000, 5000, 10000, 100000);
+        add(g, 0, "* site site=%u nat=none delay-ms=%u kbit=%u", node, delay_ms, kbit);
+        add(g, node == SEED_NODE ? 1 : 2 + below(g, 2000), "%u start", node);
+        if (node > 1 || chance(g, 70))
+            add(g, 10000 + below(g, 5000), "%u subscribe topic=0", node);
+        if (chance(g, 15))
+            add(g, 30000, "* loss site=%u percent=2", node);
+    }
+    for (unsigned round = PICK(g, 1, 1, 2); round > 0; round--) {
+        const unsigned bytes = PICK(g, 16, 256, 1000, 4000, 16000), publishers = 2 + below(g, 3);
+        const unsigned lines = PICK(g, 1, 4, 60), at_ms = 40000 + below(g, 40000);
+        add(g, at_ms, "* flood topic=0 publishers=%u messages=%u bytes=%u lines=%u", publishers,
+            bytes < 1000 ? 1000 : 800000 / bytes, bytes, lines);
+    }
+}
+
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes)
 {
     generate_any_plan(out, seed, nodes, false);

@@ -8,6 +8,8 @@
 void generate_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but a plan with up to six nodes always enables Mainline. */
 void generate_mainline_plan(struct plan *out, uint64_t seed, unsigned nodes);
+/* Works like generate_plan, but several nodes publish bursts to one topic over unequal lines. */
+void generate_bursts_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the plan consists of key rotations and faults. */
 void generate_rotation_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the plan consists of rekeys of a space, writes and faults. */

@@ -20,6 +20,7 @@ static const char usage[] =
     "\n"
     "  --nodes N  generate plans with N nodes, from 3 to 50, instead of letting each seed choose\n"
     "  --mainline generate plans that use the Mainline DHT\n"
+    "  --bursts   generate plans in which several nodes publish bursts over unequal lines\n"
     "  --rotate   generate plans that rotate the network key\n"
     "  --rekey    generate plans that rekey a space or a folder\n"
     "  --fleet    generate plans that scale and replace the 20 to 50 pods of a data centre\n"
@@ -160,15 +161,11 @@ static int sweep(const char *range, const struct options *o)
 
 static bool parse_options(struct options *o, int argc, char **argv)
 {
-    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'},
-                                          {"first", no_argument, NULL, 'f'},
-                                          {"mainline", no_argument, NULL, 'm'},
-                                          {"rotate", no_argument, NULL, 'r'},
-                                          {"rekey", no_argument, NULL, 'k'},
-                                          {"history", no_argument, NULL, 'y'},
-                                          {"fleet", no_argument, NULL, 'd'},
-                                          {"queue", no_argument, NULL, 'q'},
-                                          {0}};
+    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'}, {"first", no_argument, NULL, 'f'},
+                                          {"mainline", no_argument, NULL, 'm'},    {"bursts", no_argument, NULL, 'b'},
+                                          {"rotate", no_argument, NULL, 'r'},      {"rekey", no_argument, NULL, 'k'},
+                                          {"history", no_argument, NULL, 'y'},     {"fleet", no_argument, NULL, 'd'},
+                                          {"queue", no_argument, NULL, 'q'},       {0}};
     o->generate = generate_plan;
     for (int option = 0; (option = getopt_long(argc, argv, "v", names, NULL)) != -1;) {
         uint64_t nodes = 0;
@@ -179,6 +176,8 @@ static bool parse_options(struct options *o, int argc, char **argv)
             o->generate = generate_mainline_plan;
         else if (option == 'r')
             o->generate = generate_rotation_plan;
+        else if (option == 'b')
+            o->generate = generate_bursts_plan;
         else if (option == 'k')
             o->generate = generate_rekey_plan;
         else if (option == 'd')

@@ -11,6 +11,8 @@
 #define DELIVERY_TIME GN_SECONDS(5)
 #define SETTLE_TIME GN_SECONDS(30)
 #define REPORT_TIME GN_SECONDS(90)
+#define FLOOD_TIME GN_MINUTES(5)
+#define FLOOD_PAUSE GN_MS(3) /* The pause between two requests is long enough to end a batch. */
 
 struct subscriber {
     struct topic *topic;
@@ -28,6 +30,7 @@ struct topic {
     uint8_t publishers[MESSAGES_MAX]; /* The text of a message is its index in this array. */
     bool accepted[MESSAGES_MAX];
     unsigned messages;
+    bool is_flooded;          /* No message may be late or missed. */
     gn_time_us subscribed_at; /* The time of the latest subscription. */
 };
 
@@ -51,6 +54,8 @@ static void on_event(void *context, json_t *line)
     if (has_received(s, message))
         world_fail("at-most-once", "node %u received message %zu twice", s->node, message);
     s->received[message / 8] |= (uint8_t)(1U << message % 8);
+    if (s->topic->is_flooded && (json_is_true(json_object_get(data, "late")) || number_field(data, "missed") > 0))
+        world_fail("burst-order", "node %u received message %zu of a burst late or after a gap", s->node, message);
     if (json_is_true(json_object_get(data, "late")))
         return;
     const unsigned publisher = s->topic->publishers[message];
@@ -145,6 +150,62 @@ static void run_report(struct action *a)
                    t->messages - first, node);
 }
 
+struct flooder {
+    unsigned sent;
+    bool is_waiting;
+};
+
+static void on_lines_published(void *context, const struct response *r)
+{
+    if (r->status != 200)
+        world_fail("burst-delivery", "node %u refused a part of its burst with status %u", r->node, r->status);
+    ((struct flooder *)context)->is_waiting = false;
+}
+
+static void publish_lines(struct flooder *f, unsigned node, const struct action *a)
+{
+    static char body[65536];
+    struct topic *t = &topics[a->args[0]];
+    const unsigned messages = a->args[2], bytes = a->args[3], lines = a->args[4];
+    size_t len = 0;
+    for (unsigned i = 0; i < lines && f->sent < messages && len + bytes + 16U < sizeof body; i++, f->sent++) {
+        len += (size_t)snprintf(body + len, sizeof body - len, "%-*u\n", (int)bytes, t->messages);
+        t->publishers[t->messages++] = (uint8_t)node;
+    }
+    f->is_waiting = true;
+    client_send(&(struct call){.node = node,
+                               .bytes = gn_slice_of(body, len),
+                               .on_done = on_lines_published,
+                               .context = f,
+                               .is_detached = true},
+                "POST /v1/topics/topic-%u/lines", a->args[0]);
+}
+
+/* The first nodes each publish a burst. The action runs the world until every subscriber has every message. */
+static void run_flood(struct action *a)
+{
+    struct topic *t = &topics[a->args[0]];
+    struct flooder flooders[MACHINES_MAX] = {0};
+    const unsigned first = t->messages;
+    const gn_time_us deadline = scheduler_now() + FLOOD_TIME;
+    unsigned node = 0;
+    t->is_flooded = a->args[4] > 0 && first + a->args[1] * a->args[2] < MESSAGES_MAX;
+    for (bool is_publishing = t->is_flooded; is_publishing; scheduler_run_until(scheduler_now() + FLOOD_PAUSE)) {
+        is_publishing = false;
+        for (node = 0; node < a->args[1]; node++) {
+            if (nodes_is_up(node) && !flooders[node].is_waiting && flooders[node].sent < a->args[2])
+                publish_lines(&flooders[node], node, a);
+            is_publishing |= flooders[node].is_waiting;
+        }
+    }
+    for (unsigned missing; (missing = count_missing(t, first, false, &node)) > 0;) {
+        if (scheduler_now() > deadline)
+            world_fail("burst-delivery", "%u messages of a burst never reached node %u", missing, node);
+        scheduler_run_until(scheduler_now() + GN_SECONDS(1));
+    }
+    t->is_flooded = false;
+}
+
 /* The first subscriber publishes a message, which every subscriber must receive. */
 static bool check_topic(unsigned topic, struct problem *out)
 {
@@ -171,6 +232,9 @@ static bool check_topic(unsigned topic, struct problem *out)
 
 static bool check_topics(struct problem *out)
 {
+    for (unsigned node = 0; node < MACHINES_MAX; node++)
+        if (nodes_is_up(node) && nodes_count_bans(node) > 0)
+            world_fail("ban", "node %u has banned an honest peer", node);
     for (unsigned i = 0; i < TOPICS_MAX; i++)
         if (!check_topic(i, out))
             return false;
@@ -188,6 +252,13 @@ static const struct verb verbs[] = {
     {"subscribe", run_subscribe, {NODE_PARAMETER, {"topic", TOPICS_MAX - 1, NULL}}},
     {"publish", run_publish, {NODE_PARAMETER, {"topic", TOPICS_MAX - 1, NULL}, {"messages", BURST_MAX, NULL}}},
     {"report", run_report, {{"topic", TOPICS_MAX - 1, NULL}, {"messages", BURST_MAX, NULL}}},
+    {"flood",
+     run_flood,
+     {{"topic", TOPICS_MAX - 1, NULL},
+      {"publishers", MACHINES_MAX, NULL},
+      {"messages", MESSAGES_MAX, NULL},
+      {"bytes", 16384, NULL},
+      {"lines", BURST_MAX, NULL}}},
     {.name = NULL},
 };
 
