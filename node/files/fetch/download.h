@@ -54,7 +54,7 @@ bool gn_files_download_forget_leftover(struct gn_files_download *d, const struct
 void gn_files_download_fetch(struct gn_files_download *d, struct gn_api_call *call, const struct gn_api_fetch *req);
 /* Implements the `fetch_with` operation. */
 void gn_files_download_fetch_with(struct gn_files_download *d, struct gn_api_call *call,
-                                  const struct gn_api_fetch_with *req);
+                                  const struct gn_api_fetch_with *with);
 /* Tells all running transfers which data a reader needs, and fills the results in `demand`. */
 void gn_files_download_prefer(struct gn_files_download *d, struct gn_files_demand *demand);
 /* Fetches known content again to replace damaged files. Files that the user has modified are left alone. */
