@@ -468,6 +468,7 @@ static enum gn_err open_files(struct gn_node *n, char why[GN_WHY_MAX])
                                      .names = n->names,
                                      .never = n->dir.path,
                                      .guard = n->guard,
+                                     .is_temporary = n->is_temporary,
                                      .alloc = n->alloc,
                                      .log = &n->log};
     if (!err)

@@ -46,6 +46,7 @@ struct gn_files_env {
     struct gn_blob_guard *guard;            /* The node's own files, or NULL. */
     const struct gn_alloc *alloc;
     const struct gn_log *log;
+    bool is_temporary; /* The node ends with its command. */
 };
 
 /* Starts the periodic work of the modules, which continues while any module asks for another tick. */

@@ -218,12 +218,40 @@ def a_reader_gets_no_byte_of_a_damaged_copy():
         check(giver.cli("files", "--check").returncode == 1, "a check no longer finds the damaged file")
 
 
+def a_reader_gets_no_byte_of_a_damaged_part_file():
+    with nodes(2) as (top, giver, taker):
+        link = expect(giver.cli("share", make(top / "source", {"f": LARGE}) / "f"))
+        expect(giver.cli("limits", "up=500KB"))
+        taker.json("POST", "/v1/transfers", {"link": link, "path": str(top / "copy")})
+
+        def read(timeout):
+            return taker.ask("GET", f"/v1/files/{link[6:58]}?timeout={timeout}", headers={"Range": "bytes=0-99"})
+        check(read(30)[2] == LARGE[:100], "the first bytes are wrong")
+        flip(next(top.glob(".copy*")), 50)
+        status, _, body = read(1)
+        check(status == 504 or body == LARGE[:100], f"the status is {status}")
+        expect(giver.cli("limits", "up=0"))
+        check(read(30)[2] == LARGE[:100], "the repaired bytes are wrong")
+
+
+@extended
+def standalone_fetches_do_not_hide_the_lasting_providers():
+    with nodes(3) as (top, hub, giver, mirror):
+        link = expect(giver.cli("share", make(top / "source", {"f": b"f"}) / "f"))
+        expect(mirror.cli("fetch", link, "-o", top / "mirror"))
+        for number in range(41):
+            if number == 40:
+                giver.stop()
+            expect(run("--data-dir", hub.dir, "fetch", link, "--standalone", "-o", top / f"copy{number}", "--timeout", "30s",
+                       env={**os.environ, "XDG_CACHE_HOME": str(top / "cache")}))
+
+
 def a_standalone_fetch_needs_no_node_and_leaves_nothing():
     with nodes(1) as (top, giver):
         link, home = share(giver, top / "app", {**VERSIONS[0], "large": LARGE}), make(top / "home", {"tmp": None})
         env = {**os.environ, "HOME": str(home), "TMPDIR": str(home / "tmp"), "XDG_CACHE_HOME": str(home / "cache")}
         fetch = ("--data-dir", home / "none", "fetch", link)
-        alone = (*fetch, "--standalone", "--listen", "127.0.0.1:0", "-o")
+        alone = (*fetch, "--standalone", "--listen", "127.0.0.1:0", "--via", giver.listen, "-o")
         expect(run(*fetch, env=env, cwd=top), 4, "--standalone")
         expect(run(*alone, "-", "--only", "conf", "--network", "other", "--timeout", "200ms", env=env), 5)
         check(expect(run(*alone, "-", "--only", "conf", "--public", env=env)) == "file", "wrong output")
@@ -237,6 +265,8 @@ def a_standalone_fetch_needs_no_node_and_leaves_nothing():
         check(not differences(top / "app", top / "live"), differences(top / "app", top / "live"))
         left = [path for path in home.rglob("*") if not path.is_dir()]
         check(not left, f"the command has left {left}")
+        records = re.findall(rb"(?m)^ghostnet_records(?:_owned)? (\d+)", giver.ask("GET", "/metrics")[2])
+        check(records[0] == records[1], f"a temporary node has left a provider record: {records}")
 
 
 def a_limited_upload_neither_renames_nor_reveals_a_share():
@@ -260,4 +290,5 @@ if __name__ == "__main__":
          only_links_that_stay_inside_are_created_and_none_is_written_through, share_counts_skipped_links_and_follows_none_to_a_secret,
          a_refused_update_adds_nothing_and_a_forced_one_applies_the_flags, delete_stays_inside_its_target_and_spares_secrets,
          delete_crosses_no_mount, a_reader_gets_no_byte_of_a_damaged_copy, a_standalone_fetch_needs_no_node_and_leaves_nothing,
+         a_reader_gets_no_byte_of_a_damaged_part_file,
          a_limited_upload_neither_renames_nor_reveals_a_share)

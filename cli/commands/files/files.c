@@ -308,7 +308,7 @@ static int run_fetch(struct gn_cli *cli, const struct gn_cli_fetch *f)
         (void)printf("%s\n", gn_cli_text(done, "path"));
         gn_cli_say(cli, "%s fetched and verified%s", size,
                    gn_cli_value(cli, "only") ? " (only the selected entries)" : "");
-        if (*gn_cli_text(done, "detail"))
+        if (*gn_cli_text(done, "detail") && (f->link.has_symlinks || !gn_cli_value(cli, "only")))
             gn_cli_say(cli, "%s", gn_cli_text(done, "detail"));
     }
     json_decref(done);

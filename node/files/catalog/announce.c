@@ -40,6 +40,8 @@ static void log_failure(const struct gn_files_announcer *a, const struct gn_id *
 
 static void enqueue(struct gn_files_announcer *a, const struct gn_id *key)
 {
+    if (a->env->is_temporary)
+        return; /* The record would outlive the node, and displace the records of lasting providers. */
     log_failure(a, key, gn_map_set(&a->queued, key, NULL));
     gn_files_tick_start(a->env);
 }

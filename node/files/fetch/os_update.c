@@ -65,9 +65,11 @@ static enum gn_err fail_system(struct update_walk *w, const char *before)
 
 static enum gn_err fail_conflict(struct update_walk *w, const struct stat *st)
 {
-    return fail_update(w->u, GN_E_EXISTS,
-                       S_ISDIR(st->st_mode) ? "a folder already exists at" : "a different file already exists at",
-                       w->path, NULL);
+    return fail_update(
+        w->u, GN_E_EXISTS, S_ISDIR(st->st_mode) ? "a folder already exists at" : "a different file already exists at",
+        w->path,
+        w->u->overwrite && !w->u->prunes && w->obstacles > 0 ? "only --delete changes the type of a directory entry"
+                                                             : NULL);
 }
 
 /* ---- directories in which nothing may be deleted ---- */
@@ -266,7 +268,7 @@ static enum gn_err visit_unwanted(struct update_walk *w, int folder, const char 
 }
 
 /* An obstacle gets an unlisted name, so that it is deleted only if the download succeeds. Without `prunes`, only a link
- * of an earlier download gives way. */
+ * of an earlier download is replaced. */
 static enum gn_err visit_obstacle(struct update_walk *w, int folder, const char *name, const struct stat *st)
 {
     char aside[GN_NAME_COMPONENT_MAX + 1U];

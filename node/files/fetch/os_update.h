@@ -26,8 +26,8 @@ struct gn_update {
 
 /* Returns GN_E_REFUSED if unlisted entries must not be deleted under the root. Needs no selection. */
 GN_MUST_CHECK enum gn_err gn_os_update_check_root(struct gn_update *u);
-/* Changes nothing and returns GN_E_EXISTS or GN_E_REFUSED if the download would be refused. Otherwise makes way for
- * the entries that change their type. Can also return a system error. */
+/* Changes nothing and returns GN_E_EXISTS or GN_E_REFUSED if the download would be refused. Otherwise removes or
+ * renames the entries that change their type. Can also return a system error. */
 GN_MUST_CHECK enum gn_err gn_os_update_begin(struct gn_update *u);
 /* Completes a directory whose files are all in place and durable. Returns the errors of gn_os_update_begin. */
 GN_MUST_CHECK enum gn_err gn_os_update_finish(struct gn_update *u);
