@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/check.h"
+#include "transport/http/h1/h1_lenient.h"
 
 #define HEAD_MAX_DEFAULT 16384U
 #define TARGET_MAX_DEFAULT 8192U
@@ -81,9 +82,14 @@ static enum gn_h1_event_type refuse_long_head(struct gn_h1 *h, const struct gn_h
  * line, or GN_H1_MORE to continue. */
 static enum gn_h1_event_type check_h1_line(struct gn_h1 *h, struct gn_h1_buffer *b, bool ends)
 {
-    if (ends && (b->len < 2 || b->data[b->len - 2] != '\r'))
-        /* Reject non-HTTP input immediately, because the line may never end. */
-        return refuse_h1_message(h, 400, "a line ends with LF, expected CRLF");
+    if (ends && (b->len < 2 || b->data[b->len - 2] != '\r')) {
+        if (h->server)
+            return refuse_h1_message(h, 400, "a line ends with LF, expected CRLF");
+        b->len--; /* A client inserts the missing CR (RFC 9112 section 2.2). */
+        if (!append_h1_bytes(b, h->alloc, (const uint8_t *)"\r\n", 2))
+            return refuse_h1_message(h, 503, "out of memory");
+    }
+    /* Reject non-HTTP input immediately, because the line may never end. */
     if (b->data[0] != '\r' && !gn_http_is_tchar(b->data[0]))
         return refuse_h1_message(h, 400, "the data is not an HTTP message");
     if (ends && b->len == 2) {
@@ -148,21 +154,39 @@ static bool opens_tunnel(const struct gn_h1 *h)
     return h->tunnel != 0 && (h->tunnel == h->head->status || (h->tunnel == 200 && h->head->status / 100 == 2));
 }
 
-/* Copies the parsed message head, allocating space only for the header fields that are present. An array of maximum
- * size would be most of an idle connection's memory. */
-static bool keep_head(struct gn_h1 *h, const struct gn_h1_head *head)
+/* Allocates a head with space for only `fields` header fields. An array of maximum size would be most of an idle
+ * connection's memory. */
+static bool reserve_head(struct gn_h1 *h, size_t fields)
 {
-    const size_t before = offsetof(struct gn_h1_head, fields);
-    if (!h->head || h->head_fields < head->fields_len) {
-        size_t room = (head->fields_len + FIELDS_STEP - 1) / FIELDS_STEP * FIELDS_STEP;
-        struct gn_h1_head *grown = gn_alloc_resize(h->alloc, h->head, before + room * sizeof head->fields[0]);
-        if (!grown)
-            return false;
-        h->head = grown;
-        h->head_fields = room;
-    }
-    memcpy(h->head, head, before + head->fields_len * sizeof head->fields[0]);
+    if (h->head && h->head_fields >= fields)
+        return true;
+    const size_t room = (fields + FIELDS_STEP - 1) / FIELDS_STEP * FIELDS_STEP;
+    struct gn_h1_head *grown =
+        gn_alloc_resize(h->alloc, h->head, offsetof(struct gn_h1_head, fields) + room * sizeof grown->fields[0]);
+    if (!grown)
+        return false;
+    h->head = grown;
+    h->head_fields = room;
     return true;
+}
+
+static enum gn_err parse_request_head(struct gn_h1 *h, struct gn_h1_refusal *why, struct gn_slice bytes)
+{
+    struct gn_h1_head head;
+    if (gn_h1_head_request(&head, why, bytes, h->limits.target_max))
+        return GN_E_MALFORMED;
+    if (!reserve_head(h, head.fields_len))
+        return GN_E_NO_MEMORY;
+    memcpy(h->head, &head, offsetof(struct gn_h1_head, fields) + head.fields_len * sizeof head.fields[0]);
+    return GN_OK;
+}
+
+static enum gn_err parse_response_head(struct gn_h1 *h, struct gn_h1_refusal *why, struct gn_slice bytes)
+{
+    size_t lines = 0;
+    for (size_t i = 0; i < bytes.len && lines < GN_H1_RESPONSE_FIELDS_MAX; i++)
+        lines += bytes.data[i] == '\n';
+    return reserve_head(h, lines) ? gn_h1_head_response_sized(h->head, lines, why, bytes, h->to_head) : GN_E_NO_MEMORY;
 }
 
 /* Replaces obsolete line folding in a response with spaces (RFC 9112 section 5.2). Folded requests are rejected
@@ -180,15 +204,13 @@ static void unfold_fields(const struct gn_h1 *h, struct gn_h1_buffer *b)
 static enum gn_h1_event_type finish_head(struct gn_h1 *h)
 {
     unfold_fields(h, &h->lines);
-    struct gn_h1_head head;
     struct gn_h1_refusal why = {0, NULL};
     struct gn_slice bytes = gn_slice_of(h->lines.data, h->lines.len);
-    enum gn_err err = h->server ? gn_h1_head_request(&head, &why, bytes, h->limits.target_max)
-                                : gn_h1_head_response(&head, &why, bytes, h->to_head);
+    const enum gn_err err = h->server ? parse_request_head(h, &why, bytes) : parse_response_head(h, &why, bytes);
+    if (err == GN_E_NO_MEMORY)
+        return refuse_h1_message(h, 503, "out of memory");
     if (err)
         return refuse_h1_message(h, why.status, why.reason);
-    if (!keep_head(h, &head))
-        return refuse_h1_message(h, 503, "out of memory");
     if (opens_tunnel(h)) {
         h->head->framing = GN_H1_UNTIL_CLOSE;
         h->head->keep_alive = false;
@@ -263,7 +285,7 @@ static enum gn_h1_event_type read_trailer(struct gn_h1 *h, struct gn_slice *in)
 static enum gn_h1_event_type read_chunks(struct gn_h1 *h, struct gn_h1_event *ev, struct gn_slice *in)
 {
     struct gn_slice data = {NULL, 0};
-    switch (gn_h1_chunk_read(&h->chunk, &data, in)) {
+    switch (h->server ? gn_h1_chunk_read(&h->chunk, &data, in) : gn_h1_chunk_read_response(&h->chunk, &data, in)) {
     case GN_H1_CHUNK_MORE:
         return GN_H1_MORE;
     case GN_H1_CHUNK_BYTES:

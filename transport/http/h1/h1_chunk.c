@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/hex.h"
+#include "transport/http/h1/h1_lenient.h"
 
 void gn_h1_chunk_init(struct gn_h1_chunk *c)
 {
@@ -67,6 +68,16 @@ static bool step_chunk_byte(struct gn_h1_chunk *c, uint8_t byte)
     return false;
 }
 
+static bool step_response_chunk_byte(struct gn_h1_chunk *c, uint8_t byte)
+{
+    if (c->state == GN_H1_CHUNK_BLANK && (byte == '\r' || byte == '\n'))
+        c->state = GN_H1_CHUNK_SIZE;
+    if (c->state == GN_H1_CHUNK_SIZE && c->left == 0)
+        c->digits = 0;
+    const bool lacks_cr = byte == '\n' && (c->state == GN_H1_CHUNK_SIZE || c->state == GN_H1_CHUNK_DATA_CR);
+    return (!lacks_cr || step_chunk_byte(c, '\r')) && step_chunk_byte(c, byte);
+}
+
 static enum gn_h1_chunk_result consume_data(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in)
 {
     size_t len = in->len < c->left ? in->len : (size_t)c->left;
@@ -79,7 +90,8 @@ static enum gn_h1_chunk_result consume_data(struct gn_h1_chunk *c, struct gn_sli
     return GN_H1_CHUNK_BYTES;
 }
 
-enum gn_h1_chunk_result gn_h1_chunk_read(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in)
+static enum gn_h1_chunk_result decode_chunks(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in,
+                                             bool (*step)(struct gn_h1_chunk *c, uint8_t byte))
 {
     GN_CHECK(c->state != GN_H1_CHUNK_ENDED);
     while (in->len > 0) {
@@ -88,12 +100,22 @@ enum gn_h1_chunk_result gn_h1_chunk_read(struct gn_h1_chunk *c, struct gn_slice 
         uint8_t byte = in->data[0];
         in->data++;
         in->len--;
-        if (!step_chunk_byte(c, byte))
+        if (!step(c, byte))
             return GN_H1_CHUNK_BAD;
         if (c->state == GN_H1_CHUNK_ENDED)
             return GN_H1_CHUNK_LAST;
     }
     return GN_H1_CHUNK_MORE;
+}
+
+enum gn_h1_chunk_result gn_h1_chunk_read(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in)
+{
+    return decode_chunks(c, data, in, step_chunk_byte);
+}
+
+enum gn_h1_chunk_result gn_h1_chunk_read_response(struct gn_h1_chunk *c, struct gn_slice *data, struct gn_slice *in)
+{
+    return decode_chunks(c, data, in, step_response_chunk_byte);
 }
 
 size_t gn_h1_chunk_write_head(uint8_t out[GN_H1_CHUNK_HEAD_MAX], uint64_t len)

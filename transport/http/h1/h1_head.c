@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "transport/http/h1/h1_lenient.h"
 #include "transport/http/h1/h1_screen.h"
 
 static struct gn_http_headers fields_of(const struct gn_h1_head *head)
@@ -13,8 +14,9 @@ static struct gn_http_headers fields_of(const struct gn_h1_head *head)
 /* Returns true if any Connection field lists `token` (RFC 9110 section 7.6.1). */
 static bool connection_has(const struct gn_h1_head *head, const char *token)
 {
-    for (size_t i = 0; i < head->fields_len; i++)
-        if (gn_http_slice_like(head->fields[i].name, "connection") && gn_http_list_has(head->fields[i].value, token))
+    const struct gn_http_headers fields = fields_of(head);
+    for (size_t i = 0; i < fields.len; i++)
+        if (gn_http_slice_like(fields.items[i].name, "connection") && gn_http_list_has(fields.items[i].value, token))
             return true;
     return false;
 }
@@ -105,7 +107,8 @@ enum gn_err gn_h1_head_request(struct gn_h1_head *out, struct gn_h1_refusal *ref
     struct gn_slice fields = {NULL, 0};
     memset(out, 0, offsetof(struct gn_h1_head, fields));
     if (gn_h1_screen_split(&line, &fields, refusal, bytes) ||
-        gn_h1_screen_request_line(out, refusal, line, target_max) || gn_h1_screen_fields(out, refusal, fields))
+        gn_h1_screen_request_line(out, refusal, line, target_max) ||
+        gn_h1_screen_fields(out, refusal, fields, GN_H1_HEADERS_MAX))
         return GN_E_MALFORMED;
     if (gn_http_slice_is(out->method, "CONNECT"))
         return gn_h1_screen_refuse(refusal, 501, "CONNECT is not supported because this server is not a forward proxy");
@@ -120,14 +123,37 @@ enum gn_err gn_h1_head_request(struct gn_h1_head *out, struct gn_h1_refusal *ref
     return GN_OK;
 }
 
+/* Removes the Content-Length fields that repeat the first one (RFC 9110 section 8.6). */
+static void drop_repeated_lengths(struct gn_h1_head *head)
+{
+    const struct gn_http_header *first = gn_http_headers_find(fields_of(head), "content-length");
+    struct gn_http_header *items = head->fields;
+    if (!first)
+        return;
+    size_t len = (size_t)(first - items) + 1;
+    for (size_t i = len; i < head->fields_len; i++)
+        if (!gn_http_slice_like(items[i].name, "content-length") || !gn_slice_eq(items[i].value, first->value))
+            items[len++] = items[i];
+    head->fields_len = len;
+}
+
 enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *refusal, struct gn_slice bytes,
                                 bool to_head)
+{
+    return gn_h1_head_response_sized(out, GN_H1_HEADERS_MAX, refusal, bytes, to_head);
+}
+
+enum gn_err gn_h1_head_response_sized(struct gn_h1_head *out, size_t fields_max, struct gn_h1_refusal *refusal,
+                                      struct gn_slice bytes, bool to_head)
 {
     struct gn_slice line = {NULL, 0};
     struct gn_slice fields = {NULL, 0};
     memset(out, 0, offsetof(struct gn_h1_head, fields));
     if (gn_h1_screen_split(&line, &fields, refusal, bytes) || gn_h1_screen_status_line(out, refusal, line) ||
-        gn_h1_screen_fields(out, refusal, fields) || read_framing(out, refusal))
+        gn_h1_screen_fields(out, refusal, fields, fields_max))
+        return GN_E_MALFORMED;
+    drop_repeated_lengths(out);
+    if (read_framing(out, refusal))
         return GN_E_MALFORMED;
     read_connection(out);
     /* These responses never have a body (RFC 9112 section 6.3). */
@@ -145,5 +171,5 @@ enum gn_err gn_h1_head_response(struct gn_h1_head *out, struct gn_h1_refusal *re
 
 enum gn_err gn_h1_head_trailer(struct gn_h1_refusal *refusal, struct gn_slice bytes)
 {
-    return gn_h1_screen_fields(NULL, refusal, gn_slice_of(bytes.data, bytes.len - 2));
+    return gn_h1_screen_fields(NULL, refusal, gn_slice_of(bytes.data, bytes.len - 2), GN_H1_HEADERS_MAX);
 }

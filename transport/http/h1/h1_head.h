@@ -32,7 +32,7 @@ struct gn_h1_head {
     struct gn_slice target;   /* Requests only: the target exactly as it was sent. */
     struct gn_uri_target uri; /* Requests only: the parsed target. */
     struct gn_slice host;     /* Requests only: the requested "host:port". It can be empty only in HTTP/1.0. */
-    unsigned status;          /* Responses only: the status code, 100 to 599. */
+    unsigned status;          /* Responses only: the status code, 100 to 999. */
     unsigned minor;           /* The minor HTTP version, 0 or 1. */
     enum gn_h1_framing framing;
     uint64_t length;       /* The body length, if `framing` is GN_H1_LENGTH. */

@@ -36,8 +36,10 @@ static bool cut_line(struct gn_slice *line, const uint8_t *s, const uint8_t *end
     return true;
 }
 
-enum gn_err gn_h1_screen_fields(struct gn_h1_head *head, struct gn_h1_refusal *refusal, struct gn_slice fields)
+enum gn_err gn_h1_screen_fields(struct gn_h1_head *head, struct gn_h1_refusal *refusal, struct gn_slice fields,
+                                size_t fields_max)
 {
+    struct gn_http_header *items = head ? head->fields : NULL; /* The allocation may extend beyond the array. */
     const uint8_t *at = fields.data;
     const uint8_t *end = at + fields.len;
     size_t n = 0;
@@ -54,10 +56,10 @@ enum gn_err gn_h1_screen_fields(struct gn_h1_head *head, struct gn_h1_refusal *r
         struct gn_slice value = gn_slice_of(at + name + 1, line.len - name - 1);
         if (!gn_http_is_field_value(value))
             return gn_h1_screen_refuse(refusal, 400, "the message head contains a control character");
-        if (n == GN_H1_HEADERS_MAX)
+        if (n == fields_max)
             return gn_h1_screen_refuse(refusal, 431, "the message has too many header fields");
-        if (head)
-            head->fields[n] = (struct gn_http_header){.name = gn_slice_of(at, name), .value = gn_http_trim(value)};
+        if (items)
+            items[n] = (struct gn_http_header){.name = gn_slice_of(at, name), .value = gn_http_trim(value)};
         n++;
         at += line.len + 2;
     }
@@ -124,7 +126,7 @@ enum gn_err gn_h1_screen_status_line(struct gn_h1_head *head, struct gn_h1_refus
             return gn_h1_screen_refuse(refusal, 400, "invalid status code: expected three digits");
         head->status = head->status * 10 + (unsigned)(line.data[i] - '0');
     }
-    if (head->status < 100 || head->status > 599)
-        return gn_h1_screen_refuse(refusal, 400, "invalid status code: expected 100 to 599");
+    if (head->status < 100)
+        return gn_h1_screen_refuse(refusal, 400, "invalid status code: expected 100 to 999");
     return GN_OK;
 }

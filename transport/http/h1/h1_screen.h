@@ -17,9 +17,9 @@ GN_MUST_CHECK enum gn_err gn_h1_screen_split(struct gn_slice *line, struct gn_sl
                                              struct gn_h1_refusal *refusal, struct gn_slice bytes);
 /* Parses field lines of the form `token ":" value CRLF` into `head`, which may be NULL. Rejects line folding,
  * whitespace before the colon (RFC 9112 section 5.1), empty names and control characters other than tab. More than
- * GN_H1_HEADERS_MAX fields are rejected with status 431. */
+ * `fields_max` fields are rejected with status 431. */
 GN_MUST_CHECK enum gn_err gn_h1_screen_fields(struct gn_h1_head *head, struct gn_h1_refusal *refusal,
-                                              struct gn_slice fields);
+                                              struct gn_slice fields, size_t fields_max);
 /* Parses `token SP target SP HTTP/1.x` into the method, target and minor version of *head. */
 GN_MUST_CHECK enum gn_err gn_h1_screen_request_line(struct gn_h1_head *head, struct gn_h1_refusal *refusal,
                                                     struct gn_slice line, size_t target_max);

@@ -177,7 +177,7 @@ static const struct row responses[] = {
     {"4 no blank behind the code", "HTTP/1.1 200\r\nContent-Length: 0\r\n\r\n", "HEAD 200 1.1 none keep|END|"},
     {"4 four digits", "HTTP/1.1 2000\r\n\r\n", "REFUSED 400|"},
     {"4 two digits", "HTTP/1.1 20 OK\r\n\r\n", "REFUSED 400|"},
-    {"4 out of range", "HTTP/1.1 600 OK\r\n\r\n", "REFUSED 400|"},
+    {"4 out of range", "HTTP/1.1 099 OK\r\n\r\n", "REFUSED 400|"},
     {"4 letters", "HTTP/1.1 2x0 OK\r\n\r\n", "REFUSED 400|"},
     {"4 another protocol", "ICY 200 OK\r\n\r\n", "REFUSED 400|"},
     {"6.3 until close", "HTTP/1.1 200 OK\r\n\r\nall of it", "HEAD 200 1.1 close|BODY all of it|END|"},
