@@ -16,6 +16,8 @@ struct gn_http_pool_block {
 };
 
 #define HEAD sizeof(struct gn_http_pool_block)
+#define SPARE_MIN ((size_t)32 << 10)
+#define SPARE_MAX ((size_t)256 << 10)
 
 static struct gn_http_pool_block *block_of(void *p)
 {
@@ -42,8 +44,28 @@ static void *alloc_new_block(const struct gn_http_pool *p, size_t size, bool zer
                        size);
 }
 
+static bool is_spare_size(size_t size)
+{
+    return GN_HTTP_POOL_HELD != 0 && size >= SPARE_MIN && size <= SPARE_MAX;
+}
+
+/* A spare may be larger than `size`, which lets a buffer grow without being copied. */
+static void *alloc_spare(struct gn_http_pool *p, size_t size)
+{
+    for (struct gn_http_pool_block **at = &p->spares, *b; (b = *at) != NULL; at = &b->next) {
+        if (b->size < size)
+            continue;
+        *at = b->next;
+        p->spares_len--;
+        return mark_in_use(b, b->size);
+    }
+    return alloc_new_block(p, size, false);
+}
+
 static void *alloc_block(struct gn_http_pool *p, size_t size, bool zeroed)
 {
+    if (is_spare_size(size) && !zeroed)
+        return alloc_spare(p, size);
     if (size > GN_HTTP_POOL_SIZE_MAX)
         return alloc_new_block(p, size, zeroed);
     size = size ? (size + GN_HTTP_POOL_STEP - 1) / GN_HTTP_POOL_STEP * GN_HTTP_POOL_STEP : GN_HTTP_POOL_STEP;
@@ -65,6 +87,12 @@ static void pool_free(void *ctx, void *ptr)
         return;
     struct gn_http_pool_block *b = block_of(ptr);
     b->next = NULL;
+    if (is_spare_size(b->size) && p->spares_len < GN_HTTP_POOL_SPARES) {
+        b->next = p->spares;
+        p->spares = b;
+        p->spares_len++;
+        return;
+    }
     if (b->size > GN_HTTP_POOL_SIZE_MAX || p->held + b->size > GN_HTTP_POOL_HELD) {
         gn_alloc_free(p->from, b);
         return;
@@ -86,9 +114,9 @@ static void *pool_realloc(void *ctx, void *ptr, size_t size)
     if (!ptr)
         return alloc_block(p, size, false);
     struct gn_http_pool_block *b = block_of(ptr);
-    if (size <= b->size && b->size <= GN_HTTP_POOL_SIZE_MAX)
+    if (size <= b->size && (b->size <= GN_HTTP_POOL_SIZE_MAX || is_spare_size(b->size)))
         return ptr;
-    if (b->size > GN_HTTP_POOL_SIZE_MAX && size > GN_HTTP_POOL_SIZE_MAX && size <= SIZE_MAX - HEAD)
+    if (b->size >= SPARE_MIN && size > GN_HTTP_POOL_SIZE_MAX && size <= SIZE_MAX - HEAD)
         return mark_in_use(gn_alloc_resize(p->from, b, HEAD + size), size);
     void *moved = alloc_block(p, size, false);
     if (!moved)
@@ -113,6 +141,10 @@ void gn_http_pool_fini(struct gn_http_pool *p)
             p->waiting[i] = b->next;
             gn_alloc_free(p->from, b);
         }
+    }
+    for (struct gn_http_pool_block *b; (b = p->spares) != NULL; p->spares_len--) {
+        p->spares = b->next;
+        gn_alloc_free(p->from, b);
     }
     p->held = 0;
 }

@@ -1,7 +1,7 @@
 /* transport/http/pool.h - a caching allocator for the small objects that a server allocates for each request.
  *
  * Freed blocks are kept in per-size free lists, which is cheaper than calling the C library. At most
- * GN_HTTP_POOL_HELD bytes are cached. With AddressSanitizer nothing is cached, so that every use after free is
+ * GN_HTTP_POOL_HELD bytes are in those lists. With AddressSanitizer nothing is cached, so that every use after free is
  * detected.
  *
  * A pool belongs to one thread. Free all blocks before calling gn_http_pool_fini.
@@ -14,7 +14,10 @@
 #include "base/alloc.h"
 
 #define GN_HTTP_POOL_STEP 16U
-#define GN_HTTP_POOL_SIZE_MAX 4096U /* Blocks larger than this are not cached. */
+#define GN_HTTP_POOL_SIZE_MAX 4096U /* Blocks larger than this have no free lists. */
+/* The pool also keeps this many buffers of 32 to 256 KiB. The C library would return them to the kernel, and each large
+ * response would then cause page faults. */
+#define GN_HTTP_POOL_SPARES 8U
 
 #ifdef __has_feature
 #if __has_feature(address_sanitizer)
@@ -35,6 +38,8 @@ struct gn_http_pool {
     const struct gn_alloc *from;
     size_t held; /* Total bytes in the free lists. */
     struct gn_http_pool_block *waiting[GN_HTTP_POOL_SIZE_MAX / GN_HTTP_POOL_STEP + 1];
+    struct gn_http_pool_block *spares; /* The large buffers, starting with the one that was freed last. */
+    unsigned spares_len;
 };
 
 /* Initializes a pool on top of the allocator `from`, which must outlive the pool. */

@@ -9,6 +9,8 @@
 
 /* Maximum size of one handshake message. A client's certificate chain must fit. */
 #define MESSAGE_MAX ((size_t)64 * 1024)
+#define RECORD_MAX 16384U
+#define RECORD_OVERHEAD 32U
 
 /* ---- GnuTLS transport callbacks, which use memory buffers ---- */
 
@@ -239,6 +241,8 @@ enum gn_err gn_tls_write(struct gn_tls *t, struct gn_slice data)
         return GN_E_AGAIN;
     if (t->phase == GN_TLS_BROKEN || t->close_sent)
         return GN_E_CLOSED;
+    if (data.len > RECORD_MAX) /* One allocation avoids copies. If it fails, push_tls_output tries again. */
+        (void)gn_buffer_room(&t->out, t->cred->alloc, data.len + (data.len / RECORD_MAX + 1) * RECORD_OVERHEAD);
     while (data.len > 0) {
         ssize_t rc = gnutls_record_send(t->session, data.data, data.len);
         if (rc <= 0) {

@@ -145,7 +145,7 @@ struct file_send {
     struct gn_encode *encode; /* The encoder, or NULL if the file is sent unchanged. */
     struct gn_buffer packed;
     struct gn_slice ready; /* Unsent output, which points into `packed` or `bytes`. */
-    uint8_t bytes[PIECE];
+    uint8_t bytes[];       /* PIECE bytes, which are not zeroed. */
 };
 
 /* ---- Finding the file ---- */
@@ -261,7 +261,7 @@ static bool fill_file_piece(struct file_send *s)
     size_t len = 0;
     gn_buffer_clear(&s->packed, s->alloc);
     do {
-        if (!read_piece(s, s->bytes, sizeof s->bytes, &len))
+        if (!read_piece(s, s->bytes, PIECE, &len))
             return false;
         s->done = s->left == 0;
         s->ready = gn_slice_of(s->bytes, len);
@@ -306,17 +306,15 @@ static void send_through_memory(const struct gn_uv_http_files *files, struct gn_
                                 const struct gn_range *part, enum gn_encode_coding pack)
 {
     static const struct gn_exchange_handler handler = {.on_room = send_file_pieces, .on_close = on_send_closed};
-    struct file_send *s = gn_alloc_zeroed(files->alloc, 1, sizeof *s);
+    struct file_send *s = gn_alloc_resize(files->alloc, NULL, sizeof *s + PIECE);
+    if (s)
+        *s = (struct file_send){.alloc = files->alloc, .fd = fd, .at = part->first, .left = part->len};
     if (!s || (pack && gn_encode_new(&s->encode, files->alloc, pack))) {
         gn_alloc_free(files->alloc, s);
         (void)close(fd);
         gn_exchange_abort(x);
         return;
     }
-    s->alloc = files->alloc;
-    s->fd = fd;
-    s->at = part->first;
-    s->left = part->len;
     x->handler = &handler;
     x->app = s;
     send_file_pieces(x);

@@ -34,7 +34,7 @@ static void assert_is_untouched(const struct owned *o, size_t len)
 /* Sizes on both sides of what waits in lists. */
 static size_t draw_size(struct gn_rng *rng)
 {
-    return 1 + (size_t)gn_rng_below(rng, gn_rng_below(rng, 4) ? 200 : 8 * GN_HTTP_POOL_SIZE_MAX);
+    return 1 + (size_t)gn_rng_below(rng, gn_rng_below(rng, 4) ? 200 : 12 * GN_HTTP_POOL_SIZE_MAX);
 }
 
 static void replace_block(struct gn_http_pool *p, struct owned *o, struct gn_rng *rng)
