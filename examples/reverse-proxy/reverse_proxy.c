@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -219,6 +220,16 @@ static enum gn_err start_proxy(struct program *p, const struct gn_log *log)
     return err;
 }
 
+/* Each forwarded WebSocket needs two descriptors, and the usual soft limit is 1,024. */
+static void raise_descriptor_limit(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+        return;
+    limit.rlim_cur = limit.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 int main(int argc, char **argv)
 {
     static struct program p;
@@ -229,6 +240,7 @@ int main(int argc, char **argv)
         return 2;
     }
     const struct gn_log log = {.level = GN_LOG_INFO, .sink = gn_os_log_sink, .sink_data = &sink};
+    raise_descriptor_limit();
     enum gn_err err = start_proxy(&p, &log);
     if (err)
         (void)fprintf(stderr, "reverse-proxy: cannot start: %s\n", gn_err_text(err));

@@ -96,7 +96,8 @@ static void on_fail(void *app, enum gn_err err, unsigned status, const char *why
     struct app *a = app;
     (void)fprintf(stderr, "%s: %s", a->url, why);
     (void)fprintf(stderr, status ? " (%u)\n" : "\n", status);
-    if (gn_err_class(err) == GN_ERR_CLASS_RETRY) {
+    /* A proxy responds with 502, 503 or 504 while its server restarts. */
+    if (gn_err_class(err) == GN_ERR_CLASS_RETRY || err == GN_E_CLOSED || status == 429 || status >= 500) {
         connect_later(a);
         return;
     }
@@ -115,8 +116,10 @@ static void connect_now(uv_timer_t *timer)
                                                   .on_fail = on_fail,
                                                   .app = a};
     enum gn_err err = gn_uv_ws_client_open(NULL, a->http, &config);
-    if (err)
-        on_fail(a, err, 0, gn_err_text(err));
+    if (!err)
+        return;
+    const char *why = gn_http_request_check(&(struct gn_http_request){.url = a->url, .upgrade = true});
+    on_fail(a, err, 0, why ? why : gn_err_text(err));
 }
 
 static void on_input(uv_poll_t *poll, int status, int events)

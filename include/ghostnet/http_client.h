@@ -18,6 +18,7 @@ extern "C" {
 
 struct gn_cookie_jar;
 struct gn_http_client;
+struct gn_http_response_memory;
 struct gn_http_transfer;
 struct uv_loop_s;
 
@@ -73,6 +74,8 @@ GN_EXPORT void gn_cookie_jar_clear(struct gn_cookie_jar *j);
  * suspends requests to a server that keeps failing. These features can be limited or disabled per client or per
  * request.
  *
+ * A program without an event loop uses gn_http_fetch instead.
+ *
  * To stop, call gn_http_client_close and free the client after its callback. All functions must be called on the
  * event loop's thread. Creating a client makes the process ignore SIGPIPE, unless the program handles or blocks that
  * signal.
@@ -102,16 +105,17 @@ struct gn_http_client_config {
     const char *http_proxy;
     const char *https_proxy;
     const char *no_proxy; /* List of the hosts that are contacted without a proxy. It can be up to 1,023 bytes long. */
-    /* Limits. */
-    uint32_t links_per_origin;     /* Maximum connections to one origin, up to 64. 0 means 8. */
-    uint32_t links_max;            /* Maximum connections in total. 0 means 256. */
+    /* Limits. An open WebSocket or other tunnel counts only towards asks_max. */
+    uint32_t links_per_origin;     /* Maximum connections to one origin. 0 means 8. */
+    uint32_t links_max;            /* Maximum connections in total. 0 means 256, or links_per_origin if greater. */
     uint32_t asks_max;             /* Maximum requests that are active or waiting. 0 means 4,096. */
     uint32_t streams_max;          /* Maximum concurrent requests on one HTTP/2 or HTTP/3 connection. 0 means 100. */
     size_t head_max;               /* Maximum size of a response's header section in bytes. 0 means 64 KiB. */
     size_t write_queue_max;        /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
     gn_time_us connect_timeout_us; /* Time limit for name lookup, TCP and TLS together. 0 means 10 s. */
     gn_time_us idle_timeout_us;    /* Time after which an idle connection is closed. 0 means 60 s. */
-    /* Number of consecutive failures after which requests to a server are suspended. 0 means 5. */
+    /* Number of consecutive failed requests after which requests to a server are suspended. A request fails if its
+     * last attempt gets no response, or status 502, 503 or 504. 0 means 5, and UINT32_MAX never suspends requests. */
     uint32_t failures_max;
 };
 
@@ -125,7 +129,7 @@ struct gn_http_request {
     struct gn_http_headers headers;
     struct gn_slice body;
     /* The body is supplied through gn_http_transfer_write. The request is retried only if the connection fails
-     * within the first 64 KiB of the body. */
+     * within the first 64 KiB of the body. It follows only redirects with status 303, and delivers the others. */
     bool streams;
     uint64_t length; /* Length of a streamed body, or 0 if it is unknown. */
     /* Requests a switch to the protocol named in the Upgrade field, using HTTP/1.1. After a 101 response, the
@@ -134,8 +138,10 @@ struct gn_http_request {
      * WebSockets, use gn_uv_ws_client_open from <ghostnet/websocket.h> instead. */
     bool upgrade;
     enum gn_http_version version;
-    gn_time_us timeout_us;      /* Time limit for the entire request, including redirects and retries. 0 means 60 s. */
-    gn_time_us idle_timeout_us; /* Maximum time without sending or receiving a byte. 0 means no limit. */
+    gn_time_us timeout_us; /* Time limit for the entire request, including redirects and retries. 0 means 60 s. */
+    /* Maximum time in which the server neither sends nor acknowledges a byte. Pauses and the waits before retries do
+     * not count. 0 means no limit. */
+    gn_time_us idle_timeout_us;
     /* Maximum size of a response body that is collected in memory. 0 means 16 MiB. The limit does not apply if
      * on_data is set. */
     size_t body_max;
@@ -175,10 +181,11 @@ struct gn_http_transfer {
     /* The response fields. Like the other members, they are valid until on_done returns. */
     struct gn_http_headers headers;
     struct gn_slice body;         /* The response body. It is set in on_done if the request has no on_data. */
-    struct gn_slice url;          /* The final URL, after redirects. */
+    struct gn_slice url;          /* The final URL, after redirects. It is also set after an error. */
     const char *why;              /* Human-readable error message. It is never NULL when on_done reports an error. */
     enum gn_http_version version; /* The HTTP version of the response. */
-    /* Set when on_done reports an error and no server has processed the request, so it is safe to resend. */
+    /* Set when on_done reports an error and no server can have processed the request in any attempt or before any
+     * redirect, so the request is safe to resend. */
     bool unseen;
     void *app;
 };
@@ -196,6 +203,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_new(struct gn_http_client **o
  */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_request(struct gn_http_transfer **out, struct gn_http_client *c,
                                                            const struct gn_http_request *request);
+/* Explains why gn_http_client_request returns GN_E_INVALID. Returns a static message if the URL, the method, a field or
+ * the body of `request` is invalid, and NULL otherwise. */
+GN_EXPORT const char *gn_http_request_check(const struct gn_http_request *request);
 /* Starts a GET request with default options and delivers the complete response to `on_done`. Returns the errors of
  * gn_http_client_request. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_get(struct gn_http_client *c, const char *url,
@@ -210,6 +220,16 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_resolve(struct gn_http_client
  * redirects too. Call the function again to replace the certificate. Connections that are already open are not
  * affected. Returns the errors of gn_tls_cert_read, after which the previous certificate stays in use. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_client_set_cert(struct gn_http_client *c, const struct gn_tls_cert *cert);
+/* Calls `trace` with one line for each connection, request, response, header field, retry and error. NULL ends the
+ * trace. A line starts with the request's number, followed by '*' for an event, '>' for output or '<' for input. It has
+ * at most 1,023 printable ASCII characters and no newline. The callback must not call the client.
+ *
+ * Bodies are omitted. "***" replaces the passwords and parameter values in URLs, and the value of a field whose name
+ * contains auth, cookie, credential, jwt, key, pass, secret, session, signature or token. Paths and WWW-Authenticate
+ * are shown.
+ */
+GN_EXPORT void gn_http_client_set_trace(struct gn_http_client *c, void (*trace)(void *data, const char *line),
+                                        void *data);
 /* Returns the client's configuration with its defaults filled in. The client owns the result. */
 GN_EXPORT const struct gn_http_client_config *gn_http_client_config(const struct gn_http_client *c);
 /* Cancels all requests and closes all connections. Calls done(data) from the event loop when that has finished,
@@ -250,6 +270,61 @@ struct gn_http_client_counters {
 };
 /* Copies the client's counters to *out. */
 GN_EXPORT void gn_http_client_counters(struct gn_http_client_counters *out, const struct gn_http_client *c);
+
+/* ---- Blocking requests ---- */
+
+/* The result of gn_http_fetch. Its pointers are valid until gn_http_response_fini, even after the client is freed. */
+struct gn_http_response {
+    unsigned status; /* The response status, or 0 if no response has arrived. */
+    enum gn_http_version version;
+    struct gn_http_headers headers;
+    const char *body; /* The body, followed by a zero byte. It is empty if the request has on_data. */
+    size_t body_len;
+    const char *url; /* The final URL, after redirects. It is empty if the request could not start. */
+    bool unseen;     /* The request has failed and no server can have processed it, so it is safe to resend. */
+    char why[256];   /* The error message, or an empty string after success. */
+    struct gn_http_response_memory *memory; /* Private. */
+};
+
+/* Sends a request, and blocks until the response is complete. `c` is a client from gn_http_blocking_new, which keeps
+ * its connections for later calls, or NULL for a temporary client with the defaults. All callbacks of `request` are
+ * optional, and run inside this call. Always fills *out, which the caller passes to gn_http_response_fini.
+ *
+ * Returns GN_OK if a complete response arrived, with any status. Returns GN_E_INVALID for a client from
+ * gn_http_client_new, and inside a callback of `c`. The other errors are those of gn_http_client_request and on_done.
+ */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_fetch(struct gn_http_response *out, struct gn_http_client *c,
+                                                  const struct gn_http_request *request);
+/* Frees the memory of a response with the client's allocator, and empties the response. */
+GN_EXPORT void gn_http_response_fini(struct gn_http_response *response);
+/* Creates a client with a private event loop, which runs only inside the functions of this section. One thread at a
+ * time may use the client. `config` may be NULL. Returns GN_E_INVALID if config->loop is set, GN_E_DESCRIPTORS if the
+ * loop cannot be created, or an error of gn_http_client_new. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_blocking_new(struct gn_http_client **out,
+                                                         const struct gn_http_client_config *config);
+/* Runs the requests that gn_http_client_request has started concurrently, and blocks until all have ended. Callbacks
+ * may start further requests. Returns GN_E_INVALID for a client from gn_http_client_new, and inside a callback of `c`.
+ */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_blocking_wait(struct gn_http_client *c);
+/* Cancels the remaining requests of a client from gn_http_blocking_new, and frees the client. Do not call this function
+ * inside a callback of `c`. `c` may be NULL. */
+GN_EXPORT void gn_http_blocking_free(struct gn_http_client *c);
+
+/* ---- URLs and credentials ---- */
+
+/* These functions write a C string to `out`, which has space for `cap` bytes. They return GN_E_LIMIT if the result
+ * does not fit. After any error, the string is empty. They may be called from any thread.
+ */
+
+/* Resolves `reference`, such as "../b?c", against the absolute URL `base` (RFC 3986 section 5), and removes the
+ * fragment. `out` may be `base`. Returns GN_E_INVALID if a URL is malformed, or has a scheme that the client lacks. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_url_join(char *out, size_t cap, const char *base, const char *reference);
+/* Percent-encodes `text` for one path segment, or for a name or value in a query or form. A byte needs up to three
+ * characters. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_url_escape(char *out, size_t cap, struct gn_slice text);
+/* Writes the value of an Authorization field for Basic authentication (RFC 7617). Returns GN_E_INVALID if `user`
+ * contains a colon. */
+GN_EXPORT GN_MUST_CHECK enum gn_err gn_http_basic_auth(char *out, size_t cap, const char *user, const char *password);
 
 /* ---- Deprecated aliases, kept for source compatibility ---- */
 

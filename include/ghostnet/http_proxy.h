@@ -59,10 +59,11 @@ struct gn_uv_proxy_config {
     bool behind; /* Another proxy is in front of this one, so incoming Forwarded fields are trusted and passed on. */
     /* PEM certificates of the trusted certificate authorities. If this is empty, the system's authorities are used. */
     struct gn_slice trust;
-    bool insecure;                 /* Disables verification of upstream certificates. Use this only in tests. */
-    uint64_t body_max;             /* Maximum size of a request body in bytes. 0 means no limit. */
-    uint32_t requests_max;         /* Maximum concurrent requests. 0 means 4,096. */
-    uint32_t links_per_server;     /* Maximum connections per upstream server, up to 64. 0 means 64. */
+    bool insecure;         /* Disables verification of upstream certificates. Use this only in tests. */
+    uint64_t body_max;     /* Maximum size of a request body in bytes. 0 means no limit. */
+    uint32_t requests_max; /* Maximum concurrent requests, including WebSockets. 0 means 4,096. */
+    /* Maximum connections per upstream server, without open WebSockets. 0 means requests_max, so no request waits. */
+    uint32_t links_per_server;
     gn_time_us connect_timeout_us; /* Time limit for connecting to an upstream server. 0 means 3 s. */
     gn_time_us timeout_us;         /* Maximum time without sending or receiving a byte. 0 means 60 s. */
     /* Path for health checks, or NULL for none. A status below 400 means healthy. The string is copied. */

@@ -86,7 +86,8 @@ struct gn_ws_event {
  * Small messages that are sent in one loop iteration are written together. If the peer does not read, the send queue
  * fills up and gn_uv_ws_send returns GN_E_FULL until on_room is called. A server stops reading messages during that
  * time. The connection is aborted if the peer is silent for two heartbeat intervals or does not respond to a Close
- * frame. When the server drains, every WebSocket is closed with GN_WS_CODE_GOING_AWAY.
+ * frame. While the peer acknowledges data that was queued before a ping, the second interval starts again. When the
+ * server drains, every WebSocket is closed with GN_WS_CODE_GOING_AWAY.
  */
 
 /* The callbacks of a WebSocket. Only on_close is required. The other callbacks may call any function in this file. */

@@ -141,6 +141,16 @@ def early_hints_pass_through():
             check(status.startswith("200 ") and b" 200" in second and b"link:" not in second, f"{version}: {status} {second}")
 
 
+def open_streams_make_no_request_wait():
+    with server() as s, proxy(f"http://127.0.0.1:{s.http}") as p, contextlib.ExitStack() as stack:
+        for _ in range(70):
+            stack.enter_context(WebSocket(p["http"], "/ws").sock)
+            events = stack.enter_context(socket.create_connection(("127.0.0.1", p["http"]), 10 * PATIENCE))
+            events.sendall(b"GET /events HTTP/1.1\r\nHost: a\r\n\r\n")
+            check(b" 200 " in events.recv(100), "the event stream did not open")
+        check(curl(f"http://127.0.0.1:{p['http']}/hello")[0] == "200 1.1", "the page did not arrive")
+
+
 def websockets_pass_through():
     with server() as s, proxy(f"http://127.0.0.1:{s.http}") as p:
         for extensions in ("", "permessage-deflate"):
@@ -325,4 +335,5 @@ def who_reads_slowly_slows_the_server_down():
 main(bodies_pass_by_every_version_in_front_and_behind, http3_passes, fields_of_one_hop_stay_there, early_hints_pass_through, websockets_pass_through,
      a_proxy_that_drains_says_so_to_websockets, websockets_of_http2_reach_a_server_that_knows_http1, a_server_that_is_killed_costs_no_request,
      what_cannot_be_answered_is_told_as_rfc_9110_says, a_body_goes_whole_to_whoever_takes_it,
-     a_server_that_closes_its_door_keeps_nobody_waiting, what_is_not_for_a_server_stops_here, who_reads_slowly_slows_the_server_down)
+     a_server_that_closes_its_door_keeps_nobody_waiting, what_is_not_for_a_server_stops_here, who_reads_slowly_slows_the_server_down,
+     open_streams_make_no_request_wait)

@@ -7,6 +7,7 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "transport/http/backlog.h"
 #include "transport/tls/tls_identity.h"
 
 #define HEAD_MAX 16384U
@@ -17,6 +18,8 @@
 #define QUEUES_FULL 4U
 #define QUEUE_PARTS 16U
 #define DROP_MAX 65536U
+#define HELD_PIECE_MAX \
+    65536U /* A buffered body is delivered in pieces of this size, so that the handler can pause again. */
 #define LINGER_MS 1000U
 /* Maximum interim responses per request. An upstream server could otherwise send any number through a proxy. */
 #define INFORMS_MAX 16U
@@ -285,8 +288,14 @@ static void deliver_piece(struct gn_http_stream *s, struct gn_slice data)
 static void deliver_body(struct gn_http_stream *s)
 {
     while (gn_http_stream_wants_body(s) && s->use != COLLECT && !s->paused && s->in.len > 0) {
-        struct gn_buffer data = s->in;
-        memset(&s->in, 0, sizeof s->in);
+        struct gn_buffer data = {0}; /* The piece leaves s->in first, because the handler may free that buffer. */
+        if (s->in.len > HELD_PIECE_MAX &&
+            gn_buffer_append(&data, s->all->config.alloc, gn_buffer_slice(&s->in).data, HELD_PIECE_MAX)) {
+            gn_buffer_consume(&s->in, data.len);
+        } else {
+            data = s->in;
+            memset(&s->in, 0, sizeof s->in);
+        }
         deliver_piece(s, gn_buffer_slice(&data));
         gn_buffer_fini(&data, s->all->config.alloc);
     }
@@ -438,6 +447,16 @@ bool gn_http_stream_request_receipt(struct gn_exchange *x, struct gn_http_receip
 {
     const struct gn_http_streams_config *config = &stream_of(x)->all->config;
     return config->request_receipt && config->request_receipt(config->conn, r);
+}
+
+uint64_t gn_http_stream_backlog(const struct gn_exchange *x, const struct gn_exchange_carrier *inner)
+{
+    if (inner != &carrier)
+        return 0;
+    const struct gn_http_stream *s = stream_of(x);
+    const struct gn_http_streams_config *config = &s->all->config;
+    /* In HTTP/1.1, the stream's queue is the connection's output. */
+    return (s->all->wire->in_order ? 0 : s->waiting) + (config->backlog ? config->backlog(config->conn) : 0);
 }
 
 void gn_http_stream_waits(struct gn_http_stream *s, size_t len)

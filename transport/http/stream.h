@@ -51,10 +51,13 @@ struct gn_http_streams_config {
     void (*probe)(void *conn, unsigned seconds, bool strict);
     /* Implements gn_http_stream_request_receipt. May be NULL. */
     bool (*request_receipt)(void *conn, struct gn_http_receipt *r);
+    /* Returns the bytes of the connection's output that the client has not acknowledged. May be NULL. */
+    uint64_t (*backlog)(void *conn);
     /* Returns the client's verified certificate in DER, or an empty slice if it has none. May be NULL. */
     struct gn_slice (*client_cert)(void *conn);
     void *conn;
-    void *server_app; /* Application pointer that handlers receive as x->server_app. */
+    size_t *window_growth; /* The total that gn_window_consume updates, or NULL for fixed HTTP/2 windows. */
+    void *server_app;      /* Application pointer that handlers receive as x->server_app. */
     /* Whether the connection uses a Unix socket, and whether it uses TLS. Both are copied into each
      * gn_exchange_request. */
     bool from_unix, secure;

@@ -163,7 +163,11 @@ struct gn_uv_http_socket_delivery gn_uv_http_socket_delivery(int fd)
     int queued = 0;
     if (ioctl(fd, TIOCOUTQ, &queued) != 0 || getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0)
         return (struct gn_uv_http_socket_delivery){.is_broken = true};
+    const uint32_t ack_ms = info.tcpi_last_ack_recv, sent_ms = info.tcpi_last_data_sent;
     return (struct gn_uv_http_socket_delivery){.unacknowledged = (uint64_t)queued,
+                                               .quiet_ms = ack_ms > sent_ms ? ack_ms : sent_ms,
+                                               .unanswered_ms =
+                                                   info.tcpi_retransmits > 0 || info.tcpi_probes > 1 ? ack_ms : 0,
                                                .is_finished = info.tcpi_state == TCP_CLOSE_WAIT,
                                                .is_broken = info.tcpi_state == TCP_CLOSE};
 }

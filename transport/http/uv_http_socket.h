@@ -29,8 +29,11 @@ void gn_uv_http_socket_reset_on_close(int fd);
 
 struct gn_uv_http_socket_delivery {
     uint64_t unacknowledged; /* The bytes that the socket has accepted, and the peer has not acknowledged. */
-    bool is_finished;        /* The peer has closed its side normally. */
-    bool is_broken;          /* The connection was reset or has failed. */
+    uint32_t quiet_ms;       /* The time since the peer last acknowledged new data. */
+    uint32_t
+        unanswered_ms; /* While TCP repeats a segment or a probe, the time since any acknowledgement. Otherwise 0. */
+    bool is_finished;  /* The peer has closed its side normally. */
+    bool is_broken;    /* The connection was reset or has failed. */
 };
 
 /* Describes a TCP connection whose sending side has not been shut down. */

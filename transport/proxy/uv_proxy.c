@@ -337,9 +337,10 @@ static void on_server_interim(struct gn_http_transfer *a, unsigned status, struc
 static bool try_another(struct forward *r, const struct gn_http_transfer *a, enum gn_err err)
 {
     const struct gn_exchange_request *q = &r->x->request;
-    bool harmless = !r->has_body && gn_retry_is_idempotent(q->method_text, q->headers);
+    const bool is_lost = err == GN_E_UNREACHABLE || (err == GN_E_CLOSED && !r->has_body);
+    const bool harmless = is_lost && gn_retry_is_idempotent(q->method_text, q->headers);
     size_t last = r->server;
-    if (r->x->started || r->sent || err == GN_E_CANCELLED || (!a->unseen && !(harmless && err == GN_E_CLOSED)))
+    if (r->x->started || r->sent || err == GN_E_CANCELLED || (!a->unseen && !harmless))
         return false;
     if (try_next_server(r))
         return true;
@@ -491,7 +492,7 @@ void gn_uv_proxy_answer(struct gn_uv_proxy *p, struct gn_exchange *x)
 #define HEALTH_BODY 65536U
 #define CONNECT_TIMEOUT GN_SECONDS(3)
 #define TIMEOUT GN_SECONDS(60)
-#define LINKS 64U
+#define REQUESTS_MAX 4096U
 
 static gn_time_us uv_proxy_now(const struct gn_uv_proxy *p)
 {
@@ -604,14 +605,15 @@ enum gn_err gn_uv_proxy_new(struct gn_uv_proxy **out, const struct gn_uv_proxy_c
     if (!p)
         return GN_E_NO_MEMORY;
     p->config = *config;
+    const uint32_t requests_max = config->requests_max ? config->requests_max : REQUESTS_MAX;
     const struct gn_http_client_config client = {
         .alloc = config->alloc,
         .loop = config->loop,
         .trust = config->trust,
         .insecure = config->insecure,
-        .links_per_origin = config->links_per_server ? config->links_per_server : LINKS,
-        .links_max = GN_UV_PROXY_SERVERS_MAX * LINKS,
-        .asks_max = config->requests_max,
+        .links_per_origin = config->links_per_server ? config->links_per_server : requests_max,
+        .links_max = requests_max > REQUESTS_MAX ? requests_max : REQUESTS_MAX,
+        .asks_max = requests_max,
         .connect_timeout_us = config->connect_timeout_us ? config->connect_timeout_us : CONNECT_TIMEOUT,
         .failures_max = UINT32_MAX, /* Disable the client's circuit breaker, because the load balancer has its own. */
     };

@@ -7,8 +7,12 @@
 #include "base/buffer.h"
 #include "base/check.h"
 #include "base/utf8.h"
+#include "transport/http/backlog.h"
+#include "transport/ws/uv_ws_backlog.h"
 
 #define HEARTBEAT GN_SECONDS(30)
+#define BACKLOG_CHECKS \
+    8U /* The number of checks in each heartbeat interval while a Ping is queued behind other data. */
 #define CLOSE_TIMEOUT GN_SECONDS(5)
 
 /* The fields that every message needs are grouped at the start, because with many connections each access is a cache
@@ -19,6 +23,7 @@ struct gn_uv_ws {
     const struct gn_uv_ws_handler *handler;
     void *app;
     uint64_t received_ms; /* Time at which the last byte arrived from the peer. */
+    uint64_t flushed;     /* The bytes of output that the tunnel has accepted. */
     bool over;            /* The engine has reported GN_WS_CLOSED or GN_WS_FAILED. */
     bool paused;          /* The exchange is paused. */
     bool app_pause;       /* The application has paused message delivery. */
@@ -30,7 +35,8 @@ struct gn_uv_ws {
     bool ended;   /* The exchange has been ended, aborted or closed. */
     /* True if a timeout has expired and the event loop was given one more iteration to read any pending input. */
     bool final_read_done;
-    bool broken; /* Abort the connection as soon as callbacks are allowed. */
+    bool ping_due; /* A Ping waits for space in the send queue. */
+    bool broken;   /* Abort the connection as soon as callbacks are allowed. */
     /* Received bytes whose messages cannot be delivered yet. It holds at most one socket read. */
     struct gn_buffer rest;
     uv_timer_t timer;
@@ -38,8 +44,11 @@ struct gn_uv_ws {
     struct gn_slice protocol;
     uint64_t heartbeat_ms;
     uint64_t close_ms;
-    uint64_t pinged_ms;    /* Time of the last Ping, or 0 if none was sent. */
+    uint64_t pinged_ms;    /* Time at which the last Ping was queued or last advanced, or 0 if none was sent. */
+    uint64_t ping_offset;  /* The position of that Ping in the output. */
+    uint64_t before_ping;  /* The unacknowledged bytes before that Ping at the last check. */
     uint64_t closed_at_ms; /* Time at which the closing handshake started, or 0. */
+    uint64_t (*backlog)(const struct gn_exchange *x);
     unsigned code;
     uint8_t reason[GN_WS_CONTROL_MAX];
     uint8_t reason_len;
@@ -56,6 +65,10 @@ static uint64_t to_ms(gn_time_us us)
 static void flush_ws(struct gn_uv_ws *ws)
 {
     for (;;) {
+        if (ws->ping_due && gn_ws_has_room(ws->engine)) {
+            ws->ping_due = false;
+            ws->broken |= gn_ws_ping(ws->engine, gn_slice_of(NULL, 0)) == GN_E_NO_MEMORY;
+        }
         struct gn_slice out = gn_ws_out(ws->engine);
         size_t room = gn_exchange_room(ws->x);
         size_t len = out.len < room ? out.len : room;
@@ -71,6 +84,7 @@ static void flush_ws(struct gn_uv_ws *ws)
             return;
         }
         gn_ws_sent(ws->engine, len > 0 ? len : 1);
+        ws->flushed += len > 0 ? len : 1;
     }
 }
 
@@ -279,6 +293,20 @@ static void on_close(struct gn_exchange *x, bool complete)
 static const struct gn_exchange_handler tunnel_handler = {
     .on_data = on_data, .on_room = on_room, .on_drain = on_drain, .on_close = on_close};
 
+/* Restarts the wait for a Pong if the peer has acknowledged more of the data before the Ping. Later data does not
+ * count, because the kernel of a frozen peer still acknowledges it. */
+static void track_ping(struct gn_uv_ws *ws, uint64_t now)
+{
+    const uint64_t backlog = ws->backlog ? ws->backlog(ws->x) : 0;
+    const uint64_t before = ws->ping_offset + backlog > ws->flushed ? ws->ping_offset + backlog - ws->flushed : 0;
+    if (before < ws->before_ping) {
+        ws->before_ping = before;
+        ws->pinged_ms = now;
+    }
+    const uint64_t delay = ws->before_ping > 0 ? ws->heartbeat_ms / BACKLOG_CHECKS + 1 : ws->heartbeat_ms;
+    (void)uv_timer_start(&ws->timer, ws->timer.timer_cb, delay, ws->heartbeat_ms);
+}
+
 /* Handles the heartbeat and the close timeout. A pause by the application, a stalled loop or a suspended machine
  * must not count as peer silence. A Ping is therefore always sent first, and the loop polls once more before the
  * connection is aborted. */
@@ -296,16 +324,26 @@ static void on_timer(uv_timer_t *timer)
     }
     if (ws->app_pause)
         ws->received_ms = now;
+    const uint64_t output_end = ws->flushed + gn_ws_out(ws->engine).len;
     bool silent = now - ws->received_ms >= ws->heartbeat_ms;
     bool ping_pending = ws->pinged_ms > ws->received_ms;
+    if (ping_pending &&
+        ws->paused) { /* A server with a full queue cannot read the Pong, so all of its output counts. */
+        ws->before_ping += output_end - ws->ping_offset;
+        ws->ping_offset = output_end;
+    }
+    if (ping_pending && ws->before_ping > 0)
+        track_ping(ws, now);
     bool late = ws->closed_at_ms > 0 || (silent && ping_pending && now - ws->pinged_ms >= ws->heartbeat_ms);
     if (late && ws->final_read_done) {
         ws->broken = true;
     } else if (late) {
         (void)uv_timer_start(timer, on_timer, 1, ws->heartbeat_ms);
     } else if (silent && !ping_pending) {
-        ws->pinged_ms = now;
-        ws->broken |= gn_ws_ping(ws->engine, gn_slice_of(NULL, 0)) == GN_E_NO_MEMORY;
+        ws->ping_offset = output_end;
+        ws->before_ping = UINT64_MAX;
+        track_ping(ws, now);
+        ws->ping_due = true;
     }
     ws->final_read_done = late;
     settle_and_notify(ws);
@@ -348,6 +386,11 @@ enum gn_err gn_uv_ws_begin(struct gn_uv_ws **out, struct gn_exchange *x, const s
     return GN_OK;
 }
 
+void gn_uv_ws_set_backlog(struct gn_uv_ws *ws, uint64_t (*backlog)(const struct gn_exchange *x))
+{
+    ws->backlog = backlog;
+}
+
 void gn_uv_ws_handle(struct gn_uv_ws *ws, const struct gn_uv_ws_handler *handler, void *app)
 {
     ws->handler = handler;
@@ -378,6 +421,7 @@ enum gn_err gn_uv_ws_accept(struct gn_uv_ws **out, struct gn_exchange *x, const 
         x->app = app_before;
         return err;
     }
+    gn_uv_ws_set_backlog(*out, gn_middle_backlog);
     gn_uv_ws_handle(*out, handler, app);
     return GN_OK;
 }

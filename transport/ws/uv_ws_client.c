@@ -5,7 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/os_random.h"
+#include "transport/http/backlog.h"
 #include "transport/ws/uv_ws.h"
+#include "transport/ws/uv_ws_backlog.h"
 #include "transport/ws/ws_handshake.h"
 
 #define FIELDS_MAX 64U
@@ -56,6 +58,11 @@ static size_t tunnel_room(const struct gn_exchange *x)
     return gn_http_transfer_room(client_of(x)->transfer);
 }
 
+static uint64_t tunnel_backlog(const struct gn_exchange *x)
+{
+    return gn_http_transfer_backlog(client_of(x)->transfer);
+}
+
 static const struct gn_exchange_carrier carrier = {
     .pause = tunnel_pause, .write = tunnel_write, .end = tunnel_end, .abort = tunnel_abort, .room = tunnel_room};
 
@@ -92,6 +99,7 @@ static void on_head(struct gn_http_transfer *a)
         return;
     }
     c->open = true;
+    gn_uv_ws_set_backlog(ws, tunnel_backlog);
     gn_uv_ws_handle(ws, c->config.handler, c->config.app);
     c->config.on_open(ws);
 }

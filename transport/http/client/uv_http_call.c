@@ -132,8 +132,6 @@ static enum gn_err send_request(struct gn_uv_http_call *c, const struct gn_uv_ht
 enum gn_err gn_uv_http_call_run(struct gn_uv_http_call *c, const struct gn_uv_http_call_request *req)
 {
     c->req = req;
-    /* The event loop has not run since the last request, so its cached time is out of date. */
-    uv_update_time(&c->loop);
     enum gn_err err = send_request(c, req);
     if (err)
         return err;

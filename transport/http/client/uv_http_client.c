@@ -14,6 +14,7 @@
 #define LINKS_PER_ORIGIN 8U
 #define LINKS_MAX 256U
 #define TRANSFERS_MAX 4096U
+#define WRITE_QUEUE_MAX ((size_t)256 * 1024)
 #define CONNECT_TIMEOUT GN_SECONDS(10)
 #define IDLE_TIMEOUT GN_SECONDS(60)
 #define FAILURES_MAX 5U
@@ -79,9 +80,9 @@ static void fill_defaults(struct gn_http_client_config *c)
 {
     c->alloc = c->alloc ? c->alloc : gn_alloc_default();
     c->links_per_origin = c->links_per_origin ? c->links_per_origin : LINKS_PER_ORIGIN;
-    if (c->links_per_origin > GN_HTTP_LINKS_PER_ORIGIN_MAX)
-        c->links_per_origin = GN_HTTP_LINKS_PER_ORIGIN_MAX;
-    c->links_max = c->links_max ? c->links_max : LINKS_MAX;
+    if (c->links_max == 0)
+        c->links_max = c->links_per_origin > LINKS_MAX ? c->links_per_origin : LINKS_MAX;
+    c->write_queue_max = c->write_queue_max ? c->write_queue_max : WRITE_QUEUE_MAX;
     c->asks_max = c->asks_max ? c->asks_max : TRANSFERS_MAX;
     c->connect_timeout_us = c->connect_timeout_us ? c->connect_timeout_us : CONNECT_TIMEOUT;
     c->idle_timeout_us = c->idle_timeout_us ? c->idle_timeout_us : IDLE_TIMEOUT;

@@ -93,8 +93,16 @@ static int connect_socket(struct gn_http_socket *s, const struct gn_addr *addr)
 
 static void report_dial_failure(struct gn_http_link *l)
 {
+    const struct gn_proxy_rule *proxy = l->origin->proxy;
+    const bool has_code = l->last_err == GN_E_UNREACHABLE && l->last_rc != 0;
     char why[GN_HTTP_WHY_MAX];
-    if (l->last_err == GN_E_UNREACHABLE && l->last_rc != 0)
+    if (l->lookup)
+        (void)snprintf(why, sizeof why, "%s%.100s: the name lookup timed out", proxy ? "the proxy " : "",
+                       proxy ? proxy->host : l->origin->host);
+    else if (proxy)
+        (void)snprintf(why, sizeof why, "cannot connect to the proxy %.100s, port %u: %.80s", proxy->host, proxy->port,
+                       has_code ? uv_strerror(l->last_rc) : gn_err_text(l->last_err));
+    else if (has_code)
         (void)snprintf(why, sizeof why, "cannot connect to %.100s: %.50s", l->origin->name, uv_strerror(l->last_rc));
     else
         (void)snprintf(why, sizeof why, "%.100s: %s", l->origin->name, gn_err_text(l->last_err));
@@ -188,7 +196,7 @@ static void on_lookup(void *data, const struct addrinfo *info, int status)
     if (l->state == GN_HTTP_LINK_DIALING && len > 0) {
         dial_addrs(l, addrs, len);
     } else if (l->state == GN_HTTP_LINK_DIALING) {
-        (void)snprintf(why, sizeof why, "%.100s: %s", host_of(l),
+        (void)snprintf(why, sizeof why, "%s%.100s: %s", l->origin->proxy ? "the proxy " : "", host_of(l),
                        info ? "the host name has no address" : gai_strerror(status));
         l->last_err = GN_E_UNREACHABLE;
         l->on_dial(l, GN_HTTP_DIAL_FAILED, why);

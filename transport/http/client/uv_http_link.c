@@ -11,9 +11,10 @@
 #include "transport/tls/tls_cred.h"
 #include <ghostnet/http.h>
 
-#define FLIGHT_MAX 65536U           /* Maximum bytes to take from the session for one libuv write. */
-#define PROBE_AFTER GN_SECONDS(15)  /* Send an HTTP/2 PING after this much silence during a request. */
-#define PROBE_TIMEOUT GN_SECONDS(5) /* Close the connection if the PING gets no response in this time. */
+#define FLIGHT_MAX 65536U          /* Maximum bytes to take from the session for one libuv write. */
+#define PROBE_AFTER GN_SECONDS(15) /* Send an HTTP/2 PING after this much silence during a request. */
+#define CHECK_EVERY GN_SECONDS(5)  /* The interval between the checks of a silent HTTP/2 connection. */
+#define VANISHED_MS 19000U         /* The first check after an unacknowledged PING finds this time exceeded. */
 
 static const struct gn_alloc *alloc_of(const struct gn_http_link *l)
 {
@@ -58,6 +59,7 @@ static void free_link(struct gn_http_link *l)
         gn_h1_fini(&l->tunnel);
     gn_buffer_fini(&l->out, c->config.alloc);
     gn_buffer_fini(&l->flight, c->config.alloc);
+    c->upgraded_len -= l->upgraded;
     gn_alloc_free(c->config.alloc, l);
     c->links_len--;
     c->part_closed(c);
@@ -105,7 +107,7 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
     send_close_alert(l);
     l->state = GN_HTTP_LINK_CLOSED;
     gn_list_remove(&l->node);
-    o->links_len--;
+    o->links_len -= !l->upgraded;
     l->handles++; /* Hold a reference, so that the connection is not freed before this function ends. */
     gn_http_dial_close_tries(l);
     if (l->socket)
@@ -231,6 +233,7 @@ static void become_ready(struct gn_http_link *l, enum gn_http_version version)
         .head_max = c->head_max,
         .queue_max = c->write_queue_max,
         .streams = c->streams_max,
+        .window_growth = &l->client->window_growth,
     };
     enum gn_err err = version == GN_HTTP_2 ? gn_session_h2(&l->session, &config) : gn_session_h1(&l->session, &config);
     if (err) {
@@ -275,7 +278,7 @@ static void read_tls(struct gn_http_link *l, struct gn_slice in)
             on_opened(l);
             break;
         case GN_TLS_DATA:
-            l->session->type->read(l->session, ev.data, 0);
+            l->session->type->read(l->session, ev.data, l->heard_at / 1000);
             break;
         case GN_TLS_CLOSED:
             l->clean = true;
@@ -303,7 +306,7 @@ static void open_link(struct gn_http_link *l)
     /* A resumed session would keep the identity of a client certificate that has been replaced since. */
     const size_t ticket_len = l->client->cert.chain.len > 0 ? 0 : o->ticket_len;
     if (!err)
-        err = gn_tls_new(&l->tls, cred, o->host, gn_slice_of(o->ticket, ticket_len));
+        err = gn_tls_new(&l->tls, cred, o->tls_name, gn_slice_of(o->ticket, ticket_len));
     if (err) {
         gn_http_link_close(l, err, gn_err_text(err));
         return;
@@ -336,15 +339,37 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     }
     l->heard_at = gn_http_turns_now(&l->client->turns);
     l->moved_at = l->heard_at;
-    l->probed = false;
     if (l->state == GN_HTTP_LINK_TUNNELING)
         read_proxy_response(l, gn_slice_of(buf->base, (size_t)n));
     else if (l->tls)
         read_tls(l, gn_slice_of(buf->base, (size_t)n));
     else
-        l->session->type->read(l->session, gn_slice_of(buf->base, (size_t)n), 0);
+        l->session->type->read(l->session, gn_slice_of(buf->base, (size_t)n), l->heard_at / 1000);
     if (is_open(l))
         run_link_turn(&l->turn);
+}
+
+/* ---- Signs of life ---- */
+
+/* Only `is_broken` is set if the connection has no TCP socket. */
+static struct gn_uv_http_socket_delivery link_delivery(const struct gn_http_link *l)
+{
+    uv_os_fd_t fd;
+    if (!l->socket || l->origin->is_unix || uv_fileno(&l->socket->u.handle, &fd) != 0)
+        return (struct gn_uv_http_socket_delivery){.is_broken = true};
+    return gn_uv_http_socket_delivery(fd);
+}
+
+gn_time_us gn_http_link_moved_at(const struct gn_http_link *l)
+{
+    const struct gn_uv_http_socket_delivery delivery = link_delivery(l);
+    const gn_time_us now = gn_http_turns_now(&l->client->turns);
+    return gn_time_max(l->moved_at, delivery.is_broken ? 0 : gn_time_sub(now, GN_MS(delivery.quiet_ms)));
+}
+
+uint64_t gn_http_link_backlog(const struct gn_http_link *l)
+{
+    return l->socket ? uv_stream_get_write_queue_size(&l->socket->u.stream) + link_delivery(l).unacknowledged : 0;
 }
 
 bool gn_http_link_is_alive(const struct gn_http_link *l)
@@ -359,7 +384,7 @@ bool gn_http_link_is_alive(const struct gn_http_link *l)
     if (n > 0)
         /* Unread bytes on an idle connection can be TLS session tickets or HTTP/2 settings. A plaintext HTTP/1.1
          * server sends nothing without a request. */
-        return l->tls || l->version == GN_HTTP_2;
+        return (l->tls || l->version == GN_HTTP_2) && !link_delivery(l).is_finished;
     return n < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
@@ -376,9 +401,27 @@ static void set_timer(struct gn_http_link *l)
     } else {
         uv_ref(&l->socket->u.handle);
         if (l->version == GN_HTTP_2)
-            due = gn_time_add(l->heard_at, l->probed ? PROBE_AFTER + PROBE_TIMEOUT : PROBE_AFTER);
+            due = gn_time_add(gn_time_max(l->heard_at, l->checked_at), CHECK_EVERY);
     }
     gn_http_turns_set(&c->turns, &l->timer, due);
+}
+
+/* A PING only gives TCP some data to acknowledge. A busy server may respond late, but its kernel does not. */
+static void check_silent_link(struct gn_http_link *l)
+{
+    l->has_vanished = link_delivery(l).unanswered_ms >= VANISHED_MS;
+    if (l->has_vanished) {
+        gn_http_link_close(l, GN_E_CLOSED, "the connection was lost: the server no longer acknowledges data");
+        return;
+    }
+    l->checked_at = gn_http_turns_now(&l->client->turns);
+    /* Half an interval allows for the rounding of the kernel's clock. */
+    if (gn_time_sub(l->checked_at, gn_time_max(l->probed_at, gn_http_link_moved_at(l))) >=
+        PROBE_AFTER - CHECK_EVERY / 2) {
+        l->probed_at = l->checked_at;
+        l->session->type->probe(l->session);
+    }
+    set_timer(l);
 }
 
 static void on_link_timer(struct gn_http_timer *timer)
@@ -394,12 +437,8 @@ static void on_link_timer(struct gn_http_timer *timer)
         gn_http_link_close(l, GN_E_TIMEOUT, "the server did not finish the TLS handshake in time");
     } else if (l->busy == 0) {
         gn_http_link_close(l, GN_E_CLOSED, "");
-    } else if (l->probed) {
-        gn_http_link_close(l, GN_E_CLOSED, "the connection was lost: the server did not respond to a ping");
     } else {
-        l->probed = true;
-        l->session->type->probe(l->session);
-        set_timer(l);
+        check_silent_link(l);
     }
 }
 
@@ -430,7 +469,7 @@ static void run_link_turn(struct gn_http_turn *t)
     if (l->state != GN_HTTP_LINK_READY)
         return;
     bool done = l->session->type->is_over(l->session) || (l->send_broken && l->busy == 0);
-    if (done && l->flight.len == 0)
+    if ((done && l->flight.len == 0) || (l->dropped && l->busy == 0))
         gn_http_link_close(l, GN_E_CLOSED, "");
     else
         set_timer(l);
@@ -505,12 +544,21 @@ enum gn_err gn_http_link_new(struct gn_http_origin *o, const struct gn_http_link
     return GN_OK;
 }
 
+void gn_http_link_upgrade(struct gn_http_link *l)
+{
+    l->upgraded = true;
+    gn_list_remove(&l->node);
+    gn_list_push_back(&l->origin->upgraded, &l->node);
+    l->origin->links_len--;
+    l->client->upgraded_len++;
+}
+
 void gn_http_link_free_all(struct gn_http_client *c)
 {
     GN_LIST_FOR (at, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(at, struct gn_http_origin, node);
         struct gn_list_node *node;
-        while ((node = gn_list_first(&o->links)) != NULL)
+        while ((node = gn_list_first(gn_list_is_empty(&o->links) ? &o->upgraded : &o->links)) != NULL)
             gn_http_link_close(GN_CONTAINER_OF(node, struct gn_http_link, node), GN_E_CANCELLED, "");
     }
 }

@@ -33,7 +33,7 @@ static bool evict_unused_origin(struct gn_http_client *c)
         return true;
     GN_LIST_FOR (node, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(node, struct gn_http_origin, node);
-        if (o->links_len == 0 && o->transfers == 0) {
+        if (o->links_len == 0 && gn_list_is_empty(&o->upgraded) && o->transfers == 0) {
             free_origin(o);
             return true;
         }
@@ -52,6 +52,7 @@ static enum gn_err set_origin_addr(struct gn_http_origin *o, const struct gn_url
         host = gn_slice_of(host.data + 1, host.len - 2);
     if (!o->is_unix) {
         memcpy(o->host, host.data, host.len);
+        memcpy(o->tls_name, host.data, host.len - (host.data[host.len - 1] == '.'));
         return GN_OK;
     }
     return gn_uri_decode((uint8_t *)o->host, &len, sizeof o->host - 1, host, false);
@@ -103,6 +104,7 @@ enum gn_err gn_http_origin_get(struct gn_http_origin **out, struct gn_http_clien
     o->tunnels = route.tunnels;
     o->version = version;
     gn_list_init(&o->links);
+    gn_list_init(&o->upgraded);
     gn_list_init(&o->waiting);
     gn_breaker_init(&o->breaker, c->config.failures_max, BACKOFF_FIRST, BACKOFF_MAX);
     gn_list_push_back(&c->origins, &o->node);
@@ -157,23 +159,25 @@ static const struct gn_http_link *quic_link(const struct gn_http_origin *o)
 
 static struct gn_http_link *pick_link_for(const struct gn_http_origin *o, const struct gn_http_waiter *w)
 {
-    struct gn_pool_link views[GN_HTTP_LINKS_PER_ORIGIN_MAX + 1]; /* The extra entry is for a QUIC connection. */
-    struct gn_http_link *links[GN_HTTP_LINKS_PER_ORIGIN_MAX + 1];
-    size_t len = 0;
+    const gn_time_us now = gn_http_turns_now(&o->client->turns);
+    struct gn_pool_link pair[2] = {{0}}; /* The best connection so far, and the next candidate. */
+    struct gn_http_link *best = NULL;
     const struct gn_http_link *quic = quic_link(o);
     bool quic_takes =
         quic && quic->state == GN_HTTP_LINK_READY && !quic->dropped && quic->session->type->capacity(quic->session) > 0;
     GN_LIST_FOR (node, &o->links) {
         struct gn_http_link *l = GN_CONTAINER_OF(node, struct gn_http_link, node);
         bool ready = l->state == GN_HTTP_LINK_READY && !l->send_broken && !l->dropped && (l->is_quic || !quic_takes);
-        views[len] = (struct gn_pool_link){.busy = l->busy,
-                                           .capacity = ready ? l->session->type->capacity(l->session) : 0,
-                                           .heard_at = l->heard_at,
-                                           .certain = l->version >= GN_HTTP_2 || !l->used};
-        links[len++] = l;
+        pair[1] = (struct gn_pool_link){.busy = l->busy,
+                                        .capacity = ready ? l->session->type->capacity(l->session) : 0,
+                                        .heard_at = l->heard_at,
+                                        .certain = l->version >= GN_HTTP_2 || !l->used};
+        if (pair[1].capacity > 0 && gn_pool_pick(pair, GN_ARRAY_LEN(pair), w->risk, now) == 1) {
+            pair[0] = pair[1];
+            best = l;
+        }
     }
-    size_t i = gn_pool_pick(views, len, w->risk, gn_http_turns_now(&o->client->turns));
-    return i == GN_POOL_NONE ? NULL : links[i];
+    return best;
 }
 
 /* Returns the expected number of concurrent requests per connection. Before the first TLS handshake, HTTP/2 is
@@ -210,7 +214,7 @@ static struct gn_http_link *idle_link(const struct gn_http_origin *o)
 static bool may_connect(const struct gn_http_origin *o)
 {
     struct gn_http_client *c = o->client;
-    if (c->links_len < c->config.links_max)
+    if (c->links_len - c->upgraded_len < c->config.links_max)
         return true;
     GN_LIST_FOR (node, &c->origins) {
         const struct gn_http_origin *other = GN_CONTAINER_OF(node, struct gn_http_origin, node);
@@ -225,7 +229,7 @@ static bool may_connect(const struct gn_http_origin *o)
 
 void gn_http_origin_wake(struct gn_http_client *c)
 {
-    if (c->links_len + 1 < c->config.links_max)
+    if (c->links_len - c->upgraded_len + 1 < c->config.links_max)
         return;
     GN_LIST_FOR (node, &c->origins) {
         struct gn_http_origin *o = GN_CONTAINER_OF(node, struct gn_http_origin, node);
@@ -336,7 +340,6 @@ static void fail_origin(struct gn_http_origin *o, enum gn_err err, const char *w
     /* Process only the requests that are queued now. A request that is queued again during the loop waits for the
      * next connection attempt. */
     size_t n = o->waiting_len;
-    gn_http_origin_bad(o, why);
     if (is_any_link_at_work(o)) {
         o->no_dial_until =
             /* Use the existing connections for a while before dialing again. */

@@ -199,7 +199,7 @@ static void dial_due_quic_addrs(struct gn_http_link *l)
     struct gn_quic *quic = l->client->quic->quic;
     while (l->quic_len < GN_EYEBALLS_MAX && (addr = gn_eyeballs_next(&l->eyeballs, now)) != NULL) {
         gn_quic_conn conn;
-        if (gn_quic_dial_host(quic, &conn, l->origin->host, addr, NULL, gn_uv_quic_now())) {
+        if (gn_quic_dial_host(quic, &conn, l->origin->tls_name, addr, NULL, gn_uv_quic_now())) {
             gn_eyeballs_fail(&l->eyeballs, now);
             continue;
         }
@@ -353,10 +353,21 @@ static void on_quic_timer(struct gn_http_link *l)
     }
 }
 
+static gn_time_us quic_unanswered_for(const struct gn_http_link *l)
+{
+    struct gn_quic_info info;
+    if (gn_quic_conn_info(l->at.quic, &info, l->at.id) || info.in_flight == 0)
+        return 0;
+    return gn_time_sub(gn_uv_quic_now(), info.heard_at);
+}
+
 enum gn_err gn_http_quic_link(struct gn_http_origin *o, gn_http_link_event_fn *on_link)
 {
-    static const struct gn_http_link_ops ops = {
-        .dial = dial_quic, .take_turn = take_quic_turn, .on_timer = on_quic_timer, .hang_up = hang_up_quic};
+    static const struct gn_http_link_ops ops = {.dial = dial_quic,
+                                                .take_turn = take_quic_turn,
+                                                .on_timer = on_quic_timer,
+                                                .hang_up = hang_up_quic,
+                                                .unanswered_for = quic_unanswered_for};
     return gn_http_link_new(o, &ops, on_link);
 }
 

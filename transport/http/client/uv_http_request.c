@@ -79,7 +79,7 @@ static bool put_cookies(struct gn_writer *w, const struct gn_http_transfer_state
     return w->len > 0;
 }
 
-enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_session *session)
+enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, const struct gn_http_link *l)
 {
     uint8_t cookies[COOKIES_MAX];
     struct gn_writer w;
@@ -109,7 +109,8 @@ enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_ses
         .secure = gn_url_is_secure(&a->at),
         .tunnel = a->request.upgrade,
     };
-    return session->type->request(session, &a->stream, &request_head);
+    gn_http_trace_request(a, l, &request_head);
+    return l->session->type->request(l->session, &a->stream, &request_head);
 }
 
 /* ---- Redirects ---- */
@@ -169,35 +170,82 @@ enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn
 
 /* ---- Setup ---- */
 
-static enum gn_err copy_url(struct gn_http_transfer_state *a, const char *text)
+static const char *method_of(const struct gn_http_request *r)
+{
+    return r->method ? r->method : r->body.len > 0 || r->streams ? "POST" : "GET";
+}
+
+/* Writes the normalized URL to `w`, and parses that text into *out. Returns an error message or NULL. */
+static const char *read_request_url(struct gn_url *out, struct gn_writer *w, const struct gn_http_request *r)
+{
+    if (!r->url)
+        return "the request has no URL";
+    const enum gn_err err = gn_url_resolve(w, NULL, gn_slice_str(r->url));
+    const char *slashes = err ? strstr(r->url, "//") : NULL;
+    if (slashes && slashes[2 + strcspn(slashes + 2, "/?#@")] == '@')
+        return "the URL contains a user name or password. Send them in an Authorization field (gn_http_basic_auth)";
+    if (err == GN_E_LIMIT)
+        return "the URL is too long: expected at most 8,192 bytes, and a host of at most 330 bytes";
+    if (err || gn_url_parse(out, gn_slice_of(w->data, w->len)))
+        return "invalid URL: expected SCHEME://HOST[:PORT]/PATH with http, https, ws or wss, or unix:SOCKET:/PATH";
+    const bool is_ws = out->scheme == GN_URL_WS || out->scheme == GN_URL_WSS;
+    return is_ws && !r->upgrade ? "a ws or wss URL requires a WebSocket client" : NULL;
+}
+
+/* Checks everything except the URL. Returns an error message or NULL. */
+static const char *check_request_contents(const struct gn_http_request *r)
+{
+    const struct gn_slice method = gn_slice_str(method_of(r));
+    struct gn_slice host;
+    if (method.len >= GN_HTTP_METHOD_MAX || !gn_http_is_token(method) || gn_http_slice_is(method, "CONNECT"))
+        return "invalid method: expected a token of at most 31 characters, other than CONNECT";
+    if ((r->streams || r->upgrade) && r->body.len > 0)
+        return "a request with `streams` or `upgrade` cannot also have `body`";
+    if (r->headers.len > FIELDS_MAX)
+        return "too many header fields: expected at most 128";
+    if (!gn_http_headers_are_sendable(r->headers)) {
+        for (size_t i = 0; i < r->headers.len; i++)
+            if (!gn_http_is_token(r->headers.items[i].name) || !gn_http_is_field_value(r->headers.items[i].value))
+                return "invalid header field: expected a token as its name, and a value without control characters";
+        return "the client sets Connection, Keep-Alive, Content-Length and Transfer-Encoding itself. Remove that field";
+    }
+    const enum gn_err err = gn_http_headers_one(&host, r->headers, "host");
+    if (err != GN_E_NOT_FOUND && (err || host.len == 0 || host.len >= GN_URL_ORIGIN_MAX))
+        return "invalid Host field: expected one field of 1 to 351 bytes";
+    return NULL;
+}
+
+const char *gn_http_request_check(const struct gn_http_request *request)
+{
+    uint8_t text[GN_URL_MAX];
+    struct gn_writer w;
+    struct gn_url url;
+    gn_writer_init(&w, text, sizeof text);
+    const char *why = read_request_url(&url, &w, request);
+    return why ? why : check_request_contents(request);
+}
+
+static enum gn_err copy_url(struct gn_http_transfer_state *a, const struct gn_http_request *r)
 {
     struct gn_writer w;
     uint8_t *room = gn_buffer_room(&a->url, a->client->config.alloc, GN_URL_MAX);
     if (!room)
         return GN_E_NO_MEMORY;
     gn_writer_init(&w, room, GN_URL_MAX);
-    if (gn_url_resolve(&w, NULL, gn_slice_str(text)))
+    if (read_request_url(&a->at, &w, r))
         return GN_E_INVALID;
     gn_buffer_grow(&a->url, w.len);
-    enum gn_err err = gn_url_parse(&a->at, gn_buffer_slice(&a->url));
-    bool is_ws = a->at.scheme == GN_URL_WS || a->at.scheme == GN_URL_WSS;
-    return err || (is_ws && !a->request.upgrade) ? GN_E_INVALID : GN_OK;
+    return GN_OK;
 }
 
 static enum gn_err copy_fields(struct gn_http_transfer_state *a, struct gn_http_headers headers)
 {
-    if (headers.len > FIELDS_MAX || !gn_http_headers_are_sendable(headers))
-        return GN_E_INVALID;
     for (size_t i = 0; i < headers.len; i++) {
         const struct gn_http_header *h = &headers.items[i];
-        if (!gn_http_slice_like(h->name, "host")) {
-            if (!gn_http_fields_add(&a->fields, a->client->config.alloc, h->name, h->value))
-                return GN_E_NO_MEMORY;
-        } else if (h->value.len >= sizeof a->host || h->value.len == 0 || a->host[0]) {
-            return GN_E_INVALID;
-        } else {
+        if (gn_http_slice_like(h->name, "host"))
             memcpy(a->host, h->value.data, h->value.len);
-        }
+        else if (!gn_http_fields_add(&a->fields, a->client->config.alloc, h->name, h->value))
+            return GN_E_NO_MEMORY;
     }
     return GN_OK;
 }
@@ -218,15 +266,13 @@ static void fill_defaults(struct gn_http_request *r)
 
 enum gn_err gn_http_request_copy(struct gn_http_transfer_state *a, const struct gn_http_request *r)
 {
-    const char *method = r->method ? r->method : r->body.len > 0 || r->streams ? "POST" : "GET";
-    if (strlen(method) >= sizeof a->method || !gn_http_is_token(gn_slice_str(method)) || strcmp(method, "CONNECT") == 0)
-        return GN_E_INVALID;
-    if (!r->on_done || !r->url || ((r->streams || r->upgrade) && r->body.len > 0))
+    const char *method = method_of(r);
+    if (!r->on_done || check_request_contents(r))
         return GN_E_INVALID;
     memcpy(a->method, method, strlen(method) + 1);
     a->request = *r;
     fill_defaults(&a->request);
-    enum gn_err err = copy_url(a, r->url);
+    enum gn_err err = copy_url(a, r);
     if (!err)
         err = copy_fields(a, r->headers);
     if (!err && !gn_buffer_append(&a->body, a->client->config.alloc, r->body.data, r->body.len))

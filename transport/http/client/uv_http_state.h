@@ -1,5 +1,6 @@
 /* transport/http/client/uv_http_state.h - the HTTP client's internal state, shared only by the files in this folder.
  *
+ *   uv_http_blocking.c  blocking calls on a private event loop
  *   uv_http_client.c    creation and shutdown
  *   uv_http_turns.c     timers and deferred work
  *   uv_http_request.c   the contents of a request
@@ -9,6 +10,7 @@
  *   uv_http_dial.c      name resolution and connecting
  *   uv_http_proxy.c     proxy selection and CONNECT tunnels
  *   uv_http_quic.c      HTTP/3 connections
+ *   uv_http_trace.c     the lines for the trace callback
  *
  * A link is a connection. A turn is work that is deferred to the event loop because it must not run inside a call
  * from the application.
@@ -37,7 +39,7 @@
 #include <ghostnet/http_client.h>
 
 #define GN_HTTP_READ_MAX 65536U
-#define GN_HTTP_LINKS_PER_ORIGIN_MAX 64U
+#define GN_HTTP_METHOD_MAX 32U
 #define GN_HTTP_WHY_MAX 256U
 #define GN_HTTP_VERSIONS 4U
 
@@ -57,7 +59,13 @@ struct gn_http_client {
     size_t origins_len;
     struct gn_list names; /* Host names whose addresses were set with gn_http_client_resolve. */
     size_t names_len;
-    size_t links_len;                  /* Number of connections, including those that libuv is still closing. */
+    size_t links_len;     /* Number of connections, including those that libuv is still closing. */
+    size_t upgraded_len;  /* The number of those connections that are tunnels, which links_max does not limit. */
+    size_t window_growth; /* The bytes by which the HTTP/2 windows of all connections have grown. */
+    void (*trace)(void *data, const char *line);
+    void *trace_data;
+    bool owns_loop;  /* gn_http_blocking_new has created the client. */
+    bool is_waiting; /* A blocking call is running the loop, which must stop whenever a request ends. */
     struct gn_http_resolver *resolver; /* NULL before the first name lookup. */
     struct gn_http_client_counters counters;
     struct gn_http_quic *quic;                     /* The QUIC endpoint, or NULL until it is needed. */
@@ -86,13 +94,15 @@ struct gn_http_origin {
     enum gn_http_version version;
     bool secure;
     bool is_unix;
-    char host[GN_URL_HOST_MAX + 1]; /* The host without IPv6 brackets, or the path of a Unix socket. */
+    char host[GN_URL_HOST_MAX + 1];     /* The host without IPv6 brackets, or the path of a Unix socket. */
+    char tls_name[GN_URL_HOST_MAX + 1]; /* The host without a final dot, as certificates and SNI name it. */
     uint16_t port;
     const struct gn_proxy_rule *proxy; /* The proxy to use, or NULL for direct connections. */
     bool tunnels;                      /* Connections use a CONNECT tunnel through the proxy. */
     struct gn_list links;
     size_t links_len;
-    struct gn_list waiting; /* Requests that are waiting for a connection. */
+    struct gn_list upgraded; /* The connections that have left `links`, because status 101 made them tunnels. */
+    struct gn_list waiting;  /* Requests that are waiting for a connection. */
     size_t waiting_len;
     size_t transfers; /* Number of transfers that refer to this origin. */
     struct gn_breaker breaker;
@@ -157,6 +167,8 @@ struct gn_http_link_ops {
     void (*take_turn)(struct gn_http_link *l);
     void (*on_timer)(struct gn_http_link *l);
     void (*hang_up)(struct gn_http_link *l);
+    /* Returns the time since the server's last packet, or 0 if the server has acknowledged all packets. */
+    gn_time_us (*unanswered_for)(const struct gn_http_link *l);
 };
 
 struct gn_http_link {
@@ -193,14 +205,17 @@ struct gn_http_link {
     gn_time_us moved_at; /* Time at which a byte was last sent or received. */
     bool reading;
     bool used; /* True if at least one request has ended on this connection. */
-    bool probed;
+    gn_time_us checked_at,
+        probed_at;     /* The times of the latest check of an HTTP/2 connection, and of its latest PING. */
+    bool has_vanished; /* The server has stopped acknowledging data, without closing the connection. */
+    bool upgraded;
+    bool dropped;             /* The connection gets no new requests, and closes after the last one. */
     bool send_broken;         /* Writing failed, but a response may still be readable. */
     bool clean;               /* The server closed cleanly, with close_notify or a plaintext EOF. */
     const char *close_reason; /* The message of gn_http_link_close while it ends the requests, or NULL. */
     /* The following fields are for a QUIC connection, which has no socket or TLS session of its own. */
     bool is_quic;
     bool quic_busy;
-    bool dropped; /* True if the server no longer offers HTTP/3, so this connection gets no new requests. */
     /* The parallel QUIC connection attempts. Once one of them succeeds, only that one remains. */
     gn_quic_conn quic[GN_EYEBALLS_MAX];
     size_t quic_len;
@@ -235,12 +250,14 @@ struct gn_http_transfer_state {
     struct gn_list_node node;
     struct gn_http_waiter wait;
     struct gn_http_turn turn;
-    struct gn_http_timer deadline, idle, rest;
+    struct gn_http_timer deadline, idle, rest, quic_check;
+    uint64_t number;             /* Identifies the request in the trace. */
+    struct gn_http_fetch *fetch; /* The blocking call that waits for this request, or NULL. */
     struct gn_http_origin *origin;
     struct gn_http_link *link; /* The connection that carries the request, or NULL. */
     struct gn_session_stream stream;
     /* Request state. */
-    char method[32];
+    char method[GN_HTTP_METHOD_MAX];
     struct gn_buffer url;
     struct gn_url at;
     char host[GN_URL_ORIGIN_MAX]; /* The caller's Host field, or empty to use the URL's host. */
@@ -263,6 +280,8 @@ struct gn_http_transfer_state {
     /* Number of attempts that do not count towards tries_max, for example because the server did not process the
      * request. */
     uint32_t uncounted_tries;
+    unsigned silent_checks;       /* Consecutive checks in which QUIC packets were unanswered. */
+    bool seen;                    /* A server may have processed an attempt that has ended, or that has a response. */
     bool lost;                    /* The last attempt failed because a reused connection closed. */
     enum gn_http_version version; /* HTTP version for the next attempt. */
     gn_time_us retry_after_us;    /* Minimum delay before the next attempt, from Retry-After. */
@@ -280,6 +299,14 @@ struct gn_http_transfer_state {
 
 /* The declarations are in dependency order. A file calls only the functions that are declared above its own section,
  * and reaches later files through callbacks. */
+
+/* ---- uv_http_trace.c. These functions do nothing unless the client has a trace callback. ---- */
+
+/* Emits one line. `text` may be untrusted, and may contain URLs with credentials. */
+void gn_http_trace(const struct gn_http_transfer_state *a, char mark, const char *label, struct gn_slice text);
+void gn_http_trace_request(const struct gn_http_transfer_state *a, const struct gn_http_link *l,
+                           const struct gn_session_request *head);
+void gn_http_trace_response(const struct gn_http_transfer_state *a, unsigned status, struct gn_http_headers fields);
 
 /* ---- uv_http_dial.c ---- */
 
@@ -322,6 +349,12 @@ void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why
 /* Returns true if an idle connection is still open. It checks the socket directly, because the event loop may not
  * have reported a close yet. */
 bool gn_http_link_is_alive(const struct gn_http_link *l);
+/* Returns the time at which the server last sent or acknowledged data. */
+gn_time_us gn_http_link_moved_at(const struct gn_http_link *l);
+/* Returns the bytes that have left the session, and that the server has not acknowledged. */
+uint64_t gn_http_link_backlog(const struct gn_http_link *l);
+/* Removes a connection that has become a tunnel from the pool and its limits. */
+void gn_http_link_upgrade(struct gn_http_link *l);
 /* Schedules the connection to be processed from the event loop. */
 void gn_http_link_kick(void *link);
 /* Decrements l->handles, and frees a closed connection when the count reaches 0. */
@@ -354,7 +387,7 @@ void gn_http_origin_pump(struct gn_http_origin *o);
 /* Lets the origins that may be blocked by the connection limit links_max try again. Call it when a connection closes
  * or becomes idle. */
 void gn_http_origin_wake(struct gn_http_client *c);
-/* Reports a failure to the origin's circuit breaker. */
+/* Reports a failed request to the origin's circuit breaker. */
 void gn_http_origin_bad(struct gn_http_origin *o, const char *why);
 void gn_http_origin_free_all(struct gn_http_client *c);
 
@@ -368,7 +401,7 @@ bool gn_http_request_is_replayable(const struct gn_http_transfer_state *a);
 bool gn_http_request_is_repeatable(const struct gn_http_transfer_state *a);
 /* Stores the response's cookies in the client's cookie jar. */
 void gn_http_request_store_cookies(struct gn_http_transfer_state *a);
-GN_MUST_CHECK enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, struct gn_session *session);
+GN_MUST_CHECK enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, const struct gn_http_link *l);
 /* Rewrites the request to follow a redirect to `location`. Returns the errors of gn_redirect_follow. After an error,
  * the request is unchanged. */
 GN_MUST_CHECK enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn_slice location);

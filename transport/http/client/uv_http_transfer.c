@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "transport/http/backlog.h"
 #include "transport/http/client/rules/redirect.h"
 #include "transport/http/client/rules/retry.h"
 #include "transport/http/client/uv_http_state.h"
@@ -15,6 +16,10 @@
 #define PIECE_MAX 16384U /* Maximum decompressed bytes per on_data call. */
 /* Maximum number of unwanted response body bytes that are read and discarded so that the connection can be reused. */
 #define DROP_MAX 65536U
+#define RETRY_WAIT_MAX GN_SECONDS(60) /* The longest Retry-After of a request that has only an idle timeout. */
+#define IDLE_SAMPLE GN_SECONDS(10)    /* The idle timer records the connection's progress before a PING can hide it. */
+#define QUIC_CHECK_EVERY GN_SECONDS(2)
+#define QUIC_SILENT_CHECKS 3U
 
 static struct gn_http_transfer_state *state_of(const struct gn_http_transfer *a)
 {
@@ -27,6 +32,7 @@ static void run_transfer_turn(struct gn_http_turn *turn);
 static void on_deadline(struct gn_http_timer *timer);
 static void on_idle(struct gn_http_timer *timer);
 static void on_retry_timer(struct gn_http_timer *timer);
+static void on_quic_check(struct gn_http_timer *timer);
 static bool on_turn(struct gn_http_waiter *w, struct gn_http_link *l, enum gn_err err, const char *why);
 
 static const struct gn_alloc *alloc_of(const struct gn_http_transfer_state *a)
@@ -51,6 +57,8 @@ static void leave_link(struct gn_http_transfer_state *a)
     a->link = NULL;
     l->busy--;
     l->used = true;
+    l->dropped = l->dropped || l->probed_at > l->heard_at; /* The server may hang, because a PING is unanswered. */
+    gn_http_turns_cancel(&a->client->turns, &a->quic_check);
     gn_http_turns_later(&a->client->turns, &l->turn);
     if (l->busy == 0)
         /* This is queued after the connection's own deferred work, so requests to the same origin get the first
@@ -102,6 +110,7 @@ static void init_transfer(struct gn_http_transfer_state *a)
     a->deadline.fire = on_deadline;
     a->idle.fire = on_idle;
     a->rest.fire = on_retry_timer;
+    a->quic_check.fire = on_quic_check;
     a->wait.on_turn = on_turn;
     gn_list_push_back(&c->transfers, &a->node);
     if (c->transfers_len++ == 0)
@@ -116,6 +125,12 @@ static void finish_transfer(struct gn_http_transfer_state *a, enum gn_err err)
     a->ended = true;
     a->pub.body = gn_buffer_slice(&a->collected);
     a->pub.why = err && !a->why[0] ? gn_err_text(err) : a->why;
+    a->pub.url = gn_buffer_slice(&a->url);
+    a->pub.unseen = a->pub.unseen && !a->seen;
+    if (err)
+        gn_http_trace(a, '*', "failed:", gn_slice_str(a->pub.why));
+    if (a->client->is_waiting)
+        uv_stop(a->client->config.loop);
     a->request.on_done(&a->pub, err);
     free_transfer(a);
 }
@@ -184,11 +199,20 @@ static void schedule_retry(struct gn_http_transfer_state *a, gn_time_us least)
     gn_http_turns_set(&a->client->turns, &a->rest, gn_time_add(gn_http_turns_now(&a->client->turns), wait));
 }
 
-/* Returns true if the transfer's deadline is more than `wait` away. */
+/* Returns true if the request's time limits allow a retry after `wait`. */
 static bool has_time(const struct gn_http_transfer_state *a, gn_time_us wait)
 {
-    return !gn_timer_is_set(&a->deadline.timer) ||
-           gn_time_add(gn_http_turns_now(&a->client->turns), wait) < a->deadline.timer.due_us;
+    if (!gn_timer_is_set(&a->deadline.timer))
+        return a->request.idle_timeout_us == 0 || wait <= gn_time_max(RETRY_WAIT_MAX, a->request.idle_timeout_us);
+    return gn_time_add(gn_http_turns_now(&a->client->turns), wait) < a->deadline.timer.due_us;
+}
+
+/* The circuit breaker counts only a request's last attempt, and the attempt that tests a suspended server. */
+static void count_failed_try(struct gn_http_transfer_state *a, bool is_last, const char *why)
+{
+    if (a->breaker_pending && (is_last || a->origin->breaker.testing))
+        gn_http_origin_bad(a->origin, why);
+    a->breaker_pending = false;
 }
 
 static void reset_transfer(struct gn_http_transfer_state *a)
@@ -198,6 +222,7 @@ static void reset_transfer(struct gn_http_transfer_state *a)
     gn_http_fields_clear(&a->response);
     a->plan = GN_HTTP_PLAN_DELIVER;
     a->pub.status = 0;
+    a->pub.headers.len = 0;
     a->body_at = 0;
     a->dropped = 0;
 }
@@ -210,8 +235,9 @@ static bool discount_try(struct gn_http_transfer_state *a)
     return true;
 }
 
-static void try_again(struct gn_http_transfer_state *a, bool at_once)
+static void try_again(struct gn_http_transfer_state *a, bool at_once, const char *why)
 {
+    gn_http_trace(a, '*', "retrying:", gn_slice_str(why));
     reset_transfer(a);
     a->client->counters.repeated++;
     if (at_once)
@@ -230,8 +256,10 @@ static bool may_try(const struct gn_http_transfer_state *a, enum gn_err err, boo
 static void fail_try(struct gn_http_transfer_state *a, enum gn_err err, const char *why)
 {
     a->retry_after_us = 0;
-    if (may_try(a, err, true) && has_time(a, BACKOFF_FIRST)) {
-        try_again(a, false);
+    const bool is_last = !may_try(a, err, true) || !has_time(a, BACKOFF_FIRST);
+    count_failed_try(a, is_last, why);
+    if (!is_last) {
+        try_again(a, false, why);
         return;
     }
     a->pub.unseen = true;
@@ -329,6 +357,15 @@ size_t gn_http_transfer_room(const struct gn_http_transfer *transfer)
     return is_writable(a) && !a->ended && !a->body_ended ? a->stream.session->type->room_of(&a->stream) : 0;
 }
 
+uint64_t gn_http_transfer_backlog(const struct gn_http_transfer *transfer)
+{
+    const struct gn_http_transfer_state *a = state_of(transfer);
+    if (!a->stream.session)
+        return 0;
+    return a->client->config.write_queue_max - a->stream.session->type->room_of(&a->stream) +
+           gn_http_link_backlog(a->link);
+}
+
 enum gn_err gn_http_transfer_write(struct gn_http_transfer *transfer, struct gn_slice data)
 {
     struct gn_http_transfer_state *a = state_of(transfer);
@@ -422,11 +459,12 @@ static void deliver_decoded_body(struct gn_http_transfer_state *a, struct gn_sli
 {
     uint8_t piece[PIECE_MAX];
     size_t len;
-    if (!a->decode) {
-        deliver_body_piece(a, *data);
-        data->len = 0;
+    while (!a->decode && data->len > 0 && !a->paused && !a->ended) {
+        len = data->len < GN_HTTP_READ_MAX ? data->len : GN_HTTP_READ_MAX;
+        deliver_body_piece(a, gn_slice_of(data->data, len));
+        *data = gn_slice_of(data->data + len, data->len - len);
     }
-    while ((data->len > 0 || (a->decode && gn_decode_has_more(a->decode))) && !a->paused && !a->ended) {
+    while (a->decode && (data->len > 0 || gn_decode_has_more(a->decode)) && !a->paused && !a->ended) {
         enum gn_err err = gn_decode_read(a->decode, piece, &len, sizeof piece, data);
         if (err)
             end_soon(a, err, "cannot decompress the response body");
@@ -525,11 +563,7 @@ static void on_head(struct gn_session_stream *s, unsigned status, struct gn_http
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(s, struct gn_http_transfer_state, stream);
     struct gn_http_client *c = a->client;
     a->moved_at = gn_http_turns_now(&c->turns);
-    if (a->breaker_pending && (status == 502 || status == 503 || status == 504))
-        gn_http_origin_bad(a->origin, gn_http_reason(status));
-    else if (a->breaker_pending)
-        gn_breaker_good(&a->origin->breaker);
-    a->breaker_pending = false;
+    gn_http_trace_response(a, status, headers);
     gn_http_fields_clear(&a->response);
     if (!gn_http_fields_copy(&a->response, c->config.alloc, headers)) {
         end_soon(a, GN_E_NO_MEMORY, gn_err_text(GN_E_NO_MEMORY));
@@ -544,7 +578,13 @@ static void on_head(struct gn_session_stream *s, unsigned status, struct gn_http
         gn_http_quic_drop(a->origin);
     else
         gn_http_quic_learn(a->origin, headers);
+    a->seen = a->seen || !is_misdirected(a);
     choose_response_plan(a);
+    if (status == 502 || status == 503 || status == 504)
+        count_failed_try(a, a->plan == GN_HTTP_PLAN_DELIVER, gn_http_reason(status));
+    else if (a->breaker_pending)
+        gn_breaker_good(&a->origin->breaker);
+    a->breaker_pending = false;
     if (a->plan != GN_HTTP_PLAN_DELIVER || a->ended)
         return;
     if (a->request.decompress && !choose_decoder(a))
@@ -554,6 +594,8 @@ static void on_head(struct gn_session_stream *s, unsigned status, struct gn_http
         forget_body(a);
     a->tunnel = status == 101;
     if (a->tunnel) {
+        gn_http_link_upgrade(a->link);
+        gn_http_origin_wake(c);
         gn_http_turns_cancel(&c->turns, &a->deadline);
         gn_http_turns_cancel(&c->turns, &a->idle);
     }
@@ -566,6 +608,7 @@ static void on_interim(struct gn_session_stream *s, unsigned status, struct gn_h
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(s, struct gn_http_transfer_state, stream);
     a->moved_at = gn_http_turns_now(&a->client->turns);
+    gn_http_trace_response(a, status, headers);
     if (a->request.on_interim && !a->ended)
         a->request.on_interim(&a->pub, status, headers);
 }
@@ -590,10 +633,23 @@ static bool may_fall_back(const struct gn_http_transfer_state *a, enum gn_err er
            gn_http_request_is_replayable(a) && (untouched || gn_http_request_is_repeatable(a));
 }
 
+static const char *describe_stream_error(const struct gn_http_link *l, enum gn_err err)
+{
+    if (l->close_reason && (err != GN_E_CLOSED || l->has_vanished))
+        return l->close_reason;
+    return err == GN_E_CLOSED        ? "the server closed the connection before the response was complete"
+           : err == GN_E_MALFORMED   ? "the server's response is not valid HTTP"
+           : err == GN_E_UNSUPPORTED ? "the server requires HTTP/1.1 for this request"
+           : err == GN_E_LIMIT       ? "the response's header section is too large"
+                                     : gn_err_text(err);
+}
+
 static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(s, struct gn_http_transfer_state, stream);
-    bool kept = a->link->used;
+    const bool is_server_fault = !a->link->used && !untouched && gn_retry_is_transient(err);
+    const char *why = describe_stream_error(a->link, err);
+    a->seen = a->seen || !untouched;
     if (a->ended) {
         leave_link(a);
     } else if (a->plan != GN_HTTP_PLAN_DELIVER) {
@@ -604,31 +660,25 @@ static void on_end(struct gn_session_stream *s, enum gn_err err, bool untouched)
         end_soon(a, GN_OK, "");
     } else if (may_fall_back(a, err, untouched) && discount_try(a)) {
         a->version = GN_HTTP_1;
-        try_again(a, true);
+        try_again(a, true, why);
     } else if (untouched && err != GN_E_UNSUPPORTED && !a->head_delivered && gn_http_request_is_replayable(a) &&
                discount_try(a)) {
         /* The server did not process the request, so another connection or stream may accept it. */
         a->retry_after_us = 0;
-        try_again(a, a->uncounted_tries == 1);
+        try_again(a, a->uncounted_tries == 1, why);
     } else if (was_lost_on_kept_link(a, err) && discount_try(a)) {
         a->lost = true;
-        try_again(a, true);
+        try_again(a, true, why);
     } else if (may_try(a, err, untouched)) {
         a->retry_after_us = 0;
-        if (!kept && !untouched && a->breaker_pending)
-            gn_http_origin_bad(a->origin, gn_err_text(err));
-        a->breaker_pending = a->breaker_pending && (kept || untouched);
-        try_again(a, false);
-    } else if (err != GN_E_CLOSED && a->link->close_reason) {
-        end_soon(a, err, a->link->close_reason);
+        if (is_server_fault)
+            count_failed_try(a, false, why);
+        try_again(a, false, why);
     } else {
+        if (is_server_fault)
+            count_failed_try(a, true, why);
         a->pub.unseen = untouched;
-        end_soon(a, err,
-                 err == GN_E_CLOSED        ? "the server closed the connection before the response was complete"
-                 : err == GN_E_MALFORMED   ? "the server's response is not valid HTTP"
-                 : err == GN_E_UNSUPPORTED ? "the server requires HTTP/1.1 for this request"
-                 : err == GN_E_LIMIT       ? "the response's header section is too large"
-                                           : gn_err_text(err));
+        end_soon(a, err, why);
     }
 }
 
@@ -643,12 +693,15 @@ static enum gn_err begin_on_link(struct gn_http_transfer_state *a, struct gn_htt
                                                       .on_sent = on_sent,
                                                       .on_end = on_end};
     a->stream.handler = &handler;
-    enum gn_err err = gn_http_request_send(a, l->session);
+    enum gn_err err = gn_http_request_send(a, l);
     if (err)
         return err;
     a->link = l;
     l->busy++;
     a->moved_at = gn_http_turns_now(&a->client->turns);
+    a->silent_checks = 0;
+    if (l->is_quic && a->version == GN_HTTP_ANY)
+        gn_http_turns_set(&a->client->turns, &a->quic_check, gn_time_add(a->moved_at, QUIC_CHECK_EVERY));
     feed_body(a);
     return GN_OK;
 }
@@ -673,7 +726,7 @@ static void follow_response_plan(struct gn_http_transfer_state *a)
 {
     if (a->plan != GN_HTTP_PLAN_REDIRECT) {
         bool at_once = a->plan == GN_HTTP_PLAN_RETRY_OVER_TCP && discount_try(a);
-        try_again(a, at_once);
+        try_again(a, at_once, gn_http_reason(a->pub.status));
         return;
     }
     reset_transfer(a);
@@ -708,32 +761,56 @@ static void run_transfer_turn(struct gn_http_turn *turn)
         a->stream.session->type->pause(&a->stream, false);
 }
 
-/* Enforces the idle timeout. If no other transfer uses the connection, any traffic on the connection counts as
- * progress. */
+static void set_idle_timer(struct gn_http_transfer_state *a, gn_time_us now)
+{
+    const gn_time_us due = gn_time_add(a->moved_at, a->request.idle_timeout_us);
+    gn_http_turns_set(&a->client->turns, &a->idle, gn_time_min(due, gn_time_add(now, IDLE_SAMPLE)));
+}
+
+/* Enforces the idle timeout. If no other transfer and no PING uses the connection, its traffic counts as progress. */
 static void on_idle(struct gn_http_timer *timer)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, idle);
-    gn_time_us now = gn_http_turns_now(&a->client->turns), moved = a->paused ? now : a->moved_at;
-    if (a->link && a->link->busy == 1)
-        moved = gn_time_max(moved, a->link->moved_at);
-    gn_time_us due = gn_time_add(moved, a->request.idle_timeout_us);
-    if (due > now)
-        gn_http_turns_set(&a->client->turns, &a->idle, due);
+    const gn_time_us now = gn_http_turns_now(&a->client->turns);
+    if (a->paused || gn_timer_is_set(&a->rest.timer))
+        a->moved_at = now;
+    else if (a->link && a->link->busy == 1 && a->link->probed_at <= a->moved_at)
+        a->moved_at = gn_time_max(a->moved_at, gn_http_link_moved_at(a->link));
+    if (gn_time_sub(now, a->moved_at) < a->request.idle_timeout_us)
+        set_idle_timer(a, now);
     else
         end_soon(a, GN_E_TIMEOUT, "timed out: no data was sent or received within the idle timeout");
 }
 
 static void on_retry_timer(struct gn_http_timer *timer)
 {
-    start_transfer(GN_CONTAINER_OF(timer, struct gn_http_transfer_state, rest));
+    struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, rest);
+    a->moved_at = gn_http_turns_now(&a->client->turns);
+    start_transfer(a);
+}
+
+/* Returns to TCP if the server no longer acknowledges QUIC packets. A request that cannot be repeated keeps waiting,
+ * because the server may only be busy. */
+static void on_quic_check(struct gn_http_timer *timer)
+{
+    struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, quic_check);
+    a->silent_checks = a->link->ops->unanswered_for(a->link) >= QUIC_CHECK_EVERY / 2 ? a->silent_checks + 1 : 0;
+    if (a->silent_checks < QUIC_SILENT_CHECKS) {
+        gn_http_turns_set(&a->client->turns, timer,
+                          gn_time_add(gn_http_turns_now(&a->client->turns), QUIC_CHECK_EVERY));
+        return;
+    }
+    if (!a->link->dropped)
+        gn_http_quic_drop(a->origin);
+    a->seen = true;
+    if (a->plan == GN_HTTP_PLAN_DELIVER && may_try(a, GN_E_CLOSED, false))
+        try_again(a, true, "the server does not respond over QUIC");
 }
 
 static void on_deadline(struct gn_http_timer *timer)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, deadline);
-    if (a->breaker_pending)
-        gn_http_origin_bad(a->origin, "timed out waiting for a response");
-    a->breaker_pending = false;
+    count_failed_try(a, true, "timed out waiting for a response");
     unpause_transfer(a);
     end_soon(a, GN_E_TIMEOUT,
              a->head_delivered ? "timed out before the response was complete" : "timed out waiting for a response");
@@ -748,6 +825,7 @@ enum gn_err gn_http_transfer_new(struct gn_http_transfer **out, struct gn_http_c
     if (!a)
         return GN_E_NO_MEMORY;
     a->client = c;
+    uv_update_time(c->config.loop); /* The program may have slept or computed since the loop last read the clock. */
     init_transfer(a);
     enum gn_err err = gn_http_request_copy(a, request);
     if (err) {
@@ -756,11 +834,11 @@ enum gn_err gn_http_transfer_new(struct gn_http_transfer **out, struct gn_http_c
     }
     a->pub.app = request->app;
     a->version = a->request.version;
-    c->counters.asks++;
+    a->number = ++c->counters.asks;
     gn_time_us now = gn_http_turns_now(&c->turns);
     gn_http_turns_set(&c->turns, &a->deadline, gn_time_add(now, a->request.timeout_us));
     if (a->request.idle_timeout_us > 0)
-        gn_http_turns_set(&c->turns, &a->idle, gn_time_add(now, a->request.idle_timeout_us));
+        set_idle_timer(a, now);
     gn_http_turns_later(&c->turns, &a->turn);
     if (out)
         *out = &a->pub;

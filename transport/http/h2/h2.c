@@ -11,7 +11,6 @@
 #include "transport/http/mux/mux.h"
 
 #define STREAMS_MAX 128U
-#define CONNECTION_WINDOW (1 << 20)
 #define CONTINUATIONS_MAX 8U /* Maximum CONTINUATION frames per header section. */
 #define FRAME_HEAD 9U
 #define OUT_FIRST 1024U /* Initial size of the output buffer, which avoids regrowing it for small responses. */
@@ -291,8 +290,12 @@ static bool write_h2_response(struct gn_http_stream *s, struct gn_slice data)
 
 static void consume_h2_body(struct gn_http_stream *s, size_t len)
 {
-    const struct gn_mux_stream *m = gn_http_stream_wire(s);
+    struct gn_mux_stream *m = gn_http_stream_wire(s);
+    size_t *growth = gn_http_stream_wants_body(s) ? m->all->config.window_growth : NULL;
+    const size_t size = gn_window_consume(&m->window, growth, NGHTTP2_INITIAL_WINDOW_SIZE, len, m->all->now_ms);
     int rc = nghttp2_session_consume_stream(h2_of(m)->session, (int32_t)m->id, len);
+    if (rc == 0 && size > 0)
+        rc = nghttp2_session_set_local_window_size(h2_of(m)->session, NGHTTP2_FLAG_NONE, (int32_t)m->id, (int32_t)size);
     (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
@@ -400,7 +403,7 @@ static bool queue_settings(struct gn_h2 *h)
         {SETTINGS_NO_RFC7540_PRIORITIES, 1},
     };
     return nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings, GN_ARRAY_LEN(settings)) == 0 &&
-           nghttp2_session_set_local_window_size(h->session, NGHTTP2_FLAG_NONE, 0, CONNECTION_WINDOW) == 0;
+           nghttp2_session_set_local_window_size(h->session, NGHTTP2_FLAG_NONE, 0, GN_WINDOW_CONNECTION) == 0;
 }
 
 enum gn_err gn_h2_new(struct gn_h2 **out, const struct gn_h2_config *config)

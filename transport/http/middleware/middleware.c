@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
+#include "transport/http/backlog.h"
 #include "transport/http/middleware/request.h"
 #include "transport/http/stream.h"
 #include <ghostnet/http_server.h>
@@ -543,4 +544,9 @@ enum gn_err gn_middle_add(struct gn_exchange *x, const char *name, const char *v
 void gn_middle_refuse(struct gn_exchange *x, unsigned status, const char *detail)
 {
     gn_exchange_refuse(x, status, detail);
+}
+
+uint64_t gn_middle_backlog(const struct gn_exchange *x)
+{
+    return gn_http_stream_backlog(x, x->carrier == &middle_carrier ? x->middle->carrier : x->carrier);
 }

@@ -30,6 +30,7 @@ void gn_mux_stream_free(struct gn_mux_stream *m, bool complete)
     const struct gn_alloc *alloc = m->all->config.alloc;
     gn_list_remove(&m->whole);
     gn_http_stream_free(m->s, complete);
+    gn_window_fini(&m->window, m->all->config.window_growth);
     gn_http_fields_fini(&m->head, alloc);
     gn_buffer_fini(&m->cookies, alloc);
     gn_buffer_fini(&m->out, alloc);

@@ -16,6 +16,7 @@
 #include "base/ratelimit.h"
 #include "base/slice.h"
 #include "transport/http/fields.h"
+#include "transport/http/mux/window.h"
 #include "transport/http/stream.h"
 
 #define GN_MUX_FIELDS_MAX 100U
@@ -32,9 +33,10 @@ struct gn_mux_stream {
     struct gn_buffer cookies; /* All Cookie fields, joined into one value. */
     size_t head_cost;         /* Size of the header section as defined in RFC 9113 section 6.5.2. */
     bool head_too_big;
-    bool asleep;          /* HTTP/2 only: nghttp2 found `out` empty and must be resumed after a write. */
-    struct gn_buffer out; /* Response bytes that have not been sent. */
-    size_t lent;          /* Bytes at the start of `out` that nghttp3 is about to send. */
+    bool asleep;             /* HTTP/2 only: nghttp2 found `out` empty and must be resumed after a write. */
+    struct gn_buffer out;    /* Response bytes that have not been sent. */
+    size_t lent;             /* Bytes at the start of `out` that nghttp3 is about to send. */
+    struct gn_window window; /* HTTP/2 only: the receive window of the request body. */
 };
 
 /* Creates a stream. Returns NULL if memory runs out. */

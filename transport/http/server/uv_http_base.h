@@ -43,6 +43,7 @@ struct gn_uv_http_base {
     size_t exempt[2];  /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
     struct gn_uv_http_server_counters counters;
     bool draining;
+    size_t window_growth;           /* The bytes by which the HTTP/2 windows of all connections have grown. */
     struct gn_list conns;           /* uv_http_conn.c manages this list and the next three fields. */
     struct gn_uv_http_batch *batch; /* Batch I/O state, or NULL if libuv reads each connection separately. */
     size_t open[2];                 /* Number of open TCP ([0]) and Unix socket ([1]) connections. */

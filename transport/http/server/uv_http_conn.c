@@ -24,9 +24,13 @@
 #include "transport/tls/tls.h"
 
 #define RESPONSES_MAX 16U           /* Maximum pipelined requests that one connection serves per loop iteration. */
-#define OUT_STEP 65536U             /* HTTP/2 frames are generated until this many bytes are waiting for the socket. */
+#define OUT_STEP 98304U             /* HTTP/2 frames are generated until this many bytes are waiting for the socket. */
 #define FILE_TURN ((size_t)4 << 20) /* Maximum file bytes that one connection sends per loop iteration. */
 #define FILE_PIECE 65536U
+/* Larger output is sent without waiting for its batch, so that the next connection reuses memory that is still cached.
+ */
+#define HELD_MAX 16384U
+#define SEAL_STEP 49152U /* Three TLS records are sent at a time, so the ciphertext needs only a small buffer. */
 #define EXTRA_MAX 16U
 #define EVICTABLE_MS 100U /* A connection is not evicted sooner, because its request may be about to arrive. */
 /* Size of the read buffer that the connections of a batch share. */
@@ -346,16 +350,20 @@ static bool send_file(struct conn *c)
     return true;
 }
 
-/* Encrypts the pending output into gn_tls_out. Returns false on failure. */
+/* Encrypts about SEAL_STEP bytes of the pending output into gn_tls_out. Returns false on failure. */
 static bool seal_output(struct conn *c)
 {
-    if (c->out.bytes.len > 0 && gn_tls_write(c->tls, gn_buffer_slice(&c->out.bytes)))
+    struct gn_slice plain = gn_buffer_slice(&c->out.bytes);
+    plain.len = plain.len < SEAL_STEP * 5 / 4 ? plain.len : SEAL_STEP; /* A short rest needs no call of its own. */
+    if (plain.len > 0 && gn_tls_write(c->tls, plain))
         return false;
-    empty_buffer(c, &c->out.bytes);
+    gn_buffer_consume(&c->out.bytes, plain.len);
+    if (c->out.bytes.len == 0)
+        empty_buffer(c, &c->out.bytes);
     return true;
 }
 
-static bool flush_tls(struct conn *c)
+static bool send_tls_step(struct conn *c)
 {
     const struct gn_alloc *alloc = &c->base->pool.alloc;
     if (!seal_output(c))
@@ -376,6 +384,15 @@ static bool flush_tls(struct conn *c)
     return write_flight(c);
 }
 
+static bool flush_tls(struct conn *c)
+{
+    do {
+        if (!send_tls_step(c))
+            return false;
+    } while (c->flight.len == 0 && c->out.bytes.len > 0);
+    return true;
+}
+
 static bool has_output(const struct conn *c)
 {
     return (c->phase == HTTP_1 || c->phase == HTTP_2) && c->flight.len == 0 && c->out.bytes.len > 0;
@@ -387,7 +404,7 @@ static bool flush_conn(struct conn *c)
     struct gn_buffer *out = &c->out.bytes;
     if (c->flight.len > 0)
         return true;
-    if (c->held && has_output(c)) {
+    if (c->held && has_output(c) && out->len <= HELD_MAX) {
         enqueue_conn(c); /* Schedule deferred work, which keeps the connection open until the delayed output is sent. */
         return true;
     }
@@ -422,6 +439,13 @@ static void on_probe(void *conn, unsigned seconds, bool strict)
     gn_uv_http_socket_probe(c->fd, seconds, strict);
 }
 
+static uint64_t conn_backlog(void *conn)
+{
+    const struct conn *c = conn;
+    const uint64_t in_kernel = c->is_unix || c->phase == CLOSING ? 0 : gn_uv_http_socket_delivery(c->fd).unacknowledged;
+    return c->out.bytes.len + uv_stream_get_write_queue_size(&c->u.stream) + in_kernel;
+}
+
 static struct gn_slice tls_client_cert(void *conn)
 {
     const struct conn *c = conn;
@@ -433,6 +457,8 @@ static struct gn_http_streams_config streams_of(struct conn *c)
     struct gn_http_streams_config config = gn_uv_http_base_streams(c->base, c->tls != NULL, c->extra);
     config.kick = on_kick;
     config.probe = on_probe;
+    config.backlog = conn_backlog;
+    config.window_growth = &c->base->window_growth;
     config.request_receipt = on_receipt_requested;
     config.client_cert = c->tls ? tls_client_cert : NULL;
     config.conn = c;

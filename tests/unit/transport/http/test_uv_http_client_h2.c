@@ -7,6 +7,7 @@
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/http_app.h"
 #include "transport/http/client/uv_http_state.h"
+#include "transport/http/mux/window.h"
 #include "transport/tls/tls_cred.h"
 
 /* Both on the loop of the client. */
@@ -294,6 +295,47 @@ static void a_server_that_drains_loses_no_request(void **state)
     finish();
 }
 
+static bool has_grown_window(void *data)
+{
+    (void)data;
+    return rig.client->window_growth > 0;
+}
+
+static void a_grown_window_still_holds_the_sender_back_and_returns_to_the_budget(void **state)
+{
+    struct gn_client_got got = {.streamed = true};
+    (void)state;
+    begin(0);
+    app.wanted = UINT64_C(1) << 40;
+    transfer(&got, "/stream", GN_HTTP_2);
+    assert_true(gn_http_peer_run(&rig.loop, has_grown_window, NULL));
+    gn_http_transfer_pause(got.transfer, true);
+    for (uint64_t before = 0; before < app.produced; gn_http_peer_settle(&rig.loop)) {
+        before = app.produced;
+        assert_in_range(app.produced - got.body_len, 0, GN_WINDOW_MAX + 200000);
+    }
+    gn_http_transfer_cancel(got.transfer, GN_E_CANCELLED);
+    assert_int_equal(gn_client_rig_wait(&rig, &got), GN_E_CANCELLED);
+    assert_int_equal(rig.client->window_growth, 0);
+    finish();
+}
+
+static void only_fast_readers_get_larger_windows_and_they_share_a_budget(void **state)
+{
+    struct gn_window slow = {0}, fast[100] = {{0}};
+    size_t total = 0;
+    (void)state;
+    for (uint64_t ms = 1; ms < 10000; ms += 20)
+        assert_int_equal(gn_window_consume(&slow, &total, 65535, 1000, ms), 0);
+    for (size_t i = 0; i < 1000; i++)
+        assert_in_range(gn_window_consume(&fast[i / 10], &total, 65535, GN_WINDOW_MAX, 1), 0, GN_WINDOW_MAX);
+    assert_int_equal(fast[0].growth, GN_WINDOW_MAX - 65535);
+    assert_in_range(total, GN_WINDOW_BUDGET / 2, GN_WINDOW_BUDGET);
+    for (size_t i = 0; i < 100; i++)
+        gn_window_fini(&fast[i], &total);
+    assert_int_equal(total, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -308,6 +350,8 @@ int main(void)
         cmocka_unit_test(a_cancelled_stream_leaves_the_connection_alone),
         cmocka_unit_test(an_answer_that_broke_under_a_paused_reader_can_be_cancelled),
         cmocka_unit_test(a_server_that_drains_loses_no_request),
+        cmocka_unit_test(a_grown_window_still_holds_the_sender_back_and_returns_to_the_budget),
+        cmocka_unit_test(only_fast_readers_get_larger_windows_and_they_share_a_budget),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -457,6 +457,38 @@ static void a_server_whose_port_is_taken_can_be_drained(void **state)
     finish();
 }
 
+/* Connects the server's UDP socket to itself, so that the socket no longer receives the client's packets. */
+static void block_udp(uv_handle_t *handle, void *data)
+{
+    struct sockaddr_in own = {0};
+    socklen_t len = sizeof own;
+    uv_os_fd_t fd;
+    (void)data;
+    if (handle->type != UV_TCP && uv_fileno(handle, &fd) == 0 && getsockname(fd, (struct sockaddr *)&own, &len) == 0 &&
+        ntohs(own.sin_port) == site.addr.port)
+        assert_int_equal(connect(fd, (struct sockaddr *)&own, len), 0);
+}
+
+static void a_get_returns_to_tcp_when_udp_becomes_blocked(void **state)
+{
+    struct gn_client_got got = {0};
+    char url[64];
+    (void)state;
+    begin(true);
+    for (unsigned i = 0; i < 200 && got.version != GN_HTTP_3; i++)
+        assert_int_equal(transfer(&got, GN_HTTP_ANY, 0), GN_OK);
+    assert_int_equal(got.version, GN_HTTP_3);
+    uv_walk(&rig.loop, block_udp, NULL);
+    (void)snprintf(url, sizeof url, "https://localhost:%u/", site.addr.port);
+    assert_int_equal(gn_client_rig_ask(&rig, &got, &(struct gn_http_request){.url = url, .timeout_us = GN_SECONDS(20)}),
+                     GN_OK);
+    while (!got.done)
+        (void)uv_run(&rig.loop, UV_RUN_ONCE);
+    assert_int_equal(got.err, GN_OK);
+    assert_int_equal(got.version, GN_HTTP_2);
+    finish();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -470,6 +502,7 @@ int main(void)
         cmocka_unit_test(where_quic_does_not_get_through_tcp_answers_and_that_is_remembered),
         cmocka_unit_test(a_server_without_http3_is_an_error_for_a_request_that_wants_nothing_else),
         cmocka_unit_test(a_server_whose_port_is_taken_can_be_drained),
+        cmocka_unit_test(a_get_returns_to_tcp_when_udp_becomes_blocked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -222,6 +222,16 @@ static void a_request_that_needs_http1_is_sent_by_it(void **state)
     }
 }
 
+static void a_final_dot_is_not_part_of_the_certified_name(void **state)
+{
+    struct gn_client_got got = {0};
+    (void)state;
+    begin(NULL);
+    assert_int_equal(gn_http_client_resolve(rig.client, "good.test.", &rig.addr, 1), GN_OK);
+    assert_int_equal(transfer(&got, "good.test.", "HTTP/1.1 204 No Content\r\n\r\n", true), GN_OK);
+    finish();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +240,7 @@ int main(void)
         cmocka_unit_test(a_stranger_is_refused_unless_asked_not_to_look),
         cmocka_unit_test(a_request_that_needs_http1_is_sent_by_it),
         cmocka_unit_test(an_answer_that_ends_with_the_connection_needs_a_goodbye),
+        cmocka_unit_test(a_final_dot_is_not_part_of_the_certified_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -399,6 +399,34 @@ static void every_failing_allocation_ends_the_connection_cleanly(void **state)
     }
 }
 
+static void a_ping_behind_a_long_message_is_timed_from_its_delivery(void **state)
+{
+    static uint8_t message[8 << 20], piece[65536];
+    static struct app a;
+    const int buffer = sizeof piece;
+    bool has_ping = false;
+    (void)state;
+    begin(&a);
+    a.ws_config.heartbeat_us = GN_MS(400);
+    upgrade(&a);
+    assert_int_equal(setsockopt(a.peer.fd, SOL_SOCKET, SO_RCVBUF, &buffer, sizeof buffer), 0);
+    assert_int_equal(gn_uv_ws_send(a.ws, false, gn_slice_of(message, sizeof message), true, true), GN_OK);
+    while (!has_ping) { /* The slow client needs more than three heartbeats for the message. */
+        const ssize_t n = recv(a.peer.fd, piece, sizeof piece, MSG_DONTWAIT);
+        has_ping = n > 0 && memchr(piece, 0x89, (size_t)n);
+        assert_int_equal(a.closed, 0);
+        uv_sleep(12);
+        (void)uv_run(&a.loop, UV_RUN_NOWAIT);
+    }
+    for (int i = 0; i < 70 && a.ws; i++) { /* The client is frozen, but its kernel acknowledges these messages. */
+        (void)!gn_uv_ws_send(a.ws, true, gn_slice_str("news"), true, true);
+        uv_sleep(10);
+        (void)uv_run(&a.loop, UV_RUN_NOWAIT);
+    }
+    assert_int_equal(a.code, GN_WS_CODE_ABNORMAL);
+    finish(&a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -414,6 +442,7 @@ int main(void)
         cmocka_unit_test(a_close_without_an_answer_ends_in_time),
         cmocka_unit_test(the_end_of_a_pause_does_not_shorten_a_close),
         cmocka_unit_test(every_failing_allocation_ends_the_connection_cleanly),
+        cmocka_unit_test(a_ping_behind_a_long_message_is_timed_from_its_delivery),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

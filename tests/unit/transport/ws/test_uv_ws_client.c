@@ -250,6 +250,18 @@ static void a_lost_connection_is_told(void **state)
     assert_true(t.code == GN_WS_CODE_ABNORMAL || t.code == GN_WS_CODE_GOING_AWAY);
 }
 
+static void open_websockets_do_not_count_towards_the_limits_on_connections(void **state)
+{
+    (void)state;
+    begin();
+    for (int i = 0; i < 260; i++) {
+        t.ws = NULL;
+        connect_to("/", false);
+        assert_true(gn_http_peer_run(&t.rig.loop, is_open, NULL));
+    }
+    finish();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -258,6 +270,7 @@ int main(void)
         cmocka_unit_test(what_is_no_websocket_fails),
         cmocka_unit_test(a_wrong_handshake_fails),
         cmocka_unit_test(a_lost_connection_is_told),
+        cmocka_unit_test(open_websockets_do_not_count_towards_the_limits_on_connections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

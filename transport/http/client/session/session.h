@@ -104,9 +104,10 @@ struct gn_session_config {
     const struct gn_alloc *alloc; /* The allocator. It is not copied and must outlive the session. */
     void (*kick)(void *ctx);
     void *ctx;
-    size_t head_max;  /* Maximum size of a response's header section in bytes. 0 means 64 KiB. */
-    size_t queue_max; /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
-    uint32_t window;  /* HTTP/2 only: flow control window of a response in bytes. 0 means 256 KiB. */
+    size_t head_max;       /* Maximum size of a response's header section in bytes. 0 means 64 KiB. */
+    size_t queue_max;      /* Size of a request body's send queue in bytes. 0 means 256 KiB. */
+    uint32_t window;       /* HTTP/2 only: initial flow control window of a response in bytes. 0 means 256 KiB. */
+    size_t *window_growth; /* The total that gn_window_consume updates, or NULL for fixed HTTP/2 windows. */
     /* Maximum number of concurrent HTTP/2 or HTTP/3 requests. The server may set a lower limit. 0 means 100. */
     uint32_t streams;
 };

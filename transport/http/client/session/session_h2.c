@@ -5,11 +5,10 @@
 #include "base/check.h"
 #include "transport/http/client/session/session_mux.h"
 
-#define CONNECTION_WINDOW ((int32_t)16 * 1024 * 1024)
-
 struct h2_session {
     struct gn_session_mux mux;
     nghttp2_session *session;
+    uint64_t now_ms; /* The time of the latest input. */
 };
 
 static struct h2_session *h2_session_of(struct gn_session *s)
@@ -87,7 +86,13 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 
 static void consume_h2_response(struct gn_session_mux_stream *s, size_t len)
 {
-    int rc = nghttp2_session_consume_stream(nghttp2_session_of(s), (int32_t)s->id, len);
+    const struct h2_session *h = h2_session_of(&s->mux->base);
+    const struct gn_session_config *config = &s->mux->config;
+    size_t *growth = s->unconsumed == 0 ? config->window_growth : NULL; /* A reader that had paused has not kept up. */
+    const size_t size = gn_window_consume(&s->window, growth, config->window, len, h->now_ms);
+    int rc = nghttp2_session_consume_stream(h->session, (int32_t)s->id, len);
+    if (rc == 0 && size > 0)
+        rc = nghttp2_session_set_local_window_size(h->session, NGHTTP2_FLAG_NONE, (int32_t)s->id, (int32_t)size);
     (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
@@ -178,6 +183,7 @@ static void abandon_h2_request(struct gn_session_mux_stream *s)
 
 static void forget_h2_request(struct gn_session_mux_stream *s)
 {
+    gn_window_fini(&s->window, s->mux->config.window_growth);
     int rc = nghttp2_session_set_stream_user_data(nghttp2_session_of(s), (int32_t)s->id, NULL);
     (void)rc; /* An error only means that nghttp2 has already closed the stream. */
 }
@@ -187,7 +193,7 @@ static void forget_h2_request(struct gn_session_mux_stream *s)
 static void read_h2_responses(struct gn_session *base, struct gn_slice bytes, uint64_t now_ms)
 {
     struct h2_session *s = h2_session_of(base);
-    (void)now_ms;
+    s->now_ms = now_ms;
     ssize_t n = nghttp2_session_mem_recv(s->session, bytes.data, bytes.len);
     if (n < 0)
         gn_session_mux_end_all(&s->mux, n == NGHTTP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_E_MALFORMED);
@@ -270,7 +276,7 @@ static bool create_h2_session(struct h2_session *s)
     /* Use the C library's allocator, for the reason given at gn_h2_config.library. */
     made = nghttp2_session_client_new2(&s->session, calls, s, option) == 0 &&
            nghttp2_submit_settings(s->session, NGHTTP2_FLAG_NONE, settings, GN_ARRAY_LEN(settings)) == 0 &&
-           nghttp2_session_set_local_window_size(s->session, NGHTTP2_FLAG_NONE, 0, CONNECTION_WINDOW) == 0;
+           nghttp2_session_set_local_window_size(s->session, NGHTTP2_FLAG_NONE, 0, GN_WINDOW_CONNECTION) == 0;
 end:
     nghttp2_session_callbacks_del(calls);
     nghttp2_option_del(option);

@@ -10,6 +10,7 @@
 #include "base/list.h"
 #include "transport/http/client/session/session.h"
 #include "transport/http/fields.h"
+#include "transport/http/mux/window.h"
 
 #define GN_SESSION_MUX_FIELDS_MAX 256U
 /* Maximum number of header fields in a request, including the four pseudo-header fields and Content-Length. */
@@ -29,6 +30,7 @@ struct gn_session_mux_stream {
     /* Number of bytes received while the response is paused. They have not been added back to the flow control
      * window yet. */
     size_t unconsumed;
+    struct gn_window window; /* HTTP/2 only: the receive window of the response. */
     unsigned status;
     bool head_done;
     bool body_ended;
