@@ -12,8 +12,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 import http_answers
+import library_transfers
 import ws
-from libserve import CLIENT_CORE, Server, free_port, ghostnet, show
+from libserve import BUILD, CLIENT_CORE, Server, free_port, ghostnet, show
 
 SOCKETS, EVENT_STREAMS, CONNECTS = 1000, 100, 21
 EVENTS = b"GET /events HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -111,8 +112,32 @@ def open_streams(server: Server) -> Iterator[Row]:
     yield Row(f"shutdown with {subject}", "ms", "under 5,000", [(time.monotonic() - started) * 1000])
 
 
-def measure(requests: int, rounds: int) -> Iterator[Row]:
-    yield from request_rates(requests, rounds)
+def tls_files(requests: int, rounds: int) -> Iterator[Row]:
+    for version, ours, theirs in library_transfers.tls_rates(max(requests // 20, 16), rounds):
+        yield Row(f"100 kB over TLS, HTTP/{version}", "requests/CPU-s", "as nginx", ours, theirs)
+
+
+def distance() -> Iterator[Row]:
+    if os.geteuid() != 0 or not os.path.exists("/dev/net/tun"):
+        print("The rows for a distant line are omitted, because they need root and /dev/net/tun.", file=sys.stderr)
+        return
+    for direction, ratio in library_transfers.distant_ratios():
+        yield Row(f"HTTP/2 {direction} at 100 Mbit/s and 50 ms", "share of HTTP/1.1", "0.9", [ratio])
+
+
+def proxied_websockets() -> Iterator[Row]:
+    with contextlib.ExitStack() as stack:
+        origin = f"http://127.0.0.1:{stack.enter_context(contextlib.closing(ghostnet())).port}"
+        proxy = stack.enter_context(contextlib.closing(Server("proxy", [BUILD / "reverse-proxy", "--http", "127.0.0.1:{port}", origin])))
+        count = 0
+        with contextlib.suppress(TimeoutError):
+            while count < SOCKETS:
+                stack.enter_context(open_websocket(proxy.port))
+                count += 1
+    yield Row(f"open WebSockets through the reverse proxy, of {SOCKETS:,}", "connections", f"{SOCKETS:,}", [count])
+
+
+def connections(rounds: int) -> Iterator[Row]:
     tls_port = free_port()
     with contextlib.closing(ghostnet("--https", f"127.0.0.1:{tls_port}")) as server:
         yield Row(f"p99 of an echo, {SOCKETS:,} WebSockets, {ws.PACE:,} messages/s", "ms", "under 10",
@@ -133,9 +158,12 @@ def main() -> None:
     parser.add_argument("--json", action="store_true")
     parser.add_argument("--requests", type=int, default=100000, help="the number of requests in one round")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--only", action="append", choices=["requests", "tls", "distance", "proxy", "connections"])
     args = parser.parse_args()
     os.sched_setaffinity(0, {int(CLIENT_CORE)})
-    rows = measure(args.requests, args.rounds)
+    parts = {"requests": request_rates(args.requests, args.rounds), "tls": tls_files(args.requests, args.rounds), "distance": distance(),
+             "proxy": proxied_websockets(), "connections": connections(args.rounds)}
+    rows = (row for name in args.only or parts for row in parts[name])
     if args.json:
         for row in rows:
             show("library", "ghostnet", row.name, row.ours, row.unit)
@@ -144,7 +172,7 @@ def main() -> None:
     print("| measurement | unit | ghostnet | nginx | goal |\n| --- | --- | --- | --- | --- |")
     for row in rows:
         print(f"| {row.name} | {row.unit} | {cell(row.ours)} | {cell(row.nginx)} | {row.goal} |", flush=True)
-    print(f"\nThe figures are medians of {args.rounds} rounds or {CONNECTS} connections. Memory and shutdown are measured once. "
+    print(f"\nThe figures are medians of {args.rounds} rounds or {CONNECTS} connections. Distance, memory and shutdown are measured once. "
           "The time for HTTP/3 includes the start of the client process.")
 
 
