@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GN_WINDOW_FAST_MS 250U
+#define GN_WINDOW_FAST_MS 1000U
 #define GN_WINDOW_MAX ((size_t)8 << 20)
 #define GN_WINDOW_BUDGET ((size_t)64 << 20)
 /* A connection's window is replenished on arrival, so its size costs no memory. */

@@ -326,7 +326,7 @@ static void only_fast_readers_get_larger_windows_and_they_share_a_budget(void **
     size_t total = 0;
     (void)state;
     for (uint64_t ms = 1; ms < 10000; ms += 20)
-        assert_int_equal(gn_window_consume(&slow, &total, 65535, 1000, ms), 0);
+        assert_int_equal(gn_window_consume(&slow, &total, 65535, 500, ms), 0);
     for (size_t i = 0; i < 1000; i++)
         assert_in_range(gn_window_consume(&fast[i / 10], &total, 65535, GN_WINDOW_MAX, 1), 0, GN_WINDOW_MAX);
     assert_int_equal(fast[0].growth, GN_WINDOW_MAX - 65535);
