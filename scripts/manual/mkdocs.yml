@@ -89,6 +89,7 @@ nav:
       - Guides:
           - docs/guides/library.md
           - docs/guides/web-service.md
+          - docs/guides/http-client.md
           - docs/guides/peer-program.md
           - docs/guides/python.md
           - docs/guides/javascript.md
