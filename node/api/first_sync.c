@@ -129,8 +129,8 @@ static void on_probed(struct gn_api_call *probe, enum gn_err err, const char *de
 static bool is_missing(struct gn_node *n, const struct gn_id *space, struct gn_slice key)
 {
     bool missing = false;
-    gn_spaces_get(n->spaces, &(struct gn_api_call){.finish = on_probed, .asker = &missing},
-                  &(struct gn_api_kv_key){.space = *space, .key = key});
+    (void)gn_spaces_peek(n->spaces, &(struct gn_api_call){.finish = on_probed, .asker = &missing},
+                         &(struct gn_api_kv_key){.space = *space, .key = key});
     return missing;
 }
 

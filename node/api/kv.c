@@ -40,7 +40,7 @@ static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_
     struct gn_record r = {.kind = GN_RECORD_MUTABLE};
     if (gn_spaces_has(n->spaces, &req->space)) {
         if (!gn_api_delay_get(n, call, req, kv_get))
-            gn_spaces_get(n->spaces, call, req);
+            gn_spaces_read(n->spaces, call, req);
         return;
     }
     r.owner = is_own(n, &req->space) ? *gn_host_id(n->host) : req->space;

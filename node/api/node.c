@@ -77,6 +77,7 @@ static void copy_databases(void *node, struct gn_api_call *call)
     enum gn_err err = gn_datadir_join(path, n->dir.path, GN_BACKUP_COPIES);
     gn_folders_freeze(n->folders, true);
     gn_spaces_checkpoint(n->spaces);
+    gn_host_flush(n->host); /* No thread may write to a file that is being copied. */
     if (!err)
         err = gn_backup_copy_databases(n->dir.path);
     gn_folders_freeze(n->folders, false);

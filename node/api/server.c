@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/config/secret_files.h"
+#include "node/spaces/service.h"
 #include "rpc/server/tokens.h"
 
 static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], const struct gn_node *n)
@@ -34,6 +35,18 @@ static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], co
                : GN_OK;
 }
 
+static bool peek_key(void *node, struct gn_api_call *call, const struct gn_api_kv_key *key)
+{
+    return gn_spaces_peek(((struct gn_node *)node)->spaces, call, key);
+}
+
+static void await_disk(void *node, struct gn_api_call *call)
+{
+    gn_spaces_await_disk(((struct gn_node *)node)->spaces, call);
+}
+
+static const struct gn_api_peek_ops peek_ops = {.get = peek_key, .await_disk = await_disk};
+
 enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n)
 {
     *out = NULL;
@@ -42,6 +55,7 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
                                           .log = &n->log,
                                           .loop = &n->loop,
                                           .services = gn_api_services,
+                                          .peek = &peek_ops,
                                           .node = n,
                                           .token = n->dir.token,
                                           .version = GN_VERSION};

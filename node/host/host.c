@@ -1106,7 +1106,7 @@ static void run_effects(struct gn_host *h)
 
 static void set_timer(struct gn_host *h);
 
-/* Runs the queued commands and effects, commits the store if a commit is due, and sets the timer. A recursive call
+/* Runs the queued commands and effects, starts a commit of the store, and sets the timer. A recursive call
  * does nothing. The number of rounds is limited so that a bug cannot block the event loop. */
 static void host_run(struct gn_host *h)
 {
@@ -1118,10 +1118,11 @@ static void host_run(struct gn_host *h)
             host_run_commands(h);
         if (gn_outbox_len(h->outbox) > 0)
             run_effects(h);
-        else if (!has_due_commands(h) &&
-                 (gn_os_clock_now() < gn_host_store_due(h->store) || !gn_host_store_commit(h->store)))
+        else if (!has_due_commands(h) && !gn_host_store_submit(h->store))
             break;
     }
+    if (gn_host_store_submit(h->store)) /* The last round may have written. */
+        host_run_soon(h);
     h->stepping = false;
     h->hour = gn_seal_hour(h->seal);
     poll_self(h);
@@ -1146,7 +1147,6 @@ static void on_timer(void *data)
 static void set_timer(struct gn_host *h)
 {
     gn_time_us due = gn_time_min(gn_overlay_deadline(h->overlay), gn_seal_deadline(h->seal));
-    due = gn_time_min(due, gn_host_store_due(h->store));
     if (h->commands)
         due = gn_time_min(due, h->commands_retry_at);
     if (due == h->timer_due)
@@ -1289,6 +1289,11 @@ static void on_stored(void *owner, const struct gn_store_entry *entry)
         h->watcher->on_stored(h->watcher->data, entry);
 }
 
+static void on_store_committed(void *owner)
+{
+    host_run(owner);
+}
+
 static gn_wall_s wall_past(void *owner)
 {
     return gn_host_wall_past(owner);
@@ -1302,6 +1307,8 @@ static enum gn_err make_store(struct gn_host *h)
                                                 .self = *gn_host_id(h),
                                                 .answer = on_store_answer,
                                                 .stored = on_stored,
+                                                .committed = on_store_committed,
+                                                .group = &h->group,
                                                 .past = wall_past,
                                                 .owner = h};
     return gn_host_store_new(&h->store, &config);
@@ -1319,6 +1326,15 @@ void gn_host_save_table(struct gn_host *h)
     gn_host_store_request(h->store, &request);
     gn_alloc_free(h->config.alloc, bytes);
     host_run(h);
+}
+
+void gn_host_save_value(struct gn_host *h, const char *name, struct gn_slice value)
+{
+    gn_host_store_save(h->store, name, value);
+    if (gn_group_is_closing(&h->group))
+        (void)gn_host_store_commit(h->store);
+    else
+        host_run_soon(h);
 }
 
 /* Passes the saved routing table, if there is one, to the overlay. */

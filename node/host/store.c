@@ -4,21 +4,26 @@
 #include <string.h>
 
 #include "base/array.h"
-#include "base/os_clock.h"
-#include "storage/store/commit_pace.h"
+#include "storage/store/lmdb_submit.h"
 
 #define LIST_MAX 512U
-#define WRITES_MAX 256U
+#define WRITES_MAX GN_STORE_BATCH_OPS /* The limit for one batch. */
+
+struct pending_write {
+    uint32_t req;
+    enum gn_err err;
+    uint32_t removed; /* The result of GN_STORE_EXPIRE. */
+};
 
 struct gn_host_store {
     struct gn_host_store_config config;
     struct gn_host_store_counters counters;
-    gn_time_us commit_after;
-    uint32_t writes[WRITES_MAX]; /* The ids of the requests in the open batch. `errs` holds their results. */
-    enum gn_err errs[WRITES_MAX];
-    uint32_t writes_len;
-    uint32_t expire_req; /* The id of the GN_STORE_EXPIRE request in the open batch. */
-    size_t expire_removed;
+    /* The writes of the submitted batch, followed by those of the open batch. The store has an open batch unless
+     * `writes_len` is 0. */
+    struct pending_write writes[2U * WRITES_MAX];
+    uint32_t writes_len, submitted_len;
+    struct gn_job job;
+    bool is_job_running; /* This stays true if gn_host_store_commit finishes the job's commit. */
 };
 
 static struct gn_store_key store_key_of(const struct gn_store_entry *e)
@@ -163,7 +168,8 @@ static bool ensure_batch(struct gn_host_store *s, enum gn_err *err)
     return *err == GN_OK;
 }
 
-static enum gn_err write_request(struct gn_host_store *s, const struct gn_store_request *r)
+static enum gn_err write_request(struct gn_host_store *s, size_t *removed, const struct gn_store_request *r,
+                                 const char *name)
 {
     struct gn_store *store = s->config.store;
     struct gn_store_key key = store_key_of(&r->entry);
@@ -172,12 +178,9 @@ static enum gn_err write_request(struct gn_host_store *s, const struct gn_store_
         return err == GN_E_NOT_FOUND ? GN_OK : err;
     }
     if (r->op == GN_STORE_SAVE_TABLE)
-        return gn_store_meta_put(store, GN_HOST_STORE_TABLE, r->data);
-    if (r->op == GN_STORE_EXPIRE) {
-        s->expire_req = r->req;
-        s->expire_removed = 0;
-        return gn_store_expire(store, &s->expire_removed, s->config.past(s->config.owner), r->limit ? r->limit : 256);
-    }
+        return gn_store_meta_put(store, name, r->data);
+    if (r->op == GN_STORE_EXPIRE)
+        return gn_store_expire(store, removed, s->config.past(s->config.owner), r->limit ? r->limit : 256);
     if (r->room > 0) {
         uint64_t distant = 0, freed = 0;
         enum gn_err err =
@@ -197,17 +200,19 @@ static enum gn_err write_request(struct gn_host_store *s, const struct gn_store_
     return gn_store_put(store, &record);
 }
 
-static void do_write(struct gn_host_store *s, const struct gn_store_request *r)
+/* GN_STORE_SAVE_TABLE writes the value called `name`. */
+static void do_write(struct gn_host_store *s, const struct gn_store_request *r, const char *name)
 {
+    size_t removed = 0;
     enum gn_err err = GN_OK;
-    if (s->writes_len == WRITES_MAX)
+    if (s->writes_len - s->submitted_len == WRITES_MAX)
         (void)gn_host_store_commit(s);
     if (ensure_batch(s, &err))
-        err = write_request(s, r);
+        err = write_request(s, &removed, r, name);
     if (err == GN_E_LIMIT) { /* The transaction is full. Commit it and retry the write in a new one. */
         (void)gn_host_store_commit(s);
         if (ensure_batch(s, &err))
-            err = write_request(s, r);
+            err = write_request(s, &removed, r, name);
     }
     if (err && err != GN_E_QUOTA && s->writes_len == 0) {
         /* After GN_E_QUOTA the batch stays open, so that its evictions are committed. */
@@ -218,35 +223,74 @@ static void do_write(struct gn_host_store *s, const struct gn_store_request *r)
     }
     if (!err && r->op == GN_STORE_PUT)
         s->config.stored(s->config.owner, &r->entry);
-    s->writes[s->writes_len] = r->req;
-    s->errs[s->writes_len++] = err;
+    s->writes[s->writes_len++] = (struct pending_write){.req = r->req, .err = err, .removed = (uint32_t)removed};
+}
+
+/* Reports the result `err` of a commit for the first `len` writes. The overlay only queues its next requests. */
+static void report_writes(struct gn_host_store *s, uint32_t len, enum gn_err err)
+{
+    const uint32_t later = s->writes_len - len;
+    s->counters.commits++;
+    if (err)
+        note_error(s, err);
+    else
+        s->counters.last_error = GN_OK;
+    for (const struct pending_write *w = s->writes; w < s->writes + len; w++)
+        answer_overlay(
+            s, &(struct gn_store_answer){.req = w->req, .err = w->err ? w->err : err, .records_total = w->removed});
+    GN_CHECK(s->writes_len == len + later);
+    memmove(s->writes, s->writes + len, later * sizeof *s->writes);
+    s->writes_len = later;
+}
+
+static void finish_submitted(struct gn_host_store *s)
+{
+    if (s->submitted_len == 0)
+        return;
+    report_writes(s, s->submitted_len, gn_lmdb_store_finish(s->config.store));
+    s->submitted_len = 0;
+    if (s->writes_len == 0)
+        gn_store_rollback(s->config.store);
 }
 
 bool gn_host_store_commit(struct gn_host_store *s)
 {
     if (s->writes_len == 0)
         return false;
-    gn_time_us began = gn_os_clock_now();
-    enum gn_err err = gn_store_commit(s->config.store);
-    s->commit_after = gn_commit_pace_next(began, gn_os_clock_now());
-    s->counters.commits++;
-    if (err)
-        note_error(s, err);
-    else
-        s->counters.last_error = GN_OK;
-    uint32_t reqs[WRITES_MAX];
-    enum gn_err errs[WRITES_MAX];
-    uint32_t len = s->writes_len;
-    memcpy(reqs, s->writes, len * sizeof *reqs);
-    memcpy(errs, s->errs, len * sizeof *errs);
-    s->writes_len = 0; /* Reset the batch first, because the overlay may start new writes when it gets a result. */
-    uint32_t expire_req = s->expire_req;
-    size_t removed = s->expire_removed;
-    for (uint32_t i = 0; i < len; i++)
-        answer_overlay(s, &(struct gn_store_answer){.req = reqs[i],
-                                                    .err = errs[i] ? errs[i] : err,
-                                                    .records_total = reqs[i] == expire_req ? removed : 0});
+    finish_submitted(s);
+    if (s->writes_len > 0)
+        report_writes(s, s->writes_len, gn_store_commit(s->config.store));
     return true;
+}
+
+static void on_commit_work(struct gn_job *job)
+{
+    gn_lmdb_store_work(GN_CONTAINER_OF(job, struct gn_host_store, job)->config.store);
+}
+
+static void on_commit_done(struct gn_job *job)
+{
+    struct gn_host_store *s = GN_CONTAINER_OF(job, struct gn_host_store, job);
+    s->is_job_running = false;
+    finish_submitted(s);
+    s->config.committed(s->config.owner);
+}
+
+bool gn_host_store_submit(struct gn_host_store *s)
+{
+    if (s->writes_len == 0 || s->is_job_running)
+        return false;
+    if (!gn_lmdb_store_submit(s->config.store))
+        return gn_host_store_commit(s);
+    s->submitted_len = s->writes_len;
+    s->is_job_running = true;
+    gn_job_start(&s->job, s->config.group, GN_JOB_NORMAL, on_commit_work, on_commit_done);
+    return false;
+}
+
+void gn_host_store_save(struct gn_host_store *s, const char *name, struct gn_slice value)
+{
+    do_write(s, &(struct gn_store_request){.op = GN_STORE_SAVE_TABLE, .data = value}, name);
 }
 
 void gn_host_store_request(struct gn_host_store *s, const struct gn_store_request *request)
@@ -268,14 +312,9 @@ void gn_host_store_request(struct gn_host_store *s, const struct gn_store_reques
     case GN_STORE_DELETE:
     case GN_STORE_EXPIRE:
     case GN_STORE_SAVE_TABLE:
-        do_write(s, request);
+        do_write(s, request, GN_HOST_STORE_TABLE);
         return;
     }
-}
-
-gn_time_us gn_host_store_due(const struct gn_host_store *s)
-{
-    return s->writes_len > 0 ? s->commit_after : GN_TIME_NEVER;
 }
 
 bool gn_host_store_table(const struct gn_host_store *s, struct gn_slice *out)

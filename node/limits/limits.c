@@ -8,9 +8,9 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/host/store.h"
 #include "node/limits/memory.h"
 #include "node/limits/relay_month.h"
-#include "node/limits/saved.h"
 #include "node/limits/usage.h"
 #include "node/loop/loop.h"
 #include "overlay/msg/record.h"
@@ -194,7 +194,7 @@ static void save_usage(struct gn_limits *l, gn_time_us now)
     gn_usage_encode(bytes, &l->usage);
     l->saved_at = now;
     l->saved_wire = l->wire;
-    gn_saved_put(l->config.host, l->config.store, l->config.log, META, gn_slice_of(bytes, sizeof bytes));
+    gn_host_save_value(l->config.host, META, gn_slice_of(bytes, sizeof bytes));
 }
 
 static void count_wire(struct gn_limits *l)

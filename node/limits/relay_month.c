@@ -2,7 +2,7 @@
 #include "node/limits/relay_month.h"
 
 #include "base/os_clock.h"
-#include "node/limits/saved.h"
+#include "node/host/store.h"
 #include "node/loop/loop.h"
 
 #define META "limits.relayed"
@@ -53,7 +53,7 @@ static void save_relay_usage(struct gn_relay_month *m)
     count_relay_usage(m);
     gn_relay_month_encode(bytes, &m->usage);
     m->saved_bytes = m->counted_bytes;
-    gn_saved_put(m->config.host, m->config.store, m->config.log, META, gn_slice_of(bytes, sizeof bytes));
+    gn_host_save_value(m->config.host, META, gn_slice_of(bytes, sizeof bytes));
 }
 
 static void restore_relay_usage(struct gn_relay_month *m)

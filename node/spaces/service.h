@@ -87,12 +87,17 @@ void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data);
  * members to forget this node, and calls `done` by `until`. That function must call gn_spaces_close. */
 void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *data), void *data);
 
-/* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all earlier writes of this
- * node. */
+/* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all writes that this node has
+ * acknowledged. */
 void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req);
 
 /* Works like gn_spaces_make, and ignores req->name. */
 void gn_spaces_create(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_create *req);
+/* Works like gn_spaces_get, but finishes `call` later instead of blocking if the key's state is not on disk yet. */
+void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req);
+/* These two functions serve struct gn_api_peek_ops. */
+bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req);
+void gn_spaces_await_disk(struct gn_spaces *s, struct gn_api_call *call);
 /* Serves the operation `kv_revision`. */
 GN_MUST_CHECK enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_key *key);
 

@@ -28,6 +28,7 @@
 #include "node/spaces/replica/checkpoint.h"
 #include "node/spaces/replica/dates.h"
 #include "node/spaces/replica/expiry.h"
+#include "node/spaces/replica/held_read.h"
 #include "node/spaces/replica/page.h"
 #include "node/spaces/replica/recheck.h"
 #include "node/spaces/replica/repair.h"
@@ -277,14 +278,11 @@ static const char *explain_missing_key(const struct space *sp, char why[GN_API_D
     return why;
 }
 
-void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+static void read_key(const struct space *sp, struct gn_api_call *call, const struct gn_api_kv_key *req)
 {
+    const struct gn_spaces *s = sp->spaces;
     char why[GN_API_DETAIL_MAX];
     struct gn_kv_entry e;
-    struct space *sp = need_usable_space(s, call, &req->space);
-    if (!sp)
-        return;
-    gn_replica_commit_key(sp->replica, req->key);
     enum gn_err err = gn_replica_get(sp->replica, &e, req->key);
     const bool is_removed = gn_rekeying_is_removed(sp->rekeying);
     if (err == GN_E_NOT_FOUND)
@@ -302,6 +300,43 @@ void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct g
     else
         gn_api_done(call, &(struct gn_api_kv_value){
                               .value = e.value, .version = e.version, .expires = e.expires, .is_removed = is_removed});
+}
+
+bool gn_spaces_peek(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    const struct space *sp = need_usable_space(s, call, &req->space);
+    const bool is_pending = sp && gn_replica_settle_key(sp->replica, req->key);
+    if (sp)
+        read_key(sp, call, req);
+    return is_pending;
+}
+
+void gn_spaces_await_disk(struct gn_spaces *s, struct gn_api_call *call)
+{
+    gn_held_read_await(s->store, call);
+}
+
+void gn_spaces_get(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    const struct space *sp = need_usable_space(s, call, &req->space);
+    if (sp && gn_replica_settle_key(sp->replica, req->key))
+        (void)gn_spaces_store_commit(s->store);
+    if (sp)
+        read_key(sp, call, req);
+}
+
+static void retry_read(void *owner, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    gn_spaces_get(owner, call, req);
+}
+
+void gn_spaces_read(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    const struct space *sp = need_usable_space(s, call, &req->space);
+    if (sp && gn_replica_settle_key(sp->replica, req->key))
+        call = gn_held_read_start(s->store, call, req, retry_read, s);
+    if (sp && call)
+        read_key(sp, call, req);
 }
 
 enum gn_err gn_spaces_revision(struct gn_spaces *s, uint64_t *out, const struct gn_api_kv_key *key)
@@ -332,7 +367,7 @@ void gn_spaces_scan(struct gn_spaces *s, struct gn_api_call *call, const struct 
     const struct space *sp = need_usable_space(s, call, &req->space);
     if (!sp)
         return;
-    (void)gn_spaces_store_commit(s->store);
+    (void)gn_spaces_store_settle(s->store);
     const enum gn_err err = gn_page_scan(call, sp->replica, req);
     if (err)
         fail_call(s, call, err);
@@ -1306,16 +1341,17 @@ static void on_tick_alarm(void *owner)
     gn_sync_tick(s->sync);
 }
 
-static void on_spaces_committing(void *owner)
+static void on_spaces_submitted(void *owner)
 {
     const struct gn_spaces *s = owner;
-    gn_writes_push_early(s->writes);
+    gn_announce_submitted(s->announce); /* The other calls may open the next batch. */
+    gn_writes_submitted(s->writes);
+    gn_sync_resume(s->sync);
 }
 
 static void on_spaces_committed(void *owner)
 {
     struct gn_spaces *s = owner;
-    /* Announce first, because the callback of a finished write may open the next batch. */
     gn_announce_committed(s->announce);
     gn_writes_finish_committed(s->writes);
     if (gn_spaces_store_needs_room(s->store))
@@ -1410,10 +1446,9 @@ enum gn_err gn_spaces_new(struct gn_spaces **out, char why[GN_LMDB_STORE_WHY_MAX
     s->path = path;
     gn_list_init(&s->spaces);
     *out = s;
-    s->store =
-        gn_spaces_store_new(&s->env, &options,
-                            &(struct gn_spaces_store_listener){
-                                .committing = on_spaces_committing, .committed = on_spaces_committed, .owner = s});
+    s->store = gn_spaces_store_new(&s->env, &options,
+                                   &(struct gn_spaces_store_listener){
+                                       .submitted = on_spaces_submitted, .committed = on_spaces_committed, .owner = s});
     s->expiry = (struct gn_spaces_expiry){.env = &s->env, .store = s->store};
     s->sync = gn_sync_new(&s->env, s->store);
     s->announce = gn_announce_new(&s->env, s->store);

@@ -18,6 +18,8 @@ struct gn_api_kv_timed_batch {
     /* The replica changes before the operation returns, so no write can separate the batch from the caller's reads. */
     bool is_immediate;
     bool deletes_absent_keys; /* A deletion is always stored, because another member may have the key. */
+    bool depends_on_pending; /* The caller has read a state that is not on disk, so the batch must fail with that state.
+                              */
 };
 
 /* Waits until `wait` replicas, including this node, have stored all earlier writes of this node. The request also
@@ -33,6 +35,18 @@ struct gn_api_kv_scan {
     struct gn_id space;
     uint64_t cursor; /* 0 starts a scan. */
     size_t limit;    /* The number of entries to examine, including deleted keys. */
+};
+
+struct gn_api_call;
+struct gn_api_kv_key;
+
+/* The reads of a caller that combines several results without returning to the event loop. */
+struct gn_api_peek_ops {
+    /* Works like `kv_get` on a replica, but always finishes the call immediately. Returns true if the result is not on
+     * disk yet. A client may see such a result, or a result of `kv_scan`, only after the success of `await_disk`, or
+     * of a batch with `depends_on_pending`. */
+    bool (*get)(void *node, struct gn_api_call *call, const struct gn_api_kv_key *key);
+    void (*await_disk)(void *node, struct gn_api_call *call);
 };
 
 #endif

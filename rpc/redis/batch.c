@@ -31,7 +31,7 @@ void gn_redis_batch_clear(struct gn_redis_batch *b)
     if (b->value.cap > KEPT_BYTES_MAX)
         gn_buffer_fini(&b->value, NULL);
     b->len = b->cap = b->bytes = b->work = 0;
-    b->has_read = false;
+    b->has_read = b->awaits_disk = false;
     b->last_key = gn_slice_of(NULL, 0);
     b->error[0] = '\0';
 }
@@ -131,8 +131,9 @@ struct gn_redis_value gn_redis_batch_get(struct gn_redis_batch *b, struct gn_sli
     if (!begin_read(b, key))
         return l.value;
     if (!gn_slice_eq(key, b->last_key)) {
-        b->backend->ops.kv_get(b->backend->node, &(struct gn_api_call){.finish = on_value_read, .asker = &l},
-                               &(struct gn_api_kv_key){.space = *b->space, .key = key});
+        b->awaits_disk |= b->backend->api->config.peek->get(b->backend->node,
+                                                            &(struct gn_api_call){.finish = on_value_read, .asker = &l},
+                                                            &(struct gn_api_kv_key){.space = *b->space, .key = key});
         GN_CHECK(l.is_finished);
         b->last_key = key;
         b->last_read = l.value;
@@ -257,6 +258,7 @@ void gn_redis_batch_submit(const struct gn_redis_batch *b, struct gn_api_call *c
     const struct gn_api_kv_timed_batch req = {.base = {.space = *b->space, .items = items, .len = b->len},
                                               .expiries = expiries,
                                               .is_immediate = b->has_read,
+                                              .depends_on_pending = b->awaits_disk,
                                               .deletes_absent_keys = true};
     b->backend->ops.kv_timed_batch(b->backend->node, call, &req);
     gn_alloc_free(NULL, items);

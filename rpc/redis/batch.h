@@ -26,6 +26,7 @@ struct gn_redis_batch {
     uint16_t buckets[256];  /* A hash table of chains. Each link is an index into `writes` plus 1, or 0. */
     size_t work;            /* The bytes of values that were read or built. A limit bounds the time of one batch. */
     bool has_read;          /* The writes or the replies depend on the state of the replica. */
+    bool awaits_disk;       /* That state may not be on disk yet. */
     struct gn_buffer value; /* The last value that was read from the replica. */
     /* The last read is reused, so a key cannot expire between SET NX EX and INCR, and return without an expiry. */
     struct gn_slice last_key;

@@ -158,6 +158,7 @@ static void run_scan(struct gn_redis_context *c)
     c->backend->ops.kv_scan(c->backend->node, &(struct gn_api_call){.finish = on_scanned, .part = on_key, .asker = &m},
                             &req);
     GN_CHECK(m.is_finished);
+    c->batch.awaits_disk = true;
     (void)snprintf(cursor, sizeof cursor, "%" PRIu64, m.cursor);
     gn_resp_array(&c->reply, 2);
     gn_resp_text(&c->reply, cursor);

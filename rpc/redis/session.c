@@ -404,6 +404,8 @@ static void start_group(struct gn_redis_session *s)
         gn_redis_batch_fail(&c->batch, GN_E_LIMIT, "the reply is too large: the limit is 16 MiB. Nothing was written");
     if (c->batch.len > 0 && !c->batch.error[0])
         gn_redis_batch_submit(&c->batch, begin_call(s, GN_REDIS_COMMITTING));
+    else if (c->batch.awaits_disk && !c->batch.error[0])
+        c->backend->api->config.peek->await_disk(c->backend->node, begin_call(s, GN_REDIS_COMMITTING));
 }
 
 static void invalidate_cached_reply(struct gn_redis_session *s)

@@ -22,6 +22,7 @@
 #include "base/time.h"
 #include "rpc/api/api.h"
 
+struct gn_api_peek_ops;
 struct gn_rpc_server;
 struct gn_tls_cred;
 struct uv_loop_s;
@@ -35,7 +36,8 @@ struct gn_rpc_server_config {
     struct uv_loop_s *loop;       /* Borrowed. Must outlive the server. */
     /* The services that implement the operations. The array is borrowed, and ends with an entry without `ops`. */
     const struct gn_api_service *services;
-    void *node; /* Passed to the services. */
+    const struct gn_api_peek_ops *peek; /* Borrowed. Only Redis connections need these operations. */
+    void *node;                         /* Passed to the services. */
     /* The API token, which is copied. It must be 16 to 128 printable ASCII characters. NULL forbids TCP listeners. */
     const char *token;
     const char *version;        /* The program version, which is copied into the Server response header. */

@@ -110,6 +110,14 @@ void gn_lmdb_names_end_batch(struct gn_space_tables *t, bool is_committed)
     }
 }
 
+void gn_lmdb_names_restart(struct gn_space_tables *t)
+{
+    GN_LIST_FOR (n, &t->name_counts) {
+        struct gn_name_count *c = GN_CONTAINER_OF(n, struct gn_name_count, node);
+        c->current = c->committed = (struct gn_name_tally){0};
+    }
+}
+
 void gn_lmdb_names_outdate(struct gn_space_tables *t)
 {
     GN_LIST_FOR (n, &t->name_counts)

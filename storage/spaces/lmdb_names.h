@@ -36,5 +36,7 @@ void gn_lmdb_names_cancel(struct gn_name_count *c);
 void gn_lmdb_names_adjust(struct gn_space_tables *t, struct gn_slice key, bool is_added);
 void gn_lmdb_names_end_batch(struct gn_space_tables *t, bool is_committed);
 void gn_lmdb_names_outdate(struct gn_space_tables *t);
+/* Starts all unfinished counts again, after the sync of an ended batch has failed. */
+void gn_lmdb_names_restart(struct gn_space_tables *t);
 
 #endif

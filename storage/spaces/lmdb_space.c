@@ -10,6 +10,7 @@
 #include "storage/spaces/lmdb_aux.h"
 #include "storage/spaces/lmdb_names.h"
 #include "storage/spaces/lmdb_tables.h"
+#include "storage/spaces/replaced_entries.h"
 #include "storage/spaces/space_row.h"
 #include "storage/store/lmdb_format.h"
 
@@ -37,12 +38,14 @@ struct cached_head {
 struct gn_space_store {
     struct gn_space_tables db;
     struct cached_head head;
-    struct gn_entry_cache cache;       /* Serves reads by name between batches. */
-    uint64_t change, committed_change; /* The last change number that was assigned, and its value at the last commit. */
-    uint64_t gap_after, gap_last;      /* The newest range of skipped change numbers. */
-    uint64_t intact_change;            /* The last large row that was written or verified since the last trim, or 0. */
-    bool skips_large_values;           /* See unwrap_entry. */
-    bool skips_hashes;                 /* True during a read whose caller needs no hashes. */
+    struct gn_entry_cache cache; /* Serves reads by name between batches. */
+    /* The last change number that was assigned, that was submitted, and that is on disk. */
+    uint64_t change, submitted_change, durable_change;
+    struct gn_replaced_entries replaced_by_open, replaced_by_submitted;
+    uint64_t gap_after, gap_last; /* The newest range of skipped change numbers. */
+    uint64_t intact_change;       /* The last large row that was written or verified since the last trim, or 0. */
+    bool skips_large_values;      /* See unwrap_entry. */
+    bool skips_hashes;            /* True during a read whose caller needs no hashes. */
     uint8_t expanded[GN_SPACE_SMALL_MAX]; /* The entry of the last compact row that was read. */
 };
 
@@ -218,7 +221,7 @@ enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn_space_entry *
 
 static bool may_use_cache(const struct gn_space_store *s)
 {
-    return !s->db.in_batch && !s->db.env.is_damaged;
+    return !s->db.in_batch && !gn_lmdb_space_is_syncing(s) && !s->db.env.is_damaged;
 }
 
 void gn_lmdb_space_cache(struct gn_space_store *s, uint32_t space, const struct gn_space_entry *e)
@@ -462,6 +465,8 @@ enum gn_err gn_lmdb_space_peek_changes(struct gn_space_store *s, uint32_t space,
 }
 
 struct merge {
+    struct gn_space_store *s;
+    uint32_t space;
     gn_space_visit_fn visit;
     void *data;
     uint64_t after, before; /* Only the change numbers between `after` and `before` are visited. */
@@ -474,21 +479,42 @@ static bool note_first_change(void *data, const struct gn_space_entry *e)
     return false;
 }
 
+/* Visits the durable entries before the change `before` that only exist as copies. Returns false to stop the walk. */
+static bool visit_replaced(struct merge *m, uint64_t before)
+{
+    while (!m->stopped) {
+        const struct gn_space_entry *a = gn_replaced_entries_next(&m->s->replaced_by_submitted, m->space, m->after);
+        const struct gn_space_entry *b = gn_replaced_entries_next(&m->s->replaced_by_open, m->space, m->after);
+        const struct gn_space_entry *e = !a || (b && b->change < a->change) ? b : a;
+        if (!e || e->change >= before || e->change > m->s->durable_change)
+            break;
+        m->after = e->change;
+        m->stopped = !m->visit(m->data, e);
+    }
+    return !m->stopped;
+}
+
 static bool visit_merged(void *data, const struct gn_space_entry *e)
 {
     struct merge *m = data;
-    if (e->change > m->before)
+    if (e->change > m->before || !visit_replaced(m, e->change))
         return false;
     m->after = e->change;
-    m->stopped = !m->visit(m->data, e);
+    m->stopped = e->change > m->s->durable_change || !m->visit(m->data, e);
     return !m->stopped;
+}
+
+bool gn_lmdb_space_can_read_events(const struct gn_space_store *s)
+{
+    return !s->replaced_by_open.is_incomplete && !s->replaced_by_submitted.is_incomplete;
 }
 
 enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after, gn_space_visit_fn visit,
                                  void *data)
 {
-    struct merge m = {.visit = visit, .data = data, .after = after};
+    struct merge m = {.s = s, .space = space, .visit = visit, .data = data, .after = after};
     enum gn_err err = GN_OK;
+    GN_CHECK(gn_lmdb_space_can_read_events(s));
     /* Visit the entries and the removal records together, in the order of their change numbers. Each round visits
      * one of the two sequences up to the next change number of the other sequence. */
     for (uint32_t from = space; !err && !m.stopped && m.before != UINT64_MAX; from ^= GN_SPACE_REMOVALS) {
@@ -497,6 +523,8 @@ enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint6
         if (!err)
             err = gn_lmdb_space_changes(s, from, m.after, visit_merged, &m);
     }
+    if (!err)
+        (void)visit_replaced(&m, UINT64_MAX);
     return err;
 }
 
@@ -537,7 +565,7 @@ uint64_t gn_lmdb_space_last_change(const struct gn_space_store *s)
 
 uint64_t gn_lmdb_space_last_durable(const struct gn_space_store *s)
 {
-    return s->db.in_batch ? s->committed_change : s->change;
+    return s->durable_change;
 }
 
 uint64_t gn_lmdb_space_last_assigned(const struct gn_space_store *s)
@@ -611,7 +639,7 @@ enum gn_err gn_lmdb_space_open(struct gn_space_store **out, char why[GN_LMDB_STO
     gn_list_init(&s->db.name_counts);
     if (!err)
         err = read_change(s);
-    s->committed_change = s->change;
+    s->durable_change = s->submitted_change = s->change;
     if (err) {
         memcpy(why, s->db.env.why, GN_LMDB_STORE_WHY_MAX);
         gn_lmdb_tables_close(&s->db);
@@ -634,7 +662,7 @@ bool gn_lmdb_space_is_damaged(const struct gn_space_store *s)
 
 enum gn_err gn_lmdb_space_reopen(struct gn_space_store *s, uint64_t last_change)
 {
-    s->change = s->committed_change = last_change;
+    s->change = s->submitted_change = s->durable_change = last_change;
     s->head.len = 0;
     gn_entry_cache_clear(&s->cache);
     gn_lmdb_names_outdate(&s->db);
@@ -647,6 +675,8 @@ void gn_lmdb_space_close(struct gn_space_store *s)
         return;
     const struct gn_alloc *alloc = s->db.env.alloc;
     gn_entry_cache_clear(&s->cache);
+    gn_replaced_entries_clear(&s->replaced_by_open, alloc);
+    gn_replaced_entries_clear(&s->replaced_by_submitted, alloc);
     gn_lmdb_tables_close(&s->db);
     gn_alloc_free(alloc, s);
 }
@@ -701,31 +731,69 @@ enum gn_err gn_lmdb_space_begin(struct gn_space_store *s, bool removing)
     return gn_lmdb_tables_begin(&s->db, removing);
 }
 
-enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
+bool gn_lmdb_space_can_log(struct gn_space_store *s)
+{
+    return gn_lmdb_tables_can_log(&s->db);
+}
+
+enum gn_err gn_lmdb_space_submit(struct gn_space_store *s)
 {
     uint8_t change[8];
     gn_store_u64(change, s->change);
-    int rc = s->change == s->committed_change
+    int rc = s->change == s->submitted_change
                  ? 0
                  : gn_lmdb_tables_put(&s->db, GN_SPACE_SYSTEM, gn_lmdb_env_val("change", 6),
                                       gn_lmdb_env_val(change, sizeof change));
     enum gn_err err = gn_lmdb_env_error(&s->db.env, rc, "writing");
     if (!err)
-        err = gn_lmdb_tables_commit(&s->db);
-    if (err)
+        err = gn_lmdb_tables_submit(&s->db);
+    if (err) {
         gn_lmdb_space_rollback(s);
-    else
-        gn_lmdb_names_end_batch(&s->db, true);
-    s->committed_change = s->change;
+        return err;
+    }
+    gn_lmdb_names_end_batch(&s->db, true);
+    s->submitted_change = s->change;
+    s->replaced_by_submitted = s->replaced_by_open;
+    s->replaced_by_open = (struct gn_replaced_entries){0};
+    return gn_lmdb_space_is_syncing(s) ? GN_OK : gn_lmdb_space_finish_sync(s);
+}
+
+bool gn_lmdb_space_is_syncing(const struct gn_space_store *s)
+{
+    return s->db.log.unsynced_len > 0;
+}
+
+void gn_lmdb_space_sync(struct gn_space_store *s)
+{
+    gn_lmdb_tables_sync(&s->db);
+}
+
+enum gn_err gn_lmdb_space_finish_sync(struct gn_space_store *s)
+{
+    const enum gn_err err = gn_lmdb_tables_finish_sync(&s->db);
+    gn_replaced_entries_clear(&s->replaced_by_submitted, s->db.env.alloc);
+    if (err) {
+        s->submitted_change = s->durable_change;
+        gn_lmdb_names_restart(&s->db);
+        gn_lmdb_space_rollback(s);
+    }
+    s->durable_change = s->submitted_change;
     return err;
+}
+
+enum gn_err gn_lmdb_space_commit(struct gn_space_store *s)
+{
+    const enum gn_err err = gn_lmdb_space_submit(s);
+    return err ? err : gn_lmdb_space_finish_sync(s);
 }
 
 void gn_lmdb_space_rollback(struct gn_space_store *s)
 {
     gn_lmdb_tables_rollback(&s->db);
     gn_lmdb_names_end_batch(&s->db, false);
+    gn_replaced_entries_clear(&s->replaced_by_open, s->db.env.alloc);
     s->head.len = 0;
-    s->change = s->committed_change;
+    s->change = s->submitted_change;
 }
 
 void gn_lmdb_space_bypass_log(struct gn_space_store *s)
@@ -816,6 +884,8 @@ static int unindex_entry(struct gn_space_store *s, uint32_t space, const struct 
 {
     const struct gn_space_key change = change_key(space, old->change);
     uint8_t due[GN_SPACE_DUE];
+    if (old->change <= s->submitted_change)
+        gn_replaced_entries_add(&s->replaced_by_open, s->db.env.alloc, space & ~GN_SPACE_REMOVALS, old);
     /* Do this first, because old->key points into the database and a write can move it. */
     int rc = with_name ? unindex_name(s, space, old) : 0;
     if (rc == 0)

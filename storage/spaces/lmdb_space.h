@@ -8,7 +8,7 @@
  * Writes must be made between gn_lmdb_space_begin and gn_lmdb_space_commit, and are on disk when the commit returns
  * GN_OK. If a write fails, the batch must be rolled back. Any function may return GN_E_IO, GN_E_CORRUPT or
  * GN_E_NO_MEMORY, and writes may return GN_E_NO_SPACE. gn_lmdb_space_error gives the details. Only one thread may
- * use a store, except through gn_lmdb_space_work.
+ * use a store, except through gn_lmdb_space_work and gn_lmdb_space_sync.
  */
 #ifndef GN_STORAGE_SPACES_LMDB_SPACE_H
 #define GN_STORAGE_SPACES_LMDB_SPACE_H
@@ -98,6 +98,20 @@ bool gn_lmdb_space_in_batch(const struct gn_space_store *s);
  * Nothing is lost after an error, but batches are refused until a checkpoint succeeds. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_checkpoint(struct gn_space_store *s, bool keep_log);
 
+/* ---- Commits that sync on another thread ---- */
+
+/* Returns true if the log has room for the open batch, so that gn_lmdb_space_submit would not block. */
+bool gn_lmdb_space_can_log(struct gn_space_store *s);
+/* Works like gn_lmdb_space_commit, but does not sync the log. While gn_lmdb_space_is_syncing is true, the batch is not
+ * durable, and the only other operations allowed are reads and the writes of one more batch. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_submit(struct gn_space_store *s);
+bool gn_lmdb_space_is_syncing(const struct gn_space_store *s);
+/* Performs the pending sync, if there is one. Any thread may call this function while the store is in use. */
+void gn_lmdb_space_sync(struct gn_space_store *s);
+/* Completes the submitted batch, and blocks unless gn_lmdb_space_sync has returned. An error rolls back that batch and
+ * the open batch, which may depend on it. */
+GN_MUST_CHECK enum gn_err gn_lmdb_space_finish_sync(struct gn_space_store *s);
+
 /* ---- Background checkpoints ---- */
 
 enum gn_space_backlog {
@@ -110,7 +124,8 @@ enum gn_space_backlog {
 /* Classifies the work of the next checkpoint. */
 enum gn_space_backlog gn_lmdb_space_backlog(const struct gn_space_store *s);
 /* Starts a background checkpoint, or continues it after gn_lmdb_space_work. Makes an ordinary checkpoint if none can
- * run in the background. No batch may be open. Errors have the same effect as for gn_lmdb_space_checkpoint. */
+ * run in the background. Errors have the same effect as for gn_lmdb_space_checkpoint, and an open batch must then be
+ * rolled back. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_advance(struct gn_space_store *s);
 /* Returns true if a background checkpoint needs calls of gn_lmdb_space_work and gn_lmdb_space_advance. */
 bool gn_lmdb_space_is_busy(const struct gn_space_store *s);
@@ -167,9 +182,12 @@ GN_MUST_CHECK enum gn_err gn_lmdb_space_peek(struct gn_space_store *s, struct gn
                                              const uint8_t place[GN_SPACE_PLACE]);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_peek_changes(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                      gn_space_visit_fn visit, void *data);
-/* Works like gn_lmdb_space_changes, but also visits the removal records of gn_lmdb_space_retract. */
+/* Works like gn_lmdb_space_changes, but also visits the removal records of gn_lmdb_space_retract, and ignores the
+ * batches that are not durable. gn_lmdb_space_can_read_events must be true. */
 GN_MUST_CHECK enum gn_err gn_lmdb_space_events(struct gn_space_store *s, uint32_t space, uint64_t after,
                                                gn_space_visit_fn visit, void *data);
+/* Returns false while a batch that has replaced more than 16 MiB of entries is not durable. */
+bool gn_lmdb_space_can_read_events(const struct gn_space_store *s);
 /* Removes an entry, and keeps a record of the removal with a new change number until the time `ends`. The record is
  * not replicated. If the store is nearly full, no record is kept and the removal counts as forgotten
  * (gn_lmdb_space_horizon). Returns GN_E_NOT_FOUND if no entry has the key hash `place`. */

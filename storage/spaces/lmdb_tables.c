@@ -2,7 +2,8 @@
  *
  * A batch is applied to LMDB's write transaction, and is normally committed by appending its operations to the log.
  * The transaction stays open and serves all reads. A checkpoint commits the transaction and restarts the log. A batch
- * that cannot use the log is committed by a checkpoint.
+ * that cannot use the log is committed by a checkpoint. While a record awaits its sync, the next batch may change the
+ * transaction, but nothing may end or replace that transaction.
  *
  * While the log is in use, the row "log" holds its generation and the format of the other rows, and the row "format"
  * holds GN_SPACE_FORMAT_LOG, so that releases that cannot read the log refuse the store. Each checkpoint stores a new
@@ -109,6 +110,7 @@ static int delete_row(struct gn_space_tables *t, unsigned table, MDB_val key)
 
 static void abort_transaction(struct gn_space_tables *t)
 {
+    GN_CHECK(t->log.unsynced_len == 0);
     close_cursors(t);
     gn_lmdb_env_abort(&t->env);
     gn_lmdb_sums_clear(&t->sums);
@@ -120,7 +122,7 @@ static void abort_transaction(struct gn_space_tables *t)
 
 static enum gn_err commit_transaction(struct gn_space_tables *t)
 {
-    GN_CHECK(t->background.phase == GN_SPACE_IDLE);
+    GN_CHECK(t->background.phase == GN_SPACE_IDLE && t->log.unsynced_len == 0);
     close_cursors(t);
     return gn_lmdb_env_commit(&t->env);
 }
@@ -421,11 +423,11 @@ static bool start_background(struct gn_space_tables *t)
     b->twin->batch_format = t->format;
     gn_space_log_init(&b->twin->log, t->env.alloc, NULL, true);
     if (gn_lmdb_env_open_twin(&b->twin->env, &t->env) || gn_lmdb_env_begin(&b->twin->env, false) ||
-        !can_hold_dirty_bytes(gn_lmdb_env_room(&b->twin->env), estimate_dirty_bytes(t))) {
+        !can_hold_dirty_bytes(gn_lmdb_env_room(&b->twin->env), estimate_dirty_bytes(t)) ||
+        gn_space_log_freeze(&t->log, wanted_log_bytes(t))) {
         close_twin(b);
         return false;
     }
-    gn_space_log_freeze(&t->log, wanted_log_bytes(t));
     b->frozen = gn_buffer_slice(&t->log.frozen);
     b->next = (struct gn_wal_position){t->log.generation, t->log.number};
     b->copied = b->rounds = 0;
@@ -501,10 +503,19 @@ static enum gn_err finish_step(struct gn_space_tables *t, bool may_catch_up)
 
 enum gn_err gn_lmdb_tables_advance(struct gn_space_tables *t)
 {
-    GN_CHECK(!t->in_batch);
+    GN_CHECK(t->log.unsynced_len == 0);
     if (t->background.phase != GN_SPACE_IDLE)
         return finish_step(t, true);
-    return start_background(t) ? GN_OK : gn_lmdb_tables_checkpoint(t, true);
+    if (t->log.is_usable && !gn_space_log_has_records(&t->log)) {
+        gn_space_log_rewind(&t->log);
+        return GN_OK;
+    }
+    if (start_background(t))
+        return GN_OK;
+    if (!t->in_batch)
+        return gn_lmdb_tables_checkpoint(t, true);
+    t->log.is_usable = false; /* The commit of the open batch makes the checkpoint. */
+    return GN_OK;
 }
 
 enum gn_err gn_lmdb_tables_join(struct gn_space_tables *t)
@@ -562,7 +573,7 @@ enum gn_err gn_lmdb_tables_open(struct gn_space_tables *t, const struct gn_alloc
                                 const struct gn_lmdb_store_options *options)
 {
     const bool is_lost = options->path && gn_space_log_lacks_database(options->path);
-    GN_CHECK(pthread_mutex_init(&t->background.lock, NULL) == 0);
+    GN_CHECK(pthread_mutex_init(&t->background.lock, NULL) == 0 && pthread_mutex_init(&t->sync.lock, NULL) == 0);
     t->env = (struct gn_lmdb_env){.alloc = alloc, .error_fd = -1};
     enum gn_err err =
         is_lost ? refuse_lost_database(t, options->path) : gn_lmdb_env_open(&t->env, alloc, options, &schema);
@@ -577,6 +588,7 @@ enum gn_err gn_lmdb_tables_open(struct gn_space_tables *t, const struct gn_alloc
 
 void gn_lmdb_tables_close(struct gn_space_tables *t)
 {
+    (void)!gn_lmdb_tables_finish_sync(t);
     gn_lmdb_tables_rollback(t);
     (void)!gn_lmdb_tables_checkpoint(t, false); /* After an error, the log remains for the next start. */
     abort_transaction(t);
@@ -584,6 +596,7 @@ void gn_lmdb_tables_close(struct gn_space_tables *t)
     gn_buffer_fini(&t->scratch, t->env.alloc);
     gn_lmdb_env_close(&t->env);
     (void)pthread_mutex_destroy(&t->background.lock);
+    (void)pthread_mutex_destroy(&t->sync.lock);
 }
 
 enum gn_err gn_lmdb_tables_reopen(struct gn_space_tables *t)
@@ -658,33 +671,58 @@ enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing)
     return err;
 }
 
-static bool can_log_batch(struct gn_space_tables *t)
+bool gn_lmdb_tables_can_log(struct gn_space_tables *t)
 {
     t->room = gn_lmdb_env_room(&t->env);
     return gn_space_log_can_commit(&t->log) && t->batch_format == t->format &&
            can_hold_dirty_bytes(t->room, estimate_dirty_bytes(t));
 }
 
-static enum gn_err commit_batch(struct gn_space_tables *t)
+static enum gn_err submit_batch(struct gn_space_tables *t)
 {
     if (t->occupied_max > 0 && gn_lmdb_env_occupied(&t->env, t->env.write) > t->occupied_max)
         return gn_lmdb_env_error(&t->env, MDB_MAP_FULL, "writing");
-    if (!can_log_batch(t)) {
+    if (!gn_lmdb_tables_can_log(t)) {
         const enum gn_err err = gn_lmdb_tables_join(t); /* A finished checkpoint may make room for the batch. */
-        if (err || !can_log_batch(t))
+        if (err || !gn_lmdb_tables_can_log(t))
             return err ? err : checkpoint(t, true);
     }
-    const int rc = gn_space_log_commit(&t->log);
+    const int rc = gn_space_log_append(&t->log);
+    GN_CHECK(pthread_mutex_lock(&t->sync.lock) == 0);
+    t->sync.is_requested = rc == 0;
+    GN_CHECK(pthread_mutex_unlock(&t->sync.lock) == 0);
     return gn_lmdb_env_error(&t->env, rc, "writing the log to the disk");
 }
 
-enum gn_err gn_lmdb_tables_commit(struct gn_space_tables *t)
+enum gn_err gn_lmdb_tables_submit(struct gn_space_tables *t)
 {
-    GN_CHECK(t->in_batch);
-    const enum gn_err err = t->has_writes ? commit_batch(t) : GN_OK;
+    GN_CHECK(t->in_batch && t->log.unsynced_len == 0);
+    const enum gn_err err = t->has_writes ? submit_batch(t) : GN_OK;
     t->has_writes = err != GN_OK;
     gn_lmdb_tables_rollback(t); /* After a success, this only ends the batch. */
     return err;
+}
+
+void gn_lmdb_tables_sync(struct gn_space_tables *t)
+{
+    GN_CHECK(pthread_mutex_lock(&t->sync.lock) == 0);
+    if (t->sync.is_requested)
+        t->sync.rc = gn_space_log_sync(&t->log);
+    t->sync.is_requested = false;
+    GN_CHECK(pthread_mutex_unlock(&t->sync.lock) == 0);
+}
+
+enum gn_err gn_lmdb_tables_finish_sync(struct gn_space_tables *t)
+{
+    if (t->log.unsynced_len == 0)
+        return GN_OK;
+    gn_lmdb_tables_sync(t); /* This waits for a running sync, or performs a sync that no worker has started. */
+    gn_space_log_finish_sync(&t->log, t->sync.rc);
+    if (t->sync.rc) {
+        t->has_writes = true;
+        gn_lmdb_tables_rollback(t);
+    }
+    return gn_lmdb_env_error(&t->env, t->sync.rc, "writing the log to the disk");
 }
 
 void gn_lmdb_tables_rollback(struct gn_space_tables *t)

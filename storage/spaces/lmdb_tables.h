@@ -65,6 +65,13 @@ struct gn_space_background {
     enum gn_err err;
 };
 
+/* The sync of the log's last record, which runs on the first thread that gets the lock. */
+struct gn_space_sync {
+    pthread_mutex_t lock;
+    bool is_requested;
+    int rc;
+};
+
 /* Estimates the number of pages from which a transaction has deleted single entries. */
 struct gn_space_scattered {
     uint32_t pages;
@@ -77,6 +84,7 @@ struct gn_space_tables {
     struct gn_space_sums sums;
     struct gn_space_log log;
     struct gn_space_background background;
+    struct gn_space_sync sync;
     bool may_have_log; /* False if the row "log" is certainly not on the disk. */
     /* True if the transaction with the log's records was aborted. Reads replay the records, and the next batch must
      * wait for a checkpoint. */
@@ -118,7 +126,10 @@ int gn_lmdb_tables_seek(const struct gn_space_tables *t, MDB_txn *txn, enum gn_s
 
 /* These functions work like the functions of the same names in lmdb_space.h. */
 GN_MUST_CHECK enum gn_err gn_lmdb_tables_begin(struct gn_space_tables *t, bool removing);
-GN_MUST_CHECK enum gn_err gn_lmdb_tables_commit(struct gn_space_tables *t);
+bool gn_lmdb_tables_can_log(struct gn_space_tables *t);
+GN_MUST_CHECK enum gn_err gn_lmdb_tables_submit(struct gn_space_tables *t);
+void gn_lmdb_tables_sync(struct gn_space_tables *t);
+GN_MUST_CHECK enum gn_err gn_lmdb_tables_finish_sync(struct gn_space_tables *t);
 void gn_lmdb_tables_rollback(struct gn_space_tables *t);
 GN_MUST_CHECK enum gn_err gn_lmdb_tables_checkpoint(struct gn_space_tables *t, bool keep_log);
 bool gn_lmdb_tables_is_tight(const struct gn_space_tables *t);

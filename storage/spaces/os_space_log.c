@@ -133,26 +133,31 @@ struct gn_slice gn_space_log_durable(const struct gn_space_log *log)
 
 bool gn_space_log_has_records(const struct gn_space_log *log)
 {
-    return log->durable_len > 0 || log->frozen.len > 0;
+    return log->durable_len > 0 || log->unsynced_len > 0 || log->frozen.len > 0;
 }
 
 bool gn_space_log_needs_restart(const struct gn_space_log *log)
 {
-    return log->number > 0 || log->allocated > STEP;
+    return log->offset > GN_WAL_BLOCK || log->allocated > STEP;
 }
 
 bool gn_space_log_is_filling(const struct gn_space_log *log)
 {
     /* All members log the same writes. The random generation keeps their checkpoints from starting together. */
     const size_t threshold = log->limit / 2U + (size_t)(log->generation % (log->limit / 4U));
-    return log->durable_len >= threshold || log->offset - log->start >= GN_SPACE_LOG_MAX / 2U;
+    return log->records.len >= threshold || log->offset - log->start >= GN_SPACE_LOG_MAX / 2U;
 }
 
 /* ---- Appending ---- */
 
+static size_t open_record_at(const struct gn_space_log *log)
+{
+    return log->durable_len + log->unsynced_len;
+}
+
 int gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op)
 {
-    const size_t head = log->records.len == log->durable_len ? GN_WAL_RECORD_HEAD : 0;
+    const size_t head = log->records.len == open_record_at(log) ? GN_WAL_RECORD_HEAD : 0;
     const size_t len = head + GN_WAL_OPERATION_HEAD + op->key.len + op->value.len;
     uint8_t *room = gn_buffer_room(&log->records, log->alloc, len + GN_WAL_RECORD_TAIL);
     if (!room)
@@ -164,12 +169,13 @@ int gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op
 
 struct gn_slice gn_space_log_pending(const struct gn_space_log *log)
 {
-    const size_t at = log->durable_len + GN_WAL_RECORD_HEAD;
+    const size_t at = open_record_at(log) + GN_WAL_RECORD_HEAD;
     return log->records.len > at ? gn_slice_of(log->records.data + at, log->records.len - at) : gn_slice_of(NULL, 0);
 }
 
 bool gn_space_log_can_commit(const struct gn_space_log *log)
 {
+    GN_CHECK(log->unsynced_len == 0);
     const size_t len = log->records.len - log->durable_len;
     const size_t end = log->offset + gn_wal_record_padded(len + GN_WAL_RECORD_TAIL);
     return log->is_usable && len > 0 && log->records.len <= log->limit && end <= log->end && log->number < INT32_MAX;
@@ -199,22 +205,35 @@ static void write_receipt(const struct gn_space_log *log)
     (void)!gn_os_io_write_at(log->receipt_fd, receipt, sizeof receipt, 0);
 }
 
-int gn_space_log_commit(struct gn_space_log *log)
+int gn_space_log_append(struct gn_space_log *log)
 {
-    static const uint8_t no_record[GN_WAL_RECORD_HEAD];
     GN_CHECK(gn_space_log_can_commit(log));
     gn_buffer_grow(&log->records, GN_WAL_RECORD_TAIL);
-    gn_wal_record_finish(log->records.data + log->durable_len, log->records.len - log->durable_len, log->generation,
-                         log->number);
-    int rc = write_record(log);
-    if (rc == 0 && !log->no_sync && fdatasync(log->fd) != 0)
-        rc = errno;
+    log->unsynced_len = log->records.len - log->durable_len;
+    gn_wal_record_finish(log->records.data + log->durable_len, log->unsynced_len, log->generation, log->number);
+    const int rc = write_record(log);
+    if (rc)
+        gn_space_log_finish_sync(log, rc);
+    return rc;
+}
+
+int gn_space_log_sync(const struct gn_space_log *log)
+{
+    return log->no_sync || fdatasync(log->fd) == 0 ? 0 : errno;
+}
+
+void gn_space_log_finish_sync(struct gn_space_log *log, int rc)
+{
+    static const uint8_t no_record[GN_WAL_RECORD_HEAD];
+    const size_t len = log->unsynced_len;
+    GN_CHECK(len > 0);
+    log->unsynced_len = 0;
     if (rc == 0) {
         log->number++;
-        log->offset += gn_wal_record_padded(log->records.len - log->durable_len);
-        log->durable_len = log->records.len;
+        log->offset += gn_wal_record_padded(len);
+        log->durable_len += len;
         write_receipt(log);
-        return 0;
+        return;
     }
     /* Linux marks the pages as clean after a failed sync, so a later sync would succeed without writing them. No
      * record may follow this one, and the next generation starts with an empty file. The record is also invalidated, so
@@ -222,12 +241,12 @@ int gn_space_log_commit(struct gn_space_log *log)
     (void)!gn_os_io_write_at(log->fd, no_record, sizeof no_record, log->offset);
     log->is_usable = false;
     log->allocated = 0;
-    return rc;
+    gn_space_log_rollback(log);
 }
 
 void gn_space_log_rollback(struct gn_space_log *log)
 {
-    log->records.len = log->durable_len;
+    log->records.len = open_record_at(log);
 }
 
 /* ---- Checkpoints ---- */
@@ -237,11 +256,19 @@ static size_t clamp_log_limit(uint64_t wanted)
     return wanted < GN_SPACE_LOG_MIN ? GN_SPACE_LOG_MIN : wanted > GN_SPACE_LOG_MAX ? GN_SPACE_LOG_MAX : (size_t)wanted;
 }
 
-void gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted)
+int gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted)
 {
-    GN_CHECK(log->is_usable && !log->frozen.data && log->durable_len > 0 && log->records.len == log->durable_len);
+    struct gn_buffer open_record = {0};
+    const size_t len = log->records.len - log->durable_len;
+    GN_CHECK(log->is_usable && !log->frozen.data && log->durable_len > 0 && log->unsynced_len == 0);
+    uint8_t *room = gn_buffer_room(&open_record, log->alloc, len + GN_WAL_RECORD_TAIL);
+    if (!room)
+        return ENOMEM;
+    memcpy(room, log->records.data + log->durable_len, len);
+    gn_buffer_grow(&open_record, len);
+    gn_space_log_rollback(log);
     log->frozen = log->records;
-    log->records = (struct gn_buffer){0};
+    log->records = open_record;
     log->durable_len = 0;
     log->limit = clamp_log_limit(wanted);
     if (log->start >= log->limit / 2U) {
@@ -249,6 +276,7 @@ void gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted)
         log->offset = GN_WAL_BLOCK;
     }
     log->start = log->offset;
+    return 0;
 }
 
 struct gn_buffer gn_space_log_release(struct gn_space_log *log)
@@ -281,14 +309,19 @@ int gn_space_log_create(struct gn_space_log *log)
 
 void gn_space_log_restart(struct gn_space_log *log, uint64_t generation, uint64_t wanted)
 {
-    GN_CHECK(log->fd >= 0);
-    const bool keeps_size = log->allocated > 0 && log->allocated <= STEP;
     gn_buffer_fini(&log->frozen, log->alloc);
     gn_buffer_fini(&log->records, log->alloc);
     log->generation = generation;
     log->limit = clamp_log_limit(wanted);
     log->number = 0;
     log->durable_len = 0;
+    gn_space_log_rewind(log);
+}
+
+void gn_space_log_rewind(struct gn_space_log *log)
+{
+    const bool keeps_size = log->allocated > 0 && log->allocated <= STEP;
+    GN_CHECK(log->fd >= 0 && !gn_space_log_has_records(log));
     log->start = log->offset = GN_WAL_BLOCK;
     log->end = LOG_FILE_MAX;
     if (!keeps_size)

@@ -24,8 +24,11 @@ struct gn_space_log {
     uint64_t generation;
     uint32_t number;          /* The number of the next record. */
     struct gn_buffer frozen;  /* The records of a background checkpoint, which a worker thread may be reading. */
-    struct gn_buffer records; /* The later durable records, followed by the record of the open batch. */
+    struct gn_buffer records; /* The later durable records, the unsynced record, and the record of the open batch. */
     size_t durable_len;
+    /* The size of the record that awaits its sync, or 0. No record is written before its predecessor is durable, so a
+     * power cut can damage only the last record. */
+    size_t unsynced_len;
     size_t limit;      /* `records` must fit into this many bytes. */
     size_t start, end; /* The part of the file that `records` may use. */
     size_t offset;     /* The position of the next record in the file. */
@@ -50,8 +53,8 @@ bool gn_space_log_lacks_database(const char *folder);
 int gn_space_log_load(struct gn_space_log *log, struct gn_wal_position first, bool needs_magic);
 struct gn_slice gn_space_log_durable(const struct gn_space_log *log);
 bool gn_space_log_has_records(const struct gn_space_log *log); /* Ignores the open batch. */
-/* Returns true if this generation has been used, or the file is still large. Each restart frees only a part of the
- * file. */
+/* Returns true if the file has been used since the last restart or rewind, or is still large. Each of those calls
+ * frees only a part of the file. */
 bool gn_space_log_needs_restart(const struct gn_space_log *log);
 bool gn_space_log_is_filling(const struct gn_space_log *log); /* Returns true if a checkpoint should start. */
 
@@ -61,14 +64,20 @@ int gn_space_log_add(struct gn_space_log *log, const struct gn_wal_operation *op
 struct gn_slice gn_space_log_pending(const struct gn_space_log *log);
 /* Returns true if the log is usable, and the open batch has an operation and fits. */
 bool gn_space_log_can_commit(const struct gn_space_log *log);
-/* Writes and syncs the record of the open batch. */
-int gn_space_log_commit(struct gn_space_log *log);
+/* Writes the record of the open batch. After a success, the next two functions must follow. */
+int gn_space_log_append(struct gn_space_log *log);
+int gn_space_log_sync(const struct gn_space_log *log); /* Any thread may call this function. */
+/* Applies the result `rc` of the sync. An error discards the unsynced record and the record of the open batch. */
+void gn_space_log_finish_sync(struct gn_space_log *log, int rc);
 void gn_space_log_rollback(struct gn_space_log *log);
 
-/* Moves the durable records to log->frozen, and makes room for about `wanted` more bytes. No batch may be open. */
-void gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted);
+/* Moves the durable records to log->frozen, and makes room for about `wanted` more bytes. No record may be unsynced. */
+int gn_space_log_freeze(struct gn_space_log *log, uint64_t wanted);
 /* Gives the frozen records to the caller, and reuses their part of the file. LMDB must have committed them. */
 struct gn_buffer gn_space_log_release(struct gn_space_log *log);
+
+/* Continues at the start of the file, without a sync. The log must have no records. */
+void gn_space_log_rewind(struct gn_space_log *log);
 
 /* Creates the file durably if it is missing, and leaves its records unchanged. The file must not have format 4. */
 int gn_space_log_create(struct gn_space_log *log);

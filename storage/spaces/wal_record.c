@@ -115,6 +115,16 @@ static size_t find_oldest_record(struct gn_slice file, struct gn_wal_position fi
     return found;
 }
 
+static bool is_torn_record(struct gn_slice file, size_t at, const struct gn_wal_position *next)
+{
+    const uint64_t wrong_bits = gn_load_u64(file.data + at) ^ next->generation;
+    if ((wrong_bits & (wrong_bits - 1U)) != 0) /* One damaged bit may be in the generation. */
+        return false;
+    /* Shrinking the file can truncate a record that the database already has. */
+    return file.len - at < FRAME_BYTES || gn_load_u32(file.data + at + NUMBER_AT) >= next->number ||
+           gn_load_u32(file.data + at + LENGTH_AT) <= file.len - at - FRAME_BYTES;
+}
+
 /* Adds the records between the offset `at` and the end of `file` to `out`, and advances `next` past them. */
 static void collect_records(struct gn_wal_scan *scan, uint8_t *out, struct gn_wal_position *next, struct gn_slice file,
                             size_t at)
@@ -122,8 +132,7 @@ static void collect_records(struct gn_wal_scan *scan, uint8_t *out, struct gn_wa
     for (; at + sizeof next->generation <= file.len; at = scan->has_magic ? gn_wal_record_padded(at) : at) {
         const size_t len = intact_record_len(file, at, next->generation);
         if (len == 0) {
-            const uint64_t wrong_bits = gn_load_u64(file.data + at++) ^ next->generation;
-            scan->has_torn_end |= (wrong_bits & (wrong_bits - 1U)) == 0; /* The damaged bit may be in the generation. */
+            scan->has_torn_end |= is_torn_record(file, at++, next);
             continue;
         }
         const uint32_t number = gn_load_u32(file.data + at + NUMBER_AT);

@@ -1,6 +1,7 @@
 /* storage/store/lmdb_store.c - the LMDB back end of the store, which maintains the records and their indexes. */
 #include "storage/store/lmdb_store.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,6 +14,8 @@
 #include "base/slice.h"
 #include "storage/store/lmdb_env.h"
 #include "storage/store/lmdb_format.h"
+#include "storage/store/lmdb_submit.h"
+#include "storage/store/lmdb_writer.h"
 #include "storage/store/os_commit_meter.h"
 #include "storage/store/store.h"
 #include "storage/store/store_ops.h"
@@ -30,6 +33,8 @@ enum gn_lmdb_table {
 struct gn_lmdb_store {
     struct gn_store store;
     struct gn_lmdb_env env;
+    struct gn_lmdb_writer writer; /* Every write uses this module. */
+    gn_time_us submitted_at;
     struct gn_commit_meter *meter; /* May be NULL. */
     struct gn_store_stats totals;  /* Record counters, including the changes of the open batch. */
     struct gn_store_stats before;  /* Record counters before the open batch, for rollback. */
@@ -58,9 +63,9 @@ static enum gn_err lmdb_read_damaged(struct gn_lmdb_store *l, const char *what)
     return GN_E_CORRUPT;
 }
 
-static MDB_dbi lmdb_read_table(const struct gn_lmdb_store *l, enum gn_store_table table)
+static unsigned blob_table(enum gn_store_table table)
 {
-    return l->env.tables[table == GN_STORE_TABLE_META ? GN_LMDB_META : GN_LMDB_FILES];
+    return table == GN_STORE_TABLE_META ? GN_LMDB_META : GN_LMDB_FILES;
 }
 
 /* Loads the record counters from disk unless they are already cached. */
@@ -223,7 +228,7 @@ static enum gn_err lmdb_read_blob(struct gn_store *s, struct gn_slice *out, enum
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
     MDB_val key = gn_lmdb_env_val(name.data, name.len);
     MDB_val value;
-    enum gn_err e = lookup_key(l, &value, lmdb_read_table(l, table), key);
+    enum gn_err e = lookup_key(l, &value, l->env.tables[blob_table(table)], key);
     return e == GN_OK ? unwrap_value(l, out, key, value) : e;
 }
 
@@ -304,7 +309,7 @@ static int totals_save(struct gn_lmdb_store *l)
     MDB_val key = gn_lmdb_env_val("totals", 6);
     MDB_val value = gn_lmdb_env_val(bytes, sizeof bytes);
     gn_lmdb_format_totals_write(bytes, &l->totals);
-    return mdb_put(l->env.write, l->env.tables[GN_LMDB_SYSTEM], &key, &value, 0);
+    return gn_lmdb_writer_put(&l->writer, GN_LMDB_SYSTEM, key, value);
 }
 
 static enum gn_err begin_batch(struct gn_lmdb_store *l, bool shrinking)
@@ -326,6 +331,8 @@ static enum gn_err store_begin(struct gn_store *s)
 static void store_rollback(struct gn_store *s)
 {
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    (void)gn_lmdb_writer_join(&l->writer); /* gn_lmdb_store_finish reports the result. */
+    gn_lmdb_writer_clear(&l->writer);
     gn_lmdb_env_abort(&l->env);
     l->totals = l->before;
 }
@@ -334,12 +341,15 @@ static enum gn_err store_commit(struct gn_store *s)
 {
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
     const gn_time_us began = gn_os_clock_now();
+    GN_CHECK(!l->writer.is_submitted);
     int rc = l->writes > 0 ? totals_save(l) : 0;
     enum gn_err e = gn_lmdb_env_error(&l->env, rc, "writing");
     if (e == GN_OK)
         e = gn_lmdb_env_commit(&l->env);
+    gn_lmdb_writer_clear(&l->writer);
     if (e != GN_OK) {
         store_rollback(s);
+        gn_lmdb_writer_trim(&l->writer);
         l->totals_known = false; /* A failed commit may still have reached the disk, so reload the counters. */
     }
     gn_commit_meter_time(l->meter, began);
@@ -363,11 +373,51 @@ static enum gn_err write_result(struct gn_lmdb_store *l, int rc)
                                                               : gn_lmdb_env_error(&l->env, rc, "writing"));
 }
 
+bool gn_lmdb_store_submit(struct gn_store *s)
+{
+    GN_CHECK(s->in_batch);
+    if (s->ops->commit != store_commit || s->batch_error)
+        return false;
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    if (l->writes == 0 || l->env.no_sync || gn_lmdb_env_is_tight(&l->env))
+        return false;
+    s->batch_error = write_result(l, totals_save(l));
+    if (s->batch_error || !gn_lmdb_writer_submit(&l->writer))
+        return false;
+    l->before = l->totals;
+    l->submitted_at = gn_os_clock_now();
+    l->writes = s->batch_ops = s->batch_bytes = 0;
+    return true;
+}
+
+void gn_lmdb_store_work(struct gn_store *s)
+{
+    gn_lmdb_writer_work(&gn_lmdb_store_of(s)->writer);
+}
+
+enum gn_err gn_lmdb_store_finish(struct gn_store *s)
+{
+    struct gn_lmdb_store *l = gn_lmdb_store_of(s);
+    const enum gn_err e = gn_lmdb_writer_join(&l->writer);
+    GN_CHECK(s->in_batch);
+    if (!s->batch_error)
+        s->batch_error = e ? e : gn_lmdb_writer_resume(&l->writer);
+    if (s->batch_error)
+        store_rollback(s);
+    if (e) { /* A failed commit may still have reached the disk, so reload the counters. */
+        l->totals_known = false;
+        (void)lmdb_read_totals(l);
+        l->before = l->totals;
+    }
+    gn_commit_meter_time(l->meter, l->submitted_at);
+    return gn_commit_meter_check(l->meter, e);
+}
+
 /* If the store is nearly full and the open batch is still empty, restarts the batch so that it may use the space
  * reserved for deletions. A full store can then still be emptied. */
 static enum gn_err begin_removal(struct gn_lmdb_store *l)
 {
-    if (l->writes > 0 || !gn_lmdb_env_is_tight(&l->env))
+    if (l->writes > 0 || l->writer.is_submitted || !gn_lmdb_env_is_tight(&l->env))
         return GN_OK;
     gn_lmdb_env_abort(&l->env);
     return begin_batch(l, true);
@@ -394,9 +444,9 @@ static int count_group(struct gn_lmdb_store *l, const struct gn_store_record *r,
     gn_store_u64(usage, plus ? count + 1U : count - 1U);
     gn_store_u64(usage + 8, plus ? gn_load_u64(usage + 8) + bytes : gn_load_u64(usage + 8) - bytes);
     if (!plus && count <= 1U)
-        return mdb_del(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, NULL);
+        return gn_lmdb_writer_delete(&l->writer, GN_LMDB_GROUPS, key);
     value = gn_lmdb_env_val(usage, sizeof usage);
-    return mdb_put(l->env.write, l->env.tables[GN_LMDB_GROUPS], &key, &value, 0);
+    return gn_lmdb_writer_put(&l->writer, GN_LMDB_GROUPS, key, value);
 }
 
 /* Adds the record to the usage of its writer's subnet and the wider IPv6 subnets, or subtracts it. A record without
@@ -428,9 +478,9 @@ static int index_record(struct gn_lmdb_store *l, const struct gn_store_record *r
         MDB_val due = gn_lmdb_env_val(bytes, sizeof bytes);
         MDB_val nothing = gn_lmdb_env_val("", 0);
         if (plus)
-            rc = mdb_put(l->env.write, l->env.tables[GN_LMDB_EXPIRY], &due, &nothing, 0);
+            rc = gn_lmdb_writer_put(&l->writer, GN_LMDB_EXPIRY, due, nothing);
         else
-            rc = mdb_del(l->env.write, l->env.tables[GN_LMDB_EXPIRY], &due, NULL);
+            rc = gn_lmdb_writer_delete(&l->writer, GN_LMDB_EXPIRY, due);
     }
     if (rc == 0)
         rc = group_add(l, r, plus);
@@ -483,12 +533,13 @@ static enum gn_err store_put(struct gn_store *s, const struct gn_store_record *r
     if (e != GN_OK && e != GN_E_NOT_FOUND)
         return e;
     MDB_val key = gn_lmdb_env_val(bytes, sizeof bytes);
-    MDB_val value = {.mv_size = GN_LMDB_FORMAT_HEADER + r->data.len};
-    int rc = mdb_put(l->env.write, l->env.tables[GN_LMDB_RECORDS], &key, &value, MDB_RESERVE);
-    if (rc == 0) {
-        gn_lmdb_format_record_write(value.mv_data, gn_lmdb_slice(key), r);
+    uint8_t *value = gn_lmdb_writer_reserve(&l->writer, GN_LMDB_RECORDS, key, GN_LMDB_FORMAT_HEADER + r->data.len);
+    if (!value)
+        return write_result(l, ENOMEM);
+    gn_lmdb_format_record_write(value, gn_lmdb_slice(key), r);
+    int rc = gn_lmdb_writer_apply(&l->writer);
+    if (rc == 0)
         rc = index_record(l, r, bytes, true);
-    }
     return write_result(l, rc);
 }
 
@@ -498,7 +549,7 @@ static enum gn_err remove_record(struct gn_lmdb_store *l, const uint8_t bytes[GN
     if (e != GN_OK)
         return e;
     MDB_val key = gn_lmdb_env_val(bytes, GN_STORE_KEY_BYTES);
-    return write_result(l, mdb_del(l->env.write, l->env.tables[GN_LMDB_RECORDS], &key, NULL));
+    return write_result(l, gn_lmdb_writer_delete(&l->writer, GN_LMDB_RECORDS, key));
 }
 
 static enum gn_err store_del(struct gn_store *s, const struct gn_store_key *key)
@@ -534,11 +585,11 @@ static enum gn_err store_blob_put(struct gn_store *s, enum gn_store_table table,
 {
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
     MDB_val key = gn_lmdb_env_val(name.data, name.len);
-    MDB_val value = {.mv_size = GN_LMDB_FORMAT_SUM + data.len};
-    int rc = mdb_put(l->env.write, lmdb_read_table(l, table), &key, &value, MDB_RESERVE);
-    if (rc == 0)
-        gn_lmdb_format_wrap(value.mv_data, name, data);
-    return write_result(l, rc);
+    uint8_t *value = gn_lmdb_writer_reserve(&l->writer, blob_table(table), key, GN_LMDB_FORMAT_SUM + data.len);
+    if (!value)
+        return write_result(l, ENOMEM);
+    gn_lmdb_format_wrap(value, name, data);
+    return write_result(l, gn_lmdb_writer_apply(&l->writer));
 }
 
 static enum gn_err store_blob_del(struct gn_store *s, enum gn_store_table table, struct gn_slice name)
@@ -548,7 +599,7 @@ static enum gn_err store_blob_del(struct gn_store *s, enum gn_store_table table,
     if (e != GN_OK)
         return e;
     MDB_val key = gn_lmdb_env_val(name.data, name.len);
-    int rc = mdb_del(l->env.write, lmdb_read_table(l, table), &key, NULL);
+    int rc = gn_lmdb_writer_delete(&l->writer, blob_table(table), key);
     return rc == MDB_NOTFOUND ? GN_E_NOT_FOUND : write_result(l, rc);
 }
 
@@ -556,6 +607,7 @@ static enum gn_err store_blob_del(struct gn_store *s, enum gn_store_table table,
 
 static void store_trim(struct gn_store *s)
 {
+    gn_lmdb_writer_trim(&gn_lmdb_store_of(s)->writer);
     gn_lmdb_env_trim(&gn_lmdb_store_of(s)->env);
 }
 
@@ -563,6 +615,7 @@ static void store_close(struct gn_store *s)
 {
     struct gn_lmdb_store *l = gn_lmdb_store_of(s);
     const struct gn_alloc *alloc = l->env.alloc;
+    gn_lmdb_writer_fini(&l->writer);
     gn_lmdb_env_close(&l->env);
     gn_alloc_free(alloc, l);
 }
@@ -599,6 +652,7 @@ enum gn_err gn_lmdb_store_open(struct gn_store **out, char why[GN_LMDB_STORE_WHY
     }
     l->store.ops = &lmdb_ops;
     l->store.error_text = l->env.why;
+    gn_lmdb_writer_init(&l->writer, &l->env);
     enum gn_err e = gn_lmdb_env_open(&l->env, alloc, options, &schema);
     if (e == GN_OK)
         e = lmdb_read_totals(l);

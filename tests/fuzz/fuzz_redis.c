@@ -54,6 +54,18 @@ static void kv_list(void *self, struct gn_api_call *call, const struct gn_api_kv
         gn_api_done(call, &(struct gn_api_kv_entries){&entry, 1, req->after.len == 0});
 }
 
+static bool kv_peek(void *self, struct gn_api_call *call, const struct gn_api_kv_key *req)
+{
+    kv_get(self, call, req);
+    return req->key.len % 2U == 0;
+}
+
+static void kv_await_disk(void *self, struct gn_api_call *call)
+{
+    if (!fails(self, call))
+        gn_api_done(call, NULL);
+}
+
 static void kv_scan(void *self, struct gn_api_call *call, const struct gn_api_kv_scan *req)
 {
     gn_api_part(call, &(struct gn_api_kv_entry){.key = gn_slice_str("abc")});
@@ -183,7 +195,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct gn_api_ops ops = {.name_find = name_find,
                                           .replica_state = replica_state,
-                                          .kv_get = kv_get,
                                           .kv_clear = kv_clear,
                                           .kv_revision = kv_revision,
                                           .kv_list = kv_list,
@@ -195,12 +206,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                           .space_publish = space_publish,
                                           .space_subscribe = space_subscribe};
     static const struct gn_api_service services[] = {{.ops = &ops}, {.ops = NULL}};
+    static const struct gn_api_peek_ops peek = {.get = kv_peek, .await_disk = kv_await_disk};
     static struct gn_redis_backend backend;
     if (size == 0)
         return 0;
     const size_t chunk = (size_t)1 << (data[0] & 15U);
     struct rig r = {.failure_period = 1U + (data[0] >> 4U)};
-    struct gn_rpc_server api = {.config = {.services = services, .node = &r}};
+    struct gn_rpc_server api = {.config = {.services = services, .peek = &peek, .node = &r}};
     gn_auth_secret(&api.secret, gn_slice_str("t"));
     gn_redis_backend_init(&backend, &api, "app", size % 4U != 0);
     r.session = gn_redis_session_new(&backend, on_wake, &r);

@@ -14,6 +14,9 @@
 #define BYTES_MAX (PAGE_BYTES + KEY_ITEMS * (GN_KV_ENTRY_KEY_MAX + GN_KV_ENTRY_VALUE_MAX))
 
 struct conflict_page {
+    struct gn_spaces_waiter waiter;
+    struct gn_api_call *call;
+    const struct gn_alloc *alloc;
     const struct gn_conflict_store *losers;
     size_t keys_left;
     struct gn_api_kv_conflicts result;
@@ -69,13 +72,23 @@ static enum gn_err add_current_versions(struct conflict_page *p, struct gn_repli
     return GN_OK;
 }
 
+static void on_conflicts_durable(struct gn_spaces_waiter *w)
+{
+    struct conflict_page *p = GN_CONTAINER_OF(w, struct conflict_page, waiter);
+    if (w->err)
+        gn_api_fail(p->call, GN_E_AGAIN, "a write to the disk failed during the listing. Try again");
+    else
+        gn_api_done(p->call, &p->result);
+    gn_alloc_free(p->alloc, p);
+}
+
 enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *replica,
                               const struct gn_api_kv_conflict_list *req)
 {
     struct gn_conflict_store *losers = gn_replica_conflicts(replica);
     const struct gn_alloc *alloc = losers->alloc;
     const bool is_exact = req->key.len > 0;
-    (void)gn_spaces_store_commit(gn_replica_store(replica));
+    const bool is_pending = gn_spaces_store_settle(gn_replica_store(replica));
     struct conflict_page *p = gn_alloc_zeroed(alloc, 1, sizeof *p);
     if (!p)
         return GN_E_NO_MEMORY;
@@ -87,6 +100,12 @@ enum gn_err gn_conflicts_list(struct gn_api_call *call, struct gn_replica *repli
                                              collect_conflict, p);
     if (!err)
         err = add_current_versions(p, replica);
+    if (!err && is_pending) {
+        p->call = call;
+        p->alloc = alloc;
+        gn_spaces_store_wait(gn_replica_store(replica), &p->waiter, on_conflicts_durable);
+        return GN_OK;
+    }
     if (!err)
         gn_api_done(call, &p->result);
     gn_alloc_free(alloc, p);

@@ -28,16 +28,17 @@ static void on_checkpoint_done(struct gn_job *job)
     gn_alarm_soon(c->alarm);
 }
 
-void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *alarm, struct gn_space_store *db,
-                               const struct gn_spaces_env *env)
+enum gn_err gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *alarm, struct gn_space_store *db,
+                                      const struct gn_spaces_env *env)
 {
     const gn_time_us now = gn_os_clock_now();
+    enum gn_err err = GN_OK;
     if (!db || c->working)
-        return;
+        return GN_OK;
     const enum gn_space_backlog backlog = gn_lmdb_space_backlog(db);
-    if (backlog == GN_SPACE_BACKLOG_NONE) {
+    if (backlog == GN_SPACE_BACKLOG_NONE && !gn_lmdb_space_is_busy(db)) {
         *c = (struct gn_spaces_checkpoint){0};
-        return;
+        return GN_OK;
     }
     if (c->latest == 0 || c->change != gn_lmdb_space_last_change(db)) {
         c->latest = c->latest ? c->latest : now + CHECKPOINT_DELAY;
@@ -45,9 +46,10 @@ void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *
         c->change = gn_lmdb_space_last_change(db);
     }
     if (now >= gn_time_min(c->quiet_at, c->latest) || backlog == GN_SPACE_BACKLOG_URGENT || gn_lmdb_space_is_busy(db)) {
-        const bool may_block = now >= c->quiet_at && backlog == GN_SPACE_BACKLOG_SMALL;
-        c->err =
-            log_checkpoint_error(db, env, may_block ? gn_lmdb_space_checkpoint(db, true) : gn_lmdb_space_advance(db));
+        err = gn_lmdb_space_advance(db);
+        if (!err && !gn_lmdb_space_is_busy(db) && gn_lmdb_space_backlog(db) == GN_SPACE_BACKLOG_URGENT)
+            err = gn_lmdb_space_advance(db); /* The log has filled during the checkpoint that has just ended. */
+        c->err = log_checkpoint_error(db, env, err);
         c->latest = now + (c->err ? CHECKPOINT_RETRY : CHECKPOINT_DELAY);
         c->quiet_at = c->err ? c->latest : gn_time_max(c->quiet_at, now + GN_SPACES_SOON);
         if (gn_lmdb_space_backlog(db) == GN_SPACE_BACKLOG_NONE)
@@ -58,8 +60,9 @@ void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *
         c->alarm = alarm;
         gn_job_start(&c->job, env->group, GN_JOB_NORMAL, on_checkpoint_work, on_checkpoint_done);
     } else if (c->latest != 0) {
-        gn_alarm_at(alarm, gn_time_min(c->quiet_at, c->latest));
+        gn_alarm_within(alarm, gn_time_sub(gn_time_min(c->quiet_at, c->latest), now));
     }
+    return err;
 }
 
 void gn_spaces_checkpoint_final(struct gn_space_store *db, const struct gn_spaces_env *env)

@@ -1,7 +1,7 @@
 /* node/spaces/replica/checkpoint.h - moves committed batches from the write-ahead log to the database a few seconds
  * later.
  *
- * A checkpoint runs on a worker thread, unless it is small and the writes have paused.
+ * A checkpoint runs on a worker thread, unless the store is nearly full or its disk has failed.
  */
 #ifndef GN_NODE_SPACES_REPLICA_CHECKPOINT_H
 #define GN_NODE_SPACES_REPLICA_CHECKPOINT_H
@@ -21,9 +21,10 @@ struct gn_spaces_checkpoint {
 };
 
 /* Starts or continues a checkpoint that is due, and sets `alarm` for the next step. Call this after each commit, and
- * when the alarm fires. `db` may be NULL, and must have no open batch. Errors are logged. */
-void gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *alarm, struct gn_space_store *db,
-                               const struct gn_spaces_env *env);
+ * when the alarm fires. `db` may be NULL, and must not be syncing. Errors are logged, and an open batch must then be
+ * rolled back. */
+GN_MUST_CHECK enum gn_err gn_spaces_checkpoint_step(struct gn_spaces_checkpoint *c, struct gn_alarm *alarm,
+                                                    struct gn_space_store *db, const struct gn_spaces_env *env);
 /* Makes a checkpoint and deletes the log, before a backup or a stop. After an error, which is logged, the log remains
  * and no write is lost. */
 void gn_spaces_checkpoint_final(struct gn_space_store *db, const struct gn_spaces_env *env);

@@ -76,16 +76,21 @@ static enum gn_err next_expired_key(struct gn_spaces_expiry *x, struct gn_space_
     return GN_E_AGAIN;
 }
 
-/* Gives new change numbers to expired keys. This uses a separate batch, so that a failure in a full store does not
- * roll back other writes. */
+static void on_cursor_saved(struct gn_spaces_waiter *w)
+{
+    struct gn_spaces_expiry *x = GN_CONTAINER_OF(w, struct gn_spaces_expiry, saving);
+    if (w->err) /* The next tick loads the previous cursor. */
+        x->cursor = (struct gn_space_due){0};
+    gn_alarm_within(x->env->tick, GN_SPACES_SOON); /* More keys may have expired. */
+}
+
+/* Gives new change numbers to expired keys. */
 static enum gn_err renumber_expired_keys(struct gn_spaces_expiry *x, gn_wall_s wall)
 {
-    struct gn_space_store *db = gn_spaces_store_db(x->store);
     struct gn_space_due due = x->cursor;
     struct gn_space_entry row;
     unsigned skips = EXPIRY_MAX;
-    (void)gn_spaces_store_commit(x->store);
-    enum gn_err err = gn_lmdb_space_begin(db, true);
+    enum gn_err err = gn_spaces_store_begin_upkeep(x->store);
     for (size_t i = 0, bytes = 0; i < RENUMBER_MAX && bytes < RENUMBER_BYTES && !err; i++) {
         err = next_expired_key(x, &row, &due, &skips, wall);
         bytes += err ? 0 : row.bytes.len;
@@ -97,9 +102,9 @@ static enum gn_err renumber_expired_keys(struct gn_spaces_expiry *x, gn_wall_s w
         gn_alarm_within(x->env->tick, GN_SPACES_SOON);
     if (!err || err == GN_E_NOT_FOUND)
         err = save_expiry_cursor(x, &due);
-    if (!err)
-        err = gn_spaces_store_commit_db(x->store);
-    gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
+    err = gn_spaces_store_end_upkeep(x->store, err);
+    if (!err && gn_spaces_store_is_pending(x->store))
+        gn_spaces_store_wait(x->store, &x->saving, on_cursor_saved);
     if (!err)
         x->cursor = due;
     return err;
@@ -110,7 +115,7 @@ static void report_expired_keys(struct gn_spaces_expiry *x)
     const gn_wall_s wall = gn_os_clock_wall();
     const struct gn_space_due end = due_end(wall);
     enum gn_err known = x->cursor.ends ? GN_OK : load_expiry_cursor(x, wall);
-    if (gn_os_clock_now() < x->retry_at)
+    if (gn_os_clock_now() < x->retry_at || gn_list_is_linked(&x->saving.node))
         return;
     if (x->cursor.ends > end.ends) /* The wall clock was set back. */
         x->cursor = end;
@@ -247,25 +252,22 @@ static bool start_pass(struct gn_spaces_expiry *x)
 /* Removes the tombstones, expired entries and auxiliary records that are no longer needed. */
 static void remove_expired(struct gn_spaces_expiry *x)
 {
-    struct gn_space_store *db = gn_spaces_store_db(x->store);
-    if (x->passed.ends == 0 && !start_pass(x))
+    if (gn_spaces_store_is_congested(x->store, 1) || (x->passed.ends == 0 && !start_pass(x)))
         return;
-    (void)gn_spaces_store_commit(x->store);
+    (void)gn_spaces_store_settle(x->store);
     gn_spaces_store_measure(x->store);
     struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
     step.limit =
         (size_t)gn_time_min(EXPIRY_MAX, 1U + gn_spaces_store_limit(x->store) / LIMIT_PER_REMOVAL) >> x->halvings;
     const struct gn_space_due from = x->passed;
-    enum gn_err err = gn_lmdb_space_begin(db, true);
+    enum gn_err err = gn_spaces_store_begin_upkeep(x->store);
     if (!err)
         err = remove_auxiliary_records(x, &step);
     for (struct gn_replica *r = NULL; !err && step.needs_room && (r = gn_spaces_store_next(x->store, r));)
         err = gn_undo_store_evict(r, &step.removed, step.limit);
     if (!err)
         err = examine_rows(x, &step);
-    if (!err && step.removed > 0)
-        err = gn_spaces_store_commit_db(x->store);
-    gn_lmdb_space_rollback(db); /* The rollback does nothing after a successful commit. */
+    err = gn_spaces_store_end_upkeep(x->store, err);
     if (err == GN_E_NO_SPACE && step.limit > 1) {
         x->halvings++;
         x->passed = from;

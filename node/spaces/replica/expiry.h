@@ -24,6 +24,7 @@ struct gn_spaces_expiry {
      * been loaded. */
     struct gn_space_due cursor;
     gn_time_us retry_at;
+    struct gn_spaces_waiter saving; /* Waits until `cursor` is on disk. */
 };
 
 /* Discards entries whose retention time has passed, and records newly expired keys as changes. */

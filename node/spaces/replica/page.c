@@ -22,8 +22,13 @@ struct listing {
     struct gn_list_node node;
     struct gn_api_call *call;
     struct gn_replica *replica;
-    struct name_copy prefix, after;
+    struct gn_pages *pages;
+    struct name_copy prefix, start, after;
     uint64_t cursor;
+    uint64_t newest; /* The last change on which the page depends. */
+    uint64_t lost;   /* The value of gn_spaces_store_lost after the last turn. */
+    bool is_pending; /* True if `newest` was not on disk at that time. */
+    struct gn_spaces_waiter waiter;
     gn_wall_s wall;
     size_t len, limit, values_len, passed;
     bool has_values, more;
@@ -61,6 +66,7 @@ static bool list_entry(void *data, const struct gn_space_entry *row)
     struct listing *l = data;
     struct gn_kv_entry e;
     const enum gn_err err = gn_replica_read(l->replica, &e, row);
+    l->newest = gn_time_max(l->newest, row->change);
     if (err == GN_E_CORRUPT)
         l->err = err;
     if (err || !gn_kv_entry_is_live(&e, l->wall) || !gn_utf8_is_text(row->key.data, row->key.len))
@@ -83,6 +89,7 @@ static void finish_listing(struct gn_pages *p, struct listing *l, enum gn_err er
 {
     const uint64_t outer = p->cursor;
     p->cursor = l->cursor;
+    gn_list_remove(&l->waiter.node);
     gn_lmdb_names_cancel(&l->names);
     if (err)
         gn_api_fail(l->call, err, *why ? why : NULL);
@@ -111,13 +118,48 @@ static enum gn_err advance_listing(struct listing *l)
     return l->is_counting ? gn_replica_count_names(l->replica, &l->names, TURN_NAMES) : GN_OK;
 }
 
+static void continue_listing(struct gn_pages *p, struct listing *l);
+
+static void on_page_durable(struct gn_spaces_waiter *w)
+{
+    struct listing *l = GN_CONTAINER_OF(w, struct listing, waiter);
+    gn_list_remove(&l->node);
+    if (w->err)
+        continue_listing(l->pages, l);
+    else
+        finish_listing(l->pages, l, GN_OK, "");
+}
+
+static void hold_page(struct listing *l)
+{
+    gn_list_push_back(&l->pages->held, &l->node);
+    gn_spaces_store_wait(gn_replica_store(l->replica), &l->waiter, on_page_durable);
+}
+
+static void restart_listing(struct listing *l)
+{
+    gn_lmdb_names_cancel(&l->names);
+    l->names = (struct gn_name_count){0};
+    l->after = l->start;
+    l->cursor = UINT64_MAX;
+    l->newest = l->len = l->values_len = l->copies.len = 0;
+    l->more = l->is_counting = false;
+}
+
 static void continue_listing(struct gn_pages *p, struct listing *l)
 {
     struct gn_spaces_store *store = gn_replica_store(l->replica);
-    (void)gn_spaces_store_commit(store);
-    l->cursor = gn_time_min(l->cursor, gn_spaces_store_cursor(store));
+    if (gn_spaces_store_settle(store) && gn_spaces_store_has_retraction(store))
+        (void)gn_spaces_store_commit(store);
+    if (l->is_pending && l->lost != gn_spaces_store_lost(store))
+        restart_listing(l);
     const enum gn_err err = advance_listing(l);
-    if (err != GN_E_AGAIN)
+    l->is_pending = l->newest > gn_spaces_store_last_durable(store) && gn_spaces_store_is_pending(store);
+    l->lost = gn_spaces_store_lost(store);
+    l->cursor = gn_time_min(l->cursor, l->is_pending ? l->newest : gn_spaces_store_cursor(store));
+    if (!err && l->is_pending)
+        hold_page(l);
+    else if (err != GN_E_AGAIN)
         finish_listing(p, l, err, gn_spaces_store_error(store));
     else if (l->call->gone)
         finish_listing(p, l, GN_E_CANCELLED, "");
@@ -153,6 +195,7 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
     }
     *l = (struct listing){.call = call,
                           .replica = replica,
+                          .pages = p,
                           .cursor = UINT64_MAX,
                           .limit = limit,
                           .has_values = has_values,
@@ -160,12 +203,13 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
     gn_writer_init(&l->copies, (uint8_t *)l->items + items, bytes);
     copy_name(&l->prefix, req->prefix);
     copy_name(&l->after, req->after);
+    l->start = l->after;
     continue_listing(p, l);
 }
 
-void gn_page_cancel(struct gn_pages *p, const struct gn_replica *replica)
+static void cancel_listings(struct gn_pages *p, struct gn_list *list, const struct gn_replica *replica)
 {
-    GN_LIST_FOR_SAFE (n, after, &p->waiting) {
+    GN_LIST_FOR_SAFE (n, after, list) {
         struct listing *l = GN_CONTAINER_OF(n, struct listing, node);
         if (replica && l->replica != replica)
             continue;
@@ -174,10 +218,17 @@ void gn_page_cancel(struct gn_pages *p, const struct gn_replica *replica)
     }
 }
 
+void gn_page_cancel(struct gn_pages *p, const struct gn_replica *replica)
+{
+    cancel_listings(p, &p->waiting, replica);
+    cancel_listings(p, &p->held, replica);
+}
+
 void gn_page_init(struct gn_pages *p, const struct gn_spaces_env *env)
 {
     *p = (struct gn_pages){.alloc = env->alloc, .cursor = UINT64_MAX};
     gn_list_init(&p->waiting);
+    gn_list_init(&p->held);
     gn_alarm_init(&p->turn, env->group, on_listing_turn, p);
 }
 

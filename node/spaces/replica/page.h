@@ -10,6 +10,7 @@
 struct gn_pages {
     const struct gn_alloc *alloc;
     struct gn_list waiting;
+    struct gn_list held; /* The complete pages that wait until their entries are on disk. */
     struct gn_alarm turn;
     /* While a listing reports its result, the watch cursor from the start of that listing. Otherwise UINT64_MAX. */
     uint64_t cursor;

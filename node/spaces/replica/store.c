@@ -19,11 +19,6 @@
 #include "storage/store/os_commit_meter.h"
 
 #define REPLICATED_MS 250U /* Maximum delay before a commit that no caller is waiting for. */
-/* A commit blocks the event loop. If two commits in a row take longer than QUICK_COMMIT, the next one waits for the
- * excess time, so that a slow disk leaves time for other work. Writes that arrive during a commit share the next one.
- */
-#define QUICK_COMMIT GN_MS(5)
-#define PAUSE_MAX GN_MS(50)
 /* An estimate of the bytes that a deletion adds. On a full disk, deleting smaller values would use up the reserve, and
  * the node could then no longer leave the space. */
 #define DELETION_COST 256U
@@ -31,8 +26,8 @@
 #define FULL_LOG_INTERVAL GN_MINUTES(1)
 /* A batch is committed when its entries reach this size, so that it always fits into the mapped address space. */
 #define BATCH_BYTES_MAX ((size_t)16 << 20U)
-#define SMALL_BATCH_BYTES 65536U /* The `committing` callback is called only for batches of up to this size. */
-#define LARGE_BATCH 2048U        /* Storing this many entries fills one turn of the event loop. */
+#define CONGESTED_BYTES ((size_t)4 << 20U)
+#define LARGE_BATCH 2048U /* Storing this many entries fills one turn of the event loop. */
 
 /* Names of the metadata values that are stored for each space. */
 #define NOTE_TICKET "ticket" /* This node's ticket. An empty value means that the node is leaving the space. */
@@ -67,6 +62,14 @@ struct gn_replica {
     bool news;
 };
 
+/* A batch that is not on disk yet. */
+struct pending_batch {
+    struct gn_list waiters; /* The waiters move to `decided` when the batch finishes. */
+    size_t len, bytes;      /* The number of writes, and the total size of their entries. */
+    bool is_atomic;         /* True if entries were reserved as atomic. */
+    bool has_retraction;
+};
+
 struct gn_spaces_store {
     const struct gn_spaces_env *env;
     struct gn_lmdb_store_options options;
@@ -75,12 +78,13 @@ struct gn_spaces_store {
     struct gn_list replicas;
     size_t replicas_len;
     struct gn_alarm commit; /* Timer that commits the open batch. */
-    struct gn_list waiting; /* Waiters for the open batch. They move to `decided` when the batch finishes. */
+    struct pending_batch open, submitted;
     struct gn_list decided;
-    size_t batch_len;        /* Number of writes in the open batch. */
-    size_t batch_bytes;      /* Total size of the entries in the open batch. */
     bool batch_uses_reserve; /* True if the open batch may use the space that a full store keeps in reserve. */
-    bool batch_is_atomic;    /* True if the open batch has entries that were reserved as atomic. */
+    struct gn_job sync;
+    bool is_job_running; /* This stays true if a blocking commit finishes the job's sync. */
+    bool is_commit_due;  /* The timer has fired while the job was running. */
+    gn_time_us submitted_at;
     bool watched;
     uint64_t lost;
     enum gn_err why_lost;
@@ -89,9 +93,6 @@ struct gn_spaces_store {
     char why_failed[GN_LMDB_STORE_WHY_MAX]; /* The details of a failed batch, until its waiters have been notified. */
     char why_full[GN_LMDB_STORE_WHY_MAX];
     enum gn_err why_last; /* Result of the last batch. */
-    /* Earliest time at which the timer commits a batch that callers are waiting for. This limits the rate of commits
-     * on a slow disk. */
-    gn_time_us commit_after, commit_took;
     struct gn_spaces_checkpoint checkpoint;
     uint8_t name[GN_KV_ENTRY_KEY_MAX]; /* Scratch buffer for the name that is being written. */
     struct gn_buffer text;             /* Scratch buffer for encrypting or decrypting a value. */
@@ -100,35 +101,43 @@ struct gn_spaces_store {
 
 /* ---- Batches ---- */
 
-static void on_commit_alarm(void *owner)
+static bool has_open_batch(const struct gn_spaces_store *s)
 {
-    struct gn_spaces_store *s = owner;
-    if (!gn_list_is_empty(&s->waiting) && !s->batch_is_atomic && s->batch_bytes <= SMALL_BATCH_BYTES &&
-        s->why_last == GN_OK && !gn_lmdb_space_is_tight(s->db))
-        s->listener.committing(s->listener.owner);
-    (void)gn_spaces_store_commit(s);
-    gn_alarm_stop(&s->commit);
-    gn_spaces_checkpoint_step(&s->checkpoint, &s->commit, s->db, s->env);
-    s->listener.committed(s->listener.owner);
-    if (gn_list_is_empty(&s->decided))
-        s->why_failed[0] = '\0';
+    return s->db && gn_lmdb_space_in_batch(s->db);
+}
+
+static bool syncs_on_thread(const struct gn_spaces_store *s)
+{
+    return s->why_last == GN_OK && gn_lmdb_space_tables(s->db)->log.is_usable && !gn_spaces_store_needs_room(s);
 }
 
 static void arm_commit(struct gn_spaces_store *s, bool has_waiters)
 {
-    const uint64_t ms = has_waiters ? gn_time_sub(s->commit_after, gn_os_clock_now()) / GN_MS(1) : REPLICATED_MS;
-    gn_alarm_within(&s->commit, GN_MS(ms));
+    gn_alarm_within(&s->commit, has_waiters ? 0 : GN_MS(REPLICATED_MS));
 }
 
-/* Gives the result `err` to all waiters of the open batch, and moves them to the `decided` list. */
-static void decide_batch(struct gn_spaces_store *s, enum gn_err err)
+/* Empties the batch, and moves its waiters to the list `to`. */
+static void reset_batch(struct pending_batch *b, struct gn_list *to)
 {
-    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->waiting));) {
-        GN_CONTAINER_OF(n, struct gn_spaces_waiter, node)->err = err;
-        gn_list_push_back(&s->decided, n);
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&b->waiters));)
+        gn_list_push_back(to, n);
+    *b = (struct pending_batch){0};
+    gn_list_init(&b->waiters);
+}
+
+static void decide_waiters(struct gn_spaces_store *s, struct pending_batch *b, enum gn_err err)
+{
+    GN_LIST_FOR (n, &b->waiters) {
+        struct gn_spaces_waiter *w = GN_CONTAINER_OF(n, struct gn_spaces_waiter, node);
+        GN_CHECK(err || w->change <= gn_lmdb_space_last_durable(s->db)); /* Invariant 1. */
+        w->err = err;
     }
-    s->batch_len = s->batch_bytes = 0;
-    s->batch_is_atomic = false;
+    reset_batch(b, &s->decided);
+}
+
+static void decide_batch(struct gn_spaces_store *s, struct pending_batch *b, enum gn_err err)
+{
+    decide_waiters(s, b, err);
     s->why_last = gn_commit_meter_check(s->env->meter, err);
     s->lost += err != GN_OK;
     if (!err)
@@ -165,7 +174,8 @@ static enum gn_err close_groups(struct gn_spaces_store *s)
     return gn_spaces_store_fail_on(s, err);
 }
 
-enum gn_err gn_spaces_store_commit_db(struct gn_spaces_store *s)
+/* Commits a batch that has no waiters, and whose failure loses no entry. */
+static enum gn_err commit_db(struct gn_spaces_store *s)
 {
     const gn_time_us began = gn_os_clock_now();
     const enum gn_err err = gn_lmdb_space_commit(s->db);
@@ -173,33 +183,131 @@ enum gn_err gn_spaces_store_commit_db(struct gn_spaces_store *s)
     return err;
 }
 
-enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
+static void end_submitted_batch(struct gn_spaces_store *s, enum gn_err err)
 {
-    if (!gn_spaces_store_in_batch(s))
-        return GN_OK;
-    const gn_time_us began = gn_os_clock_now();
-    enum gn_err err = close_groups(s);
-    if (err)
-        return err;
-    err = gn_spaces_store_commit_db(s);
-    decide_batch(s, err);
-    if (!err)
+    gn_commit_meter_time(s->env->meter, s->submitted_at);
+    decide_batch(s, &s->submitted, err);
+    if (!err) {
         gn_spaces_store_measure(s);
-    const gn_time_us ended = gn_os_clock_now();
-    /* A checkpoint slows the disk only briefly, and a pause would double the delay that it causes. */
-    const gn_time_us pause_max = gn_lmdb_space_is_busy(s->db) ? 0 : PAUSE_MAX;
-    s->commit_after =
-        ended + gn_time_min(gn_time_sub(gn_time_min(ended - began, s->commit_took), QUICK_COMMIT), pause_max);
-    s->commit_took = ended - began;
-    arm_commit(s, true); /* The alarm's callback notifies the waiters. */
-    GN_CHECK(gn_list_is_empty(&s->waiting) && !gn_lmdb_space_in_batch(s->db));
+        return;
+    }
+    GN_CHECK(!gn_spaces_store_is_pending(s)); /* Invariant 3. */
+    decide_waiters(s, &s->open, err);
+}
+
+/* Blocks unless the worker has synced the submitted batch. */
+static enum gn_err finish_sync(struct gn_spaces_store *s)
+{
+    if (!gn_lmdb_space_is_syncing(s->db))
+        return GN_OK;
+    const enum gn_err err = gn_lmdb_space_finish_sync(s->db);
+    end_submitted_batch(s, err);
     return err;
 }
 
-void gn_spaces_store_commit_atomic(struct gn_spaces_store *s)
+static enum gn_err submit_open_batch(struct gn_spaces_store *s)
 {
-    if (s->batch_is_atomic)
+    enum gn_err err = has_open_batch(s) ? close_groups(s) : GN_OK;
+    if (!has_open_batch(s))
+        return err;
+    GN_CHECK(gn_list_is_empty(&s->submitted.waiters));
+    s->submitted.is_atomic = s->open.is_atomic;
+    s->submitted.has_retraction = s->open.has_retraction;
+    reset_batch(&s->open, &s->submitted.waiters);
+    s->submitted_at = gn_os_clock_now();
+    err = gn_lmdb_space_submit(s->db);
+    if (!gn_lmdb_space_is_syncing(s->db))
+        end_submitted_batch(s, err);
+    return err;
+}
+
+enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s)
+{
+    if (!gn_spaces_store_is_pending(s))
+        return GN_OK;
+    enum gn_err err = finish_sync(s);
+    err = err ? err : submit_open_batch(s);
+    err = err ? err : finish_sync(s);
+    arm_commit(s, true); /* The alarm's callback notifies the waiters. */
+    GN_CHECK(gn_list_is_empty(&s->open.waiters) && !gn_spaces_store_is_pending(s));
+    return err;
+}
+
+static void step_checkpoint(struct gn_spaces_store *s)
+{
+    const enum gn_err err = gn_spaces_checkpoint_step(&s->checkpoint, &s->commit, s->db, s->env);
+    if (err && has_open_batch(s))
+        gn_spaces_store_fail(s, err);
+}
+
+static void report_commit(struct gn_spaces_store *s)
+{
+    s->listener.committed(s->listener.owner);
+    if (gn_list_is_empty(&s->decided))
+        s->why_failed[0] = '\0';
+    step_checkpoint(s);
+}
+
+static void on_sync_work(struct gn_job *job)
+{
+    gn_lmdb_space_sync(GN_CONTAINER_OF(job, struct gn_spaces_store, sync)->db);
+}
+
+static void on_sync_done(struct gn_job *job)
+{
+    struct gn_spaces_store *s = GN_CONTAINER_OF(job, struct gn_spaces_store, sync);
+    s->is_job_running = false;
+    (void)finish_sync(s);
+    if (s->is_commit_due)
+        arm_commit(s, true);
+    if (!gn_group_is_closing(s->env->group))
+        report_commit(s);
+}
+
+static void on_commit_alarm(void *owner)
+{
+    struct gn_spaces_store *s = owner;
+    s->is_commit_due = s->is_job_running;
+    if (s->is_job_running)
+        return;
+    if (has_open_batch(s) && syncs_on_thread(s)) {
+        step_checkpoint(s);
+        if (s->checkpoint.working && has_open_batch(s) && !gn_lmdb_space_can_log(s->db))
+            return; /* The checkpoint makes room in the log, and then sets the alarm. */
+        (void)submit_open_batch(s);
+    } else {
         (void)gn_spaces_store_commit(s);
+    }
+    gn_alarm_stop(&s->commit);
+    s->is_job_running = gn_spaces_store_is_pending(s);
+    if (s->is_job_running)
+        gn_job_start(&s->sync, s->env->group, GN_JOB_NORMAL, on_sync_work, on_sync_done);
+    s->listener.submitted(s->listener.owner);
+    if (!s->is_job_running)
+        report_commit(s);
+}
+
+bool gn_spaces_store_settle(struct gn_spaces_store *s)
+{
+    if (gn_spaces_store_is_pending(s) && !syncs_on_thread(s))
+        (void)gn_spaces_store_commit(s);
+    return gn_spaces_store_is_pending(s);
+}
+
+bool gn_spaces_store_has_atomic(const struct gn_spaces_store *s)
+{
+    return s->open.is_atomic || s->submitted.is_atomic;
+}
+
+bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s)
+{
+    return s->open.has_retraction || s->submitted.has_retraction;
+}
+
+bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len)
+{
+    return s->open.len > 0 && (s->open.len + len > GN_SPACE_BATCH || s->open.bytes >= CONGESTED_BYTES) &&
+           syncs_on_thread(s);
 }
 
 void gn_spaces_store_commit_soon(struct gn_spaces_store *s)
@@ -209,7 +317,8 @@ void gn_spaces_store_commit_soon(struct gn_spaces_store *s)
 
 void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err)
 {
-    decide_batch(s, err);
+    (void)finish_sync(s);
+    decide_batch(s, &s->open, err);
     gn_lmdb_space_rollback(s->db);
     arm_commit(s, true);
 }
@@ -217,13 +326,13 @@ void gn_spaces_store_fail(struct gn_spaces_store *s, enum gn_err err)
 /* Returns true if `len` more writes may join the open batch. A batch that uses the reserve is kept smaller. */
 static bool fits_batch(const struct gn_spaces_store *s, size_t len, bool use_reserve)
 {
-    return s->batch_uses_reserve == use_reserve && s->batch_bytes < BATCH_BYTES_MAX &&
-           s->batch_len + len <= (use_reserve ? GN_SPACE_DROP : GN_SPACE_BATCH);
+    const size_t len_max = use_reserve ? GN_SPACE_DROP : syncs_on_thread(s) ? GN_SPACE_ATOMIC_MAX : GN_SPACE_BATCH;
+    return s->batch_uses_reserve == use_reserve && s->open.bytes < BATCH_BYTES_MAX && s->open.len + len <= len_max;
 }
 
 static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
 {
-    GN_CHECK(s->batch_len <= GN_SPACE_ATOMIC_MAX);
+    GN_CHECK(s->open.len <= GN_SPACE_ATOMIC_MAX);
     if (!fits_batch(s, 1, use_reserve))
         (void)gn_spaces_store_commit(s);
     if (!gn_lmdb_space_in_batch(s->db)) {
@@ -234,7 +343,7 @@ static enum gn_err join_batch(struct gn_spaces_store *s, bool use_reserve)
         }
         s->batch_uses_reserve = use_reserve;
     }
-    s->batch_len++;
+    s->open.len++;
     arm_commit(s, s->watched); /* Commit promptly if there is a watch, because watches see only committed changes. */
     return GN_OK;
 }
@@ -273,9 +382,9 @@ void gn_spaces_store_measure(struct gn_spaces_store *s)
     s->is_crowded = gn_lmdb_space_is_crowded(s->db);
 }
 
-bool gn_spaces_store_in_batch(const struct gn_spaces_store *s)
+bool gn_spaces_store_is_pending(const struct gn_spaces_store *s)
 {
-    return s->db && gn_lmdb_space_in_batch(s->db);
+    return s->db && (gn_lmdb_space_in_batch(s->db) || gn_lmdb_space_is_syncing(s->db));
 }
 
 uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s)
@@ -316,21 +425,49 @@ void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched)
     s->watched = watched;
 }
 
-void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w)
+void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w,
+                          void (*done)(struct gn_spaces_waiter *w))
 {
-    GN_CHECK(gn_spaces_store_in_batch(s));
+    GN_CHECK(gn_spaces_store_is_pending(s));
+    *w = (struct gn_spaces_waiter){.done = done, .change = gn_lmdb_space_last_change(s->db)};
     /* The loop serves other requests between a large batch and its commit, which also publishes the entries. */
-    if (gn_list_is_empty(&s->waiting) && s->batch_is_atomic && s->batch_len >= LARGE_BATCH)
-        gn_alarm_at(&s->commit, gn_time_max(s->commit_after, gn_os_clock_now() + GN_MS(1)));
-    else
+    if (gn_list_is_empty(&s->open.waiters) && s->open.is_atomic && s->open.len >= LARGE_BATCH)
+        gn_alarm_at(&s->commit, gn_os_clock_now() + GN_MS(1));
+    else if (has_open_batch(s))
         arm_commit(s, true);
-    gn_list_push_back(&s->waiting, &w->node);
+    gn_list_push_back(has_open_batch(s) ? &s->open.waiters : &s->submitted.waiters, &w->node);
 }
 
-struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s)
+void gn_spaces_store_report(struct gn_spaces_store *s)
 {
-    struct gn_list_node *n = gn_list_pop_front(&s->decided);
-    return n ? GN_CONTAINER_OF(n, struct gn_spaces_waiter, node) : NULL;
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->decided));) {
+        struct gn_spaces_waiter *w = GN_CONTAINER_OF(n, struct gn_spaces_waiter, node);
+        w->done(w);
+    }
+}
+
+enum gn_err gn_spaces_store_begin_upkeep(struct gn_spaces_store *s)
+{
+    if (!syncs_on_thread(s) || !fits_batch(s, GN_SPACE_DROP, false))
+        (void)gn_spaces_store_commit(s);
+    s->batch_uses_reserve = false;
+    return has_open_batch(s) ? close_groups(s) : gn_lmdb_space_begin(s->db, true);
+}
+
+enum gn_err gn_spaces_store_end_upkeep(struct gn_spaces_store *s, enum gn_err err)
+{
+    const struct gn_space_tables *tables = gn_lmdb_space_tables(s->db);
+    if (!err && tables->has_writes && syncs_on_thread(s) && !tables->uses_reserve) {
+        s->open.len += GN_SPACE_DROP;
+        arm_commit(s, true);
+        return GN_OK;
+    }
+    if (s->open.len > 0 || (tables->has_writes && gn_lmdb_space_is_syncing(s->db)))
+        return gn_spaces_store_fail_on(s, err);
+    if (!err && tables->has_writes)
+        err = commit_db(s);
+    gn_lmdb_space_rollback(s->db); /* The rollback does nothing after a successful commit. */
+    return err;
 }
 
 /* ---- Encryption ---- */
@@ -401,15 +538,16 @@ enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struc
     return !err && gn_kv_entry_decode(out, row.bytes) ? GN_E_CORRUPT : err;
 }
 
-void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name)
+bool gn_replica_settle_key(struct gn_replica *r, struct gn_slice name)
 {
     uint8_t hidden[GN_KV_ENTRY_KEY_MAX];
     struct gn_space_entry row;
     struct gn_slice key;
-    if (!gn_spaces_store_in_batch(r->store) || gn_sealing_hide_name(cipher_of(r), hidden, &key, name))
-        return;
-    if (peek_key(r, &row, key) || row.change > gn_spaces_store_last_durable(r->store))
-        (void)gn_spaces_store_commit(r->store);
+    if (!gn_spaces_store_is_pending(r->store) || gn_sealing_hide_name(cipher_of(r), hidden, &key, name))
+        return false;
+    const bool is_pending = peek_key(r, &row, key) ? gn_spaces_store_has_retraction(r->store)
+                                                   : row.change > gn_spaces_store_last_durable(r->store);
+    return is_pending && gn_spaces_store_settle(r->store);
 }
 
 /* A cached read neither encrypts nor hashes the name. */
@@ -513,8 +651,8 @@ enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags)
     const enum gn_err err = join_batch(r->store, use_reserve);
     if (err)
         return err;
-    r->store->batch_len += len - 1U;
-    r->store->batch_is_atomic |= (flags & GN_REPLICA_ATOMIC) != 0;
+    r->store->open.len += len - 1U;
+    r->store->open.is_atomic |= (flags & GN_REPLICA_ATOMIC) != 0;
     return GN_OK;
 }
 
@@ -545,7 +683,7 @@ enum gn_err gn_replica_put(struct gn_replica *r, const struct gn_replica_slot *s
                                  .group = group,
                                  .is_hash_derived = true};
     memcpy(row.place, slot->place, GN_KV_PLACE);
-    r->store->batch_bytes += e->bytes.len;
+    r->store->open.bytes += e->bytes.len;
     enum gn_err err =
         gn_conflict_store_replace(&r->losers, slot->place, slot->found && !slot->is_seen ? &slot->entry : NULL, e);
     if (!err && !is_same)
@@ -927,6 +1065,7 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
         err = read_slot(r, &slot);
     if (err || !slot.found)
         return err;
+    r->store->open.has_retraction = true;
     err = gn_conflict_store_add(&r->losers, &slot.entry);
     if (!err || err == GN_E_STALE)
         err = gn_space_groups_release(&r->groups, slot.group, &slot.rank.hash);
@@ -1055,7 +1194,7 @@ static enum gn_err drop_entries_of_space(struct gn_spaces_store *s, bool *done, 
         if (!err)
             err = gn_lmdb_space_drop(s->db, done, number, limit);
         if (!err)
-            err = gn_spaces_store_commit_db(s);
+            err = commit_db(s);
         gn_lmdb_space_rollback(s->db);
     }
     gn_spaces_store_notify(s);
@@ -1154,7 +1293,7 @@ static void skip_changes(struct gn_spaces_store *s)
     if (!err)
         err = gn_lmdb_space_skip(s->db, gn_os_clock_wall_ms() * 1000U);
     if (!err)
-        err = gn_spaces_store_commit_db(s);
+        err = commit_db(s);
     gn_lmdb_space_rollback(s->db);
     if (err) /* Only log the error, because the replicas must remain readable on a full disk. */
         GN_LOG(s->env->log, GN_LOG_ERROR, "spaces.store.failed", GN_F_ERR("err", err),
@@ -1230,7 +1369,8 @@ struct gn_spaces_store *gn_spaces_store_new(const struct gn_spaces_env *env,
     s->options = *options;
     s->listener = *listener;
     gn_list_init(&s->replicas);
-    gn_list_init(&s->waiting);
+    gn_list_init(&s->open.waiters);
+    gn_list_init(&s->submitted.waiters);
     gn_list_init(&s->decided);
     gn_alarm_init(&s->commit, env->group, on_commit_alarm, s);
     return s;
@@ -1240,7 +1380,7 @@ void gn_spaces_store_free(struct gn_spaces_store *s)
 {
     if (!s)
         return;
-    GN_CHECK(gn_list_is_empty(&s->waiting) && gn_list_is_empty(&s->decided));
+    GN_CHECK(gn_list_is_empty(&s->open.waiters) && !s->is_job_running && gn_list_is_empty(&s->decided));
     while (s->replicas_len > 0)
         gn_replica_free(GN_CONTAINER_OF(gn_list_first(&s->replicas), struct gn_replica, node));
     gn_lmdb_space_close(s->db);

@@ -1,8 +1,15 @@
 /* node/spaces/replica/store.h - the replicas on this node's disk. Every entry enters a replica through this module.
  *
- * Writes are collected in a batch that is committed shortly afterwards. If a caller is waiting, the commit is
- * immediate unless the disk is slow. If any write fails, the entire
- * batch is rolled back and its waiters receive the error.
+ * Writes are collected in the open batch. That batch is then submitted to the log, and a worker thread syncs the log
+ * while the next batch fills. Reads see both batches. The store and its callers keep these invariants:
+ *
+ * 1. A waiter succeeds only after all changes that preceded gn_spaces_store_wait are on disk. Clients and members get
+ *    their acknowledgements only through a waiter, or after gn_spaces_store_commit.
+ * 2. A client receives a value only after that value is on disk. Watches read only the durable state.
+ * 3. A failed write rolls back its batch. A failed sync also rolls back the open batch, which may depend on the
+ *    submitted batch. All waiters of those batches receive the error.
+ *
+ * A store that is nearly full or has just failed commits on the event loop, because its batches are likely to fail.
  *
  * The entries of a sealed space stay encrypted when they are sent, compared and stored. Only the name index, which
  * is used for listing and is never sent, holds plaintext names.
@@ -41,10 +48,9 @@ struct gn_replica;
 
 /* The store's callbacks, which are called from the event loop. */
 struct gn_spaces_store_listener {
-    /* A small batch is about to be committed, and is expected to succeed. It has no atomic entries
-     * (gn_replica_reserve). */
-    void (*committing)(void *owner);
-    void (*committed)(void *owner); /* A batch was committed or has failed, and no batch is open. */
+    /* No batch is open, and all changes are on disk or being synced. `committed` follows before the next call. */
+    void (*submitted)(void *owner);
+    void (*committed)(void *owner); /* Those changes are on disk or were rolled back. The next batch may be open. */
     void *owner;
 };
 
@@ -64,19 +70,25 @@ void gn_spaces_store_trim(struct gn_spaces_store *s);
  * replica. */
 struct gn_replica *gn_spaces_store_next(const struct gn_spaces_store *s, const struct gn_replica *after);
 
-/* Commits the open batch now, if there is one. Call this before a read that must see only durable data, and before
- * acknowledging an entry. After an error, the entire batch has been rolled back. */
+/* Blocks until all changes are on disk, so only rare operations may call this function. After an error, the open batch
+ * has been rolled back. */
 enum gn_err gn_spaces_store_commit(struct gn_spaces_store *s);
-/* Commits and times a transaction that the caller has begun directly in the database. */
-GN_MUST_CHECK enum gn_err gn_spaces_store_commit_db(struct gn_spaces_store *s);
-/* Commits the open batch if it has atomic entries (gn_replica_reserve). Call this before entries are sent, because a
- * crash could otherwise leave a member with a part of those writes and lose the rest. */
-void gn_spaces_store_commit_atomic(struct gn_spaces_store *s);
+/* Returns true if changes are not on disk yet, in which case the caller may call gn_spaces_store_wait. A store that
+ * commits on the event loop does so now, and returns false. */
+bool gn_spaces_store_settle(struct gn_spaces_store *s);
+/* Returns true if atomic entries (gn_replica_reserve) are not on disk yet. Entries that are read now must be sent only
+ * after the commit, because a crash could otherwise leave a member with a part of those writes and lose the rest. */
+bool gn_spaces_store_has_atomic(const struct gn_spaces_store *s);
+/* Returns true if a removal by gn_replica_retract is not on disk yet. */
+bool gn_spaces_store_has_retraction(const struct gn_spaces_store *s);
+/* Returns true if `len` more entries should wait for the next `submitted` callback. A writer that cannot wait may
+ * exceed this limit, but blocks the event loop at 10,000 entries or 16 MiB. */
+bool gn_spaces_store_is_congested(const struct gn_spaces_store *s, size_t len);
 /* Schedules a commit as if a caller were waiting. The `committed` callback follows even if no batch is open. */
 void gn_spaces_store_commit_soon(struct gn_spaces_store *s);
-/* Returns true if a batch is open. Data that is read during a batch may still be rolled back, and its change numbers
- * may then be reused. */
-bool gn_spaces_store_in_batch(const struct gn_spaces_store *s);
+/* Returns true if a batch is open or being synced. Data that is read meanwhile may still be rolled back, and its change
+ * numbers may then be reused. */
+bool gn_spaces_store_is_pending(const struct gn_spaces_store *s);
 /* Returns the number of batches that failed to reach the disk. */
 uint64_t gn_spaces_store_lost(const struct gn_spaces_store *s);
 enum gn_err gn_spaces_store_why_lost(const struct gn_spaces_store *s); /* Returns the error of the last such batch. */
@@ -90,14 +102,17 @@ uint64_t gn_spaces_store_cursor(const struct gn_spaces_store *s);
 /* Sets whether any watch exists. While one does, batches are committed promptly so that the watch sees changes soon. */
 void gn_spaces_store_set_watched(struct gn_spaces_store *s, bool watched);
 
-/* Embed this struct in an object that waits for the open batch to be committed. */
+/* Embed this struct in an object that waits for the pending changes. Removing `node` from its list ends the wait. */
 struct gn_spaces_waiter {
     struct gn_list_node node;
+    void (*done)(struct gn_spaces_waiter *w);
+    uint64_t change; /* The last change before the wait. */
     enum gn_err err; /* Result of the commit. */
 };
-void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w);
-/* Removes and returns the oldest waiter whose batch has finished. Returns NULL if there is none. */
-struct gn_spaces_waiter *gn_spaces_store_decided(struct gn_spaces_store *s);
+void gn_spaces_store_wait(struct gn_spaces_store *s, struct gn_spaces_waiter *w,
+                          void (*done)(struct gn_spaces_waiter *w));
+/* Calls `done` for the waiters whose batches have finished, the oldest first. */
+void gn_spaces_store_report(struct gn_spaces_store *s);
 
 /* ---- Creating and removing a replica ---- */
 
@@ -176,9 +191,8 @@ GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_gr
 /* Returns the number of entries, including tombstones. Sets `*mark` to a fingerprint that is the same for equal
  * replicas. */
 uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark);
-/* Commits the open batch, unless the entry for `name` is already on disk. Readers must see only durable entries, but a
- * commit for every read would keep concurrent writes from sharing one. */
-void gn_replica_commit_key(struct gn_replica *r, struct gn_slice name);
+/* Works like gn_spaces_store_settle, but returns false if the state of the key `name` is already on disk. */
+bool gn_replica_settle_key(struct gn_replica *r, struct gn_slice name);
 /* Reads and decrypts the entry for `name`. Returns GN_E_NOT_FOUND if there is none. Returns GN_E_AUTH if the value
  * cannot be decrypted, in which case the other fields of `*out` are valid. */
 GN_MUST_CHECK enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name);
@@ -190,7 +204,7 @@ GN_MUST_CHECK enum gn_err gn_replica_changes(struct gn_replica *r, uint64_t afte
 /* Works like gn_lmdb_names_count. A listing of all keys is complete only if this count succeeds. */
 GN_MUST_CHECK enum gn_err gn_replica_count_names(struct gn_replica *r, struct gn_name_count *count, size_t limit);
 /* Works like gn_replica_changes, but also visits the removals of revoked entries, which gn_replica_read returns as
- * tombstones. */
+ * tombstones. It reads only the durable state, as gn_lmdb_space_events does. */
 GN_MUST_CHECK enum gn_err gn_replica_events(struct gn_replica *r, uint64_t after, gn_space_visit_fn visit, void *data);
 /* Reads the horizon, which is the change number of the last deletion that the store has forgotten. A watcher with a
  * lower cursor may have missed a deletion. */
@@ -384,9 +398,12 @@ enum gn_err gn_spaces_store_fail_on(struct gn_spaces_store *s, enum gn_err err);
 /* Stores `row` again with a new change number. The row is copied first, because it points into the database. */
 GN_MUST_CHECK enum gn_err gn_spaces_store_renumber(struct gn_spaces_store *s, struct gn_space_entry *row,
                                                    uint32_t space);
-/* Returns the database, for a transaction of its own. The caller must commit the open batch before it begins one. */
 struct gn_space_store *gn_spaces_store_db(const struct gn_spaces_store *s);
-/* Schedules the `committed` callback after such a transaction, so that the watches are notified. */
+/* These two functions enclose up to GN_SPACE_DROP direct changes of the database, whose result is `err`. In a store
+ * that commits on the event loop, the changes get a batch of their own, which may use the reserve. */
+GN_MUST_CHECK enum gn_err gn_spaces_store_begin_upkeep(struct gn_spaces_store *s);
+GN_MUST_CHECK enum gn_err gn_spaces_store_end_upkeep(struct gn_spaces_store *s, enum gn_err err);
+/* Schedules the callbacks after a direct change of the database, so that the watches are notified. */
 void gn_spaces_store_notify(struct gn_spaces_store *s);
 
 #endif

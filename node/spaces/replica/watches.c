@@ -47,6 +47,7 @@ struct watch {
      * gn_replica_horizon). */
     uint64_t horizon;
     uint64_t caught_up_at; /* The last change that was stored before the watch entered its bucket. */
+    uint64_t mark_after;   /* The last change before the watch began, which may not have been on disk. */
     uint64_t turn;
     size_t reported; /* Number of changes sent in that turn. */
     bool marks;      /* True until the watch has reported that it has caught up. */
@@ -119,6 +120,7 @@ static bool has_prefix_of(const struct watch *w, struct gn_slice key)
 static bool read_change(const struct gn_watches *all, struct gn_api_kv_event *out, const struct gn_space_entry *row)
 {
     struct gn_kv_entry e;
+    GN_CHECK(row->change <= gn_spaces_store_last_durable(all->shared->store)); /* See invariant 2 in store.h. */
     const bool is_text = row->key.len > 0 && gn_utf8_is_text(row->key.data, row->key.len);
     const enum gn_err err = is_text ? gn_replica_read(all->replica, &e, row) : GN_E_NOT_FOUND;
     if (err && err != GN_E_AUTH)
@@ -292,7 +294,8 @@ static enum gn_err read_missed_changes(struct watch *w, uint64_t last)
     if (err || w->paused)
         return err;
     w->cursor = w->cursor > last ? w->cursor : last;
-    if (w->marks && !gn_repair_is_marked(w->all->replica) && (!state.incomplete || state.offline)) {
+    if (w->marks && (last >= w->mark_after || !gn_spaces_store_is_pending(w->all->shared->store)) &&
+        !gn_repair_is_marked(w->all->replica) && (!state.incomplete || state.offline)) {
         (void)send_change(w,
                           &(struct gn_api_kv_event){.base = {.at_ms = gn_os_clock_wall_ms(), .cursor = state.cursor}});
         w->marks = w->paused = !w->over && w->call->full;
@@ -363,7 +366,8 @@ void gn_watches_report_own(struct gn_watches *all, const struct gn_api_kv_change
 
 static enum gn_err prepare_replica(struct gn_watches *all, uint64_t *horizon, const struct gn_api_kv_watch *req)
 {
-    (void)gn_spaces_store_commit(all->shared->store);
+    (void)gn_spaces_store_settle(all->shared->store);
+    gn_spaces_store_commit_soon(all->shared->store);
     enum gn_err err = req->resume && req->after > 0 ? gn_replica_check_cursor(all->replica, req->after) : GN_OK;
     if (!err)
         err = gn_replica_horizon(all->replica, horizon);
@@ -386,7 +390,9 @@ static bool record_known_key(void *data, const struct gn_space_entry *row)
 {
     struct known_keys *scan = data;
     struct gn_api_kv_event change;
-    if (row->change <= scan->watch->cursor && read_change(scan->watch->all, &change, row))
+    if (row->change <=
+            gn_time_min(scan->watch->cursor, gn_spaces_store_last_durable(scan->watch->all->shared->store)) &&
+        read_change(scan->watch->all, &change, row))
         gn_renewal_filter_record(&scan->watch->renewals, &change.base);
     scan->work += 1U + row->bytes.len / BYTES_PER_WORK;
     return scan->work < GN_RENEWAL_FILTER_MAX;
@@ -428,7 +434,8 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
     call->cancel = on_watch_cancel;
     if (!all->replica)
         return;
-    w->cursor = req->resume ? req->after : gn_spaces_store_last_change(shared->store);
+    w->mark_after = gn_spaces_store_last_change(shared->store);
+    w->cursor = req->resume ? req->after : gn_spaces_store_last_durable(shared->store);
     if (with->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
         (void)!gn_replica_list(all->replica, req->prefix, gn_slice_str(""), record_known_key,
                                &(struct known_keys){.watch = w});

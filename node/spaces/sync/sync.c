@@ -31,7 +31,7 @@
 
 #define BULK_ENTRIES 1024U /* This many entries in one session or push indicate an import. */
 #define EXCHANGES_MAX 16U  /* Limit on concurrent sessions, over all spaces and both directions. Each needs 200 kB. */
-#define OVERDUE_MAX 32U    /* Number of additional sessions that may wait for an overdue first response. */
+#define OVERDUE_MAX 32U    /* Number of additional sessions that may wait for an overdue first response or the disk. */
 #define OUT_BYTES (2U * GN_KV_FRAME_MAX)
 #define KEEPALIVE_INTERVAL GN_SECONDS(2)
 /* A sync that receives nothing for this long counts as stalled. The value must exceed KEEPALIVE_INTERVAL. */
@@ -112,7 +112,12 @@ struct exchange {
     gn_time_us heard_at, sent_at;
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
     uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
-    struct gn_buffer gathered; /* The received part of a push that has not been read yet. */
+    struct gn_buffer gathered; /* The received bytes that have not been read yet. */
+    /* The gathered bytes whose flow-control credit is withheld, so that the peer waits for this node's disk. */
+    size_t withheld;
+    bool is_paused;               /* True if the gathered bytes wait for gn_sync_resume. */
+    struct gn_spaces_waiter disk; /* The exchange writes nothing while this waiter is linked. */
+    bool has_awaited_entries;     /* True if `disk` has been used for the received entries. */
     size_t out_len, out_cap, out_sent;
     /* Output that the stream has not accepted yet. The buffer is allocated with the session, so a stream from a
      * non-member uses little memory. */
@@ -145,6 +150,11 @@ static void set_space_problem(struct gn_sync_space *sp, const char *event, const
 static bool is_exchange_active(const struct exchange *m)
 {
     return m->stream && !gn_link_is_over(m->stream);
+}
+
+static bool awaits_disk(const struct exchange *m)
+{
+    return m->is_paused || gn_list_is_linked(&m->disk.node);
 }
 
 static bool is_exchange_with(const struct exchange *m, const struct gn_sync_space *sp, const struct gn_id *id)
@@ -258,6 +268,7 @@ static void free_ended_exchange(struct exchange *m)
     if (m->verifying > 0 || m->stream)
         return;
     gn_list_remove(&m->node);
+    gn_list_remove(&m->disk.node);
     if (m->space) {
         GN_CHECK(s->exchanges_len > 0 && m->space->held > 0);
         s->exchanges_len--;
@@ -428,8 +439,8 @@ static size_t count_used_slots(const struct gn_sync *s)
     size_t overdue = 0;
     GN_LIST_FOR (n, &s->exchanges) {
         const struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
-        overdue += overdue < OVERDUE_MAX && m->space && m->begins && !m->authenticated_at &&
-                   now - m->began_at >= GN_MEMBERS_OVERDUE;
+        overdue += overdue < OVERDUE_MAX && m->space &&
+                   (awaits_disk(m) || (m->begins && !m->authenticated_at && now - m->began_at >= GN_MEMBERS_OVERDUE));
     }
     return s->exchanges_len - overdue;
 }
@@ -782,12 +793,34 @@ static enum gn_err feed_session(struct exchange *m, struct gn_slice in)
 
 /* ---- Sending ---- */
 
-/* Commits before RESULT is sent, because the peer treats RESULT as an acknowledgement. This includes entries that
- * arrived by gossip and were therefore not sent in this session. If a batch has failed, the number of lost entries
- * is unknown, so at least one is reported as lost. */
-static void commit_before_ack(struct exchange *m)
+static void yield_exchange(struct exchange *m, gn_time_us delay)
 {
-    (void)gn_spaces_store_commit(m->sync->store);
+    m->more = true;
+    gn_alarm_within(&m->sync->push, delay);
+}
+
+static void on_entries_durable(struct gn_spaces_waiter *w)
+{
+    yield_exchange(GN_CONTAINER_OF(w, struct exchange, disk), 0);
+}
+
+static void on_output_durable(struct gn_spaces_waiter *w)
+{
+    struct exchange *m = GN_CONTAINER_OF(w, struct exchange, disk);
+    if (w->err && is_exchange_active(m))
+        abort_exchange(m, GN_E_FULL); /* The output may have entries that were rolled back. The peer tries again. */
+    else
+        yield_exchange(m, 0);
+}
+
+/* Waits for the disk before RESULT is sent, because the peer treats RESULT as an acknowledgement. This includes entries
+ * that arrived by gossip and were therefore not sent in this session. If a batch has failed, the number of lost entries
+ * is unknown, so at least one is reported as lost. */
+static void prepare_result(struct exchange *m)
+{
+    if (!m->has_awaited_entries && gn_spaces_store_settle(m->sync->store))
+        gn_spaces_store_wait(m->sync->store, &m->disk, on_entries_durable);
+    m->has_awaited_entries = true;
     const uint64_t lost = gn_spaces_store_lost(m->sync->store);
     if (lost != m->lost) {
         note_store_error(m->space, gn_spaces_store_why_lost(m->sync->store));
@@ -804,10 +837,20 @@ static bool awaits_conversion(const struct exchange *m)
            gn_os_clock_now() - m->authenticated_at < CONVERSION_WAIT;
 }
 
-static void yield_exchange(struct exchange *m, gn_time_us delay)
+/* Fills m->out, and makes the exchange wait for the disk if that output may have a part of an atomic batch. */
+static enum gn_err fill_output(struct exchange *m)
 {
-    m->more = true;
-    gn_alarm_within(&m->sync->push, delay);
+    struct gn_spaces_store *store = m->sync->store;
+    const bool has_atomic = gn_spaces_store_has_atomic(store) && gn_spaces_store_settle(store);
+    const uint64_t given = gn_kv_session_given(m->session);
+    GN_CHECK(m->has_awaited_entries || !gn_kv_session_is_ending(m->session)); /* See invariant 1 in store.h. */
+    const uint64_t lost = gn_spaces_store_lost(store);
+    const enum gn_err err = gn_kv_session_write(m->session, m->out, &m->out_len, m->out_cap);
+    if (err || !has_atomic || gn_kv_session_given(m->session) == given)
+        return err;
+    if (gn_spaces_store_is_pending(store))
+        gn_spaces_store_wait(store, &m->disk, on_output_durable);
+    return gn_spaces_store_lost(store) == lost ? GN_OK : GN_E_FULL;
 }
 
 static void write_exchange(struct exchange *m)
@@ -815,8 +858,6 @@ static void write_exchange(struct exchange *m)
     size_t written = 0;
     enum gn_err err = GN_OK;
     m->more = false;
-    if (m->session && gn_kv_session_is_ending(m->session))
-        commit_before_ack(m);
     if (!is_exchange_active(m) || !m->session)
         return;
     if (m->superseded) {
@@ -827,11 +868,14 @@ static void write_exchange(struct exchange *m)
         yield_exchange(m, GN_SPACES_SOON);
         return;
     }
-    gn_spaces_store_commit_atomic(m->sync->store);
+    if (gn_kv_session_is_ending(m->session) && !gn_list_is_linked(&m->disk.node))
+        prepare_result(m);
+    if (gn_list_is_linked(&m->disk.node))
+        return;
     while (!err && written < TURN_BYTES) {
         if (m->out_len == 0)
-            err = gn_kv_session_write(m->session, m->out, &m->out_len, m->out_cap);
-        if (err || m->out_len == 0)
+            err = fill_output(m);
+        if (err || m->out_len == 0 || gn_list_is_linked(&m->disk.node))
             break;
         const size_t len =
             (size_t)gn_time_min(m->out_len - m->out_sent, OUT_BYTES); /* A large value takes several turns. */
@@ -875,6 +919,56 @@ static void send_keepalive(struct exchange *m)
     (void)!gn_link_write(m->stream, gn_slice_of(no_entries, sizeof no_entries), false);
 }
 
+static void on_exchange_writable(void *user)
+{
+    struct exchange *m = user;
+    m->heard_at = gn_os_clock_now(); /* The peer is acknowledging data, so it is still alive. */
+    write_exchange(m);
+}
+
+/* Consumes `in` until the store is congested. */
+static enum gn_err feed_while_room(struct exchange *m, struct gn_slice *in)
+{
+    enum gn_err err = GN_OK;
+    while (!err && in->len > 0 && !gn_spaces_store_is_congested(m->sync->store, 1)) {
+        const size_t len = (size_t)gn_time_min(in->len, GN_KV_FRAME_MAX);
+        err = feed_session(m, gn_slice_of(in->data, len));
+        *in = gn_slice_of(in->data + len, in->len - len);
+    }
+    return err;
+}
+
+/* Reads the gathered bytes, and then `data`. The bytes that the store cannot accept yet are gathered. */
+static void read_exchange(struct exchange *m, struct gn_slice data)
+{
+    struct gn_slice earlier = gn_buffer_slice(&m->gathered);
+    m->withheld += data.len;
+    enum gn_err err = feed_while_room(m, &earlier);
+    gn_buffer_consume(&m->gathered, m->gathered.len - earlier.len);
+    if (!err && m->gathered.len == 0) {
+        gn_buffer_fini(&m->gathered, m->sync->env->alloc);
+        err = feed_while_room(m, &data);
+    }
+    if (!err && data.len > 0 && !gn_buffer_append(&m->gathered, m->sync->env->alloc, data.data, data.len))
+        err = GN_E_NO_MEMORY;
+    const size_t credit = (size_t)gn_time_sub(m->withheld, m->gathered.len);
+    m->withheld -= credit;
+    m->is_paused = m->gathered.len > 0;
+    if (m->is_paused)
+        gn_spaces_store_commit_soon(m->sync->store);
+    if (m->authenticated_at)
+        gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
+    if (m->batch)
+        submit_verify_batch(m, credit);
+    else
+        gn_link_consume(m->stream, credit);
+    if (err)
+        abort_exchange(m, err);
+    else
+        write_exchange(m);
+    send_keepalive(m);
+}
+
 static void on_sync_push(void *owner)
 {
     struct gn_sync *s = owner;
@@ -885,31 +979,14 @@ static void on_sync_push(void *owner)
     }
 }
 
-static void on_exchange_writable(void *user)
+/* The newest exchanges are first, so that a long sync does not keep the pushes waiting. */
+void gn_sync_resume(struct gn_sync *s)
 {
-    struct exchange *m = user;
-    m->heard_at = gn_os_clock_now(); /* The peer is acknowledging data, so it is still alive. */
-    write_exchange(m);
-}
-
-/* Reads the gathered bytes, and then `data`. */
-static void read_exchange(struct exchange *m, struct gn_slice data)
-{
-    enum gn_err err = m->gathered.len > 0 ? feed_session(m, gn_slice_of(m->gathered.data, m->gathered.len)) : GN_OK;
-    gn_buffer_fini(&m->gathered, m->sync->env->alloc);
-    if (!err)
-        err = feed_session(m, data);
-    if (m->authenticated_at)
-        gn_members_heard(m->space->members, &m->peer.id, gn_link_rtt(m->stream));
-    if (m->batch)
-        submit_verify_batch(m, data.len);
-    else
-        gn_link_consume(m->stream, data.len);
-    if (err)
-        abort_exchange(m, err);
-    else
-        write_exchange(m);
-    send_keepalive(m);
+    for (struct gn_list_node *n = gn_list_last(&s->exchanges); n; n = gn_list_prev(&s->exchanges, n)) {
+        struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (m->is_paused && is_exchange_active(m))
+            read_exchange(m, gn_slice_of(NULL, 0));
+    }
 }
 
 /* A push is gathered until it has ended, unless it takes long. Storing its entries on arrival would slow the stream
@@ -928,10 +1005,14 @@ static void on_exchange_data(void *user, struct gn_slice data, bool fin)
     m->heard_at = gn_os_clock_now();
 }
 
-static void read_slow_pushes(struct gn_sync *s)
+static void tend_slow_exchanges(struct gn_sync *s)
 {
     GN_LIST_FOR_SAFE (n, after, &s->exchanges) {
         struct exchange *m = GN_CONTAINER_OF(n, struct exchange, node);
+        if (awaits_disk(m)) { /* The peer is silent because of this node. */
+            m->heard_at = gn_os_clock_now();
+            send_keepalive(m);
+        }
         if (m->gathered.len > 0 && is_exchange_active(m) && gn_os_clock_now() - m->began_at > GATHERING_MAX)
             read_exchange(m, gn_slice_of(NULL, 0));
     }
@@ -1059,7 +1140,7 @@ static void sync_due_members(struct gn_sync_space *sp)
 
 void gn_sync_tick(struct gn_sync *s)
 {
-    read_slow_pushes(s);
+    tend_slow_exchanges(s);
     end_exchanges(s, NULL, false);
     GN_LIST_FOR (n, &s->spaces) {
         struct gn_sync_space *sp = GN_CONTAINER_OF(n, struct gn_sync_space, node);

@@ -44,5 +44,7 @@ bool gn_sync_is_hearing(const struct gn_sync_space *sp);
 const char *gn_sync_error(const struct gn_sync_space *sp);
 /* Returns why this node last failed to store received entries, or "" if it never has. */
 const char *gn_sync_store_error(const struct gn_sync_space *sp);
+/* Continues the sessions that have paused because the store was congested. */
+void gn_sync_resume(struct gn_sync *s);
 
 #endif

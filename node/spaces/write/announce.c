@@ -21,6 +21,7 @@ struct gn_announce {
     const struct gn_spaces_env *env;
     struct gn_spaces_store *store;
     struct gn_list spaces, puts;
+    uint64_t lost; /* The value of gn_spaces_store_lost when the last batch was submitted. */
     struct gn_watches_shared watches;
     struct gn_watches *own_watches;
     struct gn_alarm push; /* Timer that resumes work that did not fit into one loop iteration. */
@@ -47,6 +48,10 @@ struct gn_announce_space {
     bool wrote;         /* True if a local write has not been published in the topic yet. */
     bool skips_gossip;  /* True if the unpublished writes reach the members by push instead. */
     uint64_t published; /* The last change number that was published in the topic. */
+    /* The messages for the submitted batch, each after its length (u32). They are built before the next batch can
+     * replace their entries, and are published after the sync. */
+    struct gn_buffer messages;
+    bool needs_sync; /* True if those messages lack some writes. */
     bool is_public;
     unsigned puts;             /* Number of DHT puts in progress. */
     uint64_t dht_cursor;       /* The last change number that was put into the DHT. */
@@ -97,6 +102,11 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
     bool missing = plain.len == 0;
     gn_reader_init(&r, plain);
     while (gn_reader_left(&r) > 0) {
+        if (gn_spaces_store_is_congested(sp->announce->store, 1)) { /* Unlike gossip, a sync can wait for the disk. */
+            gn_spaces_store_commit_soon(sp->announce->store);
+            missing = true;
+            break;
+        }
         size_t len = (size_t)gn_reader_u8(&r) << 16U;
         len |= gn_reader_u16(&r);
         const struct gn_slice entry = gn_reader_take(&r, len);
@@ -247,8 +257,19 @@ static void pad_message(struct gn_writer *out)
     gn_writer_zeros(out, len);
 }
 
-/* Publishes the new local writes in the topic. Returns false if some of them could not be published. */
-static bool publish_written(struct gn_announce_space *sp)
+static enum gn_err queue_message(struct gn_announce_space *sp, const uint8_t *plain, size_t len)
+{
+    uint8_t *room = gn_buffer_room(&sp->messages, sp->announce->env->alloc, 4U + len);
+    if (!room)
+        return GN_E_NO_MEMORY;
+    gn_store_u32(room, (uint32_t)len);
+    memcpy(room + 4, plain, len);
+    gn_buffer_grow(&sp->messages, 4U + len);
+    return GN_OK;
+}
+
+/* Builds the messages for the new local writes. Returns false if some writes do not fit. */
+static bool queue_written(struct gn_announce_space *sp)
 {
     uint8_t plain[PLAIN_MAX];
     struct gossip_batch c = {.sp = sp};
@@ -265,15 +286,14 @@ static bool publish_written(struct gn_announce_space *sp)
         if (err || c.out.len == 0)
             continue;
         pad_message(&c.out);
-        err = publish_message(sp, gn_slice_of(plain, c.out.len));
+        err = queue_message(sp, plain, c.out.len);
     }
     if (!err && c.large)
-        err = publish_message(sp, gn_slice_of(NULL, 0));
+        err = queue_message(sp, plain, 0);
     return !err && !walk.is_stopped;
 }
 
-/* Sends the new local writes to the members by gossip, or schedules a sync if gossip cannot deliver them. */
-static void announce_changes_to_members(struct gn_announce_space *sp)
+static void prepare_gossip(struct gn_announce_space *sp)
 {
     const struct gn_announce *a = sp->announce;
     if (!sp->wrote || sp->leaving)
@@ -282,10 +302,25 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     gn_members_note_activity(sp->members);
     const bool has_neighbours =
         sp->subscription && gn_gossip_neighbours(gn_topics_gossip(a->env->topics), &sp->topic, NULL, 0) > 0;
-    if (!sp->skips_gossip && (!has_neighbours || !publish_written(sp)))
-        gn_members_changed(sp->members, NULL); /* Fall back to a sync with each member. */
+    sp->needs_sync = !sp->skips_gossip && (!has_neighbours || !queue_written(sp));
     sp->skips_gossip = false;
     sp->published = gn_spaces_store_last_change(a->store);
+}
+
+/* Sends the new local writes to the members by gossip, or schedules a sync if gossip cannot deliver them. */
+static void announce_changes_to_members(struct gn_announce_space *sp)
+{
+    const struct gn_announce *a = sp->announce;
+    bool has_failed = a->lost != gn_spaces_store_lost(a->store);
+    struct gn_reader r;
+    gn_reader_init(&r, gn_buffer_slice(&sp->messages));
+    while (gn_reader_left(&r) > 0 && !has_failed && !sp->leaving)
+        has_failed = publish_message(sp, gn_reader_take(&r, gn_reader_u32(&r))) != GN_OK;
+    if (sp->needs_sync || has_failed)
+        gn_members_changed(sp->members, NULL);
+    sp->needs_sync = false;
+    sp->published = gn_time_min(sp->published, gn_spaces_store_last_durable(a->store));
+    gn_buffer_fini(&sp->messages, a->env->alloc);
 }
 
 /* A large space suggests each member that has just synced, because that member has the key and a connection. After a
@@ -508,7 +543,7 @@ static bool put_change_record(void *data, const struct gn_space_entry *row)
 {
     struct gn_announce_space *sp = data;
     struct gn_kv_entry e;
-    if (gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
+    if (!row->removed && gn_kv_entry_decode(&e, row->bytes) == GN_OK &&
         put_entry_record(sp, &e, e.version, gn_kv_entry_is_live(&e, gn_os_clock_wall())))
         return false; /* The put could not be started. It is retried later. */
     sp->dht_cursor = row->change;
@@ -525,7 +560,7 @@ static void put_space_records(struct gn_announce_space *sp)
         sp->dht_round_began = wall;
         sp->dht_cursor = 0;
     }
-    enum gn_err err = gn_replica_changes(sp->replica, sp->dht_cursor, put_change_record, sp);
+    enum gn_err err = gn_replica_events(sp->replica, sp->dht_cursor, put_change_record, sp);
     if (err)
         GN_LOG(sp->announce->env->log, GN_LOG_ERROR, "spaces.place.failed", GN_F_ERR("err", err));
 }
@@ -655,22 +690,35 @@ void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *chang
 
 /* ---- Functions that cover all spaces ---- */
 
-void gn_announce_committed(struct gn_announce *a)
+/* If the result is false, a commit is pending, which will call gn_announce_committed. */
+static bool can_read_events(const struct gn_announce *a)
 {
-    GN_CHECK(!gn_spaces_store_in_batch(a->store));
-    GN_LIST_FOR (n, &a->spaces)
-        announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, node));
-    put_public_records(a);
-    GN_LIST_FOR (n, &a->spaces)
-        gn_watches_report(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
+    return !gn_spaces_store_is_pending(a->store) || gn_lmdb_space_can_read_events(gn_spaces_store_db(a->store));
 }
 
 /* Resumes the watches and DHT puts that still have changes to process. */
 static void on_announce_push(void *owner)
 {
     struct gn_announce *a = owner;
-    if (!gn_spaces_store_in_batch(a->store)) /* If a batch is open, its commit will call gn_announce_committed. */
-        gn_announce_committed(a);
+    if (can_read_events(a))
+        put_public_records(a);
+    GN_LIST_FOR (n, &a->spaces)
+        if (can_read_events(a))
+            gn_watches_report(GN_CONTAINER_OF(n, struct gn_announce_space, node)->watches);
+}
+
+void gn_announce_submitted(struct gn_announce *a)
+{
+    a->lost = gn_spaces_store_lost(a->store);
+    GN_LIST_FOR (n, &a->spaces)
+        prepare_gossip(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+}
+
+void gn_announce_committed(struct gn_announce *a)
+{
+    GN_LIST_FOR (n, &a->spaces)
+        announce_changes_to_members(GN_CONTAINER_OF(n, struct gn_announce_space, node));
+    on_announce_push(a);
 }
 
 void gn_announce_tick(struct gn_announce *a)
@@ -683,7 +731,7 @@ void gn_announce_tick(struct gn_announce *a)
         if (sp->dht_cursor_unsaved && !sp->leaving)
             (void)!save_dht_cursor(sp);
     }
-    if (!gn_spaces_store_in_batch(a->store))
+    if (can_read_events(a))
         put_public_records(a);
 }
 
@@ -724,6 +772,7 @@ void gn_announce_remove(struct gn_announce_space *sp)
 {
     GN_CHECK(sp->puts == 0);
     leave_topic(sp);
+    gn_buffer_fini(&sp->messages, sp->announce->env->alloc);
     gn_watches_free(sp->watches);
     gn_list_remove(&sp->node);
     gn_alloc_free(sp->announce->env->alloc, sp);

@@ -25,8 +25,10 @@ struct gn_announce *gn_announce_new(const struct gn_spaces_env *env, struct gn_s
 /* Ends all watches, cancels all DHT puts and leaves all topics. */
 void gn_announce_close(struct gn_announce *a);
 void gn_announce_free(struct gn_announce *a); /* `a` may be NULL. */
-/* Distributes the changes that have been committed to disk. No write batch may be open in the store. */
+/* Distributes the changes that have been committed to disk. */
 void gn_announce_committed(struct gn_announce *a);
+/* Prepares the gossip for the changes that the next gn_announce_committed covers. No batch may be open. */
+void gn_announce_submitted(struct gn_announce *a);
 /* Saves the progress of DHT publishing, and starts the DHT puts that are due. */
 void gn_announce_tick(struct gn_announce *a);
 

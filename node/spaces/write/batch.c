@@ -45,6 +45,7 @@ struct gn_batch {
     size_t len;
     struct item *items;
     bool deletes_absent_keys;
+    bool depends_on_pending;
     bool is_grouped; /* True if the entries have format 2, so that none is signed in advance. */
     uint8_t *bytes;  /* Storage for the keys, values and signed entries. */
     size_t bytes_len, bytes_cap;
@@ -202,6 +203,7 @@ enum gn_err gn_batch_new(struct gn_batch **out, char why[GN_API_DETAIL_MAX], con
                            .writer = *gn_replica_identity(replica),
                            .items = gn_alloc_zeroed(env->alloc, req->len + 1U, sizeof *b->items),
                            .deletes_absent_keys = timed->deletes_absent_keys,
+                           .depends_on_pending = timed->depends_on_pending,
                            .is_grouped = gn_replica_writes_groups(replica),
                            .bytes = gn_alloc_resize(env->alloc, NULL, cap),
                            .bytes_cap = cap};
@@ -351,7 +353,11 @@ enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *writt
         (void)snprintf(why, GN_API_DETAIL_MAX, "this node's ticket for the space changed during the batch. Try again");
         return GN_E_AGAIN;
     }
+    const struct gn_spaces_store *store = gn_replica_store(replica);
+    const uint64_t lost = gn_spaces_store_lost(store);
     const unsigned flags = gn_replica_make_room(replica, b->len, deletion_gain(b, replica));
+    if (b->depends_on_pending && gn_spaces_store_lost(store) != lost)
+        return gn_spaces_store_why_lost(store);
     size_t most = 0;
     for (size_t i = 0; i < b->len && !err; i++) {
         /* Once the batch is known to write, only a condition needs an additional lookup. */

@@ -10,10 +10,9 @@
 
 /* Maximum size of a small push, chosen so that an entry with a value of 64 KiB fits. */
 #define SMALL_BYTES (GN_KV_FRAME_MAX + 4096U)
-/* Maximum size of a large push, which starts only if no other push to the member is in flight. */
-#define LARGE_BYTES 1000000U
-#define END_BYTES 4U    /* Number of bytes that gn_kv_push_end writes. */
-#define ROWS_MAX 20000U /* Maximum number of changes that are examined for one push. */
+#define LARGE_BYTES 1000000U /* Maximum size of a large push. */
+#define END_BYTES 4U         /* Number of bytes that gn_kv_push_end writes. */
+#define ROWS_MAX 20000U      /* Maximum number of changes that are examined for one push. */
 /* The limit on pushes in flight to one member. Further writes wait for an acknowledgement. */
 #define MEMBER_PUSHES_MAX 4U
 #define BYTES_PER_SECOND 131072U /* The timeout of a push grows by one second for each multiple of this size. */
@@ -29,20 +28,27 @@ struct gn_pushes {
     bool is_departing;                    /* True if all pushes announce the departure. */
     struct gn_writer handover;            /* The notice that also has the conflicts. */
     uint64_t conflicts_len, handover_len; /* The number of undelivered conflicts, and of those in that notice. */
+    bool is_delayed;                      /* True if writes wait for a push that is in flight. */
     bool ready;                           /* True if the next tick should try to push the waiting writes. */
 };
 
 struct push {
     struct gn_list_node node;
     struct gn_pushes *all;
-    struct gn_link_stream *stream;
+    struct gn_link_stream *stream; /* NULL after the stream has closed. */
     struct gn_id member;
     uint64_t change;
-    bool partial;  /* True if the push ends at `change`, before the end of the changes. */
-    bool followed; /* True if further writes are waiting for this push. */
-    size_t len;    /* 0 for a spare stream, which waits for the next large push. */
+    bool partial;   /* True if the push ends at `change`, before the end of the changes. */
+    size_t len;     /* 0 for a spare stream, which waits for the next push. */
+    size_t backlog; /* The total size of this push and of the concurrent pushes to the member. */
     gn_time_us began_at;
-    bool is_pending; /* True from sending the push until its result has been reported. */
+    bool is_pending; /* True from encoding the push until its result has been reported. */
+    bool has_result;
+    enum gn_err result;
+    /* The store's last change and its number of failed batches when the push was encoded. A failed batch reuses its
+     * change numbers, so the acknowledgement counts only after that change is on the local disk. */
+    uint64_t read_through, lost;
+    struct gn_buffer held; /* The bytes of a push that must not be sent before then. */
     struct gn_collect in;
     uint8_t reply[GN_KV_PUSH_REPLY];
 };
@@ -56,8 +62,6 @@ static void resume_pushes_after(struct gn_pushes *all, gn_time_us delay)
 static void report_push(struct push *p, enum gn_err err)
 {
     struct gn_pushes *all = p->all;
-    if (!p->is_pending)
-        return;
     p->is_pending = false;
     if (all->is_departing && err)
         err = GN_E_AGAIN; /* A busy member refuses the stream, and is tried again after a short pause. */
@@ -65,21 +69,60 @@ static void report_push(struct push *p, enum gn_err err)
     const struct gn_member *m = !err && p->partial ? gn_members_record(all->members, &p->member) : NULL;
     if (m)
         gn_members_set_pushed_part(all->members, m, p->change);
-    if (p->partial || p->followed)
+    if (p->partial || all->is_delayed)
         resume_pushes_after(all, 0);
 }
 
-static void free_push(struct push *p, enum gn_err err)
+static bool is_rolled_back(const struct push *p)
 {
-    report_push(p, err);
-    gn_list_remove(&p->node);
-    gn_alloc_free(p->all->env->alloc, p);
+    return p->read_through > 0 && p->lost != gn_spaces_store_lost(gn_replica_store(p->all->replica));
+}
+
+static bool is_on_local_disk(const struct push *p)
+{
+    return p->read_through <= gn_spaces_store_last_durable(gn_replica_store(p->all->replica)) && !is_rolled_back(p);
+}
+
+/* Reports the results of the pushes to `member` in order, as far as they are known. */
+static void report_pushes(struct gn_pushes *all, const struct gn_id *member)
+{
+    enum gn_err err = GN_OK;
+    GN_LIST_FOR (n, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (!p->is_pending || !gn_id_eq(&p->member, member))
+            continue;
+        err = err ? err : is_rolled_back(p) ? GN_E_CANCELLED : p->result;
+        if (!err && !(p->has_result && is_on_local_disk(p)))
+            return;
+        report_push(p, err);
+    }
+}
+
+static void set_push_result(struct push *p, enum gn_err err)
+{
+    p->result = p->has_result ? p->result : err;
+    p->has_result = true;
+    report_pushes(p->all, &p->member);
 }
 
 static void drop_push(struct push *p, enum gn_err err)
 {
-    gn_link_drop(p->stream, GN_LINK_DONE);
-    free_push(p, err);
+    if (p->stream)
+        gn_link_drop(p->stream, GN_LINK_DONE);
+    p->stream = NULL;
+    set_push_result(p, err);
+}
+
+static void free_ended_pushes(struct gn_pushes *all)
+{
+    GN_LIST_FOR_SAFE (n, after, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (p->stream || p->is_pending)
+            continue;
+        gn_list_remove(n);
+        gn_buffer_fini(&p->held, all->env->alloc);
+        gn_alloc_free(all->env->alloc, p);
+    }
 }
 
 static void on_push_data(void *user, struct gn_slice data, bool fin)
@@ -87,7 +130,7 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
     struct push *p = user;
     (void)fin;
     gn_link_consume(p->stream, data.len);
-    if (!p->is_pending || !gn_collect_feed(&p->in, &data))
+    if (!p->is_pending || p->has_result || !gn_collect_feed(&p->in, &data))
         return;
     const struct gn_member *m = p->all->is_departing ? gn_members_record(p->all->members, &p->member) : NULL;
     if (m)
@@ -96,12 +139,15 @@ static void on_push_data(void *user, struct gn_slice data, bool fin)
         p->all->conflicts_len -= p->all->handover_len;
         p->all->handover_len = 0;
     }
-    report_push(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
+    set_push_result(p, gn_kv_push_succeeded(p->reply) ? GN_OK : GN_E_AGAIN);
 }
 
 static void on_push_closed(void *user, enum gn_err err)
 {
-    free_push(user, err ? err : GN_E_CLOSED);
+    struct push *p = user;
+    p->stream = NULL;
+    set_push_result(p, err ? err : GN_E_CLOSED);
+    free_ended_pushes(p->all);
 }
 
 /* An encoded push, which all members that lack the same changes share. Only its first frame differs between them. */
@@ -196,38 +242,78 @@ static enum gn_err open_push(struct gn_pushes *all, struct push **out, const str
     return GN_OK;
 }
 
-static struct push *find_spare(struct gn_pushes *all, const struct gn_id *member)
+/* Returns the number of spare streams to the member, and sets `*oldest` unless there is none. */
+static unsigned find_spares(struct gn_pushes *all, struct push **oldest, const struct gn_id *member)
 {
+    unsigned len = 0;
     GN_LIST_FOR (n, &all->list) {
         struct push *p = GN_CONTAINER_OF(n, struct push, node);
-        if (p->len == 0 && gn_id_eq(&p->member, member) && !gn_link_is_over(p->stream))
-            return p;
+        if (p->len == 0 && p->stream && gn_id_eq(&p->member, member) && !gn_link_is_over(p->stream) && len++ == 0)
+            *oldest = p;
     }
-    return NULL;
+    return len;
 }
 
-/* A new stream needs a round trip to get a large window, so each large push opens the stream for the next one. */
+/* The pushes to one member share the connection, so each push extends the timeouts of the others. */
+static void share_backlog(struct push *added)
+{
+    GN_LIST_FOR (n, &added->all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (!p->is_pending || !gn_id_eq(&p->member, &added->member))
+            continue;
+        p->backlog += added->len;
+        added->backlog += p == added ? 0 : p->len;
+    }
+}
+
+/* A new stream needs a round trip to get a large window, so a large push opens the streams for the next pushes. `last`
+ * is the store's last change, or 0 for a notice. */
 static enum gn_err send_push(struct gn_pushes *all, const struct gn_member *m, const struct collection *c,
                              uint64_t last)
 {
+    const struct gn_spaces_store *store = gn_replica_store(all->replica);
     const bool is_large = c->out.len > SMALL_BYTES;
-    struct push *p = is_large ? find_spare(all, &m->id) : NULL, *spare = NULL;
+    struct push *p = NULL, *spare = NULL;
+    unsigned spares = find_spares(all, &p, &m->id);
     enum gn_err err = p ? GN_OK : open_push(all, &p, m);
     if (err)
         return err;
+    gn_list_move_back(&all->list, &p->node);
     p->change = c->partial ? c->change : last;
     p->partial = c->partial;
     p->len = c->out.len;
     p->began_at = gn_os_clock_now();
     p->is_pending = true;
+    p->read_through = last;
+    p->lost = gn_spaces_store_lost(store);
+    share_backlog(p);
     gn_members_pushing(all->members, &m->id);
     address_push(all, c, &m->id);
-    err = gn_link_write(p->stream, gn_slice_of(c->out.data, c->out.len), true);
+    if (gn_spaces_store_has_atomic(store) && !is_on_local_disk(p))
+        err = gn_buffer_append(&p->held, all->env->alloc, c->out.data, c->out.len) ? GN_OK : GN_E_NO_MEMORY;
+    else
+        err = gn_link_write(p->stream, gn_slice_of(c->out.data, c->out.len), true);
     if (err)
         drop_push(p, err);
-    else if (is_large)
+    for (spares -= spares > 0; !err && is_large && spares < m->pushes; spares++)
         (void)open_push(all, &spare, m);
     return err;
+}
+
+void gn_pushes_committed(struct gn_pushes *all)
+{
+    GN_LIST_FOR (n, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        if (p->held.len > 0 && p->stream && is_on_local_disk(p)) {
+            const enum gn_err err = gn_link_write(p->stream, gn_buffer_slice(&p->held), true);
+            gn_buffer_fini(&p->held, all->env->alloc);
+            p->began_at = gn_os_clock_now();
+            if (err)
+                drop_push(p, err);
+        }
+        if (p->is_pending && p->has_result)
+            report_pushes(all, &p->member);
+    }
 }
 
 /* Returns true if new writes may be pushed to the member now. A push sends entries before the member has replied, so
@@ -262,6 +348,8 @@ static struct push *newest_push(struct gn_pushes *all, const struct gn_id *membe
  * write would wait for a whole round trip. Returns true if the push after `newest` must wait. */
 static bool pace_push(const struct push *newest)
 {
+    if (!newest->stream)
+        return false;
     const gn_time_us due = newest->began_at + gn_link_rtt(newest->stream) / (MEMBER_PUSHES_MAX + 1U);
     const gn_time_us delay = gn_time_sub(due, gn_os_clock_now());
     if (delay < GN_MS(1)) /* An alarm cannot measure a shorter delay. */
@@ -278,27 +366,28 @@ struct delivery {
 /* Starts a push to the member, or makes the writes wait for a push that is in flight. */
 static enum gn_err push_to_member(struct gn_pushes *all, struct delivery *d, const struct gn_member *m)
 {
-    const uint64_t after = m->pushed_part > m->has ? m->pushed_part : m->has;
+    struct gn_spaces_store *store = gn_replica_store(all->replica);
     struct push *newest = newest_push(all, &m->id);
+    const uint64_t after = gn_time_max(gn_time_max(m->has, m->pushed_part), newest ? newest->change : 0);
     struct collection *c = &d->small;
     if (newest && !newest->partial && newest->change >= d->last)
         return GN_OK;
-    if (newest && (m->pushes >= MEMBER_PUSHES_MAX || newest->len > SMALL_BYTES || pace_push(newest))) {
-        newest->followed = true;
+    if (newest && (m->pushes >= MEMBER_PUSHES_MAX || pace_push(newest))) {
+        all->is_delayed = true;
         return GN_OK;
     }
     enum gn_err err = encode_push(all, c, after);
-    if (!err && c->partial && newest) {
-        newest->followed = true;
-        return GN_OK;
-    }
     if (!err && c->partial) {
         c = &d->large;
         err = encode_push(all, c, after);
     }
     if (!err && c->partial && c->entries == 0)
         return GN_E_LIMIT; /* The next value is larger than a push, so a sync delivers it. */
-    return err ? err : send_push(all, m, c, d->last);
+    if (!err && c->partial)
+        resume_pushes_after(all, 0);
+    if (gn_lmdb_space_in_batch(gn_spaces_store_db(store))) /* The acknowledgement will wait for that batch. */
+        gn_spaces_store_commit_soon(store);
+    return err ? err : send_push(all, m, c, gn_spaces_store_last_change(store));
 }
 
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last)
@@ -399,8 +488,8 @@ bool gn_pushes_are_sending(const struct gn_pushes *all)
     GN_LIST_FOR (n, &all->list) {
         const struct push *p = GN_CONTAINER_OF(n, struct push, node);
         uint64_t in_flight = 0;
-        const uint64_t unacked = gn_link_unacked(p->stream, &in_flight);
-        if (unacked > in_flight || (p->followed && p->is_pending))
+        const uint64_t unacked = p->stream ? gn_link_unacked(p->stream, &in_flight) : 0;
+        if (unacked > in_flight || (all->is_delayed && p->is_pending))
             return true;
     }
     return all->ready;
@@ -408,15 +497,18 @@ bool gn_pushes_are_sending(const struct gn_pushes *all)
 
 bool gn_pushes_tick(struct gn_pushes *all)
 {
-    GN_LIST_FOR_SAFE (n, after, &all->list) {
+    GN_LIST_FOR (n, &all->list) {
         struct push *p = GN_CONTAINER_OF(n, struct push, node);
-        const gn_time_us timeout =
-            gn_time_max(TIMEOUT_MIN, TIMEOUT_PTOS * gn_link_pto(p->stream)) + GN_SECONDS(p->len / BYTES_PER_SECOND);
-        if (gn_os_clock_now() - p->began_at > timeout)
-            drop_push(p, p->len > SMALL_BYTES ? GN_E_LIMIT : GN_E_TIMEOUT);
+        if (!p->stream || (p->held.len > 0 && p->is_pending))
+            continue;
+        const gn_time_us timeout = gn_time_max(TIMEOUT_MIN, TIMEOUT_PTOS * gn_link_pto(p->stream));
+        if (gn_os_clock_now() - p->began_at > timeout + GN_SECONDS(p->backlog / BYTES_PER_SECOND))
+            drop_push(p, p->backlog > SMALL_BYTES ? GN_E_LIMIT : GN_E_TIMEOUT);
     }
+    free_ended_pushes(all);
     const bool ready = all->ready;
     all->ready = false;
+    all->is_delayed &= !ready;
     return ready;
 }
 
@@ -432,8 +524,12 @@ struct gn_pushes *gn_pushes_new(const struct gn_spaces_env *env, struct gn_repli
 
 void gn_pushes_close(struct gn_pushes *all)
 {
-    GN_LIST_FOR_SAFE (n, after, &all->list)
-        drop_push(GN_CONTAINER_OF(n, struct push, node), GN_E_CANCELLED);
+    GN_LIST_FOR (n, &all->list) {
+        struct push *p = GN_CONTAINER_OF(n, struct push, node);
+        p->has_result = false;
+        drop_push(p, GN_E_CANCELLED);
+    }
+    free_ended_pushes(all);
     for (size_t i = 0; i < gn_members_records_len(all->members); i++)
         gn_members_set_pushed_part(all->members, gn_members_record_at(all->members, i), 0);
 }

@@ -1,7 +1,8 @@
 /* node/spaces/write/push.h - sends new writes to members and receives their acknowledgements in one round trip.
  *
  * A push is only a shortcut. A member receives the writes in a sync session (sync.h) instead if it has not been
- * synced since this node started, or if the push fails. Many writes are sent in several pushes, one after the other.
+ * synced since this node started, or if the push fails. Each push starts where the previous push has ended, so its
+ * acknowledgement counts only after those of all earlier pushes, and a failure fails the later pushes too.
  * The receiving side is in sync.c. All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_SPACES_WRITE_PUSH_H
@@ -34,6 +35,8 @@ bool gn_pushes_reach_all(const struct gn_pushes *all);
 /* Delivers this node's writes up to the change `last` to all members. `first` is the oldest change that a caller is
  * waiting for. */
 void gn_pushes_deliver(struct gn_pushes *all, uint64_t first, uint64_t last);
+/* Sends the pushes and counts the acknowledgements that have waited for the local disk. */
+void gn_pushes_committed(struct gn_pushes *all);
 /* Pushes GN_PUSHES_DEPARTURE to the members that seem to be running, 128 at a time. Returns true if all of
  * them have replied. Call it repeatedly, after the last sync has ended. */
 bool gn_pushes_announce_departure(struct gn_pushes *all);

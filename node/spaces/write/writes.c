@@ -9,7 +9,8 @@
 #include "node/spaces/write/batch.h"
 #include "node/spaces/write/batch_queue.h"
 
-#define WRITES_MAX 1024U   /* Maximum number of writes that wait for a commit. */
+#define WRITES_MAX 1024U /* Maximum number of writes that are queued or in the open batch. */
+#define QUEUED_BYTES_MAX ((size_t)64 << 20U)
 #define SIGNING_MAX 64U    /* Maximum number of batches that are being signed. */
 #define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
 #define BULK_MIN 1024U     /* A batch with this many entries is pushed to each member instead of being gossiped. */
@@ -26,9 +27,9 @@ struct gn_writes_space {
     bool has_undelivered;  /* True if a committed write must still be pushed to the members. */
     uint64_t last_written; /* The last change of a committed local write since the node started, or 0. */
     uint64_t bulk_change;  /* The changes up to this number include writes that gossip has not carried. */
-    /* First change of the oldest write that waits for its commit and will then wait for replicas, or 0. */
-    uint64_t first_uncommitted;
-    bool pushed_early; /* True if the writes that are being committed have already been pushed. */
+    /* First change of the oldest write that has not been submitted and will wait for replicas, or 0. */
+    uint64_t first_unsubmitted;
+    uint64_t first_syncing; /* The same for the batch that is being synced. */
 };
 
 struct gn_writes {
@@ -37,7 +38,11 @@ struct gn_writes {
     gn_writes_find_fn find;
     void *owner;
     struct gn_list spaces;
-    size_t writes_len;
+    size_t writes_len;      /* Number of writes that wait for their commit. */
+    size_t unsubmitted_len; /* Number of those writes that have not been submitted. */
+    struct gn_list queue;   /* The writes that wait for room in a batch. */
+    size_t queue_len, queue_bytes;
+    bool is_syncing;    /* True from the start of a sync on a worker thread until its writes have been finished. */
     size_t signing_len; /* Number of batches that are being signed or wait for their turn. */
     struct gn_batch_queue turns;
     struct gn_list awaiting; /* Committed writes that are waiting for other replicas. */
@@ -63,6 +68,12 @@ static void fail_call(const struct gn_writes *s, struct gn_api_call *call, enum 
 #define WAIT_DEFAULT_S 10U
 #define WAIT_MAX_S 3600U
 
+struct queued_key {
+    struct gn_api_kv_write req;
+    bool del;
+    uint8_t bytes[]; /* The key and the value. */
+};
+
 struct write {
     struct gn_spaces_waiter waiter; /* Links the write into the store's list of waiters, and later into `awaiting`. */
     struct gn_writes_space *space;
@@ -74,10 +85,12 @@ struct write {
     gn_time_us until;
     bool only_counts;  /* True if a timeout is not an error. */
     bool skips_gossip; /* True if the write is pushed to every member instead of being gossiped. */
+    struct gn_writes *writes;
+    struct gn_id space_id;     /* The space is looked up again after a delay, because the node may have left it. */
+    size_t bytes;              /* The size of the values. */
+    struct queued_key *queued; /* The request of a queued write that is not a batch. */
     /* The remaining fields are used only by a batch. */
     bool is_batch;
-    struct gn_writes *writes;
-    struct gn_id space_id;  /* The space is looked up again after signing, because the node may have left it. */
     struct gn_batch *batch; /* The entries, until they are in the store. */
     size_t versions_len;
     uint64_t versions[];
@@ -149,6 +162,8 @@ static void await_members(struct write *w)
     w->until = gn_os_clock_now() + GN_SECONDS(within_s < WAIT_MAX_S ? within_s : WAIT_MAX_S);
     w->space->has_undelivered = true;
     gn_list_push_back(&s->awaiting, &w->waiter.node);
+    if (count_holders(w) >= w->wanted)
+        gn_alarm_soon(s->env->tick);
     s->awaiting_len++;
     w->call->work = w;
     w->call->cancel = on_write_cancel;
@@ -167,27 +182,10 @@ static void deliver_writes(struct gn_writes_space *sp, uint64_t first, uint64_t 
     }
     if (last == 0 || sp->leaving)
         return;
-    gn_spaces_store_commit_atomic(sp->writes->store);
+    if (sp->first_syncing || sp->first_unsubmitted) /* A push also covers the later writes. */
+        first = gn_time_min(first, sp->first_syncing ? sp->first_syncing : sp->first_unsubmitted);
+    (void)gn_spaces_store_settle(sp->writes->store);
     gn_pushes_deliver(sp->pushes, first, last);
-}
-
-void gn_writes_push_early(struct gn_writes *s)
-{
-    bool pushed = false;
-    if (s->lost_delivered != gn_spaces_store_lost(s->store))
-        return;
-    GN_LIST_FOR (n, &s->spaces) {
-        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
-        if (sp->first_uncommitted == 0)
-            continue;
-        deliver_writes(sp, sp->first_uncommitted, gn_spaces_store_last_change(s->store));
-        pushed = sp->pushed_early = true;
-    }
-    if (!pushed)
-        return;
-    /* Send the packets now, because the commit blocks the event loop. */
-    gn_links_pump(gn_host_links(s->env->host));
-    gn_uv_udp_flush(gn_host_udp(s->env->host));
 }
 
 /* Pushes the writes whose batch has ended. */
@@ -199,10 +197,13 @@ static void deliver_committed_writes(struct gn_writes *s)
         struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
         if (lost) /* The change numbers of a failed batch are reused, so their acknowledgements must not count. */
             gn_pushes_close(sp->pushes);
-        if (sp->has_undelivered)
+        sp->first_syncing = 0;
+        gn_pushes_committed(sp->pushes);
+        if (sp->has_undelivered || lost)
             deliver_writes(sp, UINT64_MAX, sp->bulk_change);
-        sp->has_undelivered = sp->pushed_early = false;
+        sp->has_undelivered = false;
     }
+    s->is_syncing = false;
 }
 
 static void fail_uncommitted_write(struct gn_writes *s, const struct write *w)
@@ -210,7 +211,7 @@ static void fail_uncommitted_write(struct gn_writes *s, const struct write *w)
     char why[GN_API_DETAIL_MAX];
     (void)snprintf(why, sizeof why, "%.140s. Other members may have the write, so it may still take effect",
                    gn_spaces_store_error(s->store));
-    if (w->space->pushed_early)
+    if (s->is_syncing && w->change == w->first_change && gn_members_len(w->space->members) > 0)
         gn_api_fail(w->call, w->waiter.err, why);
     else
         fail_call(s, w->call, w->waiter.err);
@@ -242,34 +243,37 @@ static void check_awaiting(struct gn_writes *s, const struct gn_writes_space *le
     }
 }
 
+static void on_write_committed(struct gn_spaces_waiter *waiter)
+{
+    struct write *w = GN_CONTAINER_OF(waiter, struct write, waiter);
+    struct gn_writes *s = w->space->writes;
+    GN_CHECK(s->writes_len > 0);
+    s->writes_len--;
+    w->space->last_written = waiter->err ? w->space->last_written : w->change;
+    if (w->skips_gossip || s->flushed) {
+        w->space->bulk_change = gn_spaces_store_last_durable(s->store);
+        w->space->has_undelivered = true;
+    }
+    const bool waits = !waiter->err && w->wanted > 1U;
+    if (waits && !w->call->gone && s->awaiting_len < AWAITING_MAX) {
+        await_members(w);
+        return;
+    }
+    if (waiter->err)
+        fail_uncommitted_write(s, w);
+    else if (!waits)
+        report_written(w);
+    else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
+        gn_api_fail(w->call, GN_E_CANCELLED, NULL);
+    else
+        gn_api_fail(w->call, GN_E_FULL,
+                    "the value is stored on this node, but too many other writes are already waiting for replicas");
+    gn_alloc_free(s->env->alloc, w);
+}
+
 void gn_writes_finish_committed(struct gn_writes *s)
 {
-    for (struct gn_spaces_waiter *waiter; (waiter = gn_spaces_store_decided(s->store));) {
-        struct write *w = GN_CONTAINER_OF(waiter, struct write, waiter);
-        GN_CHECK(s->writes_len > 0);
-        s->writes_len--;
-        w->space->first_uncommitted = 0;
-        w->space->last_written = waiter->err ? w->space->last_written : w->change;
-        if (w->skips_gossip || s->flushed) {
-            w->space->bulk_change = gn_spaces_store_last_durable(s->store);
-            w->space->has_undelivered = true;
-        }
-        const bool waits = !waiter->err && w->wanted > 1U;
-        if (waits && !w->call->gone && s->awaiting_len < AWAITING_MAX) {
-            await_members(w);
-            continue;
-        }
-        if (waiter->err)
-            fail_uncommitted_write(s, w);
-        else if (!waits)
-            report_written(w);
-        else if (w->call->gone) /* The client disconnected before a cancel handler was installed. */
-            gn_api_fail(w->call, GN_E_CANCELLED, NULL);
-        else
-            gn_api_fail(w->call, GN_E_FULL,
-                        "the value is stored on this node, but too many other writes are already waiting for replicas");
-        gn_alloc_free(s->env->alloc, w);
-    }
+    gn_spaces_store_report(s->store);
     deliver_committed_writes(s);
 }
 
@@ -280,10 +284,8 @@ void gn_writes_check_waits(struct gn_writes *s)
 
 void gn_writes_continue_pushes(struct gn_writes_space *sp)
 {
-    if (gn_pushes_tick(sp->pushes)) {
-        sp->has_undelivered = true;
-        gn_spaces_store_commit_soon(sp->writes->store);
-    }
+    if (gn_pushes_tick(sp->pushes))
+        deliver_writes(sp, UINT64_MAX, gn_time_max(sp->bulk_change, sp->first_syncing));
 }
 
 /* ---- Writing ---- */
@@ -307,7 +309,8 @@ static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *
 
 static bool is_overloaded(const struct gn_writes *s)
 {
-    return s->writes_len >= WRITES_MAX || s->signing_len == SIGNING_MAX;
+    return s->unsubmitted_len + s->queue_len >= WRITES_MAX || s->queue_bytes >= QUEUED_BYTES_MAX ||
+           s->signing_len == SIGNING_MAX;
 }
 
 /* Returns true if a value with this lifetime may be written. Otherwise fails the call. A lifetime of 0 never ends. */
@@ -357,13 +360,14 @@ static void await_commit(struct write *w, struct gn_writes_space *sp, size_t ent
     w->change = gn_spaces_store_last_change(s->store);
     w->first_change = w->change + 1U - entries;
     s->writes_len++;
+    s->unsubmitted_len++;
     gn_announce_wrote(sp->announce);
-    if (w->wanted > 1U && sp->first_uncommitted == 0)
-        sp->first_uncommitted = w->first_change;
+    if (w->wanted > 1U && sp->first_unsubmitted == 0)
+        sp->first_unsubmitted = w->first_change;
     w->skips_gossip = entries >= BULK_MIN || (w->wanted > 1U && gn_pushes_reach_all(sp->pushes));
     if (w->skips_gossip)
         gn_announce_skip_gossip(sp->announce);
-    gn_spaces_store_wait(s->store, &w->waiter);
+    gn_spaces_store_wait(s->store, &w->waiter, on_write_committed);
 }
 
 /* Writes the entry to the open batch. On an error, fails the call and returns false. */
@@ -385,8 +389,8 @@ static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, 
     return !err;
 }
 
-void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
-                     bool is_held)
+static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
+                      bool is_held)
 {
     struct gn_writes *s = sp->writes;
     const struct gn_kv_change change = gn_batch_change_of(
@@ -417,18 +421,57 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
     await_commit(w, sp, 1);
 }
 
+static bool must_queue(const struct gn_writes *s, size_t entries)
+{
+    return (s->queue_len > 0 || gn_spaces_store_is_congested(s->store, entries)) && !gn_group_is_closing(s->env->group);
+}
+
+static void queue_write(struct write *w)
+{
+    struct gn_writes *s = w->writes;
+    gn_list_push_back(&s->queue, &w->waiter.node);
+    s->queue_len++;
+    s->queue_bytes += w->bytes;
+    gn_spaces_store_commit_soon(s->store);
+}
+
+static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del)
+{
+    const size_t value_len = del ? 0 : req->value.len;
+    struct queued_key *q = gn_alloc_resize(s->env->alloc, NULL, sizeof *q + req->key.len + value_len);
+    struct write *w = q ? gn_alloc_zeroed(s->env->alloc, 1, sizeof *w) : NULL;
+    struct gn_writer copy;
+    if (!w) {
+        gn_alloc_free(s->env->alloc, q);
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *q = (struct queued_key){.req = *req, .del = del};
+    gn_writer_init(&copy, q->bytes, req->key.len + value_len);
+    gn_writer_bytes(&copy, req->key.data, req->key.len);
+    gn_writer_bytes(&copy, req->value.data, value_len);
+    q->req.key.data = q->bytes;
+    q->req.value = gn_slice_of(q->bytes + req->key.len, value_len);
+    *w = (struct write){.call = call, .writes = s, .space_id = req->space, .bytes = value_len, .queued = q};
+    queue_write(w);
+}
+
+void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
+                     bool is_held)
+{
+    if (!must_queue(sp->writes, 1))
+        store_key(sp, call, req, del, is_held);
+    else if (admit_write(sp, call, req->wait, is_held))
+        queue_key(sp->writes, call, req, del);
+}
+
 /* Returns the waiting request. On an error, fails the call and returns NULL. */
 static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_api_call *call,
                                           const struct gn_api_kv_write *req)
 {
     struct gn_writes *s = sp->writes;
-    const enum gn_err err = gn_spaces_store_commit(s->store);
     if (!admit_write(sp, call, req->wait, false))
         return NULL;
-    if (err) {
-        fail_call(s, call, err);
-        return NULL;
-    }
     if (s->awaiting_len >= AWAITING_MAX) {
         gn_api_fail(call, GN_E_FULL, "too many writes are already waiting for replicas. Try again");
         return NULL;
@@ -447,7 +490,7 @@ static struct write *await_earlier_writes(struct gn_writes_space *sp, struct gn_
                         .within_s = req->timeout_s};
     await_members(w);
     deliver_writes(sp, w->first_change, change);
-    gn_alarm_soon(s->env->tick); /* Enough members may have the writes already. */
+    gn_alarm_soon(s->env->tick); /* The tick sets the alarm for a short timeout. */
     return w;
 }
 
@@ -468,20 +511,18 @@ void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *ca
         w->until = gn_os_clock_now() + GN_MS(req->timeout_ms);
 }
 
-static void store_batch(struct gn_list_node *node)
+static void store_batch(struct write *w)
 {
-    struct write *w = GN_CONTAINER_OF(node, struct write, waiter.node);
     struct gn_writes *s = w->writes;
     char why[GN_API_DETAIL_MAX];
     size_t written = 0;
-    s->signing_len--;
     struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
-    if (sp && !admit_write(sp, w->call, w->wanted, false))
+    if (sp && !admit_write(sp, w->call, w->wanted, true))
         sp = NULL;
     const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
     gn_batch_free(w->batch);
     w->batch = NULL;
-    if (sp && !err && (written > 0 || gn_spaces_store_in_batch(s->store))) {
+    if (sp && !err && (written > 0 || gn_spaces_store_is_pending(s->store))) {
         /* Even if nothing was written, wait for the commit, because the conditions may depend on earlier writes that
          * are not on disk yet. */
         w->wanted = written > 0 ? w->wanted : 0;
@@ -495,6 +536,51 @@ static void store_batch(struct gn_list_node *node)
     else if (sp)
         report_written(w);
     gn_alloc_free(s->env->alloc, w);
+}
+
+static void store_signed_batch(struct gn_list_node *node)
+{
+    struct write *w = GN_CONTAINER_OF(node, struct write, waiter.node);
+    w->writes->signing_len--;
+    if (must_queue(w->writes, w->versions_len))
+        queue_write(w);
+    else
+        store_batch(w);
+}
+
+static void store_queued_writes(struct gn_writes *s)
+{
+    for (struct gn_list_node *n; (n = gn_list_first(&s->queue));) {
+        struct write *w = GN_CONTAINER_OF(n, struct write, waiter.node);
+        if (gn_spaces_store_is_congested(s->store, w->is_batch ? w->versions_len : 1U))
+            return;
+        gn_list_remove(n);
+        s->queue_len--;
+        s->queue_bytes -= w->bytes;
+        if (w->is_batch) {
+            store_batch(w);
+            continue;
+        }
+        struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
+        if (sp)
+            store_key(sp, w->call, &w->queued->req, w->queued->del, true);
+        gn_alloc_free(s->env->alloc, w->queued);
+        gn_alloc_free(s->env->alloc, w);
+    }
+}
+
+void gn_writes_submitted(struct gn_writes *s)
+{
+    s->is_syncing = gn_spaces_store_is_pending(s->store);
+    s->unsubmitted_len = 0;
+    GN_LIST_FOR (n, &s->spaces) {
+        struct gn_writes_space *sp = GN_CONTAINER_OF(n, struct gn_writes_space, node);
+        sp->first_syncing = sp->first_unsubmitted;
+        sp->first_unsubmitted = 0;
+        if (sp->first_syncing && s->is_syncing)
+            deliver_writes(sp, UINT64_MAX, gn_spaces_store_last_change(s->store));
+    }
+    store_queued_writes(s);
 }
 
 /* Returns true if earlier writes are about to be pushed, or their pushes still have unsent bytes. */
@@ -515,7 +601,7 @@ static void on_batch_signed(void *data)
     if (w->versions_len >= BULK_MIN)
         gn_batch_queue_add(&w->writes->turns, &w->waiter.node);
     else
-        store_batch(&w->waiter.node);
+        store_signed_batch(&w->waiter.node);
 }
 
 /* Returns true if a read-only member deletes only keys that it lacks. Such a batch succeeds without any effect. */
@@ -561,11 +647,14 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                         .space_id = req->space,
                         .batch = batch,
                         .versions_len = req->len};
+    if (timed->is_immediate) { /* Entries that were not signed in advance are signed as they are stored. */
+        store_batch(w);
+        return;
+    }
+    for (size_t i = 0; i < req->len; i++)
+        w->bytes += req->items[i].key.len + (req->items[i].del ? 0 : req->items[i].value.len);
     s->signing_len++;
-    if (timed->is_immediate) /* Entries that were not signed in advance are signed as they are stored. */
-        store_batch(&w->waiter.node);
-    else
-        gn_batch_sign(batch, on_batch_signed, w);
+    gn_batch_sign(batch, on_batch_signed, w);
 }
 
 /* ---- Delivering the last writes before the node stops ---- */
@@ -594,7 +683,7 @@ static void warn_of_only_copy(const struct gn_writes_space *sp)
 void gn_writes_check_flush(struct gn_writes *s)
 {
     void (*done)(void *data) = s->flushed;
-    bool must_wait = s->writes_len > 0;
+    bool must_wait = s->writes_len + s->queue_len > 0;
     if (!done)
         return;
     GN_LIST_FOR (n, &s->spaces)
@@ -661,13 +750,15 @@ struct gn_writes *gn_writes_new(const struct gn_spaces_env *env, struct gn_space
     *s = (struct gn_writes){.env = env, .store = store, .find = find, .owner = owner};
     gn_list_init(&s->spaces);
     gn_list_init(&s->awaiting);
-    gn_batch_queue_init(&s->turns, env->group, is_sending_writes, store_batch, s);
+    gn_list_init(&s->queue);
+    gn_batch_queue_init(&s->turns, env->group, is_sending_writes, store_signed_batch, s);
     return s;
 }
 
 void gn_writes_close(struct gn_writes *s)
 {
     gn_batch_queue_close(&s->turns);
+    store_queued_writes(s);
     gn_writes_finish_committed(s);
     check_awaiting(s, NULL);
 }

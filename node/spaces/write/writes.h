@@ -1,6 +1,7 @@
 /* node/spaces/write/writes.h - the path of a local write, from the request to the response.
  *
- * A batch is first signed (batch.h), and a large batch then waits for its turn (batch_queue.h). Every write waits for
+ * A batch is first signed (batch.h), and a large batch then waits for its turn (batch_queue.h). Writes are queued
+ * while the store is congested, and are refused beyond 1,024 writes or 64 MiB. Every write waits for
  * the store's commit. If the user has asked for replicas, the write is pushed (push.h) and waits until enough members
  * have stored it. The results and errors are those of the write functions in spaces.h. All functions must be called on
  * the event loop's thread.
@@ -40,7 +41,7 @@ void gn_writes_start(struct gn_writes_space *sp, struct gn_api_call *call, const
 /* Applies a batch of at most GN_API_KV_TIMED_BATCH_MAX operations. */
 void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
                            const struct gn_api_kv_timed_batch *timed);
-/* Finishes `call` when req->wait replicas have stored all earlier writes. */
+/* Finishes `call` when req->wait replicas have stored all acknowledged writes. */
 void gn_writes_confirm(struct gn_writes_space *sp, struct gn_api_call *call, const struct gn_api_kv_write *req);
 void gn_writes_count_replicas(struct gn_writes_space *sp, struct gn_api_call *call,
                               const struct gn_api_kv_count_replicas *req);
@@ -49,8 +50,9 @@ void gn_writes_flush(struct gn_writes *s, void (*done)(void *data), void *data);
 
 /* ---- Calls for the store's callbacks ---- */
 
-/* Pushes writes before they are on the local disk, so that the members commit concurrently with this node. */
-void gn_writes_push_early(struct gn_writes *s);
+/* Pushes writes before they are on the local disk, so that the members commit concurrently with this node. Then stores
+ * the writes that have waited for room in a batch. */
+void gn_writes_submitted(struct gn_writes *s);
 /* Finishes the writes whose commit has ended, or makes them wait for replicas. A call's callback may start another
  * write. */
 void gn_writes_finish_committed(struct gn_writes *s);

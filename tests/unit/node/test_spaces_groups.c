@@ -257,9 +257,9 @@ static void a_read_closes_the_open_group_only_if_its_key_is_in_the_batch(void **
     assert_int_equal(spaces_put(&sw, 0, &a, &space, "old", "1"), GN_OK);
     gn_spaces_write(spaces, &write, &(struct gn_api_kv_write){.space = space, .key = gn_slice_str("new")}, false);
     gn_spaces_get(spaces, &read, &(struct gn_api_kv_key){.space = space, .key = gn_slice_str("old")});
-    assert_true(gn_spaces_store_in_batch(gn_replica_store(replica(0))));
+    assert_true(gn_spaces_store_is_pending(gn_replica_store(replica(0))));
     gn_spaces_get(spaces, &read, &(struct gn_api_kv_key){.space = space, .key = gn_slice_str("new")});
-    assert_false(gn_spaces_store_in_batch(gn_replica_store(replica(0))));
+    assert_false(gn_spaces_store_is_pending(gn_replica_store(replica(0))));
 }
 
 int main(void)
