@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/spaces/replica/prefix_changes.h"
 #include "node/spaces/replica/renewal_filter.h"
 #include "node/spaces/replica/repair.h"
 #include "rpc/api/kv_conflicts.h"
@@ -54,6 +55,7 @@ struct watch {
     bool paused;     /* True if the watch stopped reading before the last change. */
     bool over;       /* True if the watch has ended. It is freed as soon as `busy` is false. */
     bool busy;
+    struct gn_prefix_changes *initial; /* The existing keys that a watch from cursor 0 has yet to report, or NULL. */
     struct gn_renewal_filter renewals;
     size_t prefix_len;
     uint8_t prefix[];
@@ -68,6 +70,7 @@ static void watch_free(struct watch *w)
     gn_list_remove(&w->node);
     gn_list_remove(&w->queue_node);
     gn_spaces_store_set_watched(shared->store, --shared->len > 0);
+    gn_prefix_changes_free(w->initial);
     gn_renewal_filter_fini(&w->renewals);
     gn_alloc_free(shared->env->alloc, w);
 }
@@ -281,6 +284,40 @@ static bool read_for_watch(void *data, const struct gn_space_entry *row)
     return !w->paused;
 }
 
+/* Continues while the rows have the expected numbers. The number of a replaced entry has no row. */
+static bool read_initial_row(void *data, const struct gn_space_entry *row)
+{
+    struct watch *w = data;
+    struct gn_prefix_changes *p = w->initial;
+    if (p->next == p->len || row->change != p->numbers[p->next])
+        return false;
+    const bool continues = read_for_watch(w, row);
+    p->next += w->cursor >= row->change;
+    return continues;
+}
+
+/* Clears w->initial when the watch can continue with the changes after its cursor. */
+static enum gn_err read_initial_changes(struct watch *w)
+{
+    struct gn_prefix_changes *p = w->initial;
+    enum gn_err err = GN_OK;
+    if (gn_prefix_changes_step(p, &w->all->work, w->all->replica, gn_slice_of(w->prefix, w->prefix_len))) {
+        w->paused = !p->is_ready;
+        while (!err && !w->paused && p->next < p->len) {
+            const size_t at = p->next;
+            err = gn_replica_events(w->all->replica, p->numbers[at] - 1U, read_initial_row, w);
+            p->next += p->next == at && !w->paused;
+            w->paused = w->paused || ++w->all->work >= WORK_TURN;
+        }
+        if (err || w->paused)
+            return err;
+        w->cursor = p->through;
+    }
+    gn_prefix_changes_free(p);
+    w->initial = NULL;
+    return GN_OK;
+}
+
 static enum gn_err read_missed_changes(struct watch *w, uint64_t last)
 {
     const struct gn_api_replica_state state = gn_first_sync_state(w->all->first_sync);
@@ -289,7 +326,9 @@ static enum gn_err read_missed_changes(struct watch *w, uint64_t last)
     w->paused = false;
     if (!err && horizon > w->cursor && horizon > w->horizon)
         err = GN_E_EXPIRED;
-    if (!err)
+    if (!err && w->initial)
+        err = read_initial_changes(w);
+    if (!err && !w->paused)
         err = gn_replica_events(w->all->replica, w->cursor, read_for_watch, w);
     if (err || w->paused)
         return err;
@@ -436,6 +475,8 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
         return;
     w->mark_after = gn_spaces_store_last_change(shared->store);
     w->cursor = req->resume ? req->after : gn_spaces_store_last_durable(shared->store);
+    if (w->cursor == 0 && w->prefix_len > 0) /* Without memory, the watch reads all changes. */
+        w->initial = gn_prefix_changes_new(shared->env->alloc, shared->store);
     if (with->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
         (void)!gn_replica_list(all->replica, req->prefix, gn_slice_str(""), record_known_key,
                                &(struct known_keys){.watch = w});
