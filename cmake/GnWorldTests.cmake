@@ -30,6 +30,7 @@ gn_register(world_sweep sim 600 bash ${tests_dir}/world/determinism.sh $<TARGET_
 gn_register(world_rotation sim 300 world sweep 1-4 --rotate)
 gn_register(world_history sim 300 world sweep 1-4 --history)
 gn_register(world_queue sim 300 world sweep 8 --queue) # This seed has a backlog and a restore.
+gn_register(world_disks sim 300 world sweep 1-2 --disks)
 gn_register(world_fleet sim 600 world sweep 1-2 --fleet)
 
 # Each patch undoes a fix, and the plan beside the patch must then fail.

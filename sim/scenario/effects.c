@@ -171,7 +171,7 @@ bool gn_scenario_needs_testbed(const struct gn_param *k)
         {"network", " private ", false, ""},
         {"nat", " carrier blocked hairpin ", false, ""},
         {"clock", " drift_ppm freeze_every ", false, ""},
-        {"disk", " slow error forget full rot_every ", false, ""},
+        {"disk", " error forget full rot_every ", false, ""},
         {"hostile", " share sybils ", false, ""},
         {"overlay", " k alpha replicas slow timeout refresh key_transfer ", false, ""},
         {"burst", " puts gets ", false, ""},

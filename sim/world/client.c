@@ -73,7 +73,7 @@ static void finish(struct request *r, unsigned status)
     world_hash(&status, sizeof status);
     world_trace("node %u: %s -> %u %.*s", r->call.node, r->target, status,
                 r->response.json ? (int)gn_time_min(body.len - 1, 400) : 0, body.len ? (const char *)body.data : "");
-    if (status == 500)
+    if (status == 500 && !r->call.may_fail)
         world_fail("internal-error", "node %u: %s failed with %s: %s", r->call.node, r->target,
                    text_field(r->response.json, "code"), text_field(r->response.json, "detail"));
     if (r->call.on_done)

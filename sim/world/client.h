@@ -23,6 +23,7 @@ struct call {
     uint64_t if_version;   /* If not 0, the client sends this version in an If-Match header. */
     bool if_absent;        /* The client sends the header "If-None-Match: *". */
     bool is_remote;        /* The client runs on another machine, and uses the TCP listener. */
+    bool may_fail;         /* The node's disk may fail, so the status 500 does not end the run. */
     bool is_detached;      /* The caller ignores the result of client_send, so the request can be freed. */
     /* If set, the client requests a stream and passes each line to this function. */
     void (*on_line)(void *context, json_t *line);

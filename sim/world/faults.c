@@ -194,6 +194,13 @@ static void run_clock(struct action *a)
     machine_at(a->args[0])->wall_offset_s = (int64_t)a->args[1] - a->args[2];
 }
 
+static void run_slow_disk(struct action *a)
+{
+    faults.latest = scheduler_now();
+    machine_at(a->args[0])->disk =
+        (struct machine_disk){.slow_ppm = 1000000, .slow_by = GN_MS(a->args[1]), .queue_max = GN_MS(a->args[2])};
+}
+
 /* Copies the files that `ghostnet backup` saves. Its encryption is skipped, because it needs a second of CPU time. */
 static void copy_backup(unsigned node, const char *to, unsigned from, const char *identity_from,
                         const char *databases_from)
@@ -367,6 +374,7 @@ void faults_heal(void)
     for (unsigned node = 0; node < MACHINES_MAX; node++) {
         struct machine *m = machine_at(node);
         *volume_faults(m) = (struct volume_faults){0};
+        m->disk = (struct machine_disk){0};
         m->wall_offset_s = m->wall_offset_s < 0 || m->wall_offset_s > CLOCK_ERROR_MAX_S ? 0 : m->wall_offset_s;
     }
     network_split(0, NULL);
@@ -417,6 +425,7 @@ const struct verb fault_verbs[] = {
     {"start", run_start, {NODE_PARAMETER}},
     {"stop", run_stop, {NODE_PARAMETER, {"by", 0, "signal|crash|suspend|power"}}},
     {"clock", run_clock, {NODE_PARAMETER, {"ahead-s", CLOCK_STEP_MAX_S, NULL}, {"behind-s", CLOCK_STEP_MAX_S, NULL}}},
+    {"slow-disk", run_slow_disk, {NODE_PARAMETER, {"sync-ms", 60000, NULL}, {"queue-ms", 60000, NULL}}},
     {"backup", run_backup, {NODE_PARAMETER}},
     {"restore", run_restore, {NODE_PARAMETER}},
     {"move", run_move, {NODE_PARAMETER, SITE_PARAMETER}},

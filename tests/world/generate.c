@@ -936,6 +936,28 @@ void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes)
 /* ---- Queues ---- */
 
 /* The last node is away for a while, or returns to a backup that has live jobs. */
+void generate_disk_plan(struct plan *out, uint64_t seed, unsigned nodes)
+{
+    struct generator generator = {.plan = out}, *g = &generator;
+    out->seed = seed;
+    out->len = 0;
+    gn_rng_init_test(&g->rng, seed, 9);
+    g->nodes = nodes > 3 ? nodes : 3;
+    for (unsigned node = 0; node < g->nodes; node++)
+        add(g, 1 + 100 * node, "%u start", node);
+    add(g, 6000, "1 create sealed=no");
+    add(g, 7000, "2 join right=write");
+    add(g, 8000, "1 put"); /* The first entry raises the format of the store, which blocks. */
+    for (unsigned node = 1; node <= 2; node++) {
+        const unsigned sync_ms = PICK(g, 1, 10, 100, 500);
+        add(g, 15000, "%u slow-disk sync-ms=%u queue-ms=%u", node, sync_ms, PICK(g, 5, 50, 300));
+    }
+    for (unsigned round = 0, at_ms = 16000; round < 4; round++, at_ms += PICK(g, 100, 3000, 15000)) {
+        const char *fault = round == 0 ? "none" : PICK_WORD(g, "cut", "failure", "failure", "both");
+        add(g, at_ms, "* contend writes=%u fault=%s", 12 + below(g, 30), fault);
+    }
+}
+
 void generate_queue_plan(struct plan *out, uint64_t seed, unsigned nodes)
 {
     struct generator generator = {.plan = out}, *g = &generator;

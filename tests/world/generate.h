@@ -20,5 +20,7 @@ void generate_fleet_plan(struct plan *out, uint64_t seed, unsigned nodes);
 void generate_history_plan(struct plan *out, uint64_t seed, unsigned nodes);
 /* Works like generate_plan, but the members of one space run a queue for 40 days in small stores. */
 void generate_queue_plan(struct plan *out, uint64_t seed, unsigned nodes);
+/* Works like generate_plan, but concurrent clients use a node whose slow disk fails and loses power. */
+void generate_disk_plan(struct plan *out, uint64_t seed, unsigned nodes);
 
 #endif

@@ -25,6 +25,7 @@ static const char usage[] =
     "  --rekey    generate plans that rekey a space or a folder\n"
     "  --fleet    generate plans that scale and replace the 20 to 50 pods of a data centre\n"
     "  --history  generate plans that update a space or folder with wrong clocks, restores and absences of 40 days\n"
+    "  --disks    generate plans with power cuts and failures during the syncs of a slow disk\n"
     "  --queue    generate plans that write and delete jobs for 40 days in small stores\n"
     "  --first    end the sweep at the first failure\n"
     "  -v         replay: print the actions, responses and logs (-vv adds debug logs, -vvv packets);\n"
@@ -161,11 +162,17 @@ static int sweep(const char *range, const struct options *o)
 
 static bool parse_options(struct options *o, int argc, char **argv)
 {
-    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'}, {"first", no_argument, NULL, 'f'},
-                                          {"mainline", no_argument, NULL, 'm'},    {"bursts", no_argument, NULL, 'b'},
-                                          {"rotate", no_argument, NULL, 'r'},      {"rekey", no_argument, NULL, 'k'},
-                                          {"history", no_argument, NULL, 'y'},     {"fleet", no_argument, NULL, 'd'},
-                                          {"queue", no_argument, NULL, 'q'},       {0}};
+    static const struct option names[] = {{"nodes", required_argument, NULL, 'n'},
+                                          {"first", no_argument, NULL, 'f'},
+                                          {"mainline", no_argument, NULL, 'm'},
+                                          {"bursts", no_argument, NULL, 'b'},
+                                          {"rotate", no_argument, NULL, 'r'},
+                                          {"rekey", no_argument, NULL, 'k'},
+                                          {"history", no_argument, NULL, 'y'},
+                                          {"fleet", no_argument, NULL, 'd'},
+                                          {"disks", no_argument, NULL, 'D'},
+                                          {"queue", no_argument, NULL, 'q'},
+                                          {0}};
     o->generate = generate_plan;
     for (int option = 0; (option = getopt_long(argc, argv, "v", names, NULL)) != -1;) {
         uint64_t nodes = 0;
@@ -186,6 +193,8 @@ static bool parse_options(struct options *o, int argc, char **argv)
             o->generate = generate_history_plan;
         else if (option == 'q')
             o->generate = generate_queue_plan;
+        else if (option == 'D')
+            o->generate = generate_disk_plan;
         else if (option == 'f')
             o->first = true;
         else if (rest && !*rest && nodes >= 3 && nodes <= MACHINES_MAX)

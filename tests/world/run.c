@@ -17,9 +17,9 @@
 /* The checks run in this order. Those that only observe are first, because a check that makes a node connect to a
  * peer could repair the fault that an earlier check would have found. */
 static const struct users *const users[] = {
-    &stream_users,   &file_users,     &registry_users, &damage_users,  &queue_users,  &space_users,
-    &conflict_users, &tree_users,     &folder_users,   &topic_users,   &record_users, &meeting_users,
-    &rotation_users, &rekeying_users, &fleet_users,    &network_users, &power_users,  NULL};
+    &stream_users,   &file_users,  &registry_users, &damage_users, &queue_users,  &slow_disk_users, &space_users,
+    &conflict_users, &tree_users,  &folder_users,   &topic_users,  &record_users, &meeting_users,   &rotation_users,
+    &rekeying_users, &fleet_users, &network_users,  &power_users,  NULL};
 
 const struct verb *const *run_verbs(void)
 {

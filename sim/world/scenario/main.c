@@ -297,6 +297,9 @@ static void run_plan(void *environment)
         world_fail(GN_WHOLE_SETUP, "a plan with a program cannot have an entry after work-end");
     programs_init(head, environment, on_program_fault);
     links_init(head, &run.matrix);
+    for (unsigned i = 0; i < head->nodes; i++)
+        machine_at(i)->disk =
+            (struct machine_disk){.slow_ppm = head->net.disk_slow_ppm, .slow_by = head->net.disk_slow_us};
     dht_init(head);
     faults_init(no_users);
     network_attach(machine_at(SEED_NODE), 0, FAMILY_V4,

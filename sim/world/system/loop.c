@@ -14,6 +14,7 @@ struct loop {
     struct gn_list phases[PHASES], completions;
     uint64_t now_ms, timers_started;
     unsigned busy_iterations;
+    gn_time_us blocked_until; /* The end of the syncs of the last iteration. */
 };
 
 static struct loop loops[MACHINES_MAX];
@@ -149,6 +150,19 @@ static void run_iteration(struct event *e)
     machine_enter(NULL);
 }
 
+static void run_unless_blocked(struct event *e)
+{
+    struct machine *m = GN_CONTAINER_OF(e, struct machine, iteration);
+    struct loop *l = &loops[m->index];
+    if (scheduler_now() < l->blocked_until) {
+        scheduler_add(e, l->blocked_until);
+        return;
+    }
+    run_iteration(e);
+    m->disk.loop_stalls += m->disk.owed > 0;
+    l->blocked_until = scheduler_now() + machine_take_sync_time(m);
+}
+
 /* ---- The life of a loop ---- */
 
 int uv_loop_init(uv_loop_t *loop)
@@ -161,7 +175,7 @@ int uv_loop_init(uv_loop_t *loop)
         gn_list_init(&l->phases[i]);
     gn_list_init(&l->completions);
     uv_update_time(loop);
-    machine_caller()->iteration.run = run_iteration;
+    machine_caller()->iteration.run = run_unless_blocked;
     machine_wake(machine_caller());
     return 0;
 }

@@ -104,7 +104,21 @@ struct timespec machine_wall_clock(const struct machine *m)
 gn_time_us machine_work_delay(struct machine *m)
 {
     const gn_time_us longest = gn_rng_below(&m->timing, SLOW_WORK_ONE_IN) == 0 ? SLOW_WORK_DELAY_MAX : WORK_DELAY_MAX;
-    return gn_rng_below(&m->timing, longest);
+    return gn_rng_below(&m->timing, longest + m->disk.queue_max);
+}
+
+bool machine_sync(struct machine *m)
+{
+    if (m && m->disk.slow_ppm > 0 && gn_rng_below(&m->timing, 1000000) < m->disk.slow_ppm)
+        m->disk.owed += m->disk.slow_by;
+    return !m || m->disk.fails_in == 0 || --m->disk.fails_in > 0;
+}
+
+gn_time_us machine_take_sync_time(struct machine *m)
+{
+    const gn_time_us owed = m->disk.owed;
+    m->disk.owed = 0;
+    return owed;
 }
 
 const struct gn_addr *machine_addr(const struct machine *m, uint8_t family)

@@ -21,6 +21,16 @@
     type wrap_##name parameters __asm__("__wrap_" #name); \
     type wrap_##name parameters
 
+/* The plan or the scenario sets the first four fields directly. */
+struct machine_disk {
+    uint32_t slow_ppm; /* The share of the syncs that take `slow_by`. */
+    gn_time_us slow_by;
+    gn_time_us queue_max; /* Each job also waits up to this long before it starts, so its writes stay unsynced. */
+    unsigned fails_in;    /* If this is not 0, the sync that decrements it to 0 fails. */
+    gn_time_us owed;      /* The duration of the syncs of the running job, thread or loop iteration. */
+    unsigned loop_stalls; /* The number of loop iterations that have waited for a slow sync. */
+};
+
 struct machine {
     unsigned index;
     /* The IPv4 and IPv6 addresses of eth0. The family is GN_ADDR_NONE if the address is missing. The network module
@@ -31,6 +41,7 @@ struct machine {
     struct gn_rng timing;   /* The source of the delays of the thread pool and the resolver. */
     int64_t wall_offset_s;  /* The error of the wall clock. */
     gn_time_us slept, suspended_at;
+    struct machine_disk disk;
     bool suspended;
 };
 
@@ -53,6 +64,10 @@ gn_time_us machine_monotonic(const struct machine *m);
 struct timespec machine_wall_clock(const struct machine *m);
 /* Returns a random time for which a job or a thread waits before it runs. */
 gn_time_us machine_work_delay(struct machine *m);
+/* Charges one sync to the running code. Returns false if the sync fails. `m` may be NULL. */
+bool machine_sync(struct machine *m);
+/* Returns and clears disk.owed. Code runs without interruption, so its caller applies that delay afterwards. */
+gn_time_us machine_take_sync_time(struct machine *m);
 /* Returns the machine's address of the family, or NULL if it has none. */
 const struct gn_addr *machine_addr(const struct machine *m, uint8_t family);
 bool machine_is_on_link(const struct machine *m, const struct gn_addr *addr);

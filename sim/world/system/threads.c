@@ -23,6 +23,7 @@ struct thread {
     nfds_t fds_len;
     gn_time_us deadline; /* On the machine's monotonic clock. */
     unsigned busy_runs;
+    gn_time_us blocked_until; /* The end of the syncs of the last run. */
     pthread_t id;
     bool has_ended, is_killed;
 };
@@ -73,8 +74,8 @@ static bool is_ready(const struct thread *t)
 static void on_wakeup(struct event *e)
 {
     struct thread *t = GN_CONTAINER_OF(e, struct thread, wakeup);
-    if (t->machine->suspended) {
-        scheduler_add(e, scheduler_now() + GN_MS(100));
+    if (t->machine->suspended || scheduler_now() < t->blocked_until) {
+        scheduler_add(e, t->machine->suspended ? scheduler_now() + GN_MS(100) : t->blocked_until);
         return;
     }
     if (is_ready(t)) {
@@ -82,6 +83,7 @@ static void on_wakeup(struct event *e)
         machine_enter(t->machine);
         sem_post(&t->resumed);
         acquire(&yielded);
+        t->blocked_until = scheduler_now() + machine_take_sync_time(t->machine);
         machine_enter(NULL);
         running = NULL;
         machine_wake(t->machine); /* The thread may have called uv_async_send. */

@@ -177,6 +177,14 @@ static bool fails(const struct inode *i, enum file_call call)
     return true;
 }
 
+static bool sync_fails(const struct inode *i)
+{
+    if (machine_sync(machine_current()))
+        return fails(i, CALL_SYNC);
+    errno = EIO;
+    return true;
+}
+
 /* ---- Unsynced writes ---- */
 
 static bool is_unsynced(const struct inode *i)
@@ -626,7 +634,7 @@ WRAP(int, unlinkat, (int dir, const char *path, int flags))
 int fsync(int fd)
 {
     struct inode *i = inode_of_fd(fd);
-    if (fails(i, CALL_SYNC))
+    if (sync_fails(i))
         return -1;
     if (i)
         i->durable.until = 0;
@@ -642,7 +650,7 @@ int fdatasync(int fd)
 int syncfs(int fd)
 {
     const struct inode *i = inode_of_fd(fd);
-    if (fails(i, CALL_SYNC))
+    if (sync_fails(i))
         return -1;
     if (i)
         i->volume->synced_changes = i->volume->changes;

@@ -16,7 +16,7 @@
 
 extern const struct users space_users, registry_users, conflict_users, file_users, folder_users, topic_users,
     stream_users, record_users, meeting_users, power_users, damage_users, rotation_users, rekeying_users, fleet_users,
-    network_users, queue_users;
+    network_users, queue_users, slow_disk_users;
 
 /* Fills `out` and returns false. */
 bool unfulfilled(struct problem *out, const char *invariant, const char *format, ...) WORLD_PRINTF(3, 4);
