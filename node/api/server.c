@@ -8,6 +8,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/config/secret_files.h"
+#include "node/limits/memory.h"
 #include "node/spaces/service.h"
 #include "rpc/server/tokens.h"
 
@@ -47,6 +48,16 @@ static void await_disk(void *node, struct gn_api_call *call)
 
 static const struct gn_api_peek_ops peek_ops = {.get = peek_key, .await_disk = await_disk};
 
+static uint64_t memory_limit(void *node)
+{
+    return gn_memory_limit(((struct gn_node *)node)->memory);
+}
+
+static void set_memory_used(void *node, uint64_t bytes)
+{
+    gn_memory_set_external(((struct gn_node *)node)->memory, bytes);
+}
+
 enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n)
 {
     *out = NULL;
@@ -56,6 +67,8 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
                                           .loop = &n->loop,
                                           .services = gn_api_services,
                                           .peek = &peek_ops,
+                                          .memory_limit = n->memory ? memory_limit : NULL,
+                                          .set_memory_used = n->memory ? set_memory_used : NULL,
                                           .node = n,
                                           .token = n->dir.token,
                                           .version = GN_VERSION};

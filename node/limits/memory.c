@@ -10,6 +10,7 @@
 struct gn_memory {
     struct gn_alloc alloc;
     _Atomic uint64_t used, limit, refused;
+    uint64_t external; /* The part of `used` that gn_memory_set_external has reported. */
 };
 
 /* Adds `more` bytes to the usage. Returns false, and adds nothing, if that would exceed the limit. */
@@ -83,7 +84,7 @@ enum gn_err gn_memory_new(struct gn_memory **out, uint64_t limit)
 
 void gn_memory_free(struct gn_memory *m)
 {
-    GN_CHECK_SLOW(!m || gn_memory_used(m) == 0);
+    GN_CHECK_SLOW(!m || gn_memory_used(m) == m->external);
     free(m);
 }
 
@@ -100,6 +101,12 @@ void gn_memory_set(struct gn_memory *m, uint64_t limit)
 uint64_t gn_memory_limit(const struct gn_memory *m)
 {
     return atomic_load(&m->limit);
+}
+
+void gn_memory_set_external(struct gn_memory *m, uint64_t bytes)
+{
+    (void)atomic_fetch_add(&m->used, bytes - m->external);
+    m->external = bytes;
 }
 
 uint64_t gn_memory_used(const struct gn_memory *m)

@@ -30,6 +30,7 @@ struct gn_redis_session {
     struct transaction transaction;
     enum gn_redis_state state;
     bool is_ending;
+    bool is_throttled;
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
     struct gn_api_call call;
     struct gn_buffer input;
@@ -454,6 +455,8 @@ static void finish_group(struct gn_redis_session *s)
 /* Many clients send a whole pipeline before they read, so an authenticated client may have much unsent output. */
 static bool has_output_space(const struct gn_redis_session *s)
 {
+    if (s->is_throttled && s->output.bytes.len >= GN_RPC_BUDGET_SMALL)
+        return false;
     return s->output.bytes.len <
            (s->context.login.is_authenticated ? GN_RESP_REPLY_MAX - GROUP_BYTES : ANONYMOUS_BYTES_MAX);
 }
@@ -502,7 +505,8 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
 
 bool gn_redis_session_wants_input(const struct gn_redis_session *s)
 {
-    return s->state == GN_REDIS_ENDED || s->input.len < request_size_max(s);
+    const bool must_wait = s->is_throttled && s->input.len + s->transaction.requests.len >= GN_RPC_BUDGET_SMALL;
+    return s->state == GN_REDIS_ENDED || (s->input.len < request_size_max(s) && !must_wait);
 }
 
 void gn_redis_session_receive(struct gn_redis_session *s, struct gn_slice input)
@@ -531,6 +535,28 @@ bool gn_redis_session_is_authenticated(const struct gn_redis_session *s)
     return s->context.login.is_authenticated;
 }
 
+bool gn_redis_session_is_subscribed(const struct gn_redis_session *s)
+{
+    return s->subscriber.len > 0;
+}
+
+size_t gn_redis_session_buffer_bytes(const struct gn_redis_session *s)
+{
+    return s->input.len + s->output.bytes.len + s->context.reply.bytes.len + s->transaction.requests.len +
+           s->transaction.watched.records.len + s->messages.len;
+}
+
+void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled)
+{
+    s->is_throttled = is_throttled;
+}
+
+void gn_redis_session_discard_output(struct gn_redis_session *s)
+{
+    s->output.overflow = true;
+    gn_buffer_fini(&s->output.bytes, NULL);
+}
+
 void gn_redis_session_end(struct gn_redis_session *s)
 {
     s->is_ending = true;
@@ -538,7 +564,7 @@ void gn_redis_session_end(struct gn_redis_session *s)
 
 void gn_redis_session_break_deadlock(struct gn_redis_session *s)
 {
-    if (s->state != GN_REDIS_READY || s->group_len > 0 || s->is_ending || has_output_space(s) ||
+    if (s->state != GN_REDIS_READY || s->group_len > 0 || s->is_ending || s->is_throttled || has_output_space(s) ||
         gn_redis_session_wants_input(s))
         return;
     s->context.backend->api->redis.refused++;

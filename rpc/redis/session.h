@@ -31,6 +31,12 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s);
 const struct gn_buffer *gn_redis_session_output(const struct gn_redis_session *s);
 void gn_redis_session_sent(struct gn_redis_session *s, size_t len);
 bool gn_redis_session_is_authenticated(const struct gn_redis_session *s);
+bool gn_redis_session_is_subscribed(const struct gn_redis_session *s);
+size_t gn_redis_session_buffer_bytes(const struct gn_redis_session *s);
+/* A throttled session limits its input and its output to about GN_RPC_BUDGET_SMALL bytes each. */
+void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled);
+/* Frees the unsent output, and accepts no further output. */
+void gn_redis_session_discard_output(struct gn_redis_session *s);
 /* Makes gn_redis_session_run end the session, as soon as no commit is pending. */
 void gn_redis_session_end(struct gn_redis_session *s);
 /* Call this if the client has stopped reading. If the input and the output are both full, the client may be blocked in

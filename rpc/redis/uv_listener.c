@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/os_clock.h"
 #include "base/os_compat_socket.h"
 #include "rpc/redis/session.h"
 #include "transport/http/uv_http_socket.h"
@@ -25,6 +26,8 @@ struct gn_redis_listener {
     uv_idle_t resume; /* Runs while `woken` is not empty. */
     uv_timer_t tick;
     struct gn_list connections, woken;
+    /* While the budget is used up, only this connection may grow, so that one large command always finishes. */
+    const struct connection *favoured;
     char address[108];
     uint64_t dev, ino; /* These numbers identify the socket file. */
     uint8_t received[65536];
@@ -43,6 +46,8 @@ struct connection {
         DROPPED,     /* The connection closes as soon as its session has ended. */
     } state;
     unsigned grace_s, stalled_s;
+    struct gn_rpc_holder holder;
+    bool is_throttled;
 };
 
 static void on_socket_ready(uv_poll_t *poll, int status, int events);
@@ -67,6 +72,62 @@ static void drop_connection(struct connection *c)
     wake_connection(c);
 }
 
+/* ---- The budget ---- */
+
+static void disconnect_holder(struct gn_rpc_holder *h)
+{
+    struct connection *c = GN_CONTAINER_OF(h, struct connection, holder);
+    (void)shutdown(c->fd, SHUT_RDWR); /* No reply may follow the discarded output. */
+    gn_redis_session_discard_output(c->session);
+    drop_connection(c);
+}
+
+static void refresh_holder(struct gn_rpc_holder *h)
+{
+    struct connection *c = GN_CONTAINER_OF(h, struct connection, holder);
+    if (c->is_throttled)
+        wake_connection(c);
+}
+
+static void note_progress(struct connection *c)
+{
+    if (c->holder.bytes > 0)
+        c->holder.stalled_at = gn_os_clock_now() + GN_RPC_BUDGET_PATIENCE;
+}
+
+static void charge_connection(struct connection *c)
+{
+    struct gn_redis_listener *l = c->listener;
+    struct gn_rpc_budget *budget = &l->backend.api->budget;
+    const size_t bytes = gn_redis_session_buffer_bytes(c->session), before = c->holder.bytes;
+    gn_rpc_budget_hold(budget, &c->holder, bytes);
+    const bool fits = gn_rpc_budget_admits(budget, &c->holder, bytes);
+    if (before == 0)
+        note_progress(c);
+    if (!l->favoured || l->favoured == c)
+        l->favoured = fits ? NULL : c;
+    /* A small session is throttled too, because one pipeline could otherwise produce megabytes of replies. */
+    const bool is_throttled = l->favoured != c && gn_rpc_budget_is_exceeded(budget);
+    if (c->is_throttled && !is_throttled)
+        wake_connection(c);
+    c->is_throttled = is_throttled;
+    gn_redis_session_throttle(c->session, is_throttled);
+}
+
+/* Messages cannot wait or be dropped, so a subscriber that is behind counts as stalled immediately. */
+static void on_session_changed(void *owner)
+{
+    struct connection *c = owner;
+    wake_connection(c);
+    if (!gn_redis_session_is_subscribed(c->session) || gn_redis_session_output(c->session)->len <= GN_RPC_BUDGET_SMALL)
+        return;
+    charge_connection(c);
+    c->holder.stalled_at = 0;
+    gn_rpc_budget_enforce(&c->listener->backend.api->budget);
+}
+
+/* ---- Serving a connection ---- */
+
 static void free_connection(uv_handle_t *poll)
 {
     struct connection *c = poll->data;
@@ -86,6 +147,8 @@ static void close_connection(struct connection *c)
     GN_CHECK(l->counters->connections > 0);
     l->counters->connections--;
     l->counters->gone += gn_redis_session_output(c->session)->len > 0;
+    gn_rpc_budget_hold(&l->backend.api->budget, &c->holder, 0);
+    l->favoured = l->favoured == c ? NULL : l->favoured;
     gn_redis_session_free(c->session);
     gn_list_remove(&c->node);
     gn_list_remove(&c->woken_node);
@@ -99,6 +162,7 @@ static void receive_input(struct connection *c)
     const ssize_t len = recv(c->fd, l->received, sizeof l->received, 0);
     if (len > 0) {
         l->counters->bytes_in += (size_t)len;
+        note_progress(c);
         gn_redis_session_receive(c->session, gn_slice_of(l->received, (size_t)len));
     } else if (len == 0 && c->state == OPEN) {
         c->state = HALF_CLOSED;
@@ -114,6 +178,7 @@ static void send_output(struct connection *c)
     if (len > 0) {
         c->listener->counters->bytes_out += (size_t)len;
         c->stalled_s = 0;
+        note_progress(c);
         gn_redis_session_sent(c->session, (size_t)len);
     } else if (len < 0 && errno != EAGAIN && errno != EINTR) {
         drop_connection(c);
@@ -124,8 +189,10 @@ static void send_output(struct connection *c)
 static void serve_connection(struct connection *c)
 {
     gn_list_remove(&c->woken_node);
+    charge_connection(c);
     const enum gn_redis_state state = gn_redis_session_run(c->session);
     send_output(c);
+    charge_connection(c);
     const bool has_output = gn_redis_session_output(c->session)->len > 0;
     if (c->state == DROPPED && state == GN_REDIS_ENDED) {
         close_connection(c);
@@ -138,6 +205,8 @@ static void serve_connection(struct connection *c)
         c->state = LINGERING;
     }
     const bool reads = c->state != HALF_CLOSED && gn_redis_session_wants_input(c->session);
+    if (!has_output && (!reads || state != GN_REDIS_READY)) /* The client waits for this node. */
+        note_progress(c);
     const int events = c->state == DROPPED ? 0 : (reads ? UV_READABLE : 0) | (has_output ? UV_WRITABLE : 0);
     if (events != c->events)
         (void)uv_poll_start(&c->poll, events, on_socket_ready);
@@ -193,8 +262,9 @@ static void open_connection(struct gn_redis_listener *l, int fd)
     }
     c->listener = l;
     c->fd = fd;
+    c->holder = (struct gn_rpc_holder){.disconnect = disconnect_holder, .refresh = refresh_holder};
     c->poll.data = c;
-    c->session = gn_redis_session_new(&l->backend, wake_connection, c);
+    c->session = gn_redis_session_new(&l->backend, on_session_changed, c);
     if (!c->session) {
         uv_close((uv_handle_t *)&c->poll, free_connection);
         return;

@@ -7,12 +7,11 @@
 #include "rpc/json/json.h"
 #include "rpc/server/state.h"
 #include "rpc/server/task.h"
+#include "transport/http/stream.h"
 #include "transport/ws/uv_ws.h"
 
-#define MESSAGE_MAX 65536U /* Maximum size of a WebSocket message from the client. */
-/* Limits on the backlog of one feed, which then has over 20,000 short topic messages, and of all feeds. */
-#define BACKLOG_MAX ((size_t)8 << 20)
-#define BACKLOGS_MAX ((size_t)16 << 20)
+#define MESSAGE_MAX 65536U            /* Maximum size of a WebSocket message from the client. */
+#define BACKLOG_MAX ((size_t)8 << 20) /* The backlog of one feed then has over 20,000 short topic messages. */
 
 struct gn_rpc_feed_line {
     struct gn_rpc_feed_line *next;
@@ -20,11 +19,25 @@ struct gn_rpc_feed_line {
     char text[];
 };
 
+/* A WebSocket has its own send queue, which fills only after that of the exchange. */
+static size_t unsent_bytes(const struct gn_rpc_task *t)
+{
+    const size_t queued = gn_http_stream_unsent(t->x);
+    return queued + (t->feed.ws && !gn_uv_ws_has_room(t->feed.ws) ? GN_RPC_FEED_ROOM : 0);
+}
+
 static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
 {
-    if (t->feed.ws) /* A WebSocket message omits the trailing line feed. */
-        return gn_uv_ws_send(t->feed.ws, true, gn_slice_of(line.data, line.len - 1), true, true);
-    return gn_exchange_write(t->x, line);
+    /* The budget's timer calls refresh_feed, which replaces the missing call of on_room. */
+    if (t->holder.bytes > 0 && unsent_bytes(t) > GN_RPC_BUDGET_SMALL && gn_rpc_budget_is_half_used(&t->server->budget))
+        return GN_E_FULL;
+    /* A WebSocket message omits the trailing line feed. */
+    const enum gn_err err = t->feed.ws
+                                ? gn_uv_ws_send(t->feed.ws, true, gn_slice_of(line.data, line.len - 1), true, true)
+                                : gn_exchange_write(t->x, line);
+    if (!err) /* Only refresh_feed lowers the size, so that it runs after every refusal. */
+        gn_rpc_task_hold(t, (size_t)gn_time_max(t->holder.bytes, unsent_bytes(t) + t->feed.backlog_bytes));
+    return err;
 }
 
 /* ---- The backlog ---- */
@@ -32,7 +45,7 @@ static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
 static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text)
 {
     const size_t size = sizeof(struct gn_rpc_feed_line) + text.len;
-    const bool fits = t->feed.backlog_bytes + size <= BACKLOG_MAX && t->server->backlog_bytes + size <= BACKLOGS_MAX;
+    const bool fits = t->feed.backlog_bytes + size <= BACKLOG_MAX && !gn_rpc_budget_is_half_used(&t->server->budget);
     struct gn_rpc_feed_line *line = fits ? gn_alloc_zeroed(t->server->config.alloc, 1, size) : NULL;
     if (!line)
         return GN_E_FULL;
@@ -44,7 +57,7 @@ static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text
         t->feed.backlog_first = line;
     t->feed.backlog_last = line;
     t->feed.backlog_bytes += size;
-    t->server->backlog_bytes += size;
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, unsent_bytes(t) + t->feed.backlog_bytes);
     return GN_OK;
 }
 
@@ -53,7 +66,6 @@ static void free_oldest_line(struct gn_rpc_task *t)
     struct gn_rpc_feed_line *line = t->feed.backlog_first;
     t->feed.backlog_first = line->next;
     t->feed.backlog_bytes -= sizeof *line + line->len;
-    t->server->backlog_bytes -= sizeof *line + line->len;
     gn_alloc_free(t->server->config.alloc, line);
 }
 
@@ -140,6 +152,16 @@ static void on_room(struct gn_rpc_task *t)
         return;
     t->call.full = false;
     t->call.on_room(&t->call);
+}
+
+static void refresh_feed(struct gn_rpc_holder *h)
+{
+    struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
+    if (!t->x || !t->feed.open)
+        return;
+    gn_rpc_budget_hold(&t->server->budget, h, unsent_bytes(t) + t->feed.backlog_bytes);
+    if (unsent_bytes(t) <= GN_RPC_BUDGET_SMALL)
+        on_room(t);
 }
 
 static void send_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms, const struct gn_json_printer *data)
@@ -269,6 +291,8 @@ bool gn_rpc_feed_open(struct gn_rpc_task *t, void (*on_message)(struct gn_rpc_ta
     if (!t->x || t->answered)
         return false;
     t->feed.on_message = on_message;
+    t->holder.refresh = refresh_feed;
+    gn_rpc_task_hold(t, 0);
     bool upgrade = t->x->request.tunnel.len > 0;
     t->feed.open = !upgrade && t->lines ? open_lines(t) : open_ws(t);
     if (t->feed.open)

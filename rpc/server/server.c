@@ -42,6 +42,8 @@ static void collect_bytes(struct gn_rpc_task *t)
 static void on_body(struct gn_exchange *x, struct gn_slice body)
 {
     struct gn_rpc_task *t = x->app;
+    gn_rpc_task_hold(t, body.len);
+    t->holder.stalled_at = GN_TIME_NEVER; /* The client now waits for the node. */
     /* Check the permission again, because a name in the path may have been reassigned while the body arrived. */
     if (!t->answered && gn_rpc_access_require(t))
         gn_rpc_request_serve(t, body.data ? body : gn_slice_of("", 0));
@@ -326,6 +328,7 @@ enum gn_err gn_rpc_server_new(struct gn_rpc_server **out, const struct gn_rpc_se
     (void)snprintf(s->name, sizeof s->name, "ghostnet/%s", config->version ? config->version : "0");
     s->config.version = NULL;
     gn_list_init(&s->tasks);
+    gn_rpc_budget_init(&s->budget, &s->config);
     s->middleware.alloc = config->alloc;
     gn_list_init(&s->middleware.live);
     gn_rpc_lasting_set_limits(s);

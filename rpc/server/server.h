@@ -44,6 +44,10 @@ struct gn_rpc_server_config {
     size_t connections_max;     /* Maximum connections, apart from lasting responses. 0 selects 256 to 1,024. */
     size_t body_max;            /* Maximum size of a value in a request. 0 selects 1 MiB. Uploads are not limited. */
     gn_time_us idle_timeout_us; /* Timeout for idle keep-alive connections. 0 selects 60 s. */
+    /* These callbacks connect the budget of uv_budget.h to the node's memory limit, which is 0 if there is none. They
+     * may be NULL. */
+    uint64_t (*memory_limit)(void *node);
+    void (*set_memory_used)(void *node, uint64_t bytes);
 };
 
 /* Creates a server without listeners. Returns GN_E_INVALID if the token is invalid. The only other error is

@@ -8,6 +8,7 @@
 #include "rpc/server/route.h"
 #include "rpc/server/server.h"
 #include "rpc/server/tokens.h"
+#include "rpc/server/uv_budget.h"
 #include "transport/http/middleware/middleware.h"
 #include <ghostnet/http_server.h>
 
@@ -20,8 +21,8 @@ struct gn_rpc_server {
     struct gn_rpc_heartbeats *heartbeats; /* NULL while no task has heartbeats. */
     bool watches_expiry;                  /* The timer of rpc/server/uv_expiry.h is running. */
     size_t lasting[2], lasting_max; /* Lasting responses over TCP ([0]) and the Unix socket ([1]), and their limit. */
-    size_t backlog_bytes;           /* Memory of the backlogs of all feeds. */
     struct gn_rpc_event_cache event_cache;
+    struct gn_rpc_budget budget;
     struct gn_auth_secret secret;
     struct gn_tokens tokens;
     char *tokens_path; /* NULL if the server has no file for limited tokens. */

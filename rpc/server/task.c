@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/os_clock.h"
 #include "rpc/json/json.h"
 #include "rpc/json/problem.h"
 #include "rpc/server/state.h"
@@ -13,6 +14,7 @@
  * rather than use this space. */
 #define LINE_ROOM ((size_t)128 * 1024)
 #define HEADERS_MAX 6U
+#define NO_BUDGET "the buffers of all clients are full, so only small requests are served. Try again"
 
 /* ---- Lifetime ---- */
 
@@ -24,6 +26,7 @@ void gn_rpc_task_release(struct gn_rpc_task *t)
         t->on_free(t);
     if (t->pending)
         return; /* The callback `on_free` has started another call. */
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, 0);
     gn_list_remove(&t->node);
     json_decref(t->parts);
     gn_alloc_free(t->server->config.alloc, t);
@@ -41,6 +44,25 @@ void gn_rpc_task_closed(struct gn_rpc_task *t)
         return;
     }
     gn_rpc_task_release(t);
+}
+
+/* ---- The budget ---- */
+
+static void disconnect_task(struct gn_rpc_holder *h)
+{
+    struct gn_rpc_task *t = GN_CONTAINER_OF(h, struct gn_rpc_task, holder);
+    t->answered = true;
+    t->feed.open = false;
+    if (t->x)
+        gn_exchange_abort(t->x);
+}
+
+void gn_rpc_task_hold(struct gn_rpc_task *t, size_t bytes)
+{
+    t->holder.disconnect = disconnect_task;
+    if (bytes > GN_RPC_BUDGET_SMALL)
+        t->holder.stalled_at = gn_os_clock_now() + GN_RPC_BUDGET_PATIENCE;
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, bytes);
 }
 
 /* ---- Calling the node ---- */
@@ -136,6 +158,7 @@ static void respond_once(struct gn_rpc_task *t, unsigned status, const char *typ
     for (size_t i = 0; i < more.len; i++)
         fields[n++] = more.items[i];
     t->answered = true;
+    gn_rpc_task_hold(t, t->holder.bytes + body.len);
     gn_exchange_respond(t->x, status, (struct gn_http_headers){.items = fields, .len = n}, body);
 }
 
@@ -185,11 +208,22 @@ void gn_rpc_task_fail(struct gn_rpc_task *t, enum gn_err err, const char *detail
     gn_rpc_task_fail_as(t, 0, err, detail);
 }
 
+/* Only the response to a GET can be refused, because other requests have already had their effect. */
+static bool admit_response(struct gn_rpc_task *t, size_t len)
+{
+    if (!t->x || t->x->request.method != GN_HTTP_GET || len <= GN_RPC_JSON_MAX ||
+        gn_rpc_budget_admits(&t->server->budget, &t->holder, len))
+        return true;
+    gn_rpc_task_fail_as(t, 503, GN_E_FULL, NO_BUDGET);
+    return false;
+}
+
 void gn_rpc_task_bytes(struct gn_rpc_task *t, unsigned status, struct gn_slice body,
                        const struct gn_http_header *headers, size_t headers_len)
 {
-    respond_once(t, status, "application/octet-stream", body,
-                 (struct gn_http_headers){.items = headers, .len = headers_len});
+    if (admit_response(t, body.len))
+        respond_once(t, status, "application/octet-stream", body,
+                     (struct gn_http_headers){.items = headers, .len = headers_len});
 }
 
 void gn_rpc_task_json(struct gn_rpc_task *t, unsigned status, json_t *doc, const struct gn_http_header *headers,
@@ -200,8 +234,9 @@ void gn_rpc_task_json(struct gn_rpc_task *t, unsigned status, json_t *doc, const
     if (gn_json_print(&text, &len, doc)) {
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
     } else {
-        respond_once(t, status, "application/json", gn_slice_of(text, len),
-                     (struct gn_http_headers){.items = headers, .len = headers_len});
+        if (admit_response(t, len))
+            respond_once(t, status, "application/json", gn_slice_of(text, len),
+                         (struct gn_http_headers){.items = headers, .len = headers_len});
         gn_json_free_text(text);
     }
     json_decref(doc);
@@ -283,6 +318,14 @@ bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want)
 
 void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max)
 {
+    /* A body of unknown length is charged its limit until it has arrived. An excessive body gets the status 413. */
+    const uint64_t len = t->x->request.has_body ? t->x->request.body_len : 0;
+    const size_t bytes = (size_t)(len == GN_EXCHANGE_UNKNOWN ? max : len <= max ? len : 0);
+    if (!gn_rpc_budget_admits(&t->server->budget, &t->holder, bytes)) {
+        gn_rpc_task_fail_as(t, 503, GN_E_FULL, NO_BUDGET);
+        return;
+    }
+    gn_rpc_task_hold(t, bytes);
     if (gn_exchange_collect(t->x, max))
         gn_rpc_task_fail(t, GN_E_NO_MEMORY, NULL);
 }

@@ -14,6 +14,7 @@
 #include "base/list.h"
 #include "rpc/api/api.h"
 #include "rpc/server/feed.h"
+#include "rpc/server/uv_budget.h"
 #include "rpc/server/uv_heartbeat.h"
 #include "transport/http/exchange.h"
 #include <ghostnet/http_server.h>
@@ -65,6 +66,7 @@ struct gn_rpc_task {
     void *route_state;                      /* State that the route allocates, and frees in `on_free`. */
     struct gn_rpc_stream stream;
     struct gn_rpc_feed feed;
+    struct gn_rpc_holder holder;
     struct gn_rpc_heartbeat heartbeat;
     struct gn_router_match match;
 };
@@ -123,5 +125,8 @@ bool gn_rpc_task_type_is(const struct gn_rpc_task *t, const char *want);
 /* Buffers a request body of at most `max` bytes, and serves the route when the body is complete. */
 void gn_rpc_task_collect(struct gn_rpc_task *t, uint64_t max);
 const struct gn_http_header *gn_rpc_task_header(const struct gn_rpc_task *t, const char *name);
+
+/* Reports the size of the task's buffers to the budget, after the client has made progress. */
+void gn_rpc_task_hold(struct gn_rpc_task *t, size_t bytes);
 
 #endif

@@ -431,6 +431,11 @@ bool gn_http_stream_is_lasting(const struct gn_http_stream *s)
     return s->lasting && s->response < GN_RESPONSE_ENDED;
 }
 
+size_t gn_http_stream_unsent(const struct gn_exchange *x)
+{
+    return stream_of(x)->waiting;
+}
+
 void gn_http_stream_limit_queue(struct gn_exchange *x, size_t bytes)
 {
     stream_of(x)->queue_limit = bytes;

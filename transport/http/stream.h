@@ -180,6 +180,8 @@ void gn_http_stream_set_lasting(struct gn_exchange *x);
 bool gn_http_stream_is_lasting(const struct gn_http_stream *s);
 /* Returns true if the send queue of `x` is empty or has space for `len` bytes. Otherwise, on_room is called later. */
 bool gn_http_stream_admit(struct gn_exchange *x, size_t len);
+/* Returns the number of bytes in the send queue of `x`. */
+size_t gn_http_stream_unsent(const struct gn_exchange *x);
 /* Lowers the size of the send queue of `x`. */
 void gn_http_stream_limit_queue(struct gn_exchange *x, size_t bytes);
 /* Applies gn_uv_http_socket_probe to the connection of `x`, if that is a TCP connection. */
