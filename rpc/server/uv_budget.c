@@ -36,15 +36,15 @@ static void set_held_bytes(struct gn_rpc_budget *b, struct gn_rpc_holder *h, siz
     if (b->used == 0 && b->timer) {
         uv_close((uv_handle_t *)b->timer, free_budget_timer);
         b->timer = NULL;
+        b->refused = 0;
     }
     /* One large request must not take the memory that the node needs to serve that request. */
     if (b->config->set_memory_used)
         b->config->set_memory_used(b->config->node, gn_time_min(b->used, budget_limit(b)));
 }
 
-static struct gn_rpc_holder *largest_stalled_holder(const struct gn_rpc_budget *b)
+static struct gn_rpc_holder *largest_stalled_holder(const struct gn_rpc_budget *b, gn_time_us now)
 {
-    const gn_time_us now = gn_os_clock_now();
     struct gn_rpc_holder *largest = NULL;
     GN_LIST_FOR (n, &b->holders) {
         struct gn_rpc_holder *h = GN_CONTAINER_OF(n, struct gn_rpc_holder, node);
@@ -54,10 +54,10 @@ static struct gn_rpc_holder *largest_stalled_holder(const struct gn_rpc_budget *
     return largest;
 }
 
-void gn_rpc_budget_enforce(struct gn_rpc_budget *b)
+static void make_room(struct gn_rpc_budget *b, size_t wanted, gn_time_us now)
 {
-    for (struct gn_rpc_holder *h; b->used + b->refused > budget_limit(b) && (h = largest_stalled_holder(b));) {
-        if (h->bytes == b->used && b->refused == 0)
+    for (struct gn_rpc_holder *h; b->used + wanted > budget_limit(b) && (h = largest_stalled_holder(b, now));) {
+        if (h->bytes == b->used && wanted == 0)
             break;
         GN_LOG(b->config->log, GN_LOG_WARN, "api.client.stalled", GN_F_U64("bytes", h->bytes),
                GN_F_U64("budget", budget_limit(b)),
@@ -66,7 +66,11 @@ void gn_rpc_budget_enforce(struct gn_rpc_budget *b)
         h->is_disconnected = true;
         h->disconnect(h);
     }
-    b->refused = 0;
+}
+
+void gn_rpc_budget_enforce(struct gn_rpc_budget *b)
+{
+    make_room(b, 0, 0);
 }
 
 static void on_budget_tick(uv_timer_t *timer)
@@ -82,7 +86,8 @@ static void on_budget_tick(uv_timer_t *timer)
         if (h->refresh)
             h->refresh(h);
     }
-    gn_rpc_budget_enforce(b);
+    make_room(b, b->refused, gn_os_clock_now());
+    b->refused = 0;
 }
 
 void gn_rpc_budget_hold(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes)

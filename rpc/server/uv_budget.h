@@ -22,8 +22,8 @@ struct gn_rpc_server_config;
 
 /* The owner zeroes this struct, and sets the first three fields. */
 struct gn_rpc_holder {
-    void (*disconnect)(struct gn_rpc_holder *h); /* Must not free a holder. */
-    void (*refresh)(struct gn_rpc_holder *h); /* Reports the current size, and must not free a holder. May be NULL. */
+    void (*disconnect)(struct gn_rpc_holder *h);
+    void (*refresh)(struct gn_rpc_holder *h); /* Reports the current size. May be NULL. */
     gn_time_us stalled_at;                    /* The client counts as stalled from this time on. */
     struct gn_list_node node;
     size_t bytes;
@@ -34,7 +34,7 @@ struct gn_rpc_budget {
     const struct gn_rpc_server_config *config;
     struct gn_list holders; /* The holders that exceed their reserve. */
     size_t used;
-    size_t refused;           /* The largest amount that was refused since the last gn_rpc_budget_enforce. */
+    size_t refused;           /* The largest amount that was refused since the timer last fired. */
     struct uv_timer_s *timer; /* The timer runs while there are holders. */
 };
 
@@ -46,7 +46,7 @@ bool gn_rpc_budget_is_exceeded(const struct gn_rpc_budget *b); /* Returns false 
 /* Returns true if the holder may have `bytes` bytes. The only holder may exceed the budget, so that a small budget
  * permits every request. */
 bool gn_rpc_budget_admits(struct gn_rpc_budget *b, const struct gn_rpc_holder *h, size_t bytes);
-/* Applies the third rule. The timer calls this function too. */
+/* Applies the third rule to the holders whose `stalled_at` is 0. A timer applies that rule to all holders. */
 void gn_rpc_budget_enforce(struct gn_rpc_budget *b);
 
 #endif

@@ -420,6 +420,8 @@ static void a_retraction_is_an_event_until_it_expires_and_then_raises_the_horizo
         if (key % 2U == 0)
             assert_int_equal(gn_lmdb_space_retract(s, 7, e.place, &writer, 100), GN_OK);
     }
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
     assert_int_equal(gn_lmdb_space_events(s, 7, 0, append_event, events), GN_OK);
     assert_string_equal(events, "-key0 key1 -key2 key3 ");
     assert_int_equal(listed(7, "", ""), 2);

@@ -417,6 +417,81 @@ static void a_failed_sync_is_an_error_and_its_batch_is_not_replayed(void **state
     assert_copy_has_keys(3, 0);
 }
 
+/* Submits a batch with `key`, and opens the next batch with `next`. */
+static void overlap_batches(uint32_t key, uint32_t next)
+{
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(put_key(key, 100), GN_OK);
+    assert_int_equal(gn_lmdb_space_submit(s), GN_OK);
+    assert_true(gn_lmdb_space_is_syncing(s));
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(put_key(next, 100), GN_OK);
+}
+
+static void a_failed_sync_also_rolls_back_the_next_batch(void **state)
+{
+    (void)state;
+    commit_keys(0, 3);
+    overlap_batches(3, 4);
+    gn_failing_disk_arm(1, EIO, false);
+    assert_int_equal(gn_lmdb_space_finish_sync(s), GN_E_IO);
+    assert_true(gn_failing_disk_disarm());
+    assert_false(gn_lmdb_space_in_batch(s));
+    assert_keys(s, 3);
+    copy_files(0);
+    assert_copy_has_keys(3, 0);
+    commit_keys(3, 5);
+    assert_keys(s, 5);
+}
+
+static bool append_digit(void *data, const struct gn_space_entry *e)
+{
+    *(uint32_t *)data = *(uint32_t *)data * 10U + gn_load_u32(e->key.data);
+    return true;
+}
+
+static void assert_events(uint32_t expected)
+{
+    uint32_t digits = 0;
+    assert_int_equal(gn_lmdb_space_events(s, SPACE, 0, append_digit, &digits), GN_OK);
+    assert_int_equal(digits, expected);
+}
+
+static void events_show_the_durable_entries_that_pending_batches_have_replaced(void **state)
+{
+    (void)state;
+    commit_keys(1, 5);
+    overlap_batches(2, 2);
+    assert_int_equal(put_key(1, 100), GN_OK);
+    assert_events(1234);
+    assert_int_equal(gn_lmdb_space_finish_sync(s), GN_OK);
+    assert_events(1342);
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_events(3421);
+}
+
+static void a_checkpoint_omits_the_open_batch_and_the_log_is_then_rewound(void **state)
+{
+    (void)state;
+    for (uint32_t key = 0; key < 12; key++)
+        assert_int_equal(commit_key(key, 50000), GN_OK);
+    assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
+    assert_int_equal(put_key(12, 100), GN_OK);
+    while (gn_lmdb_space_backlog(s) != GN_SPACE_BACKLOG_NONE) {
+        struct gn_space_store *copy = NULL;
+        assert_int_equal(gn_lmdb_space_advance(s), GN_OK);
+        copy_files(0);
+        assert_int_equal(open_in(&copy, &killed, 0), GN_OK);
+        assert_false(gn_lmdb_space_has_dropped_record(copy));
+        assert_keys(copy, 12);
+        gn_lmdb_space_close(copy);
+    }
+    assert_int_equal(gn_lmdb_space_commit(s), GN_OK);
+    assert_keys(s, 13);
+    copy_files(0);
+    assert_copy_has_keys(13, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -442,6 +517,10 @@ int main(void)
                                                  teardown, &syncs),
         cmocka_unit_test_prestate_setup_teardown(a_failed_sync_is_an_error_and_its_batch_is_not_replayed, setup,
                                                  teardown, &syncs),
+        cmocka_unit_test_prestate_setup_teardown(a_failed_sync_also_rolls_back_the_next_batch, setup, teardown, &syncs),
+        cmocka_unit_test_setup_teardown(events_show_the_durable_entries_that_pending_batches_have_replaced, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_checkpoint_omits_the_open_batch_and_the_log_is_then_rewound, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""stalls.py - a stalled disk or a stalled client delays only its own work."""
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import select
+import socket
+
+from libdays import preloaded
+from libredis import Client, encode, token_of
+from libswarm import Swarm, check, extended, main, wait_for
+
+STALLING_DISK = """
+#include <fcntl.h>
+#include <unistd.h>
+int fdatasync(int fd)
+{
+    for (; access(FLAG, F_OK) == 0; usleep(5000))
+        close(creat(FLAG ".reached", 0600));
+    return 0;
+}
+"""
+
+
+def start(swarm, env):
+    node, = swarm.start(1, ["--redis", "127.0.0.1:0", "--redis-space", "app", "--redis-mode", "primary"], env=env)
+    check(node.cli("kv", "space", "new", "--name", "app", "--large-values").returncode == 0, "the space was not created")
+    return node
+
+
+def redis(node):
+    return Client(node.redis, token_of(node))
+
+
+def send(node, request, body=b"", length=None):
+    """Sends a request, and returns its socket."""
+    s = socket.socket(socket.AF_UNIX)
+    s.settimeout(30)
+    s.connect(f"{node.dir}/api.sock")
+    s.sendall(f"{request} HTTP/1.1\r\nHost: localhost\r\nAccept: application/x-ndjson\r\nContent-Length: {length or len(body)}\r\n\r\n".encode() + body)
+    return s
+
+
+def events(s):
+    return (json.loads(line) for line in s.makefile("rb") if line.startswith(b"{"))
+
+
+def only_the_users_of_pending_writes_wait_for_the_disk():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, env)
+        free, counter, reader = redis(node), redis(node), redis(node)
+        free.expect("MSET old 1 new 1", ("+", "OK"))
+        flag.touch()
+        waiting = [send(node, "PUT /v1/kv/app/new", b"2")]
+        wait_for("the sync", flag.with_suffix(".reached").exists)
+        waiting.append(send(node, "PUT /v1/kv/own/record", b"1"))
+        waiting += [send(node, f"PUT /v1/kv/app/large{i}", bytes(1000000)) for i in range(20)]  # One batch holds 16 MiB.
+        waiting += [send(node, "GET /v1/kv/app/new"), send(node, "GET /v1/kv/app?prefix=new")]
+        counter.socket.sendall(encode("INCR count"))
+        reader.socket.sendall(encode("GET new"))
+        watch = events(send(node, "GET /v1/kv/app/watch?after=0"))
+        check([next(watch)["data"]["value"] for _ in range(2)] == ["1", "1"], "the watch does not show the durable state")
+        free.expect("MGET old absent", [b"1", None])
+        check(len(node.json("GET", "/v1/kv/app?prefix=old")["entries"]) == 1, "the old key is not listed")
+        check(not select.select([*waiting, counter.socket, reader.socket], [], [], 0)[0], "a response has preceded its sync")
+        flag.unlink()
+        check((counter.read(), reader.read(), next(watch)["data"]["value"]) == (1, b"2", "2"), "a result is wrong")
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in waiting), "a request has failed")
+
+
+def overlapping_pushes_send_each_write_once():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node, (member,) = start(swarm, None), swarm.start(1, env=env)
+        member.json("POST", "/v1/spaces", {"ticket": node.json("POST", "/v1/spaces/app/tickets", {})["ticket"]})
+        check(node.ask("PUT", "/v1/kv/app/first?wait=2", b"v")[0] < 300, "the member was not reached")
+        before, writes = node.json("GET", "/v1/node")["bytes_out"], []
+        flag.touch()
+        for i in range(4):
+            writes.append(send(node, f"PUT /v1/kv/app/k{i}?wait=2", bytes(16500)))
+            wait_for("the local commit", lambda: node.ask("GET", f"/v1/kv/app/k{i}")[0] == 200)
+        check(not select.select(writes, [], [], 0)[0], "the member has acknowledged a write before its sync")
+        flag.unlink()
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in writes), "a write has failed")
+        copies = (node.json("GET", "/v1/node")["bytes_out"] - before) / 66000
+        check(copies < 2, f"each value was sent {copies:.1f} times")
+
+
+def a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes():
+    with Swarm() as swarm:
+        node = start(swarm, None)
+        keys = [f"{'ab'[i % 3 > 0]}{i * 7 % 900}" for i in range(900)]
+        client = redis(node)
+        client.pipeline(*(f"SET {key} v" for key in keys))
+        watch = events(send(node, "GET /v1/kv/app/watch?after=0&prefix=b"))
+        client.expect("SET b v", ("+", "OK"))
+        expected = [key for key in keys if key[0] == "b"] + ["b"]
+        check([next(watch)["data"]["key"] for _ in expected] == expected, "the keys are wrong")
+
+
+@contextlib.contextmanager
+def limited_node():
+    """The budget of the clients is 8 MiB."""
+    with Swarm() as swarm:
+        yield start(swarm, {**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "24MiB"})
+
+
+def disconnections(node):
+    return pathlib.Path(f"{node.dir}.log").read_text().count("api.client.stalled")
+
+
+def stalled_uploads_are_refused_and_then_disconnected():
+    with limited_node() as node:
+        uploads = [send(node, "PUT /v1/kv/app/k", length=1000000) for _ in range(9)]
+        check([s.recv(12) for s in select.select(uploads, [], [], 30)[0]] == [b"HTTP/1.1 503"], "expected one refusal")
+        check(node.ask("PUT", "/v1/kv/app/small", b"v")[0] < 300, "a small request has failed")
+        check(next(row["used"] for row in node.json("GET", "/v1/limits")["limits"] if row["name"] == "memory") > 8000000, "the bodies do not count")
+        wait_for("a disconnection", lambda: send(node, "PUT /v1/kv/app/k", length=1000000) and disconnections(node), 30)
+
+
+@extended
+def stalled_subscribers_lose_messages_or_their_connection():
+    with limited_node() as node:
+        feeds = [send(node, "GET /v1/spaces/app/topics/feed") for _ in range(20)]
+        check(all(s.recv(12) == b"HTTP/1.1 200" for s in feeds), "a subscription has failed")
+        publisher, healthy, *stalled = [redis(node) for _ in range(12)]
+        for _ in range(80):
+            publisher.call(["PUBLISH", "feed", "x" * 15000])
+        check(all(any(event["type"] == "dropped" for event in events(s)) for s in feeds) and not disconnections(node), "a feed has ended")
+        for client in (healthy, *stalled):
+            client.call("SUBSCRIBE jobs")
+        for _ in range(450):
+            publisher.call(["PUBLISH", "jobs", "x" * 15000])
+            check(healthy.read()[0] == b"message", "the healthy subscriber has lost a message")
+        check(disconnections(node) > 0, "no subscriber was disconnected")
+
+
+@extended
+def large_redis_commands_take_turns():
+    def echo(client):
+        return client.call(["ECHO", bytes(3000000)]) == bytes(3000000)
+
+    with limited_node() as node, concurrent.futures.ThreadPoolExecutor(12) as pool:
+        check(all(pool.map(echo, [redis(node) for _ in range(12)])), "a reply is wrong")
+
+
+if __name__ == "__main__":
+    main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
+         a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
+         stalled_uploads_are_refused_and_then_disconnected, stalled_subscribers_lose_messages_or_their_connection, large_redis_commands_take_turns)
