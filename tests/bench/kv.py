@@ -5,6 +5,10 @@
     import   200,000 keys in batches of 4,096
     single   single writes, overwrites and reads, with 1 and 64 clients
     line     writes and an import with a 40 ms round trip between the members (requires root)
+    values   values of 4 kB and 60 kB from 64 clients, with the same round trip (requires root)
+    branch   a member with 2 Mbit/s up and 20 Mbit/s down writes values of 4 kB, and receives a backlog (requires root)
+    disk     writes of 64 clients with 10 ms added to each sync
+    stall    reads, pings and a stream's echo during writes, with and without 0.5 s added to each sync
     large    the time to import 1,000,000 keys relative to their first tenth, disk use, a new member's first sync, and overwrites
     redis    one node and Redis with appendfsync always, both driven by redis-benchmark
     idle     the traffic of 64 idle spaces (not run by default)
@@ -15,6 +19,7 @@ gateway (etcd-json) is measured in the first round, and the table uses the faste
 members have stored, so ghostnet is measured with wait=2. ghostnet reads its local replica, so etcd's reads are serializable.
 CPU times are the sum over the members."""
 import argparse
+import concurrent.futures
 import contextlib
 import csv
 import json
@@ -26,7 +31,9 @@ import time
 from typing import Any, Callable
 
 from libkvclusters import BATCH, ETCD, SYSTEMS, Swarm, check, cpu_seconds, disk_bytes, free_ports, join, shared_space, start, wait_equal
+from liblines import Line
 from libredis import Client, real_redis, serve, token_of  # type: ignore[import]
+from libstreams import Echo, expose, forward  # type: ignore[import]
 from libtable import rows_of
 
 IMPORT_KEYS, LARGE_KEYS, LINE_KEYS, EXISTING_KEYS = 200000, 1000000, 40960, 20000
@@ -40,7 +47,9 @@ REDIS_LOADS = {"one node: reads, 1 client": ("get", 1, 1, 10000), "one node: rea
 
 # The least ratio to the peer, and limits for ghostnet's own figures.
 RATIO_GOALS = {"import": 1.1, "writes, 1 client": 1.0, "writes, 64 clients": 1.5, "overwrites, 64 clients, p99": 1.0, "40 ms line: import": 1.0,
-               "40 ms line: writes, 64 clients": 1.0, "40 ms line: writes, 64 clients, p99": 1.0, **dict.fromkeys(REDIS_LOADS, 1.0)}
+               "40 ms line: writes, 64 clients": 1.0, "40 ms line: writes, 64 clients, p99": 1.0, **dict.fromkeys(REDIS_LOADS, 1.0),
+               "40 ms line: values of 4 kB": 1.0, "40 ms line: values of 60 kB": 1.0, "syncs of 10 ms: writes, 64 clients": 1.0,
+               "slow line: writes, 4 clients": 0.9, "slow line: catching up": 0.9}
 LOWER_LIMITS = {"first sync": 39750}
 UPPER_LIMITS = {"import time for 10 times the keys": 12, "disk per key after the import": 343, "disk per key after the first sync": 343}
 
@@ -111,6 +120,62 @@ def measure_line(report: Report, system: str, o: argparse.Namespace) -> None:
     with start(system, round_trip_ms=40) as cluster:
         measure_writes(report, cluster, "40 ms line: writes", keys, o.seconds * 2 / 3)
         report("40 ms line: import", keys / cluster.import_keys(0, keys, o.in_flight).seconds, "keys/s")
+
+
+def write_values(cluster: Any, first: int, count: int, size: int, clients: int) -> float:
+    """Returns the writes per second."""
+    cluster.value = os.urandom(size)
+    return float(count / cluster.load("put", range(first, first + count), clients).seconds)
+
+
+def measure_values(report: Report, system: str, o: argparse.Namespace) -> None:
+    with start(system, round_trip_ms=40) as cluster:
+        for size, rate in ((4000, 1000), (60000, 300)):
+            report(f"40 ms line: values of {size // 1000} kB", write_values(cluster, 100 * size, int(rate * o.seconds), size, 64), "1/s")
+            cluster.settle()
+
+
+def measure_branch(report: Report, system: str, o: argparse.Namespace) -> None:
+    with start(system, round_trip_ms=1, first_line=Line(up=2, down=20, rtt_ms=40, queue_ms=200)) as cluster:
+        report("slow line: writes, 4 clients", write_values(cluster, 0, int(50 * o.seconds), 4000, 4), "1/s")
+        cluster.use("b")
+        cluster.settle()
+        began, count = time.monotonic(), int(100 * o.seconds)
+        write_values(cluster, 10**6, count, 60000, 4)
+        cluster.settle()
+        report("slow line: catching up", count / (time.monotonic() - began), "keys/s")
+
+
+def measure_disk(report: Report, system: str, o: argparse.Namespace) -> None:
+    with start(system, sync_ms=10) as cluster:
+        report("syncs of 10 ms: writes, 64 clients", write_values(cluster, 0, int(2000 * o.seconds), 64, 64), "1/s")
+
+
+def measure_stall(report: Report, system: str, o: argparse.Namespace) -> None:
+    def write(node: Any, space: str, until: float) -> None:
+        while time.monotonic() < until:
+            check(node.cli("kv", "put", "--space", space, "new", "v").returncode == 0 and node.cli("kv", "put", "new", "v").returncode == 0, "a write failed")
+            time.sleep(0.2)
+
+    for sync_ms in (0, 500):
+        with start(system, sync_ms=sync_ms) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+            first, other, _ = cluster.nodes
+            first.ask("PUT", f"/v1/kv/{cluster.space}/old", b"v")
+            with expose(first, "echo", Echo().target, "--allow", other.id), forward(other, "0", first.id, "echo") as port:
+                stream, until = port.connect(), time.monotonic() + 3 * o.seconds
+                probes = {"read": lambda: first.ask("GET", f"/v1/kv/{cluster.space}/old")[0] == 200,
+                          "ping": lambda: other.json("POST", f"/v1/peers/{first.id}/ping"), "echo": lambda: stream.send(b"x") and stream.recv(1)}
+                times: dict[str, list[float]] = {name: [] for name in probes}
+                writer = pool.submit(write, first, cluster.space, until)
+                while time.monotonic() < until:
+                    for name, probe in probes.items():
+                        time.sleep(0.01)
+                        began = time.monotonic()
+                        check(probe(), f"the {name} failed")
+                        times[name].append(time.monotonic() - began)
+                writer.result()
+        for name, seconds in times.items():
+            report(f"{sync_ms} ms added to syncs: {name}, p99", sorted(seconds)[len(seconds) * 99 // 100] * 1e3, "ms")
 
 
 def measure_large(report: Report, system: str, o: argparse.Namespace) -> None:
@@ -184,6 +249,8 @@ def measure_idle(report: Report, _system: str, o: argparse.Namespace) -> None:
 ROWS: dict[str, tuple[Callable[[Report, str, argparse.Namespace], None], list[str], list[str]]]
 ROWS = {"import": (measure_import, ["ghostnet", "etcd"], ["etcd-json"]), "single": (measure_single, ["ghostnet", "etcd"], ["etcd-json"]),
         "line": (measure_line, ["ghostnet", "etcd"], []), "large": (measure_large, ["ghostnet"], ["etcd"]),
+        "values": (measure_values, ["ghostnet", "etcd"], []), "branch": (measure_branch, ["ghostnet", "etcd"], []),
+        "disk": (measure_disk, ["ghostnet", "etcd"], []), "stall": (measure_stall, [], ["ghostnet"]),
         "redis": (measure_redis, ["ghostnet", "redis"], []), "idle": (measure_idle, [], ["ghostnet"])}
 
 
@@ -218,13 +285,13 @@ def main() -> None:
     options.add_argument("--in-flight", type=int, default=1, help=f"concurrent batches of {BATCH} keys in an import")
     options.add_argument("--idle", type=float, default=3600, help="seconds to settle, and then to measure idle traffic")
     options.add_argument("--only", choices=[*SYSTEMS, "redis"])
-    options.add_argument("rows", nargs="*", metavar="ROW", default=["import", "single", "line", "large", "redis"])
+    options.add_argument("rows", nargs="*", metavar="ROW", default=["import", "single", "line", "values", "branch", "disk", "stall", "large", "redis"])
     o = options.parse_args()
     if not set(o.rows) <= set(ROWS):
         options.error(f"unknown row: expected {', '.join(ROWS)}")
-    if "line" in o.rows and os.geteuid() != 0:
-        print("skipping the row line, because it requires root", file=sys.stderr)
-        o.rows.remove("line")
+    for row in [row for row in o.rows if row in ("line", "values", "branch") and os.geteuid() != 0]:
+        print(f"skipping the row {row}, because it requires root", file=sys.stderr)
+        o.rows.remove(row)
     if not ETCD.exists() and o.rows != ["redis"]:
         print(f"skipping etcd, because {ETCD} is missing", file=sys.stderr)
         o.only = "ghostnet"

@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterable, Iterator, Optional, Sequence
 from liblines import BUILD, Lab, Line
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from libswarm import Swarm, check, wait_for  # type: ignore[import]  # noqa: E402
+from libswarm import Node, Swarm, check, wait_for  # type: ignore[import]  # noqa: E402
 
 ETCD = pathlib.Path(__file__).resolve().parents[2] / "build/tools/usr/bin/etcd"
 VALUE = b"v" * 64
@@ -55,9 +55,16 @@ class Cluster:
     port: int
     data: str  # The first member's database and log.
     processes: list[Any]
+    value = VALUE  # The value of `put`.
 
-    def __init__(self, swarm: Any, lab: Optional[Lab]) -> None:
-        self.swarm, self.lab, self.host = swarm, lab, HOSTS[0]
+    def __init__(self, swarm: Any, lab: Optional[Lab], sync_ms: int) -> None:
+        self.swarm, self.lab, self.host, self.sync_ms = swarm, lab, HOSTS[0], sync_ms
+
+    def launch(self, *command: str, **options: Any) -> Any:
+        """Starts a member on loopback. strace delays the syncs, because a preloaded library would not affect etcd."""
+        delay = ["strace", "-Dfqq", "--seccomp-bpf", "-o", f"{self.swarm.dir}/syncs", "-e", "trace=fsync,fdatasync",
+                 "-e", f"inject=fsync,fdatasync:delay_exit={self.sync_ms * 1000}"]
+        return subprocess.Popen([*(delay if self.sync_ms else []), *command], **options)
 
     def put(self, i: int) -> bytes:
         raise NotImplementedError
@@ -124,23 +131,29 @@ def shared_space(nodes: list[Any]) -> str:
 class Ghostnet(Cluster):
     replicas = 2  # etcd, too, responds when two members have stored a write.
 
-    def __init__(self, swarm: Any, lab: Optional[Lab]) -> None:
-        super().__init__(swarm, lab)
-        self.nodes: list[Any] = [] if lab else swarm.start(3)
-        for host in HOSTS if lab else ():
-            assert lab
-            bootstrap = ["--bootstrap", self.nodes[0].address] if self.nodes else []
-            self.nodes.append(lab.start_node(host, pathlib.Path(swarm.dir, host), f"{lab.ip[host]}:4000", *swarm.options,
-                                             "--no-mdns", "--no-portmap", *bootstrap))
-        first = self.nodes[0]
+    def __init__(self, swarm: Any, lab: Optional[Lab], sync_ms: int) -> None:
+        super().__init__(swarm, lab, sync_ms)
+        self.nodes: list[Any] = []
+        for number, host in enumerate(HOSTS):
+            options = swarm.options + (["--bootstrap", self.nodes[0].address] if self.nodes else [])
+            self.nodes.append(lab.start_node(host, pathlib.Path(swarm.dir, host), f"{lab.ip[host]}:4000", *options, "--no-mdns", "--no-portmap")
+                              if lab else Node(swarm, number, options, launcher=self.launch).start().wait_ready(60))
+        swarm.nodes += [] if lab else self.nodes
         self.space = shared_space(self.nodes)
         self.processes = [node.process for node in self.nodes]
-        self.port, self.data = int(first.api.rsplit(":", 1)[1].strip("/")), f"{first.dir}/spaces"
-        token = pathlib.Path(first.dir, "api.token").read_text().strip()
+        self.use(HOSTS[0])
+
+    def use(self, host: str) -> None:
+        """Sends the following requests to this member, and lets that member write."""
+        node = self.nodes[HOSTS.index(host)]
+        if host != HOSTS[0]:
+            node.json("POST", "/v1/spaces", {"ticket": self.nodes[0].cli("kv", "space", "invite", self.space, "--write").stdout.decode().strip()})
+        self.host, self.port, self.data = host, int(node.api.rsplit(":", 1)[1].strip("/")), f"{node.dir}/spaces"
+        token = pathlib.Path(node.dir, "api.token").read_text().strip()
         self.fields = f"Host: 127.0.0.1:{self.port}\r\nAuthorization: Bearer {token}\r\n"
 
     def put(self, i: int) -> bytes:
-        return http("PUT", f"/v1/kv/{self.space}/{key_of(i).decode()}?wait={self.replicas}", VALUE,
+        return http("PUT", f"/v1/kv/{self.space}/{key_of(i).decode()}?wait={self.replicas}", self.value,
                     self.fields + "Content-Type: application/octet-stream\r\n")
 
     def get(self, i: int) -> bytes:
@@ -163,8 +176,12 @@ def free_ports(count: int) -> list[int]:
 
 
 def protobuf(number: int, content: bytes) -> bytes:
-    """Encodes a length-delimited field of fewer than 128 bytes."""
-    return bytes((number << 3 | 2, len(content))) + content
+    """Encodes a length-delimited field."""
+    head, rest = [number << 3 | 2], len(content)
+    while rest >= 128:
+        head.append(rest & 127 | 128)
+        rest >>= 7
+    return bytes((*head, rest)) + content
 
 
 def grpc(message: bytes) -> bytes:
@@ -174,8 +191,8 @@ def grpc(message: bytes) -> bytes:
 class Etcd(Cluster):
     """Uses gRPC. The client talks to the leader."""
 
-    def __init__(self, swarm: Any, lab: Optional[Lab]) -> None:
-        super().__init__(swarm, lab)
+    def __init__(self, swarm: Any, lab: Optional[Lab], sync_ms: int) -> None:
+        super().__init__(swarm, lab, sync_ms)
         ports = free_ports(6)
         self.ports = dict(zip(HOSTS, ports))
         peers = {host: f"http://{lab.ip[host] if lab else '127.0.0.1'}:{port}" for host, port in zip(HOSTS, ports[3:])}
@@ -185,12 +202,21 @@ class Etcd(Cluster):
             command = [str(ETCD), "--name", host, "--data-dir", f"{swarm.dir}/{host}", "--listen-client-urls", url,
                        "--advertise-client-urls", url, "--listen-peer-urls", peers[host], "--initial-advertise-peer-urls", peers[host],
                        "--initial-cluster", ",".join(f"{h}={peers[h]}" for h in HOSTS), "--max-txn-ops", str(BATCH)]
-            self.processes.append(lab.spawn(host, *command) if lab else subprocess.Popen(command, stderr=subprocess.DEVNULL))
+            self.processes.append(lab.spawn(host, *command) if lab else self.launch(*command, stderr=subprocess.DEVNULL))
 
     def find_leader(self) -> None:
         wait_for("an etcd leader", lambda: all(self.status(host).get("leader") for host in HOSTS), 60)
         self.host = next(host for host in HOSTS if (s := self.status(host))["leader"] == s["header"]["member_id"])
         self.port, self.data = self.ports[self.host], f"{self.swarm.dir}/{self.host}"
+
+    def use_first_as_follower(self) -> None:
+        if self.host == HOSTS[0]:
+            self.run(self.host, "curl", "-sf", "--noproxy", "*", "-d", json.dumps({"targetID": self.status(HOSTS[1])["header"]["member_id"]}),
+                     f"http://127.0.0.1:{self.port}/v3/maintenance/transfer-leadership")
+        self.use(HOSTS[0])
+
+    def use(self, host: str) -> None:
+        self.host, self.port = host, self.ports[host]
 
     def status(self, host: str) -> Any:
         return json.loads(self.run(host, "curl", "-sf", "-m", 10, "--noproxy", "*", "-d", "{}",
@@ -200,7 +226,7 @@ class Etcd(Cluster):
         return "/etcdserverpb.KV/" + {"put": "Put", "get": "Range", "batch": "Txn"}[operation]
 
     def put(self, i: int) -> bytes:
-        return grpc(protobuf(1, key_of(i)) + protobuf(2, VALUE))
+        return grpc(protobuf(1, key_of(i)) + protobuf(2, self.value))
 
     def get(self, i: int) -> bytes:
         return grpc(protobuf(1, key_of(i)) + b"\x38\x01")  # A serializable read uses only the local replica, as ghostnet does.
@@ -234,14 +260,18 @@ SYSTEMS: dict[str, type[Cluster]] = {"ghostnet": Ghostnet, "etcd": Etcd, "etcd-j
 
 
 @contextlib.contextmanager
-def start(system: str, round_trip_ms: float = 0) -> Iterator[Any]:
-    """Starts a cluster on loopback, or in a laboratory with this round-trip time between any two members."""
+def start(system: str, round_trip_ms: float = 0, sync_ms: int = 0, first_line: Optional[Line] = None) -> Iterator[Any]:
+    """Starts a cluster on loopback, or in a laboratory with this round-trip time between any two members. `sync_ms` is added to
+    each sync on loopback. With `first_line`, the first member has that line and receives the requests, but is not the leader of etcd."""
     with Swarm(["--log-level", "warn"]) as swarm, contextlib.ExitStack() as stack:
-        lab = stack.enter_context(Lab(**{host: Line(rtt_ms=round_trip_ms / 2) for host in HOSTS})) if round_trip_ms else None
-        cluster = SYSTEMS[system](swarm, lab)
+        lines = {host: Line(rtt_ms=round_trip_ms / 2) for host in HOSTS} | ({HOSTS[0]: first_line} if first_line else {})
+        lab = stack.enter_context(Lab(**lines)) if round_trip_ms else None
+        cluster = SYSTEMS[system](swarm, lab, sync_ms)
         if isinstance(cluster, Etcd):
             for process in [] if lab else cluster.processes:
                 stack.callback(process.wait)
                 stack.callback(process.kill)
             cluster.find_leader()
+            if first_line:
+                cluster.use_first_as_follower()
         yield cluster
