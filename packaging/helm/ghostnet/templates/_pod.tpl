@@ -57,7 +57,7 @@ ports:
   {{- end }}
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 startupProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 5, periodSeconds: 1, failureThreshold: 300}
-{{- /* A slow disk delays the response, and a restart would not help. */}}
+{{- /* A backup or a repair delays the response, and a restart would not help. */}}
 livenessProbe: {httpGet: {path: /healthz, port: api}, timeoutSeconds: 60, periodSeconds: 60, failureThreshold: 5}
 readinessProbe: {httpGet: {path: /readyz, port: api}, timeoutSeconds: 5, periodSeconds: 2}
 resources: {{- toYaml $v.resources | nindent 2 }}
