@@ -357,6 +357,12 @@ def a_reduced_plan_that_passes_is_an_error() -> None:
 
 
 @extended
+def a_slow_disk_delays_writes() -> None:
+    fast, slow = (result("run", scenario("space", more))["workload"] for more in ("", "[disk]\nslow = 100%\nslow_by = 500ms"))
+    check(slow["p50_ms"] > fast["p50_ms"] + 400, (fast, slow))
+
+
+@extended
 def a_plan_has_only_actions_that_run() -> None:
     sim("run", scenario("space", "[churn]\nsession = fixed 9s\noffline = fixed 9s\nwarm_up = 0s"), "--only-plan", "--record", "d.plan")
     plan = pathlib.Path("d.plan").read_text()
@@ -790,6 +796,6 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          open_generators_close_in_the_order_of_their_start, wrong_clocks_end_with_the_other_faults, datetime_is_the_real_class_with_a_virtual_clock,
          a_program_keeps_its_files_on_its_machine, main_may_leave_an_asynchronous_generator, a_pager_may_pause_or_quit, timers_fire_in_order_and_never_early, the_order_of_a_set_of_tasks_is_not_the_order_of_creation,
          packages_may_catch_and_raise_exceptions, only_the_boot_clock_counts_a_suspend, hashes_and_monotonic_clocks_differ_between_machines_and_starts,
-         the_program_sees_only_its_own_tasks_and_can_pickle_a_clock,
+         the_program_sees_only_its_own_tasks_and_can_pickle_a_clock, a_slow_disk_delays_writes,
          a_clean_exit_closes_generators_and_finalizes_globals, a_run_ignores_edits_and_a_sweep_keeps_an_edited_plan,
          every_option_of_the_guide_runs, public_nodes_need_no_relay, operations_that_hang_or_are_cancelled_are_counted, faulty_programs_are_reported, settings_that_have_no_effect_are_reported)
