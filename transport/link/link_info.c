@@ -28,7 +28,7 @@ static bool fill_link_info(const struct gn_links *l, struct gn_link_info *out, c
         .small = c->small,
         .since = c->since,
         .path_since = c->path_since,
-        .rtt = quic.rtt,
+        .rtt = quic.min_rtt > 0 ? quic.rtt : 0,
         .heard_at = quic.heard_at,
     };
     return true;

@@ -293,6 +293,8 @@ void gn_link_streams_finish(struct gn_links *l)
 #define LIVENESS_INTERVAL GN_MS(500) /* Interval between keep-alives while checking whether a peer is still alive. */
 /* After this long without an acknowledgement, a search for another path starts. */
 #define SILENCE_TIMEOUT GN_SECONDS(3)
+/* An idle connection that sends again gets at least this long for the acknowledgement, before it counts as silent. */
+#define RESPONSE_TIMEOUT GN_MS(100)
 /* Maximum time that a placeholder connection waits for the peer's address. It is longer than any path search. */
 #define SEARCH_TIMEOUT GN_SECONDS(40)
 /* Time limit for checking whether a peer is still alive. It allows for a long round trip and one or two lost
@@ -572,8 +574,10 @@ gn_time_us gn_link_conn_timeout(const struct gn_link_conn *c, gn_time_us least)
 
 bool gn_link_conn_is_silent(const struct gn_link_conn *c)
 {
-    return c->connected &&
-           gn_link_conn_waits(c, gn_time_sub(gn_links_now(c->links), gn_link_conn_timeout(c, SILENCE_TIMEOUT)));
+    const gn_time_us now = gn_links_now(c->links);
+
+    return c->connected && gn_link_conn_waits(c, gn_time_sub(now, gn_link_conn_timeout(c, SILENCE_TIMEOUT))) &&
+           gn_time_sub(now, gn_quic_awaited_at(c->links->quic, c->conn)) >= gn_link_conn_timeout(c, RESPONSE_TIMEOUT);
 }
 
 bool gn_links_hurry(struct gn_links *l, const struct gn_contact *peer, gn_time_us since)

@@ -13,6 +13,8 @@
 /* ngtcp2's smallest congestion window holds two packets of the declared size. Declaring a multiple of the real size
  * lets that window hold enough packets for an acknowledgement, which would otherwise wait for its timer. */
 #define LOOPBACK_SIZE_FACTOR (LOOPBACK_ACK_EVERY / 2U)
+/* ngtcp2 does not repeat a lost PING, so further PINGs must distinguish that loss from a path that works one way. */
+#define ONE_WAY_KEEP_ALIVE GN_MS(500)
 
 static bool has_large_loopback_packets(const struct gn_quic_link *link)
 {
@@ -117,6 +119,38 @@ void gn_qpath_update(struct gn_quic_link *link, bool received)
     }
 }
 
+uint64_t gn_qpath_in_flight(const struct gn_quic_link *link)
+{
+    ngtcp2_conn_info info;
+
+    ngtcp2_conn_get_conn_info(link->conn, &info);
+    return info.bytes_in_flight;
+}
+
+void gn_qpath_apply_keep_alive(struct gn_quic_link *link)
+{
+    ngtcp2_conn_set_keep_alive_timeout(link->conn, (link->is_one_way ? ONE_WAY_KEEP_ALIVE : link->keep_alive) *
+                                                       NGTCP2_MICROSECONDS);
+}
+
+/* After a VPN or a second interface has taken over the default route, the peer's packets still arrive on the old path,
+ * although the peer's router drops this node's packets. */
+void gn_qpath_heard(struct gn_quic_link *link, uint64_t in_flight, gn_time_us now)
+{
+    if (in_flight == 0 || link->q->config.foreign || !link->connected || gn_qpath_in_flight(link) < in_flight) {
+        link->awaited_at = 0;
+    }
+    const bool is_one_way = link->awaited_at > 0 && gn_time_sub(now, link->awaited_at) > probe_timeout(link);
+
+    if (!is_one_way) {
+        link->heard_at = now;
+    }
+    if (is_one_way != link->is_one_way) {
+        link->is_one_way = is_one_way;
+        gn_qpath_apply_keep_alive(link);
+    }
+}
+
 gn_time_us gn_qpath_send_at(const struct gn_quic_link *link)
 {
     const struct gn_quic_path *p = &link->path;
@@ -215,9 +249,8 @@ void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted)
     struct gn_quic_path *p = &link->path;
     ngtcp2_conn_info info;
 
-    if (len > 0 && link->awaited_at == 0) {
-        ngtcp2_conn_get_conn_info(link->conn, &info);
-        link->awaited_at = info.bytes_in_flight > 0 ? link->q->now : 0;
+    if (len > 0 && link->awaited_at == 0 && gn_qpath_in_flight(link) > 0) {
+        link->awaited_at = link->q->now;
     }
     if (!p->uses_bbr) {
         /* On loopback, the round trip measures only how long both event loops were busy. Pacing by it would keep the

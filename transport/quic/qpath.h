@@ -38,4 +38,11 @@ void gn_qpath_end_train(struct gn_quic_link *link, size_t len, bool exhausted);
 /* Returns when the pacer allows the next batch, or GN_TIME_NEVER if the sender must wait for an acknowledgement. */
 gn_time_us gn_qpath_send_at(const struct gn_quic_link *link);
 
+/* Returns the bytes that await an acknowledgement. */
+uint64_t gn_qpath_in_flight(const struct gn_quic_link *link);
+/* Decides whether the packet that was just read shows a working path. `in_flight` is the value from before the read. */
+void gn_qpath_heard(struct gn_quic_link *link, uint64_t in_flight, gn_time_us now);
+/* Passes the current keep-alive interval to ngtcp2. */
+void gn_qpath_apply_keep_alive(struct gn_quic_link *link);
+
 #endif

@@ -102,6 +102,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
     }
     choose_path(link, &path, packet);
     gn_qpath_begin_read(link);
+    const uint64_t in_flight = gn_qpath_in_flight(link);
     const int rv = gn_qscreen_read(link, &path.path, packet, now);
 
     gn_qpath_end_read(link);
@@ -110,8 +111,7 @@ static int read_packet(struct gn_quic_link *link, const struct gn_udp_packet *pa
         return rv;
     }
     if (is_known_remote(link, &packet->remote)) {
-        link->heard_at = now;
-        link->awaited_at = 0;
+        gn_qpath_heard(link, in_flight, now);
     }
     gn_qconn_received_on(link, &path.path);
     gn_qpath_update(link, true);

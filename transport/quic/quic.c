@@ -8,6 +8,7 @@
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
 #include "transport/quic/qevent.h"
+#include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qsend.h"
 #include "transport/quic/qstream.h"
@@ -518,8 +519,8 @@ enum gn_err gn_quic_set_keep_alive(struct gn_quic *q, gn_quic_conn conn, gn_time
         return GN_E_CLOSED;
     }
     /* 0 disables keep-alives in every ngtcp2 release. The upper bound also prevents overflow inside ngtcp2. */
-    ngtcp2_conn_set_keep_alive_timeout(link->conn,
-                                       gn_time_min(interval, agreed_idle_timeout(link) / 2) * NGTCP2_MICROSECONDS);
+    link->keep_alive = gn_time_min(interval, agreed_idle_timeout(link) / 2);
+    gn_qpath_apply_keep_alive(link);
     gn_qconn_wake(link);
     return GN_OK;
 }

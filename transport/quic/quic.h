@@ -192,7 +192,9 @@ struct gn_quic_info {
     struct gn_addr local, remote;
     bool inbound, connected, resumed, closing;
     gn_time_us rtt, min_rtt;
-    gn_time_us heard_at; /* Time at which the last packet arrived from the peer, or 0 if none has. */
+    /* Time at which the last packet arrived from the peer, or 0 if none has. Between ghostnet nodes, a packet does not
+     * count while the peer's acknowledgement is overdue. */
+    gn_time_us heard_at;
     uint64_t cwnd, in_flight;
     size_t mtu;                          /* Largest UDP payload on the current path. */
     uint32_t streams;                    /* Number of open streams. */
@@ -270,7 +272,7 @@ void gn_quic_drain(struct gn_quic *q, uint64_t app_error, gn_time_us now);
 uint32_t gn_quic_conns(const struct gn_quic *q);
 /* Writes the connection's current state to `out`. Returns GN_E_CLOSED if the connection no longer exists. */
 GN_MUST_CHECK enum gn_err gn_quic_conn_info(const struct gn_quic *q, struct gn_quic_info *out, gn_quic_conn conn);
-/* Returns the time of the first send that has needed an acknowledgement since the peer's last packet, or 0. */
+/* Returns the time of the first send that has needed an acknowledgement since the peer's last one, or 0. */
 gn_time_us gn_quic_awaited_at(const struct gn_quic *q, gn_quic_conn conn);
 /* Returns true if the handshake is confirmed (RFC 9001 section 4.1.2). */
 bool gn_quic_is_confirmed(const struct gn_quic *q, gn_quic_conn conn);

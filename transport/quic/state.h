@@ -195,8 +195,10 @@ struct gn_quic_link {
     struct gn_heap_node timer;
     bool timed;
     gn_time_us deadline;
-    gn_time_us heard_at;    /* Time at which the last packet arrived from the peer. */
-    gn_time_us awaited_at;  /* Time of the first send since `heard_at` that left bytes in flight, or 0. */
+    gn_time_us heard_at;    /* Arrival time of the last packet that counted as a sign of a working path. */
+    gn_time_us awaited_at;  /* Time of the first send since the last acknowledgement that left bytes in flight, or 0. */
+    gn_time_us keep_alive;  /* The keep-alive interval that the owner has set, or 0. */
+    bool is_one_way;        /* The peer's packets arrive, but an acknowledgement is overdue. */
     gn_time_us paced_until; /* Time until which the pacer delays the next batch, or 0. */
     gn_time_us held_since;  /* Time since which stream data has been waiting for the bandwidth budget, or 0. */
     gn_time_us held_until;  /* Time until which the bandwidth budget blocks the streams, or 0. */

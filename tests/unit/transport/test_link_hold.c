@@ -190,6 +190,31 @@ static void an_abort_after_fin_is_not_reported_as_complete(void **state)
     end();
 }
 
+static bool is_from_server(struct quic_pair *p, unsigned from, uint8_t *data, size_t len)
+{
+    (void)p;
+    (void)data;
+    (void)len;
+    return from == 1;
+}
+
+static void a_path_that_works_only_towards_the_client_is_silent(void **state)
+{
+    (void)state;
+    begin(GN_MS(10));
+    rig.pair.tap = is_from_server;
+    for (unsigned i = 0; i < 10; i++) {
+        assert_int_equal(gn_link_write(rig.ends[1].stream, gn_slice_str("x"), false), GN_OK);
+        (void)quic_pair_run(&rig.pair, GN_SECONDS(1), NULL);
+    }
+    assert_int_equal(rig.ends[0].received, 10);
+    assert_false(gn_links_hears(rig.links[0], &rig.server.id));
+    rig.pair.tap = NULL;
+    (void)quic_pair_run(&rig.pair, GN_SECONDS(2), NULL);
+    assert_true(gn_links_hears(rig.links[0], &rig.server.id));
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -197,6 +222,8 @@ int main(void)
         cmocka_unit_test(a_held_stream_follows_a_server_to_its_new_address),
         cmocka_unit_test(a_longer_outage_ends_both_sides_with_an_error),
         cmocka_unit_test(an_abort_after_fin_is_not_reported_as_complete),
+        cmocka_unit_test(a_path_that_works_only_towards_the_client_is_silent),
     };
+
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
