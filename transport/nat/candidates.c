@@ -37,7 +37,8 @@ size_t gn_nat_candidates_encode(uint8_t out[GN_NAT_CANDIDATES_BYTES_MAX], const 
     put_addrs(&to, SEEN, w->seen, w->seen_len);
     if (w->search) {
         gn_writer_u8(&to, SEARCH);
-        gn_writer_u8(&to, 0);
+        gn_writer_u8(&to, w->turn > 0);
+        gn_writer_bytes(&to, &w->turn, w->turn > 0);
     }
     for (size_t i = 0; i < w->relays_len; i++) {
         const size_t len = gn_addr_to_wire(addr, &w->relays[i].addr);
@@ -55,7 +56,10 @@ static enum gn_err parse_candidate(struct gn_nat_candidates *out, unsigned kind,
 {
     struct gn_contact c = {.addr = {.family = GN_ADDR_NONE}};
 
-    out->search = out->search || kind == SEARCH;
+    if (kind == SEARCH) {
+        out->search = true;
+        out->turn = body.len > 0 ? body.data[0] : 0;
+    }
     if (kind != ADDRESS && kind != RELAY && kind != SEEN) {
         return GN_OK;
     }
@@ -82,24 +86,54 @@ static enum gn_err parse_candidate(struct gn_nat_candidates *out, unsigned kind,
     return GN_OK;
 }
 
+/* Fills `out` with the ports at which relays see the node over public IPv4, and returns their number. */
+static size_t list_seen_ports(uint16_t out[GN_NAT_CANDIDATES_SEEN_MAX], const struct gn_nat_candidates *w)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < w->seen_len; i++) {
+        if (w->seen[i].family == GN_ADDR_V4 && !gn_addr_is_private(&w->seen[i])) {
+            out[len++] = w->seen[i].port;
+        }
+    }
+    return len;
+}
+
 enum gn_nat_candidates_port gn_nat_candidates_port(const struct gn_nat_candidates *w, int *step)
 {
-    enum gn_nat_candidates_port port = GN_NAT_CANDIDATES_PORT_UNKNOWN;
+    uint16_t ports[GN_NAT_CANDIDATES_SEEN_MAX];
+    const size_t len = list_seen_ports(ports, w);
 
     *step = 0;
-    for (size_t i = 1; i < w->seen_len; i++) {
-        const int grown = (int)w->seen[i].port - (int)w->seen[i - 1].port;
+    for (size_t i = 1; i < len; i++) {
+        const int grown = (int)ports[i] - (int)ports[i - 1];
 
-        if (w->seen[i].family != w->seen[0].family) {
-            continue;
-        }
         if (grown != 0) {
             *step = grown > 0 && grown <= STEP_MAX ? grown : 0;
             return GN_NAT_CANDIDATES_PORT_CHANGES;
         }
-        port = GN_NAT_CANDIDATES_PORT_KEPT;
     }
-    return port;
+    return len > 1 ? GN_NAT_CANDIDATES_PORT_KEPT : GN_NAT_CANDIDATES_PORT_UNKNOWN;
+}
+
+enum gn_nat_candidates_variation gn_nat_candidates_variation(const struct gn_nat_candidates *w)
+{
+    uint16_t ports[GN_NAT_CANDIDATES_SEEN_MAX];
+    int step = 0;
+    const enum gn_nat_candidates_port port = gn_nat_candidates_port(w, &step);
+
+    if (port != GN_NAT_CANDIDATES_PORT_UNKNOWN) {
+        return port == GN_NAT_CANDIDATES_PORT_KEPT ? GN_NAT_CANDIDATES_STABLE : GN_NAT_CANDIDATES_VARIES;
+    }
+    if (list_seen_ports(ports, w) == 0) {
+        return GN_NAT_CANDIDATES_UNSEEN;
+    }
+    for (size_t i = 0; i < w->addrs_len; i++) {
+        if (w->addrs[i].port == ports[0]) {
+            return GN_NAT_CANDIDATES_STABLE;
+        }
+    }
+    return GN_NAT_CANDIDATES_MAY_VARY;
 }
 
 size_t gn_nat_candidates_targets(struct gn_addr *out, size_t cap, const struct gn_nat_candidates *peer,

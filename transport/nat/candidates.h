@@ -5,7 +5,7 @@
  *   1 address  6 or 18 bytes: an address that can be dialled directly
  *   2 relay    id 32 | address 6 or 18: a relay at which the node has a reservation
  *   3 seen     6 or 18 bytes: the node's address as a relay sees it (hole punching only)
- *   4 search   empty: the node offers a port search (hole punching only)
+ *   4 search   turn u8, or empty: the node offers a port search (hole punching only)
  */
 #ifndef GN_TRANSPORT_NAT_CANDIDATES_H
 #define GN_TRANSPORT_NAT_CANDIDATES_H
@@ -35,11 +35,14 @@ struct gn_nat_candidates {
     struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX];
     size_t seen_len;
     bool search;
+    /* With `search`, 1 or 2 if the node also searches while the type of a NAT is unknown, and otherwise 0. If both NATs
+     * look alike, the initiator holds the ports when its turn is 1. */
+    uint8_t turn;
 };
 
 /* The mapping behaviour of a NAT (RFC 4787 section 4.1). */
 enum gn_nat_candidates_port {
-    /* The NAT's behaviour is unknown, because fewer than two public addresses have been observed. */
+    /* The NAT's behaviour is unknown, because fewer than two public IPv4 addresses have been observed. */
     GN_NAT_CANDIDATES_PORT_UNKNOWN,
     GN_NAT_CANDIDATES_PORT_KEPT,    /* Endpoint-independent: all peers see the same port. */
     GN_NAT_CANDIDATES_PORT_CHANGES, /* Endpoint-dependent: each peer sees a different port. */
@@ -64,5 +67,14 @@ const struct gn_addr *gn_nat_candidates_other_family(const struct gn_nat_candida
 /* Infers the NAT's mapping behaviour from w->seen. Sets `*step` to the port increment, or to 0 if ports are not
  * sequential. */
 enum gn_nat_candidates_port gn_nat_candidates_port(const struct gn_nat_candidates *w, int *step);
+
+/* The evidence that a node's NAT uses a different port for each destination, in ascending order. */
+enum gn_nat_candidates_variation {
+    GN_NAT_CANDIDATES_UNSEEN,   /* No relay sees the node at a public IPv4 address. */
+    GN_NAT_CANDIDATES_STABLE,   /* All relays see the same port, or the only relay sees the node's own port. */
+    GN_NAT_CANDIDATES_MAY_VARY, /* The only relay sees a translated port. */
+    GN_NAT_CANDIDATES_VARIES,   /* Two relays see different ports. */
+};
+enum gn_nat_candidates_variation gn_nat_candidates_variation(const struct gn_nat_candidates *w);
 
 #endif

@@ -47,7 +47,7 @@ struct attempt {
     bool exchange_failed; /* True if the initiator's previous request got no response; see open_early. */
     bool search;          /* True if this side offers a port search. */
     enum gn_nat_candidates_port own_port, peer_port; /* The mapping behaviour of both NATs. */
-    unsigned tries;
+    unsigned tries, searches;
     /* The timeout while EXCHANGING, the next migration while PROBING, and the next attempt while RESTING. */
     gn_time_us next_at;
     struct gn_traversal_stream *stream;
@@ -216,6 +216,7 @@ static void collect_candidates(const struct attempt *a, struct gn_nat_candidates
             out->addrs[out->addrs_len++] = addrs[i];
     out->seen_len = c->seen(c->owner, out->seen);
     out->search = a->search;
+    out->turn = (uint8_t)(1U + a->searches % 2U);
 }
 
 static enum gn_err send_candidates(const struct attempt *a)
@@ -234,7 +235,8 @@ static enum gn_err send_candidates(const struct attempt *a)
     return gn_traversal_stream_write(a->stream, gn_slice_of(bytes, at), true);
 }
 
-/* Records the mapping behaviour of both NATs, and returns the fallback that suits them. */
+/* Records the mapping behaviour of both NATs, and returns the fallback that suits them. In a port search, the side
+ * whose ports are more likely to vary holds the ports. If the evidence is equal, the sides take turns. */
 static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn_nat_candidates *peer,
                                               bool shares_router)
 {
@@ -244,15 +246,22 @@ static enum gn_punch_fallback choose_fallback(struct attempt *a, const struct gn
     collect_candidates(a, &own);
     a->own_port = gn_nat_candidates_port(&own, &step);
     a->peer_port = gn_nat_candidates_port(peer, &step);
-    if (!gn_traversal_io_searches(a->hole_punch->config.env->io))
+    if (!gn_traversal_io_searches(a->hole_punch->config.env->io) || a->seen.family != GN_ADDR_V4 ||
+        gn_addr_is_private(&a->seen) || shares_router)
         return GN_PUNCH_NO_FALLBACK;
-    if (a->own_port != GN_NAT_CANDIDATES_PORT_CHANGES && a->peer_port != GN_NAT_CANDIDATES_PORT_CHANGES)
-        return a->seen.family == GN_ADDR_V4 && !shares_router ? GN_PUNCH_SPARE : GN_PUNCH_NO_FALLBACK;
-    if (!a->search || !peer->search)
-        return GN_PUNCH_NO_FALLBACK;
-    if (a->own_port == GN_NAT_CANDIDATES_PORT_KEPT)
-        return GN_PUNCH_GUESS;
-    return a->peer_port == GN_NAT_CANDIDATES_PORT_KEPT ? GN_PUNCH_HOLD : GN_PUNCH_NO_FALLBACK;
+    const enum gn_nat_candidates_variation here = gn_nat_candidates_variation(&own),
+                                           there = gn_nat_candidates_variation(peer);
+    const bool are_known =
+        a->own_port != GN_NAT_CANDIDATES_PORT_UNKNOWN && a->peer_port != GN_NAT_CANDIDATES_PORT_UNKNOWN;
+    const bool can_search = a->search && peer->search && (are_known || peer->turn > 0) &&
+                            here != GN_NAT_CANDIDATES_UNSEEN && there != GN_NAT_CANDIDATES_UNSEEN;
+
+    if (can_search && here != there)
+        return here > there ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
+    if (can_search && here == GN_NAT_CANDIDATES_MAY_VARY)
+        return (a->initiator ? own.turn == 1 : peer->turn != 1) ? GN_PUNCH_HOLD : GN_PUNCH_GUESS;
+    return here == GN_NAT_CANDIDATES_VARIES || there == GN_NAT_CANDIDATES_VARIES ? GN_PUNCH_NO_FALLBACK
+                                                                                 : GN_PUNCH_SPARE;
 }
 
 /* A relay reports a new address sooner than the DHT's vote does, which may never end in a small network. */
@@ -417,6 +426,7 @@ bool gn_traversal_hole_punch_packet(struct gn_traversal_hole_punch *d, const str
 static void end_probing(struct attempt *a)
 {
     if (a->schedule.punch.found.family == GN_ADDR_NONE) {
+        a->searches += gn_punch_attempt_searches(&a->schedule.plan);
         gn_traversal_trace_tried(a->hole_punch->config.env->trace, a->own_port, a->peer_port, false);
         note_attempt_step(a, GN_TRAVERSAL_CLOSED, NULL,
                           a->schedule.has_heard

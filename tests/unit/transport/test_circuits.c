@@ -211,6 +211,32 @@ static void the_name_of_a_circuit_is_no_address_for_anybody_else(void **state)
     assert_false(gn_addr_is_usable(&name) || gn_addr_is_usable(&local));
 }
 
+static void one_relay_shows_whether_a_nat_may_vary_its_ports(void **state)
+{
+    const struct gn_addr kept = {.family = GN_ADDR_V4, .ip = {50, 1, 1, 1}, .port = 4747};
+    struct gn_nat_candidates sent = {.addrs = {{.family = GN_ADDR_V4, .ip = {10, 0, 0, 2}, .port = 4747}},
+                                     .addrs_len = 1,
+                                     .seen = {v6(3), kept, kept},
+                                     .seen_len = 1,
+                                     .search = true},
+                             got;
+    uint8_t bytes[GN_NAT_CANDIDATES_BYTES_MAX];
+
+    (void)state;
+    assert_int_equal(gn_nat_candidates_variation(&sent), GN_NAT_CANDIDATES_UNSEEN);
+    sent.seen_len = 2;
+    assert_int_equal(gn_nat_candidates_variation(&sent), GN_NAT_CANDIDATES_STABLE);
+    sent.seen[1].port = 30000;
+    assert_int_equal(gn_nat_candidates_variation(&sent), GN_NAT_CANDIDATES_MAY_VARY);
+    sent.seen_len = 3;
+    assert_int_equal(gn_nat_candidates_variation(&sent), GN_NAT_CANDIDATES_VARIES);
+    for (sent.turn = 0; sent.turn <= 2; sent.turn++) {
+        assert_int_equal(gn_nat_candidates_decode(&got, gn_slice_of(bytes, gn_nat_candidates_encode(bytes, &sent))),
+                         GN_OK);
+        assert_true(got.search && got.turn == sent.turn);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +249,7 @@ int main(void)
         cmocka_unit_test(probes_go_to_the_peer_alone),
         cmocka_unit_test(one_public_address_of_the_other_family_is_a_candidate),
         cmocka_unit_test(the_name_of_a_circuit_is_no_address_for_anybody_else),
+        cmocka_unit_test(one_relay_shows_whether_a_nat_may_vary_its_ports),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
