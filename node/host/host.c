@@ -16,6 +16,7 @@
 #include "node/host/addrs.h"
 #include "node/host/identity.h"
 #include "node/host/journal.h"
+#include "node/host/observer.h"
 #include "node/host/replies.h"
 #include "node/host/responders.h"
 #include "node/host/store.h"
@@ -92,6 +93,7 @@ struct gn_host {
     uint64_t agreements;
     bool stepping;
     bool is_newcomer;             /* See gn_host_set_newcomer. */
+    bool is_relay;                /* See gn_host_set_relay. */
     bool has_left;                /* gn_host_leave has been called. */
     gn_time_us duplicate_warn_at; /* The earliest time of the next warning about a duplicate identity. */
 
@@ -101,6 +103,7 @@ struct gn_host {
     const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
     const struct gn_host_responders *responders;
     void *responder_owner;
+    struct gn_list observers;
     struct gn_host_command_entry *commands, **commands_end;
     /* If the overlay had no capacity for the first queued command, the time of the next attempt. Otherwise 0. */
     gn_time_us commands_retry_at;
@@ -665,6 +668,39 @@ void gn_host_set_paths(struct gn_host *h, const struct gn_host_paths *paths)
     h->paths = paths;
 }
 
+void gn_host_observe(struct gn_host *h, struct gn_host_observer *observer)
+{
+    gn_list_push_back(&h->observers, &observer->node);
+}
+
+static void notify_query_sent(const struct gn_host *h, const struct gn_addr *to)
+{
+    GN_LIST_FOR (n, &h->observers) {
+        const struct gn_host_observer *o = GN_CONTAINER_OF(n, struct gn_host_observer, node);
+        if (o->on_query_sent)
+            o->on_query_sent(o->owner, to);
+    }
+}
+
+static void notify_received(const struct gn_host *h, const struct gn_seal_event *ev)
+{
+    GN_LIST_FOR (n, &h->observers) {
+        const struct gn_host_observer *o = GN_CONTAINER_OF(n, struct gn_host_observer, node);
+        if (o->on_received)
+            o->on_received(o->owner, ev);
+    }
+}
+
+void gn_host_set_relay(struct gn_host *h, bool is_relay)
+{
+    h->is_relay = is_relay;
+}
+
+enum gn_overlay_mode gn_host_configured_mode(const struct gn_host *h)
+{
+    return h->config.overlay.mode;
+}
+
 static bool is_query_admitted(const struct gn_host *h, const struct gn_contact *to, size_t len)
 {
     return !h->mainline || h->mainline->admit_query(h->mainline_owner, to, len);
@@ -683,12 +719,19 @@ static void send_probe(struct gn_host *h, struct gn_uv_udp *udp, const struct gn
     const struct gn_seal_request request = {.cookie = query->txid,
                                             .to = to,
                                             .body = gn_slice_of(body, body_len),
+                                            .introduce = query->method == GN_MSG_PROBE_ME,
                                             .brief = query->method == GN_MSG_PING,
                                             .expires_at = gn_time_add(now, PROBE_TIMEOUT)};
     if (gn_seal_query(h->seal, packet, &len, &request, now) || !is_query_admitted(h, to, len))
         return;
     gn_host_note_sent(h, &to->addr);
+    notify_query_sent(h, &to->addr);
     (void)gn_uv_udp_send_one(udp, &to->addr, NULL, packet, len);
+}
+
+void gn_host_send_query(struct gn_host *h, const struct gn_msg_query *query, const struct gn_contact *to)
+{
+    send_probe(h, h->udp, query, to);
 }
 
 void gn_host_probe(struct gn_host *h, uint64_t cookie, const struct gn_contact *to)
@@ -843,9 +886,11 @@ static void receive_sealed(struct gn_host *h, struct gn_uv_udp *by, const struct
         (void)gn_uv_udp_send_one(by, &ev.addr, NULL, ev.packet.data, ev.packet.len);
         return;
     case GN_SEAL_QUERY:
+        notify_received(h, &ev);
         input_query(h, &ev);
         break;
     case GN_SEAL_REPLY: {
+        notify_received(h, &ev);
         warn_of_duplicate(h, &ev.from, now);
         if (by == h->udp)
             gn_nat_type_hear(&h->nat_type, &ev.from.addr, &ev.observed, now);
@@ -1025,6 +1070,7 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
                                       .expires_at = gn_time_add(now, reply_wait)};
     enum gn_err err = gn_seal_query(h->seal, packet, &len, &request, now);
     const struct gn_addr *to = &fx->u.query.to.addr;
+    notify_query_sent(h, to);
     if (!err && is_query_admitted(h, &fx->u.query.to, len))
         err = gn_uv_udp_send_one(fx->u.query.is_dial_back ? dial_back_socket(h, to->family) : h->udp, to, NULL, packet,
                                  len);
@@ -1034,31 +1080,38 @@ static void send_query(struct gn_host *h, const struct gn_effect *fx)
     }
 }
 
-/* Replaces `body` with a marked copy in `room`. input_query has reserved the additional bytes. */
-static enum gn_err mark_as_newcomer(struct gn_slice *body, uint8_t room[GN_SEAL_DATAGRAM_MAX])
+/* Adds this host's flags to a reply, and sends the reply. input_query has reserved the bytes of a newcomer's flags. */
+static enum gn_err send_sealed_reply(struct gn_host *h, const struct gn_seal_reply_key *key, struct gn_slice body,
+                                     bool is_relay)
 {
-    struct gn_msg_reply reply;
-    const enum gn_err err = gn_msg_reply_decode(&reply, *body);
-    reply.from_newcomer = true;
-    body->data = room;
-    return err ? err : gn_msg_reply_encode(room, &body->len, GN_SEAL_DATAGRAM_MAX, &reply);
+    uint8_t packet[GN_SEAL_DATAGRAM_MAX], marked[GN_SEAL_DATAGRAM_MAX];
+    size_t len = 0;
+    enum gn_err err = GN_OK;
+    if (h->is_newcomer || is_relay) {
+        struct gn_msg_reply reply;
+        err = gn_msg_reply_decode(&reply, body);
+        reply.from_newcomer = h->is_newcomer;
+        reply.from_relay = is_relay;
+        body.data = marked;
+        if (!err)
+            err = gn_msg_reply_encode(marked, &body.len, sizeof marked, &reply);
+    }
+    if (!err)
+        err = gn_seal_reply(h->seal, packet, &len, key, body, gn_os_clock_now());
+    return err ? err : gn_uv_udp_send_one(h->udp, &key->addr, NULL, packet, len);
 }
 
 static void send_reply(struct gn_host *h, uint64_t token, struct gn_slice body)
 {
     struct gn_reply_route reply;
-    uint8_t packet[GN_SEAL_DATAGRAM_MAX], marked[GN_SEAL_DATAGRAM_MAX];
-    size_t len = 0;
     if (!gn_replies_take(&h->replies, &reply, token))
         return; /* A newer query has overwritten the entry, or the query's stream was closed. */
     if (reply.stream) {
         gn_link_query_answer(reply.stream, body);
         return;
     }
-    if (h->has_left || (h->is_newcomer && mark_as_newcomer(&body, marked) != GN_OK))
-        return;
-    if (gn_seal_reply(h->seal, packet, &len, &reply.key, body, gn_os_clock_now()) == GN_OK)
-        (void)gn_uv_udp_send_one(h->udp, &reply.key.addr, NULL, packet, len);
+    if (!h->has_left && send_sealed_reply(h, &reply.key, body, h->is_relay) == GN_E_LIMIT)
+        (void)send_sealed_reply(h, &reply.key, body, false);
 }
 
 /* Sends the queued packets if a Diffie-Hellman computation has just run. That computation is slow, so packets that
@@ -1474,6 +1527,7 @@ enum gn_err gn_host_new(struct gn_host **out, struct gn_addr *failed, const stru
     h->config.announce = NULL; /* The caller's array is valid only during this call. */
     h->replies.alloc = config->alloc;
     h->commands_end = &h->commands;
+    gn_list_init(&h->observers);
     h->timer_due = GN_TIME_NEVER;
     gn_map_init(&h->ops, config->alloc, sizeof(gn_op_id), sizeof(struct gn_host_op), 4096);
     gn_group_init(&h->group, config->loop, NULL, free_host_parts, h);

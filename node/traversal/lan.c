@@ -9,6 +9,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "base/ratelimit.h"
+#include "node/host/observer.h"
 #include "node/loop/loop.h"
 #include "node/traversal/os_multicast.h"
 #include "transport/mdns/txt_record.h"
@@ -21,6 +22,12 @@
 #define DIALS_BURST GN_TRAVERSAL_NEIGHBOURS_MAX
 #define RETRY_MS 30000U
 #define TRIES_MAX 5U
+#define AWAITED_MAX 8U /* Further queries to the LAN are not watched. */
+#define REPLY_WAIT GN_MS(150)
+/* After a burst, a node repeats its announcement only once in this number of seconds. */
+#define REPEAT_EVERY_S 10U
+#define REPEAT_BURST 3U
+#define OPENERS_PER_S 8U
 
 enum { V4, V6, FAMILIES };
 static const uint8_t family_of[FAMILIES] = {GN_ADDR_V4, GN_ADDR_V6};
@@ -50,9 +57,15 @@ struct gn_traversal_lan {
     size_t links_len;
     struct neighbour neighbours[GN_TRAVERSAL_NEIGHBOURS_MAX];
     size_t neighbours_len;
-    struct gn_ratelimit dials;
+    struct gn_ratelimit dials, repeats, openers;
+    struct gn_host_observer observer;
+    struct {
+        struct gn_addr addr;
+        gn_time_us due;
+    } awaited[AWAITED_MAX]; /* The addresses in the LAN that owe a reply. */
+    size_t awaited_len;
     struct gn_group group; /* Each interface and each running query hold the group. */
-    struct gn_alarm retry;
+    struct gn_alarm retry, reply_timer;
 };
 
 static void free_lan(void *data)
@@ -135,7 +148,17 @@ static bool can_dial(const struct link *link, const struct gn_addr *addr)
     return false;
 }
 
-static void add_neighbour(struct link *link, const struct gn_mdns_neighbour *who)
+/* Sends a datagram that the neighbour ignores, so that this host's firewall admits the neighbour's packets. */
+static void open_firewall(struct gn_traversal_lan *l, const struct gn_addr *to)
+{
+    static const uint8_t opener[1] = {0};
+    if (!gn_ratelimit_take(&l->openers, 1, gn_os_clock_now()))
+        return;
+    gn_host_note_sent(l->config.host, to);
+    gn_uv_udp_send_now(gn_host_udp(l->config.host), to, 0, opener, sizeof opener);
+}
+
+static void on_announcement(struct link *link, const struct gn_mdns_neighbour *who, bool is_repeat)
 {
     struct gn_traversal_lan *l = link->lan;
     struct gn_txt_record record;
@@ -148,6 +171,9 @@ static void add_neighbour(struct link *link, const struct gn_mdns_neighbour *who
     if (at == record.addrs_len)
         return;
     gn_addr_zone_pack(&record.addrs[at], link->where.index);
+    open_firewall(l, &record.addrs[at]);
+    if (is_repeat)
+        return;
     struct neighbour *n = find_neighbour(l, &record.id);
     if (n && n->answered && gn_addr_eq(&n->contact.addr, &record.addrs[at]))
         return; /* The neighbour is already known at this address, possibly through another interface. */
@@ -204,10 +230,10 @@ static void step_mdns_link(struct link *link)
     for (gn_mdns_step(&link->engine, &ev, now); ev.type != GN_MDNS_NOTHING; gn_mdns_step(&link->engine, &ev, now)) {
         if (ev.type == GN_MDNS_SEND)
             send_all(link, ev.packet, ev.len);
-        else if (ev.type == GN_MDNS_FOUND)
-            add_neighbour(link, &ev.who);
-        else
+        else if (ev.type == GN_MDNS_LOST)
             lose_neighbour(link, &ev.who);
+        else
+            on_announcement(link, &ev.who, ev.type == GN_MDNS_REPEATED);
     }
     const gn_time_us wait = gn_time_sub(gn_mdns_deadline(&link->engine), now);
     gn_alarm_after(&link->timer, GN_MS(wait / GN_MS(1) + 1));
@@ -351,6 +377,52 @@ static void open_link(struct gn_traversal_lan *l, const struct gn_multicast_link
     step_mdns_link(link);
 }
 
+/* ---- Queries without a reply ---- */
+
+static struct link *link_towards(const struct gn_traversal_lan *l, const struct gn_addr *addr)
+{
+    for (size_t i = 0; i < l->links_len; i++)
+        if (gn_multicast_is_on_link(&l->links[i]->where, addr))
+            return l->links[i];
+    return NULL;
+}
+
+static void await_reply(void *owner, const struct gn_addr *to)
+{
+    struct gn_traversal_lan *l = owner;
+    if (l->neighbours_len == 0 || l->awaited_len == AWAITED_MAX || !link_towards(l, to))
+        return;
+    l->awaited[l->awaited_len].addr = *to;
+    l->awaited[l->awaited_len++].due = gn_time_add(gn_os_clock_now(), REPLY_WAIT);
+    gn_alarm_within(&l->reply_timer, REPLY_WAIT);
+}
+
+static void stop_awaiting(void *owner, const struct gn_seal_event *ev)
+{
+    struct gn_traversal_lan *l = owner;
+    for (size_t i = l->awaited_len; i-- > 0;)
+        if (gn_addr_eq(&l->awaited[i].addr, &ev->addr))
+            l->awaited[i] = l->awaited[--l->awaited_len];
+}
+
+static void on_reply_timer(void *data)
+{
+    struct gn_traversal_lan *l = data;
+    const gn_time_us now = gn_os_clock_now();
+    for (size_t i = l->awaited_len; i-- > 0;) {
+        if (now < l->awaited[i].due) {
+            gn_alarm_within(&l->reply_timer, l->awaited[i].due - now + GN_MS(1));
+            continue;
+        }
+        struct link *link = link_towards(l, &l->awaited[i].addr);
+        l->awaited[i] = l->awaited[--l->awaited_len];
+        if (link && link->engine.tell_at == GN_TIME_NEVER && gn_ratelimit_take(&l->repeats, REPEAT_EVERY_S, now)) {
+            gn_mdns_announce(&link->engine, now);
+            gn_alarm_soon(&link->timer);
+        }
+    }
+}
+
 /* ---- Network changes, startup and shutdown ---- */
 
 static bool is_same_link(const struct gn_multicast_link *a, const struct gn_multicast_link *b)
@@ -395,7 +467,12 @@ enum gn_err gn_traversal_lan_new(struct gn_traversal_lan **out, const struct gn_
     }
     l->config = *config;
     gn_ratelimit_init(&l->dials, DIALS_PER_S, DIALS_BURST, gn_os_clock_now());
+    gn_ratelimit_init(&l->repeats, 1, (uint64_t)REPEAT_BURST * REPEAT_EVERY_S, gn_os_clock_now());
+    gn_ratelimit_init(&l->openers, OPENERS_PER_S, GN_TRAVERSAL_NEIGHBOURS_MAX, gn_os_clock_now());
+    l->observer = (struct gn_host_observer){.on_query_sent = await_reply, .on_received = stop_awaiting, .owner = l};
+    gn_host_observe(config->host, &l->observer);
     gn_group_init(&l->group, config->loop, NULL, free_lan, l);
+    gn_alarm_init(&l->reply_timer, &l->group, on_reply_timer, l);
     gn_alarm_init(&l->retry, &l->group, on_retry, l);
     gn_alarm_repeat(&l->retry, GN_MS(RETRY_MS), GN_MS(RETRY_MS));
     gn_traversal_lan_network_changed(l);
@@ -407,6 +484,7 @@ void gn_traversal_lan_close(struct gn_traversal_lan *l)
 {
     if (!l)
         return;
+    gn_list_remove(&l->observer.node);
     gn_group_close(&l->group, NULL, NULL);
     for (size_t i = 0; i < l->links_len; i++)
         close_link(l->links[i]);

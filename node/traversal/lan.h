@@ -3,7 +3,12 @@
  *
  * The service runs mDNS (transport/mdns/mdns.h) on each interface that the host listens on. It skips loopback, and
  * it skips interfaces with a public IPv4 address, where the neighbours are untrusted. A discovered node is queried
- * only at an address on that LAN. All functions must be called on the event loop's thread.
+ * only at an address on that LAN.
+ *
+ * A host firewall admits multicast DNS, but forgets an idle neighbour. A node therefore repeats its announcement when a
+ * query to the LAN gets no reply, and each neighbour responds with one byte, which opens that neighbour's firewall.
+ *
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_NODE_TRAVERSAL_LAN_H
 #define GN_NODE_TRAVERSAL_LAN_H

@@ -10,10 +10,10 @@
 #include "node/loop/loop.h"
 #include "node/traversal/dual_stack.h"
 #include "node/traversal/ports.h"
+#include "node/traversal/relay_offers.h"
 #include "node/traversal/tunnel.h"
 #include "node/traversal/tunnel_server.h"
 #include "overlay/msg/record.h"
-#include "overlay/reachable.h"
 
 #define TICK GN_SECONDS(1)
 /* Rate limit of each tunnel in bytes per second, in a network that has no network key. It applies after the first
@@ -23,7 +23,6 @@
 #define RECORD_BYTES 1024U
 #define RECORD_COPIES_MIN 3U
 #define RECORD_REPEATS_MAX 6U
-#define PEERS_MAX 64U
 
 struct gn_traversal {
     struct gn_traversal_config config;
@@ -34,6 +33,7 @@ struct gn_traversal {
     struct gn_traversal_tunnel *tunnel;
     struct gn_traversal_ports ports;
     struct gn_dual_stack dual_stack;
+    struct gn_relay_offers offers;
     struct gn_host_paths paths;
     const struct gn_traversal_meeting_calls *meeting; /* NULL unless the node uses Mainline. */
     struct gn_group group; /* The owner, each closing tunnel component and each DHT operation hold the group. */
@@ -53,11 +53,12 @@ static void arm_timer(struct gn_traversal *r, gn_time_us at)
     gn_alarm_within(&r->timer, gn_time_sub(at, gn_links_now(r->links)));
 }
 
-static void tick_dual_stack(struct gn_traversal *r, gn_time_us now)
+static void advertise_relay(struct gn_traversal *r, gn_time_us now)
 {
     struct gn_traversal_status status;
 
     gn_traversal_engine_status(r->engine, &status);
+    gn_relay_offers_advertise(&r->offers, status.relaying);
     gn_dual_stack_tick(&r->dual_stack, r->config.relay != GN_TRAVERSAL_RELAY_OFF, status.relays_len > 0, now);
 }
 
@@ -70,7 +71,7 @@ static void on_timer(void *data)
         r->ticked_at = now;
         gn_traversal_tunnel_tick(r->tunnel);
         gn_traversal_ports_tick(&r->ports, now);
-        tick_dual_stack(r, now);
+        advertise_relay(r, now);
     }
     const gn_time_us due = gn_traversal_engine_tick(r->engine); /* The engine is due at least once a second. */
 
@@ -288,21 +289,23 @@ static void deliver_to_host(void *ctx, const struct gn_udp_packet *packet)
     gn_host_deliver(r->config.host, packet);
 }
 
+static enum gn_traversal_need relay_need(void *ctx)
+{
+    const struct gn_traversal *r = ctx;
+
+    if (!gn_overlay_is_server(gn_host_overlay(r->config.host)) || gn_dual_stack_needs_relay(&r->dual_stack))
+        return GN_TRAVERSAL_NEEDS_RELAYS;
+    return gn_host_configured_mode(r->config.host) != GN_MODE_SERVER ? GN_TRAVERSAL_NEEDS_SPARE
+                                                                     : GN_TRAVERSAL_NEEDS_NOTHING;
+}
+
 static size_t list_relay_candidates(void *ctx, struct gn_contact *out, size_t cap)
 {
     const struct gn_traversal *r = ctx;
-    struct gn_peer_info peers[PEERS_MAX];
-    const size_t all = gn_overlay_peers(gn_host_overlay(r->config.host), peers, PEERS_MAX);
-    size_t len = 0;
 
     if (gn_dual_stack_needs_relay(&r->dual_stack))
         return gn_dual_stack_relays(&r->dual_stack, out, cap);
-    for (size_t i = 0; i < all && i < PEERS_MAX && len < cap; i++) {
-        const struct gn_addr *addr = &peers[i].contact.addr;
-        if (peers[i].live && !gn_addr_is_private(addr) && gn_addr_is_usable(addr))
-            out[len++] = peers[i].contact;
-    }
-    return len;
+    return gn_relay_offers_list(&r->offers, out, cap, relay_need(ctx) == GN_TRAVERSAL_NEEDS_SPARE);
 }
 
 static size_t list_dual_stack_relays(void *ctx, struct gn_contact *out, size_t cap)
@@ -339,18 +342,15 @@ static bool is_dialled(void *ctx)
     return gn_overlay_is_server(gn_host_overlay(r->config.host));
 }
 
-static bool needs_relay(void *ctx)
-{
-    const struct gn_traversal *r = ctx;
-
-    return gn_dual_stack_needs_relay(&r->dual_stack) || gn_overlay_is_presumed(gn_host_overlay(r->config.host));
-}
-
 bool gn_traversal_request_ports(void *traversal, const struct gn_punch_request *request)
 {
     struct gn_traversal *r = traversal;
 
-    return !gn_group_is_closing(&r->group) && gn_traversal_ports_request(&r->ports, request);
+    if (gn_group_is_closing(&r->group))
+        return false;
+    if (request->action == GN_PUNCH_MAY_SEARCH && gn_traversal_tunnel_url(r->tunnel))
+        return false; /* A tunnel carries only the main port's packets, and limits the rate of probes. */
+    return gn_traversal_ports_request(&r->ports, request);
 }
 
 static enum gn_traversal_meeting meet_through_mainline(void *ctx, const struct gn_id *peer, gn_time_us search)
@@ -363,7 +363,7 @@ static enum gn_traversal_meeting meet_through_mainline(void *ctx, const struct g
 #define CALLS \
     .probe = probe_contact, .probe_aside = probe_aside, .send = send_datagram, .forward = forward_relayed, \
     .deliver = deliver_to_host, .relays = list_relay_candidates, .addrs = list_own_addrs, .observed = observed_addr, \
-    .is_dialled = is_dialled, .needs_relay = needs_relay, .look_up = look_up_candidates, .find_node = find_node, \
+    .is_dialled = is_dialled, .need = relay_need, .look_up = look_up_candidates, .find_node = find_node, \
     .publish = publish_candidates, .dual_stack_relays = list_dual_stack_relays, .wake = wake_engine, \
     .meet = meet_through_mainline
 
@@ -422,7 +422,8 @@ static bool divert_packet(void *owner, const struct gn_udp_packet *packet)
 {
     struct gn_traversal *r = owner;
 
-    return gn_traversal_ports_send(&r->ports, packet) || gn_traversal_tunnel_send(r->tunnel, packet);
+    return gn_traversal_ports_send(&r->ports, packet) || gn_tunnel_server_send(r->exits, packet) ||
+           gn_traversal_tunnel_send(r->tunnel, packet);
 }
 
 /* ---- Accessors ---- */
@@ -432,6 +433,7 @@ void gn_traversal_status(const struct gn_traversal *r, struct gn_traversal_statu
     gn_traversal_engine_status(r->engine, out);
     out->exits = gn_tunnel_server_len(r->exits);
     out->tunnel = r->tunnel ? gn_traversal_tunnel_url(r->tunnel) : NULL;
+    out->tunnel_failure = r->tunnel ? gn_traversal_tunnel_failure(r->tunnel) : NULL;
 }
 
 struct gn_relay *gn_traversal_relay_book(const struct gn_traversal *r)
@@ -582,6 +584,7 @@ static void start_traversal(struct gn_traversal *r)
     r->paths = (struct gn_host_paths){
         .receive = on_packet, .answered = on_probe_answered, .relay = on_relayed_batch, .data = r};
     gn_host_set_paths(r->config.host, &r->paths);
+    gn_relay_offers_init(&r->offers, r->config.host);
     gn_links_set_directory(r->links, list_verified_addrs, r);
     gn_uv_udp_set_outlet(gn_host_udp(r->config.host), divert_packet, r);
     arm_timer(r, 0);
@@ -634,6 +637,7 @@ void gn_traversal_close(struct gn_traversal *r)
     gn_traversal_engine_stop(r->engine);
     gn_links_set_directory(r->links, NULL, NULL);
     gn_uv_udp_set_outlet(gn_host_udp(r->config.host), NULL, NULL);
+    gn_relay_offers_fini(&r->offers);
     gn_traversal_ports_close(&r->ports);
     close_tunnels(r);
 }

@@ -1,7 +1,7 @@
 /* node/traversal/traversal.h - NAT traversal for a node: relays, hole punching and tunnels.
  *
- * A DHT server is dialled directly and can relay for other nodes. A node that cannot be dialled keeps reservations
- * at relays and lists those relays in a signed DHT record. When a connection is requested, this service finds a path
+ * A DHT server is dialled directly and can relay for other nodes. Nodes keep reservations
+ * at relays and list those relays in a signed DHT record. When a connection is requested, this service finds a path
  * to the peer. docs/design/transport.md describes the design and its limits.
  *
  * Create the service before any stream is opened. All functions must be called on the event loop's thread.

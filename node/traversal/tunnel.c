@@ -57,6 +57,7 @@ struct gn_traversal_tunnel {
     struct gn_http_client *http[ROUTES];
     enum route route;    /* Whether the current round of attempts connects directly or through the proxy. */
     bool failure_logged; /* True if a failure has been logged since the last tunnel was opened. */
+    char failure[160];   /* The latest failure since the last tunnel was opened, or an empty string. */
     char refused_url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
     gn_time_us refused_until;
     struct attempt attempts[TRIES_AT_ONCE];
@@ -186,6 +187,11 @@ static void on_turn(void *owner)
     t->config.changed(t->config.owner);
 }
 
+static void note_tunnel_failure(struct gn_traversal_tunnel *t, const char *url, const char *why)
+{
+    (void)snprintf(t->failure, sizeof t->failure, "%.60s: %.96s", url, why);
+}
+
 static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
 {
     struct gn_traversal_tunnel *t = gn_uv_ws_app(ws);
@@ -198,6 +204,7 @@ static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reas
         return;
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel.lost", GN_F_STR("url", t->url), GN_F_U64("code", code));
     if (code == GN_WS_CODE_POLICY) { /* The tunnel server belongs to a different ghostnet network. */
+        note_tunnel_failure(t, t->url, "the server does not accept this node's network name or key");
         memcpy(t->refused_url, t->url, sizeof t->url);
         t->refused_until = gn_time_add(gn_os_clock_boot(), REFUSED_FOR);
     }
@@ -220,9 +227,10 @@ static void on_open(struct gn_uv_ws *ws)
     }
     t->ws = ws;
     t->failure_logged = false;
+    t->failure[0] = '\0';
     memcpy(t->url, a->url, sizeof t->url);
     GN_LOG(t->config.log, GN_LOG_INFO, "reach.tunnel", GN_F_STR("url", t->url),
-           GN_F_STR("why", "this network blocks outgoing UDP"));
+           GN_F_STR("why", "no peer on the Internet responds over UDP"));
     for (size_t i = 0; i < TRIES_AT_ONCE; i++)
         if (t->attempts[i].client)
             gn_uv_ws_client_cancel(t->attempts[i].client);
@@ -242,6 +250,7 @@ static void on_fail(void *app, enum gn_err err, unsigned status, const char *why
     GN_LOG(a->tunnel->config.log, level, "reach.tunnel.failed", GN_F_STR("url", a->url), GN_F_U64("status", status),
            GN_F_STR("why", why));
     a->tunnel->failure_logged = true;
+    note_tunnel_failure(a->tunnel, a->url, why);
 }
 
 /* Returns the value of the environment variable `name`, or of `alternative` if `name` is unset or empty. Returns
@@ -445,6 +454,11 @@ const char *gn_traversal_tunnel_url(const struct gn_traversal_tunnel *t)
     if (t->ws)
         return t->url;
     return t->turn ? gn_traversal_turn_url(t->turn) : NULL;
+}
+
+const char *gn_traversal_tunnel_failure(const struct gn_traversal_tunnel *t)
+{
+    return t->failure[0] && !gn_traversal_tunnel_url(t) && is_blocked(t, gn_os_clock_boot()) ? t->failure : NULL;
 }
 
 static enum gn_err open_turn(struct gn_traversal_tunnel *t)

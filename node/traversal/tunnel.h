@@ -51,6 +51,8 @@ void gn_traversal_tunnel_tick(struct gn_traversal_tunnel *t);
 bool gn_traversal_tunnel_answered(struct gn_traversal_tunnel *t, uint64_t cookie);
 /* Returns the URL of the tunnel server or TURN server in use, or NULL if no tunnel is open. */
 const char *gn_traversal_tunnel_url(const struct gn_traversal_tunnel *t);
+/* Returns the URL and the error of the latest failed attempt, or NULL unless the node still needs a tunnel. */
+const char *gn_traversal_tunnel_failure(const struct gn_traversal_tunnel *t);
 void gn_traversal_tunnel_close(struct gn_traversal_tunnel *t, void (*closed)(void *data), void *data);
 
 #endif

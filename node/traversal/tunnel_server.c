@@ -27,7 +27,10 @@ struct client {
     struct gn_uv_udp *udp;
     struct gn_tunnel filter;
     struct gn_ratelimit bytes;
-    uint64_t group;
+    uint64_t group, source; /* gn_addr_limit_group and gn_addr_client of the TCP connection's address. */
+    /* The translated address at which the client has contacted this node, and the same IP address with the port of
+     * `udp`. The family is GN_ADDR_NONE until then. */
+    struct gn_addr host_addr, own_addr;
     uint64_t opened_ms;
     bool dismissed;
 };
@@ -110,6 +113,49 @@ static void free_client(struct client *g)
     gn_alloc_free(g->parent->config.alloc, g);
 }
 
+static bool is_translated_host_addr(const struct gn_host *host, const struct gn_addr *addr)
+{
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+
+    for (size_t i = gn_host_addrs(host, addrs); i-- > 0;)
+        if (gn_addr_eq(&addrs[i], addr))
+            return !gn_host_is_own_ip(host, addr);
+    return false;
+}
+
+/* Many NATs do not return a packet that is sent to their own public address (RFC 4787 section 6). A client's packets
+ * for this node therefore go directly to the host, and gn_tunnel_server_send handles the opposite direction. */
+static void send_for_client(struct client *g, const struct gn_addr *to, struct gn_slice datagram)
+{
+    const struct gn_host *host = g->parent->config.host;
+    struct gn_udp_packet packet = {.remote = *to, .data = datagram.data, .len = datagram.len};
+    struct gn_addr bound;
+
+    if (!is_translated_host_addr(host, to) || gn_uv_udp_bound(g->udp, &bound, to->family) ||
+        gn_uv_udp_bound(gn_host_udp(host), &packet.local, to->family)) {
+        (void)gn_uv_udp_send_one(g->udp, to, NULL, datagram.data, datagram.len);
+        return;
+    }
+    packet.remote.port = bound.port;
+    g->host_addr = *to;
+    g->own_addr = packet.remote;
+    gn_uv_udp_deliver(gn_host_udp(host), &packet);
+}
+
+bool gn_tunnel_server_send(struct gn_tunnel_server *e, const struct gn_udp_packet *packet)
+{
+    if (!e)
+        return false;
+    GN_LIST_FOR (n, &e->clients) {
+        struct client *g = GN_CONTAINER_OF(n, struct client, node);
+        if (g->own_addr.port == packet->remote.port && gn_addr_eq(&g->own_addr, &packet->remote)) {
+            on_packet(g, &(struct gn_udp_packet){.remote = g->host_addr, .data = packet->data, .len = packet->len});
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Forwards a datagram from the client's tunnel to its destination. */
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 {
@@ -128,7 +174,7 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
         open_port(g))
         dismiss_client(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
     if (g->udp && gn_tunnel_out(&g->filter, &to, datagram, now) && may_carry(g, datagram.len, now))
-        (void)gn_uv_udp_send_one(g->udp, &to, NULL, datagram.data, datagram.len);
+        send_for_client(g, &to, datagram);
 }
 
 static void on_ws_close(struct gn_uv_ws *ws, unsigned code, struct gn_slice reason)
@@ -168,6 +214,25 @@ static void dismiss_overdue_clients(void *data)
     }
 }
 
+static bool has_proved_key(const struct client *g)
+{
+    return g->udp && g->parent->config.has_network_key;
+}
+
+/* Returns the most TCP connections that the client at `peer` may have. Tunnels that have proved the key do not count.
+ */
+static size_t connection_limit(void *app, const struct gn_addr *peer)
+{
+    const struct gn_tunnel_server *e = app;
+    size_t limit = GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT;
+
+    GN_LIST_FOR (n, &e->clients) {
+        const struct client *g = GN_CONTAINER_OF(n, struct client, node);
+        limit += has_proved_key(g) && g->source == gn_addr_client(peer);
+    }
+    return limit;
+}
+
 /* Makes space for a new client from the subnet `group` if necessary, by disconnecting a client that has not proved
  * its membership. Returns false if the limit is reached and all clients that count towards it are verified members. */
 static bool make_room(struct gn_tunnel_server *e, uint64_t group)
@@ -175,8 +240,9 @@ static bool make_room(struct gn_tunnel_server *e, uint64_t group)
     size_t all = 0, in_group = 0;
 
     GN_LIST_FOR (n, &e->clients) {
+        const struct client *g = GN_CONTAINER_OF(n, struct client, node);
         all++;
-        in_group += GN_CONTAINER_OF(n, struct client, node)->group == group;
+        in_group += g->group == group && !has_proved_key(g);
     }
     if (all < GN_TUNNEL_SERVER_MAX && in_group < GN_TUNNEL_SERVER_PER_GROUP)
         return true;
@@ -232,6 +298,7 @@ static void on_request(struct gn_exchange *x)
         gn_exchange_refuse(x, 503, "this node has too many tunnels, in total or from your network. Try another node");
         return;
     }
+    g->source = gn_addr_client(&x->request.peer);
     const enum gn_err err = gn_uv_ws_accept(&g->ws, x, &config, &handler, g);
 
     if (!err) {
@@ -297,7 +364,7 @@ enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out, const struct gn_
         free_tunnel_server(e);
         return err;
     }
-    gn_uv_http_server_limit_clients(e->server, GN_TUNNEL_SERVER_CONNECTIONS_PER_CLIENT);
+    gn_uv_http_server_limit_clients(e->server, connection_limit);
     gn_group_init(&e->group, config->loop, NULL, free_tunnel_server, e);
     gn_alarm_init(&e->proof_timer, &e->group, dismiss_overdue_clients, e);
     GN_LOG(config->log, GN_LOG_INFO, "reach.exits", GN_F_ADDR("addr", &bound));

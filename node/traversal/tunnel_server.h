@@ -44,7 +44,7 @@ struct gn_tunnel_server_config {
     struct gn_addr listen;  /* The TCP address to listen on. */
     const char *cert, *key; /* The PEM files of the certificate. If `own` is set, missing files are created. */
     bool own;
-    bool has_network_key; /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
+    bool has_network_key; /* Only unproved clients are limited per address (gn_addr_limit_group). */
     /* The packet filter's settings. The server fills in `alloc`, `hash_key` and `self`. */
     struct gn_tunnel_config tunnel;
 };
@@ -52,6 +52,9 @@ struct gn_tunnel_server_config {
 /* Loads the certificate and starts to listen. Returns the error of whichever step fails. */
 GN_MUST_CHECK enum gn_err gn_tunnel_server_new(struct gn_tunnel_server **out,
                                                const struct gn_tunnel_server_config *config);
+/* Offers a packet that the host sends. Returns true if the packet was for a tunnel at this node's translated address,
+ * and has been handled. `e` may be NULL. */
+bool gn_tunnel_server_send(struct gn_tunnel_server *e, const struct gn_udp_packet *packet);
 size_t gn_tunnel_server_len(const struct gn_tunnel_server *e);
 void gn_tunnel_server_close(struct gn_tunnel_server *e, void (*closed)(void *data), void *data);
 

@@ -151,6 +151,7 @@ struct gn_msg_reply {
     bool values_is_list; /* The values are encoded as an array. Otherwise `values_len` is 0 or 1. */
     bool has_next;       /* In a reply to RECORDS, more records may follow the position `next`. */
     bool from_newcomer;  /* The responder is not sure yet that it has reached the network of its bootstrap names. */
+    bool from_relay;     /* The responder relays, has a public address, and accepts spare reservations. */
     struct gn_msg_place next;
     size_t contacts_len;
     /* IPv4 contacts followed by IPv6 contacts, in the sender's order. The addresses are not validated. Elements

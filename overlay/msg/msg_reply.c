@@ -9,6 +9,12 @@
 enum { AT_TXID, AT_STATUS, AT_TOKEN, AT_CONTACTS_V4, AT_CONTACTS_V6, AT_VALUE, AT_NEXT, AT_FLAGS };
 
 #define FLAG_NEWCOMER 1U
+#define FLAG_RELAY 2U
+
+static unsigned reply_flags(const struct gn_msg_reply *r)
+{
+    return (r->from_newcomer ? FLAG_NEWCOMER : 0U) | (r->from_relay ? FLAG_RELAY : 0U);
+}
 
 static size_t count_family(const struct gn_msg_reply *r, uint8_t family)
 {
@@ -30,7 +36,7 @@ static bool has_value(const struct gn_msg_reply *r)
 /* Trailing nil elements are omitted. */
 static size_t count_elements(const struct gn_msg_reply *r, size_t v6)
 {
-    if (r->from_newcomer) {
+    if (reply_flags(r)) {
         return AT_FLAGS + 1;
     }
     if (r->has_next) {
@@ -114,8 +120,8 @@ enum gn_err gn_msg_reply_encode(uint8_t *out, size_t *out_len, size_t cap, const
     } else if (elements > AT_NEXT) {
         gn_pack_put_nil(&w);
     }
-    if (r->from_newcomer) {
-        gn_pack_put_uint(&w, FLAG_NEWCOMER);
+    if (reply_flags(r)) {
+        gn_pack_put_uint(&w, reply_flags(r));
     }
     if (w.overflow) {
         return GN_E_LIMIT;
@@ -140,7 +146,7 @@ size_t gn_msg_reply_size(const struct gn_msg_reply *r)
         size += contacts_size(v6, GN_MSG_CONTACT_V6);
     }
     if (elements > AT_NEXT) {
-        size += (has_value(r) ? 0U : 1U) + (r->has_next ? gn_places_size(&r->next) : 1U) + (r->from_newcomer ? 1U : 0U);
+        size += (has_value(r) ? 0U : 1U) + (r->has_next ? gn_places_size(&r->next) : 1U) + (reply_flags(r) ? 1U : 0U);
     }
     if (r->values_is_list) {
         size += r->values_len < 16U ? 1U : 3U;
@@ -219,7 +225,10 @@ static bool parse_reply_fields(struct gn_msg_reply *r, const msgpack_object_arra
     }
     r->txid = gn_load_u64(txid);
     r->status = (uint8_t)status;
-    r->from_newcomer = gn_pack_uint(&flags, a, AT_FLAGS, UINT64_MAX) && (flags & FLAG_NEWCOMER) != 0;
+    if (gn_pack_uint(&flags, a, AT_FLAGS, UINT64_MAX)) {
+        r->from_newcomer = (flags & FLAG_NEWCOMER) != 0;
+        r->from_relay = (flags & FLAG_RELAY) != 0;
+    }
     r->has_token = !gn_pack_is_nil(a, AT_TOKEN);
     if (r->has_token && !gn_pack_copy(r->token, sizeof(r->token), a, AT_TOKEN)) {
         return false;

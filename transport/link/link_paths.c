@@ -92,6 +92,22 @@ static void watch_held(struct gn_link_conn *c)
 
 /* ---- Migration ---- */
 
+/* A direct path is better than a relayed one. IPv4 is better for a connection to a relay, because hole punching needs
+ * the address and port that the NAT has assigned, whereas a node knows its IPv6 address without help. */
+static bool is_better_path(const struct gn_link_conn *c, const struct gn_addr *addr)
+{
+    if (gn_addr_is_relayed(&c->peer.addr))
+        return !gn_addr_is_relayed(addr);
+    if (c->peer.addr.family != GN_ADDR_V6 || addr->family != GN_ADDR_V4 || gn_addr_is_private(addr))
+        return false;
+    GN_LIST_FOR (n, &c->streams) {
+        const struct gn_link_stream *s = GN_CONTAINER_OF(n, struct gn_link_stream, node);
+        if (s->kind == GN_LINK_RELAY && !s->inbound)
+            return true;
+    }
+    return false;
+}
+
 /* Returns false if the connection is dead and cannot migrate to `addr`. QUIC migrates only to another local address,
  * so a connection without held streams cannot follow a peer that moves within one address family. It also needs a
  * confirmed handshake and a spare connection id. */
@@ -99,13 +115,12 @@ static bool move_to(struct gn_link_conn *c, const struct gn_addr *addr)
 {
     const struct gn_addr local = gn_addr_relayed_local(addr);
     const gn_time_us now = gn_links_now(c->links);
-    const bool relayed = gn_addr_is_relayed(addr), better = gn_addr_is_relayed(&c->peer.addr) && !relayed;
+    const bool relayed = gn_addr_is_relayed(addr), better = is_better_path(c, addr);
     const bool dead = gn_link_conn_is_silent(c);
     if (!c->inbound && dead && c->held_len > 0)
         return try_path(c, addr);
     if (c->inbound || (!better && !dead) || now < c->next_migration_at)
-        /* Only the side that dialled may migrate, and only from a relayed to a direct path or away from a failed
-         * path. */
+        /* Only the side that dialled may migrate, and only to a better path or away from a failed path. */
         return true;
     if (gn_addr_eq(&c->peer.addr, addr))
         /* If this node's public address has changed before the handshake was confirmed, the peer may keep sending to

@@ -35,7 +35,8 @@ size_t gn_links_verified(const struct gn_links *l, struct gn_addr out[GN_LINKS_V
 
 /* Reports a direct or relayed address that reaches `peer`. The address is dialled concurrently with the others, and
  * the first established connection adopts all waiting streams. An outbound connection migrates to the address if the
- * connection has stopped responding, or if the address replaces a relayed path with a direct path. */
+ * connection has stopped responding, or if the address replaces a relayed path with a direct path. A connection to a
+ * relay also migrates from IPv6 to IPv4. */
 void gn_links_way(struct gn_links *l, const struct gn_id *peer, const struct gn_addr *addr);
 /* Reports that the search for paths to `peer` has ended. If all connection attempts fail, the waiting streams end
  * with GN_E_UNREACHABLE. */

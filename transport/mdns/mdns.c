@@ -62,7 +62,7 @@ gn_time_us gn_mdns_deadline(const struct gn_mdns *m)
     for (size_t i = 0; i < GN_MDNS_NEIGHBOURS_MAX; i++) {
         const struct gn_mdns_entry *e = &m->entries[i];
         if (e->ends_at)
-            next = gn_time_min(next, e->is_news ? 0 : e->ends_at);
+            next = gn_time_min(next, e->is_news || e->is_repeat ? 0 : e->ends_at);
     }
     return next;
 }
@@ -178,7 +178,8 @@ static void store_neighbour(struct gn_mdns *m, const struct gn_mdns_neighbour *n
     *e = (struct gn_mdns_entry){.who = *neighbour,
                                 .ends_at = gn_time_add(now, GN_SECONDS(ttl_s < TTL_S ? ttl_s : TTL_S)),
                                 .heard_at = now,
-                                .is_news = !known || e->is_news};
+                                .is_news = !known || e->is_news,
+                                .is_repeat = known};
 }
 
 static void add_neighbour_addr(struct gn_mdns_neighbour *neighbour, const struct gn_mdns_record *r)
@@ -256,6 +257,14 @@ static bool knows_us(const struct gn_mdns *m, struct gn_mdns_message *message)
     return false;
 }
 
+void gn_mdns_announce(struct gn_mdns *m, gn_time_us now)
+{
+    gn_time_us at = random_answer_time(m, now);
+    if (m->told_at) /* Send the records at most once per second (RFC 6762 section 6). */
+        at = gn_time_max(at, gn_time_add(m->told_at, BURST));
+    m->tell_at = gn_time_min(m->tell_at, at);
+}
+
 static void receive_query(struct gn_mdns *m, struct gn_mdns_message *message, gn_time_us now)
 {
     struct gn_mdns_question q;
@@ -267,12 +276,8 @@ static void receive_query(struct gn_mdns *m, struct gn_mdns_message *message, gn
         asked = true;
         needed = needed || !can_be_known;
     }
-    if (!asked || (!needed && knows_us(m, message)))
-        return;
-    gn_time_us at = random_answer_time(m, now);
-    if (m->told_at) /* Respond at most once per second (RFC 6762 section 6). */
-        at = gn_time_max(at, gn_time_add(m->told_at, BURST));
-    m->tell_at = gn_time_min(m->tell_at, at);
+    if (asked && (needed || !knows_us(m, message)))
+        gn_mdns_announce(m, now);
 }
 
 void gn_mdns_receive(struct gn_mdns *m, const uint8_t *data, size_t len, gn_time_us now)
@@ -295,11 +300,11 @@ static bool give_neighbour_news(struct gn_mdns *m, struct gn_mdns_event *ev, gn_
     for (size_t i = 0; i < GN_MDNS_NEIGHBOURS_MAX; i++) {
         struct gn_mdns_entry *e = &m->entries[i];
         const bool lost = e->ends_at && e->ends_at <= now;
-        if (!lost && !(e->ends_at && e->is_news))
+        if (!lost && !(e->ends_at && (e->is_news || e->is_repeat)))
             continue;
-        ev->type = lost ? GN_MDNS_LOST : GN_MDNS_FOUND;
+        ev->type = lost ? GN_MDNS_LOST : e->is_news ? GN_MDNS_FOUND : GN_MDNS_REPEATED;
         ev->who = e->who;
-        e->is_news = false;
+        e->is_news = e->is_repeat = false;
         if (lost)
             e->ends_at = 0;
         return true;

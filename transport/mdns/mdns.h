@@ -43,14 +43,15 @@ struct gn_mdns_entry {
     struct gn_mdns_neighbour who;
     gn_time_us ends_at; /* Expiry time of the entry, or 0 if the slot is free. */
     gn_time_us heard_at;
-    bool is_news;
+    bool is_news, is_repeat; /* A GN_MDNS_FOUND or a GN_MDNS_REPEATED is pending. */
 };
 
 enum gn_mdns_event_type {
     GN_MDNS_NOTHING,
-    GN_MDNS_SEND,  /* Send the event's packet to the multicast group. */
-    GN_MDNS_FOUND, /* A neighbour has appeared or changed its records. */
-    GN_MDNS_LOST,  /* A neighbour has sent a goodbye, or its records have expired. */
+    GN_MDNS_SEND,     /* Send the event's packet to the multicast group. */
+    GN_MDNS_FOUND,    /* A neighbour has appeared or changed its records. */
+    GN_MDNS_LOST,     /* A neighbour has sent a goodbye, or its records have expired. */
+    GN_MDNS_REPEATED, /* A neighbour has announced its unchanged records again. */
 };
 
 struct gn_mdns_event {
@@ -82,6 +83,8 @@ GN_MUST_CHECK enum gn_err gn_mdns_init(struct gn_mdns *m, const struct gn_mdns_c
 /* Starts announcing and querying. Call again when the interface's addresses change. The ports in `addrs` are
  * ignored. */
 void gn_mdns_begin(struct gn_mdns *m, const struct gn_addr *addrs, size_t len, gn_time_us now);
+/* Schedules one more announcement, at least a second after the previous one. */
+void gn_mdns_announce(struct gn_mdns *m, gn_time_us now);
 /* Handles a datagram that was sent to the multicast group. */
 void gn_mdns_receive(struct gn_mdns *m, const uint8_t *data, size_t len, gn_time_us now);
 /* Writes the next event to `ev`. Call repeatedly until the type is GN_MDNS_NOTHING. */

@@ -279,7 +279,9 @@ void gn_traversal_dial_record(struct gn_traversal_dial *f, const struct gn_id *p
     s->has_record = true;
     for (size_t i = 0; i < candidates.addrs_len; i++)
         add_target(s, &candidates.addrs[i], false);
-    for (size_t i = 0, calls = 0; i < candidates.relays_len && calls < CALLS_PER_RECORD && !s->direct_only; i++) {
+    if (s->direct_only || s->any) /* The record of a reachable peer names a relay too. */
+        return;
+    for (size_t i = 0, calls = 0; i < candidates.relays_len && calls < CALLS_PER_RECORD; i++) {
         const struct gn_contact *relay = &candidates.relays[i];
         if (gn_id_eq(&relay->id, &f->env->self) || gn_id_eq(&relay->id, peer))
             continue;

@@ -103,8 +103,7 @@ gn_time_us gn_traversal_engine_tick(struct gn_traversal_engine *e)
 
     if (gn_time_sub(now, e->ticked_at) >= tick_interval(e, now)) {
         e->ticked_at = now;
-        gn_traversal_relay_client_tick(e->client, !gn_traversal_io_is_dialled(e->env.io) ||
-                                                      gn_traversal_io_needs_relay(e->env.io));
+        gn_traversal_relay_client_tick(e->client, gn_traversal_io_need(e->env.io));
         gn_traversal_relay_server_tick(e->server);
         if (gn_traversal_io_retry(e->env.io))
             gn_traversal_relay_client_renew(e->client);
@@ -164,7 +163,8 @@ bool gn_traversal_engine_answered(struct gn_traversal_engine *e, uint64_t cookie
 {
     gn_traversal_io_record_input(
         e->env.io, &(struct gn_traversal_event){.what = GN_TRAVERSAL_IN_ANSWERED, .number = cookie, .peer = *from});
-    return gn_traversal_dial_answered(e->dial, cookie, from);
+    return gn_traversal_dial_answered(e->dial, cookie, from) ||
+           gn_traversal_relay_client_answered(e->client, cookie, from);
 }
 
 void gn_traversal_engine_record(struct gn_traversal_engine *e, const struct gn_id *peer, struct gn_slice candidates)
@@ -223,6 +223,7 @@ void gn_traversal_engine_status(const struct gn_traversal_engine *e, struct gn_t
     memset(out, 0, sizeof *out);
     out->direct = gn_traversal_io_peek_dialled(e->env.io);
     out->relays_len = gn_traversal_relay_client_relays(e->client, out->relays);
+    out->seen_len = gn_traversal_relay_client_seen(e->client, out->seen);
     out->relaying = e->relay == GN_TRAVERSAL_RELAY_ON || (e->relay == GN_TRAVERSAL_RELAY_AUTO && out->direct);
     out->reservations = gn_relay_reservations(tables);
     out->circuits = gn_relay_circuits(tables);

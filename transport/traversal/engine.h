@@ -1,7 +1,7 @@
 /* transport/traversal/engine.h - NAT traversal: relays, path searches and hole punching.
  *
- * A publicly reachable node is dialled directly and may relay for other nodes (relay_server.h). Any other node keeps
- * reservations at relays and publishes them in a signed record (relay_client.h). When the links need a connection,
+ * A publicly reachable node is dialled directly and may relay for other nodes (relay_server.h). Nodes keep
+ * reservations at relays and publish them in a signed record (relay_client.h). When the links need a connection,
  * the engine searches for paths (dial.h). A relayed connection then migrates to a direct path if possible
  * (hole_punch.h).
  *
@@ -46,14 +46,17 @@ struct gn_traversal_status {
     bool direct;                                            /* True if peers can dial this node directly. */
     struct gn_contact relays[GN_NAT_CANDIDATES_RELAYS_MAX]; /* The relays at which this node has a reservation. */
     size_t relays_len;
+    struct gn_addr seen[GN_NAT_CANDIDATES_SEEN_MAX]; /* This node's addresses as those relays see them, newest last. */
+    size_t seen_len;
     bool relaying;                     /* True if this node offers to relay for other nodes. */
     size_t reservations, circuits;     /* Reservations and circuits that this node holds for other nodes. */
     struct gn_relay_counters counters; /* Statistics of the traffic that this node has relayed. */
     /* Bytes that this node has received and sent on its own connections through relays. */
     uint64_t bytes_in, bytes_out;
     /* The daemon (node/traversal) fills in the following fields for networks that block UDP. */
-    size_t exits;       /* Number of nodes that currently tunnel through this node. */
-    const char *tunnel; /* URL of the exit node that this node tunnels through, or NULL if UDP works. */
+    size_t exits;               /* Number of nodes that currently tunnel through this node. */
+    const char *tunnel;         /* URL of the exit node that this node tunnels through, or NULL if UDP works. */
+    const char *tunnel_failure; /* The URL and the error of the latest attempt while a tunnel is lacking, or NULL. */
 };
 
 GN_MUST_CHECK enum gn_err gn_traversal_engine_new(struct gn_traversal_engine **out,

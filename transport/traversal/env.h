@@ -24,6 +24,13 @@ enum gn_traversal_meeting {
     GN_TRAVERSAL_MEETING_RUNNING,
 };
 
+/* The reservations that a node keeps. */
+enum gn_traversal_need {
+    GN_TRAVERSAL_NEEDS_NOTHING,
+    GN_TRAVERSAL_NEEDS_SPARE, /* The node seems reachable, and keeps one reservation that a full relay may displace. */
+    GN_TRAVERSAL_NEEDS_RELAYS,
+};
+
 /* Callbacks to the node. Only `deliver` may call back into the engine. */
 struct gn_traversal_calls {
     /* Sends a small encrypted query to test an address. The node reports the response with
@@ -37,7 +44,8 @@ struct gn_traversal_calls {
     void (*forward)(void *ctx, const struct gn_addr *to, uint64_t token, const struct gn_udp_packet *packet);
     /* Passes a packet that arrived through a relay to QUIC. */
     void (*deliver)(void *ctx, const struct gn_udp_packet *packet);
-    /* Fills `out` with public nodes that responded recently and could act as relays. Returns their number. */
+    /* Fills `out` with nodes that responded recently and could act as relays for the current need. Returns their
+     * number. */
     size_t (*relays)(void *ctx, struct gn_contact *out, size_t cap);
     /* Works like `relays`, but lists only relays that have both IPv4 and IPv6. May be NULL. */
     size_t (*dual_stack_relays)(void *ctx, struct gn_contact *out, size_t cap);
@@ -47,9 +55,8 @@ struct gn_traversal_calls {
     struct gn_addr (*observed)(void *ctx);
     /* Returns true if peers can dial this node directly. */
     bool (*is_dialled)(void *ctx);
-    /* Returns true if this node needs a relay although `is_dialled` is true, because its reachability is only presumed
-     * or is limited to one of IPv4 and IPv6. May be NULL. */
-    bool (*needs_relay)(void *ctx);
+    /* If this is NULL, the node needs relays unless `is_dialled` is true, and keeps no spare. */
+    enum gn_traversal_need (*need)(void *ctx);
     /* Starts a lookup of the peer's signed record. The node calls gn_traversal_engine_record for each result, and
      * then gn_traversal_engine_record_over. Returns false if the lookup cannot start. `is_frugal` is true if the record
      * probably does not exist. */

@@ -47,7 +47,7 @@ enum entry {
     PORTS,
     VERIFIED,
     FIND_NODE,
-    NEEDS_RELAY,
+    NEED,
     MEET
 };
 
@@ -557,11 +557,14 @@ bool gn_traversal_io_is_dialled(struct gn_traversal_io *n)
     return code_number(n, IS_DIALLED, 0, gn_traversal_io_peek_dialled(n)) != 0;
 }
 
-bool gn_traversal_io_needs_relay(struct gn_traversal_io *n)
+enum gn_traversal_need gn_traversal_io_need(struct gn_traversal_io *n)
 {
-    const bool live = io_is_live(n) && n->config.calls->needs_relay && n->config.calls->needs_relay(n->config.ctx);
+    enum gn_traversal_need live =
+        gn_traversal_io_peek_dialled(n) ? GN_TRAVERSAL_NEEDS_NOTHING : GN_TRAVERSAL_NEEDS_RELAYS;
 
-    return code_number(n, NEEDS_RELAY, 0, live) != 0;
+    if (io_is_live(n) && n->config.calls->need)
+        live = n->config.calls->need(n->config.ctx);
+    return (enum gn_traversal_need)(code_number(n, NEED, 0, live) % (GN_TRAVERSAL_NEEDS_RELAYS + 1U));
 }
 
 bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer, bool is_frugal)

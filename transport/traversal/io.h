@@ -120,7 +120,7 @@ struct gn_addr gn_traversal_io_observed(struct gn_traversal_io *n);
 bool gn_traversal_io_is_dialled(struct gn_traversal_io *n);
 /* Works like gn_traversal_io_is_dialled, but the call is not recorded. Use it only for statistics. */
 bool gn_traversal_io_peek_dialled(const struct gn_traversal_io *n);
-bool gn_traversal_io_needs_relay(struct gn_traversal_io *n);
+enum gn_traversal_need gn_traversal_io_need(struct gn_traversal_io *n);
 bool gn_traversal_io_lookup(struct gn_traversal_io *n, const struct gn_id *peer, bool is_frugal);
 void gn_traversal_io_find_node(struct gn_traversal_io *n, const struct gn_id *peer);
 enum gn_traversal_meeting gn_traversal_io_meet(struct gn_traversal_io *n, const struct gn_id *peer, gn_time_us search);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/delay.h"
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/traversal/io.h"
 #include "transport/traversal/relay_limit.h"
@@ -22,9 +23,13 @@
 #define AGAIN_LOST GN_SECONDS(5)
 /* Delay after the last remaining reservation was lost. It is short because the node is unreachable without a relay. */
 #define AGAIN_LOST_LAST GN_SECONDS(1)
-/* The reserved relays count as failed when none of them has responded for this long. An idle connection looks silent
- * for one round trip after each keep-alive. */
+/* The reserved relays count as failed when none of them has responded for this long. */
 #define UNRESPONSIVE_AFTER GN_SECONDS(3)
+/* The delay between requests for a spare reservation doubles up to AGAIN_SILENT_MAX, until one has lasted this long. */
+#define SPARE_STABLE GN_MINUTES(1)
+/* The delay between probes to the IPv4 address of a relay that is connected over IPv6 doubles within these bounds. */
+#define IPV4_PROBE_FIRST GN_SECONDS(1)
+#define IPV4_PROBE_LAST GN_MINUTES(2)
 
 /* The first slot is used only if no other slot has a relay with both IPv4 and IPv6. Without such a relay, peers of one
  * address family may be unable to reach this node. The slot is first because peers try a record's relays in order. */
@@ -44,7 +49,11 @@ struct slot {
     bool refused;
     gn_time_us since;
     gn_time_us renew_at;
-    struct gn_addr seen; /* This node's address as the relay sees it. */
+    struct gn_addr seen;        /* This node's address as the relay sees it. */
+    struct gn_addr public_addr; /* The address that the relay has sent. Releases up to 0.4.0 send none. */
+    uint64_t cookie;            /* Identifies the latest probe to `public_addr`. */
+    unsigned probes;
+    gn_time_us probe_at;
 };
 
 struct refused {
@@ -61,6 +70,9 @@ struct gn_traversal_relay_client {
     size_t refused_next;
     gn_time_us refusal_wait; /* The latest delay after a refusal, or 0 if a reservation has been granted since. */
     gn_time_us failover_at;  /* 0 while a reserved relay responds, and GN_TIME_NEVER after the failover. */
+    enum gn_traversal_need need;
+    unsigned spare_requests;
+    gn_time_us spare_at; /* The earliest time of the next request for a spare reservation. */
 };
 
 /* ---- Choosing a relay ---- */
@@ -142,8 +154,9 @@ static bool is_near(const struct gn_traversal_relay_client *client, const struct
     return false;
 }
 
-/* Chooses a relay at random to spread the load. It prefers an IP network in which this node has no relay yet.
- * Returns false if no relay is available, or if `dual_stack` is set and the node already has such a relay. */
+/* Chooses a relay at random to spread the load. It prefers a relay outside the LAN, and then an IP network in which
+ * this node has no relay yet. Returns false if no relay is available, or if `dual_stack` is set and the node already
+ * has such a relay. */
 static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_contact *out, bool dual_stack)
 {
     const struct gn_traversal_env *env = client->config.env;
@@ -157,8 +170,8 @@ static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_con
             return false;
         if (!may_ask_relay(client, &peers[i], now))
             continue;
-        const size_t rank =
-            1 + (size_t)gn_rng_below(client->config.env->rng, 1000) + (is_near(client, &peers[i]) ? 0 : 1000);
+        const size_t rank = 1 + (size_t)gn_rng_below(client->config.env->rng, 1000) +
+                            (is_near(client, &peers[i]) ? 0 : 1000) + (gn_addr_is_private(&peers[i].addr) ? 0 : 2000);
         if (rank > best) {
             best = rank;
             *out = peers[i];
@@ -172,7 +185,9 @@ static bool choose_relay(struct gn_traversal_relay_client *client, struct gn_con
 static void send_reserve(struct slot *p)
 {
     uint8_t bytes[GN_RELAY_FRAME_MAX];
-    const size_t len = gn_relay_frame_write(bytes, &(struct gn_relay_frame){.type = GN_RELAY_RESERVE});
+    const struct gn_relay_frame frame = {.type = GN_RELAY_RESERVE,
+                                         .is_spare = p->client->need == GN_TRAVERSAL_NEEDS_SPARE};
+    const size_t len = gn_relay_frame_write(bytes, &frame);
 
     /* If the write fails, only log it, because a timeout will end the reservation. */
     if (gn_traversal_stream_write(p->stream, gn_slice_of(bytes, len), false))
@@ -198,6 +213,15 @@ static void on_reserved(struct slot *p, const struct gn_relay_frame *f)
     p->client->config.changed(p->client->config.owner);
 }
 
+static void on_public_addr(struct slot *p, const struct gn_addr *addr)
+{
+    if (!gn_addr_is_usable(addr) || gn_addr_is_private(addr) || gn_addr_eq(addr, &p->public_addr))
+        return;
+    p->public_addr = *addr;
+    if (p->state == UP && gn_addr_is_private(&p->relay.addr))
+        p->client->config.changed(p->client->config.owner);
+}
+
 static void on_incoming(const struct slot *p, const struct gn_relay_frame *f)
 {
     const struct gn_circuit circuit = {
@@ -219,6 +243,8 @@ static void on_frame(struct slot *p, const struct gn_relay_frame *f)
 
     if (f->type == GN_RELAY_RESERVED)
         on_reserved(p, f);
+    else if (f->type == GN_RELAY_ADDRESS)
+        on_public_addr(p, &f->addr);
     else if (f->type == GN_RELAY_INCOMING)
         on_incoming(p, f);
     else if (f->type == GN_RELAY_LIMIT)
@@ -240,7 +266,8 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     while ((err = gn_relay_frame_read(&p->reader, &f, &data)) == GN_OK && f.type != GN_RELAY_REFUSED)
         on_frame(p, &f);
     p->refused = err == GN_OK;
-    if (p->refused && gn_traversal_relay_client_relays(p->client, relays) == 0)
+    if (p->refused && p->client->need == GN_TRAVERSAL_NEEDS_RELAYS &&
+        gn_traversal_relay_client_relays(p->client, relays) == 0)
         gn_traversal_relay_limit_note(p->client->config.env, &p->client->config.env->self, &p->relay, f.reason);
     if (fin || err != GN_E_NOT_FOUND) /* The relay refused, or sent a malformed frame. */
         gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
@@ -321,6 +348,30 @@ static void follow_relay(struct slot *p)
     p->client->config.changed(p->client->config.owner);
 }
 
+/* Only a connection over IPv4 shows the address that this node's NAT assigns. The connection migrates if the relay
+ * responds to the probe. */
+static void probe_ipv4(struct slot *p, gn_time_us now)
+{
+    const struct gn_traversal_env *env = p->client->config.env;
+
+    if (p->relay.addr.family != GN_ADDR_V6 || p->public_addr.family != GN_ADDR_V4 || now < p->probe_at)
+        return;
+    p->probe_at = gn_time_add(now, gn_delay_doubled(IPV4_PROBE_FIRST, p->probes++, IPV4_PROBE_LAST));
+    p->cookie = gn_rng_u64(env->rng);
+    gn_traversal_io_probe(env->io, p->cookie, &(struct gn_contact){.id = p->relay.id, .addr = p->public_addr}, false);
+}
+
+bool gn_traversal_relay_client_answered(struct gn_traversal_relay_client *client, uint64_t cookie,
+                                        const struct gn_contact *from)
+{
+    for (const struct slot *p = client->slots; p < client->slots + SLOTS; p++)
+        if (p->probes > 0 && p->cookie == cookie) {
+            gn_traversal_io_way(client->config.env->io, &from->id, &from->addr);
+            return true;
+        }
+    return false;
+}
+
 /* The reservation at a crashed relay lasts until QUIC's idle timeout. The delays of the silent relays end earlier. */
 static void watch_reserved_relays(struct gn_traversal_relay_client *client, gn_time_us now)
 {
@@ -342,22 +393,56 @@ static void watch_reserved_relays(struct gn_traversal_relay_client *client, gn_t
     }
 }
 
-void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bool wanted)
+/* Returns the reservation to keep as the spare, or NULL. Requests a reservation if all slots are free. A relay that has
+ * sent no address cannot displace a spare, and a relay in the LAN fails together with this node's router. */
+static const struct slot *maintain_spare(struct gn_traversal_relay_client *client, gn_time_us now)
+{
+    struct slot *const last = &client->slots[SLOTS - 1U];
+    const struct slot *spare = NULL;
+    bool are_all_free = true;
+
+    for (const struct slot *p = client->slots; p <= last; p++) {
+        are_all_free = are_all_free && p->state == FREE;
+        if (p->state == UP && p->public_addr.family != GN_ADDR_NONE &&
+            (!spare || gn_addr_is_private(&spare->relay.addr)))
+            spare = p;
+    }
+    if (spare && gn_time_sub(now, spare->since) >= SPARE_STABLE) {
+        client->spare_requests = 0;
+        client->spare_at = 0;
+    }
+    if (are_all_free && now >= client->spare_at) {
+        request_reservation(client, last);
+        if (last->state == RESERVING)
+            client->spare_at =
+                gn_time_add(now, gn_delay_doubled(AGAIN_LOST_LAST, client->spare_requests++, AGAIN_SILENT_MAX));
+    }
+    return spare;
+}
+
+void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, enum gn_traversal_need need)
 {
     const gn_time_us now = gn_traversal_io_now(client->config.env->io);
+    const bool has_changed = need != client->need;
 
+    client->need = need;
     watch_reserved_relays(client, now);
+    const struct slot *spare = need == GN_TRAVERSAL_NEEDS_SPARE ? maintain_spare(client, now) : NULL;
+
     for (size_t i = 1; i <= SLOTS; i++) {
         struct slot *p = &client->slots[i % SLOTS]; /* DUAL_STACK_SLOT is last, because it depends on the others. */
-        if (p->state == UP)
+        const bool wanted = need == GN_TRAVERSAL_NEEDS_RELAYS || p == spare;
+        if (p->state == UP) {
             follow_relay(p);
+            probe_ipv4(p, now);
+        }
         if (p->state == FREE && wanted)
             request_reservation(client, p);
         else if (p->state == RESERVING && gn_time_sub(now, p->since) > RESERVE_TIMEOUT)
             gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
         else if (p->state == UP && !wanted)
             gn_traversal_stream_abort(p->stream, GN_LINK_DONE);
-        else if (p->state == UP && now >= p->renew_at) {
+        else if ((p->state == UP && now >= p->renew_at) || (p->state != FREE && has_changed)) {
             p->renew_at = gn_time_add(now, GN_SECONDS(60));
             send_reserve(p);
         }
@@ -397,9 +482,14 @@ size_t gn_traversal_relay_client_relays(const struct gn_traversal_relay_client *
 {
     size_t len = 0;
 
-    for (size_t i = 0; i < SLOTS; i++)
-        if (client->slots[i].state == UP)
-            out[len++] = client->slots[i].relay;
+    for (const struct slot *p = client->slots; p < client->slots + SLOTS; p++) {
+        if (p->state != UP)
+            continue;
+        out[len] = p->relay;
+        if (gn_addr_is_private(&p->relay.addr) && p->public_addr.family != GN_ADDR_NONE)
+            out[len].addr = p->public_addr;
+        len++;
+    }
     return len;
 }
 

@@ -1,5 +1,4 @@
-/* transport/traversal/relay_client.h - keeps reservations at relays for a node that peers cannot dial, and accepts
- * circuits. */
+/* transport/traversal/relay_client.h - keeps reservations at relays, and accepts circuits. */
 #ifndef GN_TRANSPORT_TRAVERSAL_RELAY_CLIENT_H
 #define GN_TRANSPORT_TRAVERSAL_RELAY_CLIENT_H
 
@@ -25,14 +24,18 @@ GN_MUST_CHECK enum gn_err gn_traversal_relay_client_new(struct gn_traversal_rela
                                                         const struct gn_traversal_relay_client_config *config);
 /* Frees `client`, which may be NULL. Call this function after gn_links_stop. */
 void gn_traversal_relay_client_free(struct gn_traversal_relay_client *client);
-/* Requests, renews and ends reservations. Call about once per second, with `wanted` true if the node needs relays. */
-void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, bool wanted);
+/* Requests, renews and ends reservations. Call about once per second. */
+void gn_traversal_relay_client_tick(struct gn_traversal_relay_client *client, enum gn_traversal_need need);
+/* Handles the response to a probe. Returns false if `cookie` is unknown. */
+bool gn_traversal_relay_client_answered(struct gn_traversal_relay_client *client, uint64_t cookie,
+                                        const struct gn_contact *from);
 /* Fills `out` with this node's addresses as its relays see them, newest last, and returns their number. */
 size_t gn_traversal_relay_client_seen(const struct gn_traversal_relay_client *client,
                                       struct gn_addr out[GN_NAT_CANDIDATES_SEEN_MAX]);
 /* Renews all reservations immediately, so that the relays learn of a changed address. */
 void gn_traversal_relay_client_renew(struct gn_traversal_relay_client *client);
-/* Fills `out` with the relays at which this node has a reservation, and returns their number. */
+/* Fills `out` with the relays at which this node has a reservation, at their public addresses, and returns their
+ * number. */
 size_t gn_traversal_relay_client_relays(const struct gn_traversal_relay_client *client,
                                         struct gn_contact out[GN_NAT_CANDIDATES_RELAYS_MAX]);
 

@@ -23,6 +23,7 @@ struct client {
     uint64_t token;       /* The token of the initiator's end of the circuit. */
     gn_time_us notice_at; /* The earliest time at which this client learns of another refused circuit. */
     bool has_circuit;
+    bool is_spare;     /* The client seems reachable without its reservation. */
     bool write_failed; /* True if a write failed, usually because the client is not reading. */
 };
 
@@ -69,6 +70,40 @@ static void refuse_circuit(struct client *v, const struct gn_id *target, enum gn
     }
 }
 
+/* Returns false if the relay is full. A client that needs its reservation displaces a spare one. */
+static bool add_reservation(struct client *v, const struct gn_contact *peer)
+{
+    struct gn_relay *relay = v->server->relay;
+
+    while (gn_relay_reserve(relay, peer, v)) {
+        if (v->is_spare)
+            return false;
+        struct client *displaced = gn_relay_displace_spare(relay, peer);
+        if (!displaced) {
+            gn_relay_note_limit(relay, GN_RELAY_FULL, gn_traversal_io_now(v->server->config.env->io));
+            return false;
+        }
+        displaced->until = 0;
+        refuse_client(displaced, GN_RELAY_FULL);
+    }
+    if (v->is_spare)
+        gn_relay_mark_spare(relay, &peer->id);
+    return true;
+}
+
+/* Sends this relay's first public IPv4 address, or else its first public IPv6 address. */
+static void send_public_addr(struct client *v)
+{
+    struct gn_addr addrs[GN_NAT_CANDIDATES_ADDRS_MAX];
+    struct gn_relay_frame frame = {.type = GN_RELAY_ADDRESS};
+
+    for (size_t i = gn_traversal_io_addrs(v->server->config.env->io, addrs); i-- > 0;)
+        if (!gn_addr_is_private(&addrs[i]) && (addrs[i].family == GN_ADDR_V4 || frame.addr.family != GN_ADDR_V4))
+            frame.addr = addrs[i];
+    if (frame.addr.family != GN_ADDR_NONE)
+        send_client_frame(v, &frame);
+}
+
 static void on_reserve(struct client *v)
 {
     struct gn_traversal_relay_server *s = v->server;
@@ -79,16 +114,13 @@ static void on_reserve(struct client *v)
         refuse_client(v, GN_RELAY_NO_RELAY);
         return;
     }
-    if (gn_addr_is_relayed(&peer.addr) || gn_relay_reserve(s->relay, &peer, v)) {
-        /* Either the reservation failed, or the client is itself connected through a relay. Relays cannot be
-         * chained. */
-        if (!gn_addr_is_relayed(&peer.addr))
-            gn_relay_note_limit(s->relay, GN_RELAY_FULL, gn_traversal_io_now(s->config.env->io));
+    if (gn_addr_is_relayed(&peer.addr) || !add_reservation(v, &peer)) { /* Relays cannot be chained. */
         refuse_client(v, GN_RELAY_FULL);
         return;
     }
     v->until = gn_time_add(gn_traversal_io_now(s->config.env->io), GN_TRAVERSAL_RESERVATION);
     v->addr = peer.addr;
+    send_public_addr(v);
     send_client_frame(v, &(struct gn_relay_frame){.type = GN_RELAY_RESERVED,
                                                   .seconds = (uint32_t)(GN_TRAVERSAL_RESERVATION / GN_SECONDS(1)),
                                                   .rate = (uint32_t)s->config.relay.circuit_rate,
@@ -152,10 +184,12 @@ static void on_data(void *user, struct gn_slice data, bool fin)
     enum gn_err err = GN_OK;
 
     while (v->stream && (err = gn_relay_frame_read(&v->reader, &frame, &data)) == GN_OK) {
-        if (frame.type == GN_RELAY_RESERVE)
+        if (frame.type == GN_RELAY_RESERVE) {
+            v->is_spare = frame.is_spare;
             on_reserve(v);
-        else if (frame.type == GN_RELAY_CONNECT)
+        } else if (frame.type == GN_RELAY_CONNECT) {
             on_connect(v, &frame.id);
+        }
     }
     if (v->stream && (fin || err == GN_E_MALFORMED))
         gn_traversal_stream_abort(v->stream, fin ? GN_LINK_DONE : GN_LINK_BAD_REQUEST);

@@ -73,7 +73,7 @@ static void run_node(struct link *l, unsigned node)
             l->last = ev.who;
         } else if (ev.type == GN_MDNS_LOST) {
             l->lost[node][number_of(&ev.who)]++;
-        } else {
+        } else if (ev.type == GN_MDNS_SEND) {
             l->sent[node]++;
             l->sent_at[node] = l->now;
             hear(l, ev.packet, ev.len);

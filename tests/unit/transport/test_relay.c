@@ -274,7 +274,7 @@ static void a_node_that_reserves_anew_keeps_its_circuits(void **state)
     end(r);
 }
 
-static void with_a_network_key_one_subnet_may_use_the_whole_relay(void **state)
+static void with_a_network_key_one_address_may_use_the_whole_relay(void **state)
 {
     struct gn_relay *r = begin((struct gn_relay_config){.has_network_key = true});
     const struct gn_contact home = node(0);
@@ -284,12 +284,38 @@ static void with_a_network_key_one_subnet_may_use_the_whole_relay(void **state)
     (void)state;
     for (unsigned i = 0; i < GN_RELAY_RESERVATIONS_MAX + 2U; i++) {
         struct gn_contact c = node(i);
-        c.addr = (struct gn_addr){.family = GN_ADDR_V6, .ip = {0x2a, [15] = (uint8_t)i}, .port = 4747};
+        c.addr = (struct gn_addr){.family = GN_ADDR_V6, .ip = {0x2a}, .port = (uint16_t)(1000 + i)};
         reservations += gn_relay_reserve(r, &c, NULL) == GN_OK;
         circuits += gn_relay_connect(r, ends, &c, NULL, &home.id, 0) == GN_OK;
     }
     assert_int_equal(reservations, GN_RELAY_RESERVATIONS_MAX);
     assert_int_equal(circuits, GN_RELAY_PER_TARGET_MAX);
+    end(r);
+}
+
+static void only_a_spare_that_makes_room_is_displaced(void **state)
+{
+    struct gn_relay *r = begin((struct gn_relay_config){.reservations_max = GN_RELAY_PER_CLIENT_MAX + 1U});
+    struct gn_contact office[GN_RELAY_PER_CLIENT_MAX + 1U], spare = node(100), home = node(101);
+    const struct gn_contact *ninth = &office[GN_RELAY_PER_CLIENT_MAX];
+
+    (void)state;
+    for (unsigned i = 0; i <= GN_RELAY_PER_CLIENT_MAX; i++) {
+        office[i] = (struct gn_contact){.id = node(i).id, .addr = node(0).addr};
+        assert_int_equal(gn_relay_reserve(r, &office[i], &office[i]), &office[i] == ninth ? GN_E_FULL : GN_OK);
+    }
+    assert_int_equal(gn_relay_reserve(r, &spare, &spare), GN_OK);
+    gn_relay_mark_spare(r, &spare.id);
+    assert_null(gn_relay_displace_spare(r, ninth));
+    assert_int_equal(gn_relay_reserve(r, &home, &home), GN_E_FULL);
+    assert_ptr_equal(gn_relay_displace_spare(r, &home), &spare);
+    assert_int_equal(gn_relay_reserve(r, &home, &home), GN_OK);
+    gn_relay_mark_spare(r, &office[0].id);
+    assert_int_equal(gn_relay_reserve(r, &office[0], &office[0]), GN_OK); /* The node needs its reservation again. */
+    assert_null(gn_relay_displace_spare(r, ninth));
+    gn_relay_mark_spare(r, &office[1].id);
+    assert_ptr_equal(gn_relay_displace_spare(r, ninth), &office[1]);
+    assert_int_equal(gn_relay_reserve(r, ninth, NULL), GN_OK);
     end(r);
 }
 
@@ -307,7 +333,8 @@ int main(void)
         cmocka_unit_test(one_group_of_addresses_cannot_take_all_circuits_to_a_node),
         cmocka_unit_test(circuits_end_when_idle_and_with_the_reservation),
         cmocka_unit_test(a_node_that_reserves_anew_keeps_its_circuits),
-        cmocka_unit_test(with_a_network_key_one_subnet_may_use_the_whole_relay),
+        cmocka_unit_test(with_a_network_key_one_address_may_use_the_whole_relay),
+        cmocka_unit_test(only_a_spare_that_makes_room_is_displaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -27,6 +27,9 @@ struct gn_uv_http_turn {
 
 struct gn_uv_http_batch;
 
+/* Returns the most TCP connections that the client at `peer` may have. `app` is from the server's configuration. */
+typedef size_t (*gn_uv_http_client_max_fn)(void *app, const struct gn_addr *peer);
+
 struct gn_uv_http_base {
     struct gn_uv_http_server_config config;
     struct gn_http_pool pool;         /* Caching allocator on top of config.alloc, for connections and their buffers. */
@@ -38,9 +41,9 @@ struct gn_uv_http_base {
     /* Index of this server's thread among the threads that share the listening ports. It is 0 if there is only one
      * thread. */
     unsigned thread;
-    size_t client_max; /* Maximum connections per client, or 0 for no limit. */
-    bool evicts_idle;  /* See gn_uv_http_server_evict_idle. */
-    size_t exempt[2];  /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
+    gn_uv_http_client_max_fn client_max; /* NULL means no limit. */
+    bool evicts_idle;                    /* See gn_uv_http_server_evict_idle. */
+    size_t exempt[2]; /* Number of TCP ([0]) and Unix socket ([1]) connections that connections_max does not count. */
     struct gn_uv_http_server_counters counters;
     bool draining;
     size_t window_growth;           /* The bytes by which the HTTP/2 windows of all connections have grown. */
@@ -69,7 +72,7 @@ void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread);
 /* Protects a server that is open to the internet. Each client (gn_addr_client) may have `client_max` TCP
  * connections. When connections_max is reached, the oldest connection without a running request is closed in favor
  * of a new one. Each accept scans the open connections, so this suits hundreds of connections but not thousands. */
-void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, size_t client_max);
+void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, gn_uv_http_client_max_fn client_max);
 /* Opens the idle and check handles and adds them to b->handles. */
 void gn_uv_http_base_begin(struct gn_uv_http_base *b);
 /* Closes the idle and check handles. */

@@ -1062,7 +1062,7 @@ static bool admit_client(const struct conn *incoming)
         if (!oldest_idle && !is_busy(c))
             oldest_idle = c;
     }
-    if (of_client >= b->client_max)
+    if (of_client >= b->client_max(b->config.app, &incoming->peer))
         return false;
     if (all < b->config.connections_max)
         return true;
@@ -1093,7 +1093,7 @@ static bool admit_conn(struct conn *c)
     struct gn_uv_http_base *b = c->base;
     if (!c->is_unix)
         read_addresses(c);
-    if (b->client_max > 0 && !c->is_unix)
+    if (b->client_max && !c->is_unix)
         return !b->draining && admit_client(c);
     const size_t open = b->open[c->is_unix], max = b->config.connections_max + b->exempt[c->is_unix];
     c->extra = open >= max && !(b->evicts_idle && evict_idle_conn(c));

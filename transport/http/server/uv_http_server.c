@@ -369,7 +369,7 @@ void gn_uv_http_server_set_thread(struct gn_uv_http_server *s, unsigned thread)
     s->base.thread = thread;
 }
 
-void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, size_t client_max)
+void gn_uv_http_server_limit_clients(struct gn_uv_http_server *s, gn_uv_http_client_max_fn client_max)
 {
     s->base.client_max = client_max;
 }

@@ -15,6 +15,7 @@ struct reservation {
     struct gn_contact peer;
     void *user;
     uint32_t circuits;
+    bool is_spare;
 };
 
 struct gn_relay_circuit {
@@ -67,30 +68,25 @@ enum gn_err gn_relay_new(struct gn_relay **out, const struct gn_relay_config *co
 
 /* ---- Reservations ---- */
 
-static uint64_t client_number(const struct gn_relay *r, const struct gn_addr *addr)
+static bool is_address_full(const struct gn_relay *r, const struct gn_contact *peer)
 {
-    return r->config.has_network_key ? gn_addr_host(addr) : gn_addr_client(addr);
-}
-
-static uint32_t count_client(const struct gn_relay *r, const struct gn_contact *peer)
-{
-    const uint64_t client = client_number(r, &peer->addr);
+    const uint64_t client = gn_addr_client(&peer->addr);
     uint32_t cursor = 0, n = 0;
     void *value = NULL;
 
     while (gn_map_next(&r->reservations, &cursor, NULL, &value)) {
         const struct reservation *other = value;
 
-        n += client_number(r, &other->peer.addr) == client && !gn_id_eq(&other->peer.id, &peer->id);
+        n += gn_addr_client(&other->peer.addr) == client && !gn_id_eq(&other->peer.id, &peer->id);
     }
-    return n;
+    return n >= GN_RELAY_PER_CLIENT_MAX && !r->config.has_network_key;
 }
 
 enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, void *user)
 {
     void *value = NULL;
 
-    if (count_client(r, peer) >= GN_RELAY_PER_CLIENT_MAX) {
+    if (is_address_full(r, peer)) {
         return GN_E_FULL;
     }
     const enum gn_err err = gn_map_add(&r->reservations, &value, &peer->id);
@@ -101,6 +97,7 @@ enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, 
     }
     v->peer = *peer;
     v->user = user;
+    v->is_spare = false;
     if (v->circuits > 0) { /* From now on, send notifications about the peer's existing circuits on its new stream. */
         GN_LIST_FOR (n, &r->circuits) {
             struct gn_relay_circuit *c = GN_CONTAINER_OF(n, struct gn_relay_circuit, node);
@@ -143,6 +140,36 @@ void gn_relay_forget(struct gn_relay *r, const void *user)
     }
 }
 
+void gn_relay_mark_spare(struct gn_relay *r, const struct gn_id *id)
+{
+    struct reservation *v = gn_map_get(&r->reservations, id);
+
+    if (v) {
+        v->is_spare = true;
+    }
+}
+
+void *gn_relay_displace_spare(struct gn_relay *r, const struct gn_contact *peer)
+{
+    const bool needs_same_address = is_address_full(r, peer);
+    uint32_t cursor = 0, fewest = UINT32_MAX;
+    void *value = NULL, *user = NULL;
+
+    while (gn_map_next(&r->reservations, &cursor, NULL, &value)) {
+        const struct reservation *v = value;
+
+        if (v->is_spare && v->circuits < fewest && !gn_id_eq(&v->peer.id, &peer->id) &&
+            (!needs_same_address || gn_addr_client(&v->peer.addr) == gn_addr_client(&peer->addr))) {
+            fewest = v->circuits;
+            user = v->user;
+        }
+    }
+    if (user) {
+        gn_relay_forget(r, user);
+    }
+    return user;
+}
+
 /* ---- Circuits ---- */
 
 static struct gn_relay_circuit *find_relay_circuit(const struct gn_relay *r, uint64_t token)
@@ -181,7 +208,7 @@ static bool has_circuit_room(const struct gn_relay *r, const struct reservation 
     }
     GN_LIST_FOR (n, &r->circuits)
         same += GN_CONTAINER_OF(n, struct gn_relay_circuit, node)->group == group;
-    return same < GN_RELAY_PER_GROUP_MAX;
+    return same < GN_RELAY_PER_GROUP_MAX || r->config.has_network_key;
 }
 
 /* Assigns an unused random token to one end of the circuit. Returns false if the token cannot be stored. */
@@ -205,7 +232,7 @@ enum gn_err gn_relay_connect(struct gn_relay *r, struct gn_relay_end ends[2], co
                              void *user, const struct gn_id *target, gn_time_us now)
 {
     struct reservation *v = gn_map_get(&r->reservations, target);
-    const uint64_t group = gn_addr_limit_group(&initiator->addr, r->config.has_network_key);
+    const uint64_t group = gn_addr_group(&initiator->addr);
 
     if (!v || gn_id_eq(&initiator->id, target)) {
         return GN_E_NOT_FOUND;

@@ -32,7 +32,7 @@ struct gn_relay;
 struct gn_relay_config {
     const struct gn_alloc *alloc;
     uint8_t rng_seed[32];
-    bool has_network_key;      /* The limits per subnet apply to each IP address instead (gn_addr_limit_group). */
+    bool has_network_key;      /* Every client has proved the key, so no limit applies per address or subnet. */
     uint32_t reservations_max; /* Maximum number of reservations. 0 selects GN_RELAY_RESERVATIONS_MAX. */
     /* Rate limit of each circuit in bytes per second, for both directions together. 0 means no limit. */
     uint64_t circuit_rate;
@@ -64,6 +64,11 @@ void gn_relay_free(struct gn_relay *r); /* `r` may be NULL. */
 /* Creates or replaces the reservation of `peer`, keeping its circuits. `user` is the caller's handle for the client.
  * Returns GN_E_FULL if there are too many reservations in total or from this address. */
 GN_MUST_CHECK enum gn_err gn_relay_reserve(struct gn_relay *r, const struct gn_contact *peer, void *user);
+/* Marks the node's reservation as a spare, until the next gn_relay_reserve for that node. */
+void gn_relay_mark_spare(struct gn_relay *r, const struct gn_id *id);
+/* Removes a spare reservation so that a refused reservation of `peer` fits, and prefers a spare without circuits.
+ * Returns the `user` of that spare, or NULL if no removal would help. */
+void *gn_relay_displace_spare(struct gn_relay *r, const struct gn_contact *peer);
 /* Returns the `user` of the node's reservation, or NULL if the node has none. */
 void *gn_relay_user_of(const struct gn_relay *r, const struct gn_id *id);
 /* Records that a limit has refused or slowed traffic. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define FRAME_HEADER 2U
+#define FLAG_SPARE 1U
 
 size_t gn_relay_frame_write(uint8_t out[GN_RELAY_FRAME_MAX], const struct gn_relay_frame *f)
 {
@@ -14,6 +15,14 @@ size_t gn_relay_frame_write(uint8_t out[GN_RELAY_FRAME_MAX], const struct gn_rel
     gn_writer_u8(&w, f->type);
     gn_writer_u8(&w, 0);
     switch (f->type) {
+    case GN_RELAY_RESERVE:
+        if (f->is_spare) {
+            gn_writer_u8(&w, FLAG_SPARE);
+        }
+        break;
+    case GN_RELAY_ADDRESS:
+        gn_writer_bytes(&w, addr, gn_addr_to_wire(addr, &f->addr));
+        break;
     case GN_RELAY_RESERVED:
         gn_writer_u32(&w, f->seconds);
         gn_writer_u32(&w, f->rate);
@@ -71,6 +80,10 @@ static enum gn_err decode_relay_frame(struct gn_relay_frame *out, const uint8_t 
     gn_reader_init(&r, gn_slice_of(bytes + FRAME_HEADER, len - FRAME_HEADER));
     switch (out->type) {
     case GN_RELAY_RESERVE:
+        out->is_spare = gn_reader_left(&r) > 0 && (gn_reader_u8(&r) & FLAG_SPARE) != 0;
+        break;
+    case GN_RELAY_ADDRESS:
+        err = read_addr(&r, &out->addr);
         break;
     case GN_RELAY_RESERVED:
         out->seconds = gn_reader_u32(&r);

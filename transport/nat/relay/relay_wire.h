@@ -2,7 +2,7 @@
  *
  * A frame on a QUIC stream is type u8 | length u8 | body. Numbers are big-endian. Unknown types and extra bytes
  * after a known body are skipped.
- *   RESERVE    (empty)                             requests or renews a reservation
+ *   RESERVE    flags u8, or empty                  requests or renews a reservation, which flag 1 marks as a spare
  *   RESERVED   seconds u32 | rate u32 | address    gives the lifetime, the circuit rate and the client's address
  *   CONNECT    id 32                               requests a circuit to this node
  *   CONNECTED  token u64 | address                 confirms the circuit and gives the target's address
@@ -11,6 +11,7 @@
  *   REFUSED    reason u8                           rejects a request
  *   LIMIT      token u64 | rate u32 | burst u32    describes the circuit's token bucket
  *   LIMITED    id 32 | reason u8                   reports that a limit refuses or slows the traffic with this node
+ *   ADDRESS    address                             precedes RESERVED, and gives the relay's public address
  *
  * An address has 6 or 18 bytes. A relayed datagram is 0x08 | token u64 | QUIC packet.
  */
@@ -40,6 +41,7 @@ enum gn_relay_frame_type {
     GN_RELAY_REFUSED = 7,
     GN_RELAY_LIMIT = 8,
     GN_RELAY_LIMITED = 9,
+    GN_RELAY_ADDRESS = 10,
 };
 
 enum gn_relay_reason {
@@ -56,6 +58,7 @@ enum gn_relay_reason {
 struct gn_relay_frame {
     uint8_t type; /* A value of enum gn_relay_frame_type. */
     uint8_t reason;
+    bool is_spare;
     uint32_t seconds, rate, burst;
     uint64_t token;
     struct gn_id id;
