@@ -15,13 +15,14 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e"))
 
-from libswarm import Failure, Node, Swarm, check  # noqa: E402 - the path comes first
+from libswarm import Failure, Node, Swarm, check, run  # noqa: E402 - the path comes first
 
 # what ./dev unpacks instead of installing it
 os.environ["PATH"] += "".join(f":{HERE.parents[1]}/build/tools/usr/{folder}" for folder in ("bin", "sbin"))
 NATLAB = str(HERE / "lab" / "natlab.sh")
 TOOLS = ("ip", "nft", "conntrack", "nsenter", "unshare", "ss", "sysctl")
 PORT = 4747
+RECIPE_SERVER = "--mode server --relay on --relay-rate 5MB --relay-month 500GB --relay-listen 0.0.0.0:443".split()
 numbers = itertools.count(1)
 
 
@@ -153,6 +154,16 @@ class NatSwarm(Swarm):
     def start_public(self, count):
         for number in range(1, count + 1):
             self.bootstrap.append(self.start_in(f"pub{number}", options=["--mode", "server", "--relay-listen", "0.0.0.0:443"])[0].address)
+
+    def start_recipe(self, *hosts, options=()):
+        """Starts public nodes as docs/recipes/public-node.md does, with a tunnel server. All later nodes get the network key."""
+        key = os.path.join(self.dir, "team.key")
+        check(run("network", "new-key", key).returncode == 0, "cannot create the network key")
+        self.options += ["--network-key", key]
+        for host in hosts:
+            node = self.start_in(host, options=[*RECIPE_SERVER, *options])[0]
+            self.bootstrap.append(f"{self.lab.address(host)}:{PORT}")
+        return node
 
 
 class Arrivals:

@@ -19,7 +19,7 @@ BEHAVIOUR = {"none": ("E", "E", True, False), "fw": ("E", "AP", True, False), "f
              "symseq": ("AP", "AP", False, False), "cgnat": ("AP", "AP", False, False), "cgneim": ("E", "AP", True, False),
              "hairpin": ("E", "AP", True, False), "noudp": ("blocked", None, None, None)}
 
-PAIRS = ("none/portres", "none/symmetric", "none/cgnat")
+PAIRS = ("none/portres", "none/symmetric", "none/cgnat", "portres/cgnat")
 
 
 def each_type_maps_and_filters_as_its_name_says():
@@ -92,7 +92,7 @@ def peers_tell_direct_connections_from_relayed_ones():
 def tried(pairs):
     """Three at once, begun now; {pair: its row of the matrix, to come}."""
     pool = concurrent.futures.ThreadPoolExecutor(3)
-    options = argparse.Namespace(publics=2, known=False, settle=3, keep=os.environ.get("GN_KEEP"))
+    options = argparse.Namespace(publics=1, known=False, settle=3, keep=os.environ.get("GN_KEEP"))
     return {pair: pool.submit(try_pair, pair, options) for pair in pairs}
 
 

@@ -19,6 +19,8 @@ FIREWALL6 = """table ip6 lab {
   chain into { type filter hook input priority 0; policy accept; iifname "wan" meta l4proto udp ct state new drop; }
 }"""
 CORE6 = "table ip6 core { chain hops { type filter hook forward priority 0; ip6 hoplimit < 8 drop; }; }"
+HOST_FIREWALL = """chain into { type filter hook input priority 0; policy drop; iifname lo accept; ct state established,related accept;
+  meta l4proto { icmp, ipv6-icmp } accept; udp dport 5353 accept; }"""  # the default rules of ufw
 DROP_ALL = "chain through { type filter hook forward priority -300; policy drop; }"
 DROP_TOO_BIG = """chain out { type filter hook output priority 0;
   icmp type destination-unreachable icmp code frag-needed drop; icmpv6 type packet-too-big drop; }"""
@@ -122,6 +124,10 @@ class Network:
         state = self.hosts[host]
         state.uplink, state.routing = "eth1" if state.uplink == "eth0" else "eth0", routing
         self.configure(host)
+
+    def enable_firewall(self, host: str) -> None:
+        self.set_table(host, "host", HOST_FIREWALL)
+        self.shell(host, "conntrack -F")
 
     def set_interface_mtu(self, host: str, mtu: int) -> None:
         """Sets the MTU of the host's uplink, and of the LAN that the uplink leads to."""

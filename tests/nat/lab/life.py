@@ -10,7 +10,13 @@ usage: life.py [CASE...] [--mib N] [--keep FOLDER]
   relay      the pair cannot be direct, and the relay that carries the transfer is killed; its network has a key and its
              relays no limit, as one's own
   idle       a home does nothing for a minute: bytes a second that its reservations cost, for each relay, headers counted
+  spare      the bytes a second that a reachable node sends for its spare reservation
 Each line: seconds in all, the longest time without a new byte, and how much more than the file came over the wire.
+The following cases have one public node or none, and fail unless an open stream continues and the machine is reached within 45 s.
+  mapping    the router of a reachable home forgets its port mapping
+  vpn        a VPN takes all traffic of the caller, while the old path still delivers packets
+  cable      a second interface takes the default route of the machine that is called
+  firewall   a host firewall in a LAN forgets its state
 With --seeds, a download, a space and a topic run while each seed's random plan changes the network and restarts nodes.
 """
 import argparse
@@ -26,6 +32,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from libnat import Failure, Lab, NatSwarm, enter  # noqa: E402 - the path comes first
 from libswarm import check, wait_for  # noqa: E402
+from incidents import INCIDENTS  # noqa: E402
 from matrix import announced, settle  # noqa: E402
 from random_life import make_plan, parse_seeds, print_plans, run_plans  # noqa: E402
 
@@ -133,26 +140,39 @@ def try_case(name, options):
     return f"{seconds:.1f} s, at most {silence:.1f} s without a byte, {more * 100:.1f} % more than the file"
 
 
+def quic_rate(lab, *hooks):
+    """Returns the bytes a second of host a. QUIC sets the second bit of its first byte, and DHT queries do not."""
+    time.sleep(10)  # Joining causes traffic of its own.
+    rules = "".join(f"chain {hook} {{ type filter hook {hook} priority -300; ip protocol udp @th,64,8 & 0x40 == 0x40 counter; }}\n"
+                    for hook in hooks)
+    prefix = lab.inside("a") + ["nft"]
+    subprocess.run(prefix + ["-f", "-"], input=f"table ip idle {{ {rules} }}", text=True, check=True)
+    time.sleep(MINUTE)
+    told = subprocess.run(prefix + ["list", "table", "ip", "idle"], capture_output=True, text=True, check=True).stdout
+    return sum(int(amount) for amount in re.findall(r"bytes (\d+)", told)) / MINUTE
+
+
 def idle():
-    """QUIC has the second bit of its first byte set, queries of the DHT have not."""
     with Lab("portres", pubs=3) as lab, NatSwarm(lab) as swarm:
         swarm.start_public(3)
         home = swarm.start_in("a")[0]
         wait_for("two relays", lambda: len(home.json("GET", "/v1/node")["relays"]) == 2, 20)
-        time.sleep(10)  # what joining took
-        rules = "".join(f"chain {hook} {{ type filter hook {hook} priority -300; ip protocol udp @th,64,8 & 0x40 == 0x40 counter; }}\n"
-                        for hook in ("input", "output"))
-        prefix = lab.inside("a") + ["nft"]
-        subprocess.run(prefix + ["-f", "-"], input=f"table ip idle {{ {rules} }}", text=True, check=True)
-        time.sleep(MINUTE)
-        told = subprocess.run(prefix + ["list", "table", "ip", "idle"], capture_output=True, text=True, check=True).stdout
-        total = sum(int(amount) for amount in re.findall(r"bytes (\d+)", told))
-        return f"{total / MINUTE / 2:.1f} B/s for each of two relays"
+        return f"{quic_rate(lab, 'input', 'output') / 2:.1f} B/s for each of two relays"
+
+
+def spare():
+    with Lab("none", pubs=1) as lab, NatSwarm(lab) as swarm:
+        swarm.start_recipe("pub1")
+        node = swarm.start_in("a")[0]
+        wait_for("the node to be public", lambda: node.json("GET", "/v1/node")["reachability"] == "public", 40)
+        rate = quic_rate(lab, "output")
+        check(len(node.json("GET", "/v1/node")["relays"]) == 1 and rate <= 20, f"no spare reservation, or {rate:.1f} B/s")
+        return f"{rate:.1f} B/s"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[2], formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("cases", nargs="*", metavar="CASE", default=[*CASES, "idle"])
+    parser.add_argument("cases", nargs="*", metavar="CASE", default=[*CASES, *INCIDENTS, "idle", "spare"])
     parser.add_argument("--mib", type=int, default=1024, help="size of the file (1024)")
     parser.add_argument("--keep", metavar="FOLDER", help="the logs of all nodes go there")
     parser.add_argument("--seeds", type=parse_seeds, help="run random plans instead of the cases: 7, 1-50 or 3,10-12")
@@ -172,7 +192,8 @@ def main():
     good = True
     for name in options.cases:
         try:
-            print(f"{name}: {idle() if name == 'idle' else try_case(name, options)}", flush=True)
+            case = {**INCIDENTS, "idle": idle, "spare": spare}.get(name)
+            print(f"{name}: {case() if case else try_case(name, options)}", flush=True)
         except Failure as e:
             good = False
             print(f"{name}: FAIL: {e}", flush=True)

@@ -2,13 +2,13 @@
 
 usage: matrix.py [TYPE/TYPE...] [--json] [--jobs N] [--settle SECONDS] [--publics N] [--known] [--keep FOLDER]
 
-Without pairs: all 91 of the 13 types of golden-matrix.txt. For each pair a laboratory of its own: two public hosts run the
-bootstrap nodes, `a` behind the first type shares 8 MiB, `b` behind the second fetches them. Until then no packet passed
+Without pairs: all 91 of the 13 types of golden-matrix.txt. For each pair a laboratory of its own: one public node runs as
+in its recipe, `a` behind the first type shares 2 MiB, `b` behind the second fetches them. Until then no packet passed
 between the two homes, and their routers know nothing about each other. `direct` is what the network says: large datagrams
 reached b from the public address of a.
 
-`want` is the path that golden-matrix.txt found possible by punching. Ends with 1 when a pair has not fetched, or is
-relayed and need not be.
+`want` is the path that golden-matrix.txt found possible by punching, or that a port search can open.
+Ends with 1 when a pair has not fetched, or is relayed and need not be.
 """
 import argparse
 import concurrent.futures
@@ -26,16 +26,18 @@ from libnat import Arrivals, Failure, Lab, NatSwarm, enter  # noqa: E402 - the p
 from libswarm import wait_for  # noqa: E402
 
 TYPES = "none fw fullcone restricted portres portrand clash adm symmetric symseq cgnat cgneim noudp".split()
-SIZE = 8 << 20
+STABLE, VARYING = "fw portres portrand clash cgneim".split(), "adm symmetric symseq cgnat".split()
+DIRECT_WAIT = {"direct": 100, "relay": 5}  # seconds; the second port search, with swapped roles, starts after 75 s
+SIZE = 2 << 20
 SILENCE = 15  # seconds without a new byte after which a fetch has failed
-LONGEST = 90  # and what the slowest may take: a relay gives strangers 256 KiB/s
+LONGEST = 90  # and what the slowest may take
 
 
 def golden():
     """{frozenset of two types: "direct" or "relay"}"""
     rows = [line.split() for line in open(pathlib.Path(__file__).with_name("golden-matrix.txt"), encoding="utf-8")
             if not line.startswith("#")]
-    return {frozenset(row[:2]): row[2] for row in rows}
+    return {frozenset(row[:2]): row[2] for row in rows} | {frozenset(pair): "direct" for pair in itertools.product(STABLE, VARYING)}
 
 
 def settle(nodes, seconds):
@@ -53,7 +55,8 @@ def announced(giver, public, root):
     return giver.id in [provider["id"] for provider in found["providers"]]
 
 
-def fetch(row, taker, link, target, arrivals, giver_address):
+def fetch(row, taker, link, target, arrivals, giver):
+    giver_address = giver.lab.address(giver.host)
     began = time.monotonic()
     number = taker.json("POST", "/v1/transfers", {"link": link, "path": target})["id"]
     have, changed = 0, began
@@ -71,6 +74,9 @@ def fetch(row, taker, link, target, arrivals, giver_address):
     row["state"] = transfer["state"]
     if transfer["state"] != "done":
         row["why"] = transfer.get("detail") or (transfer.get("error") or {}).get("detail") or "no byte came"
+    while time.monotonic() - began < DIRECT_WAIT.get(row["want"], 20) and giver_address not in arrivals.read():
+        taker.ask("POST", "/v1/connect?timeout=2", json.dumps({"peer": giver.id}), {"Content-Type": "application/json"})
+        time.sleep(1)
     sources = arrivals.read()
     direct, since = sources.get(giver_address, (0, None))
     total = sum(amount for amount, _ in sources.values())
@@ -83,11 +89,12 @@ def try_pair(pair, options):
     """One row of the table."""
     types = pair.split("/")
     row = {"pair": pair, "fetched": False, "path": None, "first_byte": None, "to_direct": None, "direct_share": 0}
+    row["want"] = golden().get(frozenset(types))
     try:
         with Lab(pair, pubs=options.publics) as lab, NatSwarm(lab) as swarm:
             if not options.known:
                 lab.run("part", "a", "b")
-            swarm.start_public(options.publics)
+            swarm.start_recipe(*(f"pub{n + 1}" for n in range(options.publics)))
             giver, taker = swarm.start_in("a", "b")
             settle((giver, taker), options.settle)
             source, target = os.path.join(swarm.dir, "source"), os.path.join(swarm.dir, "target")
@@ -102,7 +109,7 @@ def try_pair(pair, options):
             arrivals = Arrivals(lab, "b")
             if not options.known:
                 lab.run("meet", "a", "b")
-            fetch(row, taker, link, target, arrivals, lab.address("a"))
+            fetch(row, taker, link, target, arrivals, giver)
             row["fetched"] = row["state"] == "done" and filecmp.cmp(source, target, shallow=False)
             if row["fetched"]:
                 row["path"] = "direct" if row["to_direct"] is not None else "relay"
@@ -111,7 +118,6 @@ def try_pair(pair, options):
                     shutil.copy(node.dir + ".log", os.path.join(options.keep, f"{'-'.join(types)}-{name}.log"))
     except (Failure, OSError) as e:
         row["why"] = f"{type(e).__name__}: {e}"
-    row["want"] = golden().get(frozenset(types))
     row["good"] = row["fetched"] and not (row["want"] == "direct" and row["path"] == "relay")
     return row
 
@@ -151,7 +157,7 @@ def main():
     parser.add_argument("--json", action="store_true", help="one document instead of the table")
     parser.add_argument("--jobs", type=int, default=6, help="pairs at the same time (6)")
     parser.add_argument("--settle", type=float, default=10, help="seconds that homes get to find out how they are reached (10)")
-    parser.add_argument("--publics", type=int, default=2, help="public hosts with bootstrap nodes (2)")
+    parser.add_argument("--publics", type=int, default=1, help="public hosts with bootstrap nodes (1)")
     parser.add_argument("--known", action="store_true", help="the two are no strangers: their nodes met before")
     parser.add_argument("--keep", metavar="FOLDER", help="the logs of all nodes go there")
     options = parser.parse_args()

@@ -80,6 +80,10 @@ def make_plan(seed: int, rounds: int) -> Plan:
     plan = Plan(seed, [rng.choice(NAT_TYPES) for _ in range(3)], {host: rng.choice(("4", "4", "46")) for host in HOSTS}, rng.random() < 0.5, [])
     families = dict(plan.families)
     plan.rounds = [[random_change(rng, families) for _ in range(rng.choice((1, 1, 2)))] for _ in range(rounds)]
+    firewall_rng = random.Random(f"firewall {seed}")
+    host, at = firewall_rng.choice(HOSTS), firewall_rng.randrange(8)
+    if at < rounds:
+        plan.rounds[at].append(Change(f"{host} starts a host firewall", lambda run: run.network.enable_firewall(host)))
     return plan
 
 
