@@ -10,6 +10,7 @@
 #include "node/doctor/health.h"
 #include "node/doctor/mtu.h"
 #include "node/doctor/nat.h"
+#include "node/doctor/reach_test.h"
 #include "node/doctor/subjects.h"
 #include "node/host/advice.h"
 #include "node/loop/loop.h"
@@ -51,7 +52,8 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
     gn_traversal_status(n->reach, &reach);
     if (failed && (err == GN_E_NOT_FOUND || (peers > 0 && !gn_advice_knows_public_peer(n->host))))
         gn_machine_say(r, "bootstrap", "warn",
-                       "check the bootstrap address and this machine's Internet connection. The node keeps trying",
+                       "check the bootstrap address, the network key and this machine's Internet connection. The node "
+                       "keeps trying",
                        "no bootstrap peer can be reached: %.120s %s", failed,
                        err == GN_E_NOT_FOUND ? "does not resolve to an address" : "does not respond");
     if (gn_api_health_check(n, r))
@@ -77,11 +79,10 @@ static void check_peers(struct gn_node *n, struct gn_machine_report *r)
         gn_machine_say(r, "peers", "fail", "check the spelling of the name, and this machine's DNS resolver",
                        "no peers are known, because the bootstrap name has no address");
     else
-        gn_machine_say(
-            r, "peers", "fail",
-            "check that the bootstrap peers are running, that UDP is not blocked, and that their ids, the network name "
-            "and the key match. If a bootstrap address leads to this node, pass it to --announce",
-            "no peers are known, because no bootstrap peer responds");
+        gn_machine_say(r, "peers", "fail",
+                       "check that the bootstrap peers are running, and that their ids, the network name "
+                       "and the key match. If a bootstrap address leads to this node, pass it to --announce",
+                       "no peers are known, because no bootstrap peer responds");
 }
 
 static void check_packets(struct gn_node *n, struct gn_machine_report *r)
@@ -90,11 +91,7 @@ static void check_packets(struct gn_node *n, struct gn_machine_report *r)
     gn_host_counters(n->host, &c);
     const struct gn_seal_counters *s = gn_host_seal_counters(n->host);
     if (c.udp.packets_out > 10 && c.udp.packets_in == 0)
-        gn_machine_say(r, "packets", "fail",
-                       "allow UDP for this port in the firewall, and check that all nodes use the same --network and "
-                       "--network-key",
-                       "%llu packets sent and none received. The packets are being dropped, or the peers belong to a "
-                       "different network",
+        gn_machine_say(r, "packets", "fail", NULL, "%llu packets sent and none received",
                        (unsigned long long)c.udp.packets_out);
     else
         gn_machine_say(r, "packets", "ok", NULL, "%llu received, %llu sent, %llu blocked by a local firewall",
@@ -192,7 +189,8 @@ static void add_recent_errors(struct gn_node *n, struct gn_machine_report *r)
     }
 }
 
-static void finish_with_report(struct gn_node *n, struct gn_api_call *call, struct gn_machine_report *r)
+static void finish_with_report(struct gn_node *n, struct gn_api_call *call, struct gn_machine_report *r,
+                               const char *reachability)
 {
     struct gn_api_nat_storage storage;
     struct gn_api_nat nat = {.reachability = NULL};
@@ -205,13 +203,15 @@ static void finish_with_report(struct gn_node *n, struct gn_api_call *call, stru
                                           .status = r->checks[i].status,
                                           .text = r->checks[i].text,
                                           .advice = r->checks[i].advice};
+    nat.reachability = reachability;
     nat.checks = checks;
     nat.checks_len = r->len;
     gn_api_done(call, &nat);
 }
 
-/* `test` is a Mainline test that has ended, or NULL. */
-static void run_checks(struct gn_node *node, struct gn_api_call *call, const struct gn_selftest *test)
+/* `reach` and the Mainline test `test` have ended. Each may be NULL. */
+static void run_checks(struct gn_node *node, struct gn_api_call *call, const struct gn_reach_test *reach,
+                       const struct gn_selftest *test)
 {
     struct gn_machine_report *r = calloc(1, sizeof *r);
     if (!r) {
@@ -221,7 +221,7 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
     check_sockets(node, r);
     check_peers(node, r);
     gn_doctor_check_network_key(node, r);
-    (void)gn_api_check_reachability(node, r);
+    const char *reachability = gn_api_check_reachability(node, r, reach);
     gn_doctor_check_mainline(node, r);
     if (test)
         gn_doctor_report_mainline_test(test, r);
@@ -232,27 +232,30 @@ static void run_checks(struct gn_node *node, struct gn_api_call *call, const str
     gn_doctor_check_replicas(node, r);
     gn_doctor_check_rekeys(node, r);
     add_recent_errors(node, r);
-    finish_with_report(node, call, r);
+    finish_with_report(node, call, r, reachability);
     free(r);
 }
 
 void gn_api_nat(void *node, struct gn_api_call *call)
 {
-    run_checks(node, call, NULL);
+    run_checks(node, call, NULL, NULL);
 }
 
-/* A call that waits for the Mainline test. Concurrent calls share one test. */
+/* A call that waits for the tests. Concurrent calls share one Mainline test. */
 struct test_wait {
     struct gn_node *node;
     struct gn_api_call *call;
     struct gn_group group;
     struct gn_alarm timer;
+    struct gn_reach_test reach;
+    bool tests_mainline;
 };
 
 static void cancel_test_wait(struct gn_api_call *call)
 {
     struct test_wait *w = call->work;
     call->cancel = NULL;
+    gn_reach_test_fini(&w->reach);
     gn_group_close(&w->group, NULL, NULL);
     gn_api_fail(call, GN_E_CANCELLED, "the node has stopped or changed its Mainline settings during the test");
 }
@@ -262,11 +265,12 @@ static void poll_test(void *data)
     struct test_wait *w = data;
     struct gn_node_mainline_status status;
     gn_node_mainline_status(w->node->mainline, &status);
-    if (!status.test) {
+    if (w->tests_mainline && !status.test) {
         cancel_test_wait(w->call);
-    } else if (!status.test->client) {
+    } else if (gn_reach_test_poll(&w->reach, gn_os_clock_now()) && !(w->tests_mainline && status.test->client)) {
         w->call->cancel = NULL;
-        run_checks(w->node, w->call, status.test);
+        gn_reach_test_fini(&w->reach);
+        run_checks(w->node, w->call, &w->reach, w->tests_mainline ? status.test : NULL);
         gn_group_close(&w->group, NULL, NULL);
     }
 }
@@ -274,20 +278,26 @@ static void poll_test(void *data)
 static void nat_test(void *node, struct gn_api_call *call)
 {
     struct gn_node *n = node;
-    if (!n->mainline || gn_host_is_local(n->host)) {
-        run_checks(n, call, NULL);
+    struct gn_traversal_status status;
+    if (gn_host_is_local(n->host)) {
+        run_checks(n, call, NULL, NULL);
         return;
     }
-    const enum gn_err err = gn_node_mainline_test(n->mainline);
-    struct test_wait *w = err ? NULL : malloc(sizeof *w);
-    if (!w) {
-        gn_api_fail(call, err ? err : GN_E_NO_MEMORY, NULL);
+    struct test_wait *w = malloc(sizeof *w);
+    enum gn_err err = !w ? GN_E_NO_MEMORY : n->mainline ? gn_node_mainline_test(n->mainline) : GN_OK;
+    if (!err) {
+        *w = (struct test_wait){.node = n, .call = call, .tests_mainline = n->mainline != NULL};
+        gn_traversal_status(n->reach, &status);
+        err = gn_reach_test_init(&w->reach, n->host, &status);
+    }
+    if (err) {
+        free(w);
+        gn_api_fail(call, err, NULL);
         return;
     }
-    *w = (struct test_wait){.node = n, .call = call};
     gn_group_init(&w->group, &n->loop, NULL, free, w);
     gn_alarm_init(&w->timer, &w->group, poll_test, w);
-    gn_alarm_repeat(&w->timer, TEST_POLL, TEST_POLL);
+    gn_alarm_repeat(&w->timer, 0, TEST_POLL);
     call->work = w;
     call->cancel = cancel_test_wait;
 }

@@ -141,7 +141,8 @@ bool gn_api_health_check(struct gn_node *n, struct gn_machine_report *r)
     const bool has_lost_peers = health.isolated && peers > 0; /* The caller explains an empty routing table. */
     if (has_lost_peers) /* A node whose only peer has stopped is not broken, unless it has a bootstrap peer. */
         gn_machine_say(r, "peers", peers > 1 || gn_config_len(n->config, GN_CONF_BOOTSTRAP) > 0 ? "fail" : "warn",
-                       "check this machine's network connection and firewall, and that the other nodes are running",
+                       "check this machine's network connection and firewall, and that the other nodes are running "
+                       "with the same network key",
                        "this node is isolated: it knows %zu peer%s, but none responds", peers, peers == 1 ? "" : "s");
     check_announced(n, r);
     if (peers > 0 && n->bootstrap && gn_bootstrap_is_separate(n->bootstrap))

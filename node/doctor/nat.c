@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "node/doctor/reach_test.h"
 #include "node/doctor/relay.h"
 #include "node/host/advice.h"
 #include "node/mainline/mainline.h"
@@ -36,12 +37,14 @@ static const char *advise_on_nat(const struct gn_traversal_nat_report *nat)
     case GN_PORTMAP_REFUSED:
         return "allow port mappings on the router, which refused the request, or forward the UDP port and pass it to "
                "--announce";
-    case GN_PORTMAP_CARRIER_NAT:
     case GN_PORTMAP_NO_SERVICE:
+        return "forward the UDP port on the router and pass it to --announce, because no response to the requests for "
+               "a port mapping has arrived";
+    case GN_PORTMAP_CARRIER_NAT:
     case GN_PORTMAP_NOT_NEEDED:
         break;
     }
-    return "enable UPnP, NAT-PMP or PCP on the router, or forward the UDP port and pass it to --announce";
+    return "allow incoming UDP on this port. If the address is translated, also pass the public address to --announce";
 }
 
 const char *gn_api_reach_advice(const struct gn_node *n)
@@ -124,9 +127,30 @@ static const char *check_presumed(const struct gn_node *n, struct gn_machine_rep
     return mainline.has_holes ? "unproved" : "public";
 }
 
+/* Reports a test that contradicts the earlier evidence. Returns NULL if there is no contradiction. */
+static const char *check_failed_test(struct gn_machine_report *r, const struct gn_traversal_status *reach,
+                                     const struct gn_reach_test *test)
+{
+    char relays[GN_NAT_CANDIDATES_RELAYS_MAX * (GN_ADDR_TEXT_MAX + 2U)];
+    const bool are_silent = gn_reach_test_has_silent_relays(test), has_relay = reach->relays_len > 0 && !are_silent;
+    print_relays(relays, sizeof relays, reach);
+    if (gn_reach_test_is_blocked(test)) {
+        gn_machine_say(r, "reachability", "warn",
+                       "check that the router and the firewall pass incoming UDP on this port",
+                       "peers have just tried to reach this node directly, and nothing arrived%s%s",
+                       has_relay ? ". They can use the relay " : "", has_relay ? relays : "");
+        return has_relay ? "relayed" : "unproved";
+    }
+    if (!are_silent || test->is_reached)
+        return NULL;
+    gn_machine_say(r, "reachability", "warn", "check this machine's Internet connection, and that the relay is running",
+                   "no relay of this node responds: %s", relays);
+    return "unknown";
+}
+
 /* Only packets from peers show that the node is public (overlay/kad/reach/probe.h). Configuring the node as
  * a DHT server does not show that incoming packets arrive. */
-const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r)
+const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r, const struct gn_reach_test *test)
 {
     static const char *const name = "reachability";
     struct gn_overlay *o = gn_host_overlay(n->host);
@@ -137,13 +161,16 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
     struct gn_traversal_nat_report nat;
     gn_traversal_status(n->reach, &reach);
     read_nat(n, &nat);
+    const char *failed = check_failed_test(r, &reach, test);
+    if (failed)
+        return failed;
     if (reached > 0 && !gn_overlay_is_server(o) && gn_overlay_peers_len(o) < GN_KAD_K &&
         observed.family != GN_ADDR_NONE && !gn_host_is_own_ip(n->host, &observed) &&
         strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0)
         gn_machine_say(
             r, "announce", "warn", "on a cloud machine, set --announce to the public address, or use --mode server",
             "the network has few servers, and this node stores no values although peers have passed its NAT");
-    if (reach.relays_len > 0 && (!reach.direct || gn_overlay_is_presumed(o))) {
+    if (reach.relays_len > 0 && (!reach.direct || !gn_overlay_is_public(o) || gn_overlay_is_presumed(o))) {
         print_relays(relays, sizeof relays, &reach);
         gn_machine_say(r, name, "ok", advise_on_nat(&nat), "peers reach this node through %zu relay%s: %s",
                        reach.relays_len, reach.relays_len == 1 ? "" : "s", relays);
@@ -188,7 +215,7 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
 const char *gn_api_reachability(struct gn_node *n)
 {
     struct gn_machine_report ignored = {.len = 0};
-    return gn_api_check_reachability(n, &ignored);
+    return gn_api_check_reachability(n, &ignored, NULL);
 }
 
 /* ---- The NAT report ---- */
@@ -228,16 +255,35 @@ static void check_nat(const struct gn_api_nat_storage *w, struct gn_machine_repo
                        "the router uses a different port for each peer, so some connections stay relayed");
     if (nat->mapping.state == GN_PORTMAP_MAPPED) {
         gn_addr_print(text, &nat->mapping.external);
-        gn_machine_say(r, "portmap", "ok", NULL, "the router forwards %s to this node (%s)%s", text,
-                       gn_portmap_way_name(nat->mapping.way),
-                       nat->mapping_reached ? ", and peers have reached that address" : "");
+        gn_machine_say(r, "portmap", "ok", NULL, "the router has granted a mapping of %s to this node (%s)", text,
+                       gn_portmap_way_name(nat->mapping.way));
     }
     if (nat->neighbours_len > 0)
         gn_machine_say(r, "lan", "ok", NULL, "found %zu other node%s of this network on the LAN", nat->neighbours_len,
                        nat->neighbours_len == 1 ? "" : "s");
-    if (w->reach.tunnel)
-        gn_machine_say(r, "udp", "warn", "allow outgoing UDP in the firewall, because UDP is faster than the tunnel",
-                       "UDP is blocked, so all traffic is tunnelled through %s", w->reach.tunnel);
+}
+
+static bool has_ipv4_addr(const struct gn_node *n)
+{
+    struct gn_addr addrs[GN_HOST_ADDRS_MAX];
+    for (size_t i = gn_host_addrs(n->host, addrs); i-- > 0;)
+        if (addrs[i].family == GN_ADDR_V4 && !gn_addr_is_loopback(&addrs[i]))
+            return true;
+    return false;
+}
+
+static void check_tunnel(const struct gn_node *n, const struct gn_traversal_status *reach, struct gn_machine_report *r)
+{
+    if (!reach->tunnel && !reach->tunnel_failure)
+        return;
+    const char *advice =
+        reach->tunnel ? "allow UDP between this machine and that server, because UDP is faster"
+                      : "check that the public node is running. A tunnel needs relay-listen = 0.0.0.0:443 on that node";
+    if (!has_ipv4_addr(n))
+        advice = "check that a bootstrap peer runs at an IPv6 address, because this node has no IPv4 address";
+    gn_machine_say(r, "udp", "warn", advice, "no peer responds over UDP, %s %s",
+                   reach->tunnel ? "so all traffic is tunnelled through" : "and a tunnel has failed:",
+                   reach->tunnel ? reach->tunnel : reach->tunnel_failure);
 }
 
 static void check_relaying(const struct gn_traversal_status *reach, struct gn_machine_report *r)
@@ -246,7 +292,7 @@ static void check_relaying(const struct gn_traversal_status *reach, struct gn_ma
     gn_units_show_size(bytes, reach->counters.bytes);
     if (reach->relaying)
         gn_machine_say(r, "relaying", "ok", NULL,
-                       "acting as a relay for %zu unreachable nodes, with %zu connections and %s relayed since startup",
+                       "acting as a relay for %zu nodes, with %zu connections and %s relayed since startup",
                        reach->reservations, reach->circuits, bytes);
 }
 
@@ -262,19 +308,35 @@ static const char *mapping_of(const struct gn_node *n, const struct gn_addr *obs
     return "port-changed";
 }
 
+/* Lists this node's address in each family as the newest relay sees it, or else as most peers see it. */
+static size_t list_external(struct gn_node *n, struct gn_api_nat_storage *w)
+{
+    static const uint8_t families[] = {GN_ADDR_V4, GN_ADDR_V6};
+    const struct gn_addr observed = gn_overlay_observed(gn_host_overlay(n->host));
+    size_t len = 0;
+    for (size_t f = 0; f < GN_ARRAY_LEN(families); f++) {
+        w->external[len] = observed;
+        for (size_t i = 0; i < w->reach.seen_len; i++)
+            if (w->reach.seen[i].family == families[f] && !gn_addr_is_private(&w->reach.seen[i]))
+                w->external[len] = w->reach.seen[i];
+        len += w->external[len].family == families[f];
+    }
+    return len;
+}
+
 void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_api_nat_storage *w,
                          struct gn_machine_report *r)
 {
     gn_traversal_status(n->reach, &w->reach);
     read_nat(n, &w->nat);
-    w->observed = gn_overlay_observed(gn_host_overlay(n->host));
+    const size_t external_len = list_external(n, w);
     check_nat(w, r);
+    check_tunnel(n, &w->reach, r);
     check_relaying(&w->reach, r);
     gn_api_check_relay_limits(gn_traversal_relay_book(n->reach), r, gn_links_now(gn_host_links(n->host)));
-    *out = (struct gn_api_nat){.reachability = gn_api_reachability(n),
-                               .mapping = mapping_of(n, &w->observed),
-                               .external = &w->observed,
-                               .external_len = w->observed.family != GN_ADDR_NONE,
+    *out = (struct gn_api_nat){.mapping = mapping_of(n, &w->external[0]),
+                               .external = w->external,
+                               .external_len = external_len,
                                .nat = gn_traversal_nat_kind_name(w->nat.kind),
                                .carrier_nat = w->nat.carrier_nat,
                                .portmap = portmap_of(&w->nat),

@@ -8,15 +8,19 @@
 struct gn_api_nat_storage {
     struct gn_traversal_status reach;
     struct gn_traversal_nat_report nat;
-    struct gn_addr observed;
+    struct gn_addr external[2]; /* At most one address of each family. */
 };
+struct gn_reach_test;
+
 /* Returns "public", "relayed", "private", "unproved", "behind-nat" or "unknown". */
 const char *gn_api_reachability(struct gn_node *n);
-/* Returns the result of gn_api_reachability, and adds the evidence for that result to the report `r`. */
-const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r);
+/* Works like gn_api_reachability, and adds the evidence for the result to the report `r`. The observations of `test`
+ * take precedence over earlier evidence. `test` may be NULL. */
+const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_report *r, const struct gn_reach_test *test);
 /* Returns a static string with advice on making this node directly reachable. */
 const char *gn_api_reach_advice(const struct gn_node *n);
-/* Fills every field of `out` except `checks`, and adds the NAT checks to the report `r`. `out` points into `w`. */
+/* Fills every field of `out` except `reachability` and `checks`, and adds the NAT checks to the report `r`. `out`
+ * points into `w`. */
 void gn_api_describe_nat(struct gn_node *n, struct gn_api_nat *out, struct gn_api_nat_storage *w,
                          struct gn_machine_report *r);
 

@@ -2,7 +2,6 @@
 #include "node/doctor/subjects.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/os_clock.h"
@@ -10,32 +9,6 @@
 #include "node/rotation/member.h"
 
 #define REMOVALS_SHOWN 4U
-
-/* Returns a text if the members that this node relies on do not respond, and NULL otherwise. The removed device and
- * other members that have missed a rotation still respond, so silent bootstrap peers are enough. */
-static const char *describe_silence(struct gn_node *n)
-{
-    struct gn_api_name entry;
-    const struct gn_seal_counters *seal = gn_host_seal_counters(n->host);
-    bool knows_members = seal->queries_sent > 0;
-    for (struct gn_slice rest = gn_names_entries(n->names); !knows_members && gn_names_next(&entry, &rest);)
-        knows_members = entry.kind == GN_API_NAME_PEER;
-    size_t len = 0, responding = 0;
-    struct gn_api_peer *peers = gn_api_list_peers(n, &len);
-    size_t bootstraps = 0, responding_bootstraps = 0;
-    for (size_t i = 0; peers && i < len; i++) {
-        const bool responds = peers[i].connected || strcmp(peers[i].state, "good") == 0;
-        responding += responds;
-        bootstraps += peers[i].bootstrap;
-        responding_bootstraps += peers[i].bootstrap && responds;
-    }
-    free(peers);
-    if (knows_members && responding == 0)
-        return "no member responds";
-    enum gn_err err = GN_OK;
-    const bool has_failed = n->bootstrap && gn_bootstrap_failure(n->bootstrap, &err) && err != GN_E_NOT_FOUND;
-    return responding_bootstraps == 0 && (has_failed || bootstraps > 0) ? "no bootstrap peer responds" : NULL;
-}
 
 /* Writes the peer's name, or the start of its id. */
 static void label_peer(char out[GN_ID_TEXT_LEN + 1U], const struct gn_node *n, const struct gn_id *id)
@@ -72,14 +45,8 @@ void gn_doctor_check_network_key(struct gn_node *n, struct gn_machine_report *r)
 {
     if (!n->rotation)
         return;
-    const char *silence = describe_silence(n);
     if (gn_rotation_member_awaits_restart(n->rotation))
         gn_machine_say(r, "network-key", "fail", "restart the node, or the program that contains it",
                        "a new network key is saved, but the node still uses the old key");
-    else if (silence)
-        gn_machine_say(r, "network-key", "warn",
-                       "if the other members are running, run 'ghostnet pair' on one of them and 'ghostnet pair "
-                       "--join' here",
-                       "%s. If the network key was rotated without this node, the members ignore it", silence);
     report_history(n, r);
 }

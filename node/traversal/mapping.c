@@ -47,7 +47,7 @@ static void on_portmap_change(void *owner, const struct gn_portmap_news *news)
         break;
     case GN_PORTMAP_NO_SERVICE:
         GN_LOG(log, GN_LOG_INFO, "portmap.no_service",
-               GN_F_STR("hint", "enable UPnP or PCP in the router, or forward the port manually"));
+               GN_F_STR("hint", "no response to PCP, NAT-PMP or UPnP has arrived. Forward the port manually"));
         break;
     case GN_PORTMAP_ASKING:
     case GN_PORTMAP_NOT_NEEDED:

@@ -37,17 +37,6 @@ static enum gn_traversal_nat_kind find_kind(const struct gn_traversal_nat *n)
     return type->mapping == GN_NAT_INDEPENDENT ? GN_TRAVERSAL_NAT_INDEPENDENT : GN_TRAVERSAL_NAT_DEPENDENT;
 }
 
-/* Returns true if there is a carrier-grade NAT, because the router's external address is private or differs from the
- * address that peers see. */
-static bool is_behind_carrier(const struct gn_traversal_nat *n, const struct gn_portmap_news *news)
-{
-    struct gn_addr seen = gn_overlay_observed(gn_host_overlay(n->config.host));
-    if (seen.family != GN_ADDR_V4) /* Peers disagree on the port or use IPv6, so use the latest IPv4 observation. */
-        seen = gn_host_nat_type(n->config.host)->last[0].addr;
-    return news->state == GN_PORTMAP_CARRIER_NAT ||
-           (news->state == GN_PORTMAP_MAPPED && seen.family == GN_ADDR_V4 && !gn_addr_same_ip(&seen, &news->external));
-}
-
 void gn_traversal_nat_report(const struct gn_traversal_nat *n, struct gn_traversal_nat_report *out)
 {
     memset(out, 0, sizeof *out);
@@ -59,7 +48,7 @@ void gn_traversal_nat_report(const struct gn_traversal_nat *n, struct gn_travers
     out->mapping.state = GN_PORTMAP_NOT_NEEDED;
     if (n->mapping)
         out->mapping_reached = gn_traversal_mapping_status(n->mapping, &out->mapping);
-    out->carrier_nat = is_behind_carrier(n, &out->mapping);
+    out->carrier_nat = out->mapping.state == GN_PORTMAP_CARRIER_NAT;
     if (n->lan)
         out->neighbours_len = gn_traversal_lan_neighbours(n->lan, out->neighbours);
 }

@@ -40,7 +40,7 @@ struct gn_traversal_nat_report {
     struct gn_portmap_news mapping; /* The router's latest response to the port mapping request. */
     bool mapping_reached;           /* True if a peer has reached this node at `mapping.external`. */
     bool needs_second_stun;         /* True if `kind` is unknown because only one STUN server has responded. */
-    bool carrier_nat; /* True if there is a second NAT beyond the router, which makes a port mapping useless. */
+    bool carrier_nat; /* True if the router reports a private external address, which makes a port mapping useless. */
     struct gn_contact neighbours[GN_TRAVERSAL_NEIGHBOURS_MAX]; /* The nodes on the LAN that have responded. */
     size_t neighbours_len;
 };

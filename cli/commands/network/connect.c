@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/addr.h"
 #include "base/units.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/common/ticket.h"
@@ -48,6 +49,23 @@ static enum gn_err on_line(void *data, struct gn_slice line)
     return gn_cli_end_line(r->cli);
 }
 
+/* Prints the kind of a path that uses no relay. A tunnel carries all traffic except that of the LAN. */
+static void print_unrelayed_path(struct gn_cli *cli, const char *address)
+{
+    json_t *node = NULL;
+    struct gn_addr addr;
+    cli->is_optional = true;
+    if (gn_addr_parse(&addr, address, strlen(address)) == GN_OK && !gn_addr_is_private(&addr) &&
+        !gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/node"}, GN_SECONDS(5), NULL,
+                        &node) &&
+        *gn_cli_text(node, "tunnel"))
+        (void)printf("through the tunnel %s at %s", gn_cli_text(node, "tunnel"), address);
+    else
+        (void)printf("directly at %s", address);
+    cli->is_optional = false;
+    json_decref(node);
+}
+
 static void print_connected(const struct connect_state *r)
 {
     const json_t *relay = json_object_get(r->result, "relay"), *rtt = json_object_get(r->result, "rtt_ms");
@@ -69,8 +87,9 @@ static void print_connected(const struct connect_state *r)
                    gn_cli_text(r->result, "why"), gn_cli_text(r->result, "advice"));
         return;
     }
-    (void)printf("%s reached directly at %s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(r->result, "address"),
-                 round_trip);
+    (void)printf("%s reached ", gn_cli_text(r->result, "id"));
+    print_unrelayed_path(r->cli, gn_cli_text(r->result, "address"));
+    (void)printf("%s\n", round_trip);
 }
 
 /* Expands *peer to a complete id if it is an id prefix. Addresses and links are left unchanged. */

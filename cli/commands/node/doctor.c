@@ -113,14 +113,14 @@ static int examine_machine(struct gn_cli *cli)
                        cli->data_dir);
 }
 
-/* Replaces the report with one that includes a test of Mainline, if the node uses Mainline. */
-static void test_mainline(struct gn_cli *cli, json_t **nat)
+/* Replaces the report with one that includes tests of the reachability, and of Mainline if the node uses it. */
+static void run_network_tests(struct gn_cli *cli, json_t **nat)
 {
     const char *state = gn_cli_text(json_object_get(*nat, "mainline"), "state");
     json_t *tested = NULL;
-    if (!*state || strcmp(state, "off") == 0)
-        return;
-    gn_cli_say(cli, "testing the Mainline DHT, which can take a minute");
+    const bool uses_mainline = *state && strcmp(state, "off") != 0;
+    if (uses_mainline)
+        gn_cli_say(cli, "testing the Mainline DHT, which can take a minute");
     cli->is_optional = true;
     const int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "POST", .target = "/v1/nat/test"},
                                     GN_SECONDS(110), NULL, &tested);
@@ -128,7 +128,7 @@ static void test_mainline(struct gn_cli *cli, json_t **nat)
     json_decref(code ? tested : *nat);
     if (!code)
         *nat = tested;
-    else
+    else if (uses_mainline)
         gn_cli_warn("Mainline was not tested, because %s", code == GN_EXIT_TIMEOUT ? "the test needs a longer --timeout"
                                                            : code == GN_EXIT_NOT_FOUND
                                                                ? "the node runs an older release"
@@ -144,7 +144,7 @@ static int cmd_doctor(struct gn_cli *cli)
     int code =
         gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(10), NULL, &nat);
     if (!code)
-        test_mainline(cli, &nat);
+        run_network_tests(cli, &nat);
     if (!code && !print_report(cli, nat))
         code = GN_EXIT_FAILED;
     json_decref(nat);
@@ -156,8 +156,9 @@ const struct gn_cli_command gn_cli_cmd_doctor = {
     .args = "",
     .summary = "diagnose network and system problems",
     .help = "Checks sockets, peers, reachability, limits, disk and clock, and reports errors of the last hour.\n"
+            "Tests whether the relays respond, and whether peers can reach a public node.\n"
             "If Mainline is on, tests its names, responses, the public address, a put and a get.\n"
-            "Each problem comes with a suggested fix. Exits with 1 if a check fails.\n"
+            "Exits with 1 if a check fails.\n"
             "If no node is running, checks only the machine and exits with 4.",
     .run = cmd_doctor,
 };
