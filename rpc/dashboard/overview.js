@@ -124,18 +124,17 @@ function finding({ name, status, text: words, advice }) {
       line && h("details", {}, h("summary", {}, "Log line"), h("code", { class: "long" }, line))));
 }
 
-async function testMainline() {
+async function testNetwork() {
   const { checks } = await api.ask("POST", "/v1/nat/test");
-  showDialog("Mainline test", "", h("ul", { class: "findings" }, checks.filter((c) => c.name.startsWith("mainline")).map(finding)));
+  showDialog("Network test", "", h("ul", { class: "findings" }, checks.filter((c) => /^(reachability|udp$|mainline)/.test(c.name)).map(finding)));
 }
 
 function findings(stop) {
-  const test = actionButton("Test Mainline", testMainline, { hidden: true });
+  const test = actionButton("Test the network", testNetwork);
   const bad = h("ul", { class: "findings" }), good = h("ul", { class: "findings" });
   const summary = h("summary", {}, "…"), rest = h("details", {}, summary, good);
   stop.push(watch("node nat", () => {
     if (!state.nat) return;
-    test.hidden = state.nat.mainline.state === "off";
     const order = (c) => ["fail", "warn", "unknown", "ok"].indexOf(c.status);
     const checks = healthChecks().sort((a, b) => order(a) - order(b));
     const fine = checks.filter((c) => c.status === "ok"), open = checks.filter((c) => c.status !== "ok");

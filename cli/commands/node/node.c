@@ -218,7 +218,7 @@ static void print_reachability(const json_t *nat)
             (void)printf("             -> %s\n", gn_cli_text(item, "advice"));
     }
     if (*gn_cli_text(nat, "tunnel"))
-        (void)printf("tunnel       %s, because UDP is blocked\n", gn_cli_text(nat, "tunnel"));
+        (void)printf("tunnel       %s, because no peer responds over UDP\n", gn_cli_text(nat, "tunnel"));
 }
 
 static void print_waiting_forwards(const json_t *checks)
