@@ -141,7 +141,7 @@ static const char *check_failed_test(struct gn_machine_report *r, const struct g
                        has_relay ? ". They can use the relay " : "", has_relay ? relays : "");
         return has_relay ? "relayed" : "unproved";
     }
-    if (!are_silent || test->is_reached)
+    if (!test || !are_silent || test->is_reached)
         return NULL;
     gn_machine_say(r, "reachability", "warn", "check this machine's Internet connection, and that the relay is running",
                    "no relay of this node responds: %s", relays);

@@ -192,11 +192,11 @@ def an_offline_member_returns_by_pairing():
         check(result.returncode == 0 and b"must pair again" in result.stdout, result)
         away.start()
         wait_for("the API", lambda: away.cli("status").returncode == 0)
-        wait_for("the warning", lambda: "key match" in (text := doctor(away)) or "the same network key" in text, 30)
+        wait_for("the warning", lambda: "no bootstrap peer" in (text := doctor(away)) or "none responds" in text, 30)
         unnamed.options = [*swarm.options, "--bootstrap", f"{away.id}@{away.json('GET', '/v1/node')['listen'][0]}"]
         unnamed.start().wait_ready()
         check(reaches(away, unnamed), "the nodes with the old key cannot connect")
-        wait_for("the advice", lambda: "check the bootstrap address, the network key" in doctor(away), 30)
+        wait_for("the advice", lambda: b"check the bootstrap address, the network key" in away.cli("doctor").stdout, 30)
         away.kill()
         desk.json("POST", ROUTE, {"without": [away.id], "recipients": [], "keep_key": True})
         pair(swarm, desk, away)
