@@ -93,7 +93,7 @@ const struct gn_rpc_route gn_rpc_node_routes[] = {
     {GN_HTTP_GET, "/v1/nat", "getNat", "Get the node's reachability and the results of the `ghostnet doctor` checks",
      .right = GN_RPC_RIGHT_READ, GN_RPC_PLAIN(nat, gn_json_none, nat_json)},
     {GN_HTTP_POST, "/v1/nat/test", "testNat",
-     "Test the Mainline DHT step by step if it is on, and add the results to the checks",
+     "Test the relays, the reachability and any use of Mainline, and add the results to the checks",
      GN_RPC_PLAIN(nat_test, gn_json_none, nat_json)},
     {.pattern = NULL},
 };
