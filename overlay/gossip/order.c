@@ -7,6 +7,7 @@
 
 #define WAIT_SECONDS 2U        /* The time in which a neighbour must announce a missing message. */
 #define WAIT_MAX GN_MINUTES(2) /* The longest wait while announced messages are overdue. */
+#define DELAY_MAX GN_SECONDS(10)
 #define CHECK_EVERY GN_MS(100)
 /* The frames that have waited for a gap are delivered in portions, so that programs can read them in between. */
 #define PORTION_PAUSE GN_MS(5)
@@ -98,7 +99,10 @@ static bool is_deliverable(const struct gn_gossip_order *o, const struct publish
         return true;
     if (p->next == 0)
         return awaited_since > m->arrived;
-    return waited >= WAIT_SECONDS * c->second && gn_time_sub(c->now, awaited_since) < c->second;
+    /* An announcement can wait in the same queues that have delayed the publisher's last frame. */
+    const gn_time_us delay = gn_time_sub(GN_SECONDS(gn_time_sub(c->wall, m->at + 1ULL)), waited);
+    return waited >= WAIT_SECONDS * (c->second + gn_time_min(delay, DELAY_MAX)) &&
+           gn_time_sub(c->now, awaited_since) < c->second;
 }
 
 static void deliver_waiting_frames(struct gn_gossip_order *o, struct publisher *p, gn_time_us awaited_since)
