@@ -478,7 +478,8 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_topic_neighbours(struct gn_peer *pee
                                                              size_t *count, const char *topic);
 
 /* Sends up to 15 KiB to the subscribers of a topic of `space`. Only members can read the message and the topic's name.
- * Returns GN_E_REFUSED if the peer may not write to the space, or an error of gn_peer_publish. */
+ * Returns GN_E_REFUSED if the peer may not write to the space, or an error of gn_peer_publish.
+ * A space with large values permits 1 MiB. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_peer_space_publish(struct gn_peer *peer, char why[GN_PEER_WHY_MAX],
                                                           const char *space, const char *topic, const void *data,
                                                           size_t len);

@@ -61,13 +61,30 @@ static void print_escape(struct gn_json_printer *p, uint8_t c)
     gn_json_printer_raw(p, gn_slice_str(text));
 }
 
+static bool needs_escape(uint8_t c)
+{
+    return c < 0x20U || c == '"' || c == '\\';
+}
+
+/* Tests eight bytes together. A subtraction borrows only from a byte that is below the subtracted byte. */
+static bool word_needs_escape(const uint8_t *bytes)
+{
+    const uint64_t ones = UINT64_MAX / 255U;
+    uint64_t word;
+    memcpy(&word, bytes, sizeof word);
+    const uint64_t borrows = (word - ones * 0x20U) | ((word ^ (ones * '"')) - ones) | ((word ^ (ones * '\\')) - ones);
+    return (borrows & ~word & (ones * 0x80U)) != 0;
+}
+
 void gn_json_printer_text(struct gn_json_printer *p, const char *prefix, struct gn_slice text)
 {
     gn_json_printer_raw(p, gn_slice_str(prefix));
     gn_json_printer_raw(p, gn_slice_str("\""));
     for (size_t at = 0; at < text.len; at++) {
         const size_t start = at;
-        while (at < text.len && text.data[at] >= 0x20U && text.data[at] != '"' && text.data[at] != '\\')
+        while (text.len - at >= 8U && !word_needs_escape(text.data + at))
+            at += 8U;
+        while (at < text.len && !needs_escape(text.data[at]))
             at++;
         gn_json_printer_raw(p, gn_slice_of(text.data + start, at - start));
         if (at < text.len)

@@ -5,7 +5,6 @@ import pathlib
 import signal
 import subprocess
 import threading
-import time
 
 from libswarm import PROGRAM, SANITIZED, Swarm, check, extended, main, wait_for
 

@@ -131,7 +131,7 @@ export class Space {
     return Stream.open(this.#api, new Watch(this.#api, this.id, prefix, options), options);
   }
 
-  /** Sends up to 15 KiB to a topic of this space, which only members can read. Returns the same count as Client.publish. */
+  /** Sends up to 15 KiB, or 1 MiB with large values, to a topic that only members can read. Returns the same count as Client.publish. */
   async publish(topic: string, data: Data): Promise<number> {
     return (await this.#api.call("publishToSpace", { path: { space: this.id, topic }, body: toBytes(data) })).neighbours;
   }

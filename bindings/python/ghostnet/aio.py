@@ -341,7 +341,7 @@ class Space:
         return _Watch(await self._http.events(request), self)
 
     async def publish(self, topic: str, data: bytes | str) -> int:
-        """Sends up to 15 KiB to a topic of this space, and returns the same count as Client.publish. Requires permission to write.
+        """Sends up to 15 KiB, or 1 MiB with large values, to a topic. Returns the same count as Client.publish. Requires permission to write.
 
         Only members can read the message.
         """

@@ -35,11 +35,18 @@ struct waiting_message {
     uint8_t bytes[]; /* The topic, followed by the data. */
 };
 
+/* The key of the topics, and the keys from which it was derived. */
+struct topic_key {
+    struct gn_id derived;
+    uint8_t traffic[32], seal[32];
+};
+
 struct gn_space_topics {
     const struct gn_spaces_env *env;
     struct gn_replica *replica;
     struct gn_members *members;
     struct gn_id target;
+    struct topic_key key;
     struct gn_topics_subscription *gossip; /* NULL unless the gossip topic is joined. */
     gn_time_us joined_at, link_at;
     uint64_t outages; /* The outages of the gossip topic that have been reported. */
@@ -60,11 +67,18 @@ static const struct gn_id *space_id_of(const struct gn_space_topics *t)
     return &gn_replica_ticket(t->replica)->space;
 }
 
-static void derive_topic_key(const struct gn_space_topics *t, struct gn_id *out)
+static const struct gn_id *current_topic_key(struct gn_space_topics *t)
 {
     const struct gn_kv_ticket *ticket = gn_replica_ticket(t->replica);
-    gn_envelope_key(out, &ticket->space, gn_replica_traffic_key(t->replica, NULL),
-                    gn_slice_of(ticket->seal_key, ticket->seal ? sizeof ticket->seal_key : 0));
+    const uint8_t *traffic = gn_replica_traffic_key(t->replica, NULL);
+    struct topic_key *k = &t->key;
+    if (gn_id_is_zero(&k->derived) || memcmp(k->traffic, traffic, sizeof k->traffic) != 0 ||
+        memcmp(k->seal, ticket->seal_key, sizeof k->seal) != 0) {
+        memcpy(k->traffic, traffic, sizeof k->traffic);
+        memcpy(k->seal, ticket->seal_key, sizeof k->seal);
+        gn_envelope_key(&k->derived, &ticket->space, traffic, gn_slice_of(k->seal, ticket->seal ? sizeof k->seal : 0));
+    }
+    return &k->derived;
 }
 
 /* A message has no trustworthy date, so its writer's grant must have no end. */
@@ -162,12 +176,10 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
     struct gn_space_topics *t = data;
     uint8_t plain[GN_GOSSIP_MESSAGE_MAX];
     struct gn_envelope e;
-    struct gn_id key;
     if (t->subscribers.len == 0)
         return;
-    derive_topic_key(t, &key);
-    const bool is_envelope = gn_envelope_open(&e, plain, m->data, &key); /* Gossiped writes have another key. */
-    sodium_memzero(&key, sizeof key);
+    /* Gossiped writes have another key. */
+    const bool is_envelope = gn_envelope_open(&e, plain, m->data, current_topic_key(t));
     struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
     if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(t->replica)->has_large_values)))
         return;
@@ -193,12 +205,9 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
 
 static void update_interest(struct gn_space_topics *t)
 {
-    struct gn_id key;
     if (!t->gossip)
         return;
-    derive_topic_key(t, &key);
-    gn_topics_set_interest(t->gossip, gn_subscribers_interest(&t->subscribers, &key));
-    sodium_memzero(&key, sizeof key);
+    gn_topics_set_interest(t->gossip, gn_subscribers_interest(&t->subscribers, current_topic_key(t)));
 }
 
 static void on_subscribers_changed(void *data)
@@ -256,12 +265,9 @@ static bool admit_message(const struct gn_space_topics *t, struct gn_api_call *c
     return false;
 }
 
-static struct gn_gossip_reach reach_of_topic(const struct gn_space_topics *t, struct gn_slice topic)
+static struct gn_gossip_reach reach_of_topic(struct gn_space_topics *t, struct gn_slice topic)
 {
-    struct gn_id key;
-    derive_topic_key(t, &key);
-    const uint64_t interest = gn_envelope_interest(&key, topic);
-    sodium_memzero(&key, sizeof key);
+    const uint64_t interest = gn_envelope_interest(current_topic_key(t), topic);
     return gn_gossip_reach(gn_topics_gossip(t->env->topics), &t->target, interest);
 }
 
@@ -269,7 +275,6 @@ static struct gn_gossip_reach reach_of_topic(const struct gn_space_topics *t, st
 static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_space_publish *req)
 {
     uint8_t buffer[GN_GOSSIP_MESSAGE_MAX];
-    struct gn_id key;
     if (!gn_id_eq(&t->permit.writer, gn_replica_writer(t->replica))) {
         t->permit.writer = *gn_replica_writer(t->replica);
         gn_envelope_sign(&t->permit, space_id_of(t), gn_host_id(t->env->host), gn_replica_crypto(t->replica));
@@ -281,16 +286,14 @@ static enum gn_err send_envelope(struct gn_space_topics *t, const struct gn_api_
                             .data = req->data,
                             .total = following > 0 ? (uint32_t)req->data.len : 0};
     enum gn_err err = GN_OK;
-    derive_topic_key(t, &key);
     do {
         if (e.total > 0)
             e.data =
                 gn_slice_of(req->data.data + e.offset, following > 0 ? GN_API_SPACE_MESSAGE_MAX : e.total - e.offset);
-        const struct gn_slice sealed = gn_envelope_seal(buffer, &e, &key, t->env->rng);
+        const struct gn_slice sealed = gn_envelope_seal(buffer, &e, current_topic_key(t), t->env->rng);
         err = gn_topics_publish_for_user(t->gossip, sealed, req->is_prompt || e.offset > 0, following);
         e.offset += GN_API_SPACE_MESSAGE_MAX;
     } while (!err && following-- > 0);
-    sodium_memzero(&key, sizeof key);
     t->published += !err;
     return err;
 }
@@ -468,5 +471,6 @@ void gn_space_topics_free(struct gn_space_topics *t)
     gn_subscribers_sweep(&t->subscribers);
     gn_alarm_stop(&t->subscribers_changed);
     gn_alarm_stop(&t->send);
+    sodium_memzero(&t->key, sizeof t->key);
     gn_alloc_free(t->env->alloc, t);
 }

@@ -1,0 +1,37 @@
+/* tests/unit/rpc/test_json_printer.c - the printer writes the same text as Jansson. */
+#include "tests/support/gn_cmocka.h"
+
+#include "rpc/json/printer.h"
+
+static struct gn_json_printer ours;
+
+static void expect_printed(json_t *value)
+{
+    struct gn_json_printer theirs = {0};
+    gn_json_printer_value(&theirs, value);
+    assert_false(ours.has_failed || theirs.has_failed);
+    assert_true(gn_slice_eq(gn_buffer_slice(&ours.text), gn_buffer_slice(&theirs.text)));
+    gn_buffer_fini(&ours.text, NULL);
+    gn_buffer_fini(&theirs.text, NULL);
+}
+
+static void every_character_and_number_is_printed_as_jansson_prints_it(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 128U * 18U; i++) {
+        char text[] = "\xc3\xa4 eighteen letters.";
+        text[2U + i / 128U] = (char)(i % 128U);
+        gn_json_printer_text(&ours, "", gn_slice_of(text, sizeof text - 1U));
+        expect_printed(json_stringn(text, sizeof text - 1U));
+    }
+    for (unsigned shift = 0; shift < 64U; shift++) {
+        gn_json_printer_u64(&ours, "", (UINT64_MAX >> shift) - 1U);
+        expect_printed(gn_json_u64((UINT64_MAX >> shift) - 1U));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_character_and_number_is_printed_as_jansson_prints_it)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
