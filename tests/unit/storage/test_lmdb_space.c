@@ -299,7 +299,7 @@ static void entries_end_with_their_time(void **state)
     assert_int_equal(gn_lmdb_space_begin(s, false), GN_OK);
     for (unsigned k = 0; k < 10; k++) {
         struct gn_space_entry e = entry_of(k, 1, text);
-        e.ends = k ? k * 100U : UINT64_MAX;
+        e.ends = k ? k * UINT64_C(100) : UINT64_MAX;
         assert_int_equal(gn_lmdb_space_put(s, 7, &e), GN_OK);
     }
     assert_int_equal(expire_rows(s, &removed, 300, 2), GN_OK);
@@ -375,7 +375,7 @@ static void a_full_store_refuses_writes_and_can_be_emptied(void **state)
     unsigned written = 0;
     (void)state;
     gn_lmdb_space_close(s);
-    open_store(2U * 1024U * 1024U);
+    open_store(UINT64_C(2) * 1024U * 1024U);
     while (!err && written < 100) {
         struct gn_space_entry e = entry_of(written, 1, text);
         e.bytes = gn_slice_of(big, sizeof big);
