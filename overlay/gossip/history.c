@@ -104,6 +104,7 @@ void gn_gossip_history_append(struct gn_gossip_history *h, struct gn_gossip_kept
 
 static struct gn_gossip_seen *seen_at(const struct gn_gossip_history *h, uint64_t position)
 {
+    GN_CHECK(h->seen_cap > 0);
     return &h->seen[position % h->seen_cap];
 }
 
