@@ -413,14 +413,15 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
     if (!u->prunes && u->selection->manifest->symlinks == 0)
         return GN_OK;
     enum gn_err err = open_walk(&w, u);
-    if (!err && u->prunes)
-        err = prune_complete(&w);
+    /* The links are created even if a deletion fails, because the old links may lead to files that were deleted. */
+    const enum gn_err prune_err = !err && u->prunes ? prune_complete(&w) : GN_OK;
     for (size_t i = 0; !err && i < w.tree.len; i++) {
         if (w.tree.entries[i].type == GN_MANIFEST_SYMLINK)
             err = is_update_stopped(u) ? GN_E_CANCELLED : create_link(&w, &w.tree.entries[i]);
     }
     if (!err && w.disk.fd >= 0)
         err = gn_os_tree_sync(&w.disk, NULL);
+    err = err ? err : prune_err;
     if (!err) {
         add_to_report(u, "deleted", w.deleted, "unlisted path", "");
         add_to_report(u, "kept", w.spared, "protected path", "");
