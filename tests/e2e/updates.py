@@ -119,6 +119,43 @@ def private_bytes_are_served_only_after_a_provider_of_the_folder_has_sent_them()
         check(outcome(mirror, number) == "done" and not is_refused(guest, mirror, file), "the mirror does not serve the whole folder")
 
 
+def files_of_incomplete_restricted_downloads_are_not_reused():
+    secrets = {"selected": noise(80 * KIB, 1), "cancelled": noise(80 * KIB, 2)}
+    with nodes(2) as (top, publisher, node):
+        links = {name: expect(publisher.cli("share", make(top / "private" / name, {"a": data, "z": name.encode()}), "--to", node.id))
+                 for name, data in secrets.items()}
+        expect(node.cli("fetch", links["selected"], "--only", "a", "-o", top / "got"))
+        shutil.copytree(top / "got", top / "selected")
+        (top / "private/cancelled/z").unlink()
+        number = start(node, links["cancelled"], top / "cancelled")
+        wait_for("the first file", lambda: (top / "cancelled/a").exists() and transfer(node, number)["have"] >= 80 * KIB, 30)
+        reused = []
+
+        def update(name, offset, *options):
+            link = share(publisher, top / f"near{offset}", {"a": changed(secrets[name], offset)})
+            if cost(publisher, node, link, "-o", *options) < 80 * KIB:
+                reused.append(offset)
+        update("cancelled", 0, top / "open", "--reuse", top / "cancelled")
+        expect(node.cli("files", "--cancel", links["cancelled"][6:58]))
+        node.stop()
+        node.start().wait_ready()
+        update("cancelled", 1, top / "cancelled", "--force")
+        update("selected", 2, top / "selected", "--force")
+        update("cancelled", 3, top / "open", "--force")
+        check(reused == [3], f"only update 3 replaces an unrestricted file, but {reused} have reused blocks")
+
+
+def an_exact_update_unshares_the_version_that_it_replaces():
+    with nodes(2) as (top, publisher, node):
+        links = [share(publisher, top / f"v{i}", {"same": b"same", "version": bytes([i])}) for i in range(3)]
+        for i, target in (0, "kept"), (0, "app"), (1, "app"), (2, "app"), (1, "app"):
+            expect(node.cli("fetch", links[i], "-o", top / target, "--force", "--delete"))
+        wait_for("two versions", lambda: {f["root"] for f in node.json("GET", "/v1/files")["files"]} == {link[6:58] for link in links[:2]})
+        expect(publisher.cli("files", "--unshare", links[1][6:58]))
+        expect(publisher.cli("fetch", f"{links[1]}&peer={node.address}", "-o", top / "back"))
+        check(not differences(top / "v1", top / "back"), "the current version is not served")
+
+
 @extended
 def a_kill_during_an_update_leaves_every_file_whole():
     old = {"large": noise(6 * MIB), "small": noise(MIB, 1)}
@@ -205,5 +242,6 @@ if __name__ == "__main__":
     main(downloaders_of_a_folder_serve_each_other, an_update_downloads_only_the_changed_blocks, any_remaining_copy_of_a_file_is_reused,
          private_bytes_are_served_only_after_a_provider_of_the_folder_has_sent_them, a_kill_during_an_update_leaves_every_file_whole,
          a_newer_version_replaces_a_running_download_but_other_folders_merge,
+         files_of_incomplete_restricted_downloads_are_not_reused, an_exact_update_unshares_the_version_that_it_replaces,
          waiting_downloads_respect_newer_versions_and_their_disk_after_a_restart, a_repeated_request_takes_over_in_a_replaced_folder,
          the_part_file_of_a_failed_download_is_listed_and_can_be_deleted)

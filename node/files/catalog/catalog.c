@@ -37,6 +37,7 @@ struct gn_files_catalog {
     struct gn_list discards; /* Removed content whose files wait to be deleted from the disk. */
     struct gn_list claims;
     struct gn_list audiences; /* The audiences of all restricted shares. */
+    bool has_restricted;      /* An item is or was restricted. */
     bool index_broken;        /* The stored index has entries that cannot be decoded. */
     size_t lost;              /* Number of items that have `lost` set. */
     gn_files_suspect_fn suspect;
@@ -527,6 +528,11 @@ bool gn_files_item_is_private(struct gn_files_catalog *c, const struct gn_id *id
     return false;
 }
 
+bool gn_files_catalog_has_restricted(const struct gn_files_catalog *c)
+{
+    return c->has_restricted;
+}
+
 const char *gn_files_catalog_find_restricted(struct gn_files_catalog *c, const char *path)
 {
     GN_LIST_FOR (n, &c->audiences) {
@@ -576,6 +582,7 @@ enum gn_err gn_files_item_restrict(struct gn_files_catalog *c, struct gn_files_i
     struct gn_blob_entry entry;
     forget_exposures(c);
     item->flags |= GN_BLOB_RESTRICTED;
+    c->has_restricted = true;
     const enum gn_err err = gn_blob_entry_get(c->env->store, &entry, &item->id);
     if (err)
         return err;
@@ -731,6 +738,7 @@ enum gn_err gn_files_item_put(struct gn_files_catalog *c, const struct gn_blob_e
     item->root = e.root;
     item->length = e.length;
     item->flags = e.flags;
+    c->has_restricted |= (e.flags & GN_BLOB_RESTRICTED) != 0;
     item->state = GN_FILES_SHARED;
     c->lost -= item->lost;
     item->lost = false;
@@ -1126,6 +1134,7 @@ static enum gn_err load_item(struct gn_files_catalog *c, const struct gn_blob_en
     item->length = e->length;
     item->total = e->length;
     item->flags = e->flags;
+    c->has_restricted |= (e->flags & GN_BLOB_RESTRICTED) != 0;
     if (e->flags & GN_BLOB_MEMBER)
         return GN_OK;
     meta_name(name, &e->id);

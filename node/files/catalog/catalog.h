@@ -167,6 +167,8 @@ GN_MUST_CHECK enum gn_err gn_files_item_set_public(struct gn_files_catalog *c, c
 bool gn_files_item_allows(struct gn_files_catalog *c, const struct gn_files_item *item, const struct gn_id *peer);
 /* Returns true if the content is not empty, and is a restricted share or a file of one. */
 bool gn_files_item_is_private(struct gn_files_catalog *c, const struct gn_id *id);
+/* Returns true if any item has been restricted since the node started. */
+bool gn_files_catalog_has_restricted(const struct gn_files_catalog *c);
 /* Implements gn_files_find_restricted. */
 const char *gn_files_catalog_find_restricted(struct gn_files_catalog *c, const char *path);
 /* Adds peers to the restricted share `id`. gn_files_item_rewrite stores them. Returns GN_E_NOT_FOUND, GN_E_NO_MEMORY,

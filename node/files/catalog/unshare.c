@@ -2,6 +2,7 @@
  */
 #include "node/files/catalog/unshare.h"
 
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/map.h"
@@ -166,6 +167,14 @@ static void remove_unshared(struct unshare *u, struct gn_files_item *item)
     gn_files_relocate_search(u->unsharer->relocator);
 }
 
+/* Returns true if the user has requested a listed item while the node was removing that item by itself. */
+static bool is_wanted_again(const struct unshare *u, const struct gn_files_item *item)
+{
+    if (u->evicting)
+        return item->pinned || !gn_files_item_is_cached(item);
+    return !u->call && item->name && gn_files_is_claimed(u->unsharer->catalog, GN_FILES_CLAIM_FETCH, &u->id);
+}
+
 static void on_manifests_read(struct gn_job *w)
 {
     struct unshare *u = GN_CONTAINER_OF(w, struct unshare, work);
@@ -175,7 +184,7 @@ static void on_manifests_read(struct gn_job *w)
         read_manifests(u);
         return;
     }
-    const bool wanted_again = u->evicting && item && (item->pinned || !gn_files_item_is_cached(item));
+    const bool wanted_again = item && is_wanted_again(u, item);
     /* An evicted item that the user has a copy of stays shared, and so does an item that is being shared again. */
     const bool stays = u->elsewhere || gn_files_is_claimed(u->unsharer->catalog, GN_FILES_CLAIM_INDEX, &u->id);
     if (!u->err && !wanted_again && !stays)
@@ -255,6 +264,19 @@ void gn_files_unshare(const struct gn_files_unsharer *unsharer, struct gn_api_ca
     u->copy = u->evicting && item->copy ? gn_files_text(unsharer->env, item->copy) : NULL;
     gn_map_init(&u->needed, unsharer->env->alloc, GN_ID_BYTES, sizeof(bool), 0);
     read_manifests(u);
+}
+
+void gn_files_unshare_replaced(const struct gn_files_unsharer *unsharer, const struct gn_id *current, const char *path)
+{
+    const uint32_t fetched_folder = GN_BLOB_MANIFEST | GN_BLOB_FETCHED;
+    const struct gn_files_item *item;
+    for (uint32_t cursor = 0; (item = gn_files_item_next(unsharer->catalog, &cursor));) {
+        if ((item->flags & (fetched_folder | GN_BLOB_UNANNOUNCED)) != fetched_folder || item->pinned ||
+            gn_id_eq(&item->id, current))
+            continue;
+        if (item->path && strcmp(item->path, path) == 0 && item->path[strlen(path) + 1U] == '\0')
+            gn_files_unshare(unsharer, NULL, &item->id);
+    }
 }
 
 /* Sharing a folder adds its manifest to the index first and gives it a name last. A manifest without a name

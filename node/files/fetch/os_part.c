@@ -377,15 +377,23 @@ static enum gn_err copy_equal_file(struct gn_os_part *g, int folder)
     return g->is_stale ? GN_E_CHANGED : GN_E_NOT_FOUND;
 }
 
+static bool is_part_cancelled(void *data)
+{
+    struct gn_os_part *g = data;
+    return atomic_load(&g->is_cancelled);
+}
+
 static void measure_older(struct gn_os_part *g, struct gn_files_older *older)
 {
-    uint64_t length = 0;
-    const int fd = gn_files_reuse_open(&length, g->dir, older, &g->what);
+    struct stat st;
+    const int fd = gn_files_reuse_open(&older->length, g->dir, older, &g->what);
+    if (fd >= 0 && fstat(fd, &st) == 0 &&
+        (!g->identifies_older || gn_place_identify(&older->id, AT_FDCWD, older->path, is_part_cancelled, g) == GN_OK))
+        older->ino = (uint64_t)st.st_ino;
+    else
+        *older = (struct gn_files_older){0};
     if (fd >= 0)
         (void)close(fd);
-    else
-        older->path = NULL;
-    g->older_length = length > g->older_length ? length : g->older_length;
 }
 
 void gn_os_part_reuse(const struct gn_os_part *g, uint64_t first, uint64_t count, const struct gn_merkle_hash *hashes)

@@ -43,7 +43,7 @@ struct gn_os_part {
     bool needs_provider;    /* Every byte must be downloaded, although this node has the content. */
     struct gn_files_anchor anchor;
     struct gn_files_older replaced, named; /* The file at the target, and the file in the folder to reuse. */
-    uint64_t older_length; /* The length of the longer of those two files when the download was opened. */
+    bool identifies_older;                 /* Those two files are hashed, because they may be restricted. */
     /* A cache of the most recently opened folder, which the jobs of one batch share. May be NULL. */
     struct gn_blob_folder_held *held;
     /* The index entry of the local copy at first, and later the entry of the finished file. */

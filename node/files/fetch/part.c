@@ -137,9 +137,9 @@ enum gn_err gn_files_part_new(struct gn_files_part **out, struct gn_files_parts 
                                   .anchor = config->anchor,
                                   .may_search = true};
     if (config->reuses_target)
-        g->disk.replaced = (struct gn_files_older){g->config.what.target, config->what.root_len};
+        g->disk.replaced = (struct gn_files_older){.path = g->config.what.target, .root_len = config->what.root_len};
     if (config->reuse && snprintf(g->named, named_size, "%s/%s", config->reuse, below) <= (int)GN_BLOB_PATH_MAX)
-        g->disk.named = (struct gn_files_older){g->named, strlen(config->reuse)};
+        g->disk.named = (struct gn_files_older){.path = g->named, .root_len = strlen(config->reuse)};
     gn_list_init(&g->writes);
     gn_list_push_back(&all->list, &g->node);
     all->waiting++;
@@ -223,9 +223,14 @@ uint32_t gn_files_part_range_leaves(const struct gn_files_part *g)
     return g->is_probing ? GN_MERKLE_GROUP_LEAVES : block_leaves(g);
 }
 
+static uint64_t older_length(const struct gn_files_part *g)
+{
+    return g->disk.replaced.length > g->disk.named.length ? g->disk.replaced.length : g->disk.named.length;
+}
+
 uint64_t gn_files_part_probed_leaves(const struct gn_files_part *g)
 {
-    return g->is_probing ? gn_merkle_leaves(g->disk.older_length) : 0;
+    return g->is_probing ? gn_merkle_leaves(older_length(g)) : 0;
 }
 
 void gn_files_part_end_probing(struct gn_files_part *g)
@@ -329,6 +334,13 @@ static void search_other_copy(struct gn_files_part *g)
     gn_files_part_retry(g, 0);
 }
 
+static void drop_if_restricted(const struct gn_files_part *g, struct gn_files_older *older)
+{
+    const struct gn_files_item *item = older->length > 0 ? gn_files_item_get(g->all->catalog, &older->id) : NULL;
+    if (item && (item->flags & GN_BLOB_RESTRICTED))
+        *older = (struct gn_files_older){0};
+}
+
 static void on_part_opened(struct gn_job *w)
 {
     struct gn_files_part *g = GN_CONTAINER_OF(w, struct gn_files_part, work);
@@ -347,7 +359,9 @@ static void on_part_opened(struct gn_job *w)
     }
     g->saved_at = gn_os_clock_now();
     if (!g->err && g->disk.part) {
-        g->is_probing = g->disk.older_length > 0;
+        drop_if_restricted(g, &g->disk.replaced);
+        drop_if_restricted(g, &g->disk.named);
+        g->is_probing = older_length(g) > 0;
         g->state = GN_FILES_PART_RUNNING;
         g->config.opened(g->config.owner, g, GN_OK);
     } else if (!g->err) { /* The file already existed at its target, or was copied from a local file. */
@@ -370,6 +384,8 @@ static void start_part(struct gn_files_part *g)
     g->disk.copied = known && item->state == GN_FILES_SHARED;
     g->disk.needs_provider = g->config.may_unrestrict && item && (item->flags & GN_BLOB_RESTRICTED) &&
                              !gn_files_item_is_private(all->catalog, id);
+    g->disk.identifies_older =
+        !(g->config.what.flags & GN_BLOB_RESTRICTED) && gn_files_catalog_has_restricted(all->catalog);
     g->disk.known_at = known ? g->disk.entry.added_at : 0;
     g->state = GN_FILES_PART_OPENING;
     all->waiting--;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/path.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/plan.h"
 #include "overlay/folder/disk.h"
@@ -51,7 +52,8 @@ int gn_files_reuse_open(uint64_t *length, const struct gn_blob_dir *dir, const s
     struct stat st;
     int folder = -1, fd = -1;
     *length = 0;
-    if (!older->path || gn_blob_folder_open(&folder, older->path, older->root_len, false))
+    if (!older->path || gn_path_is_part(older->path) ||
+        gn_blob_folder_open(&folder, older->path, older->root_len, false))
         return -1;
     const char *name = gn_blob_folder_name(older->path);
     if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode) &&
@@ -61,7 +63,8 @@ int gn_files_reuse_open(uint64_t *length, const struct gn_blob_dir *dir, const s
     (void)close(folder);
     if (fd < 0)
         return -1;
-    if (fstat(fd, &st) != 0 || gn_blob_guard_check_read(dir, older->path, &st)) {
+    if (fstat(fd, &st) != 0 || (older->ino != 0 && older->ino != (uint64_t)st.st_ino) ||
+        gn_blob_guard_check_read(dir, older->path, &st)) {
         (void)close(fd);
         return -1;
     }

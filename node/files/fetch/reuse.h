@@ -1,7 +1,8 @@
 /* node/files/fetch/reuse.h - takes the unchanged bytes of a download from an older version of its file.
  *
  * A manifest proves only that its author knows a file's hash. An unrestricted download is served to that author, so it
- * must not take bytes from a restricted share or a synced folder.
+ * must not take bytes from a restricted share or a synced folder. Restricted files are recognized by their content, and
+ * also by the path of their share, because they may have been edited.
  */
 #ifndef GN_NODE_FILES_FETCH_REUSE_H
 #define GN_NODE_FILES_FETCH_REUSE_H
@@ -14,6 +15,9 @@ struct gn_files_catalog;
 struct gn_files_older {
     const char *path; /* A borrowed absolute path, or NULL. */
     size_t root_len;  /* Symbolic links after this prefix of `path` must not lead out of the prefix. */
+    uint64_t length;
+    uint64_t ino;    /* The inode of the file that was examined, or 0. A later file at the same path is not used. */
+    struct gn_id id; /* The file's content id, or zeros if the file was not hashed. */
 };
 
 /* Returns true if `path` overlaps a restricted share that this node has created or fetched. Call this function on the

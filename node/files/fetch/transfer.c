@@ -546,6 +546,8 @@ static void complete_transfer(struct gn_files_transfer *t)
         fail_transfer(t, err, NULL);
         return;
     }
+    if (t->update.prunes)
+        gn_files_unshare_replaced(t->shared->unsharer, &t->link.root, t->target);
     struct gn_files_relocator *relocator = t->shared->unsharer->relocator;
     if (t->link.folder && item && (item->changed > 0 || gn_files_relocator_is_busy(relocator)))
         gn_files_relocate_recount(relocator);
@@ -842,7 +844,9 @@ static void end_transfer(struct gn_files_transfer *t, enum transfer_state state,
     const bool listed = item && item->name;
     if (t->announced && state != TRANSFER_DONE && !listed && !shared->has_sibling(t->owner, true))
         gn_files_provide(shared->catalog, &t->link.root, false);
-    if (discard && item && !listed && !gn_files_transfer_is_partial(t) && !shared->has_sibling(t->owner, false))
+    /* The finished files stay at the target, and only the index records that they are restricted. */
+    const bool keeps_index = gn_files_transfer_is_partial(t) || (t->link.restricted && t->target);
+    if (discard && item && !listed && !keeps_index && !shared->has_sibling(t->owner, false))
         /* This removes the folder's files that were already indexed. */
         gn_files_unshare(shared->unsharer, NULL, &t->link.root);
     GN_LOG(shared->env->log, err && state == TRANSFER_FAILED ? GN_LOG_WARN : GN_LOG_INFO, "files.transfer.ended",
