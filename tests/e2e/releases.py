@@ -81,11 +81,11 @@ def nodes(count):
 def the_recipe_brings_three_versions_to_three_machines():
     create, follow, publish = re.findall(r"```console\n(.*?)```", RECIPE.read_text(), re.S)
 
-    def type_block(node, home, block):
+    def type_block(node, home, block, succeeds=True):
         script = f'ghostnet() {{ "{os.path.abspath(PROGRAM)}" --data-dir "{node.dir}" "$@"; }}\n' + re.sub(r"(?m)^\w+\$ ", "", block)
         with open(home / "log", "ab") as log:
-            shell = subprocess.Popen(["bash", "-ec", script], cwd=home, stdout=log, stderr=log, start_new_session=True)
-        check(shell.wait(30 * PATIENCE) == 0, (home / "log").read_text())
+            shell = subprocess.Popen(["bash", "-c", script], cwd=home, stdout=log, stderr=log, start_new_session=True)
+        check((shell.wait(30 * PATIENCE) == 0) == succeeds, (home / "log").read_text())
         return shell.pid
 
     with nodes(4) as (top, build, *servers), contextlib.ExitStack() as loops:
@@ -95,9 +95,15 @@ def the_recipe_brings_three_versions_to_three_machines():
             loops.callback(os.killpg, type_block(node, home, follow), signal.SIGKILL)
         for number, entries in enumerate(VERSIONS, 1):
             make(top / "dist", entries)
+            if number == 2:
+                servers[0].stop()
+                servers[0].start().wait_ready()
+                os.mkfifo(top / "dist/skipped")
+                type_block(build, top, publish, succeeds=False)
+                (top / "dist/skipped").unlink()
             type_block(build, top, publish)
             for home in homes:
-                wait_for(f"version {number}", lambda: len(re.findall("(?m)^updated|^ghostnet:", (home / "log").read_text())) >= number, 30)
+                wait_for(f"version {number}", lambda: len(re.findall("(?m)^updated", (home / "log").read_text())) >= number, 30)
                 found = differences(top / "dist", home / "app")
                 check(not found, f"version {number}: {found} {(home / 'log').read_text()}")
 
@@ -186,6 +192,20 @@ def delete_stays_inside_its_target_and_spares_secrets():
             expect(node.cli(*delete, target), 6, why)
             check(not os.path.exists(f"{target}/d"), f"{target} was changed")
         expect(run("--data-dir", node.dir, *delete, live, env={**os.environ, "HOME": str(live / "app")}), 6, "home folder")
+
+
+@extended
+def a_failed_deletion_still_updates_the_links():
+    with nodes(1) as (top, node):
+        link = share(node, top / "app", {"a.2": b"2", "a": "a.2"})
+        live = make(top / "live", {"a.1": b"1", "a": "a.1", "locked/f": b"f"})
+        (live / "locked").chmod(0o555)
+        unprivileged = ["setpriv", "--bounding-set=-all"] if os.geteuid() == 0 else []
+        done = subprocess.run([*unprivileged, PROGRAM, "fetch", link, "--standalone", "--data-dir", node.dir, "--listen", "127.0.0.1:0",
+                               "-f", "--delete", "-o", live], capture_output=True, env={"HOME": str(top / "home")}, timeout=30 * PATIENCE)
+        (live / "locked").chmod(0o755)
+        expect(done, 6, "cannot delete")
+        check(os.readlink(live / "a") == "a.2", "the link still leads to the old version")
 
 
 @extended
@@ -290,5 +310,5 @@ if __name__ == "__main__":
          only_links_that_stay_inside_are_created_and_none_is_written_through, share_counts_skipped_links_and_follows_none_to_a_secret,
          a_refused_update_adds_nothing_and_a_forced_one_applies_the_flags, delete_stays_inside_its_target_and_spares_secrets,
          delete_crosses_no_mount, a_reader_gets_no_byte_of_a_damaged_copy, a_standalone_fetch_needs_no_node_and_leaves_nothing,
-         a_reader_gets_no_byte_of_a_damaged_part_file,
+         a_reader_gets_no_byte_of_a_damaged_part_file, a_failed_deletion_still_updates_the_links,
          a_limited_upload_neither_renames_nor_reveals_a_share)
