@@ -309,6 +309,7 @@ static bool send_link(struct gn_quic_link *link, struct gn_udp_train *out, uint8
 
     if (link->state == GN_QUIC_CLOSING) {
         gn_list_remove(&link->ready_node);
+        gn_qtimer_set(link, link->deadline);
         if (!link->close_due || link->close_len > cap) {
             return false;
         }

@@ -235,6 +235,10 @@ void gn_quic_expire(struct gn_quic *q, gn_time_us now)
         if (link->deadline > now) {
             return;
         }
+        if (link->state == GN_QUIC_CLOSING && gn_list_is_linked(&link->ready_node)) {
+            gn_qtimer_stop(link); /* CONNECTION_CLOSE must be sent first. gn_quic_send restarts the timer. */
+            continue;
+        }
         if (link->state != GN_QUIC_LIVE) {
             gn_qend_expire(link);
             continue;

@@ -88,6 +88,28 @@ static void a_clock_that_steps_back_harms_no_transfer(void **state)
     quic_pair_fini(&p);
 }
 
+static void a_close_is_sent_after_a_stall_that_outlasts_the_closing_period(void **state)
+{
+    struct quic_pair p;
+
+    (void)state;
+    quic_pair_init(&p, 2);
+    quic_pair_start(&p);
+    assert_true(quic_pair_connect(&p));
+    (void)quic_pair_run(&p, GN_SECONDS(1), NULL);
+    assert_int_equal(gn_quic_close(p.side[1].q, p.side[1].conn, 7, p.now), GN_OK);
+    p.now += GN_SECONDS(2);
+    gn_quic_expire(p.side[1].q, p.now);
+    quic_pair_pump(&p);
+    const gn_time_us expiry = gn_quic_deadline(p.side[1].q);
+    (void)quic_pair_run(&p, GN_SECONDS(1), NULL);
+    assert_int_equal(p.side[0].events[GN_QUIC_CLOSED], 1);
+    assert_int_equal(p.side[0].last[GN_QUIC_CLOSED].app_error, 7);
+    assert_true(expiry < p.now); /* The closed connection still expires. */
+    assert_int_equal(gn_quic_deadline(p.side[1].q), GN_TIME_NEVER);
+    quic_pair_fini(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +117,7 @@ int main(void)
         cmocka_unit_test(a_first_answer_takes_round_trips_and_no_pause),
         cmocka_unit_test(a_stream_is_echoed_with_its_end),
         cmocka_unit_test(a_clock_that_steps_back_harms_no_transfer),
+        cmocka_unit_test(a_close_is_sent_after_a_stall_that_outlasts_the_closing_period),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
