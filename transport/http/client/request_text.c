@@ -17,6 +17,20 @@ static enum gn_err terminate_text(struct gn_writer *w, enum gn_err err)
     return err;
 }
 
+/* A link often comes from a web page. It may have whitespace around it, and must not select a local socket. */
+static enum gn_err resolve_link(struct gn_writer *w, const struct gn_url *base, struct gn_slice link)
+{
+    struct gn_url target;
+    while (link.len > 0 && link.data[0] <= ' ')
+        link = gn_slice_of(link.data + 1, link.len - 1);
+    while (link.len > 0 && link.data[link.len - 1] <= ' ')
+        link.len--;
+    enum gn_err err = gn_url_resolve(w, base, link);
+    if (!err)
+        err = gn_url_parse(&target, gn_slice_of(w->data, w->len));
+    return !err && target.scheme == GN_URL_UNIX && !gn_url_same_origin(base, &target) ? GN_E_INVALID : err;
+}
+
 enum gn_err gn_http_url_join(char *out, size_t cap, const char *base, const char *reference)
 {
     uint8_t normalized[GN_URL_MAX];
@@ -27,7 +41,7 @@ enum gn_err gn_http_url_join(char *out, size_t cap, const char *base, const char
     if (!err)
         err = gn_url_parse(&url, gn_slice_of(normalized, w.len));
     gn_writer_init(&w, (uint8_t *)out, cap);
-    return terminate_text(&w, err ? err : gn_url_resolve(&w, &url, gn_slice_str(reference)));
+    return terminate_text(&w, err ? err : resolve_link(&w, &url, gn_slice_str(reference)));
 }
 
 enum gn_err gn_http_url_escape(char *out, size_t cap, struct gn_slice text)

@@ -376,8 +376,6 @@ bool gn_http_link_is_alive(const struct gn_http_link *l)
 {
     uint8_t byte;
     uv_os_fd_t fd;
-    if (l->is_quic)
-        return true;
     if (l->send_broken || uv_fileno(&l->socket->u.handle, &fd) != 0)
         return false;
     ssize_t n = recv(fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT);

@@ -297,6 +297,16 @@ static void open_links(struct gn_http_origin *o)
     }
 }
 
+/* Returns true if an idle connection must be replaced. When a server crashes, its kernel closes the TCP connections,
+ * but a QUIC connection only becomes silent. */
+static bool is_link_stale(const struct gn_http_link *l, const struct gn_http_waiter *w)
+{
+    if (!l->is_quic)
+        return l->used && !gn_http_link_is_alive(l);
+    return w->risk != GN_POOL_RISK_ANY &&
+           gn_time_sub(gn_http_turns_now(&l->client->turns), l->heard_at) > GN_POOL_FRESH;
+}
+
 void gn_http_origin_pump(struct gn_http_origin *o)
 {
     struct gn_http_waiter *w;
@@ -304,13 +314,14 @@ void gn_http_origin_pump(struct gn_http_origin *o)
         struct gn_http_link *l = pick_link_for(o, w);
         if (!l)
             break;
-        if (l->busy == 0 && l->used && !gn_http_link_is_alive(l)) {
+        if (l->busy == 0 && is_link_stale(l, w)) {
             gn_http_link_close(l, GN_E_CLOSED, "");
             continue;
         }
         gn_http_origin_unwait(o, w);
-        if (w->on_turn(w, l, GN_OK, "") && !l->is_quic)
-            (void)open_quic(o); /* Try QUIC for later requests. */
+        /* Try QUIC for later requests. A blocking client would leave that handshake unfinished between its calls. */
+        if (w->on_turn(w, l, GN_OK, "") && !l->is_quic && !o->client->owns_loop)
+            (void)open_quic(o);
     }
     if (o->waiting_len > 0)
         open_links(o);

@@ -116,12 +116,12 @@ enum gn_err gn_http_request_send(struct gn_http_transfer_state *a, const struct 
 /* ---- Redirects ---- */
 
 /* Copies the request fields that may be sent to the redirect target. */
-static enum gn_err choose_fields(struct gn_http_fields *out, const struct gn_http_transfer_state *a, bool cross_origin,
-                                 bool to_get)
+static enum gn_err choose_fields(struct gn_http_fields *out, const struct gn_http_transfer_state *a,
+                                 bool keeps_credentials, bool to_get)
 {
     for (size_t i = 0; i < a->fields.len; i++) {
         const struct gn_http_header *h = &a->fields.items[i];
-        if ((!cross_origin || gn_redirect_keeps_field(h->name)) && !(to_get && gn_redirect_is_of_body(h->name)) &&
+        if ((keeps_credentials || gn_redirect_keeps_field(h->name)) && !(to_get && gn_redirect_is_of_body(h->name)) &&
             !gn_http_fields_add(out, a->client->config.alloc, h->name, h->value))
             return GN_E_NO_MEMORY;
     }
@@ -145,7 +145,7 @@ enum gn_err gn_http_request_redirect(struct gn_http_transfer_state *a, struct gn
     if (!err)
         err = gn_url_parse(&next, gn_slice_of(room, w.len));
     if (!err)
-        err = choose_fields(&fields, a, cross_origin, to_get);
+        err = choose_fields(&fields, a, gn_redirect_keeps_credentials(&a->at, &next), to_get);
     if (err) {
         gn_buffer_fini(&url, alloc);
         gn_http_fields_fini(&fields, alloc);

@@ -346,8 +346,8 @@ void gn_http_link_ready(struct gn_http_link *l, enum gn_http_version version);
 /* Closes the connection and fails its requests with `err`. If the server closed cleanly, a response whose body ends
  * with the connection succeeds. */
 void gn_http_link_close(struct gn_http_link *l, enum gn_err err, const char *why);
-/* Returns true if an idle connection is still open. It checks the socket directly, because the event loop may not
- * have reported a close yet. */
+/* Returns true if an idle TCP or Unix connection is still open. It checks the socket directly, because the event
+ * loop may not have reported a close yet. */
 bool gn_http_link_is_alive(const struct gn_http_link *l);
 /* Returns the time at which the server last sent or acknowledged data. */
 gn_time_us gn_http_link_moved_at(const struct gn_http_link *l);

@@ -18,6 +18,7 @@
 #define DROP_MAX 65536U
 #define RETRY_WAIT_MAX GN_SECONDS(60) /* The longest Retry-After of a request that has only an idle timeout. */
 #define IDLE_SAMPLE GN_SECONDS(10)    /* The idle timer records the connection's progress before a PING can hide it. */
+#define IDLE_CHECKS 4U /* A stall of the program uses up at most one of this many parts of the idle timeout. */
 #define QUIC_CHECK_EVERY GN_SECONDS(2)
 #define QUIC_SILENT_CHECKS 3U
 
@@ -764,7 +765,8 @@ static void run_transfer_turn(struct gn_http_turn *turn)
 static void set_idle_timer(struct gn_http_transfer_state *a, gn_time_us now)
 {
     const gn_time_us due = gn_time_add(a->moved_at, a->request.idle_timeout_us);
-    gn_http_turns_set(&a->client->turns, &a->idle, gn_time_min(due, gn_time_add(now, IDLE_SAMPLE)));
+    const gn_time_us interval = gn_time_min(IDLE_SAMPLE, a->request.idle_timeout_us / IDLE_CHECKS + 1);
+    gn_http_turns_set(&a->client->turns, &a->idle, gn_time_min(due, gn_time_add(now, interval)));
 }
 
 /* Enforces the idle timeout. If no other transfer and no PING uses the connection, its traffic counts as progress. */
@@ -772,6 +774,8 @@ static void on_idle(struct gn_http_timer *timer)
 {
     struct gn_http_transfer_state *a = GN_CONTAINER_OF(timer, struct gn_http_transfer_state, idle);
     const gn_time_us now = gn_http_turns_now(&a->client->turns);
+    /* While this timer was overdue, the program did not read its sockets, so that time does not count. */
+    a->moved_at = gn_time_min(now, gn_time_add(a->moved_at, gn_time_sub(now, timer->timer.due_us)));
     if (a->paused || gn_timer_is_set(&a->rest.timer))
         a->moved_at = now;
     else if (a->link && a->link->busy == 1 && a->link->probed_at <= a->moved_at)

@@ -271,6 +271,23 @@ static void alt_svc_names_the_port_of_http3(void **state)
     }
 }
 
+static void api_keys_and_tokens_stay_with_their_server(void **state)
+{
+    static const char *const secrets[] = {"Api-Key", "PRIVATE-TOKEN", "X-Goog-Api-Key", "Proxy-Authorization"};
+    static const char *const targets[] = {"http://a/b", "https://a/", "https://b/", "https://a:444/", "http://a:443/"};
+    struct gn_url from, to;
+    (void)state;
+    for (size_t i = 0; i < GN_ARRAY_LEN(secrets); i++)
+        assert_false(gn_redirect_keeps_field(gn_slice_str(secrets[i])));
+    assert_true(gn_redirect_keeps_field(gn_slice_str("Idempotency-Key")));
+    assert_int_equal(gn_url_parse(&from, gn_slice_str("http://a/")), GN_OK);
+    for (size_t i = 0; i < GN_ARRAY_LEN(targets); i++) {
+        assert_int_equal(gn_url_parse(&to, gn_slice_str(targets[i])), GN_OK);
+        assert_int_equal(gn_redirect_keeps_credentials(&from, &to), i < 2);
+        assert_int_equal(gn_redirect_keeps_credentials(&to, &from), i == 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -286,6 +303,7 @@ int main(void)
         cmocka_unit_test(retry_after_is_seconds_or_a_date),
         cmocka_unit_test(redirects_are_followed_where_that_is_safe),
         cmocka_unit_test(redirects_change_methods_as_browsers_do),
+        cmocka_unit_test(api_keys_and_tokens_stay_with_their_server),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -188,6 +188,33 @@ static void urls_and_credentials_are_complete_or_empty(void **state)
     assert_int_equal(gn_http_basic_auth(text, sizeof text, "a:", "b"), GN_E_INVALID);
 }
 
+static void stall(struct gn_http_transfer *transfer)
+{
+    (void)transfer;
+    uv_sleep(1100);
+}
+
+static void a_slow_callback_is_not_idle_time(void **state)
+{
+    (void)state;
+    begin(RESPONSES("HTTP/1.1 200 OK\r\n\r\nok")); /* Only a second read finds the end of this body. */
+    assert_int_equal(FETCH(.on_head = stall, .idle_timeout_us = GN_SECONDS(1)), GN_OK);
+    finish();
+}
+
+static void a_link_is_trimmed_and_cannot_select_a_unix_socket(void **state)
+{
+    char url[64];
+    (void)state;
+    assert_int_equal(gn_http_url_join(url, sizeof url, "http://h/a/", "\n /b\t "), GN_OK);
+    assert_string_equal(url, "http://h/b");
+    assert_int_equal(gn_http_url_join(url, sizeof url, "http://h/", " UNIX:/s:/b"), GN_E_INVALID);
+    assert_string_equal(url, "");
+    assert_int_equal(gn_http_url_join(url, sizeof url, "unix:/s:/a", "unix:/other:/b"), GN_E_INVALID);
+    assert_int_equal(gn_http_url_join(url, sizeof url, "unix:/s:/a", "b"), GN_OK);
+    assert_string_equal(url, "unix:/s:/b");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +226,8 @@ int main(void)
         cmocka_unit_test(the_trace_hides_credentials),
         cmocka_unit_test(mistakes_are_reported_instead_of_blocking),
         cmocka_unit_test(urls_and_credentials_are_complete_or_empty),
+        cmocka_unit_test(a_slow_callback_is_not_idle_time),
+        cmocka_unit_test(a_link_is_trimmed_and_cannot_select_a_unix_socket),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -489,6 +489,53 @@ static void a_get_returns_to_tcp_when_udp_becomes_blocked(void **state)
     finish();
 }
 
+static void a_post_after_a_pause_reaches_a_server_that_has_crashed_and_restarted(void **state)
+{
+    struct gn_client_got got = {0};
+    (void)state;
+    begin(false);
+    site.addr.port = 0;
+    pid_t server = start_server_process(&site.addr);
+    assert_int_equal(transfer(&got, GN_HTTP_3, 10), GN_OK);
+    kill_server_process(server);
+    server = start_server_process(&site.addr);
+    uv_sleep(2100);
+    assert_int_equal(transfer(&got, GN_HTTP_3, 10), GN_OK);
+    kill_server_process(server);
+    finish();
+}
+
+static void free_server(void *server)
+{
+    gn_uv_http_server_free(server);
+}
+
+static void a_blocking_client_starts_no_handshake_in_the_background(void **state)
+{
+    const struct gn_addr any = {.family = GN_ADDR_V4, .ip = {127, 0, 0, 1}};
+    struct gn_http_client *client;
+    struct gn_http_client_counters counters;
+    struct gn_http_response response;
+    struct gn_addr tcp, udp;
+    char url[64];
+    (void)state;
+    begin(false);
+    assert_int_equal(gn_http_blocking_new(&client, &(struct gn_http_client_config){.trust = cert.chain}), GN_OK);
+    struct gn_uv_http_server *server = new_server(gn_http_client_config(client)->loop);
+    assert_int_equal(gn_uv_http_server_listen_tls(server, &tcp, &any), GN_OK);
+    assert_int_equal(gn_uv_http_server_listen_quic(server, &udp, &tcp), GN_OK);
+    (void)snprintf(url, sizeof url, "https://localhost:%u/", tcp.port);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(gn_http_fetch(&response, client, &(struct gn_http_request){.url = url}), GN_OK);
+        gn_http_response_fini(&response);
+    }
+    gn_http_client_counters(&counters, client);
+    assert_int_equal(counters.links, 1);
+    gn_uv_http_server_drain(server, 0, free_server, server);
+    gn_http_blocking_free(client);
+    finish();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -503,6 +550,8 @@ int main(void)
         cmocka_unit_test(a_server_without_http3_is_an_error_for_a_request_that_wants_nothing_else),
         cmocka_unit_test(a_server_whose_port_is_taken_can_be_drained),
         cmocka_unit_test(a_get_returns_to_tcp_when_udp_becomes_blocked),
+        cmocka_unit_test(a_post_after_a_pause_reaches_a_server_that_has_crashed_and_restarted),
+        cmocka_unit_test(a_blocking_client_starts_no_handshake_in_the_background),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

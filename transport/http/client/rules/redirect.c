@@ -1,6 +1,8 @@
 /* transport/http/client/rules/redirect.c - the rules for following redirects. */
 #include "transport/http/client/rules/redirect.h"
 
+#include <string.h>
+
 #include "base/check.h"
 
 bool gn_redirect_is(struct gn_slice *location, unsigned status, struct gn_http_headers headers)
@@ -37,13 +39,23 @@ bool gn_redirect_changes_method(unsigned status, struct gn_slice method)
     return (status == 301 || status == 302) && gn_http_slice_is(method, "POST");
 }
 
+bool gn_redirect_keeps_credentials(const struct gn_url *from, const struct gn_url *to)
+{
+    const bool adds_tls =
+        from->scheme == GN_URL_HTTP && from->port == 80 && to->scheme == GN_URL_HTTPS && to->port == 443;
+    return adds_tls ? gn_slice_eq(from->host, to->host) : gn_url_same_origin(from, to);
+}
+
 bool gn_redirect_keeps_field(struct gn_slice name)
 {
-    static const char *const secrets[] = {"authorization",    "cookie",    "cookie2",     "proxy-authorization",
-                                          "www-authenticate", "x-api-key", "x-auth-token"};
-    for (size_t i = 0; i < GN_ARRAY_LEN(secrets); i++)
-        if (gn_http_slice_like(name, secrets[i]))
+    static const char *const suffixes[] = {"authorization", "cookie",   "cookie2",    "www-authenticate", "token",
+                                           "secret",        "password", "apikey",     "api-key",          "api_key",
+                                           "access-key",    "auth-key", "secret-key", "subscription-key"};
+    for (size_t i = 0; i < GN_ARRAY_LEN(suffixes); i++) {
+        const size_t len = strlen(suffixes[i]);
+        if (name.len >= len && gn_http_slice_like(gn_slice_of(name.data + name.len - len, len), suffixes[i]))
             return false;
+    }
     return true;
 }
 

@@ -5,7 +5,7 @@
  *   307, 308   The method and body are unchanged.
  *
  * Redirects from https to http, and to or from a Unix socket, are refused. Credentials are not sent to another
- * origin.
+ * server.
  */
 #ifndef GN_TRANSPORT_HTTP_CLIENT_RULES_REDIRECT_H
 #define GN_TRANSPORT_HTTP_CLIENT_RULES_REDIRECT_H
@@ -26,6 +26,8 @@ GN_MUST_CHECK enum gn_err gn_redirect_follow(bool *elsewhere, struct gn_writer *
                                              struct gn_slice location, bool downgrade);
 /* Returns true if a redirect with `status` changes `method` to GET. */
 bool gn_redirect_changes_method(unsigned status, struct gn_slice method);
+/* Returns true if a redirect stays within its origin, or only changes http to https on the default ports. */
+bool gn_redirect_keeps_credentials(const struct gn_url *from, const struct gn_url *to);
 /* Returns true if a request field may be sent to another origin. Credentials such as Authorization and Cookie may
  * not. */
 bool gn_redirect_keeps_field(struct gn_slice name);
