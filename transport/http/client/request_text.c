@@ -17,7 +17,7 @@ static enum gn_err terminate_text(struct gn_writer *w, enum gn_err err)
     return err;
 }
 
-/* A link often comes from a web page. It may have whitespace around it, and must not select a local socket. */
+/* A URL from a web page may have whitespace around it, and must not select a local socket. */
 static enum gn_err resolve_link(struct gn_writer *w, const struct gn_url *base, struct gn_slice link)
 {
     struct gn_url target;
