@@ -161,7 +161,8 @@ static void mistakes_are_reported_instead_of_blocking(void **state)
 {
     const struct gn_http_header field = gn_http_header_of("Connection", "close");
     (void)state;
-    begin(RESPONSES(OK));
+    /* The idle timer of a pooled connection would delay the cancellation. */
+    begin(RESPONSES("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"));
     assert_int_equal(FETCH(.headers = {&field, 1}), GN_E_INVALID);
     assert_non_null(strstr(t.response.why, "Connection"));
     assert_int_equal(FETCH(.on_head = block_and_pause, .timeout_us = GN_HTTP_NEVER), GN_E_CANCELLED);
