@@ -543,6 +543,7 @@ static enum gn_err open_tunnel(struct gn_traversal *r)
                                                       .alloc = c->alloc,
                                                       .log = c->log,
                                                       .host = c->host,
+                                                      .net_id = c->tunnel.net_id,
                                                       .peers = c->peers,
                                                       .peers_len = c->peers_len,
                                                       .pool = c->pool,

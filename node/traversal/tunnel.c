@@ -12,6 +12,7 @@
 #include "node/traversal/tunnel_server.h"
 #include "node/traversal/turn.h"
 #include "transport/nat/relay/tunnel.h"
+#include "transport/nat/relay/tunnel_proof.h"
 #include "transport/udp/demux.h"
 #include "transport/ws/uv_ws.h"
 #include <ghostnet/websocket.h>
@@ -62,6 +63,7 @@ struct gn_traversal_tunnel {
     gn_time_us refused_until;
     struct attempt attempts[TRIES_AT_ONCE];
     struct gn_uv_ws *ws;            /* The open WebSocket tunnel, or NULL. */
+    bool has_sent_proof;            /* True if this node has responded to a challenge on `ws`. */
     struct gn_traversal_turn *turn; /* The TURN client, or NULL if no TURN server is configured. */
     struct gn_group group;          /* Each TURN or HTTP client that is closing holds the group. */
     char url[GN_TRAVERSAL_TUNNEL_HOST_TEXT + 16];
@@ -131,13 +133,26 @@ bool gn_traversal_tunnel_send(struct gn_traversal_tunnel *t, const struct gn_udp
     return true;
 }
 
+/* The server is not authenticated and could forward the challenges of other tunnels, so it gets only one response. */
+static void respond_to_challenge(struct gn_traversal_tunnel *t, struct gn_slice message)
+{
+    uint8_t proof[GN_TUNNEL_PROOF_BYTES];
+
+    if (!t->has_sent_proof && gn_tunnel_proof_respond(proof, t->config.net_id, message))
+        t->has_sent_proof = gn_uv_ws_send(t->ws, false, gn_slice_of(proof, sizeof proof), true, true) == GN_OK;
+}
+
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 {
     struct gn_traversal_tunnel *t = gn_uv_ws_app(ws);
     struct gn_udp_packet packet = {.ecn = 0};
     struct gn_slice datagram;
 
-    if (gn_group_is_closing(&t->group) || message->text || gn_tunnel_read(&packet.remote, &datagram, message->data) ||
+    if (gn_group_is_closing(&t->group) || message->text)
+        return;
+    if (ws == t->ws)
+        respond_to_challenge(t, message->data);
+    if (gn_tunnel_read(&packet.remote, &datagram, message->data) ||
         gn_uv_udp_bound(t->udp, &packet.local, packet.remote.family))
         return;
     packet.data = datagram.data;
@@ -226,6 +241,7 @@ static void on_open(struct gn_uv_ws *ws)
         return;
     }
     t->ws = ws;
+    t->has_sent_proof = false;
     t->failure_logged = false;
     t->failure[0] = '\0';
     memcpy(t->url, a->url, sizeof t->url);
@@ -280,6 +296,8 @@ static bool make_client(struct gn_traversal_tunnel *t)
 
     if (t->http[t->route])
         return true;
+    config.failures_max =
+        UINT32_MAX; /* The rounds pace the attempts, so a circuit breaker would only delay recovery. */
     if (t->route == BY_PROXY) {
         config.https_proxy = read_variable("https_proxy", "HTTPS_PROXY");
         config.no_proxy = read_variable("no_proxy", "NO_PROXY");

@@ -26,7 +26,8 @@ struct gn_traversal_tunnel_config {
     uv_loop_t *loop;
     const struct gn_alloc *alloc;
     const struct gn_log *log;
-    struct gn_host *host; /* Must stay open until gn_traversal_tunnel_close. */
+    struct gn_host *host;  /* Must stay open until gn_traversal_tunnel_close. */
+    const uint8_t *net_id; /* The 16 bytes must stay valid until gn_traversal_tunnel_close. */
     /* The bootstrap nodes, as ID@HOST:PORT or HOST:PORT. At most GN_TRAVERSAL_TUNNEL_HOSTS_MAX are used. The strings
      * must stay valid until gn_traversal_tunnel_close. */
     const char *const *peers;

@@ -8,6 +8,7 @@
 #include "base/os_random.h"
 #include "node/loop/loop.h"
 #include "transport/http/server/uv_http_base.h"
+#include "transport/nat/relay/tunnel_proof.h"
 #include "transport/tls/tls_cred.h"
 #include "transport/ws/uv_ws.h"
 #include <ghostnet/tls.h>
@@ -32,6 +33,8 @@ struct client {
      * `udp`. The family is GN_ADDR_NONE until then. */
     struct gn_addr host_addr, own_addr;
     uint64_t opened_ms;
+    uint8_t challenge[GN_TUNNEL_PROOF_BYTES];
+    bool has_proved_key; /* The client has responded to `challenge`, so the limits per address do not count it. */
     bool dismissed;
 };
 
@@ -156,6 +159,15 @@ bool gn_tunnel_server_send(struct gn_tunnel_server *e, const struct gn_udp_packe
     return false;
 }
 
+static void admit_client(struct client *g)
+{
+    if (open_port(g))
+        dismiss_client(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
+    else if (g->parent->config.has_network_key &&
+             gn_uv_ws_send(g->ws, false, gn_slice_of(g->challenge, sizeof g->challenge), true, true))
+        dismiss_client(g, GN_WS_CODE_GOING_AWAY, "cannot send the challenge");
+}
+
 /* Forwards a datagram from the client's tunnel to its destination. */
 static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
 {
@@ -167,12 +179,13 @@ static void on_message(struct gn_uv_ws *ws, const struct gn_ws_event *message)
     if (g->dismissed || gn_group_is_closing(&g->parent->group))
         return;
     if (message->text || gn_tunnel_read(&to, &datagram, message->data)) {
-        dismiss_client(g, GN_WS_CODE_POLICY, "expected one datagram in each binary message");
+        g->has_proved_key = gn_tunnel_proof_verify(g->challenge, g->parent->config.tunnel.net_id, message->data);
+        if (!g->has_proved_key)
+            dismiss_client(g, GN_WS_CODE_POLICY, "expected one datagram in each binary message");
         return;
     }
-    if (!g->udp && gn_tunnel_proves_membership(&g->filter, datagram, gn_host_wall(g->parent->config.host)) &&
-        open_port(g))
-        dismiss_client(g, GN_WS_CODE_GOING_AWAY, "cannot open a UDP port");
+    if (!g->udp && gn_tunnel_proves_membership(&g->filter, datagram, gn_host_wall(g->parent->config.host)))
+        admit_client(g);
     if (g->udp && gn_tunnel_out(&g->filter, &to, datagram, now) && may_carry(g, datagram.len, now))
         send_for_client(g, &to, datagram);
 }
@@ -214,11 +227,6 @@ static void dismiss_overdue_clients(void *data)
     }
 }
 
-static bool has_proved_key(const struct client *g)
-{
-    return g->udp && g->parent->config.has_network_key;
-}
-
 /* Returns the most TCP connections that the client at `peer` may have. Tunnels that have proved the key do not count.
  */
 static size_t connection_limit(void *app, const struct gn_addr *peer)
@@ -228,7 +236,7 @@ static size_t connection_limit(void *app, const struct gn_addr *peer)
 
     GN_LIST_FOR (n, &e->clients) {
         const struct client *g = GN_CONTAINER_OF(n, struct client, node);
-        limit += has_proved_key(g) && g->source == gn_addr_client(peer);
+        limit += g->has_proved_key && g->source == gn_addr_client(peer);
     }
     return limit;
 }
@@ -242,7 +250,7 @@ static bool make_room(struct gn_tunnel_server *e, uint64_t group)
     GN_LIST_FOR (n, &e->clients) {
         const struct client *g = GN_CONTAINER_OF(n, struct client, node);
         all++;
-        in_group += g->group == group && !has_proved_key(g);
+        in_group += g->group == group && !g->has_proved_key;
     }
     if (all < GN_TUNNEL_SERVER_MAX && in_group < GN_TUNNEL_SERVER_PER_GROUP)
         return true;
@@ -266,7 +274,8 @@ static struct client *add_client(struct gn_tunnel_server *e, uint64_t group)
     g->opened_ms = uv_now(e->config.loop);
     tunnel.alloc = e->config.alloc;
     tunnel.self = *gn_host_id(e->config.host);
-    if (gn_os_random_fill(tunnel.hash_key, sizeof tunnel.hash_key)) {
+    if (gn_os_random_fill(tunnel.hash_key, sizeof tunnel.hash_key) ||
+        gn_os_random_fill(g->challenge + 1, sizeof g->challenge - 1U)) {
         gn_alloc_free(e->config.alloc, g);
         return NULL;
     }

@@ -44,7 +44,7 @@ struct gn_tunnel_server_config {
     struct gn_addr listen;  /* The TCP address to listen on. */
     const char *cert, *key; /* The PEM files of the certificate. If `own` is set, missing files are created. */
     bool own;
-    bool has_network_key; /* Only unproved clients are limited per address (gn_addr_limit_group). */
+    bool has_network_key; /* A client that responds to its challenge (tunnel_proof.h) has no limit per address. */
     /* The packet filter's settings. The server fills in `alloc`, `hash_key` and `self`. */
     struct gn_tunnel_config tunnel;
 };

@@ -8,6 +8,7 @@
 #include "transport/nat/punch.h"
 #include "transport/nat/relay/relay_wire.h"
 #include "transport/nat/relay/tunnel.h"
+#include "transport/nat/relay/tunnel_proof.h"
 
 static void check_frames(struct gn_slice data)
 {
@@ -53,10 +54,13 @@ static void check_probe(struct gn_slice data)
 
 static void check_tunnel(struct gn_slice data)
 {
-    uint8_t header[GN_TUNNEL_HEADER_MAX];
+    static const uint8_t net_id[16] = {1};
+    uint8_t header[GN_TUNNEL_HEADER_MAX], proof[GN_TUNNEL_PROOF_BYTES];
     struct gn_slice datagram;
     struct gn_addr addr;
 
+    if (gn_tunnel_proof_respond(proof, net_id, data))
+        GN_CHECK(gn_tunnel_proof_verify(data.data, net_id, gn_slice_of(proof, sizeof proof)));
     if (gn_tunnel_read(&addr, &datagram, data))
         return;
     const size_t len = gn_tunnel_header(header, &addr);

@@ -6,6 +6,7 @@
 #include "tests/support/gn_cmocka.h"
 #include "transport/nat/punch.h"
 #include "transport/nat/relay/tunnel.h"
+#include "transport/nat/relay/tunnel_proof.h"
 #include "transport/seal/seal_hidden.h"
 
 static struct gn_failing_alloc memory;
@@ -171,6 +172,36 @@ static void messages_come_back_as_they_were(void **state)
         assert_int_equal(gn_tunnel_read(&addr, &datagram, gn_slice_of(message, cut)), GN_E_MALFORMED);
 }
 
+static void a_proof_is_valid_only_for_its_challenge_and_its_key(void **state)
+{
+    static const uint8_t foreign[16] = {9};
+    const uint8_t first[GN_TUNNEL_PROOF_BYTES] = {0, 1}, second[GN_TUNNEL_PROOF_BYTES] = {0, 1, [32] = 1};
+    uint8_t bytes[400], response[GN_TUNNEL_PROOF_BYTES] = {0};
+    const struct gn_slice proof = gn_slice_of(response, sizeof response);
+
+    (void)state;
+    assert_true(gn_tunnel_proof_respond(response, net_id, gn_slice_of(first, sizeof first)));
+    assert_true(gn_tunnel_proof_verify(first, net_id, proof));
+    assert_false(gn_tunnel_proof_verify(second, net_id, proof));
+    assert_false(gn_tunnel_proof_verify(first, foreign, proof));
+    assert_false(gn_tunnel_proof_verify(first, net_id, gn_slice_of(response, sizeof response - 1U)));
+    assert_false(gn_tunnel_proof_verify(first, net_id, gn_slice_of(first, sizeof first)));
+    assert_false(gn_tunnel_proof_verify(first, net_id, query(bytes, net_id)));
+}
+
+/* A client of 0.4.0 ignores a message that is not a datagram, but an exit of 0.4.0 would close the tunnel. */
+static void a_challenge_is_not_a_datagram_and_a_datagram_gets_no_proof(void **state)
+{
+    uint8_t message[GN_TUNNEL_PROOF_BYTES] = {0, 1}, response[GN_TUNNEL_PROOF_BYTES];
+    struct gn_slice datagram;
+    struct gn_addr addr;
+
+    (void)state;
+    assert_int_equal(gn_tunnel_read(&addr, &datagram, gn_slice_of(message, sizeof message)), GN_E_MALFORMED);
+    (void)gn_tunnel_header(message, &home);
+    assert_false(gn_tunnel_proof_respond(response, net_id, gn_slice_of(message, sizeof message)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,6 +212,8 @@ int main(void)
         cmocka_unit_test(only_a_query_of_the_network_proves_membership),
         cmocka_unit_test(in_a_hidden_network_the_proof_is_a_recent_query_to_the_exit),
         cmocka_unit_test(messages_come_back_as_they_were),
+        cmocka_unit_test(a_proof_is_valid_only_for_its_challenge_and_its_key),
+        cmocka_unit_test(a_challenge_is_not_a_datagram_and_a_datagram_gets_no_proof),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
