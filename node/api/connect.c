@@ -159,8 +159,11 @@ static void report_unreachable(struct attempt *c, enum gn_err err)
                        c->relay_error);
     else if (!c->node->mainline && !gn_host_is_local(c->node->host) && !gn_advice_knows_public_peer(c->node->host))
         (void)snprintf(detail, sizeof detail,
-                       "the peer does not respond, and this node knows no public node that could locate it. On "
-                       "different networks, both nodes need --mainline on. See 'ghostnet doctor'");
+                       "the peer does not respond, and this node knows no public node that could locate it. %s. "
+                       "See 'ghostnet doctor'",
+                       gn_config_len(c->node->config, GN_CONF_BOOTSTRAP) > 0
+                           ? "Check that the peer and the bootstrap node are running"
+                           : "On different networks, both nodes need --mainline on");
     else if (gn_overlay_peers_len(gn_host_overlay(c->node->host)) == 0)
         (void)snprintf(detail, sizeof detail,
                        "the peer does not respond, and this node knows no other peers that could locate it. See "

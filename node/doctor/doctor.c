@@ -90,7 +90,9 @@ static void check_packets(struct gn_node *n, struct gn_machine_report *r)
     struct gn_host_counters c;
     gn_host_counters(n->host, &c);
     const struct gn_seal_counters *s = gn_host_seal_counters(n->host);
-    if (c.udp.packets_out > 10 && c.udp.packets_in == 0)
+    struct gn_traversal_status reach;
+    gn_traversal_status(n->reach, &reach);
+    if (c.udp.packets_out > 10 && c.udp.packets_in == 0 && !reach.tunnel) /* Tunnelled packets are not counted. */
         gn_machine_say(r, "packets", "fail", NULL, "%llu packets sent and none received",
                        (unsigned long long)c.udp.packets_out);
     else

@@ -127,6 +127,27 @@ static const char *check_presumed(const struct gn_node *n, struct gn_machine_rep
     return mainline.has_holes ? "unproved" : "public";
 }
 
+/* Reports on a node that has no public address and knows no public peer. */
+static const char *check_private(const struct gn_node *n, struct gn_machine_report *r)
+{
+    static const char *const name = "reachability";
+    const struct gn_overlay *o = gn_host_overlay(n->host);
+    enum gn_err err = GN_OK;
+    if (!n->mainline && !gn_host_is_local(n->host) && n->bootstrap && gn_bootstrap_failure(n->bootstrap, &err)) {
+        gn_machine_say(r, name, "warn", NULL,
+                       "no bootstrap peer responds, and only nodes on the same local network can reach this node");
+        return "private";
+    }
+    if (!gn_overlay_is_server(o) && gn_overlay_peers_len(o) > 0 && !n->mainline &&
+        strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0)
+        gn_machine_say(r, "announce", "warn", "set --announce to the published port's address, or use --mode client",
+                       "no peer has reached this node through its NAT, so it stores no values for other nodes");
+    gn_machine_say(r, name, "ok", NULL, "all %saddresses are private, so %s", is_all_private(n) ? "" : "IPv4 ",
+                   n->mainline ? "peers on other networks reach this node by hole punching"
+                               : "only nodes on the same local network can reach this node");
+    return n->mainline ? "behind-nat" : "private";
+}
+
 /* Reports a test that contradicts the earlier evidence. Returns NULL if there is no contradiction. */
 static const char *check_failed_test(struct gn_machine_report *r, const struct gn_traversal_status *reach,
                                      const struct gn_reach_test *test)
@@ -176,6 +197,12 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
                        reach.relays_len, reach.relays_len == 1 ? "" : "s", relays);
         return "relayed";
     }
+    if (gn_overlay_is_public(o) && gn_overlay_is_server(o) && !n->mainline && gn_reach_test_is_unanswered(test)) {
+        gn_machine_say(r, name, "warn",
+                       "if other nodes are running, check that the firewall passes incoming UDP on this port",
+                       "peers have reached this node earlier, but no peer confirms that now");
+        return test && test->peers_len > 0 ? "unproved" : "public";
+    }
     if (reached > 0) {
         gn_machine_say(r, name, "ok", NULL,
                        "%llu connection tests from previously uncontacted peers have reached this node", reached);
@@ -187,17 +214,8 @@ const char *gn_api_check_reachability(struct gn_node *n, struct gn_machine_repor
         gn_machine_say(r, name, "ok", NULL, "the node is still contacting its bootstrap peers");
         return "unknown";
     }
-    if (is_among_private_peers(n)) {
-        if (!gn_overlay_is_server(o) && gn_overlay_peers_len(o) > 0 && !n->mainline &&
-            strcmp(gn_config_text(n->config, GN_CONF_MODE), "auto") == 0)
-            gn_machine_say(r, "announce", "warn",
-                           "set --announce to the published port's address, or use --mode client",
-                           "no peer has reached this node through its NAT, so it stores no values for other nodes");
-        gn_machine_say(r, name, "ok", NULL, "all %saddresses are private, so %s", is_all_private(n) ? "" : "IPv4 ",
-                       n->mainline ? "peers on other networks reach this node by hole punching"
-                                   : "only nodes on the same local network can reach this node");
-        return n->mainline ? "behind-nat" : "private";
-    }
+    if (is_among_private_peers(n))
+        return check_private(n, r);
     if (observed.family == GN_ADDR_NONE && gn_advice_knows_public_peer(n->host)) {
         gn_machine_say(r, name, "warn", "if this lasts for a minute, check that a public node of the network relays",
                        "no peer has reached this node yet, and it has no relay");

@@ -12,9 +12,12 @@
 #define ROUND_INTERVAL GN_SECONDS(1) /* A peer sends one dial-back per second. */
 #define PEERS_SAMPLED 64U
 
-static bool expects_dial_back(const struct gn_reach_test *t, const struct gn_addr *peer)
+static bool expects_dial_back(const struct gn_reach_test *t, size_t at)
 {
-    return !gn_addr_is_private(peer) && gn_overlay_is_reachable_from(gn_host_overlay(t->host), peer);
+    const struct gn_addr *peer = &t->peers[at].contact.addr;
+
+    return t->peers[at].may_dial_back && !gn_addr_is_private(peer) &&
+           gn_overlay_is_reachable_from(gn_host_overlay(t->host), peer);
 }
 
 static void on_test_datagram(void *owner, const struct gn_seal_event *ev)
@@ -34,16 +37,27 @@ static void on_test_datagram(void *owner, const struct gn_seal_event *ev)
         return;
     t->peers[at].has_responded = true;
     t->promises +=
-        expects_dial_back(t, &ev->from.addr) && !gn_msg_reply_decode(&reply, ev->body) && reply.status == GN_MSG_OK;
+        expects_dial_back(t, (size_t)at) && !gn_msg_reply_decode(&reply, ev->body) && reply.status == GN_MSG_OK;
 }
 
-static void add_test_peer(struct gn_reach_test *t, const struct gn_contact *peer, bool is_relay)
+static void add_test_peer(struct gn_reach_test *t, struct gn_reach_test_peer peer)
 {
     for (size_t i = 0; i < t->peers_len; i++)
-        if (gn_id_eq(&t->peers[i].contact.id, &peer->id))
+        if (gn_id_eq(&t->peers[i].contact.id, &peer.contact.id))
             return;
     if (t->peers_len < GN_REACH_TEST_PEERS)
-        t->peers[t->peers_len++] = (struct gn_reach_test_peer){.contact = *peer, .is_relay = is_relay};
+        t->peers[t->peers_len++] = peer;
+}
+
+/* The only public node of a network has an empty routing table, so only its clients can show that packets arrive. */
+static void add_connected_test_peers(struct gn_reach_test *t)
+{
+    struct gn_link_info links[PEERS_SAMPLED];
+    const size_t len = gn_link_info_list(gn_host_links(t->host), links, PEERS_SAMPLED);
+
+    for (size_t i = 0; i < len && i < PEERS_SAMPLED; i++)
+        if (!gn_addr_is_relayed(&links[i].peer.addr))
+            add_test_peer(t, (struct gn_reach_test_peer){.contact = links[i].peer});
 }
 
 enum gn_err gn_reach_test_init(struct gn_reach_test *t, struct gn_host *host, const struct gn_traversal_status *status)
@@ -55,11 +69,13 @@ enum gn_err gn_reach_test_init(struct gn_reach_test *t, struct gn_host *host, co
     *t = (struct gn_reach_test){.host = host, .observer = {.on_received = on_test_datagram, .owner = t}};
     for (size_t i = 0; i < status->relays_len; i++)
         if (gn_link_info_find(gn_host_links(host), &link, &status->relays[i].id))
-            add_test_peer(t, &link.peer, true);
+            add_test_peer(t,
+                          (struct gn_reach_test_peer){.contact = link.peer, .is_relay = true, .may_dial_back = true});
     for (unsigned allows_private = 0; allows_private < 2; allows_private++)
         for (size_t i = 0; i < len && i < PEERS_SAMPLED; i++)
             if (peers[i].live && (allows_private || !gn_addr_is_private(&peers[i].contact.addr)))
-                add_test_peer(t, &peers[i].contact, false);
+                add_test_peer(t, (struct gn_reach_test_peer){.contact = peers[i].contact, .may_dial_back = true});
+    add_connected_test_peers(t);
     const enum gn_err err = gn_os_random_fill(t->nonce, sizeof t->nonce);
 
     if (!err)
@@ -73,7 +89,7 @@ static void query_test_peer(const struct gn_reach_test *t, size_t at)
     struct gn_msg_query query = {.txid = gn_load_u64(t->nonce) + at, .method = GN_MSG_PING};
     struct gn_addr addrs[GN_HOST_ADDRS_MAX];
 
-    if (expects_dial_back(t, &peer->addr)) {
+    if (expects_dial_back(t, at)) {
         query.method = GN_MSG_PROBE_ME;
         query.has_nonce = true;
         memcpy(query.nonce, t->nonce, sizeof query.nonce);
@@ -92,7 +108,7 @@ bool gn_reach_test_poll(struct gn_reach_test *t, gn_time_us now)
     if (is_due && t->rounds == ROUNDS)
         return true;
     for (size_t i = 0; i < t->peers_len; i++) {
-        if (t->peers[i].has_responded && (t->is_reached || !expects_dial_back(t, &t->peers[i].contact.addr)))
+        if (t->peers[i].has_responded && (t->is_reached || !expects_dial_back(t, i)))
             continue;
         has_ended = false;
         if (is_due)
@@ -113,6 +129,14 @@ void gn_reach_test_fini(struct gn_reach_test *t)
 bool gn_reach_test_is_blocked(const struct gn_reach_test *t)
 {
     return t && t->promises > 1 && !t->is_reached; /* A single dial-back may have been lost. */
+}
+
+bool gn_reach_test_is_unanswered(const struct gn_reach_test *t)
+{
+    for (size_t i = 0; t && i < t->peers_len; i++)
+        if (t->peers[i].has_responded)
+            return false;
+    return t && !t->is_reached;
 }
 
 bool gn_reach_test_has_silent_relays(const struct gn_reach_test *t)

@@ -16,6 +16,7 @@ struct gn_reach_test {
     struct gn_reach_test_peer {
         struct gn_contact contact;
         bool is_relay, has_responded;
+        bool may_dial_back; /* False for a connected peer that is neither a relay nor in the routing table. */
     } peers[GN_REACH_TEST_PEERS];
     size_t peers_len;
     uint8_t nonce[GN_MSG_NONCE_BYTES]; /* The first bytes also identify the queries. */
@@ -24,8 +25,8 @@ struct gn_reach_test {
     bool is_reached; /* A dial-back has arrived. */
 };
 
-/* Chooses the node's relays and further peers of the routing table. After a success, call gn_reach_test_fini before the
- * host closes. Fails only if the system provides no random bytes. */
+/* Chooses the node's relays, then peers of the routing table, and then connected peers. After a success, call
+ * gn_reach_test_fini before the host closes. Fails only if the system provides no random bytes. */
 GN_MUST_CHECK enum gn_err gn_reach_test_init(struct gn_reach_test *t, struct gn_host *host,
                                              const struct gn_traversal_status *status);
 /* Sends the queries that are due. Returns true when the test has ended, which takes at most three seconds. */
@@ -35,5 +36,7 @@ void gn_reach_test_fini(struct gn_reach_test *t);
 bool gn_reach_test_is_blocked(const struct gn_reach_test *t);
 /* Returns true if the node had relays, and none of them has responded. `t` may be NULL. */
 bool gn_reach_test_has_silent_relays(const struct gn_reach_test *t);
+/* Returns true if the test has run and no peer has responded. `t` may be NULL. */
+bool gn_reach_test_is_unanswered(const struct gn_reach_test *t);
 
 #endif

@@ -7,7 +7,7 @@ from libswarm import check, main, wait_for
 
 sys.path.insert(0, str(HERE / "lab"))
 from changes import Network, public_address6  # noqa: E402 - the path comes first
-from incidents import INCIDENTS, forward_ports, wait_for_path  # noqa: E402
+from incidents import INCIDENTS, forward_ports, shell, wait_for_path  # noqa: E402
 
 
 def nat(node):
@@ -25,6 +25,8 @@ def a_translated_relay_serves_its_neighbour_and_a_tunnel():
         neighbour, office = swarm.start_in("b", "c")
         wait_for_path(office, relay, "through the tunnel")
         wait_for_path(office, neighbour, "through relay")
+        report = office.cli("doctor")
+        check(report.returncode == 0, f"a working tunnel is not a failure: {report}")
         check([r["address"] for r in nat(neighbour)["relays"]] == swarm.bootstrap, nat(neighbour))
         check(nat(neighbour)["reachability"] == "relayed" and not nat(relay)["relays"], nat(neighbour))
 
@@ -60,7 +62,25 @@ def doctor_reports_a_silent_relay_and_a_failed_tunnel_without_guesses():
         check("relay-listen" in text and "rotated" not in text and "enable UPnP" not in text, text)
 
 
+def both_sides_report_a_closed_firewall_of_the_public_node():
+    with Lab("portres/portres", pubs=1) as lab, NatSwarm(lab) as swarm:
+        relay = swarm.start_recipe("pub1")
+        home = swarm.start_in("a")[0]
+        wait_for("a public relay", lambda: nat(home)["relays"] and b"ok    reachability" in relay.cli("doctor").stdout, 30)
+        shell(lab, "pub1", """nft 'table ip closed { chain in { type filter hook input priority 0;
+            ip protocol udp drop; tcp dport 443 reject with tcp reset; }; }'""")
+        # Each round of tunnel attempts then fails more often than the HTTP client's circuit breaker would allow.
+        late = start(swarm, "b", *[word for port in range(PORT, PORT + 6) for word in ("--bootstrap", f"{lab.address('pub1')}:{port}")])
+        report = relay.cli("doctor").stdout
+        check(b"reachability  unproved" in report and b"warn  reachability" in report, report)
+        late.wait_ready()
+        wait_for("the warning", lambda: b"warn  reachability no bootstrap peer responds" in late.cli("doctor").stdout, 30)
+        error = late.cli("connect", home.id, "--timeout", "1s").stderr
+        check(b"bootstrap node" in error and b"--mainline" not in error, error)
+        check("a tunnel has failed" in str(nat(late)) and "suspended" not in str(nat(late)), nat(late))
+
+
 enter()
 main(a_translated_relay_serves_its_neighbour_and_a_tunnel, all_machines_of_an_office_get_a_tunnel_and_a_reservation,
      a_home_that_joins_over_ipv6_gets_a_direct_path_to_a_carrier_nat, doctor_reports_a_silent_relay_and_a_failed_tunnel_without_guesses,
-     INCIDENTS["mapping"], INCIDENTS["vpn"], INCIDENTS["firewall"])
+     both_sides_report_a_closed_firewall_of_the_public_node, INCIDENTS["mapping"], INCIDENTS["vpn"], INCIDENTS["firewall"])
