@@ -47,6 +47,13 @@ def _path_fields(path: Path) -> dict[str, Any]:
     return {"path": urllib.parse.quote(os.fsencode(os.path.abspath(path))), "escaped": True}
 
 
+def _target_fields(path: Path | None, delete: bool, reuse: Path | None) -> dict[str, Any]:
+    if delete and not path:  # An empty path would name the working directory.
+        raise errors.Invalid(f"invalid path {path!r}: delete=True requires the path of a folder", "INVALID")
+    return {**({} if path is None else _path_fields(path)), **({"delete": True} if delete else {}),
+            **({} if reuse is None else {"reuse": os.fsdecode(os.path.abspath(reuse))})}
+
+
 def _relative_path_fields(path: Path | None) -> dict[str, Any]:
     return {} if path is None else {"path": urllib.parse.quote(os.fsencode(path)), "escaped": True}
 
@@ -774,13 +781,12 @@ class Client:
         `only` selects a part of a folder by gitignore-style patterns. Raises NotFound if a pattern matches nothing.
         `reuse` names a folder with an older version, whose unchanged files and blocks are copied.
         `delete` needs `overwrite`, and finally deletes the entries of `path` that the folder does not list.
+        Unlike the command's `-o`, a `path` of "." or "DIR/" names that directory itself, and not a subdirectory.
         Raises Timeout if no data arrives for `timeout` seconds. The node continues the download after a timeout, an
         interrupt or a cancelled task. Use `cancel_transfer` to end the download and delete its partial data.
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
-        body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **({"delete": True} if delete else {}),
-                **({} if reuse is None else {"reuse": os.fsdecode(os.path.abspath(reuse))}),
-                **({} if path is None else _path_fields(path))}
+        body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **_target_fields(path, delete, reuse)}
         return await self._run_transfer(body, timeout, progress)
 
     async def list_folder(self, link: str, *, only: str | Iterable[str] | None = None,
@@ -802,9 +808,7 @@ class Client:
 
         Anyone who has the link can then download the content from this node too, unless the link is restricted.
         """
-        body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **({"delete": True} if delete else {}),
-                **({} if reuse is None else {"reuse": os.fsdecode(os.path.abspath(reuse))}),
-                **({} if path is None else _path_fields(path))}
+        body = {"link": link, "overwrite": overwrite, "only": _patterns(only), **_target_fields(path, delete, reuse)}
         return decode(Transfer, await self._http.call(Request("POST", "/v1/transfers", body=body)))
 
     async def _run_transfer(self, body: dict[str, Any], timeout: float | None,
