@@ -156,6 +156,23 @@ def an_exact_update_unshares_the_version_that_it_replaces():
         check(not differences(top / "v1", top / "back"), "the current version is not served")
 
 
+def an_exact_update_clears_the_obstacles_that_appear_while_it_runs():
+    with nodes(2) as (top, publisher, node):
+        for i, obstacle in enumerate(["directory", "link"]):
+            source, app = top / f"v{i}", top / obstacle
+            link = share(publisher, source, {"d/early": b"e", "late": noise(80 * KIB, i)})
+            (source / "late").rename(top / "withheld")
+            number = start(node, link, app, overwrite=True, delete=True)
+            wait_for("the first file", (app / "d/early").exists)
+            if obstacle == "directory":
+                make(app, {"late/old": b"o"})
+            else:
+                (app / "d").symlink_to((app / "d").rename(app / "old").name)
+            (top / "withheld").rename(source / "late")
+            check(outcome(node, number) == "done", f"a new {obstacle} has ended the update: {transfer(node, number)}")
+            check(not differences(source, app), differences(source, app))
+
+
 @extended
 def a_kill_during_an_update_leaves_every_file_whole():
     old = {"large": noise(6 * MIB), "small": noise(MIB, 1)}
@@ -243,5 +260,6 @@ if __name__ == "__main__":
          private_bytes_are_served_only_after_a_provider_of_the_folder_has_sent_them, a_kill_during_an_update_leaves_every_file_whole,
          a_newer_version_replaces_a_running_download_but_other_folders_merge,
          files_of_incomplete_restricted_downloads_are_not_reused, an_exact_update_unshares_the_version_that_it_replaces,
+         an_exact_update_clears_the_obstacles_that_appear_while_it_runs,
          waiting_downloads_respect_newer_versions_and_their_disk_after_a_restart, a_repeated_request_takes_over_in_a_replaced_folder,
          the_part_file_of_a_failed_download_is_listed_and_can_be_deleted)

@@ -37,6 +37,10 @@ enum transfer_phase {
 /* Whether the download scheduler is idle, is running now, or will run after the current batch of small files. */
 enum transfer_pump { PUMP_IDLE, PUMP_DEFERRED, PUMP_ACTIVE };
 
+/* A replaced download or another program can change the target after gn_os_update_begin has cleared its obstacles. An
+ * exact copy then clears them again, and goes through the manifest a second time. */
+enum transfer_attempt { ATTEMPT_FIRST, ATTEMPT_OBSTRUCTED, ATTEMPT_LAST };
+
 struct gn_files_transfer {
     struct gn_files_transfer_shared *shared;
     void *owner;
@@ -45,6 +49,7 @@ struct gn_files_transfer {
     enum transfer_state state;
     enum transfer_phase phase;
     enum transfer_pump pump;
+    enum transfer_attempt attempt;
     enum gn_err err;
     struct gn_files_status status;
 
@@ -476,14 +481,39 @@ static enum gn_err list_content(struct gn_files_transfer *t)
     return err ? err : gn_files_items_flush(shared->catalog);
 }
 
+/* Returns true if a second attempt will follow, so that a conflict at the target need not end the transfer. */
+static bool request_second_attempt(struct gn_files_transfer *t)
+{
+    if (t->update.prunes && t->update.root && t->attempt == ATTEMPT_FIRST)
+        t->attempt = ATTEMPT_OBSTRUCTED;
+    return t->attempt == ATTEMPT_OBSTRUCTED;
+}
+
 static void run_sync_small_files(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
     if (!t->work_err && t->link.folder)
         t->work_err = gn_blob_sync_target(t->target);
-    if (!t->work_err && t->update.root)
-        t->update_err = gn_os_update_finish(&t->update);
+    if (t->work_err || !t->update.root)
+        return;
+    t->update_err = t->attempt == ATTEMPT_OBSTRUCTED ? GN_E_REFUSED : gn_os_update_finish(&t->update);
+    if (t->update_err == GN_E_REFUSED && request_second_attempt(t))
+        t->update_err = gn_os_update_begin(&t->update);
+}
+
+static void rewind_files(struct gn_files_transfer *t)
+{
+    gn_files_selection_rewind(&t->selection);
+    t->phase = PHASE_FILES;
+    t->have = 0;
+}
+
+static void start_second_attempt(struct gn_files_transfer *t)
+{
+    t->attempt = ATTEMPT_LAST;
+    rewind_files(t);
+    fill_files(t);
 }
 
 /* Goes through the folder's manifest again after a failed fsync, because any small file may have been lost. Returns
@@ -495,9 +525,7 @@ static bool write_small_files_again(struct gn_files_transfer *t)
     GN_LOG(t->shared->env->log, GN_LOG_ERROR, "files.disk.lost", GN_F_ID("content", &t->link.root),
            GN_F_ERR("err", t->work_err));
     t->rounds++;
-    gn_files_selection_rewind(&t->selection);
-    t->phase = PHASE_FILES;
-    t->have = 0;
+    rewind_files(t);
     return true;
 }
 
@@ -515,6 +543,8 @@ static void on_small_files_synced(struct gn_job *w)
         fail_transfer(t, t->work_err, NULL);
     else if (t->update_err)
         fail_transfer(t, t->update_err, t->update.message);
+    else if (t->attempt == ATTEMPT_OBSTRUCTED)
+        start_second_attempt(t);
     else
         complete_transfer(t);
 }
@@ -693,11 +723,17 @@ static void schedule_ranges(struct gn_files_transfer *t, struct gn_files_part *g
     pump_after(t, gn_files_part_is_short(g));
 }
 
-static void fail_part(struct gn_files_transfer *t, const struct gn_files_part *g, enum gn_err err)
+static void fail_part(struct gn_files_transfer *t, struct gn_files_part *g, enum gn_err err)
 {
     char detail[GN_FILES_DETAIL];
     if (err == GN_E_EXISTS && gn_os_part_is_special(gn_files_part_target(g)->target))
         err = GN_E_REFUSED; /* Overwriting would not help. */
+    if (err == GN_E_EXISTS && request_second_attempt(t)) {
+        gn_files_active_remove(&t->active, g);
+        gn_files_part_end(g, true);
+        fill_files(t);
+        return;
+    }
     fail_transfer(t, err, gn_files_status_part_error(detail, g, err) ? detail : NULL);
 }
 
