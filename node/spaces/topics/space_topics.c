@@ -21,7 +21,8 @@
 /* A node whose permit has been verified. */
 struct publisher {
     struct gn_id writer;
-    uint64_t next; /* The number of its next message, or 0 if that is unknown. */
+    uint64_t next;    /* The number of its next message, or 0 if that is unknown. */
+    uint32_t session; /* Its session in the current gossip topic, or 0 if that is unknown. */
     struct gn_assembly assembly;
 };
 
@@ -171,6 +172,25 @@ static struct publisher *admit_publisher(struct gn_space_topics *t, const struct
     return gn_map_set(&t->publishers, node, &verified) ? NULL : gn_map_get(&t->publishers, node);
 }
 
+/* A publisher that has restarted counts from 1 again. Its session also changes when the gossip numbers wrap around, but
+ * `number` is then above the gossip number. */
+static void update_expected_number(struct publisher *p, const struct gn_gossip_message *m, uint64_t number)
+{
+    if (p->session != 0 && m->session != p->session && number <= m->number)
+        p->next = 1;
+    if (p->next == 0 || number < p->next)
+        p->next = number;
+    p->session = m->session;
+}
+
+/* After a rekey, each publisher has a new session and continues its numbers. */
+static void forget_publisher_sessions(struct gn_space_topics *t)
+{
+    void *value = NULL;
+    for (uint32_t cursor = 0; gn_map_next(&t->publishers, &cursor, NULL, &value);)
+        ((struct publisher *)value)->session = 0;
+}
+
 static void on_gossip_message(void *data, const struct gn_gossip_message *m)
 {
     struct gn_space_topics *t = data;
@@ -183,8 +203,8 @@ static void on_gossip_message(void *data, const struct gn_gossip_message *m)
     struct publisher *p = is_envelope ? admit_publisher(t, &m->publisher, &e.permit) : NULL;
     if (!p || (e.total > 0 && (m->late || !gn_replica_ticket(t->replica)->has_large_values)))
         return;
-    if (!m->late && (p->next == 0 || e.number < p->next)) /* The publisher is new, or has restarted. */
-        p->next = e.number;
+    if (!m->late)
+        update_expected_number(p, m, e.number);
     if (e.total > 0 && !gn_assembly_add(&p->assembly, t->env, &e))
         return;
     const struct gn_api_message message = {.id = m->id,
@@ -426,6 +446,7 @@ void gn_space_topics_attach(struct gn_space_topics *t, const struct gn_id *targe
 {
     static const struct gn_topics_listener listener = {.message = on_gossip_message, .neighbour = on_gossip_neighbour};
     detach_gossip(t);
+    forget_publisher_sessions(t);
     t->target = *target;
     t->joined_at = t->link_at = gn_os_clock_now();
     if (!t->env->topics || gn_topics_subscribe(t->env->topics, &t->gossip, target, gn_slice_str(""), &listener, t))
