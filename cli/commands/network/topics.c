@@ -234,7 +234,10 @@ static void print_message(const struct gn_cli *cli, const json_t *message)
     const char *name = gn_cli_text(message, "topic");
     const char *data = json_string_value(json_object_get(message, "text"));
     data = data ? data : gn_cli_text(message, "hex");
-    (void)snprintf(line, sizeof line, "%.*s", (int)length_of_line(data, strlen(data)), data);
+    const size_t len = length_of_line(data, strlen(data));
+    (void)snprintf(line, sizeof line, "%.*s", (int)len, data);
+    if (len >= sizeof line)
+        gn_cli_warn("a line of %zu bytes was truncated to 4 KiB. Use --json to print complete messages", len);
     gn_cli_sanitize(text, sizeof text, line);
     gn_cli_sanitize(topic, sizeof topic, strcmp(name, cli->args[0]) == 0 ? "" : name);
     const double missed = gn_cli_number(message, "missed");
@@ -390,7 +393,8 @@ const struct gn_cli_command gn_cli_cmd_subscribe = {
     .args = "TOPIC",
     .summary = "print the messages of a topic as they arrive",
     .help = "Prints one line per message, with the start of the publisher's id and the text, until you press\n"
-            "Ctrl-C. Binary messages are printed in hex. --json prints all fields. -v also reports neighbours.\n\n"
+            "Ctrl-C. Binary messages are printed in hex. --json prints all fields. -v also reports neighbours.\n"
+            "Without --json, a line is truncated to 4 KiB, and control characters are printed as '?'.\n\n"
             "With --space, TOPIC can be a pattern such as 'sensors/*'. Each line then also names the topic.",
     .options = subscribe_options,
     .args_min = 1,
