@@ -1,5 +1,6 @@
 """space_topics.py - the topics of a space through the command line, Python and Redis, and the count that `publish` reports."""
 import os
+import signal
 import subprocess
 
 from libredis import OK, QUEUED, Client, is_error, serve, token_of
@@ -95,5 +96,57 @@ def long_messages_arrive_whole_and_never_wait_for_an_absent_member():
         swarm.drain()
 
 
+@extended
+def a_restarted_publisher_keeps_a_third_of_its_memory_and_its_losses_are_counted():
+    with Swarm() as swarm:
+        a, b = serve(swarm, large_values=True), swarm.start(1)[0]
+        owner = ghostnet.Client(a.dir).space("app")
+        with join(b, owner.ticket()).subscribe("c*") as messages:
+            wait_for("the subscriber", lambda: owner.publish("nobody", "") == 1, 60)
+            owner.publish("chat", "first")
+            check(messages.next(WAIT).data == b"first", "the first message is missing")
+            a.stop()
+            a.options += ["--listen", a.listen, "--bootstrap", b.address]
+            a.env = {**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "33MiB"}
+            b.process.send_signal(signal.SIGSTOP)
+            try:
+                publisher = Client(a.start().wait_ready().redis, "app", token_of(a))
+                for _ in range(13):
+                    publisher.expect(["PUBLISH", "chat", bytes(2**20)], 0)
+            finally:
+                b.process.send_signal(signal.SIGCONT)
+            received = [(m.number, m.missed) for m in (messages.next(60) for _ in range(10))]
+            check(received == [(4, 3)] + [(number, 0) for number in range(5, 14)], f"11 MiB hold ten messages, got {received}")
+
+
+@extended
+def a_rekey_does_not_count_earlier_messages_as_missed():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        space = ghostnet.Client(node.dir).create_space("app")
+        with space.subscribe("chat") as messages:
+            space.publish("chat", "before")
+            check(node.cli("kv", "space", "rekey", "app", "--old-tickets", "--yes").returncode == 0, "the rekey has failed")
+            for key in "abc":
+                check(node.cli("kv", "put", "--space", "app", key, "1").returncode == 0, "the write has failed")
+            space.publish("chat", "after")
+            received = [(m.data, m.missed) for m in (messages.next(WAIT), messages.next(WAIT))]
+            check(received == [(b"before", 0), (b"after", 0)], received)
+
+
+def subscribe_warns_when_it_truncates_a_message():
+    with Swarm() as swarm:
+        node = swarm.start(1)[0]
+        space = ghostnet.Client(node.dir).create_space("app")
+        with running(PROGRAM, "--data-dir", node.dir, "subscribe", "-v", "--space", "app", "log", stderr=subprocess.STDOUT) as command:
+            wait_for("the subscription", lambda: "0 neighbours" in command.stdout.readline())
+            space.publish("log", "x" * 4095 + "\n")
+            check(command.stdout.readline() == f"{node.id[:8]} {'x' * 4095}\n", "the longest complete line has changed")
+            space.publish("log", "x" * 4096)
+            check("4096 bytes was truncated" in command.stdout.readline(), "the warning is missing")
+
+
 main(members_talk_without_a_common_dht, publish_counts_only_neighbours_that_lead_to_a_subscriber,
-     redis_clients_of_two_members_notify_each_other, long_messages_arrive_whole_and_never_wait_for_an_absent_member)
+     redis_clients_of_two_members_notify_each_other, long_messages_arrive_whole_and_never_wait_for_an_absent_member,
+     a_restarted_publisher_keeps_a_third_of_its_memory_and_its_losses_are_counted, a_rekey_does_not_count_earlier_messages_as_missed,
+     subscribe_warns_when_it_truncates_a_message)
