@@ -250,7 +250,8 @@ const struct gn_rpc_route gn_rpc_topics_routes[] = {
      "Publish a message to a topic of a space. Only members can read the message", .right = GN_RPC_RIGHT_SPACE_WRITE,
      GN_RPC_PLAIN(space_publish, space_publish_json, published_json)},
     {GN_HTTP_POST, "/v1/spaces/{space}/topics/{topic}/lines", "publishLinesToSpace",
-     "Publish each line of the body as a message to a topic of a space, and stop at the first failure",
+     "Publish each line of the body as a message to a topic of a space, and stop at the first failure. Only "
+     "members can read the messages",
      .right = GN_RPC_RIGHT_SPACE_WRITE, GN_RPC_PLAIN(space_publish, space_publish_json, published_json),
      .begin = begin_publish_lines},
     {GN_HTTP_GET, "/v1/spaces/{space}/topics/{topic}", "subscribeToSpace",

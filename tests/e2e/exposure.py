@@ -32,6 +32,7 @@ ROUTES = {
         post /v1/codes, post /v1/codes/{id}/answer,
         post /v1/folders/{folder}/tickets, post /v1/topics/{topic}, get /v1/topics/{topic}, post /v1/services/{service}/tickets,
         post /v1/invitations, put /v1/providers/{name}, post /v1/spaces/{space}/topics/{topic},
+        post /v1/topics/{topic}/lines, post /v1/spaces/{space}/topics/{topic}/lines,
         post /v1/folders/{folder}/offers, post /v1/folders/{folder}/takeover, post /v1/offers/{offer}""",
     "NEEDS_OPTION": "post /v1/services",
     "LOCAL": """get *, delete *, post /v1/dht/*, post /v1/limits, put /v1/names/{name}, post /v1/node/*, post /v1/config/reload,
@@ -51,7 +52,7 @@ FUNCTIONS = {
         kv_delete_prefix, kv_follow, kv_conflicts, kv_dismiss, change_has_conflict, space_wait, space_work_offline, fd, next_ready, op_*""",
 }
 METHODS = {
-    "TELLS": """Client.accept_offer, Client.provide, Space.publish, Folder.offer, Folder.take_over,
+    "TELLS": """Client.accept_offer, Client.provide, Space.publish, Folder.offer, Folder.take_over, Client.publish_lines, Space.publish_lines,
         Client.put, Client.publish, Client.share, Client.upload, Client.fetch, Client.start_fetch, Client.set_public,
         Client.create_space, Client.add_folder, Client.join_folder, Client.start_server, Client.service_ticket, Space.put, Space.hold,
         Space.batch, Space.ticket, Folder.ticket""",

@@ -166,6 +166,8 @@ async def use_two_nodes(folder, one, two):
         await one.publish("a/b", b"\0\1")
         message = await messages.next(WAIT)
         check((message.data, message.publisher, message.late) == (b"\0\1", (await one.status()).id, False), message)
+        await one.publish_lines("a/b", "first\nsecond\n")
+        check([(await messages.next(WAIT)).data for _ in range(2)] == [b"first", b"second"], "the published lines")
     return file.link
 
 

@@ -355,6 +355,11 @@ class Space:
         request = Request("POST", "/v1/spaces/{space}/topics/{topic}", self.id, topic, body=_to_bytes(data))
         return int((await self._http.call(request))["neighbours"])
 
+    async def publish_lines(self, topic: str, lines: bytes | str) -> int:
+        """Works like Client.publish_lines. Only members can read the messages."""
+        request = Request("POST", "/v1/spaces/{space}/topics/{topic}/lines", self.id, topic, body=_to_bytes(lines))
+        return int((await self._http.call(request))["neighbours"])
+
     async def subscribe(self, topic: str) -> Stream[Message]:
         """Starts to receive the messages of a topic of this space. `topic` may be a pattern, such as "sensors/*"."""
         return _Subscription(await self._http.events(Request("GET", "/v1/spaces/{space}/topics/{topic}", self.id, topic)), topic)
@@ -926,6 +931,13 @@ class Client:
         Any node of the network can read the message.
         """
         return int((await self._http.call(Request("POST", "/v1/topics/{topic}", topic, body=_to_bytes(data))))["neighbours"])
+
+    async def publish_lines(self, topic: str, lines: bytes | str) -> int:
+        """Publishes each line of a text of up to 64 KiB as a message, which is faster than separate calls of publish.
+
+        An error names the first line that was not published. Any node of the network can read the messages.
+        """
+        return int((await self._http.call(Request("POST", "/v1/topics/{topic}/lines", topic, body=_to_bytes(lines))))["neighbours"])
 
     async def subscribe(self, topic: str) -> Stream[Message]:
         """Starts to receive the messages of a topic, including those that this node publishes."""
