@@ -182,6 +182,8 @@ def the_asyncio_client_moves_keys_files_and_messages():
         with ghostnet.Client(swarm.nodes[1].dir) as node:
             raises(ghostnet.Exists, node.fetch, link, swarm.nodes[0].dir + ".log")
             raises(ghostnet.Timeout, node.fetch, "ghost:b" + "a" * 51, timeout=0.1)
+            for share in node.share, node.add_folder:
+                raises(ghostnet.Invalid, share, "")
             for fetch in node.fetch, node.start_fetch:
                 raises(ghostnet.Invalid, fetch, "ghost:b" + "a" * 51, "", overwrite=True, delete=True)
             check(node.cancel_transfer(node.transfers()[-1].id).state == "cancelled", "the stalled download")

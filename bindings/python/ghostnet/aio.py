@@ -44,13 +44,15 @@ def _condition(if_version: int | None) -> dict[str, str]:
 
 def _path_fields(path: Path) -> dict[str, Any]:
     """Escapes the path, so that file names that are not valid UTF-8 can be sent as JSON."""
+    if not path:  # An unset variable must not share the working directory.
+        raise errors.Invalid("the path must not be empty. For the working directory, pass '.'", "INVALID")
     return {"path": urllib.parse.quote(os.fsencode(os.path.abspath(path))), "escaped": True}
 
 
 def _target_fields(path: Path | None, delete: bool, reuse: Path | None) -> dict[str, Any]:
     if delete and not path:  # An empty path would name the working directory.
         raise errors.Invalid(f"invalid path {path!r}: delete=True requires the path of a folder", "INVALID")
-    return {**({} if path is None else _path_fields(path)), **({"delete": True} if delete else {}),
+    return {**({} if path is None else _path_fields(path or ".")), **({"delete": True} if delete else {}),
             **({} if reuse is None else {"reuse": os.fsdecode(os.path.abspath(reuse))})}
 
 
