@@ -17,8 +17,8 @@
 /* Maximum one-way delay of a member's access link, which is added to the delay between cities. */
 #define ACCESS_US 4000U
 #define CACHE_BYTES (820U * 1024U) /* The budget holds about 1,440 messages of 64 bytes. */
-#define SEARCH_US 300000U      /* Minimum duration of a simulated DHT search. */
-#define SEARCH_MORE_US 700000U /* Maximum random time added to a simulated DHT search. */
+#define SEARCH_US 300000U          /* Minimum duration of a simulated DHT search. */
+#define SEARCH_MORE_US 700000U     /* Maximum random time added to a simulated DHT search. */
 
 /* Special values of an event's `ref`. Any other value is a frame index plus 1. */
 #define REF_TIMER 0U
