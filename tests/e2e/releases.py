@@ -311,4 +311,4 @@ if __name__ == "__main__":
          a_refused_update_adds_nothing_and_a_forced_one_applies_the_flags, delete_stays_inside_its_target_and_spares_secrets,
          delete_crosses_no_mount, a_reader_gets_no_byte_of_a_damaged_copy, a_standalone_fetch_needs_no_node_and_leaves_nothing,
          a_reader_gets_no_byte_of_a_damaged_part_file, a_failed_deletion_still_updates_the_links,
-         a_limited_upload_neither_renames_nor_reveals_a_share)
+         a_limited_upload_neither_renames_nor_reveals_a_share, standalone_fetches_do_not_hide_the_lasting_providers)
