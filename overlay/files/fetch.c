@@ -561,7 +561,7 @@ void gn_fetch_connected(struct gn_fetch *f, uint32_t provider, gn_time_us now)
     const bool may_be_partial = p->is_partial || (f->in_swarm && !p->delivered);
     if (may_be_partial && p->map.state == GN_FETCH_HAVE_ALL)
         p->map.state = GN_FETCH_HAVE_UNSTARTED;
-    /* Every stream asks for the map, because that request also tells the provider which folder is being fetched. */
+    /* Every stream requests the map, because that request also names the folder that is being fetched. */
     p->map.querying = false;
     p->map.query_at = 0;
     for (uint32_t i = 0; i < f->files_len; i++) {

@@ -10,7 +10,7 @@
  *   availability.
  * - Ranges are requested in order. Once other downloaders are known, the rarest range is requested first, with ties
  *   broken at random. A range that a provider has referred to another downloader counts as having one more holder.
- * - One progress map tells which files of a folder another downloader has. Only the files that it has started are
+ * - One progress map shows which files of a folder another downloader has. Only the files that it has started are
  *   queried individually.
  * - A distant provider gets a range only if no near provider can take the request.
  * - Another downloader that is busy gives its connection slot to a waiting provider, which spreads the load.

@@ -135,7 +135,7 @@ static void mark_progress(struct gn_files_transfer *t, const struct gn_files_par
         gn_file_wire_map_set(t->progress.map, gn_files_part_config(g)->entry, progress);
 }
 
-/* Tells other downloaders that some blocks of the file are here. A file of one block appears once it is complete. */
+/* Advertises that this node has some blocks of the file. A file of one block appears once it is complete. */
 static void mark_started(struct gn_files_transfer *t, const struct gn_files_part *g)
 {
     const struct gn_blob_part *part = g ? gn_files_part_blob(g) : NULL;
