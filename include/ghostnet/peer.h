@@ -456,7 +456,7 @@ struct gn_peer_message {
     const char *publisher;
     const void *data; /* The payload, which has `len` bytes. */
     size_t len;       /* Length of the payload in bytes. */
-    /* Number of messages that were lost just before this one, either in the network or because 17 MiB of messages
+    /* Number of messages that were lost just before this one, either in the network or because 32 MiB of messages
      * were already waiting for the callback. */
     uint64_t missed;
 };

@@ -58,6 +58,13 @@ static void set_memory_used(void *node, uint64_t bytes)
     gn_memory_set_external(((struct gn_node *)node)->memory, bytes);
 }
 
+static void count_dropped(void *node, uint64_t messages)
+{
+    const struct gn_node *n = node;
+    if (n->topics)
+        gn_topics_note_dropped(n->topics, messages);
+}
+
 enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n)
 {
     *out = NULL;
@@ -69,6 +76,7 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
                                           .peek = &peek_ops,
                                           .memory_limit = n->memory ? memory_limit : NULL,
                                           .set_memory_used = n->memory ? set_memory_used : NULL,
+                                          .count_dropped = count_dropped,
                                           .node = n,
                                           .token = n->dir.token,
                                           .version = GN_VERSION};

@@ -86,8 +86,6 @@ static void on_message(void *data, const struct gn_gossip_message *message)
                                      .late = message->late,
                                      .data = message->data};
     gn_api_part(l->call, &(struct gn_api_topic_event){.at_ms = now_ms(), .message = &m});
-    if (l->call->full)
-        gn_topics_note_dropped(l->node->topics);
 }
 
 static void report_neighbours(const struct subscriber *l)

@@ -12,10 +12,6 @@
 
 extern const struct gn_api_ops gn_api_topics_ops;
 
-/* Memory for the messages that are queued for a slow callback. It holds 1,024 messages of the maximum length, or over
- * 40,000 short messages. */
-#define QUEUE_BYTES_MAX ((size_t)17 << 20)
-
 struct gn_peer_subscription {
     struct gn_list_node node;
     struct gn_peer *peer;
@@ -76,7 +72,7 @@ static void on_event(struct gn_api_call *call, const void *part)
         m->content.data = m->data;
     }
     gn_peer_lock(p);
-    if (m && p->messages_bytes + size_of_message(m) <= QUEUE_BYTES_MAX) {
+    if (m && p->messages_bytes + size_of_message(m) <= GN_API_TOPIC_UNREAD_MAX) {
         m->content.missed += s->dropped;
         s->dropped = 0;
         gn_list_push_back(&p->messages, &m->node);

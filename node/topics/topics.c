@@ -1146,9 +1146,9 @@ void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late)
     t->counters.late += late && t->counters.late < t->counters.missed;
 }
 
-void gn_topics_note_dropped(struct gn_topics *t)
+void gn_topics_note_dropped(struct gn_topics *t, uint64_t messages)
 {
-    t->counters.dropped++;
+    t->counters.dropped += messages;
 }
 
 void gn_topics_network_changed(struct gn_topics *t)

@@ -135,8 +135,8 @@ void gn_topics_post_cancel(struct gn_topics_post *post);
 
 /* Counts a user's message that has arrived in a topic without a name. */
 void gn_topics_note_delivered(struct gn_topics *t, uint64_t missed, bool late);
-/* Counts a message that a subscriber had to discard, because its client read too slowly. */
-void gn_topics_note_dropped(struct gn_topics *t);
+/* Counts messages that a subscriber had to discard, because its client read too slowly. */
+void gn_topics_note_dropped(struct gn_topics *t, uint64_t messages);
 void gn_topics_network_changed(struct gn_topics *t);
 /* Writes up to `cap` peers to `out`, and returns their number. */
 typedef size_t (*gn_topics_members_fn)(void *owner, struct gn_contact *out, size_t cap);

@@ -9,6 +9,7 @@
 
 #define GN_API_SPACE_MESSAGE_MAX 15360U        /* The rest of a gossip message holds the topic's name and the permit. */
 #define GN_API_SPACE_LONG_MESSAGE_MAX 1048576U /* The limit in a space with large values. */
+#define GN_API_TOPIC_UNREAD_MAX ((size_t)32 << 20) /* A program may fall behind as far as a node may. */
 #define GN_API_TOPIC_INVALID "invalid topic name: expected 1 to 255 bytes of UTF-8"
 #define GN_API_TOPIC_OUTAGE "the connection to the last neighbour has failed, so messages may be lost"
 

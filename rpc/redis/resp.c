@@ -135,7 +135,8 @@ enum gn_err gn_resp_parse(struct gn_resp_request *out, struct gn_slice input, si
 
 static void append_reply(struct gn_resp_writer *w, const void *data, size_t len)
 {
-    if (w->overflow || w->bytes.len + len > GN_RESP_REPLY_MAX || !gn_buffer_append(&w->bytes, NULL, data, len))
+    if (w->overflow || w->bytes.len + len > GN_RESP_REPLY_MAX + w->extra_room ||
+        !gn_buffer_append(&w->bytes, NULL, data, len))
         w->overflow = true;
 }
 

@@ -29,6 +29,7 @@ bool gn_resp_is(struct gn_slice arg, const char *word);
 /* A reply that exceeds GN_RESP_REPLY_MAX or the memory sets `overflow`, and leaves incomplete bytes in the buffer. */
 struct gn_resp_writer {
     struct gn_buffer bytes;
+    size_t extra_room; /* The buffer may exceed GN_RESP_REPLY_MAX by this many bytes. */
     bool is_resp3;
     bool overflow;
 };

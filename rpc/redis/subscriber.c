@@ -12,8 +12,7 @@
 
 #define KEYSPACE "__keyspace@0__:"
 #define KEYEVENT "__keyevent@0__:"
-#define UNSENT_MAX 65536U             /* The watch pauses while the client has this much output to read. */
-#define BACKLOG_MAX ((size_t)8 << 20) /* Messages cannot pause, so a client with this much output is disconnected. */
+#define UNSENT_MAX 65536U /* The watch pauses while the client has this much output to read. */
 
 struct gn_redis_channel {
     struct gn_api_call topic; /* The subscription to the topics of the space. It is running if `cancel` is set. */
@@ -30,6 +29,7 @@ static struct gn_slice channel_name(const struct gn_redis_channel *channel)
 static void push_message(struct gn_redis_subscriber *s, const struct gn_redis_channel *channel, struct gn_slice name,
                          struct gn_slice message)
 {
+    s->output->extra_room = GN_API_TOPIC_UNREAD_MAX;
     gn_resp_push(s->output, channel->is_pattern ? 4U : 3U);
     gn_resp_text(s->output, channel->is_pattern ? "pmessage" : "message");
     if (channel->is_pattern)
@@ -56,7 +56,7 @@ static void on_topic_event(struct gn_api_call *call, const void *part)
     if (!message || s->has_ended || gn_redis_publisher_is_reserved(gn_api_space_topic_of(message)) ||
         !gn_redis_backend_allows(s->context->backend, &s->context->login, false))
         return;
-    if (s->output->bytes.len >= BACKLOG_MAX)
+    if (s->output->bytes.len >= GN_API_TOPIC_UNREAD_MAX) /* Unlike a watch, messages cannot pause. */
         end_connection(s, GN_E_FULL, NULL);
     else
         push_message(s, GN_CONTAINER_OF(call, struct gn_redis_channel, topic), gn_api_space_topic_of(message),

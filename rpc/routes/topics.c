@@ -102,7 +102,6 @@ static void on_event(struct gn_rpc_task *t, const void *part)
                                    GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
     else
         gn_rpc_feed_send(t, "neighbours", e->at_ms, json_pack("{s:o}", "count", gn_json_u64(e->neighbours)));
-    t->call.full = e->message && t->feed.dropped > 0; /* The node counts the message as lost. */
 }
 
 static void send_refusal(struct gn_rpc_task *t, enum gn_err err, const char *detail)

@@ -10,12 +10,13 @@
 #include "transport/http/stream.h"
 #include "transport/ws/uv_ws.h"
 
-#define MESSAGE_MAX 65536U            /* Maximum size of a WebSocket message from the client. */
-#define BACKLOG_MAX ((size_t)8 << 20) /* The backlog of one feed then has over 20,000 short topic messages. */
+#define MESSAGE_MAX 65536U /* Maximum size of a WebSocket message from the client. */
 
 struct gn_rpc_feed_line {
     struct gn_rpc_feed_line *next;
+    uint64_t seq;
     size_t len;
+    bool is_notice;
     char text[];
 };
 
@@ -45,10 +46,12 @@ static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
 static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text)
 {
     const size_t size = sizeof(struct gn_rpc_feed_line) + text.len;
-    const bool fits = t->feed.backlog_bytes + size <= BACKLOG_MAX && !gn_rpc_budget_is_half_used(&t->server->budget);
+    const bool fits = !gn_rpc_budget_is_half_used(&t->server->budget);
     struct gn_rpc_feed_line *line = fits ? gn_alloc_zeroed(t->server->config.alloc, 1, size) : NULL;
     if (!line)
         return GN_E_FULL;
+    line->seq = t->feed.seq;
+    line->is_notice = t->feed.dropped > 0; /* No event is written before the notice. */
     line->len = text.len;
     memcpy(line->text, text.data, text.len);
     if (t->feed.backlog_first)
@@ -61,10 +64,10 @@ static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text
     return GN_OK;
 }
 
-static void free_oldest_line(struct gn_rpc_task *t)
+static void remove_line(struct gn_rpc_task *t, struct gn_rpc_feed_line **link)
 {
-    struct gn_rpc_feed_line *line = t->feed.backlog_first;
-    t->feed.backlog_first = line->next;
+    struct gn_rpc_feed_line *line = *link;
+    *link = line->next;
     t->feed.backlog_bytes -= sizeof *line + line->len;
     gn_alloc_free(t->server->config.alloc, line);
 }
@@ -76,7 +79,7 @@ static enum gn_err write_backlog(struct gn_rpc_task *t)
         const enum gn_err err = write_text(t, gn_slice_of(t->feed.backlog_first->text, t->feed.backlog_first->len));
         if (err)
             return err;
-        free_oldest_line(t);
+        remove_line(t, &t->feed.backlog_first);
     }
     return GN_OK;
 }
@@ -92,7 +95,51 @@ static enum gn_err write_or_append(struct gn_rpc_task *t, struct gn_slice text)
 static void free_backlog(struct gn_rpc_task *t)
 {
     while (t->feed.backlog_first)
-        free_oldest_line(t);
+        remove_line(t, &t->feed.backlog_first);
+}
+
+static void count_dropped(struct gn_rpc_task *t, uint64_t events, uint64_t at_ms)
+{
+    t->feed.dropped += events;
+    t->feed.dropped_ms = at_ms;
+    if (t->feed.has_backlog && t->server->config.count_dropped)
+        t->server->config.count_dropped(t->server->config.node, events);
+}
+
+/* Returns the task with the largest backlog of at least two lines, or NULL. */
+static struct gn_rpc_task *largest_backlog(const struct gn_rpc_server *s)
+{
+    struct gn_rpc_task *largest = NULL;
+    GN_LIST_FOR (n, &s->tasks) {
+        struct gn_rpc_task *t = GN_CONTAINER_OF(n, struct gn_rpc_task, node);
+        if (t->x && t->feed.backlog_first && t->feed.backlog_first->next &&
+            (!largest || t->feed.backlog_bytes > largest->feed.backlog_bytes))
+            largest = t;
+    }
+    return largest;
+}
+
+/* The backlog then stops growing until its client reads again. */
+static void drop_newer_half(struct gn_rpc_task *t, uint64_t at_ms)
+{
+    struct gn_rpc_feed_line *last = t->feed.backlog_first;
+    for (size_t kept = last->len; kept < t->feed.backlog_bytes / 2U && last->next->next;
+         kept += sizeof *last + last->len)
+        last = last->next;
+    while (last->next) {
+        count_dropped(t, last->next->is_notice ? 0 : 1U, at_ms);
+        remove_line(t, &last->next);
+    }
+    t->feed.backlog_last = last;
+    t->feed.dropped = t->feed.seq - last->seq; /* This number includes the events of the removed notices. */
+    t->feed.awaits_room = true;
+    gn_rpc_budget_hold(&t->server->budget, &t->holder, unsent_bytes(t) + t->feed.backlog_bytes);
+}
+
+static void shorten_backlogs(struct gn_rpc_server *s, uint64_t at_ms)
+{
+    for (struct gn_rpc_task *t; gn_rpc_budget_is_half_used(&s->budget) && (t = largest_backlog(s));)
+        drop_newer_half(t, at_ms);
 }
 
 /* ---- Sending ---- */
@@ -168,6 +215,8 @@ static void send_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms
 {
     if (!t->x || !t->feed.open)
         return;
+    if (t->holder.bytes > 0 && !t->feed.awaits_room)
+        shorten_backlogs(t->server, at_ms);
     /* A notice often fits where an event does not. Waiting for on_room gives consecutive losses a single notice. */
     bool reported = !t->feed.awaits_room && report_dropped_events(t);
     t->feed.seq++;
@@ -179,8 +228,7 @@ static void send_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms
         return;
     }
     t->feed.awaits_room = t->feed.awaits_room || (reported && err == GN_E_FULL);
-    t->feed.dropped++;
-    t->feed.dropped_ms = at_ms;
+    count_dropped(t, 1, at_ms);
 }
 
 void gn_rpc_feed_send(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)

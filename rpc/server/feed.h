@@ -8,7 +8,7 @@
  * A client that reads too slowly misses messages but stays connected. `seq` then has a gap, and a message of type
  * "dropped" reports the number of missed messages as soon as the send buffer has space. If the operation has set
  * `call->on_room`, nothing is dropped, because the operation reports those events again. A feed with a
- * backlog drops messages only when the backlog is full too.
+ * backlog drops messages only when half of the clients' budget is used, and the largest backlog loses first.
  */
 #ifndef GN_RPC_SERVER_FEED_H
 #define GN_RPC_SERVER_FEED_H

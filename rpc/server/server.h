@@ -48,6 +48,7 @@ struct gn_rpc_server_config {
      * may be NULL. */
     uint64_t (*memory_limit)(void *node);
     void (*set_memory_used)(void *node, uint64_t bytes);
+    void (*count_dropped)(void *node, uint64_t messages); /* Counts the losses of slow subscribers. May be NULL. */
 };
 
 /* Creates a server without listeners. Returns GN_E_INVALID if the token is invalid. The only other error is

@@ -3,7 +3,7 @@
  * Each request or connection reports the size of its buffers. The first GN_RPC_BUDGET_SMALL bytes are its reserve, so
  * small requests never depend on the budget. As the usage grows:
  *
- * 1. At half of the budget, event streams that are behind stop buffering.
+ * 1. At half of the budget, the largest backlogs lose events, and event streams that are behind stop buffering.
  * 2. A large body or response that does not fit is refused, and large Redis pipelines take turns.
  * 3. After such a refusal, or above the budget, the stalled clients that hold the most are disconnected.
  */

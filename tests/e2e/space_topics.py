@@ -111,12 +111,12 @@ def a_restarted_publisher_keeps_a_third_of_its_memory_and_its_losses_are_counted
             b.process.send_signal(signal.SIGSTOP)
             try:
                 publisher = Client(a.start().wait_ready().redis, "app", token_of(a))
-                for topic in ["chat"] * 4 + ["other"] * 8 + ["chat"]:  # Ten messages could overflow the subscriber's own buffer.
-                    publisher.expect(["PUBLISH", topic, bytes(2**20)], 0)
+                for _ in range(13):
+                    publisher.expect(["PUBLISH", "chat", bytes(2**20)], 0)
             finally:
                 b.process.send_signal(signal.SIGCONT)
-            received = [(m.number, m.missed) for m in (messages.next(60) for _ in range(2))]
-            check(received == [(4, 3), (13, 0)], f"11 MiB hold ten messages, got {received}")
+            received = [(m.number, m.missed) for m in (messages.next(60) for _ in range(10))]
+            check(received == [(4, 3)] + [(number, 0) for number in range(5, 14)], f"11 MiB hold ten messages, got {received}")
 
 
 @extended

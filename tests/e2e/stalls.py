@@ -144,6 +144,45 @@ def stalled_subscribers_lose_messages_or_their_connection():
         check(disconnections(node) > 0, "no subscriber was disconnected")
 
 
+def count_messages(feed, total):
+    """Reads until `total` messages have arrived or were reported as dropped, and returns the number that arrived."""
+    arrived = dropped = 0
+    for event in events(feed):
+        arrived += event["type"] == "message"
+        dropped += event["data"].get("events", 0)
+        if arrived + dropped >= total:
+            break
+    check(arrived + dropped == total, f"{arrived} and {dropped} dropped messages are not {total}")
+    return arrived
+
+
+def subscribe(node, topic):
+    feed = send(node, f"GET /v1/spaces/app/topics/{topic}")
+    check(feed.recv(12) == b"HTTP/1.1 200", "a subscription has failed")
+    return feed
+
+
+def the_subscriber_that_is_furthest_behind_loses_first():
+    with limited_node() as node:
+        stalled, brief, publisher = subscribe(node, "old"), subscribe(node, "new"), redis(node)
+        for topic in ["old"] * 240 + ["new"] * 100:
+            publisher.call(["PUBLISH", topic, "x" * 15000])
+        check(count_messages(brief, 100) == 100, "the stalled subscriber has caused a loss for the other one")
+        lost = 240 - count_messages(stalled, 240)
+        check(lost > 0 and f"ghostnet_topic_dropped_total {lost}\n".encode() in node.ask("GET", "/metrics")[-1], f"{lost} losses are not counted")
+
+
+@extended
+def a_program_may_fall_behind_by_the_budget_of_the_topics():
+    with Swarm() as swarm:
+        node = start(swarm, os.environ)
+        feed, client, publisher = subscribe(node, "feed"), redis(node), redis(node)
+        client.call("SUBSCRIBE feed")
+        for _ in range(31):
+            publisher.call(["PUBLISH", "feed", bytes(2**20)])
+        check(count_messages(feed, 31) == 31 and all(client.read()[2] == bytes(2**20) for _ in range(31)), "a message is lost")
+
+
 @extended
 def large_redis_commands_take_turns():
     def echo(client):
@@ -156,4 +195,5 @@ def large_redis_commands_take_turns():
 if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
+         the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
          stalled_uploads_are_refused_and_then_disconnected, stalled_subscribers_lose_messages_or_their_connection, large_redis_commands_take_turns)

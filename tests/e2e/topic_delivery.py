@@ -1,6 +1,7 @@
 """An accepted message is delivered or counted as missed, also in a burst and after every subscriber has moved."""
 import contextlib
 import json
+import os
 import pathlib
 import signal
 import subprocess
@@ -49,16 +50,16 @@ def lines_arrive_unchanged_and_in_order_up_to_the_first_failure():
 @extended
 def a_slow_reader_finds_its_losses_in_missed():
     with Swarm() as swarm:
-        publisher, subscriber = swarm.start(2)
+        publisher, subscriber = swarm.start(2, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "96MiB"})  # Backlogs get 16 MiB.
         with subscription(subscriber, subprocess.PIPE) as reader:
             wait_for("a neighbour", lambda: post(publisher, b"first"), 20)
-            for _ in range(600):
+            for _ in range(1200):
                 post(publisher, b"x" * 16000)
-            wait_for("the node to receive them", lambda: topic(subscriber)["delivered"] > 600)
+            wait_for("the node to receive them", lambda: topic(subscriber)["delivered"] > 1200)
             lines = []
             threading.Thread(target=lambda: [lines.append(json.loads(line)) for line in reader.stdout], daemon=True).start()
-            wait_for("600 messages to be printed or counted",
-                     lambda: sum(line["missed"] + line.get("text", "").startswith("x") for line in lines) == 600, 30)
+            wait_for("1,200 messages to be printed or counted",
+                     lambda: sum(line["missed"] + line.get("text", "").startswith("x") for line in lines) == 1200, 30)
             check(any(line["missed"] for line in lines), "nothing was dropped, so the test shows nothing")
             check(sum("text" not in line for line in lines) <= 3, "consecutive losses were reported separately")
             kept = [line["number"] for line in lines if line.get("text", "").startswith("x")]

@@ -100,8 +100,6 @@ void gn_subscribers_deliver(struct gn_subscribers *all, const struct gn_api_spac
         copy.base.missed = all->missed - s->missed;
         s->missed = all->missed;
         gn_api_part(s->call, &event);
-        if (s->call && s->call->full)
-            gn_topics_note_dropped(all->env->topics);
     }
 }
 
