@@ -540,6 +540,12 @@ def on_terminal(*args, env=None, node=None, seconds=20):
     return process.wait(seconds * PATIENCE), out
 
 
+def a_value_gets_a_final_newline_only_on_a_terminal():
+    ask("kv", "put", "newline", "v")
+    check(on_terminal("kv", "get", "newline") == (0, b"v\r\n"), "the prompt follows the value")
+    check(ask("kv", "get", "newline")[0] == on_terminal("kv", "get", "newline", "-o", "-")[1] == b"v", "the value has changed")
+
+
 def colours_and_bars_only_on_a_terminal():
     check(ESC in on_terminal("doctor")[1], "no colours on a terminal")
     check(ESC in on_terminal("doctor", env={"NO_COLOR": ""})[1], "an empty NO_COLOR means nothing")
@@ -954,6 +960,7 @@ if __name__ == "__main__":
              everything_is_published_again_when_asked, who_joins_a_space_has_its_keys,
              files_are_shared_fetched_and_listed, a_link_is_taken_as_it_was_pasted, many_keys_come_from_one_file,
              a_node_in_a_terminal_ends_with_it, an_answer_that_cannot_be_written_is_exit_1,
+             a_value_gets_a_final_newline_only_on_a_terminal,
              colours_and_bars_only_on_a_terminal, lists_have_headings_and_fit_the_terminal, a_fetch_says_that_it_searches, a_node_that_says_nothing_is_exit_5_in_time, ctrl_c_ends_a_command_cleanly,
              nonsense_from_the_socket_is_an_error_not_a_crash, a_long_list_is_asked_for_page_by_page,
              config_check_names_every_wrong_line, config_show_tells_what_is_in_force_and_from_where,

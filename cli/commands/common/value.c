@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/os_clock.h"
 #include "base/units.h"
@@ -108,6 +109,8 @@ int gn_cli_write_value(struct gn_cli *cli, struct gn_slice bytes)
     if (!out)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot write %s: %s", path, strerror(errno));
     bool ok = fwrite(bytes.data, 1, bytes.len, out) == bytes.len;
+    if (ok && !path && bytes.len > 0 && bytes.data[bytes.len - 1U] != '\n' && isatty(STDOUT_FILENO))
+        ok = fputc('\n', out) != EOF; /* The shell's prompt then starts on its own line. */
     cli->write_error = ok ? 0 : errno;
     if (to_stdout)
         return ok ? GN_EXIT_DONE : gn_cli_report_write_error(cli);
