@@ -40,21 +40,8 @@ nav:
           - docs/guides/swarm.md
           - docs/recipes/fleet.md
           - docs/recipes/public-node.md
-          - Reach ssh and other ports: docs/guides/streams.md
-          - docs/guides/access.md
-      - Operation:
-          - docs/operate/operating.md
-          - docs/operate/fleet.md
-          - docs/operate/network-and-nat.md
-          - docs/operate/security.md
-          - docs/guides/limits.md
-          - docs/operate/tuning.md
-          - docs/operate/upgrading.md
-          - docs/operate/platforms.md
       - Reference:
           - docs/reference/swarm.md
-          - docs/reference/streams.md
-          - docs/reference/access.md
   - Store keys:
       - Guides:
           - docs/guides/spaces.md
@@ -85,6 +72,21 @@ nav:
       - Reference:
           - docs/reference/simulator.md
           - docs/reference/whole-nodes.md
+  - Operate:
+      - Guides:
+          - docs/operate/operating.md
+          - docs/operate/security.md
+          - docs/operate/upgrading.md
+          - docs/guides/access.md
+          - Reach ssh and other ports: docs/guides/streams.md
+          - docs/operate/fleet.md
+          - docs/operate/network-and-nat.md
+          - docs/guides/limits.md
+          - docs/operate/tuning.md
+      - Reference:
+          - docs/reference/access.md
+          - docs/reference/streams.md
+          - docs/operate/platforms.md
   - Library:
       - Guides:
           - docs/guides/library.md

@@ -37,7 +37,7 @@ def script_of(blocks: str, home: str) -> str:
     return HEAD + ("" if own else NODES) + blocks
 
 
-def type_page(page: pathlib.Path) -> str:
+def type_page(page: pathlib.Path, before: str = "") -> str:
     if SANITIZED:
         return "SKIPPED: the plain build types them, and other tests do the same things under sanitizers"
     if not shutil.which("jq"):
@@ -46,7 +46,7 @@ def type_page(page: pathlib.Path) -> str:
         shutil.copy(SOURCE / "README.md", home)
         os.mkdir(os.path.join(home, "bin"))
         os.symlink(os.path.abspath(PROGRAM), os.path.join(home, "bin", "ghostnet"))
-        script, log = script_of(blocks_of(page), home), os.path.join(home, "log")
+        script, log = script_of(before + blocks_of(page), home), os.path.join(home, "log")
         with open(log, "w") as file:
             env = {"HOME": home, "PATH": f"{home}/bin:{os.environ['PATH']}"}
             done = subprocess.run(["bash", "-c", script], cwd=home, env=env, stdin=subprocess.DEVNULL, stdout=file,
@@ -54,6 +54,13 @@ def type_page(page: pathlib.Path) -> str:
         said = pathlib.Path(log).read_text(errors="replace")
         check(done.returncode == 0, f"{page.name} ends with {done.returncode}: {said[-1500:]}")
         return f"{len(script.splitlines())} lines"
+
+
+@extended
+def the_readme_works_twice_beside_a_running_node() -> str:
+    """The blocks for two machines leave a node on the default data folder."""
+    page = SOURCE / "README.md"
+    return type_page(page, "ghostnet run -q &\nghostnet id\n" + blocks_of(page))
 
 
 def test_of(page: pathlib.Path) -> Callable[[], str]:
@@ -68,4 +75,4 @@ if __name__ == "__main__":
     found = [SOURCE / "README.md", *(page for name in folders for page in sorted(SOURCE.glob(f"docs/{name}/*.md")))]
     pages = list(filter(blocks_of, found))
     check(len(pages) > 5, f"only {len(pages)} pages have commands")
-    main(*map(test_of, pages))
+    main(*map(test_of, pages), the_readme_works_twice_beside_a_running_node)
