@@ -99,6 +99,29 @@ def another_network_requires_a_higher_generation() -> None:
         check_network(old, 0, True)
 
 
+@extended
+def an_owner_with_a_new_disk_forgets_a_dead_member_by_its_id() -> None:
+    with Swarm() as swarm:
+        keys = create_secrets(swarm)
+        living = start(swarm, 1, join_space=keys / "write.ticket")
+        dead = start(swarm, 2, join_space=keys / "write.ticket", bootstrap=living.address)
+        settings = {"identity": keys / "identity.key", "join_space": keys / "owner.ticket", "founders": 2, "bootstrap": living.address}
+        owner = start(swarm, 0, **settings)
+
+        def lists_dead(node: Node) -> bool:
+            return dead.id in output(node, "kv", "space", "members", "fleet")
+
+        wait_for("the fleet", lambda: is_ready(dead) and is_ready(living) and lists_dead(living), 60)
+        dead.kill()
+        owner.stop()
+        owner = start(swarm, 3, **settings)
+        wait_for("the report of the dead member", lambda: lists_dead(owner), 60)
+        result = owner.cli("kv", "space", "forget", "fleet", "dead-host")
+        check(result.returncode == 2 and b"on another node" in result.stderr, f"the error has no advice: {result}")
+        output(owner, "kv", "space", "forget", "fleet", dead.id)
+        wait_for("the other member", lambda: not lists_dead(living), 60)
+
+
 def a_setup_script_can_be_repeated() -> None:
     with Swarm() as swarm:
         node, = swarm.start(1)
@@ -436,6 +459,6 @@ if __name__ == "__main__":
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
-         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_stays_ready,
+         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_stays_ready, an_owner_with_a_new_disk_forgets_a_dead_member_by_its_id,
          an_ephemeral_node_hands_over_its_conflicts, a_new_ticket_replaces_a_revoked_one_without_a_restart,
          an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts, another_network_requires_a_higher_generation)

@@ -126,10 +126,10 @@ static void print_member_table(const json_t *members, size_t width)
     static const struct gn_listing_column columns[] = {{.title = "host"},
                                                        {.title = "id", .id = true, .drop = 4},
                                                        {.title = "name", .drop = 3},
-                                                       {.title = "address", .drop = 2},
-                                                       {.title = "version", .drop = 1},
+                                                       {.title = "address"},
+                                                       {.title = "version", .drop = 2},
                                                        {.title = "state"},
-                                                       {.title = "last contact", .right = true},
+                                                       {.title = "last contact", .right = true, .drop = 1},
                                                        {.title = "lag", .right = true},
                                                        {0}};
     struct gn_listing listing;
@@ -242,10 +242,11 @@ static int select_members(struct gn_cli *cli, json_t *ids, const char *space, co
                           const json_t *members, const char *text)
 {
     char peer[GN_ID_TEXT_LEN + 1];
-    size_t on_host = 0, down = 0;
+    size_t on_host = 0, down = 0, unnamed = 0;
     int code = GN_EXIT_DONE;
     for (size_t i = 0; !code && *text && i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
+        unnamed += !*gn_cli_text(member, "host");
         if (strcmp(gn_cli_text(member, "host"), text) != 0 || names_device(devices, text))
             continue;
         on_host++;
@@ -262,6 +263,11 @@ static int select_members(struct gn_cli *cli, json_t *ids, const char *space, co
             "nothing was forgotten, because the member on the host '%s' is still running. Stop that node first", text);
     code = devices && members && !names_device(devices, text) ? resolve_member(cli, peer, space, text)
                                                               : gn_cli_find_device(cli, peer, devices, text);
+    if (code && unnamed > 0)
+        gn_cli_say(cli,
+                   "This node lacks the host name of a member, as after the loss of its disk. Find the id of '%.63s' "
+                   "with 'kv space members' on another node, and forget that id here",
+                   text);
     return code ? code : add_peer_id(ids, peer);
 }
 
