@@ -10,7 +10,7 @@
 #include "node/config/secret_files.h"
 #include "node/limits/memory.h"
 #include "node/spaces/service.h"
-#include "rpc/server/tokens.h"
+#include "rpc/server/access.h"
 
 static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], const struct gn_node *n)
 {
@@ -34,6 +34,18 @@ static enum gn_err load_tokens(struct gn_rpc_server *s, char why[GN_WHY_MAX], co
                              err == GN_E_VERSION ? "run the newer version"
                                                  : "repair the file, or delete it to revoke all limited API tokens")
                : GN_OK;
+}
+
+enum gn_err gn_api_server_load_token_list(struct gn_rpc_server *s, char why[GN_WHY_MAX], const struct gn_node *n)
+{
+    struct gn_tokens shared;
+    const char *path = gn_config_text(n->config, GN_CONF_API_TOKEN_LIST);
+    enum gn_err err = gn_secret_file_read_tokens(&shared, why, path);
+    if (err)
+        return err;
+    err = gn_rpc_access_set_shared(s, &shared);
+    gn_tokens_fini(&shared);
+    return err ? gn_why_fail(why, err, "cannot load the token list", path, NULL) : GN_OK;
 }
 
 static bool peek_key(void *node, struct gn_api_call *call, const struct gn_api_kv_key *key)
@@ -90,6 +102,8 @@ enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX],
                            err == GN_E_INVALID ? "a socket path is limited to 107 bytes, so use a shorter --data-dir"
                                                : "check the data folder");
     err = load_tokens(*out, why, n);
+    if (!err)
+        err = gn_api_server_load_token_list(*out, why, n);
     if (err)
         return err;
     const char *group = gn_config_text(n->config, GN_CONF_API_GROUP);

@@ -11,5 +11,8 @@
  * If *out is not NULL, even after a failure, the caller must drain the server before gn_node_close and free the server
  * after gn_node_free. */
 GN_MUST_CHECK enum gn_err gn_api_server_open(struct gn_rpc_server **out, char why[GN_WHY_MAX], struct gn_node *n);
+/* Reads the file of the setting token-list again. After an error, the previous tokens stay valid. */
+GN_MUST_CHECK enum gn_err gn_api_server_load_token_list(struct gn_rpc_server *s, char why[GN_WHY_MAX],
+                                                        const struct gn_node *n);
 
 #endif

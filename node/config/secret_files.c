@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "base/os_file.h"
 #include "rpc/api/folders.h"
+#include "rpc/server/tokens.h"
 
 #define FILE_MAX 4096U
 #define SECRET_LOOK_MIN 32U
@@ -25,7 +26,8 @@ const char *gn_secret_file_shown_path(const char *path)
     struct stat st;
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
     /* Tickets and TURN credentials contain a colon. */
-    const bool may_be_secret = strchr(path, ':') || strcspn(name, "._-") >= SECRET_LOOK_MIN;
+    const bool may_be_secret = strchr(path, ':') || strncmp(path, GN_TOKEN_PREFIX, strlen(GN_TOKEN_PREFIX)) == 0 ||
+                               strcspn(name, "._-") >= SECRET_LOOK_MIN;
     return may_be_secret && stat(path, &st) != 0 ? "(a value that looks like the secret itself instead of its path)"
                                                  : path;
 }
@@ -81,6 +83,24 @@ enum gn_err gn_secret_file_read_ticket(struct gn_kv_ticket *out, char why[GN_WHY
     sodium_memzero(text, sizeof text);
     sodium_memzero(of_space, sizeof of_space);
     return err;
+}
+
+enum gn_err gn_secret_file_read_tokens(struct gn_tokens *out, char why[GN_WHY_MAX], const char *path)
+{
+    *out = (struct gn_tokens){.items = NULL};
+    if (!*path)
+        return GN_OK;
+    const enum gn_err err = gn_tokens_load(out, path);
+    if (err == GN_E_CORRUPT || err == GN_E_VERSION) {
+        (void)snprintf(why, GN_WHY_MAX, "invalid token list in %.300s: %s", path,
+                       err == GN_E_VERSION ? "the file requires a newer version of ghostnet"
+                                           : "expected token-list.json from 'ghostnet secrets DIR --token'");
+        return GN_E_INVALID;
+    }
+    if (err || out->format == 0)
+        return gn_why_fail(why, err ? err : GN_E_NOT_FOUND, "cannot read the token list",
+                           gn_secret_file_shown_path(path), NULL);
+    return GN_OK;
 }
 
 void gn_secret_file_print_ticket(char out[GN_SECRET_TICKET_MAX], const struct gn_kv_ticket *ticket, bool is_folder)

@@ -25,4 +25,9 @@ GN_MUST_CHECK enum gn_err gn_secret_file_read_ticket(struct gn_kv_ticket *out, c
                                                      bool is_folder);
 void gn_secret_file_print_ticket(char out[GN_SECRET_TICKET_MAX], const struct gn_kv_ticket *ticket, bool is_folder);
 
+struct gn_tokens;
+/* Reads a list of limited tokens, which the caller frees with gn_tokens_fini. An empty `path` gives an empty list.
+ * Returns a file error, or GN_E_INVALID for other content. */
+GN_MUST_CHECK enum gn_err gn_secret_file_read_tokens(struct gn_tokens *out, char why[GN_WHY_MAX], const char *path);
+
 #endif

@@ -30,8 +30,8 @@ static struct gn_id digest_file(struct gn_id earlier, const char *path)
 void gn_setting_files_read(struct gn_setting_files *out, const struct gn_config *config)
 {
     static const enum gn_config_key keys[GN_SETTING_FILES] = {
-        GN_CONF_NETWORK_KEY, GN_CONF_TURN_LOGIN,     GN_CONF_API_CERT,   GN_CONF_API_KEY,
-        GN_CONF_API_TOKEN,   GN_CONF_API_READ_TOKEN, GN_CONF_JOIN_SPACE, GN_CONF_JOIN_FOLDER};
+        GN_CONF_NETWORK_KEY,    GN_CONF_TURN_LOGIN, GN_CONF_API_CERT,    GN_CONF_API_KEY,       GN_CONF_API_TOKEN,
+        GN_CONF_API_READ_TOKEN, GN_CONF_JOIN_SPACE, GN_CONF_JOIN_FOLDER, GN_CONF_API_TOKEN_LIST};
     for (size_t i = 0; i < GN_SETTING_FILES; i++) {
         out->files[i].key = keys[i];
         out->files[i].digest = (struct gn_id){0};

@@ -5,7 +5,7 @@
 #include "base/id.h"
 #include "node/config/config.h"
 
-#define GN_SETTING_FILES 8U
+#define GN_SETTING_FILES 9U
 
 struct gn_setting_files {
     struct {

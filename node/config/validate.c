@@ -16,6 +16,7 @@
 #include "base/why.h"
 #include "node/config/secret_files.h"
 #include "node/gateway/messages.h"
+#include "rpc/server/tokens.h"
 #include <ghostnet/tls.h>
 
 #define SECRET_MIN 16U
@@ -328,6 +329,14 @@ static enum gn_err check_key_file(char why[GN_WHY_MAX], const char *path, bool m
     return err;
 }
 
+static enum gn_err check_token_list(char why[GN_WHY_MAX], const char *path)
+{
+    struct gn_tokens tokens;
+    const enum gn_err err = gn_secret_file_read_tokens(&tokens, why, path);
+    gn_tokens_fini(&tokens);
+    return err;
+}
+
 static enum gn_err check_tickets(char why[GN_WHY_MAX], const struct gn_config *c, enum gn_config_key key)
 {
     struct gn_kv_ticket ticket;
@@ -446,6 +455,8 @@ enum gn_err gn_settings_check(char why[GN_WHY_MAX], const struct gn_config *c, e
         return GN_OK;
     if (key == GN_CONF_IDENTITY || key == GN_CONF_API_TOKEN || key == GN_CONF_API_READ_TOKEN)
         return check_key_file(why, gn_config_text(c, key), key == GN_CONF_IDENTITY);
+    if (key == GN_CONF_API_TOKEN_LIST)
+        return check_token_list(why, gn_config_text(c, key));
     if (key == GN_CONF_JOIN_SPACE || key == GN_CONF_JOIN_FOLDER)
         return check_tickets(why, c, key);
     if (key == GN_CONF_FOLDER_PATH)

@@ -139,6 +139,18 @@ static void on_ready(void *data)
 
 /* ---- Reload and upkeep ---- */
 
+/* Logs a failure, and describes that failure in `why`. */
+static enum gn_err reload_token_list(struct gn_daemon *d, char why[GN_RELOAD_WHY_MAX])
+{
+    char detail[GN_WHY_MAX];
+    const enum gn_err err = gn_api_server_load_token_list(d->api, detail, d->node);
+    if (err) {
+        (void)snprintf(why, GN_RELOAD_WHY_MAX, "%.450s. The previous tokens are still valid", detail);
+        GN_LOG(&d->node->log, GN_LOG_WARN, "config.not_reloaded", GN_F_ERR("err", err), GN_F_STR("why", why));
+    }
+    return err;
+}
+
 static void on_reload_request(void *data, struct gn_api_call *call)
 {
     struct gn_daemon *d = data;
@@ -149,8 +161,9 @@ static void on_reload_request(void *data, struct gn_api_call *call)
     reopen_log(d);
     const enum gn_err err = gn_reload_settings(&d->reload, d->node, changes, &len, why);
     const enum gn_err cert_err = gn_https_reload(&d->https);
-    if (err) {
-        gn_api_fail(call, err, why);
+    const enum gn_err tokens_err = reload_token_list(d, why);
+    if (err || tokens_err) {
+        gn_api_fail(call, tokens_err ? tokens_err : err, why);
         return;
     }
     if (cert_err) {
@@ -185,6 +198,7 @@ static void reload_on_signal(struct gn_daemon *d)
     /* The result is ignored, because gn_reload_settings logs its own errors. */
     (void)gn_reload_settings(&d->reload, d->node, changes, &len, why);
     gn_https_reload(&d->https);
+    (void)reload_token_list(d, why);
     notify_manager(d, "READY=1");
 }
 
@@ -193,6 +207,9 @@ static void reload_on_signal(struct gn_daemon *d)
 static void on_upkeep(void *data)
 {
     struct gn_daemon *d = data;
+    char why[GN_RELOAD_WHY_MAX];
+    if (*gn_config_text(d->node->config, GN_CONF_API_TOKEN_LIST))
+        (void)reload_token_list(d, why);
     gn_https_upkeep(&d->https);
     gn_api_declared_upkeep(d->node);
     /* Trimming a large heap pauses the requests, and a busy node would soon need the memory again. */

@@ -88,6 +88,7 @@ static const struct {
     {GN_CONF_MAINLINE_BOOTSTRAP, apply_mainline},
     {GN_CONF_EXPOSE, apply_when_used}, /* apply_streams runs after every reload. */
     {GN_CONF_FORWARD, apply_when_used},
+    {GN_CONF_API_TOKEN_LIST, apply_when_used}, /* The daemon reads the list after every reload. */
     {GN_CONF_WEB_URL, apply_when_used},
     {GN_CONF_WEB_ALLOW, apply_when_used},
     {GN_CONF_RECORD_TTL, apply_when_used},
@@ -218,7 +219,7 @@ static void compare_files(struct gn_reload *r, const struct gn_config *next, str
         const enum gn_config_key key = now.files[i].key;
         if (gn_id_eq(&now.files[i].digest, &r->files.files[i].digest))
             continue;
-        const bool applied = applier_of(key) && !has_exit;
+        const bool applied = key == GN_CONF_API_TOKEN_LIST || (applier_of(key) && !has_exit);
         ensure_change(out, len, key, applied)->applied = applied;
         if (applied)
             r->files.files[i] = now.files[i];

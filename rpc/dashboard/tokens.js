@@ -7,17 +7,20 @@ import { nameOf } from "./names.js";
 import { Table } from "./table.js";
 
 const listOf = (input) => input.value.split(",").map((word) => word.trim()).filter(Boolean);
+const keyOf = (token) => `${token.name} ${token.shared}`;
 
 /** Describes the data that a token can use, and the web origins that can use the token. */
-export function scopeOf({ spaces, topics, files, origins }) {
-  const scopes = [...spaces.map((id) => `space ${nameOf(id)}`), ...topics.map((topic) => `topic ${topic}`), ...(files ? ["files"] : [])];
+export function scopeOf({ spaces, topics, files, metrics, origins }) {
+  const scopes = [...spaces.map((id) => `space ${nameOf(id)}`), ...topics.map((topic) => `topic ${topic}`), ...(files ? ["files"] : []),
+    ...(metrics ? ["metrics"] : [])];
   return (scopes.join(", ") || "the entire node") + (origins.length ? `, for pages of ${origins.join(", ")}` : "");
 }
 
 function createForm(onCreated) {
   const input = (more) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...more });
   const name = input({ required: true }), spaces = input(), topics = input(), origins = input();
-  const files = h("select", {}, h("option", { value: "" }, "No"), h("option", { value: "yes" }, "Yes"));
+  const yesOrNo = () => h("select", {}, h("option", { value: "" }, "No"), h("option", { value: "yes" }, "Yes"));
+  const files = yesOrNo(), metrics = yesOrNo();
   const access = h("select", {}, h("option", { value: "read" }, "Read-only"), h("option", { value: "write" }, "Read and write"));
   const lifetime = h("select", {}, ...[["", "Never"], [3600, "In 1 hour"], [86400, "In 1 day"], [30 * 86400, "In 30 days"], [365 * 86400, "In 1 year"]]
     .map(([value, label]) => h("option", { value: String(value) }, label)));
@@ -25,15 +28,16 @@ function createForm(onCreated) {
   const result = h("div", { class: "copyable", hidden: true }, token, copyButton(() => token.textContent, "the token"));
   return h("form", { onsubmit: act(button, async () => {
     const created = await api.ask("POST", "/v1/tokens", { name: name.value.trim(), read_only: access.value === "read",
-      files: files.value === "yes", origins: listOf(origins), ...(lifetime.value && { ttl: Number(lifetime.value) }),
+      files: files.value === "yes", metrics: metrics.value === "yes", origins: listOf(origins), ...(lifetime.value && { ttl: Number(lifetime.value) }),
       ...(spaces.value.trim() && { spaces: listOf(spaces) }), ...(topics.value.trim() && { topics: listOf(topics) }) });
     text(token, created.token);
     result.hidden = false;
     toast("Copy the token now. It cannot be shown again.");
     await onCreated();
   }) }, field("Name", name), field("Access", access), field("Expires", lifetime),
-  field("Spaces", spaces, "Names or ids, separated by commas. A read-only token without spaces, topics and files can read the entire node."),
+  field("Spaces", spaces, "Names or ids, separated by commas. A read-only token without spaces, topics, files and metrics can read the entire node."),
   field("Topics", topics, "Separated by commas."), field("Files", files, "Allows reading files by their links and, with write access, adding files."),
+  field("Metrics", metrics, "Allows reading /metrics, for example for Prometheus."),
   field("Origins", origins, "The web sites that may use the token, such as http://localhost:8000, separated by commas."),
   button, h("div", { role: "status" }, result));
 }
@@ -53,8 +57,8 @@ export default {
       { name: "Access", cell: (t) => (t.read_only ? "read-only" : "read and write") },
       { name: "Expires", sort: (t) => t.expires ?? Infinity, cell: (t) => (t.expires ? until(t.expires) : "never") },
       { name: "Applies to", kind: "most wrap", cell: scopeOf },
-      { name: "", cell: revokeButton, stamp: (t) => t.name },
-    ], (t) => t.name, "cards");
+      { name: "", cell: (t) => (t.shared ? h("span", {}, "From token-list") : revokeButton(t)), stamp: keyOf },
+    ], keyOf, "cards");
     const none = h("p", { class: "empty" });
     async function load() {
       const { tokens } = await api.get("/v1/tokens");

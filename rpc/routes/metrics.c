@@ -170,8 +170,8 @@ static void begin_readyz(struct gn_rpc_task *t, void *request)
 }
 
 const struct gn_rpc_route gn_rpc_metrics_routes[] = {
-    {GN_HTTP_GET, "/metrics", "getMetrics", "Get the metrics in the Prometheus text format", .right = GN_RPC_RIGHT_READ,
-     .media = "text/plain", .begin = begin_metrics},
+    {GN_HTTP_GET, "/metrics", "getMetrics", "Get the metrics in the Prometheus text format",
+     .right = GN_RPC_RIGHT_METRICS, .media = "text/plain", .begin = begin_metrics},
     {GN_HTTP_GET, "/healthz", "checkHealth", "Check that the node is running", .right = GN_RPC_RIGHT_NONE,
      .media = "text/plain", .begin = begin_healthz},
     {GN_HTTP_GET, "/readyz", "checkReadiness",

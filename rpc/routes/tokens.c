@@ -1,6 +1,5 @@
 /* rpc/routes/tokens.c - routes that create, list and revoke API tokens with limited permissions. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/os_clock.h"
 #include "base/utf8.h"
@@ -24,7 +23,8 @@ struct token_view {
         GN_FIELD_AS("expires", at expires, GN_NULL_IF_ZERO), \
         GN_FIELD_VALUES("spaces", at spaces, at spaces_len, .zero_word = "own", .write = write_space), \
         GN_FIELD_VALUES("topics", at topics, at topics_len), GN_FIELD_AS("files", at files), \
-        GN_FIELD_VALUES("origins", at origins, at origins_len)
+        GN_FIELD_VALUES("origins", at origins, at origins_len), GN_FIELD_AS("metrics", at metrics), \
+        GN_FIELD_AS("shared", at shared)
 
 GN_JSON_TABLE(gn_rpc_token_json, struct gn_token, "Token", TOKEN_FIELDS());
 static GN_JSON_TABLE(tokens_json, struct gn_tokens, NULL, GN_FIELD_LIST("tokens", items, len, gn_rpc_token_json));
@@ -50,39 +50,35 @@ struct create_request {
     size_t spaces_len;
     const struct gn_slice *topics;
     size_t topics_len;
-    bool files;
+    bool files, metrics;
     const struct gn_slice *origins;
     size_t origins_len;
 };
 
 static const char *check_name(const void *member)
 {
-    const char *name = *(const char *const *)member;
-    const size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
-    return len >= 1 && len <= GN_TOKEN_NAME_MAX && !name[len] && !strchr("._-", name[0])
-               ? NULL
-               : "invalid token name: expected 1 to 64 letters, digits, '.', '_' or '-', starting with a letter or "
-                 "digit";
+    return gn_tokens_is_name(*(const char *const *)member) ? NULL
+                                                           : "invalid token name: expected " GN_TOKEN_NAME_SYNTAX;
 }
 
 static GN_JSON_TABLE(create_json, struct create_request, NULL, GN_FIELD(name, .check = check_name),
                      GN_FIELD(read_only, GN_OPTIONAL), GN_FIELD_AS("ttl", ttl_s, GN_OPTIONAL, .default_number = NO_TTL),
                      GN_FIELD_VALUES("spaces", spaces, spaces_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX),
                      GN_FIELD_VALUES("topics", topics, topics_len, GN_OPTIONAL, .max = GN_TOKEN_SCOPES_MAX),
-                     GN_FIELD(files, GN_OPTIONAL),
+                     GN_FIELD(files, GN_OPTIONAL), GN_FIELD(metrics, GN_OPTIONAL),
                      GN_FIELD_VALUES("origins", origins, origins_len, GN_OPTIONAL, .max = GN_TOKEN_ORIGINS_MAX));
 
 /* Resolves the request's spaces into `spaces`. Returns a message if the permissions are invalid, and NULL otherwise. */
 static const char *read_permissions(const struct gn_rpc_task *t, struct gn_id spaces[GN_TOKEN_SCOPES_MAX],
                                     char why[GN_API_DETAIL_MAX], const struct create_request *req)
 {
-    const bool restricted = req->spaces_len + req->topics_len > 0 || req->files;
+    const bool restricted = req->spaces_len + req->topics_len > 0 || req->files || req->metrics;
     if (!restricted && (req->spaces || req->topics)) /* An empty list must not silently grant access to everything. */
         return "the lists of spaces and topics are empty. Omit them to create a token that can read everything";
     if (req->ttl_s != NO_TTL && (req->ttl_s == 0 || req->ttl_s > GN_TOKEN_TTL_MAX_S))
         return "invalid ttl: expected 1 second to 3650 days. Omit it for a token that never expires";
     if (!restricted && !req->read_only)
-        return "a token must be read-only, or restricted to files or to at least one space or topic";
+        return "a token must be read-only, or restricted to files, to metrics or to at least one space or topic";
     for (size_t i = 0; req->topics && i < req->topics_len; i++)
         if (req->topics[i].len == 0 || req->topics[i].len > GN_API_TOPIC_MAX)
             return "invalid topic name: expected 1 to 255 bytes of UTF-8";
@@ -135,12 +131,13 @@ static void begin_create(struct gn_rpc_task *t, void *request)
     }
     struct gn_token token = {.name = req->name,
                              .created = gn_os_clock_wall(),
-                             .read_only = req->read_only,
+                             .read_only = req->read_only || (req->spaces_len + req->topics_len == 0 && !req->files),
                              .spaces = spaces,
                              .spaces_len = req->spaces_len,
                              .topics = req->topics,
                              .topics_len = req->topics_len,
                              .files = req->files,
+                             .metrics = req->metrics,
                              .origins = origins.items,
                              .origins_len = req->origins_len};
     token.expires = req->ttl_s == NO_TTL ? 0 : token.created + req->ttl_s;
@@ -159,6 +156,14 @@ static void begin_create(struct gn_rpc_task *t, void *request)
 
 /* ---- Revoking ---- */
 
+static bool is_hash_shared(const struct gn_tokens *tokens, const struct gn_id *hash)
+{
+    for (size_t i = 0; i < tokens->len; i++)
+        if (tokens->items[i].shared && gn_id_eq(&tokens->items[i].hash, hash))
+            return true;
+    return false;
+}
+
 static void begin_revoke(struct gn_rpc_task *t, void *request)
 {
     char why[GN_API_DETAIL_MAX];
@@ -174,6 +179,12 @@ static void begin_revoke(struct gn_rpc_task *t, void *request)
         return;
     }
     const struct gn_id hash = token->hash;
+    if (is_hash_shared(&s->tokens, &hash)) {
+        gn_rpc_task_fail(t, GN_E_REFUSED,
+                         "cannot revoke a token of the setting token-list on one node. Run 'ghostnet secrets DIR "
+                         "--revoke NAME', and give the new list to all nodes");
+        return;
+    }
     const enum gn_err err = gn_tokens_remove(&s->tokens, token, s->tokens_path);
     if (err) {
         (void)snprintf(why, sizeof why, "the token is still valid, because the list of tokens cannot be saved: %s",
@@ -189,7 +200,7 @@ const struct gn_rpc_route gn_rpc_tokens_routes[] = {
     {GN_HTTP_GET, "/v1/tokens", "listTokens", "List the limited API tokens", .response = tokens_json,
      .begin = begin_list},
     {GN_HTTP_POST, "/v1/tokens", "createToken",
-     "Create an API token that is read-only, or restricted to spaces, topics or files", .request = create_json,
+     "Create an API token that is read-only, or restricted to spaces, topics, files or metrics", .request = create_json,
      .response = created_json, .status = 201, .begin = begin_create},
     {GN_HTTP_DELETE, "/v1/tokens/{name}", "revokeToken",
      "Revoke a limited API token, and end its open requests and sessions", .request = revoke_json, .status = 204,

@@ -125,6 +125,8 @@ bool gn_rpc_access_allows(const struct gn_rpc_task *t, enum gn_rpc_right right)
         return gn_tokens_reads_everything(token) || token->files;
     case GN_RPC_RIGHT_FILE_WRITE:
         return !token->read_only && token->files;
+    case GN_RPC_RIGHT_METRICS:
+        return gn_tokens_reads_everything(token) || token->metrics;
     }
     return false;
 }
@@ -143,6 +145,8 @@ static const char *why_refused(const struct gn_rpc_task *t)
         return why_invalid(t);
     if (right == GN_RPC_RIGHT_TOKEN)
         return "a limited token cannot make this request. It requires the token in api.token";
+    if (token->metrics && token->spaces_len + token->topics_len == 0 && !token->files)
+        return "this token can read only /metrics";
     if (token->read_only &&
         (right == GN_RPC_RIGHT_SPACE_WRITE || right == GN_RPC_RIGHT_TOPIC_WRITE || right == GN_RPC_RIGHT_FILE_WRITE))
         return "this limited token is read-only";
@@ -200,6 +204,24 @@ static void disconnect_tasks(struct gn_rpc_server *s, const struct gn_id *hash)
 void gn_rpc_access_disconnect(struct gn_rpc_server *s, const struct gn_id *hash)
 {
     disconnect_tasks(s, hash);
+}
+
+enum gn_err gn_rpc_access_set_shared(struct gn_rpc_server *s, const struct gn_tokens *shared)
+{
+    struct gn_tokens previous = s->tokens, merged;
+    const enum gn_err err = gn_tokens_merge(&merged, &previous, shared);
+    if (err)
+        return err;
+    s->tokens = merged;
+    for (size_t i = 0; i < previous.len; i++) {
+        /* If a hash occurs twice, only its first token is in force. */
+        const struct gn_id *hash = &previous.items[i].hash;
+        const struct gn_token *current = gn_tokens_by_hash(&s->tokens, hash);
+        if (!current || !gn_tokens_is_same(current, gn_tokens_by_hash(&previous, hash)))
+            disconnect_tasks(s, hash);
+    }
+    gn_tokens_fini(&previous);
+    return GN_OK;
 }
 
 bool gn_rpc_access_disconnect_expired(struct gn_rpc_server *s)

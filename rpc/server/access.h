@@ -4,6 +4,7 @@
 
 #include "rpc/server/auth.h"
 #include "rpc/server/route.h"
+#include "rpc/server/tokens.h"
 
 /* Checks the request's API token or browser session token. If the credential belongs to a token with limited
  * permissions, records that token in the task. An expired token gives GN_AUTH_NO_TOKEN, and sets t->token_expires. */
@@ -31,6 +32,9 @@ bool gn_rpc_access_require(struct gn_rpc_task *t);
 
 /* Ends all requests, watches and WebSockets that were authenticated by the token with this hash. */
 void gn_rpc_access_disconnect(struct gn_rpc_server *s, const struct gn_id *hash);
+/* Replaces the shared tokens with copies of `shared`, and disconnects the clients of removed and changed tokens. After
+ * GN_E_NO_MEMORY, the tokens are unchanged. */
+GN_MUST_CHECK enum gn_err gn_rpc_access_set_shared(struct gn_rpc_server *s, const struct gn_tokens *shared);
 /* Ends all requests, watches and WebSockets whose token has expired. Returns true if other tasks have a token that will
  * expire. */
 bool gn_rpc_access_disconnect_expired(struct gn_rpc_server *s);

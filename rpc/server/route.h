@@ -29,10 +29,11 @@ enum gn_rpc_right {
     GN_RPC_RIGHT_HOLD,        /* A token that may write to at least one space. */
     GN_RPC_RIGHT_FILE_READ,   /* A token that may read a file by its content id. */
     GN_RPC_RIGHT_FILE_WRITE,  /* A token that may add files to the data folder. */
+    GN_RPC_RIGHT_METRICS,     /* A token that may read the metrics. */
 };
 /* The names of the rights in the OpenAPI field "x-permission", in the order of the enum. */
 #define GN_RPC_RIGHT_NAMES \
-    "full|login|none|any|read|space-read|space-write|topic-read|topic-write|hold|file-read|file-write"
+    "full|login|none|any|read|space-read|space-write|topic-read|topic-write|hold|file-read|file-write|metrics"
 
 struct gn_rpc_route {
     enum gn_http_method method;

@@ -12,7 +12,7 @@
 
 /* The file has the oldest format that can hold its tokens. An earlier release therefore opens the file, unless that
  * release would ignore a restriction of a token. */
-enum { FORMAT_PLAIN = 1, FORMAT_EXPIRING, FORMAT_WEB };
+enum { FORMAT_PLAIN = 1, FORMAT_EXPIRING, FORMAT_WEB, FORMAT_METRICS };
 
 /* Maximum size of the token file. It is enough for the longest topic names, even if every byte must be escaped in
  * JSON. */
@@ -22,11 +22,15 @@ enum { FORMAT_PLAIN = 1, FORMAT_EXPIRING, FORMAT_WEB };
     GN_FIELD(name), GN_FIELD(hash), GN_FIELD(created), GN_FIELD(read_only), \
         GN_FIELD_VALUES("spaces", spaces, spaces_len, .max = GN_TOKEN_SCOPES_MAX), \
         GN_FIELD_VALUES("topics", topics, topics_len, .max = GN_TOKEN_SCOPES_MAX)
+#define WEB_FIELDS \
+    STORED_FIELDS, GN_FIELD(expires), GN_FIELD(files), \
+        GN_FIELD_VALUES("origins", origins, origins_len, .max = GN_TOKEN_ORIGINS_MAX)
 
 static GN_JSON_TABLE(token_json, struct gn_token, NULL, STORED_FIELDS);
 static GN_JSON_TABLE(expiring_token_json, struct gn_token, NULL, STORED_FIELDS, GN_FIELD(expires));
-static GN_JSON_TABLE(web_token_json, struct gn_token, NULL, STORED_FIELDS, GN_FIELD(expires), GN_FIELD(files),
-                     GN_FIELD_VALUES("origins", origins, origins_len, .max = GN_TOKEN_ORIGINS_MAX));
+static GN_JSON_TABLE(web_token_json, struct gn_token, NULL, WEB_FIELDS);
+static GN_JSON_TABLE(metrics_token_json, struct gn_token, NULL, WEB_FIELDS, GN_FIELD(metrics));
+static GN_JSON_TABLE(loaded_token_json, struct gn_token, NULL, WEB_FIELDS, GN_FIELD(metrics), GN_FIELD(shared));
 
 static GN_JSON_TABLE(file_json, struct gn_tokens, NULL, GN_FIELD(format),
                      GN_FIELD_LIST("tokens", items, len, token_json, .max = GN_TOKENS_MAX));
@@ -34,20 +38,40 @@ static GN_JSON_TABLE(expiring_file_json, struct gn_tokens, NULL, GN_FIELD(format
                      GN_FIELD_LIST("tokens", items, len, expiring_token_json, .max = GN_TOKENS_MAX));
 static GN_JSON_TABLE(web_file_json, struct gn_tokens, NULL, GN_FIELD(format),
                      GN_FIELD_LIST("tokens", items, len, web_token_json, .max = GN_TOKENS_MAX));
+static GN_JSON_TABLE(metrics_file_json, struct gn_tokens, NULL, GN_FIELD(format),
+                     GN_FIELD_LIST("tokens", items, len, metrics_token_json, .max = GN_TOKENS_MAX));
+static GN_JSON_TABLE(loaded_json, struct gn_tokens, NULL,
+                     GN_FIELD_LIST("tokens", items, len, loaded_token_json, .max = GN_TOKENS_MAX + GN_TOKENS_MAX));
 
-static const gn_json_table_fn formats[] = {
-    [FORMAT_PLAIN] = file_json, [FORMAT_EXPIRING] = expiring_file_json, [FORMAT_WEB] = web_file_json};
+static const gn_json_table_fn formats[] = {[FORMAT_PLAIN] = file_json,
+                                           [FORMAT_EXPIRING] = expiring_file_json,
+                                           [FORMAT_WEB] = web_file_json,
+                                           [FORMAT_METRICS] = metrics_file_json};
 
 static unsigned oldest_format(const struct gn_token *items, size_t len)
 {
     unsigned format = FORMAT_PLAIN;
     for (size_t i = 0; i < len; i++) {
+        if (items[i].metrics)
+            return FORMAT_METRICS;
         if (items[i].files || items[i].origins_len > 0)
-            return FORMAT_WEB;
-        if (items[i].expires)
+            format = FORMAT_WEB;
+        else if (items[i].expires && format == FORMAT_PLAIN)
             format = FORMAT_EXPIRING;
     }
     return format;
+}
+
+bool gn_tokens_is_name(const char *name)
+{
+    const size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return len >= 1 && len <= GN_TOKEN_NAME_MAX && !name[len] && !strchr("._-", name[0]);
+}
+
+bool gn_tokens_is_same(const struct gn_token *a, const struct gn_token *b)
+{
+    json_auto_t *first = gn_json_write(loaded_token_json, a), *second = gn_json_write(loaded_token_json, b);
+    return json_equal(first, second);
 }
 
 bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now)
@@ -57,7 +81,7 @@ bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now)
 
 void gn_tokens_fini(struct gn_tokens *tokens)
 {
-    gn_json_release(web_file_json, tokens);
+    gn_json_release(loaded_json, tokens);
     json_decref(tokens->doc);
     *tokens = (struct gn_tokens){.items = NULL};
 }
@@ -67,8 +91,8 @@ enum gn_err gn_tokens_parse(struct gn_tokens *out, struct gn_slice text)
     char detail[GN_JSON_DETAIL_MAX];
     *out = (struct gn_tokens){.doc = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, NULL)};
     const json_int_t format = json_integer_value(json_object_get(out->doc, "format"));
-    enum gn_err err = format > FORMAT_WEB ? GN_E_VERSION : GN_E_INVALID;
-    if (format >= FORMAT_PLAIN && format <= FORMAT_WEB)
+    enum gn_err err = format > FORMAT_METRICS ? GN_E_VERSION : GN_E_INVALID;
+    if (format >= FORMAT_PLAIN && format <= FORMAT_METRICS)
         err = gn_json_read(formats[format], out, detail, out->doc);
     if (err)
         gn_tokens_fini(out);
@@ -88,6 +112,56 @@ enum gn_err gn_tokens_load(struct gn_tokens *out, const char *path)
     return err;
 }
 
+/* Fills `out` with a list that owns copies of `items`. */
+static enum gn_err copy_tokens(struct gn_tokens *out, const struct gn_token *items, size_t len)
+{
+    char detail[GN_JSON_DETAIL_MAX];
+    *out = (struct gn_tokens){.doc = gn_json_write(loaded_json, &(struct gn_tokens){.items = items, .len = len})};
+    const enum gn_err err = out->doc ? gn_json_read(loaded_json, out, detail, out->doc) : GN_E_NO_MEMORY;
+    if (err)
+        gn_tokens_fini(out);
+    return err;
+}
+
+/* Copies the tokens that are not shared to `out`, and returns their number. */
+static size_t select_unshared(struct gn_token *out, const struct gn_tokens *tokens)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < tokens->len; i++)
+        if (!tokens->items[i].shared)
+            out[len++] = tokens->items[i];
+    return len;
+}
+
+enum gn_err gn_tokens_merge(struct gn_tokens *out, const struct gn_tokens *own, const struct gn_tokens *shared)
+{
+    struct gn_token *items = calloc(own->len + shared->len + 1U, sizeof *items);
+    if (!items)
+        return GN_E_NO_MEMORY;
+    size_t len = select_unshared(items, own);
+    for (size_t i = 0; i < shared->len; i++) {
+        items[len] = shared->items[i];
+        items[len++].shared = true;
+    }
+    const enum gn_err err = copy_tokens(out, items, len);
+    free(items);
+    return err;
+}
+
+static enum gn_err save_tokens(const struct gn_token *items, size_t len, const char *path)
+{
+    char *text = NULL;
+    size_t text_len = 0;
+    const struct gn_tokens list = {.items = items, .len = len, .format = oldest_format(items, len)};
+    json_t *doc = gn_json_write(formats[list.format], &list);
+    enum gn_err err = len > GN_TOKENS_MAX ? GN_E_LIMIT : gn_json_print(&text, &text_len, doc);
+    json_decref(doc);
+    if (!err)
+        err = gn_os_file_write(path, text, text_len, 0600);
+    gn_json_free_text(text);
+    return err;
+}
+
 /* Removes the token `removed`, adds the token `added`, and saves the list to `path`. Either token may be NULL.
  * `tokens` changes only if saving succeeds. */
 static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *removed, const struct gn_token *added,
@@ -95,8 +169,7 @@ static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *
 {
     struct gn_token *items = calloc(tokens->len + 1U, sizeof *items);
     struct gn_tokens changed = {.items = NULL};
-    char *text = NULL;
-    size_t len = 0, text_len = 0;
+    size_t len = 0;
     if (!items)
         return GN_E_NO_MEMORY;
     for (size_t i = 0; i < tokens->len; i++)
@@ -104,16 +177,10 @@ static enum gn_err change_list(struct gn_tokens *tokens, const struct gn_token *
             items[len++] = tokens->items[i];
     if (added)
         items[len++] = *added;
-    const struct gn_tokens list = {.items = items, .len = len, .format = oldest_format(items, len)};
-    json_t *doc = gn_json_write(formats[list.format], &list);
-    enum gn_err err = len > GN_TOKENS_MAX ? GN_E_LIMIT : gn_json_print(&text, &text_len, doc);
-    json_decref(doc);
+    enum gn_err err = len > GN_TOKENS_MAX + GN_TOKENS_MAX ? GN_E_LIMIT : copy_tokens(&changed, items, len);
+    if (!err)
+        err = save_tokens(items, select_unshared(items, &changed), path);
     free(items);
-    if (!err)
-        err = gn_tokens_parse(&changed, gn_slice_of(text, text_len));
-    if (!err)
-        err = gn_os_file_write(path, text, text_len, 0600);
-    gn_json_free_text(text);
     gn_tokens_fini(err ? &changed : tokens);
     if (!err)
         *tokens = changed;
@@ -183,7 +250,7 @@ void gn_tokens_secret(struct gn_auth_secret *out, const struct gn_token *token, 
 
 bool gn_tokens_reads_everything(const struct gn_token *token)
 {
-    return token->spaces_len == 0 && token->topics_len == 0 && !token->files;
+    return token->spaces_len == 0 && token->topics_len == 0 && !token->files && !token->metrics;
 }
 
 const char *gn_tokens_find_origin(const struct gn_token *token, struct gn_slice origin)

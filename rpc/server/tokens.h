@@ -1,7 +1,8 @@
 /* rpc/server/tokens.h - API tokens with limited permissions, and the file that stores them.
  *
  * The file is JSON and holds only the hash of each token. A change takes effect only after the file has been replaced
- * durably. All functions must be called on the event loop's thread.
+ * durably. A list can also hold shared tokens, which come from the file of the setting token-list, and are never saved.
+ * All functions must be called on the event loop's thread.
  */
 #ifndef GN_RPC_SERVER_TOKENS_H
 #define GN_RPC_SERVER_TOKENS_H
@@ -13,16 +14,17 @@
 #include "rpc/server/auth.h"
 
 #define GN_TOKENS_CONFIGURED "(read-token)" /* Users cannot choose this name. */
-#define GN_TOKENS_MAX 256U
+#define GN_TOKENS_MAX 256U                  /* The maximum number of tokens in one file. */
 #define GN_TOKEN_TTL_MAX_S (UINT64_C(3650) * 86400U)
 #define GN_TOKEN_NAME_MAX 64U
+#define GN_TOKEN_NAME_SYNTAX "1 to 64 letters, digits, '.', '_' or '-', starting with a letter or digit"
 #define GN_TOKEN_SCOPES_MAX 64U /* The maximum number of spaces, and of topics, for one token. */
 #define GN_TOKEN_ORIGINS_MAX 16U
 #define GN_TOKEN_PREFIX "gnt_" /* Lets secret scanners and people recognize a token. */
 #define GN_TOKEN_TEXT_MAX (sizeof GN_TOKEN_PREFIX + GN_ID_TEXT_LEN)
 
-/* An API token with limited permissions. A token without spaces, topics and `files` can read everything on the node,
- * and is always read-only. */
+/* An API token with limited permissions. A token without spaces, topics, `files` and `metrics` can read everything on
+ * the node, and is always read-only. */
 struct gn_token {
     const char *name;
     struct gn_id hash;
@@ -34,7 +36,9 @@ struct gn_token {
     size_t spaces_len;
     const struct gn_slice *topics;
     size_t topics_len;
-    bool files; /* The token may read files by their content ids and, unless it is read-only, add files. */
+    bool files;   /* The token may read files by their content ids and, unless it is read-only, add files. */
+    bool metrics; /* The token may read /metrics. */
+    bool shared;  /* The token comes from the setting token-list. */
     const char *const *origins; /* The web origins whose pages may use the token, from gn_origin_parse. */
     size_t origins_len;
 };
@@ -47,8 +51,8 @@ struct gn_tokens {
     json_t *doc; /* The parsed JSON document, which owns the strings in `items`. */
 };
 
-/* Loads the tokens from the file at `path`. A missing file gives an empty list. Returns GN_E_CORRUPT if the file is
- * invalid, or GN_E_VERSION if its format is too new. Can also return a file error. */
+/* Loads the tokens from the file at `path`. A missing file gives an empty list with the format 0. Returns GN_E_CORRUPT
+ * if the file is invalid, or GN_E_VERSION if its format is too new. Can also return a file error. */
 GN_MUST_CHECK enum gn_err gn_tokens_load(struct gn_tokens *out, const char *path);
 /* Parses the content of a token file. Returns GN_E_CORRUPT if the text is invalid, or GN_E_VERSION if its format is
  * too new. */
@@ -66,6 +70,14 @@ GN_MUST_CHECK enum gn_err gn_tokens_configure(const char *path, const char *text
 /* Removes `token`, which is an element of the list. Returns a file error if the change cannot be saved. */
 GN_MUST_CHECK enum gn_err gn_tokens_remove(struct gn_tokens *tokens, const struct gn_token *token, const char *path);
 
+/* Fills `out` with copies of the unshared tokens of `own`, followed by all tokens of `shared`. Returns GN_E_NO_MEMORY
+ * if an allocation fails. */
+GN_MUST_CHECK enum gn_err gn_tokens_merge(struct gn_tokens *out, const struct gn_tokens *own,
+                                          const struct gn_tokens *shared);
+
+bool gn_tokens_is_name(const char *name);
+/* Returns true if all fields of both tokens are equal. */
+bool gn_tokens_is_same(const struct gn_token *a, const struct gn_token *b);
 bool gn_tokens_has_expired(const struct gn_token *token, gn_wall_s now);
 bool gn_tokens_reads_everything(const struct gn_token *token);
 /* Returns true if the token may read the space, and also write to it if `writes` is true. */

@@ -6,13 +6,14 @@ import pathlib
 import re
 import time
 
-from libswarm import PATIENCE, Swarm, check, extended, main, wait_for
+from libswarm import PATIENCE, Node, Swarm, check, extended, main, run, wait_for
 from libws import CLOSE, WebSocket
 
 LINES = {"Accept": "application/x-ndjson"}
 # The permissions that each kind of token has on the space and topic "in", and on the space and topic "out".
-READING = {"read", "space-read", "topic-read", "file-read"}
+READING = {"read", "space-read", "topic-read", "file-read", "metrics"}
 KINDS = {
+    "metrics": (["--metrics"], {"metrics"}, {"metrics"}),
     "files": (["--files"], {"file-read", "file-write"}, {"file-read", "file-write"}),
     "files-read": (["--read-only", "--files"], {"file-read"}, {"file-read"}),
     "reader": (["--read-only"], READING, READING),
@@ -259,8 +260,68 @@ def a_token_for_files_cannot_use_restricted_shares():
         check(response.status == 403, "the token can name peers")
 
 
+def secrets(keys, arguments="", code=0):
+    result = run("secrets", str(keys), *arguments.split())
+    check(result.returncode == code, result)
+
+
+def a_node_follows_its_token_list():
+    with Swarm() as swarm:
+        keys = pathlib.Path(swarm.dir, "keys")
+        listed = keys / "token-list.json"
+        secrets(keys, "space --token app=write --token report=read")
+        app, report, metrics = ((keys / f"{name}.token").read_text() for name in ("app", "report", "metrics"))
+        check(app[4:] not in listed.read_text() and json.loads(listed.read_text())["format"] == 4, listed.read_text())
+        settings = {"API_TOKEN_LIST": listed, "JOIN_SPACE": keys / "owner.ticket", "FOUNDERS": 1}
+        node = Node(swarm, 0, env=os.environ | {f"GHOSTNET_SET_{key}": str(value) for key, value in settings.items()}).start().wait_ready()
+        wait_for("the space", lambda: node.ask("GET", "/readyz")[0] == 200)
+        local = new_token(node, "local", "--read-only")
+
+        def expect(token, *expected):
+            requests = ("PUT", "/v1/kv/fleet/a", b"x"), ("GET", "/v1/kv/fleet/a"), ("GET", "/metrics"), ("GET", "/v1/tokens")
+            statuses = tuple(request(node, token, *arguments).status for arguments in requests)
+            check(statuses == expected, f"expected {expected}, got {statuses}")
+
+        expect(app, 200, 200, 403, 403)
+        expect(report, 403, 200, 403, 403)
+        expect(metrics, 403, 403, 200, 403)
+        check(node.cli("token", "revoke", "app").returncode == 6, "a reload would undo this revocation")
+        ending, lasting = (request(node, token, "GET", "/v1/kv/fleet/watch", None, LINES) for token in (app, report))
+        secrets(keys, "--token app=write --revoke app")
+        check(b"token-list: in force" in node.cli("config", "reload").stdout, "the reload does not report the list")
+        check(json.loads(ending.read().splitlines()[-1])["error"]["code"] == "AUTH", "the watch has no final error")
+        expect(app, 401, 401, 401, 401)
+        expect((keys / "app.token").read_text(), 200, 200, 403, 403)
+        node.ask("PUT", "/v1/kv/fleet/later", b"x")
+        check(any(b"later" in line for line in lasting), "the reload has ended another token's watch")
+        for damage in lambda: listed.write_text("{"), listed.unlink:
+            damage()
+            result = node.cli("config", "reload")
+            check(result.returncode != 0 and b"still valid" in result.stderr, result)
+            expect(report, 403, 200, 403, 403)
+        node.stop()
+        check(json.loads(pathlib.Path(node.dir, "tokens.json").read_text())["format"] == 1, "the list prevents a downgrade")
+        node = Node(swarm, 0).start().wait_ready()
+        expect(report, 401, 401, 401, 401)
+        expect(local, 403, 200, 200, 403)
+
+
+def a_refused_secrets_command_changes_no_file():
+    with Swarm() as swarm:
+        keys = pathlib.Path(swarm.dir, "keys")
+        secrets(keys)
+        for name in "owner.ticket", "identity.key":
+            (keys / name).unlink()
+        secrets(keys, "--token app=read")
+        before = {file: file.read_bytes() for file in keys.iterdir()}
+        for arguments, code in (("", 6), ("--token app=read", 0), ("--token app=write", 6), ("--revoke api", 2), ("--token ../a=read", 2),
+                                ("--revoke app --token app", 2), ("--revoke app --token app=read --space fleet", 2), ("--revoke ap", 3)):
+            secrets(keys, arguments, code)
+            check(before == {file: file.read_bytes() for file in keys.iterdir()}, f"'{arguments}' has changed a file")
+
+
 if __name__ == "__main__":
     main(every_route_checks_every_kind_of_token, a_token_is_bound_to_the_space_and_not_to_its_name,
          revoking_ends_streams_and_sessions_and_survives_a_crash, an_expiring_token_ends_with_its_streams_and_sessions,
          only_the_origins_of_a_token_can_use_it, a_token_for_files_cannot_use_local_paths, a_token_for_files_cannot_fetch,
-         a_token_for_files_cannot_use_restricted_shares)
+         a_token_for_files_cannot_use_restricted_shares, a_node_follows_its_token_list, a_refused_secrets_command_changes_no_file)

@@ -730,13 +730,13 @@ class Client:
 
     async def create_token(self, name: str, *, read_only: bool = False, spaces: list[str] | None = None,
                            topics: list[str] | None = None, ttl: int | None = None, files: bool = False,
-                           origins: list[str] | None = None) -> str:
-        """Returns a new token for the TCP listener, which is read-only or limited to some spaces, topics or files.
+                           origins: list[str] | None = None, metrics: bool = False) -> str:
+        """Returns a new token for the TCP listener, which is read-only or limited to some spaces, topics, files or metrics.
 
         With `ttl`, the token expires after that many seconds. The web pages of `origins` may use the token.
         """
         body = {"name": name, "read_only": read_only, "spaces": spaces, "topics": topics, "ttl": ttl, "files": files or None,
-                "origins": origins}
+                "origins": origins, "metrics": metrics or None}
         return str((await self._http.call(Request("POST", "/v1/tokens", body=body)))["token"])
 
     async def revoke_token(self, name: str) -> None:

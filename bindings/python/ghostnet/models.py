@@ -92,6 +92,8 @@ class TokenInfo:
     expires: int | None = None
     files: bool = False
     origins: list[str] = field(default_factory=list)
+    metrics: bool = False
+    shared: bool = False
 
 
 @dataclass(frozen=True)

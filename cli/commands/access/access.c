@@ -192,12 +192,14 @@ static void print_api_token(const json_t *token)
 {
     const bool has_scopes = json_array_size(json_object_get(token, "spaces")) > 0 ||
                             json_array_size(json_object_get(token, "topics")) > 0 ||
-                            json_is_true(json_object_get(token, "files"));
+                            json_is_true(json_object_get(token, "files")) ||
+                            json_is_true(json_object_get(token, "metrics"));
     char expiry[GN_CLI_EXPIRY_MAX];
     format_expiry(expiry, token);
     (void)printf("  %-10s  %s: %s %s; %s\n", "token", gn_cli_text(token, "name"),
                  json_is_true(json_object_get(token, "read_only")) ? "read" : "write",
-                 has_scopes ? "the spaces, topics or files in 'ghostnet token list'" : "the entire node", expiry);
+                 has_scopes ? "the spaces, topics, files or metrics in 'ghostnet token list'" : "the entire node",
+                 expiry);
 }
 
 static void print_list(const json_t *response, const char *field, void (*print)(const json_t *item))

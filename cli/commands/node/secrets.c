@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "base/os_file.h"
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/node/secrets_tokens.h"
 #include "node/config/secret_files.h"
 #include "node/names/names.h"
 #include "node/system/os_datadir.h"
@@ -51,12 +52,9 @@ static struct gn_id generate_key_pair(uint8_t seed[32])
     return id;
 }
 
-static int generate_owner_ticket(const struct gn_cli *cli, struct gn_kv_ticket *t, const struct secret *s)
+static void generate_owner_ticket(const struct gn_cli *cli, struct gn_kv_ticket *t, const struct secret *s)
 {
-    char path[PATH_MAX];
     const char *name = gn_cli_value(cli, "name");
-    if (secret_exists(cli, path, s + 1) || secret_exists(cli, path, s + 2))
-        return gn_cli_fail(GN_EXIT_REFUSED, "cannot create %s, because it would not match %s", s->file, path);
     t->is_owner = true;
     t->has_large_values = !s->is_folder && gn_cli_value(cli, "large-values");
     t->space = generate_key_pair(t->owner_seed);
@@ -64,7 +62,6 @@ static int generate_owner_ticket(const struct gn_cli *cli, struct gn_kv_ticket *
     randombytes_buf(t->read_key, sizeof t->read_key);
     randombytes_buf(t->seal_key, sizeof t->seal_key);
     (void)snprintf(t->name, sizeof t->name, "%s", s->is_folder ? "" : name ? name : "fleet");
-    return GN_EXIT_DONE;
 }
 
 static int derive_ticket(const struct gn_cli *cli, struct gn_kv_ticket *t, const struct secret *s)
@@ -99,7 +96,10 @@ static int create_secret(const struct gn_cli *cli, const struct secret *s, const
     } else if (s->content == HEX_KEY) {
         gn_hex_encode(text, sizeof text, random.b, sizeof random.b);
     } else {
-        code = s->content == OWNER_TICKET ? generate_owner_ticket(cli, &ticket, s) : derive_ticket(cli, &ticket, s);
+        if (s->content == OWNER_TICKET)
+            generate_owner_ticket(cli, &ticket, s);
+        else
+            code = derive_ticket(cli, &ticket, s);
         gn_secret_file_print_ticket(text, &ticket, s->is_folder);
     }
     /* The file has no line ending, so that a token from a Secret can be used in a header as it is. */
@@ -125,18 +125,38 @@ static int check_kept_secret(const struct gn_cli *cli, const struct secret *s, c
                             : gn_cli_fail(GN_EXIT_REFUSED, "the space of %s was created without --large-values", path);
 }
 
+/* Refuses a secret that would not match the existing files. */
+static int check_requested_secret(const struct gn_cli *cli, const struct secret *s)
+{
+    char path[PATH_MAX];
+    if (secret_exists(cli, path, s))
+        return check_kept_secret(cli, s, path);
+    if (s->content == OWNER_TICKET && (secret_exists(cli, path, s + 1) || secret_exists(cli, path, s + 2)))
+        return gn_cli_fail(
+            GN_EXIT_REFUSED,
+            "cannot create %s, because it would not match %s. Restore the missing files from your backup", s->file,
+            path);
+    return GN_EXIT_DONE;
+}
+
+static void report_secret(const struct gn_cli *cli, const char *path, bool is_created)
+{
+    if (cli->json) {
+        json_t *line = json_pack("{s:o,s:b}", "file", gn_json_text(path), "created", is_created);
+        gn_cli_print_json(line);
+        json_decref(line);
+    } else {
+        gn_cli_say(cli, "%s %s", is_created ? "created" : "kept", path);
+    }
+}
+
 static int ensure_secret(const struct gn_cli *cli, const struct secret *s)
 {
     char path[PATH_MAX];
     const bool exists = secret_exists(cli, path, s);
-    const int code = exists ? check_kept_secret(cli, s, path) : create_secret(cli, s, path);
-    if (!code && cli->json) {
-        json_t *line = json_pack("{s:o,s:b}", "file", gn_json_text(path), "created", !exists);
-        gn_cli_print_json(line);
-        json_decref(line);
-    } else if (!code) {
-        gn_cli_say(cli, "%s %s", exists ? "kept" : "created", path);
-    }
+    const int code = exists ? GN_EXIT_DONE : create_secret(cli, s, path);
+    if (!code)
+        report_secret(cli, path, !exists);
     return code;
 }
 
@@ -144,6 +164,9 @@ static int cmd_secrets(struct gn_cli *cli)
 {
     bool is_requested[GN_ARRAY_LEN(secrets)] = {false};
     const char *name = gn_cli_value(cli, "name");
+    const bool edits_tokens = gn_cli_value(cli, "token") || gn_cli_value(cli, "revoke");
+    for (size_t i = 0; cli->args_len == 1 && !edits_tokens && i < GN_ARRAY_LEN(secrets); i++)
+        is_requested[i] = !secrets[i].is_folder;
     for (int arg = 1; arg < cli->args_len; arg++) {
         bool is_known = false;
         for (size_t i = 0; i < GN_ARRAY_LEN(secrets); i++)
@@ -156,20 +179,29 @@ static int cmd_secrets(struct gn_cli *cli)
     }
     if (name && !gn_names_is_valid(gn_slice_str(name)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --name '%.60s': expected " GN_NAMES_SYNTAX, name);
+    int code = gn_secrets_tokens_check(cli);
+    if (code)
+        return code;
     const enum gn_err err = sodium_init() < 0                            ? GN_E_SYSTEM
                             : strlen(cli->args[0]) > PATH_MAX - NAME_MAX ? GN_E_LIMIT
                                                                          : gn_os_file_mkdirs(cli->args[0], 0700);
-    int code =
-        err ? gn_cli_fail(GN_EXIT_FAILED, "cannot create %.300s: %s", cli->args[0], gn_err_text(err)) : GN_EXIT_DONE;
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot create %.300s: %s", cli->args[0], gn_err_text(err));
     for (size_t i = 0; !code && i < GN_ARRAY_LEN(secrets); i++)
-        if (cli->args_len > 1 ? is_requested[i] : !secrets[i].is_folder)
+        if (is_requested[i])
+            code = check_requested_secret(cli, &secrets[i]);
+    for (size_t i = 0; !code && i < GN_ARRAY_LEN(secrets); i++)
+        if (is_requested[i])
             code = ensure_secret(cli, &secrets[i]);
-    return code;
+    return !code && edits_tokens ? gn_secrets_tokens_apply(cli, report_secret) : code;
 }
 
 static const struct gn_cli_option secrets_options[] = {
     {"name", 0, "NAME", "the name of a new space (default fleet)"},
     {"large-values", 0, NULL, "let a new space hold values of 1 MiB instead of 64 KiB"},
+    {"token", 0, "NAME=ACCESS", "create NAME.token with the access read, write or metrics; can be repeated"},
+    {"space", 0, "ID", "the space that those tokens read or write (default: the space of read.ticket)"},
+    {"revoke", 0, "NAME", "delete this token, and remove it from the list; can be repeated"},
     {0},
 };
 
@@ -178,13 +210,15 @@ const struct gn_cli_command gn_cli_cmd_secrets = {
     .args = "DIR [KIND...]",
     .summary = "create the keys, tokens and tickets of a fleet",
     .help = "Creates files for the options of 'ghostnet run' in DIR, and keeps the files that exist. No node needs to\n"
-            "run. Without KIND, all kinds except 'folder' are created.\n"
+            "run. Without KIND, --token and --revoke, all kinds except 'folder' are created.\n"
             "  network    network.key, for --network-key\n"
             "  identity   identity.key, for --identity on one node\n"
             "  tokens     api.token and read.token, for --api-token and --api-read-token\n"
             "  space      owner.ticket, write.ticket and read.ticket, for --join-space\n"
             "  folder     folder-owner.ticket, folder-write.ticket and folder-read.ticket, for --join-folder\n"
-            "Give an owner's ticket to only one node, and set --founders there to the number of nodes.",
+            "Give an owner's ticket to only one node, and set --founders there to the number of nodes.\n\n"
+            "--token creates a limited token for an application, and adds its hash to token-list.json. Give that\n"
+            "list to --api-token-list on every node. A new list also gets metrics.token, which reads only /metrics.",
     .options = secrets_options,
     .args_min = 1,
     .args_max = 6,

@@ -31,10 +31,11 @@ static void print_lifetime(const struct gn_cli *cli, gn_time_us ttl)
 static int cmd_token_new(struct gn_cli *cli)
 {
     const bool read_only = gn_cli_value(cli, "read-only") != NULL, files = gn_cli_value(cli, "files") != NULL;
+    const bool metrics = gn_cli_value(cli, "metrics") != NULL;
     json_t *response = NULL;
-    if (!read_only && !files && !gn_cli_value(cli, "space") && !gn_cli_value(cli, "topic"))
+    if (!read_only && !files && !metrics && !gn_cli_value(cli, "space") && !gn_cli_value(cli, "topic"))
         return gn_cli_fail(GN_EXIT_USAGE,
-                           "token new: expected at least one of --read-only, --space, --topic and --files");
+                           "token new: expected at least one of --read-only, --space, --topic, --files and --metrics");
     int code = GN_EXIT_DONE;
     if (gn_cli_skips_existing(cli, &code, "/v1/tokens", "tokens", cli->args[0]))
         return code;
@@ -48,6 +49,7 @@ static int cmd_token_new(struct gn_cli *cli)
         body && add_values(cli, body, "spaces", "space") && add_values(cli, body, "topics", "topic") &&
         add_values(cli, body, "origins", "origin") &&
         (!files || json_object_set_new(body, "files", json_true()) == 0) &&
+        (!metrics || json_object_set_new(body, "metrics", json_true()) == 0) &&
         (!ttl_text || json_object_set_new(body, "ttl", json_integer((json_int_t)(ttl / GN_SECONDS(1)))) == 0);
     if (!valid)
         json_decref(body);
@@ -69,6 +71,7 @@ static const struct gn_cli_option token_new_options[] = {
     {"space", 0, "SPACE", "allow access to this space (an id, a name, or 'own' for this node's keys); can be repeated"},
     {"topic", 0, "TOPIC", "allow access to this topic; can be repeated"},
     {"files", 0, NULL, "allow uploading files, and reading this node's unrestricted files by their links"},
+    {"metrics", 0, NULL, "allow reading /metrics"},
     {"origin", 0, "URL", "let the web pages of this origin use the token; can be repeated"},
     {"if-missing", 0, NULL, "print no token and succeed if NAME exists; save the output with >>, not >"},
     {"ttl", 0, "T", "time until the token expires, from 1s to 3650d (default: never)"},
@@ -81,10 +84,10 @@ const struct gn_cli_command gn_cli_cmd_token_new = {
     .summary = "create an API token with limited permissions",
     .help = "Prints a new token for the control API on TCP. A program sends the token in the header\n"
             "'Authorization: Bearer TOKEN'. NAME identifies the token when you list or revoke tokens.\n\n"
-            "At least one of --read-only, --space, --topic and --files is required.\n"
-            "With --space, --topic or --files, the token can use nothing else. With --read-only alone,\n"
-            "it can read all keys, topics and files, and the node's status, logs and metrics. A limited token\n"
-            "can never change settings, create tickets or manage tokens.\n\n"
+            "At least one of --read-only, --space, --topic, --files and --metrics is required.\n"
+            "With --space, --topic, --files or --metrics, the token can use nothing else. With --read-only\n"
+            "alone, it can read all keys, topics and files, and the node's status, logs and metrics. A limited\n"
+            "token can never change settings, create tickets or manage tokens.\n\n"
             "A web page can use the token only if --origin names the page's site, such as http://localhost:8000.",
     .options = token_new_options,
     .args_min = 1,
@@ -115,12 +118,15 @@ static void print_token(const json_t *token)
     (void)printf("  %-14s", expiry);
     print_scopes(spaces, "space");
     print_scopes(topics, "topic");
+    const bool metrics = json_is_true(json_object_get(token, "metrics"));
+    if (metrics)
+        (void)printf("  metrics");
     if (json_is_true(json_object_get(token, "files")))
         (void)printf("  files");
-    else if (json_array_size(spaces) + json_array_size(topics) == 0)
+    else if (!metrics && json_array_size(spaces) + json_array_size(topics) == 0)
         (void)printf("  entire node");
     print_scopes(json_object_get(token, "origins"), "origin");
-    (void)printf("\n");
+    (void)puts(json_is_true(json_object_get(token, "shared")) ? "  (from token-list)" : "");
 }
 
 static int cmd_token_list(struct gn_cli *cli)
@@ -133,7 +139,7 @@ const struct gn_cli_command gn_cli_cmd_token_list = {
     .name = "token list",
     .args = "",
     .summary = "list the limited API tokens",
-    .help = "Prints the name, the permissions and the expiry of each token from 'ghostnet token new'.",
+    .help = "Prints the name, the permissions and the expiry of each limited token.",
     .run = cmd_token_list,
 };
 
