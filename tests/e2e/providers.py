@@ -136,6 +136,30 @@ def the_worker_pool_of_the_guide_survives_churn():
                 check(client.stdout.readline() == f"{job} {job * job}\n", f"job {job} has a wrong result")
 
 
+@extended
+def the_worker_pool_outlasts_a_restart_and_gives_up_without_workers():
+    code = re.findall(r"```python\n(.*?)```", (SOURCE / "docs/guides/worker-pool.md").read_text(), re.S)[0]
+    with Swarm() as swarm:
+        first, second = swarm.start(2)
+        first.cli("kv", "space", "new", "--name", "pool")
+        ticket = first.cli("kv", "space", "invite", "pool", "--write").stdout.decode().strip()
+
+        def start(program, role, node):
+            return running(sys.executable, "-Bc", program, role, node.dir, ticket, env={**os.environ, "PYTHONPATH": sys.path[0]})
+
+        with start(code.replace("+ 60", "+ 1"), "client", first) as client:
+            print(1, file=client.stdin, flush=True)
+            check(client.wait(WAIT) == 1, "the client has not failed")
+        with start(code, "client", first) as client, start(code, "worker", second):
+            for job in 2, 3:
+                if job == 3:
+                    second.stop()
+                    second.start().wait_ready()
+                print(job, file=client.stdin, flush=True)
+                check(client.stdout.readline() == f"{job} {job * job}\n", f"job {job} has a wrong result")
+
+
 if __name__ == "__main__":
     main(providers_are_found_and_can_be_dialled, a_watch_follows_the_key_of_another_node, a_watch_can_omit_renewals,
-         events_report_a_peer_that_joins_and_leaves, the_worker_pool_of_the_guide_survives_churn)
+         events_report_a_peer_that_joins_and_leaves, the_worker_pool_of_the_guide_survives_churn,
+         the_worker_pool_outlasts_a_restart_and_gives_up_without_workers)
