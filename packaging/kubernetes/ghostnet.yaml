@@ -16,6 +16,7 @@ metadata:
     app.kubernetes.io/name: ghostnet
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # Crashing pods must not block a drain.
   selector:
     matchLabels: {app: ghostnet}
 ---

@@ -13,7 +13,7 @@ logged kubectl create secret generic ghostnet --from-file=keys
 logged helm install ghostnet ./released --wait --set image=ghostnet:released,imagePullPolicy=Never,podMonitor=false
 logged on "$owner" kv put -q fleet/colour blue --wait $count
 before=$(print_ids)
-start_client /run/engine/hosts
+start_client /run/engine/hosts keys/api.token
 expect_service "the released chart"
 refuses "cannot both remove pods" deploy 2
 logged helm upgrade ghostnet "$chart" --reuse-values --wait --set image=ghostnet:2

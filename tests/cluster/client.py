@@ -1,4 +1,4 @@
-"""client.py ADDRESSES OWNER_ID - writes with wait=2 and reads through random ready nodes, as a program behind a load balancer would.
+"""client.py ADDRESSES OWNER_ID TOKEN_FILE - writes with wait=2 and reads through random ready nodes, as a program behind a load balancer would.
 
 The file ADDRESSES contains the nodes' current addresses. The client prints each acknowledged key, and runs until the file `stop`
 exists. It fails if a ready node lacks the key `colour`, which was written before the client started."""
@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-HEADERS = {"Authorization": f"Bearer {Path('keys/api.token').read_text()}", "Content-Type": "application/octet-stream"}
+HEADERS = {"Authorization": f"Bearer {Path(sys.argv[3]).read_text()}", "Content-Type": "application/octet-stream"}
 
 
 def request(node: http.client.HTTPConnection, method: str, target: str, body: str | None = None) -> int:
@@ -35,8 +35,9 @@ def use_random_node(key: str) -> bool:
         return False
     status = request(node, "GET", "/v1/kv/fleet/colour")
     if is_owner(node):
-        if status != 401:
-            sys.exit(f"the owner responds to the clients' token with {status}, expected 401")
+        node.request("GET", "/v1/node", headers={"Authorization": f"Bearer {Path('keys/api.token').read_text()}"})
+        if (status := node.getresponse().status) != 401:
+            sys.exit(f"the owner responds to api.token with {status}, expected 401")
         return False
     if status != 200 and request(node, "GET", "/readyz") == 200:
         sys.exit(f"the ready node {node.host} responds to a read with {status}")

@@ -9,6 +9,7 @@ on() { docker exec -i "$1" ghostnet "${@:2}"; }
 up() { NODES=$1 logged docker compose up --scale node=$(($1 - 2)) --wait "${@:2}"; }
 deploy() { up "$1" --no-recreate && up "$1"; }
 store_secrets() { cp new/* keys && rm -r new && deploy "$count"; }
+store_tokens() { chown -R 12345 keys && logged docker compose restart && deploy "$count"; }
 wipe() {
     docker rm -fv "$1"
     [ "$1" != ghostnet-owner ] || docker volume rm ghostnet_owner
@@ -22,6 +23,7 @@ scale() { deploy "$1"; }
 
 [[ $(docker run --rm --network none ghostnet:1 version) = ghostnet* ]] || fail "the image does not run other commands"
 ghostnet secrets -q keys
+ghostnet secrets -q keys --token app=write
 chown -R 12345 keys
 recipe Compose
 before=$(docker compose ps --quiet)

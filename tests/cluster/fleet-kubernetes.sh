@@ -11,6 +11,7 @@ store_secrets() {
     recipe "Store new secrets"
     cp new/* keys && rm -r new
 }
+store_tokens() { recipe "Store tokens on Kubernetes"; }
 upgrade() {
     recipe Upgrade
     logged kubectl rollout status statefulset/ghostnet
@@ -29,6 +30,7 @@ before=$(print_secrets)
 (enter_second_checkout && refuses "already exists" bash -c "$(print_commands Kubernetes)" && deploy "$count")
 [ "$(print_secrets)" = "$before" ] || fail "a second checkout has replaced the secrets"
 refuses "image.repository is not set" helm upgrade ghostnet "$chart" --set "replicas=$count"
+refuses "cannot rename" deploy "$count" --set fullnameOverride=other
 passed "a second checkout can upgrade, and cannot replace the secrets"
 run_fleet /run/engine/hosts
 [ "$(find /var/lib/kubelet/pods -type f -name owner.ticket | wc -l)" = 1 ] || fail "expected the owner's ticket in exactly one pod"

@@ -10,6 +10,12 @@ play() { ansible-playbook -i inventory packaging/ansible/fleet.yml "$@" 2>&1 | t
 deploy() { sed -i "s/1:[0-9]*/1:$1/" inventory && play "${@:2}" >recap; }
 wipe() { ssh "$1" 'systemctl stop ghostnet && rm -r /var/lib/ghostnet/* /etc/ghostnet/keys /etc/systemd/system/ghostnet.service.d && systemctl daemon-reload && systemctl start ghostnet'; }
 store_secrets() { cp new/* keys && rm -r new && deploy "$count" -e ghostnet_replace=owner.ticket,write.ticket; }
+print_pids() { for node in "$@"; do ssh "$node" systemctl show --property MainPID ghostnet; done; }
+store_tokens() {
+    before=$(print_pids host{1,2,3})
+    deploy "$count" -e ghostnet_replace=token-list.json
+    [ "$(print_pids host{1,2,3})" = "$before" ] || fail "a new token list has restarted a node"
+}
 upgrade() { for node in $(nodes); do ssh "$node" 'systemctl restart ghostnet && systemctl reload ghostnet'; done; }
 scale() {
     for node in $(nodes | tail -n "+$(($1 + 1))"); do ssh "$node" systemctl stop ghostnet; done
@@ -30,10 +36,16 @@ logged on host3 kv put -q fleet/early early --wait $((count - 1))
 passed "the fleet works without a dead machine"
 boot 2
 start_sshd host2
+before=$(print_pids host{2,3})
+refuses "host1.*failed=1" play -e '{"ghostnet_settings": {"api-tls": "0.0.0.0:443"}}'
+[ "$(print_pids host{2,3})" = "$before" ] || fail "a bad setting has stopped a second node"
+! ssh host3 grep -r :443 /etc/systemd/system/ghostnet.service.d || fail "a bad setting has reached a second machine"
+passed "a bad setting stops at the first machine"
 deploy "$count"
 run_fleet /etc/hosts
 
 (enter_second_checkout && refuses "has other secrets" eval "$(print_commands systemd)")
+refuses "lacks network.key" play -e "ghostnet_keys=$PWD/second"
 refuses "owner's ticket" play -e ghostnet_owner=host2
 refuses GHOSTNET_SET_RELAI play -e '{"ghostnet_settings": {"relai": "on"}}' --limit host2
 deploy "$count"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # The recipe shares variables with this file.
 # libfleet.sh - runs the commands of docs/recipes/fleet.md and docs/operate/fleet.md, and disturbs the fleet while a client uses it.
 #
-# A trial sets `count`, `platform` and `owner`. It defines `nodes`, `on NODE COMMAND`, `deploy N`, `scale N`, `upgrade`,
+# A trial sets `count`, `platform` and `owner`. It defines `nodes`, `on NODE COMMAND`, `deploy N`, `scale N`, `upgrade`, `store_tokens`,
 # `store_secrets`, which installs the folder `new`, and `wipe NODE`, which deletes a node with its data.
 
 exec </dev/null
@@ -55,9 +55,9 @@ expect_service() {
     passed "$1"
 }
 
-# start_client ADDRESSES: the file ADDRESSES has the current addresses of the nodes.
+# start_client ADDRESSES TOKEN_FILE: the file ADDRESSES has the current addresses of the nodes.
 start_client() {
-    python3 /run/source/tests/cluster/client.py "$1" "$(on "$owner" status --json | jq -r .id)" >acknowledged &
+    python3 /run/source/tests/cluster/client.py "$1" "$(on "$owner" status --json | jq -r .id)" "$2" >acknowledged &
     client=$!
     touch acknowledged
 }
@@ -97,9 +97,36 @@ follow_recipe() {
     passed "removed a node, and replaced it and the tickets"
 }
 
+# responds STATUS TOKEN_FILE METHOD PATH: succeeds if all nodes in the file $addresses respond with that status.
+responds() {
+    local address statuses
+    statuses=$(grep -oE '\b10(\.[0-9]+){3}' "$addresses" | sort -u | while read -r address; do
+        curl -s -m 20 -o response -w '%{http_code}\n' --oauth2-bearer "$(cat "$2")" -X "$3" \
+            -H 'Content-Type: application/octet-stream' -d '' "http://$address:4780$4" || true
+    done)
+    [ "$(grep -cx "$1" <<<"$statuses")" = "$count" ] || { echo "$3 $4 with $2: expected $1, got ${statuses//$'\n'/ }"; return 1; }
+}
+
+check_tokens() { # check_tokens ADDRESSES
+    local addresses=$1
+    wait_for "the application's writes" responds 200 keys/app.token PUT /v1/kv/fleet/probe
+    responds 403 keys/app.token POST /v1/node/stop
+    responds 200 keys/metrics.token GET /metrics
+    responds 403 keys/metrics.token GET /v1/kv/fleet/probe
+    passed "the application writes through all $count nodes and stops none, and the token for metrics reads no value"
+    cp keys/app.token revoked.token
+    recipe "Add or revoke a token"
+    store_tokens
+    wait_for "the revocation" responds 401 revoked.token GET /v1/kv/fleet/probe
+    wait_for "the new token" responds 200 keys/report.token GET /v1/kv/fleet/probe
+    responds 403 keys/report.token PUT /v1/kv/fleet/probe
+    passed "all nodes follow a new token list"
+}
+
 run_fleet() { # run_fleet ADDRESSES
+    check_tokens "$1"
     follow_recipe
-    start_client "$1"
+    start_client "$1" keys/app.token
     upgrade
     expect_service "an upgrade and a rolling restart"
     wipe "$owner"

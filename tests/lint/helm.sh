@@ -36,6 +36,16 @@ renders image=a/b:1,imagePullPolicy=Never,podMonitor=true 'image: a/b:1' 'imageP
 renders image.repository=a/b,image.tag=20260101,image.pullPolicy=Never 'image: a/b:20260101' 'imagePullPolicy: Never' podAntiAffinity
 renders serviceMonitor.enabled=true,serviceMonitor.labels.a=v,commonLabels.b=w,commonAnnotations.c=x,podAnnotations.d=z \
     'kind: ServiceMonitor' 'a: v' 'b: w' 'c: x' 'd: z'
+renders podMonitor=true 'key: read.token' AlwaysAllow
+renders podMonitor=true,tokenList=true 'key: metrics.token' 'path: token-list.json'
+renders settings.redis=0.0.0.0:7000,networkPolicy.enabled=true 'targetPort: 7000' '{port: 7000}'
+[[ $(render settings.redis=7000) != *'name: redis'* ]] || fail "the Service has a port that is open only on loopback"
+everything=admissionPolicy.enabled=true,networkPolicy.enabled=true,podMonitor=true,serviceMonitor=true
+[[ $(render $everything) != *' namespace:'* ]] || fail "an object names the default namespace"
+staged=$(helm template parent $chart --namespace staging --set $everything,fullnameOverride=store)
+[ "$(grep -c '^  namespace: "staging"' <<<"$staged")" = "$(grep '^kind:' <<<"$staged" | grep -vc Admission)" ] ||
+    fail "expected the namespace in all objects that are not cluster-wide"
+! grep parent <<<"$staged" | grep -v instance: || fail "fullnameOverride has not replaced the release's name"
 small=$(render replicas=3,podMonitor.enabled=false) large=$(render replicas=30)
 diff -I '^  replicas:' -I FOUNDERS <(echo "$small") <(echo "$large") || fail "scaling or a disabled monitor changes other fields"
 [[ $(render ownerPodSpec.nodeName=a) = *"$(grep -m 1 owner-pod: <<<"$small")"* ]] || fail "ownerPodSpec prevents a scale-down"

@@ -6,6 +6,10 @@ image: # Build packaging/container/Dockerfile, and push the image to your regist
   tag: ""
   pullPolicy: ""
 
+# Replaces the release's name in the names of all objects. Set it in a subchart, whose parent may use the same names.
+# It cannot change after the installation, because the volumes are named after it.
+fullnameOverride: ""
+
 kind: StatefulSet # Fixed. A DaemonSet runs a node without a volume on each machine.
 replicas: 3 # The number of nodes, including the owner. For a DaemonSet, give the number of machines plus one.
 storage: 5Gi # Fixed. The size of each volume of a StatefulSet. With "", only the owner has a volume.
@@ -17,6 +21,7 @@ space: true # Fixed. The pod RELEASE-owner-0 gets owner.ticket and identity.key,
 ticket: write.ticket
 folder: "" # Fixed. A directory below /data that all nodes sync, with the tickets from `ghostnet secrets DIR folder`. It cannot move.
 tokens: true # All nodes accept read.token. All but the owner accept api.token, and the Service RELEASE-api leads to the ready ones.
+tokenList: false # All nodes accept the limited tokens of token-list.json, from `ghostnet secrets DIR --token NAME=write`.
 tls:
   # An existing Secret with tls.crt and tls.key, with which the nodes also serve the API over HTTPS on port 4443.
   # A node reads a renewed certificate at `ghostnet config reload`, or when it restarts.
@@ -25,14 +30,15 @@ tls:
 settings: # Any key of `ghostnet config set`, with a value or a list of values. Keep the spelling of these two keys.
   network: team # Fixed.
   api: 0.0.0.0:4780 # In an IPv6 cluster, use "[::]:4780".
+  # redis: 0.0.0.0:6379 # This setting also adds port 6379 to the Service RELEASE-api, and opens the NetworkPolicy to apiFrom.
 
 networkPolicy: # Accepts peer traffic only from the fleet's own pods.
   enabled: false
   apiFrom: [{podSelector: {}}] # The API's clients, including Prometheus. The default is every pod of the namespace.
   extraIngress: [] # Further rules, for example for outside peers or for the ports of extraContainers.
 
-# Either monitor lets the Prometheus Operator scrape /metrics on all pods with read.token. The job has the release's name, and
-# the shipped alerts expect the job ghostnet.
+# Either monitor lets the Prometheus Operator scrape /metrics on all pods, with metrics.token if tokenList is true, and otherwise with
+# read.token. The job has the release's name, and the shipped alerts expect the job ghostnet.
 serviceMonitor: {enabled: false, labels: {}, interval: ""}
 podMonitor: {enabled: false, labels: {}, interval: ""}
 

@@ -7,6 +7,7 @@
 network-key: network.key
 {{ if .servesClients }}api-token: api.token{{ end }}
 {{ if $v.tokens }}api-read-token: read.token{{ end }}
+{{ if $v.tokenList }}api-token-list: token-list.json{{ end }}
 {{ if .isOwner }}identity: identity.key{{ end }}
 {{ if $v.space }}join-space: {{ $ticket }}{{ end }}
 {{ if $v.folder }}join-folder: folder-{{ $ticket }}{{ end }}
@@ -14,7 +15,7 @@ network-key: network.key
 
 {{- define "ghostnet.defaultSettings" }}
 {{- $v := .root.Values }}
-bootstrap: {{ .root.Release.Name }}:4747
+bootstrap: {{ include "ghostnet.name" .root }}:4747
 {{ if not .storage }}ephemeral: "yes"{{ end }}
 {{ if $v.space }}network-generation: 1{{ end }}
 {{ with $v.folder }}folder-path: {{ quote . }}{{ end }}
@@ -78,7 +79,7 @@ volumeMounts:
 {{- range $key, $value := deepCopy .podSpec }}{{ $fields = set $fields $key $value }}{{ end }}
 {{- $affinity := $fields.affinity | default dict }}
 {{- if and (eq $v.kind "StatefulSet") (not (hasKey $affinity "podAntiAffinity")) }}
-  {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (dict "app" .root.Release.Name)) }}
+  {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (dict "app" (include "ghostnet.name" .root))) }}
   {{- $spread := dict "preferredDuringSchedulingIgnoredDuringExecution" (list (dict "weight" 100 "podAffinityTerm" $term)) }}
   {{- $fields = set $fields "affinity" (set $affinity "podAntiAffinity" $spread) }}
 {{- end }}

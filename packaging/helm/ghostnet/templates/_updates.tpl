@@ -12,6 +12,15 @@ one update cannot both remove pods and restart the owner, because the owner must
 {{- define "ghostnet.checkUpdate" }}
 {{- $v := .root.Values }}
 {{- $running := lookup "apps/v1" .kind .root.Release.Namespace .name }}
+{{- if and .root.Release.IsUpgrade (not $running) }}
+  {{- range (lookup "apps/v1" .kind .root.Release.Namespace "").items }}
+    {{- $labels := .metadata.labels | default dict }}
+    {{- $isOurs := and (eq (get $labels "app.kubernetes.io/instance") $.root.Release.Name) (eq (get $labels "app.kubernetes.io/name") $.root.Chart.Name) }}
+    {{- if and $isOurs (ne (get $labels "app") (include "ghostnet.name" $.root)) }}
+      {{- fail (printf "fullnameOverride cannot rename the fleet %s, because its pods would lose their volumes" $labels.app) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- if $running }}
   {{- $previous := $running.metadata.annotations | default dict }}
   {{- $advice := include "ghostnet.stopAdvice" . }}
@@ -58,7 +67,7 @@ one update cannot both remove pods and restart the owner, because the owner must
 {{- end }}
 
 {{- define "ghostnet.isOwnerRunning" }}
-{{- $pod := lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-owner-0") }}
+{{- $pod := lookup "v1" "Pod" .Release.Namespace (print (include "ghostnet.name" .) "-owner-0") }}
 {{- range dig "status" "containerStatuses" list $pod }}
   {{- if and (eq .name "node") .started (not $pod.metadata.deletionTimestamp) }}true{{ end }}
 {{- end }}

@@ -3,7 +3,7 @@
 {{- $suffix := print "." .Release.Namespace ".ghostnet" -}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
-{{ include "ghostnet.metadata" (dict "root" $ "suffix" $suffix) }}
+{{ include "ghostnet.metadata" (dict "root" $ "suffix" $suffix "isClusterWide" true) }}
 spec:
   matchConstraints:
     resourceRules:
@@ -11,7 +11,7 @@ spec:
         apiVersions: [v1]
         operations: [UPDATE]
         resources: [statefulsets, daemonsets]
-        resourceNames: [{{ .Release.Name }}, {{ .Release.Name }}-owner]
+        resourceNames: [{{ include "ghostnet.name" . }}, {{ include "ghostnet.name" . }}-owner]
   variables:
     - name: shrinks
       expression: object.spec.?replicas.orValue(0) < oldObject.spec.?replicas.orValue(0)
@@ -31,9 +31,9 @@ spec:
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
-{{ include "ghostnet.metadata" (dict "root" $ "suffix" $suffix) }}
+{{ include "ghostnet.metadata" (dict "root" $ "suffix" $suffix "isClusterWide" true) }}
 spec:
-  policyName: {{ .Release.Name }}{{ $suffix }}
+  policyName: {{ include "ghostnet.name" . }}{{ $suffix }}
   validationActions: [Deny]
   matchResources:
     namespaceSelector:

@@ -9,16 +9,16 @@ spec:
   jobLabel: app
   {{- if eq $kind "PodMonitor" }}
   selector:
-    matchLabels: {app: {{ $.Release.Name }}}
+    matchLabels: {app: {{ include "ghostnet.name" $ }}}
   podMetricsEndpoints:
   {{- else }}
   selector:
-    matchLabels: {app: {{ $.Release.Name }}, role: peers} # Only the headless Service lists the owner.
+    matchLabels: {app: {{ include "ghostnet.name" $ }}, role: peers} # Only the headless Service lists the owner.
   endpoints:
   {{- end }}
     - port: api
       authorization:
-        credentials: {name: {{ $.Values.secret }}, key: read.token}
+        credentials: {name: {{ $.Values.secret }}, key: {{ if $.Values.tokenList }}metrics.token{{ else }}read.token{{ end }}}
       {{- with $monitor.interval }}
       interval: {{ . }}
       {{- end }}

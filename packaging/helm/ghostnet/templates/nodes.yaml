@@ -1,8 +1,8 @@
 {{- $v := .Values }}
 {{- $isStateful := eq $v.kind "StatefulSet" }}
 {{- $podSpec := $v.podSpec | default dict }}
-{{- $members := dict "root" $ "isOwner" false "name" .Release.Name "kind" $v.kind "replicas" (sub $v.replicas (ternary 1 0 $v.space))
-      "storage" (and $isStateful $v.storage) "selector" (dict "app" .Release.Name) "podSpec" $podSpec "servesClients" $v.tokens }}
+{{- $members := dict "root" $ "isOwner" false "name" (include "ghostnet.name" .) "kind" $v.kind "replicas" (sub $v.replicas (ternary 1 0 $v.space))
+      "storage" (and $isStateful $v.storage) "selector" (dict "app" (include "ghostnet.name" .)) "podSpec" $podSpec "servesClients" $v.tokens }}
 {{- $workloads := list $members }}
 {{- $ownerChecksum := "" }}
 
@@ -13,7 +13,7 @@
   {{- /* The owner has its own StatefulSet, because all pods of one workload mount the same files. It does not move with a DaemonSet,
          because it must receive the last writes of those pods. */}}
   {{- $inherited := ternary $podSpec (omit $podSpec "nodeSelector" "nodeName" "affinity" "tolerations") $isStateful }}
-  {{- $owner := dict "root" $ "isOwner" true "name" (print .Release.Name "-owner") "kind" "StatefulSet" "replicas" 1
+  {{- $owner := dict "root" $ "isOwner" true "name" (print (include "ghostnet.name" .) "-owner") "kind" "StatefulSet" "replicas" 1
         "storage" $v.ownerStorage "selector" (merge (dict "role" "owner") $members.selector)
         "podSpec" (mergeOverwrite (deepCopy $inherited) ($v.ownerPodSpec | default dict)) }}
 
@@ -42,7 +42,7 @@ kind: {{ .kind }}
 {{ include "ghostnet.metadata" (dict "root" $ "suffix" (ternary "-owner" "" .isOwner) "annotations" $annotations) }}
 spec:
   {{- if eq .kind "StatefulSet" }}
-  serviceName: {{ $.Release.Name }}
+  serviceName: {{ include "ghostnet.name" $ }}
   replicas: {{ .replicas }}
   podManagementPolicy: Parallel
   {{- end }}
