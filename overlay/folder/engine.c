@@ -94,6 +94,7 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     e->index.store = &e->store;
     gn_folder_actors_init(&e->index.actors, &e->store, hash_key);
     gn_folder_groups_init(&e->groups, &e->index, &e->rng);
+    e->groups.keeps_own_ranks = config->is_successor;
     gn_folder_author_init(&e->author, &e->groups, &config->member, config->writable);
     gn_folder_tree_init(&e->tree, &e->store, &config->disk, &config->folder);
     gn_folder_dirty_init(&e->dirty, config->alloc);
@@ -295,8 +296,6 @@ static void begin_unwatched(struct gn_folder_store *s)
 static bool open_tree(struct gn_folder_engine *e)
 {
     const bool is_new = e->store.meta.epoch == 0 && e->store.meta.rebuild == GN_FOLDER_REBUILD_NONE;
-    if (is_new)
-        e->author.inherits_files = gn_folder_tree_has_other_marker(&e->tree);
     if ((is_new && !claim_tree(e)) || !gn_folder_tree_open(&e->tree)) {
         e->recovered = false;
         e->tree_due = e->tree.now + RESUME_AFTER;
@@ -438,7 +437,6 @@ static void sync_expected_rules(struct gn_folder_engine *e)
 static void sync_all_paths(struct gn_folder_engine *e)
 {
     scan_tree(e);
-    e->author.inherits_files &= e->store.meta.joining != 0;
     /* A join or a readmission first learns which files the disk has, so that none of them is fetched or replaced. */
     change_tree(e, e->store.meta.joining || awaits_review(e) ? GN_FOLDER_PRIORITY_RULES : GN_FOLDER_PRIORITY_NORMAL);
     track_watching(e);
@@ -607,6 +605,8 @@ void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_i
 
 void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len)
 {
+    if (keys_len == 0 && e->config.writable && !e->config.joined)
+        push_input(e, GN_FOLDER_INPUT_REPUBLISH, NULL, 0);
     push_input(e, GN_FOLDER_INPUT_RETAIN, keys, keys_len);
 }
 
@@ -876,6 +876,7 @@ void gn_folder_engine_status(const struct gn_folder_engine *e, struct gn_folder_
         .damage_found = e->tree.damage_found,
         .undelivered = count_undelivered(meta),
         .check = e->scan.check,
+        .is_publishing = count_of(e, GN_FOLDER_T_OUTBOX) > 0,
         .needs_restart = e->store.has_bad_value,
         .has_local_rules = gn_folder_rules_has_local(&e->rules),
         .lacks_batches = !e->has_met && (count_of(e, GN_FOLDER_T_BROKEN) > 0 || awaits_review(e)),

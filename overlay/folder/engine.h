@@ -79,6 +79,9 @@ struct gn_folder_config {
     /* True if the folder was joined with a ticket. If the database is new, the engine then leaves the tree alone until
      * the first gn_folder_engine_synced. */
     bool joined;
+    /* True if the database has just moved here from the folder that a takeover has replaced. The changes that this
+     * member made in that folder then keep their ranks when they are published again. */
+    bool is_successor;
     /* The wall-clock time of the removal after which this member was last readmitted, or 0. After a new readmission,
      * the engine publishes nothing until it has synced, scanned the tree, and reviewed its unsent changes. */
     uint64_t removed_ms;
@@ -131,7 +134,8 @@ GN_MUST_CHECK enum gn_err gn_folder_engine_add_batch(struct gn_folder_engine *e,
  * `is_revoked`, their changes are undone instead, and their files become conflict copies. */
 void gn_folder_engine_remove_batch(struct gn_folder_engine *e, const struct gn_id *key, bool is_revoked);
 /* Reports the keys of all batches in the space, in any order. Other acknowledged batches count as removed. Call this
- * at start, and whenever entries may have vanished without notice, as after a revocation. */
+ * at start, and whenever entries may have vanished without notice, as after a revocation. If the space is empty
+ * and was not joined, as after a takeover, the engine publishes all of its batches instead. */
 void gn_folder_engine_retain(struct gn_folder_engine *e, const struct gn_id *keys, size_t keys_len);
 /* Acknowledges a `publish` output. */
 void gn_folder_engine_published(struct gn_folder_engine *e, const struct gn_id *key);
@@ -253,6 +257,7 @@ struct gn_folder_status {
     bool was_repaired;    /* The owner sets this if it has repaired the database for this run. */
     bool lacks_batches;   /* The space has lost batches, which the first sync of this run will repair. */
     bool has_applied_all; /* The disk has every received change. Local changes may be pending or held. */
+    bool is_publishing;   /* The space has not acknowledged all batches yet. */
     bool needs_restart;   /* The database has a bad value, and only a new engine can rebuild the index. */
     bool has_local_rules; /* True if GN_FOLDER_LOCAL_IGNORE has a pattern. */
     bool is_scanning_all; /* A scan of the whole folder is due or running. */

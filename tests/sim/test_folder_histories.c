@@ -85,9 +85,10 @@ int main(int argc, char **argv)
     struct gn_fhistory_report sum = {.steps = 0};
     const unsigned failed = run_seeds(first, last, &sum);
     (void)printf("%" PRIu64 " histories, %u failed: %" PRIu64 " edits, %" PRIu64 " crashes, %" PRIu64
-                 " power cuts, %" PRIu64 " restores, %" PRIu64 " revocations, %" PRIu64 " conflict copies\n",
+                 " power cuts, %" PRIu64 " restores, %" PRIu64 " revocations, %" PRIu64 " takeovers, %" PRIu64
+                 " conflict copies\n",
                  last - first + 1U, failed, sum.happened[GN_FHISTORY_EDIT], sum.happened[GN_FHISTORY_CRASH],
                  sum.happened[GN_FHISTORY_POWER_CUT], sum.happened[GN_FHISTORY_RESTORE],
-                 sum.happened[GN_FHISTORY_REVOKE], sum.conflicts);
+                 sum.happened[GN_FHISTORY_REVOKE], sum.happened[GN_FHISTORY_TAKEOVER], sum.conflicts);
     return failed > 0;
 }

@@ -85,8 +85,11 @@ static bool check_marker(struct gn_folder_tree *t)
     if (err != GN_OK)
         return report_missing(t, "the marker " GN_FOLDER_MARKER " cannot be read, so the disk may not be mounted", err);
     format_marker(t, expected);
-    /* A database that has lost its epoch accepts any marker of this folder. */
-    if (len != MARKER_LEN || memcmp(text, expected, MARKER_NUMBERS + (meta->epoch != 0 ? 16U : 0U)) != 0 ||
+    /* The epoch identifies the directory, because a takeover changes the folder's id. A database that has lost its
+     * epoch accepts any marker of this folder. */
+    const bool has_id = len == MARKER_LEN && memcmp(text, expected, MARKER_NUMBERS) == 0;
+    const bool has_epoch = len == MARKER_LEN && memcmp(text + MARKER_NUMBERS, expected + MARKER_NUMBERS, 16) == 0;
+    if (!(meta->epoch != 0 ? has_epoch : has_id) ||
         gn_hex_decode(numbers, sizeof numbers, &len, text + MARKER_NUMBERS, 32) != GN_OK)
         return report_missing(t, "the marker " GN_FOLDER_MARKER " belongs to another folder or another copy", GN_OK);
     const uint64_t generation = gn_load_u64(numbers + 8);
@@ -101,17 +104,9 @@ static bool check_marker(struct gn_folder_tree *t)
         meta->has_lost_paths = 1;
     meta->epoch = gn_load_u64(numbers);
     meta->generation = generation;
+    if (!has_id) /* After a failure, the next step tries again. */
+        (void)write_marker(t);
     return true;
-}
-
-bool gn_folder_tree_has_other_marker(struct gn_folder_tree *t)
-{
-    char own[MARKER_LEN + 1U];
-    uint8_t text[MARKER_LEN];
-    size_t len = 0;
-    format_marker(t, own);
-    return attach(t) && t->disk.read(t->disk.ctx, GN_FOLDER_MARKER, text, sizeof text, &len) == GN_OK &&
-           len == MARKER_LEN && memcmp(text, own, MARKER_NUMBERS) != 0;
 }
 
 static enum gn_err ensure_dir(struct gn_folder_tree *t, const char *path)

@@ -49,8 +49,6 @@ void gn_folder_tree_fini(struct gn_folder_tree *t);
 void gn_folder_tree_read_clock(struct gn_folder_tree *t);
 /* Checks the marker, and creates the engine's directories. Returns false and sets `missing` if the disk is unusable. */
 bool gn_folder_tree_open(struct gn_folder_tree *t);
-/* Returns true if the root has the marker of another folder. */
-bool gn_folder_tree_has_other_marker(struct gn_folder_tree *t);
 /* Makes the existing root the folder's directory, by writing a marker with a new non-zero `epoch`. */
 bool gn_folder_tree_claim(struct gn_folder_tree *t, uint64_t epoch);
 /* Finds out whether the disk stores attributes, and whether it folds case or normalizes Unicode. */

@@ -11,9 +11,6 @@ struct gn_folder_author {
     struct gn_folder_groups *groups;
     struct gn_id member;
     bool writable;
-    /* True during the first scan of a directory that another folder has synced, as after a takeover. The files then
-     * rank as ordinary edits. A restart clears the flag. */
-    bool inherits_files;
     uint64_t actor;     /* This run's actor, or 0 until the run needs a stamp. */
     struct gn_map dirs; /* Ids of the directories that the unsent records already account for. */
 };

@@ -377,6 +377,25 @@ static void put_in_outbox(struct gn_folder_store *s, uint64_t group, uint16_t pa
     save_location(s, &hash, at);
 }
 
+static bool is_in_outbox(struct gn_folder_store *s, struct gn_slice batch)
+{
+    struct location at;
+    struct gn_id hash;
+    gn_hash_256(&hash, batch);
+    return load_location(s, &at, &hash) && at.serial != 0;
+}
+
+void gn_folder_groups_republish(struct gn_folder_groups *g)
+{
+    struct gn_folder_store *s = g->index->store;
+    struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BATCHES));
+    while (gn_folder_store_next(s, &c)) {
+        const struct group group = load_group(s, gn_load_u64(c.key.b + 1));
+        if (group.present == group.total && !is_in_outbox(s, c.value))
+            put_in_outbox(s, group.id, (uint16_t)last_number(&c), c.value);
+    }
+}
+
 void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_folder_actor *actor)
 {
     GN_CHECK(actor->id != 0);
@@ -545,7 +564,7 @@ void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deleti
 /* The treatment of a record that loses its last batch. */
 enum release {
     DROP,
-    MOVE,   /* A compaction sends the record again. */
+    MOVE,   /* A compaction or a takeover sends the record again. */
     RESCUE, /* The record is sent again with rank 0, because its author may have been revoked or removed. */
     UNDO,   /* The record of a revoked writer is dropped, and its file becomes a conflict copy. */
 };
@@ -681,6 +700,18 @@ static void merge_orphaned_paths(struct gn_folder_groups *g, bool writable)
     gn_folder_store_del_prefix(s, gn_folder_key_table(GN_FOLDER_T_ORPHANED));
 }
 
+/* Returns true while some batches of a broken group may still have to be output or retracted. */
+static bool must_stay(struct gn_folder_store *s, const struct group *group, bool writable)
+{
+    if (group->own)
+        return group->present > 0 && (gn_folder_store_count(s, GN_FOLDER_T_OUTBOX) > 0 ||
+                                      (writable && is_in(s, GN_FOLDER_T_RETIRED, group->id)));
+    for (struct gn_folder_cursor c = batches_of(s, group->id); group->present > 0 && gn_folder_store_next(s, &c);)
+        if (is_in_outbox(s, c.value))
+            return true;
+    return false;
+}
+
 bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
 {
     struct gn_folder_store *s = g->index->store;
@@ -688,10 +719,9 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BROKEN));
     while (work < STEP_RECORDS && gn_folder_store_next(s, &c)) {
         const struct group group = load_group(s, last_number(&c));
-        const enum release how = !writable ? DROP : c.value.len > 0 ? UNDO : RESCUE;
-        /* A group that this member wrote stays while some of its batches may still have to be output or retracted. */
-        if (group.own && group.present > 0 &&
-            (gn_folder_store_count(s, GN_FOLDER_T_OUTBOX) > 0 || (writable && is_in(s, GN_FOLDER_T_RETIRED, group.id))))
+        const enum release again = group.own && g->keeps_own_ranks ? MOVE : RESCUE;
+        const enum release how = !writable ? DROP : c.value.len > 0 ? UNDO : again;
+        if (must_stay(s, &group, writable))
             continue;
         /* The compaction has already released the records of a retired group. */
         work += is_in(s, GN_FOLDER_T_RETIRED, group.id) ? 1U : release_group(g, group.id, how);

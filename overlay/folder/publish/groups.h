@@ -17,6 +17,7 @@ struct gn_folder_groups {
     uint64_t output_serial;   /* The last entry of the outbox that was output in this run. */
     uint32_t unacked;
     uint64_t compact_next; /* The group at which a compaction continues. */
+    bool keeps_own_ranks;  /* A repair does not lower the ranks in the groups that this database has created. */
 };
 
 void gn_folder_groups_init(struct gn_folder_groups *g, struct gn_folder_index *index, struct gn_rng *rng);
@@ -44,6 +45,8 @@ void gn_folder_groups_introduce(struct gn_folder_groups *g, const struct gn_fold
 /* Introduces the actors whose batches this member has dropped while it was read-only. Its next records may mention
  * those actors, and no other member could merge such a record. */
 void gn_folder_groups_introduce_orphans(struct gn_folder_groups *g);
+/* Puts the batches of all complete groups into the outbox, whoever has written them. */
+void gn_folder_groups_republish(struct gn_folder_groups *g);
 /* Turns the unsent records into one group in the outbox. */
 void gn_folder_groups_seal(struct gn_folder_groups *g);
 /* Outputs committed batches of the outbox, up to GN_FOLDER_UNACKED_MAX. */

@@ -60,6 +60,9 @@ bool gn_folder_inbox_deliver(const struct gn_buffer *inbox, struct gn_folder_gro
         case GN_FOLDER_INPUT_RETAIN:
             gn_folder_groups_retain(groups, data);
             break;
+        case GN_FOLDER_INPUT_REPUBLISH:
+            gn_folder_groups_republish(groups);
+            break;
         case GN_FOLDER_INPUT_SYNCED:
             synced = true;
             break;

@@ -11,6 +11,7 @@ enum gn_folder_input {
     GN_FOLDER_INPUT_REVOKE,    /* The data is a key. */
     GN_FOLDER_INPUT_PUBLISHED, /* The data is a key. */
     GN_FOLDER_INPUT_RETAIN,    /* The data is an array of keys. */
+    GN_FOLDER_INPUT_REPUBLISH, /* The space is empty, and needs all batches. */
     GN_FOLDER_INPUT_SYNCED,
 };
 

@@ -158,6 +158,33 @@ static void restore(struct participant *p, struct gn_rng *rng)
     gn_fmember_start(m);
 }
 
+static void replace_folder(struct participant *p, uint8_t takeovers)
+{
+    p->saved_space.len = 0; /* The backup has no batch of the new space. */
+    gn_fmember_replace_folder(p->user.member, takeovers);
+}
+
+static void accept_offer(struct participant *p)
+{
+    const struct gn_fmember *owner = p->trial->swarm.members;
+    if (p->user.member->takeovers == owner->takeovers)
+        return;
+    say(p->trial, "              member %u: accepts the offer", index_of(p));
+    replace_folder(p, owner->takeovers);
+}
+
+/* The other members continue in the old folder, some of them until the end of the history. */
+static void run_takeover(struct participant *p)
+{
+    if (index_of(p) == 0) {
+        replace_folder(p, (uint8_t)(p->user.member->takeovers + 1U));
+        count(p, GN_FHISTORY_TAKEOVER, "takes the folder over");
+        run_for(p->trial, GN_MS(5), 0);
+    } else {
+        accept_offer(p);
+    }
+}
+
 static void run_destructive(struct participant *p, enum gn_fhistory_event event, struct gn_rng *rng)
 {
     static const char *const rules[] = {"", "", "a", "/b", "d/", "*.txt"};
@@ -170,7 +197,8 @@ static void run_destructive(struct participant *p, enum gn_fhistory_event event,
         set_ignored(p, rule);
         (void)snprintf(p->user.note, sizeof p->user.note, "ignore '%s'", rule);
         count(p, event, p->user.note);
-    } else if (index_of(p) == p->trial->swarm.len - 1U && !p->trial->has_reader && !p->revoked) {
+    } else if (index_of(p) == p->trial->swarm.len - 1U && !p->trial->has_reader && !p->revoked &&
+               p->trial->swarm.members[0].takeovers == 0) {
         struct gn_foracle_set before = {{false}};
         gn_foracle_collect(&before, p->user.member, false);
         gn_foracle_excuse(&p->trial->oracle, p->user.member, &before, false);
@@ -248,6 +276,8 @@ static void run_event(struct participant *p, enum gn_fhistory_event event, struc
     } else if (event == GN_FHISTORY_UNMOUNT) {
         m->disk.unmounted = !m->disk.unmounted;
         count(p, event, m->disk.unmounted ? "unmount" : "mount");
+    } else if (event == GN_FHISTORY_TAKEOVER) {
+        run_takeover(p);
     } else if (p->trial->destructive) {
         run_destructive(p, event, rng);
     }
@@ -255,8 +285,8 @@ static void run_event(struct participant *p, enum gn_fhistory_event event, struc
 
 static enum gn_fhistory_event draw_event(struct gn_rng *rng)
 {
-    static const uint8_t weights[GN_FHISTORY_EVENT_KINDS] = {84, 52, 4, 8, 18, 5, 4, 5, 8, 2, 2, 1, 2, 2, 2, 1};
-    uint64_t left = gn_rng_below(rng, 200);
+    static const uint8_t weights[GN_FHISTORY_EVENT_KINDS] = {84, 52, 4, 8, 18, 5, 4, 5, 8, 2, 2, 1, 2, 2, 2, 1, 3};
+    uint64_t left = gn_rng_below(rng, 203);
     unsigned event = 0;
     while (left >= weights[event])
         left -= weights[event++];
@@ -321,6 +351,7 @@ static void end_faults(struct trial *t)
         m->partition = 0;
         m->disk.open_inode = 0;
         m->disk.unmounted = false;
+        accept_offer(p);
         gn_fmember_start(m);
         m->lost_events = 0;
         set_ignored(p, "");

@@ -29,6 +29,7 @@ enum gn_fhistory_event {
     GN_FHISTORY_BACKUP,
     GN_FHISTORY_RESTORE,
     GN_FHISTORY_REVOKE,
+    GN_FHISTORY_TAKEOVER, /* Member 0 takes the folder over, or another member accepts its offer. */
     GN_FHISTORY_EVENT_KINDS,
 };
 

@@ -65,7 +65,7 @@ static bool happens(struct gn_fswarm *s, unsigned percent)
 
 static bool connected(const struct gn_fmember *a, const struct gn_fmember *b)
 {
-    return a != b && a->engine && b->engine && a->partition == b->partition;
+    return a != b && a->engine && b->engine && a->partition == b->partition && a->takeovers == b->takeovers;
 }
 
 /* ---- The engine's outputs ---- */
@@ -210,7 +210,8 @@ void gn_fmember_start(struct gn_fmember *m)
                                       .disk = gn_fdisk_interface(&m->disk),
                                       .db = gn_fdb_interface(&m->db),
                                       .output = {m, on_publish, on_retract, on_fetch, on_cancel, on_select},
-                                      .folder = {{7}},
+                                      .folder = {{7, m->takeovers}},
+                                      .is_successor = m->is_successor,
                                       .member = gn_fmember_id(m),
                                       .writable = m->writable,
                                       .removed_ms = m->removed_ms,
@@ -227,9 +228,18 @@ void gn_fmember_stop(struct gn_fmember *m)
 {
     gn_folder_engine_free(m->engine);
     m->engine = NULL;
-    m->killed = false;
+    m->killed = m->is_successor = false;
     m->fetches.len = m->disk.events.len = 0;
     gn_map_fini(&m->disk.watched);
+}
+
+void gn_fmember_replace_folder(struct gn_fmember *m, uint8_t takeovers)
+{
+    gn_fmember_stop(m);
+    m->space.len = 0;
+    m->takeovers = takeovers;
+    m->is_successor = true;
+    gn_fmember_start(m);
 }
 
 enum gn_err gn_fmember_confirm(struct gn_fmember *m, uint64_t *count)

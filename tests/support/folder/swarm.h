@@ -27,6 +27,8 @@ struct gn_fmember {
     struct gn_slice only;       /* The selection for the next start. */
     char moved_to[64];          /* The last path that the engine has asked to select. */
     bool writable;
+    uint8_t takeovers;   /* The number of takeovers before this member's folder. Only members of one folder connect. */
+    bool is_successor;   /* See struct gn_folder_config. */
     uint64_t removed_ms; /* See struct gn_folder_config. */
     bool killed; /* The hook sets this to end the member in the middle of a step. All operations fail from then on. */
     uint64_t steps, fetched;
@@ -53,6 +55,8 @@ struct gn_id gn_fmember_id(const struct gn_fmember *m);
 /* These two functions do nothing if the member is already running or stopped. A stop is always abrupt. */
 void gn_fmember_start(struct gn_fmember *m);
 void gn_fmember_stop(struct gn_fmember *m);
+/* Restarts a member with its database in the empty space of the folder that follows this many takeovers. */
+void gn_fmember_replace_folder(struct gn_fmember *m, uint8_t takeovers);
 /* These functions run the engine's commands. */
 enum gn_err gn_fmember_confirm(struct gn_fmember *m, uint64_t *count);
 enum gn_err gn_fmember_restore(struct gn_fmember *m, const char *path, uint64_t *count);
