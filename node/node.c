@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/os_clock.h"
 #include "base/os_file.h"
+#include "node/access/delivery.h"
 #include "node/access/issuer.h"
 #include "node/backup/backup.h"
 #include "node/codes/codes.h"
@@ -548,6 +549,7 @@ static enum gn_err open_folders(struct gn_node *n, char why[GN_WHY_MAX])
                                              .budget = n->budget,
                                              .data_dir = n->dir.path,
                                              .guard = n->guard,
+                                             .names = n->names,
                                              .warn = warn_about_synced_path,
                                              .owner = n};
     const enum gn_err err = gn_folders_new(&n->folders, &config);
@@ -825,6 +827,7 @@ enum gn_err gn_node_start(struct gn_node *n, char why[GN_WHY_MAX])
                                                   .on_ready = report_ready,
                                                   .owner = n};
     gn_alarm_repeat(&n->upkeep, GN_MS(UPKEEP_MS), GN_MS(UPKEEP_MS));
+    gn_delivery_resume(n);
     enum gn_err err = gn_network_monitor_new(&n->monitor, &monitor);
     if (err)
         return gn_why_fail(why, err, "cannot start", "the network monitor",

@@ -18,6 +18,7 @@ static const uint8_t reserved_seed[32] = "reserved";
 void gn_invitation_reserve(struct gn_invitation *invitation, const struct gn_id *device)
 {
     invitation->ticket.once = true;
+    invitation->ticket.expires = UINT64_MAX;
     invitation->ticket.devices[0] = *device;
     invitation->ticket.devices_len = 1;
     memcpy(invitation->writer_seeds[0], reserved_seed, sizeof reserved_seed);
@@ -26,6 +27,11 @@ void gn_invitation_reserve(struct gn_invitation *invitation, const struct gn_id 
 bool gn_invitation_is_reserved(const struct gn_invitation *invitation)
 {
     return sodium_memcmp(invitation->writer_seeds[0], reserved_seed, sizeof reserved_seed) == 0;
+}
+
+bool gn_invitation_is_waiting(const struct gn_invitation *invitation)
+{
+    return invitation->ticket.expires == UINT64_MAX;
 }
 
 static bool read_invitation(void *item, struct gn_reader *r)

@@ -22,10 +22,12 @@ struct gn_invitation {
     uint8_t writer_seeds[GN_SERVICE_TICKET_DEVICES_MAX][32]; /* One for each device, and zero without write access. */
 };
 
-/* Records `device` in advance, so that no other device can use the invitation. */
+/* Records `device` in advance, so that no other device can use the invitation. The invitation then waits. */
 void gn_invitation_reserve(struct gn_invitation *invitation, const struct gn_id *device);
 /* Returns true until that device, which is ticket.devices[0], has been admitted. */
 bool gn_invitation_is_reserved(const struct gn_invitation *invitation);
+/* Returns true for an offer that its device has not received yet. Neither time nor a rekey ends such an invitation. */
+bool gn_invitation_is_waiting(const struct gn_invitation *invitation);
 
 /* Loads the list of invitations, as gn_stored_list_load does. */
 GN_MUST_CHECK enum gn_err gn_invitations_load(struct gn_stored_list *out, const struct gn_alloc *alloc,

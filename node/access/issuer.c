@@ -44,7 +44,7 @@ static bool is_invitation_open(const void *issuer, const void *item)
     const struct gn_invitation *invitation = item;
     uint8_t hash[sizeof invitation->key_hash];
     return invitation->ticket.expires > gn_os_clock_wall() && hash_current_key(issuer, hash, &invitation->space) &&
-           memcmp(hash, invitation->key_hash, sizeof hash) == 0;
+           (gn_invitation_is_waiting(invitation) || memcmp(hash, invitation->key_hash, sizeof hash) == 0);
 }
 
 const struct gn_invitation *gn_issuer_next(const struct gn_issuer *issuer, size_t *cursor)
@@ -72,14 +72,53 @@ static enum gn_err store_change(struct gn_issuer *issuer, char why[GN_API_DETAIL
     return err;
 }
 
-enum gn_err gn_issuer_revoke(struct gn_issuer *issuer, char why[GN_API_DETAIL_MAX], struct gn_slice id)
+const struct gn_invitation *gn_issuer_find(const struct gn_issuer *issuer, struct gn_slice id)
 {
     size_t cursor = 0;
     for (const struct gn_invitation *invitation; (invitation = gn_issuer_next(issuer, &cursor));)
         if (gn_slice_eq(id, gn_slice_str(invitation->ticket.name)))
-            return store_change(issuer, why, invitation, NULL);
+            return invitation;
+    return NULL;
+}
+
+enum gn_err gn_issuer_revoke(struct gn_issuer *issuer, char why[GN_API_DETAIL_MAX], struct gn_slice id)
+{
+    const struct gn_invitation *invitation = gn_issuer_find(issuer, id);
+    if (invitation)
+        return store_change(issuer, why, invitation, NULL);
     (void)snprintf(why, GN_API_DETAIL_MAX, "no open invitation has this id. See 'ghostnet access'");
     return GN_E_NOT_FOUND;
+}
+
+enum gn_err gn_issuer_cancel_offers(struct gn_issuer *issuer, const struct gn_id *device)
+{
+    char why[GN_API_DETAIL_MAX];
+    enum gn_err err = GN_OK;
+    size_t cursor = 0;
+    for (const struct gn_invitation *invitation; !err && (invitation = gn_issuer_next(issuer, &cursor));) {
+        if (gn_invitation_is_reserved(invitation) && gn_service_ticket_has_device(&invitation->ticket, device)) {
+            err = store_change(issuer, why, invitation, NULL);
+            cursor = 0;
+        }
+    }
+    return err;
+}
+
+/* The invitation ends after `ttl_s`, which is 0 for the default, or at the next rekey. */
+static void start_lifetime(const struct gn_issuer *issuer, struct gn_invitation *invitation, uint32_t ttl_s)
+{
+    invitation->ticket.expires = gn_os_clock_wall() + (ttl_s ? ttl_s : GN_API_INVITATION_TTL_S);
+    (void)hash_current_key(issuer, invitation->key_hash, &invitation->space);
+}
+
+enum gn_err gn_issuer_mark_delivered(struct gn_issuer *issuer, char why[GN_API_DETAIL_MAX],
+                                     const struct gn_invitation *invitation)
+{
+    struct gn_invitation changed = *invitation;
+    start_lifetime(issuer, &changed, 0);
+    const enum gn_err err = store_change(issuer, why, invitation, &changed);
+    sodium_memzero(&changed, sizeof changed);
+    return err;
 }
 
 /* ---- Tickets ---- */
@@ -145,13 +184,12 @@ enum gn_err gn_issuer_invite(struct gn_issuer *issuer, struct gn_invitation *out
         return GN_E_INVALID;
     }
     *out = (struct gn_invitation){.space = req->space, .right = req->right, .ticket.once = req->once};
-    out->ticket.expires = gn_os_clock_wall() + (req->ttl_s ? req->ttl_s : GN_API_INVITATION_TTL_S);
+    start_lifetime(issuer, out, req->ttl_s);
     gn_id_print(out->ticket.service, &req->space);
     randombytes_buf(out->ticket.key, sizeof out->ticket.key);
     randombytes_buf(id, sizeof id);
     gn_base32_encode(out->ticket.name, sizeof out->ticket.name, id, sizeof id);
     memcpy(out->writer_name, req->name, strlen(req->name));
-    (void)hash_current_key(issuer, out->key_hash, &req->space);
     if (!gn_id_is_zero(&req->device))
         gn_invitation_reserve(out, &req->device);
     return store_change(issuer, why, find_earlier_offer(issuer, req), out);
@@ -178,6 +216,8 @@ static enum gn_err admit_device(struct gn_issuer *issuer, struct gn_kv_ticket *o
     if (!err) {
         if (gn_invitation_is_reserved(invitation))
             changed.ticket.devices_len = 0;
+        if (gn_invitation_is_waiting(invitation)) /* The device's response to the offer was lost. */
+            start_lifetime(issuer, &changed, 0);
         memcpy(changed.writer_seeds[changed.ticket.devices_len], out->writer_seed, sizeof out->writer_seed);
         changed.ticket.devices[changed.ticket.devices_len++] = *device;
         err = store_change(issuer, why, invitation, &changed);

@@ -1,7 +1,7 @@
-/* node/access/offers.c - stores the received folder offers as one named value.
+/* node/access/offers.c - stores the received folder offers as two named values.
  *
- * The value is the format number 1 in one byte, followed by the entries. An entry is the expiry in 8 bytes, the length
- * of the message in 2 bytes, and the message.
+ * Each value is the format number 1 in one byte, followed by the entries. An entry is the expiry in 8 bytes, the length
+ * of the message in 2 bytes, and the message. Offers with a lineage are in the second value, which 0.4.0 ignores.
  */
 #include "node/access/offers.h"
 
@@ -17,14 +17,23 @@
 #include "rpc/api/folders.h"
 
 #define ID_BYTES 5U
+#define OFFER_WRITES 1U
+#define OFFER_HAS_LINEAGE 2U
 
 /* ---- The message ---- */
+
+static bool has_lineage(const struct gn_folder_offer *offer)
+{
+    return !gn_id_is_zero(&offer->lineage.previous);
+}
 
 struct gn_slice gn_folder_offer_encode(uint8_t out[GN_OFFER_MESSAGE_MAX], const struct gn_folder_offer *offer)
 {
     struct gn_writer w;
     gn_writer_init(&w, out, GN_OFFER_MESSAGE_MAX);
-    gn_writer_u8(&w, offer->write);
+    gn_writer_u8(&w, (uint8_t)((offer->write ? OFFER_WRITES : 0) | (has_lineage(offer) ? OFFER_HAS_LINEAGE : 0)));
+    if (has_lineage(offer))
+        gn_writer_bytes(&w, &offer->lineage, sizeof offer->lineage);
     gn_writer_u8(&w, (uint8_t)strlen(offer->name));
     gn_writer_bytes(&w, offer->name, strlen(offer->name));
     gn_writer_bytes(&w, offer->invitation, strlen(offer->invitation));
@@ -38,9 +47,13 @@ bool gn_folder_offer_decode(struct gn_folder_offer *out, struct gn_slice message
     struct gn_reader r;
     struct gn_id hash;
     gn_reader_init(&r, message);
-    const unsigned write = gn_reader_u8(&r), name_len = gn_reader_u8(&r);
-    *out = (struct gn_folder_offer){.write = write == 1U};
-    if (write > 1U || name_len == 0 || name_len > GN_OFFER_NAME_MAX || memchr(message.data + 1, '\0', message.len - 1U))
+    const unsigned flags = gn_reader_u8(&r);
+    *out = (struct gn_folder_offer){.write = (flags & OFFER_WRITES) != 0};
+    if (flags & OFFER_HAS_LINEAGE)
+        gn_reader_copy(&r, &out->lineage, sizeof out->lineage);
+    const unsigned name_len = gn_reader_u8(&r);
+    if (r.failed || (flags & ~OFFER_WRITES) != (has_lineage(out) ? OFFER_HAS_LINEAGE : 0) || name_len == 0 ||
+        name_len > GN_OFFER_NAME_MAX || memchr(message.data + r.at, '\0', gn_reader_left(&r)))
         return false;
     gn_reader_copy(&r, out->name, name_len);
     if (r.failed || gn_reader_left(&r) >= sizeof out->invitation || !gn_utf8_is_printable(out->name) ||
@@ -83,6 +96,18 @@ static void write_offer(struct gn_writer *w, const void *item)
     gn_writer_bytes(w, message.data, message.len);
 }
 
+static void write_plain_offer(struct gn_writer *w, const void *item)
+{
+    if (!has_lineage(item))
+        write_offer(w, item);
+}
+
+static void write_takeover_offer(struct gn_writer *w, const void *item)
+{
+    if (has_lineage(item))
+        write_offer(w, item);
+}
+
 static bool is_offer_open(const void *offers, const void *item)
 {
     const struct gn_folder_offer *offer = item;
@@ -94,7 +119,8 @@ enum gn_err gn_offers_load(const struct gn_offers *offers, struct gn_stored_list
     static const struct gn_stored_list_type type = {
         .item_size = sizeof(struct gn_folder_offer),
         .len_max = GN_OFFERS_MAX,
-        .values = {{GN_OFFERS_VALUE, 10U + GN_OFFER_MESSAGE_MAX, read_offer, write_offer, NULL}}};
+        .values = {{GN_OFFERS_VALUE, 10U + GN_OFFER_MESSAGE_MAX, read_offer, write_plain_offer, NULL},
+                   {"takeover-offers", 10U + GN_OFFER_MESSAGE_MAX, read_offer, write_takeover_offer, NULL}}};
     const enum gn_err err = gn_stored_list_load(out, &type, gn_alloc_default(), offers->store);
     gn_stored_list_prune(out, is_offer_open, offers);
     return err;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "node/access/messages.h"
 #include "node/names/names.h"
+#include "rpc/api/folders.h"
 #include "storage/store/stored_list.h"
 #include "transport/link/link_admission.h"
 
@@ -16,7 +17,7 @@
 #define GN_OFFERS_MAX 128U              /* Further offers are refused. */
 #define GN_OFFERS_PER_PEER 32U
 #define GN_OFFER_NAME_MAX 64U
-#define GN_OFFER_MESSAGE_MAX (2U + GN_OFFER_NAME_MAX + GN_INVITATION_TEXT_MAX)
+#define GN_OFFER_MESSAGE_MAX (2U + sizeof(struct gn_api_folder_lineage) + GN_OFFER_NAME_MAX + GN_INVITATION_TEXT_MAX)
 
 /* The one byte of a response. */
 enum gn_offer_status { GN_OFFER_STORED, GN_OFFER_UNNAMED, GN_OFFER_FULL, GN_OFFER_FAILED };
@@ -24,13 +25,14 @@ enum gn_offer_status { GN_OFFER_STORED, GN_OFFER_UNNAMED, GN_OFFER_FULL, GN_OFFE
 struct gn_folder_offer {
     char id[9];
     struct gn_id folder, sender;
+    struct gn_api_folder_lineage lineage;
     bool write;
     gn_wall_s expires;
     char name[GN_OFFER_NAME_MAX + 1U];
     char invitation[GN_INVITATION_TEXT_MAX];
 };
 
-/* Encodes the fields `write`, `name` and `invitation`. The result points into `out`. */
+/* Encodes the fields `write`, `lineage`, `name` and `invitation`. The result points into `out`. */
 struct gn_slice gn_folder_offer_encode(uint8_t out[GN_OFFER_MESSAGE_MAX], const struct gn_folder_offer *offer);
 /* Fills all fields except `expires`. Returns false if the message is invalid. */
 bool gn_folder_offer_decode(struct gn_folder_offer *out, struct gn_slice message);

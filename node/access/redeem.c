@@ -35,9 +35,9 @@ static void detach_redemption(struct redemption *r)
 
 static void fail_redemption(struct redemption *r, enum gn_err err, const char *reason)
 {
-    char why[GN_API_DETAIL_MAX], issuer[GN_ID_TEXT_LEN + 1];
-    gn_id_print(issuer, &r->issuer);
-    (void)snprintf(why, sizeof why, "cannot %s of node %.8s: %s",
+    char why[GN_API_DETAIL_MAX], issuer[GN_NAMES_LABEL_MAX];
+    (void)gn_names_label(r->node->names, issuer, &r->issuer, "");
+    (void)snprintf(why, sizeof why, "cannot %s of node %s: %s",
                    r->join.is_offer ? "accept the offer" : "use the invitation", issuer, reason);
     detach_redemption(r);
     gn_api_fail(r->call, err, why);

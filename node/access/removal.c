@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/os_clock.h"
+#include "node/access/issuer.h"
 #include "node/access/permissions.h"
 #include "node/api/rekey.h"
 #include "node/config/disallow.h"
@@ -216,7 +217,7 @@ static void report_silent_members(struct rekeying *k)
 {
     struct removal *r = k->removal;
     struct gn_spaces_parts parts;
-    char id[GN_ID_TEXT_LEN + 1U], detail[WHY_MAX];
+    char id[GN_NAMES_LABEL_MAX], detail[WHY_MAX];
     size_t silent = 0;
     bool has_offline = false;
     if (!gn_spaces_parts(r->node->spaces, &k->step->permission.resource.id, &parts))
@@ -228,12 +229,12 @@ static void report_silent_members(struct rekeying *k)
             continue;
         has_offline |= m->answered_at < r->began_at;
         if (silent++ == 0)
-            gn_id_print(id, &m->id);
+            (void)gn_names_label(r->node->names, id, &m->id, "");
     }
     if (silent == 0)
         return;
     (void)snprintf(detail, sizeof detail,
-                   "unchanged, because no reachable member knows the device. %zu member%s, such as %.8s, may know the "
+                   "unchanged, because no reachable member knows the device. %zu member%s, such as %s, may know the "
                    "device, but %s offline or outdated. Repeat the removal later",
                    silent, silent == 1 ? "" : "s", id, silent == 1 ? "is" : "are");
     const bool fails = (!r->is_known && has_offline) || has_labelled_ticket(r, &k->step->permission.resource.id);
@@ -406,7 +407,9 @@ static void record_removal(struct removal *r)
 {
     char why[GN_WHY_MAX];
     const char *label = gn_permissions_label(&r->permissions, r->node, &r->peer);
-    const enum gn_err err = gn_names_mark_removed(r->node->names, &r->peer, gn_slice_str(label ? label : ""));
+    enum gn_err err = gn_names_mark_removed(r->node->names, &r->peer, gn_slice_str(label ? label : ""));
+    if (!err)
+        err = gn_issuer_cancel_offers(r->node->issuer, &r->peer);
     if (!err)
         return;
     (void)snprintf(why, sizeof why, "cannot record the removal: %s",

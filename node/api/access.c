@@ -4,6 +4,8 @@
 
 #include "node/access/permissions.h"
 #include "node/access/removal.h"
+#include "node/api/api.h"
+#include "node/folders/folders.h"
 #include "node/spaces/members/members.h"
 #include "node/spaces/service.h"
 
@@ -65,15 +67,49 @@ static size_t list_devices(const struct gn_node *n, struct gn_api_device *out, s
     return len;
 }
 
+struct device_list {
+    struct gn_api_device *items;
+    size_t len;
+};
+
+static void mark_online(const struct device_list *devices, const struct gn_id *id)
+{
+    for (size_t i = 0; i < devices->len; i++)
+        devices->items[i].is_online |= gn_id_eq(&devices->items[i].id, id);
+}
+
+static void mark_reached_members(void *devices, const struct gn_api_folder *folder, enum gn_folders_state state)
+{
+    (void)state;
+    for (size_t i = 0; i < folder->members_len; i++)
+        if (folder->members[i].reached)
+            mark_online(devices, &folder->members[i].id);
+}
+
+/* A device is online if it has a connection, or has responded to the latest request of the DHT or of a folder. */
+static void mark_online_devices(struct gn_node *n, struct device_list *devices)
+{
+    size_t len = 0;
+    struct gn_api_peer *peers = gn_api_list_peers(n, &len);
+    for (size_t i = 0; peers && i < len; i++)
+        if (peers[i].connected || strcmp(peers[i].state, "good") == 0)
+            mark_online(devices, &peers[i].contact.id);
+    free(peers);
+    gn_folders_visit(n->folders, mark_reached_members, devices);
+}
+
 static void list_access(void *node, struct gn_api_call *call)
 {
     struct gn_permissions p;
     const enum gn_err err = gn_permissions_collect(&p, node);
     struct gn_api_device *devices =
         err ? NULL : calloc(p.granted_len + GN_NAMES_MAX + GN_NAMES_REMOVED_MAX, sizeof *devices);
+    struct device_list list = {devices, devices ? list_devices(node, devices, &p) : 0};
+    if (list.len > 0)
+        mark_online_devices(node, &list);
     if (devices)
         gn_api_done(call, &(struct gn_api_access){.devices = devices,
-                                                  .devices_len = list_devices(node, devices, &p),
+                                                  .devices_len = list.len,
                                                   .open = p.open,
                                                   .open_len = p.open_len,
                                                   .tickets = p.tickets,

@@ -22,7 +22,6 @@ const struct gn_api_ops gn_api_folders_ops = {
     .folder_resolve = gn_folders_resolve,
     .folder_invite = gn_folders_invite,
     .folder_writers = gn_folders_writers,
-    .folder_revoke = gn_folders_revoke,
     .folder_leave = gn_folders_leave,
 };
 

@@ -32,10 +32,7 @@ static void invitation_new(void *node, struct gn_api_call *call, const struct gn
     }
     const enum gn_err err = n->issuer ? gn_issuer_invite(n->issuer, &invitation, why, req) : GN_E_CLOSED;
     if (err) {
-        gn_api_fail(call, err,
-                    to_folder && err == GN_E_REFUSED
-                        ? "only the folder's owner can invite writers. Omit --write to invite a reader"
-                        : why);
+        gn_api_fail(call, err, to_folder && err == GN_E_REFUSED ? GN_FOLDERS_NOT_OWNER : why);
         return;
     }
     gn_api_ticket_remote(n, &remote, &invitation.ticket);
@@ -60,12 +57,19 @@ static void invitation_revoke(void *node, struct gn_api_call *call, const struct
 }
 
 /* The texts of a join. The selected paths follow. A flag is set unless its text is empty. */
-enum { JOIN_PATH, JOIN_IS_OFFER, JOIN_REPLACE, JOIN_ONLY };
+enum { JOIN_PATH, JOIN_IS_OFFER, JOIN_REPLACE, JOIN_PREVIOUS, JOIN_FIRST, JOIN_ONLY };
+
+static struct gn_id read_join_id(const char *text)
+{
+    struct gn_id id;
+    return gn_id_parse(&id, text, GN_ID_TEXT_LEN) == GN_OK ? id : (struct gn_id){{0}};
+}
 
 static struct gn_api_folder_add read_join(const char *ticket, const char *const *texts, size_t len)
 {
     return (struct gn_api_folder_add){.path = texts[JOIN_PATH],
                                       .ticket = ticket,
+                                      .lineage = {read_join_id(texts[JOIN_PREVIOUS]), read_join_id(texts[JOIN_FIRST])},
                                       .only = texts + JOIN_ONLY,
                                       .only_len = len - JOIN_ONLY,
                                       .is_offer = *texts[JOIN_IS_OFFER] != '\0',
@@ -107,8 +111,11 @@ static bool check_folder(struct gn_node *n, struct gn_api_call *call, const stru
 
 static void folder_add(void *node, struct gn_api_call *call, const struct gn_api_folder_add *req)
 {
+    char previous[GN_ID_TEXT_LEN + 1], first[GN_ID_TEXT_LEN + 1];
+    gn_id_print(previous, &req->lineage.previous);
+    gn_id_print(first, &req->lineage.first);
     const char *texts[JOIN_ONLY + GN_API_FOLDER_ONLY_MAX] = {req->path, req->is_offer ? "yes" : "",
-                                                             req->replace ? "yes" : ""};
+                                                             req->replace ? "yes" : "", previous, first};
     struct gn_api_join join = {.scheme = GN_API_FOLDER_TICKET_PREFIX,
                                .run = req->is_on_tcp ? join_allowed_folder : join_folder,
                                .check = check_folder,

@@ -2,122 +2,33 @@
  */
 #include "node/access/offers.h"
 
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/utf8.h"
+#include "node/access/delivery.h"
 #include "node/access/issuer.h"
 #include "node/folders/folders.h"
 #include "node/spaces/rekey/rekey.h"
 #include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
 #include "node/state.h"
-#include "transport/link/link_request.h"
 
 extern const struct gn_api_ops gn_api_invitations_ops;
 
 /* ---- Sending ---- */
 
-struct delivery {
-    struct gn_node_activity activity;
-    struct gn_node *node;
-    struct gn_api_call *call;
-    struct gn_id device;
-    char device_name[GN_API_NAME_MAX + 1U];
-    struct gn_folder_offer offer; /* `id` is the id of the invitation, or "" before the invitation exists. */
-    struct gn_link_request *request;
-};
-
-/* After a failure the device may still have received the offer, so the invitation is revoked. */
-static void end_delivery(struct delivery *d, enum gn_err err, const char *reason)
-{
-    char why[GN_API_DETAIL_MAX];
-    gn_list_remove(&d->activity.node);
-    gn_link_request_cancel(d->request);
-    if (err) {
-        const enum gn_err revoked = gn_issuer_revoke(d->node->issuer, why, gn_slice_str(d->offer.id));
-        (void)snprintf(why, sizeof why, "cannot offer the folder to %s: %s%s", d->device_name,
-                       reason ? reason : gn_err_text(err),
-                       revoked && revoked != GN_E_NOT_FOUND ? ". The offer stays open" : "");
-        gn_api_fail(d->call, err, why);
-    } else {
-        gn_api_done(d->call, &(struct gn_api_invitation){.id = d->offer.id, .expires = d->offer.expires});
-    }
-    free(d);
-}
-
-static void on_device_reply(void *delivery, enum gn_err err, struct gn_slice reply, struct gn_link_stream *stream)
-{
-    const unsigned status = !err && reply.len == 1 ? reply.data[0] : GN_OFFER_FAILED;
-    (void)stream;
-    if (err == GN_E_REFUSED || err == GN_E_UNSUPPORTED)
-        end_delivery(delivery, GN_E_REFUSED, "the device is busy, or its release is too old for offers");
-    else if (err)
-        end_delivery(delivery, GN_E_UNREACHABLE, "the device cannot be reached. Try again when it is running");
-    else if (status == GN_OFFER_UNNAMED)
-        end_delivery(delivery, GN_E_REFUSED,
-                     "the device has no name for this node, or has removed it. Pair the two devices first");
-    else if (status == GN_OFFER_FULL)
-        end_delivery(delivery, GN_E_REFUSED, "the device has too many open offers. Accept or decline some there");
-    else if (status != GN_OFFER_STORED)
-        end_delivery(delivery, GN_E_REFUSED, "the device cannot store the offer. Its log names the cause");
-    else
-        end_delivery(delivery, GN_OK, NULL);
-}
-
-static void on_delivery_cancel(struct gn_api_call *call)
-{
-    end_delivery(call->work, GN_E_CANCELLED, NULL);
-}
-
-static void on_delivery_close(struct gn_node_activity *activity)
-{
-    end_delivery(GN_CONTAINER_OF(activity, struct delivery, activity), GN_E_CLOSED, "this node is stopping");
-}
-
-static void on_invitation_created(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
-{
-    struct delivery *d = inner->asker;
-    const struct gn_api_invitation *invitation = result;
-    uint8_t buffer[GN_OFFER_MESSAGE_MAX];
-    if (!err) {
-        (void)snprintf(d->offer.id, sizeof d->offer.id, "%s", invitation->id);
-        (void)snprintf(d->offer.invitation, sizeof d->offer.invitation, "%s", invitation->text);
-        d->offer.expires = invitation->expires;
-        const struct gn_link_request_config config = {.kind = GN_LINK_OFFER,
-                                                      .peer.id = d->device,
-                                                      .message = gn_folder_offer_encode(buffer, &d->offer),
-                                                      .reply_max = 1,
-                                                      .done = on_device_reply,
-                                                      .user = d};
-        err = gn_link_request_start(&d->request, gn_host_links(d->node->host), &config);
-    }
-    if (err)
-        end_delivery(d, err, detail);
-}
-
-static void copy_folder_name(void *data, const struct gn_api_folder *folder, enum gn_folders_state state)
-{
-    struct gn_folder_offer *offer = data;
-    const char *slash = strrchr(folder->path, '/');
-    const struct gn_slice name = gn_slice_str(slash && slash[1] && gn_utf8_is_printable(slash) ? slash + 1 : "folder");
-    (void)state;
-    if (gn_id_eq(&folder->id, &offer->folder))
-        memcpy(offer->name, name.data, gn_utf8_cut(name.data, name.len, GN_OFFER_NAME_MAX));
-}
-
-/* Returns the local name of the other device that `text` identifies, or an empty slice. */
-static struct gn_slice find_device(const struct gn_node *n, struct gn_id *out, struct gn_slice text)
+/* Finds the other named device whose name or id is `text`. */
+static bool find_device(const struct gn_node *n, struct gn_id *out, struct gn_slice text)
 {
     if (gn_id_parse(out, (const char *)text.data, text.len) == GN_OK)
         text = gn_names_of(n->names, out);
-    return gn_names_find_peer(n->names, out, text) && !gn_id_eq(out, gn_host_id(n->host)) ? gn_names_of(n->names, out)
-                                                                                          : gn_slice_str("");
+    return gn_names_find_peer(n->names, out, text) && !gn_id_eq(out, gn_host_id(n->host));
 }
 
 /* Returns the reason why the device would not get the offered permission, or NULL. */
-static const char *check_recipient(const struct gn_node *n, const struct gn_folder_offer *offer,
+static const char *check_recipient(const struct gn_node *n, const struct gn_api_offer_send *offer,
                                    const struct gn_id *device)
 {
     struct gn_spaces_parts parts;
@@ -130,47 +41,81 @@ static const char *check_recipient(const struct gn_node *n, const struct gn_fold
         return "cannot offer the folder, because a rekey has removed the device from it. "
                "The owner must first run 'ghostnet folder rekey FOLDER --with DEVICE'";
     if (offer->write && !gn_replica_ticket(parts.replica)->is_owner)
-        return "only the folder's owner can offer write access. Make the offer there, or omit --write. "
-               "If the owner is lost, run 'ghostnet folder takeover FOLDER'";
+        return GN_FOLDERS_NOT_OWNER;
     if (!offer->write && gn_folders_is_writer(n->folders, &offer->folder, device))
         return "cannot offer read-only access, because the device already has write access. "
                "The owner can end that access with 'ghostnet folder revoke FOLDER DEVICE'";
     return NULL;
 }
 
+static void create_offer(struct gn_node *n, struct gn_api_call *call, const struct gn_api_offer_send *req,
+                         const struct gn_id *device)
+{
+    char why[GN_API_DETAIL_MAX], name[GN_NAMES_LABEL_MAX];
+    struct gn_invitation invitation;
+    const struct gn_api_invitation_new wanted = {.space = req->folder,
+                                                 .right = req->write ? GN_API_SPACE_WRITE : GN_API_SPACE_READ,
+                                                 .name = gn_names_label(n->names, name, device, ""),
+                                                 .device = *device};
+    const enum gn_err err = gn_issuer_invite(n->issuer, &invitation, why, &wanted);
+    if (err)
+        gn_api_fail(call, err, why);
+    else
+        gn_delivery_start(n, call, &invitation);
+    sodium_memzero(&invitation, sizeof invitation);
+}
+
 static void send_offer(void *node, struct gn_api_call *call, const struct gn_api_offer_send *req)
 {
     struct gn_node *n = node;
-    struct gn_api_invitation_new invitation = {.space = req->folder,
-                                               .right = req->write ? GN_API_SPACE_WRITE : GN_API_SPACE_READ};
-    struct gn_folder_offer offer = {.folder = req->folder, .write = req->write};
-    struct delivery *d = NULL;
+    struct gn_id device;
     const char *refusal = NULL;
-    const struct gn_slice name = find_device(n, &invitation.device, req->device);
-    gn_folders_visit(n->folders, copy_folder_name, &offer);
     if (n->closing)
         gn_api_fail(call, GN_E_CLOSED, "the node is stopping");
-    else if (!*offer.name)
+    else if (!gn_folders_has(n->folders, &req->folder))
         gn_api_fail(call, GN_E_NOT_FOUND, "this node has no such synced folder. See 'ghostnet folder list'");
-    else if (name.len == 0)
+    else if (!find_device(n, &device, req->device))
         gn_api_fail(call, GN_E_NOT_FOUND,
                     "unknown device: expected the name of a paired device from 'ghostnet access'");
-    else if ((refusal = check_recipient(n, &offer, &invitation.device)))
+    else if ((refusal = check_recipient(n, req, &device)))
         gn_api_fail(call, GN_E_REFUSED, refusal);
-    else if (!(d = malloc(sizeof *d)))
-        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
-    if (!d)
-        return;
-    *d = (struct delivery){
-        .activity.close = on_delivery_close, .node = n, .call = call, .device = invitation.device, .offer = offer};
-    GN_CHECK(name.len < sizeof d->device_name);
-    invitation.name = memcpy(d->device_name, name.data, name.len);
-    gn_list_push_back(&n->activities, &d->activity.node);
-    call->work = d;
-    call->cancel = on_delivery_cancel;
-    /* This operation finishes synchronously. */
-    gn_api_invitations_ops.invitation_new(n, &(struct gn_api_call){.finish = on_invitation_created, .asker = d},
-                                          &invitation);
+    else
+        create_offer(n, call, req, &device);
+}
+
+/* Returns the unaccepted offer of write access to the device that the revocation names, or NULL. */
+static const struct gn_invitation *find_revoked_offer(const struct gn_node *n, const struct gn_api_folder_revoke *req)
+{
+    struct gn_id named;
+    const bool is_named = find_device(n, &named, req->writer);
+    size_t cursor = 0;
+    for (const struct gn_invitation *offer; (offer = gn_issuer_next(n->issuer, &cursor));) {
+        const struct gn_id *device = &offer->ticket.devices[0];
+        if (gn_invitation_is_reserved(offer) && offer->right == GN_API_SPACE_WRITE &&
+            gn_id_eq(&offer->space, &req->folder) &&
+            ((is_named && gn_id_eq(device, &named)) || gn_folders_revokes(n->folders, req, device)))
+            return offer;
+    }
+    return NULL;
+}
+
+/* An open offer would give the permission back, so a revocation first withdraws that offer. */
+static void revoke_offer_and_writer(void *node, struct gn_api_call *call, const struct gn_api_folder_revoke *req)
+{
+    const struct gn_node *n = node;
+    char why[GN_API_DETAIL_MAX] = "the node is stopping";
+    enum gn_err err = n->closing ? GN_E_CLOSED : GN_OK;
+    bool was_only_offered = false;
+    for (const struct gn_invitation *offer; !err && (offer = find_revoked_offer(n, req));) {
+        was_only_offered = !gn_folders_is_writer(n->folders, &req->folder, &offer->ticket.devices[0]);
+        err = gn_issuer_revoke(n->issuer, why, gn_slice_str(offer->ticket.name));
+    }
+    if (err)
+        gn_api_fail(call, err, why);
+    else if (was_only_offered && !gn_folders_revokes(n->folders, req, NULL))
+        gn_api_done(call, &(struct gn_api_space_revoked){0});
+    else
+        gn_folders_revoke(n->folders, call, req);
 }
 
 /* ---- Received offers ---- */
@@ -198,13 +143,15 @@ static void list_offers(void *node, struct gn_api_call *call)
         return;
     for (size_t i = 0; i < list.len; i++) {
         const struct gn_folder_offer *o = (const struct gn_folder_offer *)list.items + i;
-        items[i] = (struct gn_api_offer){.id = o->id,
-                                         .folder = o->folder,
-                                         .device = o->sender,
-                                         .name = o->name,
-                                         .device_name = gn_names_of(n->names, &o->sender),
-                                         .write = o->write,
-                                         .expires = o->expires};
+        items[i] =
+            (struct gn_api_offer){.id = o->id,
+                                  .folder = o->folder,
+                                  .device = o->sender,
+                                  .replaces = gn_folders_find_replaced(n->folders, &o->folder, &o->lineage, &o->sender),
+                                  .name = o->name,
+                                  .device_name = gn_names_of(n->names, &o->sender),
+                                  .write = o->write,
+                                  .expires = o->expires};
     }
     gn_api_done(call, &(struct gn_api_offers){.items = items, .len = list.len});
     gn_stored_list_fini(&list);
@@ -275,6 +222,7 @@ static void accept_offer(void *node, struct gn_api_call *call, const struct gn_a
                                                                   .is_on_tcp = req->is_on_tcp,
                                                                   .must_be_reader = !offer.write,
                                                                   .is_offer = true,
+                                                                  .lineage = offer.lineage,
                                                                   .replace = req->replace});
 }
 
@@ -291,5 +239,8 @@ static void decline_offer(void *node, struct gn_api_call *call, const struct gn_
         gn_api_done(call, NULL);
 }
 
-const struct gn_api_ops gn_api_offers_ops = {
-    .offer_send = send_offer, .offers = list_offers, .offer_accept = accept_offer, .offer_decline = decline_offer};
+const struct gn_api_ops gn_api_offers_ops = {.folder_revoke = revoke_offer_and_writer,
+                                             .offer_send = send_offer,
+                                             .offers = list_offers,
+                                             .offer_accept = accept_offer,
+                                             .offer_decline = decline_offer};

@@ -32,9 +32,28 @@ static void check_folder(void *data, const struct gn_api_folder *folder, enum gn
                        "the synced folder %.8s is blocked: %s", id, folder->detail);
 }
 
+static void check_takeovers(const struct gn_node *n, struct checking *c)
+{
+    char id[GN_ID_TEXT_LEN + 1], sender[GN_NAMES_LABEL_MAX];
+    struct gn_stored_list list;
+    const enum gn_err err = gn_offers_load(&n->offers, &list);
+    for (size_t i = 0; !err && i < list.len; i++) {
+        const struct gn_folder_offer *o = (const struct gn_folder_offer *)list.items + i;
+        const struct gn_id folder = gn_folders_find_replaced(n->folders, &o->folder, &o->lineage, &o->sender);
+        gn_id_print(id, &folder);
+        if (!gn_id_is_zero(&folder) && c->reported++ < CHECKS_MAX)
+            gn_machine_say(c->report, "folders", "warn", "accept its offer, as 'ghostnet folder list' shows",
+                           "%s has taken over the synced folder %.8s", gn_names_label(n->names, sender, &o->sender, ""),
+                           id);
+    }
+    gn_stored_list_fini(&list);
+}
+
 void gn_doctor_check_folders(struct gn_node *n, struct gn_machine_report *r)
 {
     struct checking c = {.report = r};
+    if (n->folders)
+        check_takeovers(n, &c);
     gn_folders_visit(n->folders, check_folder, &c);
     if (c.folders > 0 && c.reported == 0)
         gn_machine_say(r, "folders", "ok", NULL, "%zu synced folder%s, no problem", c.folders,

@@ -568,6 +568,7 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
                                       .member = config->member,
                                       .writable = config->writable,
                                       .joined = config->joined,
+                                      .is_successor = config->is_successor,
                                       .removed_ms = config->removed_ms,
                                       .only = config->only,
                                       .trash_age_s = config->trash_age_s,

@@ -63,6 +63,7 @@ struct gn_folders_driver_config {
     const char *root, *db_path;
     struct gn_id folder, member;
     bool writable, joined; /* See struct gn_folder_config. */
+    bool is_successor;     /* See struct gn_folder_config. */
     uint64_t removed_ms;   /* See struct gn_folder_config. */
     bool is_paused;        /* The worker discards the index, and only runs surveys. */
     bool expects_loss;     /* A join explains the missing database, so its repair is not reported. */

@@ -24,8 +24,9 @@
 #define IDLE_TICK GN_SECONDS(1)
 #define BUSY_TICK GN_MS(50)
 #define RESTART_AFTER GN_SECONDS(5)
-#define STATUS_WAIT GN_SECONDS(3) /* A request for the status waits this long for the members' reports. */
-#define SEND_WAIT GN_SECONDS(20)  /* A smaller selection waits this long for running transfers of unsent files. */
+#define STATUS_WAIT GN_SECONDS(3)  /* A request for the status waits this long for the members' reports. */
+#define SEND_WAIT GN_SECONDS(20)   /* A smaller selection waits this long for running transfers of unsent files. */
+#define HISTORY_WAIT GN_MINUTES(2) /* A takeover waits this long until the new space has the history. */
 #define SURVEY_PAUSE GN_SECONDS(1)
 #define WAITERS_MAX 64U
 #define KEEPS_UP_AFTER GN_SECONDS(10)
@@ -81,9 +82,10 @@ struct gn_synced_folder {
     uint64_t worker_removed_ms;
     gn_time_us worker_started_at;
 
-    bool is_new;     /* True from adding or joining until the first worker starts. */
-    bool was_joined; /* True if the folder was added or joined since the node started. */
-    bool was_ready;  /* True if gn_synced_folder_is_behind has ever found the folder up to date. */
+    bool is_new;       /* True from adding or joining until the first worker starts. */
+    bool was_joined;   /* True if the folder was added or joined since the node started. */
+    bool was_ready;    /* True if gn_synced_folder_is_behind has ever found the folder up to date. */
+    bool is_successor; /* True if the folder has received its database from a takeover since the node started. */
     bool is_departing;
     bool is_restored; /* True if the folder has no database, and waits for the user to resume it. */
     enum gn_err err;  /* Why the last worker could not start or has ended. */
@@ -106,7 +108,8 @@ struct gn_synced_folder {
     struct deselection deselection;
     char warning[512]; /* Names the unsent files of the last forced deselection. */
 
-    bool forget; /* The database is deleted when no worker uses it. */
+    bool forget;            /* The database is deleted when no worker uses it. */
+    struct gn_id successor; /* The folder that gets the database instead, or zero. */
 };
 
 static void update_soon(void *data)
@@ -240,15 +243,6 @@ static void name_member(const struct gn_synced_folder *f, char out[GN_KV_GRANT_N
     (void)snprintf(out, GN_KV_GRANT_NAME_MAX + 1U, "%.*s", (int)name.len, (const char *)name.data);
 }
 
-/* Describes a member for a sentence, as "ID" or "ID (NAME)". */
-static void label_member(const struct gn_synced_folder *f, char out[GN_ID_TEXT_LEN + 1], const struct gn_id *id)
-{
-    char name[GN_KV_GRANT_NAME_MAX + 1U];
-    name_member(f, name, id);
-    gn_id_print(out, id);
-    (void)snprintf(out + 8, GN_ID_TEXT_LEN + 1 - 8, "%s%s%s", *name ? " (" : "", name, *name ? ")" : "");
-}
-
 /* Returns true if all work is done, but the reachable members may have left out some of this node's changes. */
 static bool may_have_unsent(const struct gn_synced_folder *f, const struct local *l, const struct gn_probe_summary *m)
 {
@@ -267,10 +261,12 @@ static enum gn_folders_state decide_state(const struct gn_synced_folder *f, cons
                                           struct gn_synced_folder_texts *texts, struct gn_id *blocked_by)
 {
     struct gn_probe_summary members;
-    char member[GN_ID_TEXT_LEN + 1], *detail = texts->detail;
+    char member[GN_NAMES_LABEL_MAX], ticket[GN_KV_GRANT_NAME_MAX + 1U], *detail = texts->detail;
     const size_t cap = sizeof texts->detail;
     gn_probes_summarize(f->probes, &members, l->space.mark, since);
-    label_member(f, member, members.waiting ? &members.waiting_for : &members.stuck);
+    const struct gn_id *lagging = members.waiting ? &members.waiting_for : &members.stuck;
+    name_member(f, ticket, lagging);
+    (void)gn_names_label(f->env->names, member, lagging, ticket);
     const bool is_idle = l->state == GN_FOLDERS_SYNCED;
     const bool is_alone = (is_idle || (l->state == GN_FOLDERS_SYNCING && !l->is_settling && f->last.pending == 0)) &&
                           members.reached == 0 && !members.waiting;
@@ -449,6 +445,14 @@ const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f)
     return NULL;
 }
 
+bool gn_synced_folder_can_continue(struct gn_synced_folder *f)
+{
+    struct local l;
+    examine_folder(f, &l);
+    return !f->is_restored && f->last.fetch_bytes == 0 &&
+           !(l.worker.problems && l.worker.problems->cause == GN_FOLDERS_CAUSE_UNAVAILABLE);
+}
+
 static bool has_ready_note(const struct gn_synced_folder *f)
 {
     struct gn_spaces_parts parts;
@@ -500,6 +504,10 @@ static void add_waiter(struct gn_synced_folder *f, struct gn_api_call *call, gn_
 
 static bool must_wait(const struct gn_synced_folder *f, const struct local *l, const struct waiter *w)
 {
+    /* A read-only member that joined too early would regard the missing records as withdrawn. */
+    if (w->since == 0 && f->is_successor && l->space.is_owner && !l->reason &&
+        (l->worker.is_starting || l->worker.status.is_publishing))
+        return gn_os_clock_now() - f->worker_started_at < HISTORY_WAIT;
     if (w->since == 0) /* Later commands recognize a synced folder by its marker, but a disk may hang. */
         return (f->worker && !f->index) ||
                (l->worker.is_starting && gn_os_clock_now() - f->worker_started_at < STATUS_WAIT);
@@ -1062,6 +1070,7 @@ static void start_worker(struct gn_synced_folder *f)
         .member = *gn_host_id(env->host),
         .writable = view.can_write,
         .removed_ms = view.removed_ms,
+        .is_successor = f->is_successor && f->is_new,
         .is_paused = f->settings.paused,
         .expects_loss = f->is_new,
         .trash_age_s = f->settings.trash_age_s,
@@ -1141,6 +1150,28 @@ static void free_folder(struct gn_synced_folder *f)
     gn_alloc_free(f->env->alloc, f);
 }
 
+static void name_database(const struct gn_folders_env *env, char out[PATH_MAX], const struct gn_id *folder)
+{
+    char name[GN_ID_TEXT_LEN + 1];
+    gn_id_print(name, folder);
+    (void)snprintf(out, PATH_MAX, "%s/folders/%s", env->data_dir, name);
+}
+
+/* A successor that gets no database merges the directory, as any join does. */
+static void move_database(const struct gn_synced_folder *f)
+{
+    char path[PATH_MAX];
+    name_database(f->env, path, &f->successor);
+    enum gn_err err = gn_lmdb_folder_remove(path);
+    if (!err && rename(f->db_path, path) != 0)
+        err = gn_err_from_errno(errno);
+    *strrchr(path, '/') = '\0';
+    if (!err)
+        err = gn_os_file_sync_dir(path);
+    GN_LOG(f->env->log, err ? GN_LOG_WARN : GN_LOG_INFO, "folder.takeover", GN_F_ID("folder", &f->successor),
+           GN_F_ERR("err", err));
+}
+
 static void destroy_folder(void *data)
 {
     struct gn_synced_folder *f = data;
@@ -1148,7 +1179,9 @@ static void destroy_folder(void *data)
     GN_CHECK(!f->worker && !f->index && !f->contents);
     examine_folder(f, &l);
     finish_waiters(f, &l); /* The worker may have answered commands while it was stopping. */
-    if (f->forget)         /* A database that cannot be deleted now is deleted when the node joins the folder again. */
+    if (!gn_id_is_zero(&f->successor))
+        move_database(f);
+    if (f->forget) /* A database that cannot be deleted now is deleted when the node joins the folder again. */
         (void)!gn_lmdb_folder_remove(f->db_path);
     free_folder(f);
 }
@@ -1179,9 +1212,9 @@ static void update_folder(void *data)
 }
 
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
-                                              const struct gn_folders_settings *settings, bool is_new)
+                                              const struct gn_folders_settings *settings, enum gn_folders_start start)
 {
-    char name[GN_ID_TEXT_LEN + 1];
+    const bool is_new = start != GN_FOLDERS_START_STORED;
     struct gn_synced_folder *f = gn_alloc_zeroed(env->alloc, 1, sizeof *f);
     if (!f)
         return NULL;
@@ -1207,12 +1240,12 @@ struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, 
         free_folder(f);
         return NULL;
     }
-    gn_id_print(name, id);
-    (void)snprintf(f->db_path, sizeof f->db_path, "%s/folders/%s", env->data_dir, name);
-    if (is_new) {
+    name_database(env, f->db_path, id);
+    if (start == GN_FOLDERS_START_NEW)
         (void)!gn_lmdb_folder_remove(f->db_path);
+    if (is_new)
         (void)!gn_os_file_mkdirs(f->db_path, 0700); /* start_worker tries again, and reports an error. */
-    }
+    f->is_successor = start == GN_FOLDERS_START_SUCCESSOR;
     f->is_new = f->was_joined = is_new;
     f->was_ready = has_ready_note(f);
     f->is_restored = !is_new && access(f->db_path, F_OK) != 0;
@@ -1227,6 +1260,11 @@ void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*clos
     f->forget = forget;
     gn_group_close(&f->group, closed, data);
     update_folder(f);
+}
+
+void gn_synced_folder_hand_over(struct gn_synced_folder *f, const struct gn_id *successor)
+{
+    f->successor = *successor;
 }
 
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f)

@@ -9,6 +9,7 @@
 #include "node/folders/contents.h"
 #include "node/folders/probe.h"
 #include "node/folders/settings.h"
+#include "node/names/names.h"
 
 /* The services that all folders of a node share. They must outlive the folders. */
 struct gn_folders_env {
@@ -17,6 +18,7 @@ struct gn_folders_env {
     const struct gn_log *log;
     struct gn_host *host;
     struct gn_spaces *spaces;
+    const struct gn_names *names;
     const char *data_dir;
     struct gn_blob_guard *guard; /* The node's secret files, or NULL. */
     /* Writes a warning about private files under `root`, or leaves `out` empty. May be NULL. */
@@ -30,13 +32,21 @@ struct gn_folders_env {
 
 struct gn_synced_folder;
 
-/* Creates a folder for the reserved space `id`, and starts it from the event loop. A folder that is not new and has no
+enum gn_folders_start {
+    GN_FOLDERS_START_STORED,    /* The node had the folder when it stopped. */
+    GN_FOLDERS_START_NEW,       /* The folder was just added or joined, and gets an empty database. */
+    GN_FOLDERS_START_SUCCESSOR, /* The folder was just added or joined, and has its predecessor's database. */
+};
+
+/* Creates a folder for the reserved space `id`, and starts it from the event loop. A stored folder that has no
  * database comes from a backup, and stays paused until the user resumes it. Returns NULL if there is no memory. */
 struct gn_synced_folder *gn_synced_folder_new(const struct gn_folders_env *env, const struct gn_id *id,
-                                              const struct gn_folders_settings *settings, bool is_new);
+                                              const struct gn_folders_settings *settings, enum gn_folders_start start);
 /* Stops the folder, fails its waiting calls, and frees it. If `forget` is true, also deletes its database. The folder
  * leaves the server and the puller before this function returns. Calls `closed` from the event loop. */
 void gn_synced_folder_close(struct gn_synced_folder *f, bool forget, void (*closed)(void *data), void *data);
+/* Makes the following gn_synced_folder_close move the database to the folder `successor`, which is not open yet. */
+void gn_synced_folder_hand_over(struct gn_synced_folder *f, const struct gn_id *successor);
 
 const struct gn_folders_settings *gn_synced_folder_settings(const struct gn_synced_folder *f);
 void gn_synced_folder_freeze(struct gn_synced_folder *f, bool freeze); /* See gn_folders_freeze. */
@@ -64,6 +74,8 @@ enum gn_folders_state gn_synced_folder_describe(struct gn_synced_folder *f, stru
 bool gn_synced_folder_is_behind(struct gn_synced_folder *f); /* See gn_folders_is_behind. */
 /* Returns the reason why the directory may lack some of the folder's known files, or NULL. */
 const char *gn_synced_folder_why_incomplete(struct gn_synced_folder *f);
+/* Returns true if this node has the folder's history, and awaits no content that may be lost with the owner. */
+bool gn_synced_folder_can_continue(struct gn_synced_folder *f);
 /* Checks the root, asks the members for new reports, and finishes `call` with a struct gn_api_folder. With
  * `scan`, this node and the members scan their unwatched directories however recent the last scan is. */
 void gn_synced_folder_status(struct gn_synced_folder *f, struct gn_api_call *call, bool scan);

@@ -9,6 +9,7 @@
 #include "base/os_file.h"
 #include "node/folders/folder.h"
 #include "node/folders/group_cache.h"
+#include "node/folders/lineage.h"
 #include "node/folders/place.h"
 #include "node/loop/loop.h"
 #include "node/spaces/replica/store.h"
@@ -24,6 +25,7 @@
 struct successor {
     struct gn_id id;
     struct gn_folders_settings settings;
+    enum gn_folders_start start;
     struct gn_api_call *call;
     struct gn_api_call leave; /* Leaves the previous folder, and then frees this struct. */
     const struct gn_alloc *alloc;
@@ -95,10 +97,10 @@ static enum gn_err start_services(struct gn_folders *all)
 
 /* Returns NULL if there is no memory. */
 static struct gn_synced_folder *open_folder(struct gn_folders *all, const struct gn_id *id,
-                                            const struct gn_folders_settings *settings, bool is_new)
+                                            const struct gn_folders_settings *settings, enum gn_folders_start start)
 {
     struct slot *slot = start_services(all) ? NULL : gn_alloc_zeroed(all->env.alloc, 1, sizeof *slot);
-    struct gn_synced_folder *folder = slot ? gn_synced_folder_new(&all->env, id, settings, is_new) : NULL;
+    struct gn_synced_folder *folder = slot ? gn_synced_folder_new(&all->env, id, settings, start) : NULL;
     if (!folder) {
         gn_alloc_free(all->env.alloc, slot);
         return NULL;
@@ -111,14 +113,14 @@ static struct gn_synced_folder *open_folder(struct gn_folders *all, const struct
 
 /* Starts a folder whose space was just entered, and finishes `call`. */
 static void start_folder(struct gn_folders *all, struct gn_api_call *call, const struct gn_id *id,
-                         const struct gn_folders_settings *settings)
+                         const struct gn_folders_settings *settings, enum gn_folders_start start)
 {
     const struct slot *slot = find_slot(all, id);
     if (gn_group_is_closing(&all->group) || (slot && slot->closing)) {
         gn_api_fail(call, GN_E_CLOSED, "the folder was stopped before it could start. See 'ghostnet folder list'");
         return;
     }
-    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(all, id, settings, true);
+    struct gn_synced_folder *folder = slot ? slot->folder : open_folder(all, id, settings, start);
     if (folder)
         gn_synced_folder_join(folder, call, settings);
     else
@@ -133,7 +135,8 @@ static void on_folder_closed(void *data)
     GN_CHECK(slot->closing);
     gn_list_remove(&slot->node);
     if (slot->successor)
-        start_folder(all, slot->successor->call, &slot->successor->id, &slot->successor->settings);
+        start_folder(all, slot->successor->call, &slot->successor->id, &slot->successor->settings,
+                     slot->successor->start);
     struct gn_api_call *proxy = slot->leave ? gn_attachment_proxy(all->env.spaces, all->env.alloc, slot->leave) : NULL;
     if (proxy)
         gn_spaces_leave(all->env.spaces, proxy, &slot->id);
@@ -162,6 +165,12 @@ void gn_folders_visit(struct gn_folders *all,
         if (!slot->closing)
             visit(data, &folder, gn_synced_folder_describe(slot->folder, &folder, &texts));
     }
+}
+
+bool gn_folders_has(const struct gn_folders *all, const struct gn_id *id)
+{
+    const struct slot *slot = find_slot(all, id);
+    return slot && !slot->closing;
 }
 
 bool gn_folders_is_behind(struct gn_folders *all, const struct gn_id *id)
@@ -344,6 +353,8 @@ static enum gn_err enter_folder(struct gn_folders *all, struct adding *a, const 
     }
     err = gn_attachment_enter(all->env.spaces, &a->id, a->why, req->ticket ? a->ticket : NULL,
                               gn_folders_settings_encode(bytes, &a->settings));
+    if (!err && !gn_id_is_zero(&req->lineage.previous)) /* After a failure, later offers lead to ordinary joins. */
+        (void)!gn_folders_lineage_save(all->env.spaces, &a->id, &req->lineage);
     return err == GN_E_INVALID ? GN_E_MALFORMED : err;
 }
 
@@ -358,7 +369,8 @@ static void free_successor(struct gn_api_call *leave, enum gn_err err, const cha
 }
 
 /* The new space exists already, so a failed join never costs the previous folder. */
-static void replace_folder(struct gn_folders *all, struct gn_api_call *call, const struct adding *a)
+static void replace_folder(struct gn_folders *all, struct gn_api_call *call, const struct adding *a,
+                           const struct gn_api_folder_lineage *lineage)
 {
     struct successor *s = gn_alloc_zeroed(all->env.alloc, 1, sizeof *s);
     if (!s) {
@@ -367,6 +379,12 @@ static void replace_folder(struct gn_folders *all, struct gn_api_call *call, con
     }
     *s = (struct successor){
         .id = a->id, .settings = a->settings, .call = call, .leave.finish = free_successor, .alloc = all->env.alloc};
+    /* An unrelated folder must not learn the history. */
+    const bool continues = !gn_id_is_zero(&lineage->first) && !find_slot(all, &a->id) &&
+                           gn_folders_lineage_replaces(all->env.spaces, lineage, &a->replaced->id);
+    if (continues)
+        gn_synced_folder_hand_over(a->replaced->folder, &a->id);
+    s->start = continues ? GN_FOLDERS_START_SUCCESSOR : GN_FOLDERS_START_NEW;
     a->replaced->successor = s;
     leave_folder(a->replaced, &s->leave);
 }
@@ -386,9 +404,9 @@ void gn_folders_add(void *service, struct gn_api_call *call, const struct gn_api
     if (err)
         gn_api_fail(call, err, a.why);
     else if (a.replaced)
-        replace_folder(service, call, &a);
+        replace_folder(service, call, &a, &req->lineage);
     else
-        start_folder(service, call, &a.id, &a.settings);
+        start_folder(service, call, &a.id, &a.settings, GN_FOLDERS_START_NEW);
 }
 
 void gn_folders_take_over(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_takeover *req)
@@ -408,8 +426,11 @@ void gn_folders_take_over(struct gn_folders *all, struct gn_api_call *call, cons
             reason);
         gn_api_fail(call, GN_E_REFUSED, why);
     } else {
-        gn_folders_add(all, call,
-                       &(struct gn_api_folder_add){.path = gn_synced_folder_settings(folder)->root, .replace = true});
+        struct gn_api_folder_add add = {
+            .path = gn_synced_folder_settings(folder)->root, .replace = true, .lineage.previous = req->folder};
+        if (gn_synced_folder_can_continue(folder))
+            add.lineage.first = gn_folders_lineage_first(all->env.spaces, &req->folder);
+        gn_folders_add(all, call, &add);
     }
 }
 
@@ -548,15 +569,40 @@ bool gn_folders_is_writer(const struct gn_folders *all, const struct gn_id *id, 
     return slot && !slot->closing && gn_attachment_is_writer(gn_synced_folder_space(slot->folder), member);
 }
 
+bool gn_folders_revokes(const struct gn_folders *all, const struct gn_api_folder_revoke *req,
+                        const struct gn_id *member)
+{
+    const struct slot *slot = find_slot(all, &req->folder);
+    const struct gn_attachment *space = slot ? gn_synced_folder_space(slot->folder) : NULL;
+    char text[GN_ID_TEXT_LEN + 1];
+    struct gn_id revoked, used;
+    const bool exists = space && gn_attachment_find_writer(space, &revoked, req->writer) == GN_OK;
+    if (!exists || !member)
+        return exists;
+    gn_id_print(text, member);
+    return gn_attachment_find_writer(space, &used, gn_slice_str(text)) == GN_OK && gn_id_eq(&revoked, &used);
+}
+
+struct gn_id gn_folders_find_replaced(const struct gn_folders *all, const struct gn_id *offered,
+                                      const struct gn_api_folder_lineage *lineage, const struct gn_id *sender)
+{
+    GN_LIST_FOR (n, &all->slots) {
+        const struct slot *slot = GN_CONTAINER_OF(n, struct slot, node);
+        struct gn_attachment *space = gn_synced_folder_space(slot->folder);
+        const struct gn_member *m = gn_members_record(gn_attachment_members(space), sender);
+        if (m && !m->candidate && !gn_attachment_refuses(space, sender) && !find_slot(all, offered) &&
+            gn_folders_lineage_replaces(all->env.spaces, lineage, &slot->id))
+            return slot->id;
+    }
+    return (struct gn_id){{0}};
+}
+
 static void on_ticket_exported(struct gn_api_call *inner, enum gn_err err, const char *detail, const void *result)
 {
     const struct gn_api_ticket *ticket = result;
     char text[GN_KV_TICKET_MAX + sizeof GN_API_FOLDER_TICKET_PREFIX];
     if (err) {
-        gn_api_fail(inner->asker, err,
-                    err == GN_E_REFUSED
-                        ? "only the folder's owner can invite writers. Omit --write and --owner to invite a reader"
-                        : detail);
+        gn_api_fail(inner->asker, err, err == GN_E_REFUSED ? GN_FOLDERS_NOT_OWNER : detail);
         return;
     }
     (void)snprintf(text, sizeof text, GN_API_FOLDER_TICKET_PREFIX "%s", ticket->text + strlen(SPACE_TICKET_PREFIX));
@@ -704,6 +750,7 @@ enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_conf
                                        .log = config->log,
                                        .host = config->host,
                                        .spaces = config->spaces,
+                                       .names = config->names,
                                        .data_dir = config->data_dir,
                                        .guard = config->guard,
                                        .warn = config->warn,
@@ -715,7 +762,7 @@ enum gn_err gn_folders_new(struct gn_folders **out, const struct gn_folders_conf
     for (size_t i = 0; gn_spaces_reserved_at(config->spaces, &id, &bytes, i); i++) {
         if (!gn_folders_settings_decode(&settings, bytes))
             return GN_E_VERSION;
-        if (!open_folder(all, &id, &settings, false))
+        if (!open_folder(all, &id, &settings, GN_FOLDERS_START_STORED))
             return GN_E_NO_MEMORY;
     }
     return GN_OK;

@@ -11,8 +11,13 @@
 #include "node/spaces/spaces.h"
 #include "rpc/api/folders.h"
 
+#define GN_FOLDERS_NOT_OWNER \
+    "only the folder's owner can invite writers. Run the command there, or give read-only access. If the owner is " \
+    "lost, run 'ghostnet folder takeover FOLDER'"
+
 struct gn_budget;
 struct gn_folders;
+struct gn_names;
 struct gn_workers;
 
 /* All pointers are borrowed until the service has closed. */
@@ -23,6 +28,7 @@ struct gn_folders_config {
     const struct gn_log *log;
     struct gn_host *host;
     struct gn_spaces *spaces;
+    const struct gn_names *names;
     struct gn_budget *budget;
     const char *data_dir;
     struct gn_blob_guard *guard; /* The node's secret files, or NULL. */
@@ -51,6 +57,7 @@ void gn_folders_visit(struct gn_folders *all,
                       void (*visit)(void *data, const struct gn_api_folder *folder, enum gn_folders_state state),
                       void *data);
 
+bool gn_folders_has(const struct gn_folders *all, const struct gn_id *id);
 /* Returns true if `id` is a folder that may lack files which a reachable member has. `all` may be NULL. */
 bool gn_folders_is_behind(struct gn_folders *all, const struct gn_id *id);
 
@@ -61,6 +68,12 @@ GN_MUST_CHECK enum gn_err gn_folders_check_join(struct gn_folders *all, char why
 
 /* Returns true if the owner of the folder `id` has given `member` a permission to write, and has not revoked it. */
 bool gn_folders_is_writer(const struct gn_folders *all, const struct gn_id *id, const struct gn_id *member);
+/* Returns true if `member` uses the writer's key that the revocation names. NULL stands for any member. */
+bool gn_folders_revokes(const struct gn_folders *all, const struct gn_api_folder_revoke *req,
+                        const struct gn_id *member);
+/* Returns the folder of this node that the offered folder replaces, if `sender` is its member, and otherwise zero. */
+struct gn_id gn_folders_find_replaced(const struct gn_folders *all, const struct gn_id *offered,
+                                      const struct gn_api_folder_lineage *lineage, const struct gn_id *sender);
 /* Replaces a folder with a new folder that this node owns, and finishes `call` as gn_folders_add does. */
 void gn_folders_take_over(struct gn_folders *all, struct gn_api_call *call, const struct gn_api_folder_takeover *req);
 

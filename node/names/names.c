@@ -136,6 +136,18 @@ bool gn_names_is_restored_removal(const struct gn_names *names, const struct gn_
     return name_in(&names->restored, peer).len > 0;
 }
 
+const char *gn_names_label(const struct gn_names *names, char out[GN_NAMES_LABEL_MAX], const struct gn_id *id,
+                           const char *hint)
+{
+    const struct gn_slice name = gn_names_of(names, id);
+    gn_id_print(out, id);
+    if (name.len > 0)
+        (void)snprintf(out, GN_NAMES_LABEL_MAX, "%.*s", (int)name.len, (const char *)name.data);
+    else
+        (void)snprintf(out + 8, GN_NAMES_LABEL_MAX - 8U, "%s%s%s", *hint ? " (" : "", hint, *hint ? ")" : "");
+    return out;
+}
+
 const char *gn_names_expand_peer(const struct gn_names *names, char buffer[GN_NAMES_ADDRESS_MAX], const char *text)
 {
     struct gn_id id;

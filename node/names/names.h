@@ -29,6 +29,12 @@ bool gn_names_find_former(const struct gn_names *names, struct gn_api_name *out,
 /* Returns the name of `id`, or an empty slice. The result is valid until the names change. */
 struct gn_slice gn_names_of(const struct gn_names *names, const struct gn_id *id);
 
+#define GN_NAMES_LABEL_MAX (GN_ID_TEXT_LEN + 1U)
+/* Names a device in a message, and returns `out`. A device without a local name appears as the start of its id,
+ * followed by `hint` in parentheses unless `hint` is empty. */
+const char *gn_names_label(const struct gn_names *names, char out[GN_NAMES_LABEL_MAX], const struct gn_id *id,
+                           const char *hint);
+
 #define GN_NAMES_ADDRESS_MAX 400U
 /* If `text` is a peer's name, alone or followed by "@HOST:PORT", returns a copy in `buffer` that has the id in place
  * of the name. Otherwise returns `text`. */

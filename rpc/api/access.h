@@ -44,7 +44,8 @@ struct gn_api_offer_send {
 struct gn_api_offer {
     const char *id;
     struct gn_id folder, device;
-    const char *name; /* The name of the folder's directory on the sender's machine. */
+    struct gn_id replaces; /* This node's folder that the sender, one of its members, has taken over, or zero. */
+    const char *name;      /* The name of the folder's directory on the sender's machine. */
     struct gn_slice device_name;
     bool write;
     gn_wall_s expires;
@@ -105,7 +106,8 @@ struct gn_api_device {
     struct gn_slice name;
     const char *label;   /* The label of one of the device's admissions, or NULL. */
     const char *version; /* The release that the device has reported in a folder or space, or NULL. */
-    bool is_removed;     /* This node refuses the device until the user readmits it. */
+    bool is_online;
+    bool is_removed; /* This node refuses the device until the user readmits it. */
     const struct gn_api_permission *permissions;
     size_t permissions_len;
 };

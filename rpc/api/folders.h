@@ -72,6 +72,12 @@ struct gn_api_folders {
     size_t len;
 };
 
+/* The origin of a folder that a takeover has created. Both ids are zero for any other folder. */
+struct gn_api_folder_lineage {
+    struct gn_id previous; /* The folder that was taken over. */
+    struct gn_id first;    /* The folder in which the history started, or zero if the takeover has restarted it. */
+};
+
 struct gn_api_folder_add {
     const char *path;        /* An absolute path. */
     const char *ticket;      /* An unvalidated ticket of the folder to join, or NULL to create a new synced folder. */
@@ -81,6 +87,7 @@ struct gn_api_folder_add {
     bool must_be_reader; /* An invitation fails if its ticket can write. */
     bool is_offer;       /* The ticket is the invitation in an offer. */
     bool replace; /* If `path` is the root of another folder, the node leaves that folder and keeps its settings. */
+    struct gn_api_folder_lineage lineage;
 };
 
 struct gn_api_folder_takeover {
@@ -93,10 +100,12 @@ struct gn_api_takeover_offer {
     const char *name; /* The device's local name, or "" if the device is not paired. */
     bool write;
     const char *error; /* Why the device has not received the offer, or "". */
+    bool waits;        /* The device will receive the offer at the next contact. */
 };
 struct gn_api_takeover {
     struct gn_id id; /* The new folder. */
     const char *path;
+    bool keeps_history;
     const struct gn_api_takeover_offer *offers;
     size_t offers_len;
 };

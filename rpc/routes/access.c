@@ -23,6 +23,7 @@ static GN_JSON_TABLE(permission_json, struct gn_api_permission, "Permission", PE
 
 static GN_JSON_TABLE(device_json, struct gn_api_device, NULL, GN_FIELD(id), GN_FIELD(name, GN_NULL_IF_ZERO),
                      GN_FIELD(label, GN_NULLABLE), GN_FIELD(version, GN_NULLABLE), GN_FIELD_AS("removed", is_removed),
+                     GN_FIELD_AS("online", is_online),
                      GN_FIELD_LIST("permissions", permissions, permissions_len, permission_json));
 
 static GN_JSON_TABLE(open_ticket_json, struct gn_api_open_ticket, NULL, GN_FIELD(type, .choices = "invitation|ticket"),

@@ -214,16 +214,18 @@ static GN_JSON_TABLE(send_json, struct gn_api_offer_send, NULL, GN_FIELD(folder,
                      GN_FIELD(write, GN_OPTIONAL));
 static GN_JSON_TABLE(sent_json, struct gn_api_invitation, NULL, GN_FIELD_AS("invitation", id), GN_FIELD(expires));
 static GN_JSON_TABLE(offer_json, struct gn_api_offer, NULL, GN_FIELD(id), GN_FIELD(folder), GN_FIELD(name),
-                     GN_FIELD(device), GN_FIELD(device_name), GN_FIELD(write), GN_FIELD(expires));
+                     GN_FIELD(device), GN_FIELD(device_name), GN_FIELD(write), GN_FIELD(expires),
+                     GN_FIELD(replaces, GN_NULL_IF_ZERO));
 static GN_JSON_TABLE(offers_json, struct gn_api_offers, NULL, GN_FIELD_LIST("offers", items, len, offer_json));
 static GN_JSON_TABLE(offer_id_json, struct gn_slice, NULL, GN_FIELD_SELF("offer", GN_AS_PATH));
 
 static GN_JSON_TABLE(takeover_json, struct gn_api_folder_takeover, NULL, GN_FIELD(folder, GN_AS_PATH),
                      GN_FIELD(force, GN_OPTIONAL));
 static GN_JSON_TABLE(takeover_offer_json, struct gn_api_takeover_offer, NULL, GN_FIELD(device),
-                     GN_FIELD(name, GN_NULL_IF_ZERO), GN_FIELD(write), GN_FIELD(error, GN_NULL_IF_ZERO));
+                     GN_FIELD(name, GN_NULL_IF_ZERO), GN_FIELD(write), GN_FIELD(error, GN_NULL_IF_ZERO),
+                     GN_FIELD(waits));
 static GN_JSON_TABLE(taken_over_json, struct gn_api_takeover, NULL, GN_FIELD(id),
-                     GN_FIELD(path, .write = gn_rpc_path_write),
+                     GN_FIELD(path, .write = gn_rpc_path_write), GN_FIELD(keeps_history),
                      GN_FIELD_LIST("offers", offers, offers_len, takeover_offer_json));
 
 static void begin_takeover(struct gn_rpc_task *t, void *request)

@@ -108,6 +108,27 @@ static void offers_of_format_1_load_until_they_expire(void **state)
     assert_int_equal(count_stored(value, 11U + message.len, GN_E_VERSION), 0);
 }
 
+static void a_lineage_is_stored_where_earlier_releases_ignore_it(void **state)
+{
+    const struct gn_slice plain = message_of(1, 1, "Notes");
+    uint8_t message[GN_OFFER_MESSAGE_MAX] = {3, [1] = 7, [33] = 8};
+    const struct gn_slice bytes = gn_slice_of(message, plain.len + 64U);
+    struct gn_stored_list list;
+    struct gn_slice value;
+    (void)state;
+    memcpy(message + 65, plain.data + 1, plain.len - 1U);
+    assert_int_equal(gn_offers_receive(&offers, &(struct gn_id){{1}}, bytes), GN_OFFER_STORED);
+    assert_int_equal(gn_store_meta_get(offers.store, &value, "takeover-offers"), GN_OK);
+    assert_int_equal(value.data[0], 1);
+    assert_memory_equal(value.data + 11, message, bytes.len);
+    assert_int_equal(gn_offers_load(&offers, &list), GN_OK);
+    const struct gn_folder_offer *offer = list.items;
+    assert_true(list.len == 1 && offer->write && offer->lineage.previous.b[0] == 7 && offer->lineage.first.b[0] == 8);
+    gn_stored_list_fini(&list);
+    message[1] = 0;
+    assert_int_equal(gn_offers_receive(&offers, &(struct gn_id){{1}}, bytes), GN_OFFER_FAILED);
+}
+
 static void a_stored_reservation_leaves_no_room_for_another_device(void **state)
 {
     struct gn_stored_list list;
@@ -121,7 +142,7 @@ static void a_stored_reservation_leaves_no_room_for_another_device(void **state)
     gn_stored_list_fini(&list);
     assert_int_equal(gn_invitations_load(&list, gn_alloc_default(), offers.store), GN_OK);
     const struct gn_invitation *loaded = list.items;
-    assert_true(gn_invitation_is_reserved(loaded));
+    assert_true(gn_invitation_is_reserved(loaded) && gn_invitation_is_waiting(loaded));
     assert_true(gn_service_ticket_is_full(&loaded->ticket));
     assert_true(gn_service_ticket_has_device(&loaded->ticket, &device));
     gn_stored_list_fini(&list);
@@ -133,6 +154,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_a_named_peer_can_offer_and_only_its_own_invitation, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_full_list_refuses_new_offers_but_replaces_old_ones, set_up, tear_down),
         cmocka_unit_test_setup_teardown(offers_of_format_1_load_until_they_expire, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_lineage_is_stored_where_earlier_releases_ignore_it, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_stored_reservation_leaves_no_room_for_another_device, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
