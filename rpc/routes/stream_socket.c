@@ -34,11 +34,20 @@ struct stream_socket {
     bool failed; /* The WebSocket is closing with an error, so further messages are ignored. */
 };
 
+/* A long message ends before the sentence or the parenthesis that does not fit into a Close frame. */
+static size_t fit_reason(struct gn_slice text)
+{
+    for (size_t len = GN_WS_REASON_MAX - 1U; text.len > GN_WS_REASON_MAX && len > 0; len--)
+        if (memcmp(text.data + len, ". ", 2) == 0 || memcmp(text.data + len, " (", 2) == 0)
+            return len;
+    return gn_utf8_cut(text.data, text.len, GN_WS_REASON_MAX);
+}
+
 static void close_with(struct stream_socket *s, enum gn_err err, const char *detail)
 {
     char reason[GN_WS_REASON_MAX + 1];
     const struct gn_slice text = gn_slice_str(detail ? detail : gn_err_text(err));
-    const size_t len = gn_utf8_cut(text.data, text.len, GN_WS_REASON_MAX);
+    const size_t len = fit_reason(text);
     (void)snprintf(reason, sizeof reason, "%.*s", gn_utf8_is_valid(text.data, len) ? (int)len : 0,
                    (const char *)text.data);
     s->failed = true;

@@ -27,6 +27,7 @@
 #include "transport/ws/uv_ws.h"
 
 #define PIECE_MAX ((size_t)65536)
+#define LOGOUT_WAIT_S 2U
 
 struct pipe {
     struct gn_cli *cli;
@@ -38,7 +39,7 @@ struct pipe {
     /* State for copying data from stdin to the node. */
     uv_work_t reader;
     int cancel; /* An eventfd that interrupts the thread that reads stdin. */
-    bool reading, input_ended, skip_input;
+    bool reading, input_started, input_ended, skip_input;
     uint8_t input[PIECE_MAX];
     ssize_t input_len; /* Number of bytes that the last read from stdin returned, or a negative errno. */
     size_t unacknowledged;
@@ -93,6 +94,14 @@ static void start_reader(struct pipe *p)
     (void)uv_queue_work(&p->loop, &p->reader, read_input, on_input);
 }
 
+/* At a logout, ssh closes its pipes and immediately sends SIGHUP to its proxy, which would abort the stream. For other
+ * programs that abort is necessary, because their receivers cannot detect truncated data. */
+static void on_ssh_hangup(int number)
+{
+    (void)number;
+    (void)alarm(LOGOUT_WAIT_S);
+}
+
 static void on_input(uv_work_t *work, int status)
 {
     struct pipe *p = work->data;
@@ -103,6 +112,10 @@ static void on_input(uv_work_t *work, int status)
         fail(p, GN_EXIT_FAILED, "cannot read from stdin: ", strerror((int)-p->input_len));
         return;
     }
+    if (!p->input_started && p->input_len >= 8 && memcmp(p->input, "SSH-2.0-", 8) == 0 &&
+        signal(SIGHUP, on_ssh_hangup) == SIG_IGN)
+        (void)signal(SIGHUP, SIG_IGN);
+    p->input_started = true;
     p->unacknowledged += (size_t)p->input_len;
     send_message(p, false, gn_slice_of(p->input, (size_t)p->input_len));
     start_reader(p);
