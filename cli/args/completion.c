@@ -5,6 +5,10 @@
 #include "cli/args/cli.h"
 #include "node/config/config.h"
 
+/* The manual uses this alias like a command. */
+#define DEVICES_WORD "devices"
+#define DEVICES_SUMMARY "list the paired devices"
+
 /* Prints the first word of every command. A group such as "kv" is printed once. */
 static void put_first_words(FILE *out, const struct gn_cli_command *commands)
 {
@@ -15,6 +19,7 @@ static void put_first_words(FILE *out, const struct gn_cli_command *commands)
         if (!repeated)
             (void)fprintf(out, " %.*s", len, c->name);
     }
+    (void)fputs(" " DEVICES_WORD, out);
 }
 
 static void put_second_words(FILE *out, const struct gn_cli_command *commands)
@@ -261,6 +266,7 @@ void gn_cli_help_zsh(FILE *out, const struct gn_cli_command *commands)
                 "        words_of=(\n",
                 out);
     put_zsh_commands(out, commands, NULL);
+    (void)fputs("            '" DEVICES_WORD ":" DEVICES_SUMMARY "'\n", out);
     (void)fputs("        )\n        _describe command words_of\n        return\n    fi\n    case $command in\n", out);
     for (const struct gn_cli_command *c = commands; c->name; c++) {
         const size_t len = strcspn(c->name, " ");
@@ -351,5 +357,6 @@ void gn_cli_help_fish(FILE *out, const struct gn_cli_command *commands)
         if (takes_files(c))
             (void)fprintf(out, "complete -c ghostnet%s -F\n", condition);
     }
+    (void)fputs("complete -c ghostnet -n __ghostnet_at -a " DEVICES_WORD " -d '" DEVICES_SUMMARY "'\n", out);
     put_fish_options(out, "", gn_cli_globals);
 }

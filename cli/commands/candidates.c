@@ -11,7 +11,7 @@
 
 #define REQUEST_TIMEOUT GN_SECONDS(2) /* The user's shell is blocked while the request runs. */
 
-enum kind { NOTHING, PEERS, SPACES, FOLDERS, SERVICES, SCENARIOS, SETTINGS };
+enum kind { NOTHING, PEERS, SPACES, FOLDERS, SERVICES, OFFERS, SCENARIOS, SETTINGS, SWITCHES };
 
 /* The part of the command line that is already typed. */
 struct typed {
@@ -81,6 +81,9 @@ static enum kind kind_of_argument(const struct typed *t)
                  {"kv space ", "SPACE", SPACES},
                  {"kv space unname", "NAME", SPACES},
                  {"folder ", "FOLDER", FOLDERS},
+                 {"folder ", "DEVICE", PEERS},
+                 {"folder ", "OFFER", OFFERS},
+                 {"autostart", "on|", SWITCHES},
                  {"service ", "SERVICE", SERVICES},
                  {"config ", "KEY", SETTINGS}};
     const char *placeholder = t->command->args;
@@ -123,6 +126,7 @@ static void print_from_node(struct gn_cli *cli, enum kind kind)
     static const char *const sources[][2] = {[PEERS] = {"/v1/names", "names"},
                                              [SPACES] = {"/v1/spaces", "spaces"},
                                              [FOLDERS] = {"/v1/folders", "folders"},
+                                             [OFFERS] = {"/v1/offers", "offers"},
                                              [SERVICES] = {"/v1/streams", "services"}};
     json_t *response = NULL, *item = NULL;
     size_t i = 0;
@@ -162,6 +166,8 @@ void gn_cli_candidates_print(struct gn_cli *cli)
         print_setting_names();
     else if (kind == SCENARIOS)
         gn_cli_sim_print_scenario_names();
+    else if (kind == SWITCHES)
+        (void)puts("on\noff\nstatus");
     else if (kind != NOTHING)
         print_from_node(cli, kind);
 }

@@ -9,6 +9,7 @@ import { healthChecks, whyNotReady } from "./health.js";
 import { ofRekeys } from "./rekey.js";
 import { ofDownMembers } from "./spaces.js";
 import { state } from "./state.js";
+import { takeoverNotice } from "./takeover.js";
 
 const FAILED_SHOWN = 3;
 
@@ -16,7 +17,7 @@ function ofFolders() {
   return (state.folders ?? []).flatMap((folder) => {
     const item = (words) => ({ status: "warn", subject: folderName(folder), words, href: folderUrl(folder) });
     const isStuck = ["held", "blocked", "missing"].includes(folder.state);
-    return [isStuck && item(sentence(folder.detail ?? folderState(folder)[1])),
+    return [takeoverNotice(folder) && item(takeoverNotice(folder)), isStuck && item(sentence(folder.detail ?? folderState(folder)[1])),
       folder.conflicts > 0 && item(`${count(folder.conflicts, "file was", "files were")} changed on two devices. Choose the version to keep.`),
       folder.damaged > 0 && item(`${count(folder.damaged, "file is", "files are")} damaged on this disk.`)];
   });

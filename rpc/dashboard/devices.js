@@ -15,9 +15,9 @@ import { Table } from "./table.js";
 
 const RIGHTS = { own: "owner", write: "read and write", read: "read only", "rotate-key": "can change the key" };
 
-function presenceOf({ removed }, peer, isReached) {
+function presenceOf({ removed, online }, peer) {
   if (removed) return ["fail", "Removed"];
-  if (!peer?.connected && !isReached && peer?.state !== "good") return ["gone", "Not connected"];
+  if (!online && !peer?.connected && peer?.state !== "good") return ["gone", "Not connected"];
   return ["ok", peer?.path === "relayed" ? "Connected through a relay" : "Connected"];
 }
 
@@ -42,7 +42,7 @@ export function listDevices() {
   const members = (state.folders ?? []).flatMap((folder) => folder.members), contacts = lastContacts(members);
   const reached = new Set(members.filter((m) => m.reached).map((m) => m.id)), offers = state.access?.tickets.filter((t) => t.offered_to) ?? [];
   return devices.filter(({ id }) => id !== state.node?.id).map((d) => {
-    const [status, words] = presenceOf(d, state.peers.get(d.id), reached.has(d.id));
+    const [status, words] = presenceOf(d, state.peers.get(d.id));
     const label = d.name ?? short(d.id) + (d.label && !d.id.startsWith(d.label) ? ` (${d.label})` : "");
     const offered = offers.filter((t) => t.offered_to === d.id && !d.removed).map((t) => ({ ...t.for, right: t.right, invitation: t.id }));
     return { ...d, label, status, words, permissions: [...d.permissions ?? [], ...offered], order: `${d.removed ? 2 : d.name ? 0 : 1}${label.toLowerCase()}`,

@@ -5,13 +5,13 @@ import { addFolderButton, joinFolderButton } from "./add_folder.js";
 import { h, text, attribute, act, actionButton, field, sentence, showDialog, toast, confirm } from "./dom.js";
 import { conflictList } from "./folder_conflicts.js";
 import { ago, bytes, count, date } from "./format.js";
-import { peerName } from "./names.js";
+import { peerName, withNames } from "./names.js";
 import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
 import { rekeySection } from "./rekey.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
-import { takeoverButton } from "./takeover.js";
+import { takeoverButton, takeoverNotice } from "./takeover.js";
 import { ticketButton } from "./ticket.js";
 import { browseTrash } from "./trash.js";
 
@@ -100,7 +100,7 @@ function controls(id, current, refresh) {
       (f) => `Permanently delete ${count(f.trash_files, "version")} from the trash?`),
     control("Pause", (f) => f.state !== "paused", "POST", "/pause"),
     control("Resume", (f) => f.state === "paused", "POST", "/resume"),
-    { applies: (f) => f.role !== "owner", button: takeoverButton(current(), refresh) },
+    { applies: (f) => f.role !== "owner" && !takeoverNotice(f), button: takeoverButton(current(), refresh) },
     control("Stop syncing", () => true, "DELETE", "", async (f) => `Stop syncing ${f.path}? The files stay on the disk.${await unsentWarning(id)}`
       + (f.role === "owner" ? " This node owns the folder, so another device will have to take it over." : "")),
   ];
@@ -119,7 +119,7 @@ function details(folder, refresh) {
   ].map(([name, value]) => ({ name, value, element: h("dd", { class: "long" }) }));
   const problems = new Table("Paths that need attention", [
     { name: "Path", sort: (p) => p.path, stamp: (p) => p.path, cell: (p) => h("code", { class: "long" }, p.path) },
-    { name: "Reason", kind: "most wrap", sort: (p) => p.reason, cell: (p) => sentence(p.reason) },
+    { name: "Reason", kind: "most wrap", sort: (p) => p.reason, cell: (p) => sentence(withNames(p.reason)) },
   ], (p) => p.path, "cards");
   const members = new Table("Members", [
     { name: "Member", sort: (m) => m.id, stamp: (m) => m.id, cell: (m) => peerName(m.id) },
@@ -140,7 +140,7 @@ function details(folder, refresh) {
     h("details", {}, h("summary", {}, "Settings"), settings.element));
   function update(newer) {
     folder = newer;
-    text(detail, sentence(folder.detail ?? folderState(folder)[1]));
+    text(detail, takeoverNotice(folder) ?? sentence(folder.detail ?? folderState(folder)[1]));
     for (const fact of facts) text(fact.element, fact.value(folder));
     for (const { button, applies } of buttons) button.hidden = !applies(folder);
     problems.show(folder.problems);

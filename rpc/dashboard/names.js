@@ -15,6 +15,12 @@ export const nameOf = (id) => names.get(id) ?? short(id);
 // Returns the local name of the id that starts with `prefix`, or undefined.
 export const nameOfPrefix = (prefix) => (/^[a-z2-7]{8,52}$/.test(prefix) ? [...names].find(([id]) => id.startsWith(prefix))?.[1] : undefined);
 
+// Replaces the short ids in a sentence of the node with the names of devices, and of the given folders.
+export const withNames = (words, folders) => words.replace(/\b(folder|member) ([a-z2-7]{8})\b/g, (all, kind, id) => {
+  const name = kind === "member" ? nameOfPrefix(id) : folders?.find((f) => f.id.startsWith(id))?.path.split("/").pop();
+  return !name ? all : kind === "member" ? `member ${name}` : `folder ${name} (${id})`;
+});
+
 // Creates an element that shows nameOf(id) and follows later changes of the name.
 export const peerName = (id) => h("code", { class: "name", title: id, "data-peer": id }, nameOf(id));
 

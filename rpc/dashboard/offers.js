@@ -33,15 +33,16 @@ export async function showShareDialog(chosen) {
   async function share() {
     const { id, path } = selected(), name = device.selectedOptions[0].text;
     text(status, `Contacting ${name}…`);
-    await api.ask("POST", `/v1/folders/${id}/offers`, { device: device.value, write: right.value === "write" }).finally(() => text(status, ""));
+    const waits = await api.ask("POST", `/v1/folders/${id}/offers`, { device: device.value, write: right.value === "write" })
+      .then(() => false, (error) => error.code === "UNREACHABLE" || Promise.reject(error)).finally(() => text(status, ""));
     dialog.close();
-    toast(`Offered ${baseName(path)}. Accept the offer on ${name}.`);
+    toast(`Offered ${baseName(path)}. Accept the offer on ${name}${waits ? " when that device is back" : ""}.`);
     await loadAccess();
   }
   listFolders(chosen.folder);
   device.value = chosen.device ?? (paired.length === 1 ? paired[0].id : "");
   const dialog = showDialog("Share a folder", "small", h("form", { onsubmit: act(button, share) }, h("div", { class: "invite" }, field("Folder", folder), add),
-    field("Device", device, "The device must be running. Its user accepts the offer and chooses a directory."), field("Permission", right), status, button));
+    field("Device", device, "A device that is off gets the offer later. Its user accepts the offer and chooses a directory."), field("Permission", right), status, button));
 }
 
 async function acceptOffer(offer) {
@@ -53,9 +54,10 @@ async function acceptOffer(offer) {
   const known = state.folders.find((f) => f.id === offer.folder);
   if (known) return confirm(`${known.path} already syncs this folder. Accept the offered permission?`) && join(known.path);
   const mayReplace = (path) => confirm(`${path} is already synced. If ${offer.device_name} has taken that folder over, continue it there? Its files may be sent to all members of the offered folder.`);
-  // A device that has taken a folder over is no longer one of its members, but still has its permission.
+  // The offer of a device with 0.4.0 does not name the replaced folder, but that device still has its permission.
   const permissions = state.access?.devices.find((d) => d.id === offer.device)?.permissions ?? [];
-  const copy = state.folders.find((f) => f.role !== "owner" && baseName(f.path) === offer.name && permissions.some((p) => p.id === f.id));
+  const copy = state.folders.find((f) => f.id === offer.replaces)
+    ?? state.folders.find((f) => f.role !== "owner" && baseName(f.path) === offer.name && permissions.some((p) => p.id === f.id));
   if (copy && mayReplace(copy.path)) return join(copy.path, true);
   const { roots, new_folders: parent } = await api.get("/v1/roots"), name = offer.name.replace(/^\./, "_"), fresh = `${parent}/${name}`;
   if (parent && roots.length === 0 && confirm(`Sync into the new directory ${fresh}? Cancel to choose another place.`)) return join(fresh);
@@ -70,7 +72,7 @@ async function acceptOffer(offer) {
 function offerCard(offer) {
   const decline = () => api.ask("DELETE", `/v1/offers/${offer.id}`).then(loadOffers);
   return h("li", { "data-state": "asking" }, h("h2", { class: "long" }, `${offer.device_name} offers the folder ${offer.name}`),
-    h("p", { class: "note" }, offer.write ? "You can read and change its files." : "You can read its files."),
+    h("p", { class: "note" }, offer.replaces && "That device has taken over a folder that you sync. ", offer.write ? "You can read and change its files." : "You can read its files."),
     h("p", { class: "buttons" }, actionButton("Accept", () => acceptOffer(offer), { class: "main" }), actionButton("Decline", decline)));
 }
 

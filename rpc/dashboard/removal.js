@@ -5,7 +5,8 @@ import { h, act, showDialog } from "./dom.js";
 import { short } from "./format.js";
 import { nameOf } from "./names.js";
 import { rotateKey } from "./rotation.js";
-import { takeoverButton } from "./takeover.js";
+import { loadOffers } from "./state.js";
+import { takeoverButton, takeoverNotice } from "./takeover.js";
 
 export const describe = (item) => [item.kind, item.name || (item.id && short(item.id)), item.ticket && `(ticket ${item.ticket})`].filter(Boolean).join(" ");
 
@@ -28,7 +29,7 @@ function takeoverOf(step, onDone) {
     button.replaceWith("This device has taken the folder over.");
     return onDone();
   });
-  return step.kind === "folder" && step.right === "own" && step.state === "impossible" && h("p", {}, button);
+  return step.kind === "folder" && step.right === "own" && step.state === "impossible" && h("p", {}, takeoverNotice(step) ?? button);
 }
 
 // With `onTakenOver`, each folder that the device owns gets a button.
@@ -50,6 +51,7 @@ function showResult(output, result, onTakenOver) {
 // Shows the plan in a dialog, and calls `onRemoved` after the user has confirmed it.
 export async function planRemoval(peer, onRemoved) {
   const plan = await api.ask("POST", "/v1/access/remove", { peer, dry_run: true });
+  await loadOffers();
   const rekeys = plan.steps.filter((step) => step.members.length > 0);
   for (const step of rekeys) step.chosen = new Set(step.members.filter(isRecipient).map((member) => member.id));
   const remove = h("button", { type: "button", class: "main", onclick: act(null, async () => {

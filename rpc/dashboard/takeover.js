@@ -4,20 +4,28 @@ import * as api from "./api.js";
 import { h, actionButton, sentence, showDialog } from "./dom.js";
 import { nameOf } from "./names.js";
 import { baseName } from "./picker.js";
+import { state } from "./state.js";
 
-const outcome = ({ device, error }) => h("li", {}, error ? `${nameOf(device)} got no offer: ${sentence(error)} Share the folder with that device later.`
-  : `Accept the offer on ${nameOf(device)}.`);
+// Returns a sentence if another member has taken the folder over, and otherwise undefined.
+export function takeoverNotice({ id }) {
+  const offer = state.offers.find((o) => o.replaces === id);
+  return offer && `${offer.device_name} has taken this folder over. Accept its offer to keep syncing.`;
+}
+
+const outcome = ({ device, error, waits }) => h("li", {}, error && !waits ? `${nameOf(device)} got no offer: ${sentence(error)} Share the folder with that device later.`
+  : `Accept the offer on ${nameOf(device)}${waits ? " when that device is back" : ""}.`);
 
 // `onDone` receives the new folder as {id, path}.
 export const takeoverButton = ({ id, path }, onDone) => actionButton("Take over", () => {
   const force = h("input", { type: "checkbox" });
   async function takeOver() {
     const result = await api.ask("POST", `/v1/folders/${id}/takeover`, { force: force.checked });
-    output.replaceChildren(h("p", {}, "This device now owns the folder."), h("ul", {}, result.offers.map(outcome)));
+    output.replaceChildren(h("p", {}, "This device now owns the folder.",
+      !result.keeps_history && " The folder has a new history, so a device that is behind brings deleted files back."), h("ul", {}, result.offers.map(outcome)));
     await onDone(result);
   }
   const output = h("div", { class: "choice" },
-    h("p", {}, "If the device that added this folder is lost, take the folder over on one of the others. That device becomes the owner, stops syncing with the lost one, and offers the folder to the rest. They keep their files. Let them sync first, because an outdated device brings deleted files back."),
+    h("p", {}, "If the device that added this folder is lost, take the folder over on one of the others. That device becomes the owner, stops syncing with the lost one, and offers the folder to the rest. A device that is off gets the offer later, and then catches up."),
     h("label", { class: "entry" }, force, h("span", {}, "Force, even if this copy lacks files")), h("p", {}, actionButton("Take over the folder", takeOver, { class: "main" })));
   showDialog(`Take over ${baseName(path)}`, "small", output);
 });

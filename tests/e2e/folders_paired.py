@@ -2,7 +2,9 @@
 import json
 import os
 import pty
+import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from folders import Member, say, settle
 from libswarm import PROGRAM, Swarm, check, extended, main, wait_for
@@ -63,6 +65,78 @@ def a_member_takes_over_and_no_file_is_sent_again():
 
 
 @extended
+def devices_that_were_off_get_their_offers_and_catch_up():
+    with Swarm() as swarm:
+        desk, server, laptop, tv = paired(swarm, "desk", "server", "laptop", "tv")
+        (desk.root / "dir").mkdir()
+        for name in "dir/deleted", "edited", "stale":
+            (desk.root / name).write_text(name)
+        for member, offer in (server, ["server", "--write"]), (laptop, ["laptop", "--write"]), (tv, ["tv"]):
+            desk.folder("offer", *offer)
+            accept(member)
+        wait_for("all members", lambda: sum(m["reached"] for m in server.status()["members"]) == 3, 60)
+        settle(server, desk, laptop, tv)
+        for member in laptop, tv:
+            member.node.stop()
+        (desk.root / "thesis").rename(desk.root / "moved")
+        (desk.root / "dir/deleted").unlink()
+        (desk.root / "edited").write_text("newer")
+        (laptop.root / "stale").unlink()
+        expected = settle(desk, server)
+        del expected["stale"]
+        desk.node.kill()
+        new = json.loads(server.folder("takeover", "--yes", "--json"))
+        check(new["keeps_history"] and [o["waits"] for o in new["offers"]] == [True, True], f"{new}")
+        check("laptop has not received the offer of Notes" in say(server.node, "folder", "status", "Notes", cwd="/"), "no offer is shown")
+        server.node.kill()
+        server.node.start().wait_ready()
+        for member in tv, laptop:
+            member.node.start().wait_ready()
+            say(member.node, "connect", server.node.address)
+            wait_for("the offer", lambda: "server has taken over the folder Notes" in member.folder("status"), 60)
+            check(b"server has taken over the synced folder Notes" in member.node.cli("doctor").stdout, "doctor omits the takeover")
+            advice = say(member.node, "access", "remove", "desk", "--yes", code=6)
+            check("--replace" in advice and "folder takeover" not in advice, advice)
+            check(say(member.node, "help", "--suggest", "--", "folder", "accept") == "Notes", "the offer is not completed")
+            accept(member, "--replace")
+        check(settle(laptop, server, tv) == expected, "a missed change was undone")
+        online = {d["name"]: d["online"] for d in server.node.json("GET", "/v1/access")["devices"]}
+        check(online == {"desk": False, "laptop": True, "tv": True}, f"{online}")
+        server.folder("restore", "dir/deleted")
+        for member in server, laptop, tv:
+            member.node.stop()
+
+
+@extended
+def a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal():
+    with Swarm() as swarm:
+        desk, *others = paired(swarm, "desk", "kept", "revoked", "removed")
+        for member in others:
+            member.node.stop()
+        with ThreadPoolExecutor() as pool:
+            for done in pool.map(lambda name: desk.node.cli("folder", "offer", str(desk.root), name, "--write"), ["kept", "revoked", "removed"]):
+                check(done.returncode != 0 and b"waits for the next contact" in done.stderr, done.stderr)
+        desk.folder("revoke", "revoked")
+        say(desk.node, "access", "remove", "removed", "--yes")
+        say(desk.node, "access", "readmit", "removed")
+        desk.folder("rekey", "--old-tickets", "--yes")
+        kept = others[0]
+        check([t["offered_to"] for t in desk.node.json("GET", "/v1/access")["tickets"]] == [kept.node.id], "the wrong offers wait")
+        kept.node.start().wait_ready()
+        say(kept.node, "connect", desk.node.address)
+        wait_for("the offer", lambda: b"desk offers the folder Notes" in kept.node.cli("folder", "list").stderr, 60)
+        (desk.root / "thesis").write_bytes(os.urandom(1_000_000))
+        say(kept.node, "limits", "down=400KB")
+        accept(kept)
+        screen, terminal = pty.openpty()
+        subprocess.run([PROGRAM, "--data-dir", kept.node.dir, "folder", "status", "Notes", "--wait"], stdout=terminal, stderr=terminal,
+                       timeout=60, check=True)
+        check(re.search(rb"Notes \[.*% .* of .* left", shown := os.read(screen, 4096)), shown)
+        for member in desk, kept:
+            member.node.stop()
+
+
+@extended
 def the_newer_edit_keeps_the_name_after_a_takeover():
     with Swarm() as swarm:
         desk, server, laptop = paired(swarm, "desk", "server", "laptop")
@@ -71,7 +145,6 @@ def the_newer_edit_keeps_the_name_after_a_takeover():
             accept(member)
         settle(server, desk, laptop)
         desk.node.kill()
-        laptop.folder("pause")
         server.folder("takeover", "--yes", "--force")
         for member, name, text in (server, "a", "old"), (laptop, "a", "new"), (server, "b", "new"), (laptop, "b", "old"):
             draft = member.root.parent / "draft"
@@ -79,6 +152,7 @@ def the_newer_edit_keeps_the_name_after_a_takeover():
             os.utime(draft, (0, 1_600_000_000 + 60 * (text == "new")))
             draft.rename(member.root / name)
         wait_for("the server's scan", lambda: server.status()["files"] == 3, 60)
+        wait_for("the laptop's scan", lambda: laptop.status()["files"] == 3, 60)
         server.folder("offer", "laptop", "--write")
         accept(laptop, "--replace")
         settle(server, laptop)
@@ -135,6 +209,7 @@ def a_change_waits_while_a_program_has_the_file_open_for_writing():
             with open(desk.root / "thesis", "r+b"):
                 (laptop.root / "thesis").write_text("short")
                 check("open for writing" in str(desk.reach("blocked")["problems"]), f"{desk.status()}")
+                wait_for("the desk's name", lambda: "member desk is" in str(laptop.status()["detail"]))
                 check((desk.root / "thesis").stat().st_size == 100_000, "the open file was replaced")
             check(settle(desk, laptop) == {"thesis": (b"short", 0)}, "the change has not arrived")
         swarm.drain()
@@ -142,5 +217,6 @@ def a_change_waits_while_a_program_has_the_file_open_for_writing():
 
 if __name__ == "__main__":
     main(a_member_takes_over_and_no_file_is_sent_again, the_newer_edit_keeps_the_name_after_a_takeover,
+         devices_that_were_off_get_their_offers_and_catch_up, a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal,
          accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
          a_change_waits_while_a_program_has_the_file_open_for_writing)

@@ -9,6 +9,7 @@
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/access/rotate_key.h"
 #include "cli/commands/common/prompt.h"
+#include "cli/commands/folder/folder_names.h"
 
 #define REQUEST_TIMEOUT GN_MINUTES(5)
 
@@ -185,12 +186,13 @@ static bool is_recipient(const json_t *steps, const json_t *id)
     return false;
 }
 
-static void suggest_takeovers(const struct gn_cli *cli, const json_t *steps)
+static void suggest_takeovers(struct gn_cli *cli, const json_t *steps)
 {
     for (size_t i = 0; i < json_array_size(steps); i++) {
         const json_t *step = json_array_get(steps, i);
         if (has_state(step, "impossible") && strcmp(gn_cli_text(step, "kind"), "folder") == 0 &&
-            strcmp(gn_cli_text(step, "right"), "own") == 0)
+            strcmp(gn_cli_text(step, "right"), "own") == 0 && !cli->quiet &&
+            gn_cli_folder_print_received(cli, stderr, "", gn_cli_text(step, "id")) == 0)
             gn_cli_say(
                 cli,
                 "To continue the folder without the device, run 'ghostnet folder takeover %.8s' on one of your devices",

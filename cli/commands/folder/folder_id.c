@@ -94,13 +94,19 @@ int gn_cli_folder_get_list(struct gn_cli *cli, json_t **list, const char *name)
     return code;
 }
 
+const char *gn_cli_folder_name(const char *root)
+{
+    const char *slash = strrchr(root, '/');
+    return slash ? slash + 1 : root;
+}
+
 int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const char *text)
 {
-    struct gn_cli_folder by_path = {0};
+    struct gn_cli_folder by_path = {0}, by_name = {0};
     char path[PATH_MAX], id[GN_ID_TEXT_LEN + 1], shown[128];
     json_auto_t *folders = NULL;
     json_t *item = NULL;
-    size_t i = 0, matches = 0;
+    size_t i = 0, matches = 0, namesakes = 0;
     *out = by_path;
     const int code = gn_cli_folder_get_list(cli, &folders, "folders");
     if (code)
@@ -115,6 +121,8 @@ int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const c
         (void)snprintf(folder.root, sizeof folder.root, "%s", gn_cli_text(item, "path"));
         if (is_path && contains_path(&folder, path))
             by_path = folder;
+        if (strcmp(gn_cli_folder_name(folder.root), text) == 0 && namesakes++ == 0)
+            by_name = folder;
         if (prefix_len > 0 && strncmp(folder.id, prefix, prefix_len) == 0) {
             *out = folder;
             matches++;
@@ -126,6 +134,8 @@ int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const c
     if (*by_path.id &&
         (prefix_len == 0 || access(text, F_OK) == 0 || (matches == 0 && strcmp(path, by_path.root) == 0)))
         *out = by_path;
+    else if (matches == 0 && namesakes == 1 && access(text, F_OK) != 0)
+        *out = by_name;
     else if (matches > 1)
         return gn_cli_fail(GN_EXIT_USAGE, "several folders have an id that starts with '%s'. Give more of the id",
                            shown);

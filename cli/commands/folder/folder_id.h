@@ -6,7 +6,7 @@
 
 #include "cli/commands/common/cmd.h"
 
-#define GN_CLI_FOLDER_HELP "FOLDER is the folder's id, the first characters of the id, or a path inside the folder."
+#define GN_CLI_FOLDER_HELP "FOLDER is a path inside the folder, the name of its directory, or the start of its id."
 #define GN_CLI_FOLDER_SLOW GN_MINUTES(5) /* The timeout of a request that may wait for the disk. */
 
 struct gn_cli_folder {
@@ -16,8 +16,8 @@ struct gn_cli_folder {
     bool by_path; /* True if the user named the folder by a path and not by its id. */
 };
 
-/* Finds the folder that `text` names. A path may name the folder's root or anything below it. Returns an exit code,
- * after printing any error. */
+/* Finds the folder that `text` names. A path may name the folder's root or anything below it. A word that is neither an
+ * existing path nor an id may be the name of one folder. Returns an exit code, after printing any error. */
 int gn_cli_folder_find(struct gn_cli *cli, struct gn_cli_folder *out, const char *text);
 /* Works like gn_cli_folder_find, but succeeds with an empty id if there is no such folder. */
 int gn_cli_folder_look_up(struct gn_cli *cli, struct gn_cli_folder *out, const char *text);
@@ -45,6 +45,8 @@ int gn_cli_folder_post(struct gn_cli *cli, const char *target, json_t *body, jso
 
 /* Gets the array at /v1/NAME, which the caller releases, and returns an exit code. */
 int gn_cli_folder_get_list(struct gn_cli *cli, json_t **list, const char *name);
+/* Returns the name of a folder, which is the last component of its `root`. */
+const char *gn_cli_folder_name(const char *root);
 /* Returns the name in the list /v1/names of the device whose id starts with `id`, or `fallback`. */
 const char *gn_cli_folder_device_name(const json_t *names, const char *id, const char *fallback);
 /* Returns true if `text` can be an argument in a suggested command without quotes. */

@@ -8,10 +8,10 @@
 /* With `replaces`, the device has the folder's predecessor. */
 static void explain_offer(const struct gn_cli *cli, const char *root, const char *device, bool writes, bool replaces)
 {
-    const char *slash = strrchr(root, '/');
-    const bool has_name = slash && gn_cli_folder_is_plain(slash + 1);
+    const char *name = gn_cli_folder_name(root);
+    const bool has_name = gn_cli_folder_is_plain(name);
     gn_cli_say(cli, "offered the folder to %s with %s access. On that device, run 'ghostnet folder accept %s DIR%s%s",
-               device, writes ? "write" : "read-only", has_name ? slash + 1 : "OFFER",
+               device, writes ? "write" : "read-only", has_name ? name : "OFFER",
                replaces ? " --replace', where DIR is its copy of the folder" : "'",
                has_name ? "" : ". 'ghostnet folder offers' lists the offers there");
 }
@@ -45,9 +45,10 @@ const struct gn_cli_command gn_cli_cmd_folder_offer = {
     .name = "folder offer",
     .args = "FOLDER DEVICE",
     .summary = "share a synced folder with a paired device",
-    .help = "Offers the folder to DEVICE, which must be running. Each of the two nodes must have a name for the\n"
-            "other, as after 'ghostnet pair'. Only that device can join with the offer, for seven "
-            "days.\n\n" GN_CLI_FOLDER_HELP,
+    .help = "Offers the folder to DEVICE. Each of the two nodes must have a name for the other, as after\n"
+            "'ghostnet pair'. Only that device can join, for seven days after it has received the offer. If the\n"
+            "device is off, the exit code is not 0, but the node delivers the offer at the next "
+            "contact.\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_offer_options,
     .args_min = 2,
     .args_max = 2,
@@ -101,11 +102,15 @@ static void explain_takeover(const struct gn_cli *cli, const json_t *takeover)
     const json_t *offers = json_object_get(takeover, "offers");
     const char *id = gn_cli_text(takeover, "id");
     gn_cli_say(cli, "this device now owns the folder");
+    if (!json_is_true(json_object_get(takeover, "keeps_history")))
+        gn_cli_warn("the folder has a new history, so a member that is behind brings deleted files back");
     for (size_t i = 0; i < json_array_size(offers); i++) {
         const json_t *offer = json_array_get(offers, i);
         const char *name = gn_cli_text(offer, "name"), *error = gn_cli_text(offer, "error");
         const bool writes = json_is_true(json_object_get(offer, "write"));
-        if (*error)
+        if (json_is_true(json_object_get(offer, "waits")))
+            gn_cli_say(cli, "%s", error);
+        else if (*error)
             gn_cli_warn("%s. That device gets no changes until you run %s'ghostnet folder offer %.8s %s%s'", error,
                         *name ? "" : "'ghostnet pair' and ", id, *name ? name : "DEVICE", writes ? " --write" : "");
         else
@@ -128,7 +133,6 @@ static int cmd_folder_takeover(struct gn_cli *cli)
     code = gn_prompt_confirm(
         cli, GN_PROMPT_REFUSE, "the folder was not taken over",
         "%s will no longer sync with its present owner, and the other members must accept a new offer.\n"
-        "Let them sync first, because an outdated member brings deleted files back.\n"
         "%sMake this device the owner?",
         shown, folder.is_reader ? "The members will also receive the local changes of this read-only copy.\n" : "");
     if (!code)
@@ -143,7 +147,7 @@ static int cmd_folder_takeover(struct gn_cli *cli)
 
 static const struct gn_cli_option folder_takeover_options[] = {
     {"yes", 'y', NULL, "do not ask"},
-    {"force", 0, NULL, "proceed although this device may lack files"},
+    {"force", 0, NULL, "proceed although this device may lack files; unfinished downloads then restart the history"},
     {0},
 };
 
@@ -151,9 +155,10 @@ const struct gn_cli_command gn_cli_cmd_folder_takeover = {
     .name = "folder takeover",
     .args = "FOLDER",
     .summary = "become the owner of a folder whose owner is lost",
-    .help = "Replaces the folder with a new folder in the same directory, which this device owns, and prints the\n"
-            "new id. Run the command on one device that has all files. The other paired members get an offer, and\n"
-            "only they can join. They keep their files, and transfer nothing again.\n\n" GN_CLI_FOLDER_HELP,
+    .help =
+        "Replaces the folder with a new folder in the same directory, which this device owns, and prints the\n"
+        "new id. Run the command on one device that has all files. The other paired members get an offer, and\n"
+        "only they can join. A member that is off gets the offer later, and then catches up.\n\n" GN_CLI_FOLDER_HELP,
     .options = folder_takeover_options,
     .args_min = 1,
     .args_max = 1,

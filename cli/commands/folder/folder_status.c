@@ -8,10 +8,12 @@
 #include "cli/commands/access/members.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/folder/folder_id.h"
+#include "cli/commands/folder/folder_names.h"
 #include "cli/commands/kv/replicas.h"
 #include "cli/commands/network/reach.h"
 #include "cli/term/progress.h"
 #include "cli/term/table.h"
+#include "overlay/folder/engine.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(30)
 #define START_TIMEOUT GN_MINUTES(5) /* The node may be hashing a large file. */
@@ -62,6 +64,11 @@ static int cmd_folder_list(struct gn_cli *cli)
     gn_listing_fini(&listing);
     if (!gn_cli_warn_of_storage(cli) && i == 0 && !cli->json)
         gn_cli_say(cli, "this node has no synced folders. Add one with 'ghostnet folder add DIR'");
+    if (!cli->json && !cli->quiet) {
+        (void)fflush(stdout);
+        (void)gn_cli_folder_print_received(cli, stderr, "", NULL);
+        gn_cli_folder_print_sent(cli, stderr, "", NULL);
+    }
     json_decref(answer);
     return GN_EXIT_DONE;
 }
@@ -130,6 +137,9 @@ static void print_status(struct gn_cli *cli, const json_t *folder)
     if (gn_cli_number(folder, "trash_files") > 0)
         (void)printf("trash     %.0f (%s)\n", gn_cli_number(folder, "trash_files"), size);
     print_members(cli, folder, true);
+    (void)gn_cli_folder_print_received(cli, stdout, "offer     ", gn_cli_text(folder, "id"));
+    gn_cli_folder_print_sent(cli, stdout, "offer     ", gn_cli_text(folder, "id"));
+    gn_cli_folder_insert_names(cli, json_object_get(folder, "problems"), "reason");
     gn_cli_rekey_print_status(cli, "folders", gn_cli_text(folder, "id"), "warning   ");
     print_problems(folder);
 }
@@ -202,10 +212,43 @@ static void warn_if_alone(struct gn_cli *cli, const json_t *folder, gn_time_us *
     gn_cli_warn_if_only_lan_reaches(cli);
 }
 
+/* An estimate of a download's progress. The node counts a file as pending until its last byte has arrived. */
+struct download_meter {
+    double received, pending, bytes; /* The counters of the previous status. */
+    double done;                     /* The bytes that have arrived during the wait. */
+    double partial;                  /* The part of `done` that belongs to pending files. */
+};
+
+static double larger(double a, double b)
+{
+    return a > b ? a : b;
+}
+
+static void show_wait(struct gn_progress *bar, struct download_meter *m, const json_t *folder)
+{
+    char text[TEXT_MAX];
+    const double received = gn_cli_number(folder, "received_bytes"), pending = gn_cli_number(folder, "pending_bytes");
+    const double bytes = gn_cli_number(folder, "bytes");
+    const double arrived = m->pending > 0 ? larger(received - m->received, 0) : 0;
+    const double finished = larger(larger(m->pending - pending, bytes - m->bytes), 0);
+    *m = (struct download_meter){received, pending, bytes, m->done + arrived,
+                                 larger(m->partial + arrived - finished, 0)};
+    if (pending > 0) {
+        /* The node knows the sizes of only the requested files, so the other files count as equally large. */
+        const double all = pending * larger(gn_cli_number(folder, "pending") / GN_FOLDER_FETCHES_MAX, 1);
+        gn_cli_sanitize(text, sizeof text, gn_cli_folder_name(gn_cli_text(folder, "path")));
+        gn_progress_update(bar, text, (uint64_t)m->done, (uint64_t)(m->done + larger(all - m->partial, 1)), 0);
+    } else {
+        gn_cli_sanitize(text, sizeof text, gn_cli_text(folder, *gn_cli_text(folder, "detail") ? "detail" : "state"));
+        gn_progress_wait(bar, text);
+    }
+}
+
 static int cmd_folder_status(struct gn_cli *cli)
 {
     struct gn_cli_folder folder;
     struct gn_progress bar;
+    struct download_meter meter = {0};
     char target[GN_ID_TEXT_LEN + 16], text[TEXT_MAX];
     json_t *answer = NULL;
     const bool waits = gn_cli_value(cli, "wait") || gn_cli_value(cli, "selected");
@@ -232,8 +275,7 @@ static int cmd_folder_status(struct gn_cli *cli)
         if (code || !waits || is_wait_fulfilled(cli, answer) || !is_worth_waiting(answer, &blocked_since) ||
             gn_os_clock_now() >= deadline)
             break;
-        gn_cli_sanitize(text, sizeof text, gn_cli_text(answer, *gn_cli_text(answer, "detail") ? "detail" : "state"));
-        gn_progress_wait(&bar, text);
+        show_wait(&bar, &meter, answer);
         json_decref(answer);
         answer = NULL;
         (void)usleep(POLL_US);
@@ -273,8 +315,8 @@ const struct gn_cli_command gn_cli_cmd_folder_status = {
             "  held      most files were deleted, and the deletions wait for 'folder confirm' or 'folder restore'\n"
             "  blocked   some paths cannot be synced, or a reachable member is stuck; the reasons are listed\n"
             "  paused    'folder pause' has stopped the sync\n"
-            "  missing   the directory is gone or was replaced, for example because its disk is not mounted\n\n"
-            "FOLDER is the folder's id, the first characters of the id, or a path inside the folder. The default\n"
+            "  missing   the directory is gone or was replaced, for example because its disk is not "
+            "mounted\n\n" GN_CLI_FOLDER_HELP " The default\n"
             "is the current directory. Outside a folder, the command lists all folders.",
     .options = folder_status_options,
     .args_max = 1,

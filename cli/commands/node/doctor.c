@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "cli/commands/common/cmd.h"
+#include "cli/commands/folder/folder_names.h"
 #include "node/system/checks.h"
 #include "node/system/os_datadir.h"
 #include "rpc/json/json.h"
@@ -145,6 +146,8 @@ static int cmd_doctor(struct gn_cli *cli)
         gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = "/v1/nat"}, GN_SECONDS(10), NULL, &nat);
     if (!code)
         run_network_tests(cli, &nat);
+    if (!code && !cli->json)
+        gn_cli_folder_insert_names(cli, json_object_get(nat, "checks"), "text");
     if (!code && !print_report(cli, nat))
         code = GN_EXIT_FAILED;
     json_decref(nat);
