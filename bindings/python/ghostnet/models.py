@@ -350,7 +350,7 @@ class ConflictSide:
 
 @dataclass(frozen=True)
 class Offer:
-    """A synced folder that a paired device has offered to this node."""
+    """A synced folder that a paired device has offered to this node. `replaces` is the folder that it has taken over."""
     id: str
     folder: str
     name: str
@@ -358,11 +358,12 @@ class Offer:
     device_name: str
     write: bool
     expires: int
+    replaces: str | None = None
 
 
 @dataclass(frozen=True)
 class Takeover:
-    """The folder that has replaced a lost owner's folder. `errors` maps the id of each member that got no offer to the reason."""
+    """The folder that has replaced a lost owner's folder. `errors` maps the id of each member that has no offer yet to the reason."""
     id: str
     offered: list[str]
     errors: dict[str, str]

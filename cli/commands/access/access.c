@@ -135,6 +135,8 @@ static void print_device(const json_t *device, bool is_brief)
                  *label ? ")" : "");
     if (json_is_true(json_object_get(device, "removed")))
         (void)puts("  removed; this node refuses the device until you run 'ghostnet access readmit'");
+    else if (is_brief && json_object_get(device, "online"))
+        (void)puts(json_is_true(json_object_get(device, "online")) ? "  online" : "  offline");
     for (size_t i = 0; i < json_array_size(permissions); i++)
         print_permission(json_array_get(permissions, i), is_brief);
     if (json_array_size(permissions) == 0)
@@ -232,7 +234,7 @@ static int cmd_access(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option access_options[] = {
-    {"brief", 0, NULL, "list only the devices"},
+    {"brief", 0, NULL, "list only the devices, and show whether each is online"},
     {0},
 };
 
