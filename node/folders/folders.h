@@ -68,7 +68,7 @@ GN_MUST_CHECK enum gn_err gn_folders_check_join(struct gn_folders *all, char why
 
 /* Returns true if the owner of the folder `id` has given `member` a permission to write, and has not revoked it. */
 bool gn_folders_is_writer(const struct gn_folders *all, const struct gn_id *id, const struct gn_id *member);
-/* Returns true if `member` uses the writer's key that the revocation names. NULL stands for any member. */
+/* Returns true if `member` uses the writer's key that the revocation names. NULL matches any member. */
 bool gn_folders_revokes(const struct gn_folders *all, const struct gn_api_folder_revoke *req,
                         const struct gn_id *member);
 /* Returns the folder of this node that the offered folder replaces, if `sender` is its member, and otherwise zero. */

@@ -100,8 +100,8 @@ def devices_that_were_off_get_their_offers_and_catch_up():
             check(say(member.node, "help", "--suggest", "--", "folder", "accept") == "Notes", "the offer is not completed")
             accept(member, "--replace")
         check(settle(laptop, server, tv) == expected, "a missed change was undone")
-        online = {d["name"]: d["online"] for d in server.node.json("GET", "/v1/access")["devices"]}
-        check(online == {"desk": False, "laptop": True, "tv": True}, f"{online}")
+        devices = say(server.node, "devices")
+        check(f"{laptop.node.id}\n  online" in devices and f"{desk.node.id}\n  offline" in devices, devices)
         server.folder("restore", "dir/deleted")
         for member in server, laptop, tv:
             member.node.stop()
@@ -134,6 +134,23 @@ def a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal():
         check(re.search(rb"Notes \[.*% .* of .* left", shown := os.read(screen, 4096)), shown)
         for member in desk, kept:
             member.node.stop()
+
+
+@extended
+def a_forced_takeover_does_not_wait_for_the_lost_owners_files():
+    with Swarm() as swarm:
+        desk, server = paired(swarm, "desk", "server")
+        desk.folder("offer", "server", "--write")
+        accept(server)
+        settle(server, desk)
+        check("folder takeover" in server.folder("invite", "--write", code=6), "the refusal has no hint")
+        say(server.node, "limits", "down=100KB")
+        (desk.root / "video").write_bytes(os.urandom(5_000_000))
+        wait_for("the download", lambda: server.status()["pending_bytes"])
+        desk.node.kill()
+        check(not json.loads(server.folder("takeover", "--yes", "--force", "--json"))["keeps_history"], "the lost file is still listed")
+        check(server.reach("alone")["files"] == 1, f"{server.status()}")
+        server.node.stop()
 
 
 @extended
@@ -218,5 +235,6 @@ def a_change_waits_while_a_program_has_the_file_open_for_writing():
 if __name__ == "__main__":
     main(a_member_takes_over_and_no_file_is_sent_again, the_newer_edit_keeps_the_name_after_a_takeover,
          devices_that_were_off_get_their_offers_and_catch_up, a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal,
+         a_forced_takeover_does_not_wait_for_the_lost_owners_files,
          accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
          a_change_waits_while_a_program_has_the_file_open_for_writing)

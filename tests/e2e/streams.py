@@ -10,6 +10,7 @@ import itertools
 import json
 import os
 import select
+import signal
 import socket
 import struct
 import subprocess
@@ -478,8 +479,24 @@ def a_pipe_fails_if_a_half_closed_target_resets_before_it_has_received_everythin
                     check(pipe.process.wait(20) == (0 if reads else 1), f"wrong exit code: {pipe.read('err')}")
 
 
+def a_pipe_finishes_after_the_hangup_of_ssh_but_not_of_other_programs():
+    with Swarm() as swarm:
+        server, client = swarm.start(2)
+        check(client.cli("pipe", "nobody", "ssh", stdin=b"").stderr.endswith(b"(known: none)\n"), "the error is cut off")
+        with expose(server, "ssh", Echo().target, "--anyone"):
+            for greeting, code in ("SSH-2.0-test", 0), ("other data", -signal.SIGHUP):
+                signal.signal(signal.SIGHUP, signal.SIG_DFL)  # The test may run under nohup.
+                with Command(client, "pipe", server.id, "ssh", stdin=subprocess.PIPE) as pipe:
+                    os.write(pipe.process.stdin.fileno(), greeting.encode())
+                    wait_for("the echo", lambda: pipe.read("out") == greeting)
+                    pipe.process.send_signal(signal.SIGHUP)
+                    pipe.process.stdin.close()
+                    check(pipe.process.wait(WAIT) == code, f"{greeting}: the exit code is {pipe.process.returncode}")
+
+
 if __name__ == "__main__":
     main(a_pipe_fails_if_a_half_closed_target_resets_before_it_has_received_everything,
+         a_pipe_finishes_after_the_hangup_of_ssh_but_not_of_other_programs,
          only_allowed_peers_reach_the_target, tickets_are_limited_to_their_service_and_can_be_revoked,
          the_api_is_no_target_and_a_token_creates_none, each_direction_ends_separately_and_failures_are_resets,
          a_stalled_reader_stops_only_its_own_direction, connections_beyond_the_limit_wait_their_turn,

@@ -491,7 +491,10 @@ class Folder:
         return str((await self._http.call(request))["ticket"])
 
     async def offer(self, device: str, *, write: bool = False) -> str:
-        """Offers the folder to the paired device with this name or id, and returns the invitation's id. Only that device can join."""
+        """Offers the folder to the paired device with this name or id, and returns the invitation's id. Only that device can join.
+
+        If the device is off, the call fails, but the node delivers the offer at the next contact.
+        """
         request = Request("POST", "/v1/folders/{folder}/offers", self.id, body={"device": device, "write": write})
         return str((await self._http.call(request))["invitation"])
 
