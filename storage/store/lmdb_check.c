@@ -64,7 +64,9 @@ struct meta_head {
 struct check {
     const struct gn_alloc *alloc;
     int fd;
-    const struct gn_lmdb_visitor *visitor; /* NULL if the file is only checked. */
+    const struct gn_lmdb_visitor *visitor;           /* NULL if the file is only checked. */
+    void (*on_free_page)(void *data, uint64_t page); /* If this is set, the walk skips the tables. */
+    void *data;
     const char *why;
     size_t word; /* Word size of the program that wrote the file: 4 or 8 bytes. */
     uint64_t page_size;
@@ -212,6 +214,8 @@ static enum gn_err check_free_list(struct check *c, uint64_t offset, uint64_t le
             if (page < 2 || page > c->last_page || is_seen(c, page))
                 return report_corrupt(c, "a page is both free and in use");
             mark_seen(c, page); /* Marking the page also detects a duplicate in the free lists. */
+            if (c->on_free_page)
+                c->on_free_page(c->data, page);
         }
         if (e != GN_OK)
             return e;
@@ -299,7 +303,10 @@ static enum gn_err check_leaf_node(struct check *c, const uint8_t *page, size_t 
     } else if (node.flags & NODE_SUBTREE) {
         if (len != tree_head_len(c))
             return report_corrupt(c, "a table is damaged");
-        if (c->visitor && !c->visitor->on_table(c->visitor->data, key))
+        const char *only = c->visitor ? c->visitor->only_table : NULL;
+        if (only && !gn_slice_eq(key, gn_slice_str(only)))
+            return GN_OK;
+        if (c->visitor && !only && !c->visitor->on_table(c->visitor->data, key))
             return GN_E_CANCELLED;
         const struct tree_head sub = load_tree_head(c, page + data);
         return is_salvaging(c) ? salvage_table(c, &sub) : walk_tree(c, &sub, false);
@@ -611,7 +618,7 @@ static enum gn_err walk_file(struct check *c)
         e = c->seen ? GN_OK : GN_E_NO_MEMORY;
     }
     if (e == GN_OK)
-        e = walk_trees(c, &meta);
+        e = c->on_free_page ? walk_free_pages(c, &meta) : walk_trees(c, &meta);
     for (size_t i = 0; i < DEPTH_MAX; i++)
         gn_alloc_free(c->alloc, c->pages[i]);
     gn_alloc_free(c->alloc, c->seen);
@@ -630,6 +637,22 @@ enum gn_err gn_lmdb_check_file(const char **why, bool *foreign, const struct gn_
 enum gn_err gn_lmdb_check_visit(const struct gn_alloc *alloc, int fd, const struct gn_lmdb_visitor *visitor)
 {
     struct check c = {.alloc = alloc, .fd = fd, .why = "", .visitor = visitor};
+    return walk_file(&c);
+}
+
+enum gn_err gn_lmdb_check_commit(struct gn_lmdb_commit *out, int fd)
+{
+    struct check c = {.fd = fd};
+    struct meta_head meta = {0};
+    const enum gn_err e = read_meta(&c, &meta, UINT64_MAX);
+    *out = (struct gn_lmdb_commit){.number = meta.txn, .last_page = meta.last_page, .page_bytes = (size_t)c.page_size};
+    return e;
+}
+
+enum gn_err gn_lmdb_check_free_pages(const struct gn_alloc *alloc, int fd, void (*fn)(void *data, uint64_t page),
+                                     void *data)
+{
+    struct check c = {.alloc = alloc, .fd = fd, .on_free_page = fn, .data = data};
     return walk_file(&c);
 }
 

@@ -40,12 +40,23 @@ struct gn_lmdb_visitor {
     bool finds_orphans;
     enum gn_lmdb_header header;
     void *data;
+    const char *only_table; /* If this name is set, the walk skips all other tables, and `on_table` is not called. */
 };
 
 /* Checks the file like gn_lmdb_check_file, and passes its contents to `visitor`. Returns GN_E_CANCELLED if a callback
  * stopped the walk. */
 GN_MUST_CHECK enum gn_err gn_lmdb_check_visit(const struct gn_alloc *alloc, int fd,
                                               const struct gn_lmdb_visitor *visitor);
+
+struct gn_lmdb_commit {
+    uint64_t number, last_page;
+    size_t page_bytes;
+};
+/* Describes the last commit, and reads only the headers. Returns GN_E_CORRUPT or a file error. */
+GN_MUST_CHECK enum gn_err gn_lmdb_check_commit(struct gn_lmdb_commit *out, int fd);
+/* Calls `fn` for each free page of the last commit, and reads no table. Returns the errors of gn_lmdb_check_file. */
+GN_MUST_CHECK enum gn_err gn_lmdb_check_free_pages(const struct gn_alloc *alloc, int fd,
+                                                   void (*fn)(void *data, uint64_t page), void *data);
 
 /* Returns false if `fd` is not an LMDB file, or lacks one of the `len` named tables. Reads only three pages, and
  * returns true if they cannot decide the question, as in an incomplete copy. The tables must fit into one page. */

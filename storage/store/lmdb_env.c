@@ -17,6 +17,7 @@
 #include "base/slice.h"
 #include "storage/store/lmdb_check.h"
 #include "storage/store/lmdb_convert.h"
+#include "storage/store/os_commit_gate.h"
 
 /* Address space that is mapped beyond the used part of the file. It covers the largest possible batch, in which each
  * of GN_STORE_BATCH_OPS writes copies about 20 pages in addition to its payload. */
@@ -746,6 +747,7 @@ enum gn_err gn_lmdb_env_commit(struct gn_lmdb_env *env)
     env->write = NULL;
     if (!txn)
         return GN_E_IO;
+    gn_commit_gate_pass(env->error_fd, mdb_txn_id(txn));
     int rc = mdb_txn_commit(txn);
     /* Sync through error_fd to detect a lost write. This is needed even if LMDB returned a different error. */
     const bool has_lost_write = rc != 0 && !env->no_sync && fdatasync(env->error_fd) != 0;

@@ -1,10 +1,12 @@
 /* tests/fuzz/fuzz_space_log.c - decodes any bytes as the write-ahead log of spaces, and as the operations of a record.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
 #include "storage/spaces/lmdb_audit.h"
+#include "storage/spaces/os_live_log.h"
 #include "storage/spaces/wal_record.h"
 #include "tests/support/fuzz.h"
 
@@ -26,6 +28,26 @@ static void check_operations(struct gn_slice operations)
     }
     GN_CHECK(len == 0 || memcmp(again, operations.data, len) == 0);
     free(again);
+}
+
+static enum gn_err count_record_bytes(void *len, uint64_t offset, struct gn_slice bytes)
+{
+    *(size_t *)len += offset > 0 ? bytes.len : 0;
+    return GN_OK;
+}
+
+/* Returns the length of the records that a backup copies. */
+static size_t read_as_backup(struct gn_slice file, uint64_t generation, uint32_t first)
+{
+    uint64_t size = 0;
+    size_t len = 0;
+    FILE *copy = tmpfile();
+    GN_CHECK(copy && fwrite(file.data, 1, file.len, copy) == file.len && fflush(copy) == 0);
+    const enum gn_err err = gn_live_log_read(gn_alloc_default(), &size, fileno(copy),
+                                             (struct gn_wal_position){generation, first}, count_record_bytes, &len);
+    GN_CHECK(err ? len == 0 : size >= file.len);
+    (void)fclose(copy);
+    return len;
 }
 
 static struct gn_wal_scan check_file(struct gn_slice file, struct gn_slice receipt, uint64_t generation, uint32_t first)
@@ -60,9 +82,11 @@ static void check_damage(const uint8_t *data, size_t size, bool has_blocks)
     const struct gn_slice whole = gn_slice_of(file, first + 2U * step);
     struct gn_wal_scan scan = check_file(whole, gn_slice_of(NULL, 0), generation, base);
     GN_CHECK(!scan.has_gap && scan.len == 2U * record);
+    GN_CHECK(!has_blocks || read_as_backup(whole, generation, base) == scan.len);
     file[first + at / record * step + at % record] ^= data[2] | 1U;
     scan = check_file(whole, gn_slice_of(NULL, 0), generation, base);
     GN_CHECK(scan.has_gap == (at / record == wraps) && scan.len == record);
+    GN_CHECK(!has_blocks || read_as_backup(whole, generation, base) == (scan.has_gap ? 0 : record));
     uint8_t receipt[GN_WAL_RECEIPT];
     gn_wal_record_finish(receipt, sizeof receipt, generation, base + 2U);
     GN_CHECK(!has_blocks || check_file(whole, gn_slice_of(receipt, sizeof receipt), generation, base).has_gap);
