@@ -64,10 +64,9 @@ struct gn_cli {
     bool listening;               /* True if the command runs until Ctrl-C, so an interrupt is not an error. */
     int write_error;              /* The errno of a failed write to stdout, or 0. */
     bool allow_not_found;         /* If true, gn_cli_request returns GN_EXIT_NOT_FOUND without printing an error. */
-    bool allow_no_space;     /* If true, gn_cli_request succeeds on a full disk, and the response has status 507. */
-    bool is_optional;        /* If true, gn_cli_request prints no error when the request fails. */
-    bool stream_complete;    /* True if the command cancelled a streamed response on purpose. */
-    struct gn_progress *bar; /* The progress bar to clear before an error is printed, or NULL. */
+    bool is_optional;             /* If true, gn_cli_request prints no error when the request fails. */
+    bool stream_complete;         /* True if the command cancelled a streamed response on purpose. */
+    struct gn_progress *bar;      /* The progress bar to clear before an error is printed, or NULL. */
 };
 
 struct gn_cli_command {

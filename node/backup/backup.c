@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/hash.h"
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
@@ -19,10 +18,12 @@
 #include "node/backup/os_saved.h"
 #include "node/backup/os_sealed.h"
 #include "node/backup/settle.h"
+#include "node/backup/snapshot.h"
 #include "node/system/os_datadir.h"
 #include "node/system/os_notify.h"
 #include "overlay/files/manifest.h"
 #include "overlay/sodium_crypto.h"
+#include "storage/blob/os_blob_folder.h"
 
 #define RESTORING "restore.part" /* The subfolder of the data folder into which a backup is unpacked first. */
 #define IDENTITY_FILE "identity.key"
@@ -40,17 +41,6 @@ static enum gn_err fail_backup(char why[GN_BACKUP_WHY_MAX], enum gn_err err, con
     return err;
 }
 
-/* Syncs the folder that contains `path`, so that a new directory entry survives a crash. A folder that is writable
- * but not readable cannot be synced, which is not treated as an error. */
-static enum gn_err sync_folder_of(const char *path)
-{
-    char folder[PATH_MAX];
-    const char *slash = strrchr(path, '/');
-    (void)snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - path) + 1 : 1, slash ? path : ".");
-    const enum gn_err err = gn_os_file_sync_dir(folder);
-    return err == GN_E_PERMISSION ? GN_OK : err;
-}
-
 static enum gn_err make_parent_folders(char *path)
 {
     char *slash = strrchr(path, '/');
@@ -60,12 +50,7 @@ static enum gn_err make_parent_folders(char *path)
     return err;
 }
 
-static bool is_database(const struct gn_layout_entry *entry)
-{
-    return entry && (entry->kind == GN_LAYOUT_DATABASE || entry->kind == GN_LAYOUT_DATABASES);
-}
-
-/* ---- Copying the databases of a running node ---- */
+/* ---- Copying the databases for POST /v1/backup ---- */
 
 /* Counts copied bytes and periodically resets the service manager's watchdog. The copy blocks the event loop, which
  * can last for minutes on a slow disk. */
@@ -116,7 +101,7 @@ static enum gn_err copy_database(void *data, const char *path, const struct gn_l
 {
     const struct scratch *s = data;
     char from[PATH_MAX], to[PATH_MAX];
-    if (!is_database(entry))
+    if (!gn_saved_is_database(entry))
         return GN_OK;
     enum gn_err err = gn_datadir_join(from, s->folder, path);
     if (!err)
@@ -161,7 +146,7 @@ static enum gn_err remove_scratch_file(void *data, const char *path, const struc
 {
     const struct scratch *s = data;
     char full[PATH_MAX];
-    if (entry && (!s->only_databases || is_database(entry)) && gn_datadir_join(full, s->top, path) == GN_OK) {
+    if (entry && (!s->only_databases || gn_saved_is_database(entry)) && gn_datadir_join(full, s->top, path) == GN_OK) {
         (void)unlink(full);
         remove_empty_parents(full, strlen(s->top));
     }
@@ -183,9 +168,25 @@ void gn_backup_remove_copies(const char *folder)
 
 /* ---- Saving ------------------------------------------------------------------------------------------------------ */
 
+struct saving {
+    const struct gn_backup_job *job;
+    struct gn_sealed *out;
+    int fd;
+    bool has_write_error;
+    char path[PATH_MAX]; /* The file that is being read. */
+    unsigned omitted;
+};
+
+static enum gn_err seal_bytes(struct saving *s, struct gn_slice bytes)
+{
+    const enum gn_err err = gn_sealed_write(s->out, bytes);
+    s->has_write_error = err != GN_OK;
+    return err;
+}
+
 /* Encrypts exactly `size` bytes from `fd`, as declared in the entry's header. Returns GN_E_CHANGED if the file is
  * shorter. */
-static enum gn_err seal_content(struct gn_sealed *out, int fd, uint64_t size)
+static enum gn_err seal_content(struct saving *s, int fd, uint64_t size)
 {
     uint8_t buffer[GN_SEALED_PIECE];
     enum gn_err err = GN_OK;
@@ -195,20 +196,11 @@ static enum gn_err seal_content(struct gn_sealed *out, int fd, uint64_t size)
             continue;
         if (n <= 0)
             return n < 0 ? gn_err_from_errno(errno) : GN_E_CHANGED;
-        err = gn_sealed_write(out, gn_slice_of(buffer, (size_t)n));
+        err = seal_bytes(s, gn_slice_of(buffer, (size_t)n));
         size -= (uint64_t)n;
     }
     return err;
 }
-
-struct saving {
-    const struct gn_backup_job *job;
-    struct gn_sealed *out;
-    char copies[PATH_MAX];
-    char path[PATH_MAX]; /* The file that is being read. */
-    unsigned omitted;
-    uint64_t stamp; /* A fingerprint of the state of the databases. */
-};
 
 static bool is_user_content(const char *path, int fd)
 {
@@ -231,9 +223,9 @@ static enum gn_err seal_file(struct saving *s, const char *name)
     if (!err && !(s->job->no_content && is_user_content(name, fd))) {
         const int64_t mtime_ns = (int64_t)((uint64_t)st.st_mtim.tv_sec * NS_PER_SECOND + (uint64_t)st.st_mtim.tv_nsec);
         const size_t len = gn_entry_write_named(head, GN_ENTRY_FILE, (uint64_t)st.st_size, mtime_ns, name);
-        err = gn_sealed_write(s->out, gn_slice_of(head, len));
+        err = seal_bytes(s, gn_slice_of(head, len));
         if (!err)
-            err = seal_content(s->out, fd, (uint64_t)st.st_size);
+            err = seal_content(s, fd, (uint64_t)st.st_size);
     }
     (void)close(fd);
     return err;
@@ -243,14 +235,14 @@ static enum gn_err seal_file(struct saving *s, const char *name)
 static enum gn_err seal_omission(struct saving *s, const char *name)
 {
     uint8_t head[GN_ENTRY_HEAD_MAX];
-    return gn_sealed_write(s->out, gn_slice_of(head, gn_entry_write_named(head, GN_ENTRY_OMITTED, 0, 0, name)));
+    return seal_bytes(s, gn_slice_of(head, gn_entry_write_named(head, GN_ENTRY_OMITTED, 0, 0, name)));
 }
 
 static bool is_the_backup(const struct saving *s, const char *name)
 {
     char path[PATH_MAX];
     struct stat a, b;
-    return gn_datadir_join(path, s->job->folder, name) == GN_OK && stat(path, &a) == 0 && stat(s->job->file, &b) == 0 &&
+    return gn_datadir_join(path, s->job->folder, name) == GN_OK && stat(path, &a) == 0 && fstat(s->fd, &b) == 0 &&
            a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
@@ -271,8 +263,7 @@ static enum gn_err seal_live_file(void *data, const char *path, const struct gn_
     struct saving *s = data;
     if (!entry)
         return omit_foreign_file(s, path);
-    if (strcmp(path, IDENTITY_FILE) == 0 || strcmp(path, SETTINGS_FILE) == 0 ||
-        (s->job->is_running && is_database(entry)))
+    if (strcmp(path, IDENTITY_FILE) == 0 || strcmp(path, SETTINGS_FILE) == 0 || gn_saved_is_database(entry))
         return GN_OK;
     enum gn_err err = gn_datadir_join(s->path, s->job->folder, path);
     if (!err)
@@ -280,54 +271,44 @@ static enum gn_err seal_live_file(void *data, const char *path, const struct gn_
     return err == GN_E_NOT_FOUND ? GN_OK : err;
 }
 
-static enum gn_err seal_copy(void *data, const char *path, const struct gn_layout_entry *entry)
+static enum gn_err seal_piece(void *saving, const char *path, uint64_t offset, struct gn_slice bytes)
 {
-    struct saving *s = data;
-    if (!is_database(entry))
-        return GN_OK;
-    const enum gn_err err = gn_datadir_join(s->path, s->copies, path);
-    return err ? err : seal_file(s, path);
+    uint8_t head[GN_ENTRY_HEAD_MAX];
+    const size_t len = gn_entry_write_named(head, GN_ENTRY_PIECE, bytes.len, (int64_t)offset, path);
+    const enum gn_err err = seal_bytes(saving, gn_slice_of(head, len));
+    return err ? err : seal_bytes(saving, bytes);
+}
+
+static const char *describe_snapshot_error(enum gn_err err)
+{
+    if (err == GN_E_FULL)
+        return "the node changes them faster than the backup is written, and there is no room for the difference. Use "
+               "a faster destination, or set TMPDIR to a larger disk";
+    if (err == GN_E_CHANGED)
+        return "the node has overwritten them while this command was paused. Try again";
+    return err == GN_E_VERSION ? "the node runs an earlier release. Restart the node, or back up to a file"
+                               : gn_err_text(err);
 }
 
 /* A node that restarts deletes its copies. The record store always has a copy, so its absence reveals that. */
 static enum gn_err seal_copies(struct saving *s)
 {
-    enum gn_err err = gn_datadir_join(s->copies, s->job->folder, GN_BACKUP_COPIES);
+    char copies[PATH_MAX];
+    enum gn_err err = gn_datadir_join(copies, s->job->folder, GN_BACKUP_COPIES);
     if (!err)
-        err = gn_saved_each(s->copies, seal_copy, s);
+        err = gn_snapshot_read(copies, false, seal_piece, s);
     if (!err)
-        err = gn_datadir_join(s->path, s->copies, STORE_FILE);
+        err = gn_datadir_join(s->path, copies, STORE_FILE);
     return err || access(s->path, F_OK) == 0 ? err : gn_err_from_errno(errno);
 }
 
-/* Each commit of LMDB changes the file's header, even if the file's time is too coarse to show the commit. */
-static enum gn_err stamp_database(void *data, const char *path, const struct gn_layout_entry *entry)
+static enum gn_err seal_databases(struct saving *s, char why[GN_BACKUP_WHY_MAX])
 {
-    struct saving *s = data;
-    uint8_t header[8192] = {0};
-    struct stat st;
-    if (!is_database(entry) || gn_datadir_join(s->path, s->job->folder, path))
-        return GN_OK;
-    const int fd = open(s->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0)
-        return GN_OK; /* seal_copy reports the error. */
-    if (fstat(fd, &st) == 0 && read(fd, header, sizeof header) >= 0)
-        s->stamp ^= gn_hash_table(header, sizeof header) + (uint64_t)st.st_mtim.tv_sec * NS_PER_SECOND +
-                    (uint64_t)st.st_mtim.tv_nsec;
-    (void)close(fd);
-    return GN_OK;
-}
-
-/* Stores the databases that a running node is using. Returns GN_E_CHANGED if the node has written to them meanwhile. */
-static enum gn_err seal_live_databases(struct saving *s)
-{
-    (void)snprintf(s->copies, sizeof s->copies, "%s", s->job->folder);
-    enum gn_err err = gn_saved_each(s->copies, stamp_database, s);
-    if (!err)
-        err = gn_saved_each(s->copies, seal_copy, s);
-    if (!err)
-        err = gn_saved_each(s->copies, stamp_database, s);
-    return err || s->stamp == 0 ? err : GN_E_CHANGED;
+    const enum gn_err err = gn_snapshot_read(s->job->folder, s->job->is_running, seal_piece, s);
+    if (err && !s->has_write_error)
+        (void)snprintf(why, GN_BACKUP_WHY_MAX, "cannot back up the databases in %.300s: %s", s->job->folder,
+                       describe_snapshot_error(err));
+    return err;
 }
 
 static enum gn_err seal_settings(struct saving *s)
@@ -345,7 +326,7 @@ static enum gn_err seal_settings(struct saving *s)
     return seal_omission(s, s->path);
 }
 
-static enum gn_err seal_all(struct saving *s)
+static enum gn_err seal_all(struct saving *s, char why[GN_BACKUP_WHY_MAX])
 {
     uint8_t end[GN_ENTRY_HEAD];
     enum gn_err err = gn_datadir_join(s->path, s->job->folder, IDENTITY_FILE);
@@ -353,50 +334,142 @@ static enum gn_err seal_all(struct saving *s)
         err = seal_file(s, IDENTITY_FILE);
     if (!err)
         err = seal_settings(s);
-    if (!err && s->job->is_running)
-        err = s->job->lacks_copies ? seal_live_databases(s) : seal_copies(s);
+    if (!err)
+        err = s->job->uses_copies ? seal_copies(s) : seal_databases(s, why);
     if (!err)
         err = gn_saved_each(s->job->folder, seal_live_file, s);
     gn_entry_write_head(end, GN_ENTRY_END, 0);
     if (!err)
-        err = gn_sealed_write(s->out, gn_slice_of(end, sizeof end));
+        err = seal_bytes(s, gn_slice_of(end, sizeof end));
+    if (err && !*why && !s->has_write_error)
+        return fail_backup(why, err, "cannot back up", s->path, "");
     return err ? err : gn_sealed_finish(s->out);
+}
+
+/* Leaves `why` empty after an error of the output. */
+static enum gn_err write_backup(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job, int fd)
+{
+    struct saving s = {.job = job, .fd = fd};
+    struct stat st;
+    enum gn_err err = gn_sealed_create(&s.out, fd, GN_SEALED_FORMAT_4, job->passphrase);
+    if (!err)
+        err = seal_all(&s, why);
+    gn_sealed_close(s.out);
+    return !err && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && fsync(fd) != 0 ? gn_err_from_errno(errno) : err;
+}
+
+/* Creates the unfinished backup, and sets `path` to a path of that file. If possible, the file has no name in `folder`,
+ * so that it vanishes when the process is killed. */
+static int create_unfinished(char path[PATH_MAX], bool *is_named, const char *folder)
+{
+#ifdef O_TMPFILE
+    const int fd = access("/proc/self/fd", X_OK) == 0 ? open(folder, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600) : -1;
+    (void)snprintf(path, PATH_MAX, "/proc/self/fd/%d", fd);
+    if (fd >= 0)
+        return fd;
+#endif
+    *is_named = true;
+    errno = ENAMETOOLONG;
+    return gn_datadir_join(path, folder, ".ghostnet-unfinished-XXXXXX") ? -1 : mkostemp(path, O_CLOEXEC);
+}
+
+static enum gn_err write_backup_file(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job)
+{
+    char folder[PATH_MAX], path[PATH_MAX];
+    const char *file = job->file, *slash = strrchr(file, '/');
+    bool is_named = false;
+    (void)snprintf(folder, sizeof folder, "%.*s", slash ? (int)(slash - file) + 1 : 1, slash ? file : ".");
+    const int fd = create_unfinished(path, &is_named, folder);
+    if (fd < 0)
+        return gn_err_from_errno(errno);
+    enum gn_err err = write_backup(why, job, fd);
+    if (!err && !is_named && linkat(AT_FDCWD, path, AT_FDCWD, file, AT_SYMLINK_FOLLOW) != 0)
+        err = gn_err_from_errno(errno);
+    if (close(fd) != 0 && !err)
+        err = gn_err_from_errno(errno);
+    const int rc = !err && is_named ? gn_blob_folder_rename(AT_FDCWD, path, AT_FDCWD, file) : 0;
+    err = rc ? gn_err_from_errno(rc) : err;
+    if (err && is_named)
+        (void)unlink(path);
+    if (err)
+        return err;
+    /* The user may delete the node next. A folder that is writable but not readable cannot be synced. */
+    err = gn_os_file_sync_dir(folder);
+    return err == GN_E_PERMISSION ? GN_OK : err;
 }
 
 enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job)
 {
-    const char *file = job->file;
-    struct saving s = {.job = job};
     why[0] = '\0';
-    (void)snprintf(s.path, sizeof s.path, "%s", file);
-    const int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0)
-        return fail_backup(why, gn_err_from_errno(errno), "cannot create", file,
-                           errno == EEXIST ? "an existing backup is never overwritten. Choose another file name" : "");
-    enum gn_err err = gn_sealed_create(&s.out, fd, GN_SEALED_FORMAT_3, job->passphrase);
-    if (!err)
-        err = seal_all(&s);
-    gn_sealed_close(s.out);
-    if (!err && fsync(fd) != 0)
-        err = gn_err_from_errno(errno);
-    if (close(fd) != 0 && !err)
-        err = gn_err_from_errno(errno);
-    if (!err)
-        /* Also sync the folder that contains the backup, because the user may delete the original node right
-         * afterwards. */
-        err = sync_folder_of(file);
-    if (err) {
-        (void)unlink(file);
-        if (err == GN_E_NO_SPACE)
-            return fail_backup(why, err, "cannot write", file, "choose a larger disk, or use --no-content");
-        if (err == GN_E_CHANGED && job->lacks_copies)
-            return fail_backup(why, err, "cannot back up", job->folder,
-                               "the node is writing, and its disk has no room for a copy of the databases. Try again, "
-                               "or stop the node first");
-        return fail_backup(why, err, "cannot back up", s.path,
-                           err == GN_E_NO_MEMORY ? "encrypting a backup needs 64 MiB of free memory" : "");
+    const enum gn_err err = job->has_fd ? write_backup(why, job, job->fd) : write_backup_file(why, job);
+    if (!err || *why)
+        return err;
+    return fail_backup(why, err, "cannot write", job->file,
+                       err == GN_E_EXISTS      ? "an existing backup is never overwritten. Choose another file name"
+                       : err == GN_E_NO_SPACE  ? "choose a larger disk, or use --no-content"
+                       : err == GN_E_NO_MEMORY ? "encrypting a backup needs 64 MiB of free memory"
+                                               : "");
+}
+
+/* ---- Reading ---- */
+
+static const char *advice_for(enum gn_err err)
+{
+    switch ((int)err) {
+    case GN_E_AUTH:
+        return "the passphrase is wrong, or the file is damaged or truncated";
+    case GN_E_VERSION:
+        return "a newer version of ghostnet created this backup. Restore it with that version";
+    case GN_E_MALFORMED:
+        return "the file is not a ghostnet backup";
+    case GN_E_CLOSED:
+        return "the backup is truncated. Check that it was copied completely";
+    case GN_E_NO_MEMORY:
+        return "decrypting a backup needs 64 MiB of free memory, or 256 MiB if an earlier release created the backup";
+    default:
+        return "";
     }
-    return GN_OK;
+}
+
+/* Sets `*rejected` to the error of `fn`. */
+static enum gn_err read_parts(struct gn_sealed *in, enum gn_err *rejected, const struct gn_backup_notices *notices,
+                              gn_backup_part_fn fn, void *data)
+{
+    struct gn_entries_reader reader = {.head_len = 0};
+    bool has_identity = false;
+    enum gn_err err = GN_OK;
+    for (bool last = false; !err && !last;) {
+        struct gn_slice piece;
+        err = gn_sealed_read(in, &piece, &last);
+        while (!err && piece.len > 0) {
+            struct gn_entries_part part;
+            err = gn_entries_next(&reader, &part, &piece);
+            if (part.entry == GN_ENTRY_OMITTED) {
+                gn_backup_notice(notices, "the backup does not include %s%s", reader.path,
+                                 reader.path[0] == '/' ? "" : " of the original data folder");
+            } else if (part.entry != GN_ENTRY_END) {
+                has_identity |= strcmp(reader.path, IDENTITY_FILE) == 0;
+                err = *rejected = fn(data, &reader, &part);
+            }
+        }
+    }
+    return !err && (!reader.ended || !has_identity) ? GN_E_MALFORMED : err;
+}
+
+enum gn_err gn_backup_read(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job, gn_backup_part_fn fn,
+                           void *data)
+{
+    struct gn_sealed *in = NULL;
+    enum gn_err rejected = GN_OK;
+    const int fd = job->has_fd ? job->fd : open(job->file, O_RDONLY | O_CLOEXEC);
+    enum gn_err err = fd < 0 ? gn_err_from_errno(errno) : gn_sealed_open(&in, fd, job->passphrase);
+    if (!err)
+        err = read_parts(in, &rejected, job->notices, fn, data);
+    gn_sealed_close(in);
+    if (fd >= 0 && !job->has_fd)
+        (void)close(fd);
+    why[0] = '\0';
+    return err && !rejected ? fail_backup(why, err, "cannot read", job->file, advice_for(err)) : err;
 }
 
 /* ---- Restoring --------------------------------------------------------------------------------------------------- */
@@ -404,11 +477,11 @@ enum gn_err gn_backup_save(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_j
 struct restoring {
     const struct gn_backup_job *job;
     const char *folder; /* The absolute path of the data folder. */
-    struct gn_entries_reader reader;
     char top[PATH_MAX]; /* The temporary folder that holds the files until all of them are unpacked. */
     char path[PATH_MAX];
     int fd;
-    bool has_identity, has_blobs;
+    bool has_blobs;
+    bool has_all_files; /* False for the formats 1 and 2. */
 };
 
 static bool is_blob_file(const char *path)
@@ -416,64 +489,47 @@ static bool is_blob_file(const char *path)
     return gn_layout_saved(path)->kind == GN_LAYOUT_BLOBS;
 }
 
-static enum gn_err begin_file(struct restoring *r)
+static enum gn_err begin_file(struct restoring *r, const char *path, enum gn_entry entry)
 {
-    enum gn_err err = gn_datadir_join(r->path, r->top, r->reader.path);
+    enum gn_err err = gn_datadir_join(r->path, r->top, path);
     if (!err)
         err = make_parent_folders(r->path);
     if (err)
         return err;
-    r->has_identity = r->has_identity || strcmp(r->reader.path, IDENTITY_FILE) == 0;
-    r->has_blobs = r->has_blobs || is_blob_file(r->reader.path);
-    r->fd = open(r->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+    r->has_all_files |= entry == GN_ENTRY_FILE;
+    r->has_blobs |= is_blob_file(path);
+    r->fd = open(r->path, O_WRONLY | O_CREAT | (entry == GN_ENTRY_PIECE ? 0 : O_EXCL) | O_CLOEXEC | O_NOFOLLOW, 0600);
     return r->fd < 0 ? gn_err_from_errno(errno) : GN_OK;
 }
 
 /* Blobs are synced together later, because there can be a million. They keep their time, which the index records. */
-static enum gn_err end_file(struct restoring *r)
+static enum gn_err complete_file(int fd, const struct gn_entries_reader *reader, enum gn_entry entry)
 {
-    const int64_t ns = r->reader.mtime_ns > 0 ? r->reader.mtime_ns : 0;
+    const int64_t ns = reader->mtime_ns > 0 ? reader->mtime_ns : 0;
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
                                      {.tv_sec = (time_t)(ns / NS_PER_SECOND), .tv_nsec = (long)(ns % NS_PER_SECOND)}};
-    enum gn_err err = GN_OK;
-    if (is_blob_file(r->reader.path))
-        (void)futimens(r->fd, times); /* A file with a different time is merely hashed again. */
-    else if (fsync(r->fd) != 0)
-        err = gn_err_from_errno(errno);
-    if (close(r->fd) != 0 && !err)
-        err = gn_err_from_errno(errno);
-    r->fd = -1;
-    return err;
+    const off_t size = (off_t)reader->offset;
+    /* A store relies on its free pages when the disk is full, so they must not be holes. */
+    if (entry == GN_ENTRY_PIECE && (ftruncate(fd, size) != 0 || (fallocate(fd, 0, 0, size) != 0 && errno == ENOSPC)))
+        return gn_err_from_errno(errno);
+    if (!is_blob_file(reader->path))
+        return fsync(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    (void)futimens(fd, times); /* A file with a different time is merely hashed again. */
+    return GN_OK;
 }
 
-static enum gn_err write_part(struct restoring *r, const struct gn_entries_part *part)
+static enum gn_err write_part(void *data, const struct gn_entries_reader *reader, const struct gn_entries_part *part)
 {
-    if (part->entry == GN_ENTRY_OMITTED) {
-        gn_backup_notice(r->job->notices, "the backup does not include %s%s", r->reader.path,
-                         r->reader.path[0] == '/' ? "" : " of the original data folder");
-        return GN_OK;
-    }
-    enum gn_err err = part->begins ? begin_file(r) : GN_OK;
+    struct restoring *r = data;
+    enum gn_err err = part->begins ? begin_file(r, reader->path, part->entry) : GN_OK;
     if (!err)
-        err = gn_os_io_write(r->fd, part->bytes.data, part->bytes.len);
-    return !err && part->ends ? end_file(r) : err;
-}
-
-static enum gn_err unpack(struct restoring *r, struct gn_sealed *in)
-{
-    enum gn_err err = GN_OK;
-    for (bool last = false; !err && !last;) {
-        struct gn_slice piece;
-        err = gn_sealed_read(in, &piece, &last);
-        while (!err && piece.len > 0) {
-            struct gn_entries_part part;
-            err = gn_entries_next(&r->reader, &part, &piece);
-            if (!err && part.entry != GN_ENTRY_END)
-                err = write_part(r, &part);
-        }
+        err = gn_os_io_write_at(r->fd, part->bytes.data, part->bytes.len, part->offset);
+    if (!err && part->completes)
+        err = complete_file(r->fd, reader, part->entry);
+    if (!err && part->ends) {
+        err = close(r->fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+        r->fd = -1;
     }
-    if (!err && (!r->reader.ended || !r->has_identity))
-        err = GN_E_MALFORMED;
     return err;
 }
 
@@ -542,7 +598,7 @@ static enum gn_err move_into_place(struct restoring *r)
         err = sync_file_system(r->folder);
     if (!err)
         err = settle_restored(r);
-    if (!err && !(r->reader.seen & 1U << GN_ENTRY_FILE))
+    if (!err && !r->has_all_files)
         gn_backup_notice(r->job->notices,
                          "a backup of an earlier release has no API tokens and no generated certificates. "
                          "Create limited tokens again with 'ghostnet token new'. It also does not record a network "
@@ -575,40 +631,17 @@ static enum gn_err lock_target(struct gn_datadir *lock, char why[GN_BACKUP_WHY_M
     return GN_OK;
 }
 
-static const char *advice_for(enum gn_err err)
+static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX])
 {
-    switch ((int)err) {
-    case GN_E_AUTH:
-        return "the passphrase is wrong, or the file is damaged";
-    case GN_E_VERSION:
-        return "a newer version of ghostnet created this backup. Restore it with that version";
-    case GN_E_MALFORMED:
-        return "the file is not a ghostnet backup";
-    case GN_E_CLOSED:
-        return "the backup is truncated. Check that it was copied completely";
-    case GN_E_NO_MEMORY:
-        return "decrypting a backup needs 64 MiB of free memory, or 256 MiB if an earlier release created the backup";
-    default:
-        return "";
-    }
-}
-
-static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX], int fd)
-{
-    struct gn_sealed *sealed = NULL;
     remove_tree(r->folder, RESTORING, false);
-    enum gn_err err = gn_sealed_open(&sealed, fd, r->job->passphrase);
-    if (!err)
-        err = unpack(r, sealed);
-    gn_sealed_close(sealed);
+    enum gn_err err = gn_backup_read(why, r->job, write_part, r);
     if (r->fd >= 0)
         (void)close(r->fd);
     const bool unpacked = !err;
     if (unpacked)
         err = move_into_place(r);
-    if (err)
-        (void)fail_backup(why, err, *advice_for(err) ? "cannot restore" : "cannot write",
-                          *advice_for(err) ? r->job->file : r->path, advice_for(err));
+    if (err && !*why)
+        (void)fail_backup(why, err, "cannot write", r->path, "");
     if (!err || !unpacked) /* After a failed move, the temporary folder stays as a marker that allows a retry. */
         remove_tree(r->folder, RESTORING, false);
     return err;
@@ -616,21 +649,17 @@ static enum gn_err fill_target(struct restoring *r, char why[GN_BACKUP_WHY_MAX],
 
 enum gn_err gn_backup_restore(char why[GN_BACKUP_WHY_MAX], const struct gn_backup_job *job)
 {
-    const char *folder = job->folder, *file = job->file;
+    const char *folder = job->folder;
     struct restoring r = {.job = job, .fd = -1};
     struct gn_datadir lock;
     enum gn_err err = gn_datadir_join(r.top, folder, RESTORING);
     if (err)
         return fail_backup(why, err, "cannot use the data folder", folder, "use a shorter path");
-    const int fd = open(file, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return fail_backup(why, gn_err_from_errno(errno), "cannot read", file, "");
     err = lock_target(&lock, why, folder, r.top);
     if (!err) {
         r.folder = lock.path;
-        err = fill_target(&r, why, fd);
+        err = fill_target(&r, why);
         gn_datadir_close(&lock);
     }
-    (void)close(fd);
     return err;
 }

@@ -5,6 +5,8 @@
 
 #include "node/system/layout.h"
 
+#define OFFSET_MAX (UINT64_C(1) << 48U)
+
 static const char *const fixed_paths[GN_ENTRY_FILE] = {
     [GN_ENTRY_END] = "",
     [GN_ENTRY_IDENTITY] = "identity.key",
@@ -44,7 +46,7 @@ static void skip(struct gn_slice *in, size_t len)
 /* Returns the length of the current header, as far as the bytes in `r->head` reveal it. */
 static size_t expected_head_len(const struct gn_entries_reader *r)
 {
-    if (r->head_len == 0 || (r->head[0] != GN_ENTRY_FILE && r->head[0] != GN_ENTRY_OMITTED))
+    if (r->head_len == 0 || r->head[0] < GN_ENTRY_FILE || r->head[0] >= GN_ENTRY_COUNT)
         return GN_ENTRY_HEAD;
     return GN_ENTRY_NAMED_HEAD + (r->head_len < GN_ENTRY_NAMED_HEAD ? 0U : r->head[GN_ENTRY_NAMED_HEAD - 1U]);
 }
@@ -55,10 +57,12 @@ static bool read_entry_path(struct gn_entries_reader *r, uint8_t number)
     const size_t len = is_named ? r->head[GN_ENTRY_NAMED_HEAD - 1U] : strlen(fixed_paths[number]);
     memcpy(r->path, is_named ? (const char *)r->head + GN_ENTRY_NAMED_HEAD : fixed_paths[number], len);
     r->path[len] = '\0';
-    r->mtime_ns = is_named ? (int64_t)gn_load_u64(r->head + GN_ENTRY_HEAD) : 0;
+    r->offset = number == GN_ENTRY_PIECE ? gn_load_u64(r->head + GN_ENTRY_HEAD) : 0;
+    r->mtime_ns = number == GN_ENTRY_FILE ? (int64_t)gn_load_u64(r->head + GN_ENTRY_HEAD) : 0;
     if (!is_named)
         return !(r->seen & 1U << number);
-    return strlen(r->path) == len && (number == GN_ENTRY_FILE ? gn_layout_saved(r->path) != NULL : r->left == 0);
+    return strlen(r->path) == len && r->offset <= OFFSET_MAX &&
+           (number == GN_ENTRY_OMITTED ? r->left == 0 : gn_layout_saved(r->path) != NULL);
 }
 
 /* Parses and validates the complete entry header in `r->head`. */
@@ -96,6 +100,9 @@ enum gn_err gn_entries_next(struct gn_entries_reader *r, struct gn_entries_part 
     const size_t len = min_size(in->len, r->left);
     *part = (struct gn_entries_part){
         .entry = r->entry, .begins = begins, .ends = len == r->left, .bytes = gn_slice_of(in->data, len)};
+    part->completes = r->entry == GN_ENTRY_PIECE ? r->left == 0 : part->ends;
+    part->offset = r->offset;
+    r->offset += len;
     r->left -= len;
     skip(in, len);
     if (part->ends)

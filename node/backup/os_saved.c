@@ -64,3 +64,8 @@ enum gn_err gn_saved_each(const char *folder, gn_saved_fn fn, void *data)
 {
     return list_subfolder(&(struct saved_listing){.folder = folder, .fn = fn, .data = data}, "", visit_top_name);
 }
+
+bool gn_saved_is_database(const struct gn_layout_entry *entry)
+{
+    return entry && (entry->kind == GN_LAYOUT_DATABASE || entry->kind == GN_LAYOUT_DATABASES);
+}

@@ -13,4 +13,6 @@ typedef enum gn_err (*gn_saved_fn)(void *data, const char *path, const struct gn
  * first error of `fn` or of the listing. A missing folder counts as empty. */
 GN_MUST_CHECK enum gn_err gn_saved_each(const char *folder, gn_saved_fn fn, void *data);
 
+bool gn_saved_is_database(const struct gn_layout_entry *entry); /* `entry` may be NULL. */
+
 #endif

@@ -123,7 +123,7 @@ static enum gn_err check_head(const struct gn_sealed *s, size_t len)
     if (len < PASSES_AT || memcmp(s->head, MAGIC, MAGIC_LEN) != 0)
         return GN_E_MALFORMED;
     const uint32_t format = gn_load_u32(s->head + FORMAT_AT);
-    if (format < GN_SEALED_FORMAT_1 || format > GN_SEALED_FORMAT_3)
+    if (format < GN_SEALED_FORMAT_1 || format > GN_SEALED_FORMAT_4)
         return GN_E_VERSION;
     const uint32_t passes = gn_load_u32(s->head + PASSES_AT);
     const uint64_t memory = gn_load_u64(s->head + MEMORY_AT);

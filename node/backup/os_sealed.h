@@ -13,8 +13,14 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-/* Format 2 adds limits.ini, and format 3 all other files of the node. New backups have format 3. */
-enum gn_sealed_format { GN_SEALED_FORMAT_1 = 1, GN_SEALED_FORMAT_2 = 2, GN_SEALED_FORMAT_3 = 3 };
+/* Format 2 adds limits.ini, and format 3 all other files of the node. New backups have format 4, which stores
+ * the databases in pieces. */
+enum gn_sealed_format {
+    GN_SEALED_FORMAT_1 = 1,
+    GN_SEALED_FORMAT_2 = 2,
+    GN_SEALED_FORMAT_3 = 3,
+    GN_SEALED_FORMAT_4 = 4
+};
 
 #define GN_SEALED_PIECE 65536U
 

@@ -245,7 +245,7 @@ def limits_are_saved_although_the_settings_are_read_only():
             done = (m.service.cli if args[0] == "backup" else run)(*args, "--passphrase-file", m.home + "/passphrase")
             check(done.returncode == 0, str(done.stderr))
         check(pathlib.Path(restored, "limits.ini").read_text() == saved.read_text(), "the backup lacks the limits")
-        check(pathlib.Path(backup).read_bytes()[16:20] == bytes([0, 0, 0, 3]), "expected backup format 3")
+        check(pathlib.Path(backup).read_bytes()[16:20] == bytes([0, 0, 0, 4]), "expected backup format 4")
 
         for text, reason in ("[limits]\nup = much\n", "limits.ini:2"), ("[api]\ngroup = root\n", "expected a limit"):
             saved.write_text(text)

@@ -21,6 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             GN_CHECK(part.entry == GN_ENTRY_END
                          ? part.bytes.len == 0
                          : part.entry == GN_ENTRY_OMITTED || (r.path[0] != '/' && !strstr(r.path, "../")));
+            GN_CHECK(part.offset + part.bytes.len < INT64_MAX && (part.ends || !part.completes));
             bytes += part.bytes.len;
         }
     }

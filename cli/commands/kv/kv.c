@@ -747,13 +747,15 @@ const struct gn_cli_command gn_cli_cmd_kv_import = {
 
 static int cmd_kv_export(struct gn_cli *cli)
 {
-    const int code = split_prefix_argument(cli);
+    const int code = gn_cli_value(cli, "backup") ? GN_EXIT_DONE : split_prefix_argument(cli);
     return code ? code : gn_cli_kv_export(cli, cli->args_len ? cli->args[0] : "", kv_target);
 }
 
 static const struct gn_cli_option kv_export_options[] = {
     {"space", 0, "SPACE", "export this replicated space instead of this node's own keys"},
     {"format", 0, "FORMAT", "jsonl for JSON Lines (the default), or env for KEY=VALUE lines"},
+    {"backup", 0, "FILE", "read the space from this backup, or from stdin for '-'; no node is needed"},
+    {"passphrase-file", 0, "FILE", "read the backup's passphrase from the first line of FILE instead of prompting"},
     {0},
 };
 
@@ -762,7 +764,9 @@ const struct gn_cli_command gn_cli_cmd_kv_export = {
     .args = "[PREFIX]",
     .summary = "print keys and values for 'kv import'",
     .help = "Prints the keys that start with PREFIX and their values, in sorted order. Only JSON Lines can hold\n"
-            "binary values and expiry times. The output is not a snapshot: it may include concurrent writes.",
+            "binary values and expiry times. The output is not a snapshot: it may include concurrent writes.\n\n"
+            "To undo a deletion, pipe the output of --backup into 'ghostnet kv import --space SPACE'. That also\n"
+            "overwrites newer values of the exported keys.",
     .options = kv_export_options,
     .args_max = 1,
     .run = cmd_kv_export,

@@ -1,12 +1,15 @@
 /* cli/commands/kv/kv_export.c - prints the keys and values of a space in a form that `kv import` reads. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/base64.h"
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/common/value.h"
 #include "cli/commands/kv/kv_bulk.h"
 #include "cli/commands/kv/replicas.h"
+#include "cli/commands/node/backup.h"
 #include "rpc/json/kv_file.h"
 
 struct export
@@ -19,19 +22,18 @@ struct export
     size_t printed;
     bool is_incomplete, is_offline, is_damaged; /* The state of the replica when the first page was read. */
     char behind[80];
+    int code; /* The exit code of the last key from a backup. */
 };
 
-static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
+static int print_key_value(const struct export *ex, struct gn_slice key, struct gn_slice value, json_int_t expires)
 {
-    const char *name = gn_cli_text(entry, "key");
-    const struct gn_slice key = gn_slice_str(name);
-    json_t *expires = json_object_get(entry, "expires");
-    char shown[100];
+    char name[100], shown[100];
     if (ex->as_pairs && gn_kv_file_is_text(key) && gn_kv_file_is_text(value)) {
         gn_kv_file_print_pair(stdout, key, value);
         return GN_EXIT_DONE;
     }
     if (ex->as_pairs) {
+        (void)snprintf(name, sizeof name, "%.*s", (int)key.len, (const char *)key.data);
         gn_cli_sanitize(shown, sizeof shown, name);
         return gn_cli_fail(GN_EXIT_FAILED,
                            "kv export: cannot write '%s' as KEY=VALUE, because it has binary data. The output is "
@@ -39,11 +41,17 @@ static int print_entry(const struct export *ex, const json_t *entry, struct gn_s
                            shown);
     }
     json_t *line = gn_kv_file_json(key, value);
-    const bool failed = !line || (json_integer_value(expires) != 0 && json_object_set(line, "expires", expires) != 0);
+    const bool failed = !line || (expires != 0 && json_object_set_new(line, "expires", json_integer(expires)) != 0);
     if (!failed)
         gn_cli_print_json(line);
     json_decref(line);
     return failed ? gn_cli_fail(GN_EXIT_FAILED, "kv export: out of memory") : GN_EXIT_DONE;
+}
+
+static int print_entry(const struct export *ex, const json_t *entry, struct gn_slice value)
+{
+    return print_key_value(ex, gn_slice_str(gn_cli_text(entry, "key")), value,
+                           json_integer_value(json_object_get(entry, "expires")));
 }
 
 static int export_listed_value(struct export *ex, const json_t *entry)
@@ -117,6 +125,56 @@ static int report_export(const struct export *ex)
     return GN_EXIT_DONE;
 }
 
+static bool export_saved_key(void *data, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+{
+    struct export *ex = data;
+    ex->code = print_key_value(ex, key, value, (json_int_t)expires);
+    ex->printed++;
+    ex->cli->write_error = ferror(stdout) ? errno : 0;
+    return !ex->code && !ex->cli->write_error;
+}
+
+static int export_saved_space(struct export *ex, const struct gn_contents *c, const char *name, const char *prefix)
+{
+    const struct gn_contents_space *space = NULL;
+    struct gn_id id;
+    const bool is_id = gn_id_parse(&id, name, strlen(name)) == GN_OK;
+    for (const struct gn_contents_space *s = c->spaces; s < c->spaces + c->spaces_len; s++)
+        if (!s->is_folder && (is_id ? gn_id_eq(&s->id, &id) : strcasecmp(s->name, name) == 0))
+            space = s;
+    if (!space)
+        return gn_cli_fail(GN_EXIT_NOT_FOUND,
+                           "kv export: the backup has no space '%.52s'. 'ghostnet restore --check' lists its spaces",
+                           name);
+    if (space->is_storage_only)
+        return gn_cli_fail(GN_EXIT_REFUSED,
+                           "kv export: the backup has a storage-only replica, which cannot decrypt the "
+                           "space. Restore the backup, and join with a read ticket");
+    const enum gn_err err = gn_contents_each_key(c, space, gn_slice_str(prefix), export_saved_key, ex);
+    if (ex->code)
+        return ex->code;
+    if (ex->cli->write_error || gn_cli_end_line(ex->cli))
+        return gn_cli_report_write_error(ex->cli);
+    if (err)
+        return gn_cli_fail(GN_EXIT_FAILED, "kv export: cannot read the space: %s. The output is incomplete",
+                           gn_err_text(err));
+    (void)snprintf(ex->behind, sizeof ex->behind, "%s", space->why_incomplete ? space->why_incomplete : "");
+    return report_export(ex);
+}
+
+static int export_backup(struct export *ex, const char *file, const char *prefix)
+{
+    struct gn_contents contents;
+    const char *name = gn_cli_value(ex->cli, "space");
+    if (!name || !*name || strcmp(name, "own") == 0)
+        return gn_cli_fail(GN_EXIT_USAGE, "--backup requires --space with the name or id of a replicated space");
+    int code = gn_cli_backup_open(ex->cli, &contents, file);
+    if (!code)
+        code = export_saved_space(ex, &contents, name, prefix);
+    gn_contents_close(&contents);
+    return code;
+}
+
 int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn target_of)
 {
     const char *format = gn_cli_value(cli, "format");
@@ -124,6 +182,10 @@ int gn_cli_kv_export(struct gn_cli *cli, const char *prefix, gn_cli_kv_target_fn
     json_t *page = NULL;
     if (format && !ex.as_pairs && strcmp(format, "jsonl") != 0)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --format '%.40s': expected jsonl or env", format);
+    if (gn_cli_value(cli, "backup"))
+        return export_backup(&ex, gn_cli_value(cli, "backup"), prefix);
+    if (gn_cli_value(cli, "passphrase-file"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--passphrase-file requires --backup");
     int code = target_of(cli, &ex.space, NULL);
     if (code)
         return code;

@@ -1,17 +1,25 @@
 /* cli/commands/node/backup.c - the commands `backup` and `restore`. */
+#include "cli/commands/node/backup.h"
+
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/units.h"
 #include "cli/commands/common/cmd.h"
-#include "node/backup/backup.h"
+#include "cli/commands/kv/replicas.h"
 #include "node/rotation/key_history.h"
 #include "node/system/os_datadir.h"
+#include "rpc/json/json.h"
 
 #define PASSPHRASE_MAX 1024U
 #define PASSPHRASE_MIN 8U
@@ -88,6 +96,65 @@ static int read_passphrase(const struct gn_cli *cli, char out[PASSPHRASE_MAX], b
     return code;
 }
 
+/* ---- The report, which is a JSON object ---- */
+
+static json_t *new_report(const char *file)
+{
+    return json_pack("{s:o,s:b,s:[]}", "file", gn_json_text(file), "complete", true, "spaces");
+}
+
+static void report_gap(json_t *report, const char *text)
+{
+    gn_cli_warn("the backup is incomplete: %s", text);
+    (void)json_object_set_new(report, "complete", json_false());
+}
+
+/* Returns the space's object in the report. `why` is NULL if the replica is complete. */
+static json_t *report_space(json_t *report, const char *id, const char *name, const char *why)
+{
+    char text[256];
+    json_t *space =
+        json_pack("{s:s,s:s?,s:b,s:s?}", "id", id, "name", *name ? name : NULL, "complete", !why, "reason", why);
+    if (why) {
+        (void)snprintf(text, sizeof text, "the replica of the space %s may lack keys, because %s", *name ? name : id,
+                       why);
+        report_gap(report, text);
+    }
+    return json_array_append_new(json_object_get(report, "spaces"), space) == 0 ? space : NULL;
+}
+
+static bool count_key(void *count, struct gn_slice key, struct gn_slice value, gn_wall_s expires)
+{
+    (void)key, (void)value, (void)expires;
+    ++*(json_int_t *)count;
+    return true;
+}
+
+static void report_contents(json_t *report, const struct gn_contents *c, bool counts_keys)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    for (const struct gn_contents_space *s = c->spaces; s < c->spaces + c->spaces_len; s++) {
+        json_int_t keys = 0;
+        if (s->is_folder)
+            continue;
+        const bool is_counted = counts_keys && !s->is_storage_only;
+        const bool is_damaged = is_counted && gn_contents_each_key(c, s, gn_slice_str(""), count_key, &keys);
+        gn_id_print(id, &s->id);
+        json_t *space = report_space(report, id, s->name, is_damaged ? GN_CONTENTS_DAMAGED : s->why_incomplete);
+        if (is_counted)
+            (void)json_object_set_new(space, "keys", json_integer(keys));
+    }
+    if (c->has_lost_space)
+        report_gap(report, "damage has destroyed the ticket of a space");
+}
+
+static int require_complete(const struct gn_cli *cli, const json_t *report)
+{
+    return gn_cli_value(cli, "require-complete") && !json_is_true(json_object_get(report, "complete"))
+               ? gn_cli_fail(GN_EXIT_FAILED, "the backup is incomplete, and --require-complete was given")
+               : GN_EXIT_DONE;
+}
+
 /* ---- backup ------------------------------------------------------------------------------------------------------ */
 
 static void print_notice(void *cli, const char *text)
@@ -97,33 +164,56 @@ static void print_notice(void *cli, const char *text)
     gn_cli_say(cli, "%s", shown);
 }
 
-static int report_saved(enum gn_err err, const char *why)
+static int exit_code_of(enum gn_err err, const char *why)
 {
     return err ? gn_cli_fail(gn_cli_exit_of(err), "%s", why) : GN_EXIT_DONE;
 }
 
-static int save_running(struct gn_cli *cli, struct gn_backup_job job)
+static const char *why_replica_is_incomplete(const json_t *replica)
 {
-    struct gn_rpc_response response;
-    char why[GN_BACKUP_WHY_MAX] = "";
-    struct gn_rpc_request request = {.method = "POST", .target = "/v1/backup"};
-    /* Lock the data folder, because a concurrent backup would overwrite the temporary database copies. */
+    if (json_is_true(json_object_get(replica, "damaged")))
+        return GN_CONTENTS_DAMAGED;
+    if (*gn_cli_why_behind(replica))
+        return gn_cli_why_behind(replica);
+    const bool is_accepted = json_is_true(json_object_get(replica, "offline"));
+    return json_is_true(json_object_get(replica, "incomplete")) && !is_accepted ? GN_CONTENTS_UNSYNCED : NULL;
+}
+
+/* A busy node of an earlier release must copy its databases. The lock keeps a second backup away from those copies. */
+static int save_from_copies(struct gn_cli *cli, struct gn_backup_job job)
+{
+    char why[GN_BACKUP_WHY_MAX];
     const int folder = open(cli->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (folder < 0 || flock(folder, LOCK_EX) != 0) {
-        const int code = gn_cli_fail(GN_EXIT_FAILED, "cannot open %s: %s", cli->data_dir, strerror(errno));
-        if (folder >= 0)
-            (void)close(folder);
-        return code;
-    }
-    cli->allow_no_space = true;
-    int code = gn_cli_request(cli, &request, GN_SECONDS(120), &response, NULL);
+    int code = folder < 0 || flock(folder, LOCK_EX) != 0
+                   ? gn_cli_fail(GN_EXIT_FAILED, "cannot open %s: %s", cli->data_dir, strerror(errno))
+                   : gn_cli_requestf(cli, NULL, GN_SECONDS(120), "POST", "/v1/backup");
     if (!code) {
-        job.lacks_copies = response.status == 507;
-        const enum gn_err err = gn_backup_save(why, &job);
+        job.uses_copies = true;
+        code = exit_code_of(gn_backup_save(why, &job), why);
         gn_backup_remove_copies(cli->data_dir);
-        code = report_saved(err, why);
     }
-    (void)close(folder);
+    if (folder >= 0)
+        (void)close(folder);
+    return code;
+}
+
+/* The states are requested first, so that a first sync that ends after the snapshot does not count. */
+static int save_running(struct gn_cli *cli, json_t *report, const struct gn_backup_job *job)
+{
+    char why[GN_BACKUP_WHY_MAX];
+    json_auto_t *response = NULL;
+    cli->allow_not_found = true; /* The first releases lack this route. */
+    int code = gn_cli_requestf(cli, &response, GN_SECONDS(120), "GET", "/v1/replicas");
+    cli->allow_not_found = false;
+    if (code && code != GN_EXIT_NOT_FOUND)
+        return code;
+    const enum gn_err err = gn_backup_save(why, job);
+    code = err == GN_E_VERSION && !job->has_fd ? save_from_copies(cli, *job) : exit_code_of(err, why);
+    const json_t *replicas = json_object_get(response, "replicas");
+    for (size_t i = 0; !code && i < json_array_size(replicas); i++) {
+        const json_t *r = json_array_get(replicas, i);
+        (void)report_space(report, gn_cli_text(r, "id"), gn_cli_text(r, "name"), why_replica_is_incomplete(r));
+    }
     return code;
 }
 
@@ -156,8 +246,29 @@ static int check_destination(const char *file)
                : gn_cli_fail(gn_cli_exit_of(gn_err_from_errno(errno)), "cannot create %s: %s", file, strerror(errno));
 }
 
+static int check_stdout(bool move)
+{
+    if (move)
+        return gn_cli_fail(GN_EXIT_USAGE,
+                           "--move needs a file, because a pipe cannot confirm that the backup is stored");
+    return isatty(STDOUT_FILENO)
+               ? gn_cli_fail(GN_EXIT_USAGE,
+                             "refusing to write a backup to a terminal. Redirect the output, or name a file")
+               : GN_EXIT_DONE;
+}
+
+static void report_stopped(json_t *report, const char *folder)
+{
+    char why[GN_BACKUP_WHY_MAX];
+    struct gn_contents contents;
+    if (gn_contents_open_folder(&contents, why, folder))
+        report_gap(report, why);
+    report_contents(report, &contents, false);
+    gn_contents_close(&contents);
+}
+
 /* Backs up a stopped node. Holding the lock of the data folder prevents a node from starting during the backup. */
-static int save_stopped(const struct gn_cli *cli, struct gn_backup_job job, bool move)
+static int save_stopped(const struct gn_cli *cli, json_t *report, struct gn_backup_job job, bool move)
 {
     char why[GN_BACKUP_WHY_MAX];
     struct gn_datadir dir;
@@ -166,6 +277,8 @@ static int save_stopped(const struct gn_cli *cli, struct gn_backup_job job, bool
         return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
     job.folder = dir.path;
     err = gn_backup_save(why, &job);
+    if (!err)
+        report_stopped(report, dir.path);
     if (!err && move) {
         err = gn_datadir_mark_moved(&dir);
         if (err)
@@ -174,17 +287,19 @@ static int save_stopped(const struct gn_cli *cli, struct gn_backup_job job, bool
                            job.file, gn_err_text(err));
     }
     gn_datadir_close(&dir);
-    return report_saved(err, why);
+    return exit_code_of(err, why);
 }
 
 static int cmd_backup(struct gn_cli *cli)
 {
     char passphrase[PASSPHRASE_MAX] = "";
-    const char *file = cli->args[0];
+    const bool is_piped = strcmp(cli->args[0], "-") == 0;
+    const char *file = is_piped ? "standard output" : cli->args[0];
     const bool move = gn_cli_value(cli, "move") != NULL;
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
-    int code = check_destination(file);
+    json_auto_t *report = new_report(cli->args[0]);
+    int code = is_piped ? check_stdout(move) : check_destination(file);
     if (!code)
         code = check_identity(cli);
     if (!code)
@@ -192,15 +307,19 @@ static int cmd_backup(struct gn_cli *cli)
     const bool running = !code && gn_cli_has_node(cli);
     const struct gn_backup_job job = {.folder = cli->data_dir,
                                       .file = file,
+                                      .has_fd = is_piped,
+                                      .fd = STDOUT_FILENO,
                                       .passphrase = gn_slice_str(passphrase),
                                       .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli},
                                       .is_running = running && !move,
                                       .no_content = gn_cli_value(cli, "no-content") != NULL};
+    const bool json = cli->json;
+    cli->json = false; /* The report is the only JSON of this command. */
     if (!code && running && move)
         code = gn_cli_cmd_stop.run(cli);
     const bool stopped = !code && running && move;
     if (!code)
-        code = job.is_running ? save_running(cli, job) : save_stopped(cli, job, move);
+        code = job.is_running ? save_running(cli, report, &job) : save_stopped(cli, report, job, move);
     sodium_memzero(passphrase, sizeof passphrase);
     if (code && stopped && access(file, F_OK) != 0)
         gn_cli_say(cli, "the node was stopped, but the backup failed. Start the node again with 'ghostnet run'");
@@ -208,23 +327,30 @@ static int cmd_backup(struct gn_cli *cli)
         gn_cli_say(cli, "moved the node into %s. The node will not start in this data folder again", file);
     else if (!code)
         gn_cli_say(cli, "wrote the backup to %s", file);
-    return code;
+    if (!code && json && !is_piped)
+        gn_cli_print_json(report);
+    else if (!code && json && json_dumpf(report, stderr, JSON_COMPACT) == 0)
+        (void)fputc('\n', stderr);
+    return code ? code : require_complete(cli, report);
 }
 
 static const struct gn_cli_option backup_options[] = {
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {"move", 0, NULL, "stop the node and prevent it from starting in this data folder again"},
     {"no-content", 0, NULL, "leave out the uploads and downloads that are stored in the data folder"},
+    {"require-complete", 0, NULL, "exit with 1 if a replica is incomplete or behind; the backup is still written"},
     {0},
 };
 
 const struct gn_cli_command gn_cli_cmd_backup = {
     .name = "backup",
-    .args = "FILE",
+    .args = "FILE|-",
     .summary = "write an encrypted backup of the node",
     .help = "Writes the node's data folder to FILE, encrypted with a passphrase. The node can keep running.\n"
             "Files outside the data folder are not included, such as shared files, the files of synced folders\n"
             "and a configured network key. A key from 'network rotate-key' is in the data folder, and is included.\n\n"
+            "FILE appears only when it has been written completely. '-' writes the backup to stdout, and --json\n"
+            "then prints to stderr. A warning names each space whose replica is incomplete or behind.\n\n"
             "Never run two nodes with the same identity. To move a node, run 'ghostnet backup FILE --move' on\n"
             "the old machine and 'ghostnet restore FILE' on the new machine.",
     .options = backup_options,
@@ -250,39 +376,151 @@ static void warn_about_recorded_removals(const char *data_dir)
     }
 }
 
-/* No other node can connect to a node whose network name is random. */
+/* No other node can connect to a node whose network name is random. The other options override the settings that would
+ * ignore or refuse that name, and the listeners that accept revoked tokens from other machines. */
 static void explain_revoking_again(const struct gn_cli *cli)
 {
     uint8_t random[16];
     char name[2U * sizeof random + 1U];
     randombytes_buf(random, sizeof random);
     (void)sodium_bin2hex(name, sizeof name, random, sizeof random);
-    gn_cli_say(cli,
-               "any access that you revoked after making the backup must be revoked again. To do that before the node "
-               "serves data, start it in a network of its own by adding these options to 'ghostnet run':\n"
-               "  --network %s --no-mdns\n"
-               "Then repeat 'ghostnet access remove PEER' and the other revocations, and run 'ghostnet stop'",
-               name);
+    gn_cli_say(
+        cli,
+        "any access that you revoked after making the backup must be revoked again. To do that before the node "
+        "serves data, start it in a network of its own by appending these options to 'ghostnet run':\n"
+        "  --network %s --network-generation 0 --no-mdns --api 127.0.0.1:0 --api-tls 127.0.0.1:0 --redis 127.0.0.1:0\n"
+        "Then repeat 'ghostnet access remove PEER' and the other revocations, and run 'ghostnet stop'",
+        name);
+}
+
+/* Opens the backup, and reads its passphrase. The caller must call end_reading, also after an error. */
+static int start_reading(const struct gn_cli *cli, struct gn_backup_job *job, char passphrase[PASSPHRASE_MAX],
+                         const char *file)
+{
+    const bool is_piped = strcmp(file, "-") == 0;
+    if (is_piped && isatty(STDIN_FILENO))
+        return gn_cli_fail(GN_EXIT_USAGE, "cannot read a backup from a terminal. Redirect the input, or name a file");
+    const int code = read_passphrase(cli, passphrase, false);
+    if (code)
+        return code;
+    job->passphrase = gn_slice_str(passphrase);
+    job->file = is_piped ? "standard input" : file;
+    job->fd = is_piped ? dup(STDIN_FILENO) : open(file, O_RDONLY | O_CLOEXEC);
+    job->has_fd = job->fd >= 0;
+    return job->has_fd ? GN_EXIT_DONE
+                       : gn_cli_fail(gn_cli_exit_of(gn_err_from_errno(errno)), "cannot read %s: %s", job->file,
+                                     strerror(errno));
+}
+
+static void end_reading(const struct gn_backup_job *job, char passphrase[PASSPHRASE_MAX])
+{
+    sodium_memzero(passphrase, PASSPHRASE_MAX);
+    if (job->has_fd)
+        (void)close(job->fd);
+}
+
+int gn_cli_backup_open(struct gn_cli *cli, struct gn_contents *out, const char *file)
+{
+    char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
+    struct gn_backup_job job = {.notices = &(struct gn_backup_notices){.say = print_notice, .data = cli}};
+    *out = (struct gn_contents){.db = NULL};
+    int code = start_reading(cli, &job, passphrase, file);
+    if (!code)
+        code = exit_code_of(gn_contents_open_backup(out, why, &job), why);
+    if (code)
+        gn_contents_close(out);
+    end_reading(&job, passphrase);
+    return code;
+}
+
+static void print_contents(const json_t *report)
+{
+    char size[GN_UNITS_TEXT_MAX];
+    const json_t *spaces = json_object_get(report, "spaces"), *folders = json_object_get(report, "folders");
+    gn_units_show_size(size, (uint64_t)gn_cli_number(report, "bytes"));
+    (void)printf("node    %s\nfiles   %.0f, which need %s\n", gn_cli_text(report, "node"),
+                 gn_cli_number(report, "files"), size);
+    for (size_t i = 0; i < json_array_size(spaces); i++) {
+        const json_t *space = json_array_get(spaces, i);
+        const double keys = gn_cli_number(space, "keys");
+        (void)printf("space   %s  %-12s  ", gn_cli_text(space, "id"), gn_cli_text(space, "name"));
+        if (json_object_get(space, "keys"))
+            (void)printf("%.0f key%s", keys, gn_cli_plural(keys));
+        else
+            (void)printf("storage-only");
+        (void)puts(*gn_cli_text(space, "reason") ? ", incomplete" : "");
+    }
+    for (size_t i = 0; i < json_array_size(folders); i++)
+        (void)printf("folder  %s\n", json_string_value(json_array_get(folders, i)));
+}
+
+static int check_backup(struct gn_cli *cli)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    struct gn_contents c;
+    const int code = gn_cli_backup_open(cli, &c, cli->args[0]);
+    if (code)
+        return code;
+    json_auto_t *report = new_report(cli->args[0]);
+    gn_id_print(id, &c.node);
+    (void)json_object_update_new(report, json_pack("{s:s,s:I,s:I,s:[]}", "node", id, "files", (json_int_t)c.files,
+                                                   "bytes", (json_int_t)c.bytes, "folders"));
+    report_contents(report, &c, true);
+    for (size_t i = 0; i < c.spaces_len; i++) {
+        gn_id_print(id, &c.spaces[i].id);
+        if (c.spaces[i].is_folder)
+            (void)json_array_append_new(json_object_get(report, "folders"), json_string(id));
+    }
+    gn_contents_close(&c);
+    (cli->json ? gn_cli_print_json : print_contents)(report);
+    return require_complete(cli, report);
+}
+
+/* Root continues as the owner of the data folder, whose node could not read files of root. That is impossible if the
+ * owner cannot reach the folder by this path, as with the volume of a container. */
+static int become_folder_owner(const char *folder)
+{
+    char absolute[PATH_MAX];
+    struct stat st, seen;
+    if (geteuid() != 0 || !realpath(folder, absolute) || stat(absolute, &st) != 0 || st.st_uid == 0)
+        return GN_EXIT_DONE;
+    const struct passwd *user = getpwuid(st.st_uid);
+    const gid_t group = user ? user->pw_gid : st.st_gid;
+    const bool is_reachable = (user ? initgroups(user->pw_name, group) : setgroups(0, NULL)) == 0 &&
+                              setgid(group) == 0 && seteuid(st.st_uid) == 0 && stat(absolute, &seen) == 0 &&
+                              stat(folder, &seen) == 0;
+    if (seteuid(0) != 0 || (is_reachable && setuid(st.st_uid) != 0))
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot continue as the owner of %s: %s", folder, strerror(errno));
+    if (!is_reachable)
+        gn_cli_warn(
+            "the restored files belong to root, because this command cannot open %s as its owner. Run 'chown -R "
+            "%u:%u' on that folder before you start the node",
+            folder, (unsigned)st.st_uid, (unsigned)st.st_gid);
+    return GN_EXIT_DONE;
 }
 
 static int cmd_restore(struct gn_cli *cli)
 {
     char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
+    if (gn_cli_value(cli, "check"))
+        return check_backup(cli);
+    if (gn_cli_value(cli, "require-complete"))
+        return gn_cli_fail(GN_EXIT_USAGE, "--require-complete requires --check");
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
-    int code = read_passphrase(cli, passphrase, false);
+    struct gn_backup_job job = {.folder = cli->data_dir,
+                                .new_identity = gn_cli_value(cli, "new-identity") != NULL,
+                                .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli}};
+    int code = start_reading(cli, &job, passphrase, cli->args[0]);
+    if (!code)
+        code = become_folder_owner(cli->data_dir);
+    if (!code) {
+        warn_about_recorded_removals(cli->data_dir);
+        code = exit_code_of(gn_backup_restore(why, &job), why);
+    }
+    end_reading(&job, passphrase);
     if (code)
         return code;
-    const struct gn_backup_job job = {.folder = cli->data_dir,
-                                      .file = cli->args[0],
-                                      .new_identity = gn_cli_value(cli, "new-identity") != NULL,
-                                      .passphrase = gn_slice_str(passphrase),
-                                      .notices = &(struct gn_backup_notices){.say = print_notice, .data = cli}};
-    warn_about_recorded_removals(cli->data_dir);
-    const enum gn_err err = gn_backup_restore(why, &job);
-    sodium_memzero(passphrase, sizeof passphrase);
-    if (err)
-        return gn_cli_fail(gn_cli_exit_of(err), "%s", why);
     explain_revoking_again(cli);
     if (job.new_identity)
         gn_cli_say(cli, "the node has a new id, so its own keys and its links to the old id no longer work. Pair it "
@@ -294,6 +532,8 @@ static int cmd_restore(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option restore_options[] = {
+    {"check", 0, NULL, "only verify the backup and list its contents"},
+    {"require-complete", 0, NULL, "with --check, exit with 1 if a replica was incomplete or behind"},
     {"new-identity", 0, NULL, "give the node a new id, because the original machine was lost or stolen"},
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {0},
@@ -301,12 +541,14 @@ static const struct gn_cli_option restore_options[] = {
 
 const struct gn_cli_command gn_cli_cmd_restore = {
     .name = "restore",
-    .args = "FILE",
+    .args = "FILE|-",
     .summary = "restore a node from a backup",
     .help = "Restores a backup into the data folder, which must not already contain a node. Then start the\n"
             "node with 'ghostnet run'. Its spaces receive any newer changes from the other members.\n"
             "The command names anything that it could not bring back. Synced folders are paused until you run\n"
-            "'ghostnet folder resume'.",
+            "'ghostnet folder resume'.\n\n"
+            "'-' reads the backup from stdin. Root restores into an existing folder as that folder's owner.\n"
+            "A restore does not undo changes that other members have. For that, see 'ghostnet help kv export'.",
     .options = restore_options,
     .args_min = 1,
     .args_max = 1,

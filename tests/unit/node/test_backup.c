@@ -15,6 +15,7 @@
 #include "node/backup/entries.h"
 #include "node/backup/os_sealed.h"
 #include "node/backup/settle.h"
+#include "node/backup/spill.h"
 #include "node/system/os_datadir.h"
 #include "storage/store/mem_store.h"
 #include "storage/store/store.h"
@@ -29,10 +30,10 @@ struct fixture {
     uint8_t store[STORE_LEN];
 };
 
-static enum gn_err save_backup(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder, bool is_running)
+static enum gn_err save_backup(char why[GN_BACKUP_WHY_MAX], const char *file, const char *folder, bool uses_copies)
 {
     return gn_backup_save(
-        why, &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = secret, .is_running = is_running});
+        why, &(struct gn_backup_job){.folder = folder, .file = file, .passphrase = secret, .uses_copies = uses_copies});
 }
 
 static enum gn_err restore_backup(char why[GN_BACKUP_WHY_MAX], const char *folder, const char *file,
@@ -136,7 +137,7 @@ static void nothing_of_the_content_can_be_read_in_the_file(void **state)
     size_t len = 0;
     struct stat st;
     assert_int_equal(gn_os_file_read(gn_alloc_default(), &data, &len, f->file, 1U << 20), GN_OK);
-    assert_memory_equal(data, "ghostnet backup\n\0\0\0\3", 20);
+    assert_memory_equal(data, "ghostnet backup\n\0\0\0\4", 20);
     assert_null(memmem(data, len, "the key", 7));
     assert_null(memmem(data, len, f->store + 100, 16));
     gn_alloc_free(gn_alloc_default(), data);
@@ -321,6 +322,38 @@ static void backups_of_formats_1_and_2_are_restored(void **state)
     }
 }
 
+static void a_database_in_a_backup_of_format_3_is_restored(void **state)
+{
+    static const char entries[] = "\6\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\7\14identity.keyk"
+                                  "\6\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\7\16store/data.mdbDB"
+                                  "\0\0\0\0\0\0\0\0";
+    const struct fixture *f = *state;
+    char why[GN_BACKUP_WHY_MAX], folder[PATH_MAX];
+    struct gn_sealed *out = NULL;
+    int ends[2];
+    assert_int_equal(pipe(ends) || gn_datadir_join(folder, f->dir, "3"), 0);
+    assert_int_equal(gn_sealed_create(&out, ends[1], GN_SEALED_FORMAT_3, secret), GN_OK);
+    assert_int_equal(gn_sealed_write(out, gn_slice_of(entries, sizeof entries)) || gn_sealed_finish(out), GN_OK);
+    gn_sealed_close(out);
+    (void)close(ends[1]);
+    const struct gn_backup_job job = {
+        .folder = folder, .file = "-", .has_fd = true, .fd = ends[0], .passphrase = secret};
+    assert_int_equal(gn_backup_restore(why, &job), GN_OK);
+    assert_file(folder, "store/data.mdb", "DB", 2);
+    (void)close(ends[0]);
+}
+
+static void a_full_spill_refuses_further_bytes(void **state)
+{
+    uint8_t memory[5], popped[3];
+    struct gn_spill spill = {.fd = -1, .memory = memory, .memory_cap = sizeof memory};
+    assert_int_equal(gn_spill_push(&spill, "ab", 2) || gn_spill_push(&spill, "cde", 3), GN_OK);
+    assert_int_equal(gn_spill_push(&spill, "f", 1), GN_E_FULL);
+    assert_int_equal(gn_spill_pop(&spill, popped, sizeof popped), GN_OK);
+    assert_memory_equal(popped, "cde", 3);
+    (void)state;
+}
+
 static void a_lowest_version_of_format_1_is_raised_and_a_newer_format_is_refused(void **state)
 {
     uint8_t value[] = {1, 0x10, 0, 0, 0, 0, 0, 0, 7};
@@ -354,6 +387,8 @@ int main(void)
         cmocka_unit_test(entries_are_the_same_in_pieces_of_any_size),
         cmocka_unit_test(a_backup_cannot_name_a_path_outside_the_layout),
         cmocka_unit_test(backups_of_formats_1_and_2_are_restored),
+        cmocka_unit_test(a_database_in_a_backup_of_format_3_is_restored),
+        cmocka_unit_test(a_full_spill_refuses_further_bytes),
         cmocka_unit_test(a_lowest_version_of_format_1_is_raised_and_a_newer_format_is_refused),
     };
     return cmocka_run_group_tests(tests, save_folder, remove_folder);
