@@ -39,6 +39,7 @@ nav:
       - Guides:
           - docs/guides/swarm.md
           - docs/recipes/fleet.md
+          - docs/recipes/backups.md
           - docs/recipes/public-node.md
       - Reference:
           - docs/reference/swarm.md
