@@ -69,7 +69,7 @@ def complete(*words):
 def bash_completes_commands_options_and_values():
     check(tool("bash", "-n", data=run("help", "--completion").stdout).returncode == 0, "bash -n refuses it")
     firsts = list(dict.fromkeys(name.split()[0] for name in NAMES))
-    check(complete("") == firsts, f"{complete('')}")
+    check(complete("") == [*firsts, "devices"], f"{complete('')}")
     check(complete("st") == ["stop", "status", "streams"], f"{complete('st')}")
     check(complete("kv", "") == [n.split()[1] for n in NAMES if n.split()[:-1] == ["kv"]], f"{complete('kv', '')}")
     check(complete("config", "s") == ["show", "set"], "config s")
@@ -83,6 +83,7 @@ def bash_completes_commands_options_and_values():
     check(complete("--json", "--data-dir", "=", "x", "kv", "put", "--if") == ["--if-version"], "options after global options")
     check(complete("help", "--completion", "") == ["bash", "zsh", "fish"], "shells")
     check(b"--completion bash" in run("help", "completion").stdout, "help completion")
+    check(run("help", "--suggest", "--", "autostart").stdout.split() == [b"on", b"off", b"status"], "autostart")
     check(complete("help", "dem") == ["demo"], "help")
     check(complete("nonsense", "--") == [] and complete("share", "") == [], "what bash does itself")
 
