@@ -63,6 +63,13 @@ static void histories_with_every_kind_of_fault_end_correctly(void **state)
     assert_true(sum.conflicts > SEEDS && sum.retracted > SEEDS);
 }
 
+static void a_power_cut_after_an_interrupted_commit_keeps_the_marker_valid(void **state)
+{
+    struct gn_fhistory_report sum = {.steps = 0};
+    (void)state;
+    assert_int_equal(run_seeds(972, 972, &sum) + run_seeds(3139, 3139, &sum), 0);
+}
+
 static void a_seed_repeats_its_history(void **state)
 {
     struct gn_fhistory_report a, b, other;
@@ -77,6 +84,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(histories_with_every_kind_of_fault_end_correctly),
+        cmocka_unit_test(a_power_cut_after_an_interrupted_commit_keeps_the_marker_valid),
         cmocka_unit_test(a_seed_repeats_its_history),
     };
     if (argc != 3)

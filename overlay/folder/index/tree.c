@@ -102,6 +102,8 @@ static bool check_marker(struct gn_folder_tree *t)
     }
     if (meta->rebuild && generation > meta->generation) /* The repair has lost the last commit. */
         meta->has_lost_paths = 1;
+    if (generation > meta->generation) /* The interrupted commit may not have synced the marker. */
+        gn_folder_tree_touch(t, gn_slice_str(GN_FOLDER_MARKER));
     meta->epoch = gn_load_u64(numbers);
     meta->generation = generation;
     if (!has_id) /* After a failure, the next step tries again. */
