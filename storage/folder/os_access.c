@@ -73,9 +73,11 @@ static mode_t apply_bits(mode_t mode, struct gn_os_access_bits bits, bool is_dir
     return bits.is_private && (is_dir || (mode & OTHERS & ~EXECUTE)) ? mode & ~OTHERS : mode;
 }
 
+/* systemd's RestrictSUIDSGID refuses every mode with a setuid or setgid bit, even if the file has that bit already. */
 static enum gn_err set_mode(int fd, mode_t mode)
 {
-    if (fchmod(fd, mode) == 0)
+    const mode_t plain = mode & ~(mode_t)(S_ISUID | S_ISGID);
+    if (fchmod(fd, mode) == 0 || (errno == EPERM && plain != mode && fchmod(fd, plain) == 0))
         return GN_OK;
     return errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL ? GN_E_UNSUPPORTED : gn_os_tree_error(errno);
 }
