@@ -45,9 +45,10 @@ struct gn_folder_copies {
     uint8_t seal_key[32];
     void *data;
     /* Writes the path of the local file number `nth` (counted from 0) that is believed to have this content. Returns
-     * false if there are no more such files. */
+     * false if there are no more such files. With `only_current`, the trash and files that have since grown do not
+     * count. */
     bool (*locate)(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
-                   bool skips_trash, unsigned nth);
+                   bool only_current, unsigned nth);
     /* Reports that a file from `locate` is missing, unreadable or has other content. The owner should hash the file
      * again, whatever its fingerprint is. */
     void (*changed)(void *data, const char *path);

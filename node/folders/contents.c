@@ -6,18 +6,30 @@
 #include <sodium.h>
 
 #include "base/map.h"
+#include "overlay/folder/growth.h"
 
 struct gn_folders_contents {
     struct gn_folders_contents_config config;
     struct gn_folder_served *served;
     struct gn_folder_pull *pull;
     struct gn_map fetches; /* Maps the tag of a download to its struct gn_folders_message. */
+    struct gn_folder_growth growth;
 };
 
 static bool locate_copy(void *data, char path[GN_FOLDER_COPY_PATH_MAX + 1U], const struct gn_merkle_hash *root,
-                        bool skips_trash, unsigned nth)
+                        bool only_current, unsigned nth)
 {
-    return gn_folders_worker_locate(((struct gn_folders_contents *)data)->config.worker, path, root, skips_trash, nth);
+    struct gn_folders_contents *c = data;
+    struct gn_folder_root earlier;
+    struct gn_merkle_hash current;
+    if (gn_folders_worker_locate(c->config.worker, path, root, only_current, nth))
+        return true;
+    memcpy(earlier.b, root->b, sizeof earlier.b);
+    const struct gn_folder_root *grown = only_current ? NULL : gn_folder_growth_find(&c->growth, &earlier);
+    if (!grown)
+        return false;
+    memcpy(current.b, grown->b, sizeof current.b);
+    return gn_folders_worker_locate(c->config.worker, path, &current, true, nth);
 }
 
 static void on_copy_changed(void *data, const char *path)
@@ -92,7 +104,12 @@ void gn_folders_contents_request(struct gn_folders_contents *c, struct gn_folder
         return;
     }
     struct gn_folders_message **open = gn_map_get(&c->fetches, &tag);
-    if (open && gn_id_eq(&(*open)->key, &m->key)) {
+    if (m->type == GN_FOLDERS_GROWN) {
+        struct gn_folder_root earlier, current;
+        memcpy(earlier.b, m->key.b, sizeof earlier.b);
+        memcpy(current.b, m->data, sizeof current.b);
+        gn_folder_growth_add(&c->growth, &earlier, &current);
+    } else if (open && gn_id_eq(&(*open)->key, &m->key)) {
         gn_folder_pull_cancel(c->pull, tag);
         answer_fetch(c, tag, GN_E_CANCELLED);
     }

@@ -167,7 +167,7 @@ static enum gn_err read_fully(int fd, uint8_t *out, size_t cap, size_t *len)
 static enum gn_err disk_hash(void *ctx, const char *path, struct gn_folder_root *root, struct gn_folder_stat *st)
 {
     struct gn_folders_disk *d = ctx;
-    struct stat before, after;
+    struct stat before, after = {0};
     struct gn_merkle_hash hash;
     int fd = -1;
     enum gn_err err = open_regular(d, &fd, &before, path, O_RDONLY);
@@ -179,6 +179,8 @@ static enum gn_err disk_hash(void *ctx, const char *path, struct gn_folder_root 
     if (!err && (fstat(fd, &after) != 0 || after.st_size != before.st_size || to_ns(after.st_mtim) != st->mtime_ns ||
                  to_ns(after.st_ctim) != st->ctime_ns))
         err = GN_E_CHANGED;
+    if (err && after.st_size <= before.st_size)
+        st->kind = GN_FOLDER_ABSENT;
     (void)close(fd);
     return err;
 }

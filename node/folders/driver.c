@@ -91,6 +91,11 @@ static void on_select(void *ctx, const char *path)
     (void)send_request(ctx, GN_FOLDERS_SELECT, (uint8_t[GN_ID_BYTES]){0}, gn_slice_str(path));
 }
 
+static void on_grow(void *ctx, const struct gn_folder_root *earlier, const struct gn_folder_root *current)
+{
+    (void)send_request(ctx, GN_FOLDERS_GROWN, earlier->b, gn_slice_of(current, sizeof *current));
+}
+
 /* ---- Changes of the index ---- */
 
 static enum gn_err offer_batch(struct gn_folders_driver *d, const struct gn_folders_message *m)
@@ -563,7 +568,8 @@ enum gn_err gn_folders_driver_new(struct gn_folders_driver **out, char why[GN_LM
                                                  .retract = on_retract,
                                                  .fetch = on_fetch,
                                                  .cancel = on_cancel,
-                                                 .select = on_select},
+                                                 .select = on_select,
+                                                 .grow = on_grow},
                                       .folder = config->folder,
                                       .member = config->member,
                                       .writable = config->writable,

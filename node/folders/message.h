@@ -36,6 +36,7 @@ enum gn_folders_message_type {
     GN_FOLDERS_CANCEL, /* End the download of the root `key`. This request has no response. */
     /* Notifications from the worker. */
     GN_FOLDERS_SELECT, /* A selected path was moved to `data`. */
+    GN_FOLDERS_GROWN,  /* The file with the root `key` has grown, and now has the root `data`. */
     /* The file `data`, with the root `key` and the length `number`, may be unsent. With the length 0, it is unsent. */
     GN_FOLDERS_UNSENT,
     GN_FOLDERS_DELETED, /* The deletion of `data` may be unsent. `number` is 1 if the space has the deletion. */

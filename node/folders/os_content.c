@@ -73,11 +73,11 @@ enum gn_err gn_folder_content_open(int *fd, uint64_t *size, const char *root, co
     return GN_E_CHANGED;
 }
 
-enum gn_err gn_folder_content_open_exact(int *fd, uint64_t length, const char *root, const char *path)
+enum gn_err gn_folder_content_open_prefix(int *fd, uint64_t length, const char *root, const char *path)
 {
     uint64_t size = 0;
     const enum gn_err err = gn_folder_content_open(fd, &size, root, path);
-    if (err || size == length)
+    if (err || size >= length)
         return err;
     (void)close(*fd);
     *fd = -1;

@@ -34,8 +34,8 @@ bool gn_folder_content_has_root(const struct gn_merkle_hash *root, uint64_t leng
 /* Opens the regular file `path` under `root` for reading, and sets `*size`. Returns GN_E_CHANGED if there is no such
  * regular file, or a system error. `*fd` is -1 after an error. */
 GN_MUST_CHECK enum gn_err gn_folder_content_open(int *fd, uint64_t *size, const char *root, const char *path);
-/* Like gn_folder_content_open, but also returns GN_E_CHANGED if the file's size is not `length`. */
-GN_MUST_CHECK enum gn_err gn_folder_content_open_exact(int *fd, uint64_t length, const char *root, const char *path);
+/* Like gn_folder_content_open, but also returns GN_E_CHANGED if the file is shorter than `length`. */
+GN_MUST_CHECK enum gn_err gn_folder_content_open_prefix(int *fd, uint64_t length, const char *root, const char *path);
 /* Closes `fd`, which may be -1. Returns `err`, or the error of a delayed write if `err` is GN_OK. */
 GN_MUST_CHECK enum gn_err gn_folder_content_close(int fd, enum gn_err err);
 /* Prepares the open staging file for `length` bytes, and sets `*size` to the number of bytes that it already has.

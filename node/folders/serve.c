@@ -100,13 +100,18 @@ static void pop_requests(struct stream *s, unsigned n)
     s->status = GN_FOLDER_WIRE_NOT_FOUND;
 }
 
+/* This request asks whether the member keeps the content, so neither the trash nor a longer file counts. */
+static bool is_sample(const struct gn_folder_wire_request *r)
+{
+    return r->op == GN_FOLDER_WIRE_LEAVES && r->first == 0 && r->count == 1;
+}
+
 static bool locate_copy(const struct stream *s, char *path, const struct gn_folder_wire_request *r, unsigned nth)
 {
     const struct gn_folder_copies *copies = &s->folder->copies;
     const struct gn_merkle_hash root = root_of(r);
-    /* This request asks whether the member keeps the content, so the trash does not count. */
-    const bool is_sample = r->op == GN_FOLDER_WIRE_LEAVES && r->first == 0 && r->count == 1;
-    return nth < GN_FOLDER_COPIES_MAX && copies->locate(copies->data, path, &root, is_sample, nth);
+    return nth < GN_FOLDER_COPIES_MAX &&
+           copies->locate(copies->data, path, &root, is_sample(r) || r->op == GN_FOLDER_WIRE_MISMATCH, nth);
 }
 
 /* ---- jobs ---- */
@@ -121,11 +126,13 @@ static enum gn_err read_body(const struct stream *s, uint8_t *out, const struct 
 }
 
 /* The database may list a file from before it became one of the node's secrets. */
-static enum gn_err open_served_file(const struct stream *s, int *fd, uint64_t length, const char *path)
+static enum gn_err open_served_file(const struct stream *s, int *fd, const struct gn_folder_wire_request *r,
+                                    const char *path)
 {
     struct stat st;
-    const enum gn_err err = gn_folder_content_open_exact(fd, length, s->root_path, path);
-    if (!err && fstat(*fd, &st) == 0 && gn_blob_guard_is_secret(s->guard, &st))
+    const enum gn_err err = gn_folder_content_open_prefix(fd, r->length, s->root_path, path);
+    if (!err && fstat(*fd, &st) == 0 &&
+        (gn_blob_guard_is_secret(s->guard, &st) || (is_sample(r) && (uint64_t)st.st_size != r->length)))
         return gn_folder_content_close(*fd, GN_E_CHANGED);
     return err;
 }
@@ -138,7 +145,7 @@ static void run_batch(struct gn_job *w)
         const struct gn_folder_wire_request *r = request_at(s, s->answered);
         int fd = -1;
         GN_CHECK(b->len + GN_FOLDER_WIRE_REPLY + gn_folder_wire_body_len(r) <= BLOCK_BYTES);
-        s->err = open_served_file(s, &fd, r->length, path);
+        s->err = open_served_file(s, &fd, r, path);
         if (!s->err)
             s->err = gn_folder_content_close(fd, read_body(s, b->data + b->len + GN_FOLDER_WIRE_REPLY, r, fd));
         if (s->err)
@@ -153,7 +160,7 @@ static void run_tree_step(struct gn_job *w)
     struct stream *s = GN_CONTAINER_OF(w, struct stream, base.job);
     struct tree *t = s->tree;
     struct gn_folder_content_source source = {.copy_fd = -1, .length = t->length, .sha256 = server_of(s)->sha256};
-    s->err = open_served_file(s, &source.fd, t->length, s->paths);
+    s->err = open_served_file(s, &source.fd, request_at(s, 0), s->paths);
     if (!s->err)
         s->err = gn_folder_content_close(source.fd, gn_folder_content_hash_groups(&source, t->groups, &t->hashed));
     if (!s->err && t->hashed == gn_folder_content_groups(t->length) &&

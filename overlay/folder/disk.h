@@ -92,7 +92,8 @@ struct gn_folder_disk {
      * remote file system for that purpose. */
     enum gn_err (*watch)(void *ctx, const char *path);
     /* Hashes a regular file, and fills `st` from the open descriptor. Returns GN_E_CHANGED if the path is not a regular
-     * file, or if its size, mtime or ctime changed during the call. Must not block on a FIFO. */
+     * file, or if its size, mtime or ctime changed during the call. If the file has grown and `st` describes a file,
+     * `root` is then the hash of the first `st->size` bytes. Must not block on a FIFO. */
     enum gn_err (*hash)(void *ctx, const char *path, struct gn_folder_root *root, struct gn_folder_stat *st);
     /* Makes the next `hash` of a file read from the disk instead of the cache, if the system can do that. */
     void (*uncache)(void *ctx, const char *path);
@@ -100,8 +101,8 @@ struct gn_folder_disk {
     int64_t (*birth_ns)(void *ctx, const char *path);
     /* Returns true if a program has the regular file open for writing, and false if the system cannot detect that. */
     bool (*has_writer)(void *ctx, const char *path);
-    /* Reads a whole regular file. Returns GN_E_LIMIT if it has more than `cap` bytes, and GN_E_INVALID if the path is
-     * not a regular file. */
+    /* Reads a whole regular file. Returns GN_E_LIMIT and the first `cap` bytes if it is longer, and GN_E_INVALID if the
+     * path is not a regular file. */
     enum gn_err (*read)(void *ctx, const char *path, uint8_t *out, size_t cap, size_t *len);
     /* Reads the target of a symbolic link as a NUL-terminated string. */
     enum gn_err (*read_link)(void *ctx, const char *path, char out[GN_FOLDER_TARGET_MAX + 1U]);

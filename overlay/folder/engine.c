@@ -86,7 +86,8 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     *out = e;
     if (!e)
         return GN_E_NO_MEMORY;
-    const struct gn_folder_local local = {&e->store, &e->index, &e->tree, &e->dirty, &e->rules, &e->author};
+    const struct gn_folder_local local = {&e->store, &e->index,  &e->tree,         &e->dirty,
+                                          &e->rules, &e->author, &e->config.output};
     e->config = *config;
     gn_rng_init(&e->rng, config->seed);
     gn_rng_bytes(&e->rng, hash_key, sizeof hash_key);
@@ -98,7 +99,7 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     gn_folder_author_init(&e->author, &e->groups, &config->member, config->writable);
     gn_folder_tree_init(&e->tree, &e->store, &config->disk, &config->folder);
     gn_folder_dirty_init(&e->dirty, config->alloc);
-    gn_folder_wants_init(&e->wants, &local, &config->output);
+    gn_folder_wants_init(&e->wants, &local);
     e->rules = (struct gn_folder_rules){.index = &e->index, .tree = &e->tree, .only = config->only};
     gn_folder_scan_init(&e->scan, &local);
     e->deletions.local = local;

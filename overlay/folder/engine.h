@@ -42,10 +42,10 @@
 struct gn_folder_fetch {
     struct gn_folder_root root; /* Identifies the request. Only one request per root is open at a time. */
     uint64_t length;            /* Never 0. */
-    struct gn_id author;        /* The member that published the version. Ask this member first. */
+    struct gn_id author;        /* The member that published the version. */
     const char *path;           /* A path that needs the content, for display. */
-    /* The file to write, in GN_FOLDER_TMP_DIR. The name depends only on the root. The file may exist already, with
-     * arbitrary bytes from an interrupted transfer. */
+    /* The file to write, in GN_FOLDER_TMP_DIR. No other open request uses that file. The file may exist already, with
+     * arbitrary bytes from an interrupted transfer or an earlier version. */
     const char *staging;
     const char *old_path; /* A file that probably shares blocks with the content, or NULL. It can change any time. */
 };
@@ -65,6 +65,8 @@ struct gn_folder_output {
     void (*cancel)(void *ctx, const struct gn_folder_root *root);
     /* Asks the owner to add `path` to the selection, because another member has moved a selected path there. */
     void (*select)(void *ctx, const char *path);
+    /* Reports that a file has become longer, so that its start may still have the content `earlier`. See growth.h. */
+    void (*grow)(void *ctx, const struct gn_folder_root *earlier, const struct gn_folder_root *current);
 };
 
 struct gn_folder_config {
@@ -293,7 +295,8 @@ enum gn_folder_reason {
     GN_FOLDER_WAS_BEHIND,
     GN_FOLDER_INCOMING,
 
-    GN_FOLDER_OPEN, /* A local program has the file open for writing, so another member's change waits. */
+    GN_FOLDER_OPEN,        /* A local program has the file open for writing, so another member's change waits. */
+    GN_FOLDER_FOREIGN_LOG, /* The log belongs to another content of its database, so it is not installed. */
 };
 
 struct gn_folder_problem {

@@ -14,6 +14,7 @@ struct gn_folder_local {
     struct gn_folder_dirty *dirty;
     struct gn_folder_rules *rules;
     struct gn_folder_author *author;
+    const struct gn_folder_output *output;
 };
 
 #endif

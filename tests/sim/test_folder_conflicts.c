@@ -168,7 +168,26 @@ TEST(too_many_concurrent_records_are_reported_until_the_path_is_saved)
     assert_string_equal(problems(a), "");
 }
 
+TEST(a_new_date_loses_against_new_content_even_with_an_old_or_repeated_date)
+{
+    put(a, "x", "old");
+    put(a, "y", "old");
+    settle();
+    b->partition = 1;
+    put(a, "x", "work");
+    set_attributes(a, "x", 0, 0);
+    put(a, "y", "work");
+    settle();
+    put(a, "y", "work");
+    settle();
+    put(b, "x", "old");
+    put(b, "y", "old");
+    settle_concurrently();
+    EXPECT_EVERYWHERE("x=work x~=old y=work y~=old");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_new_date_loses_against_new_content_even_with_an_old_or_repeated_date),
     CASE(an_open_file_is_replaced_or_removed_only_after_it_is_closed),
     CASE(a_write_to_an_open_file_beats_a_waiting_change_from_a_fast_clock),
     CASE(the_newer_edit_keeps_the_name_even_if_the_older_edit_is_published_later),

@@ -225,7 +225,21 @@ TEST(an_edit_that_arrives_after_the_removal_of_a_private_version_stays_private)
     assert_int_equal(inode_at(c, "y").stat.mode, 0);
 }
 
+TEST(a_new_date_for_another_users_file_blocks_nothing_and_is_not_undone)
+{
+    put(a, "x", "1");
+    settle();
+    set_trap((struct trap){b, "set_attributes", "x", GN_E_PERMISSION, NULL});
+    set_attributes(a, "x", 0, DAY_NS);
+    settle();
+    restart(b);
+    settle();
+    EXPECT_STATE(b, "synced");
+    assert_int_equal(inode_at(c, "x").stat.mtime_ns, DAY_NS);
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_new_date_for_another_users_file_blocks_nothing_and_is_not_undone),
     CASE(unavailable_content_leaves_the_old_file_and_names_the_author),
     CASE(a_fetch_that_fails_just_after_a_sync_is_soon_repeated),
     CASE(names_that_differ_in_case_block_one_path_and_renames_of_case_work),

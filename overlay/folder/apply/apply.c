@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/apply/databases.h"
 #include "overlay/folder/apply/move.h"
+#include "overlay/folder/companion.h"
 #include "overlay/folder/index/problems.h"
 #include "overlay/folder/path.h"
 #include "overlay/folder/scan/damage.h"
@@ -109,6 +111,9 @@ static enum gn_err find_file(struct round *r, struct gn_folder_intent *intent, c
     const enum gn_err err = copy_local(r, intent);
     if (err != GN_E_NOT_FOUND)
         return err;
+    const struct gn_folder_root *occupant = gn_folder_wants_occupant(r->intents->wants, row->path);
+    if (occupant && gn_map_get(&r->roots, occupant)) /* This round installs the path's staging file elsewhere. */
+        return postpone(r, row->path);
     return gn_folder_wants_request(r->intents->wants, row, winner) ? WAITING : postpone(r, row->path);
 }
 
@@ -267,17 +272,11 @@ static enum gn_err prepare_source(struct round *r, struct gn_folder_intent *inte
 /* ---- Conflicts ---- */
 
 /* Renames the row's file to its conflict name, which depends only on the losing version. Loads that path's row. */
-static enum gn_err rename_to_copy(struct round *r, struct gn_folder_row *copy, const struct gn_folder_row *row,
-                                  const struct gn_folder_record *loser)
+static enum gn_err rename_to_copy(struct round *r, struct gn_folder_row *copy, const struct gn_folder_row *row)
 {
-    const struct gn_folder_actor *actor =
-        loser ? gn_folder_actors_find(&r->local.index->actors, loser->stamp.actor) : NULL;
-    struct gn_folder_conflict conflict = {.member = r->local.author->member, .mtime_ns = row->base.content.mtime_ns};
+    const struct gn_folder_conflict conflict = gn_folder_intents_conflict(r->intents, row);
     char path[GN_FOLDER_PATH_MAX + 1U];
     enum gn_err err = GN_E_EXISTS;
-    if (actor)
-        conflict =
-            (struct gn_folder_conflict){actor->member, loser->content.mtime_ns, actor->id, loser->stamp.counter, false};
     for (unsigned attempt = 0; err == GN_E_EXISTS && attempt < COPY_NAME_TRIES; attempt++) {
         if (!gn_folder_path_conflict(path, row->path, &conflict, attempt) || !gn_folder_path_ok(gn_slice_str(path)))
             return GN_E_LIMIT;
@@ -293,7 +292,7 @@ static enum gn_err rename_to_copy(struct round *r, struct gn_folder_row *copy, c
 
 /* Turns the file on the disk into a conflict copy, and publishes the copy together with a removal that covers only
  * the versions that this disk held. After a crash, the scanner finds and publishes the same move. */
-static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const struct gn_folder_record *loser)
+static enum gn_err move_aside(struct round *r, struct gn_folder_row *row)
 {
     GN_CHECK(row->base.content.kind == GN_FOLDER_FILE || row->base.content.kind == GN_FOLDER_SYMLINK);
     struct gn_folder_tree *tree = r->local.tree;
@@ -305,7 +304,7 @@ static enum gn_err move_aside(struct round *r, struct gn_folder_row *row, const 
     if (err != GN_OK || !gn_folder_intents_check_disk(r->intents, row) || finds_damage(r, row) ||
         !gn_folder_intents_check_closed(r->intents, row))
         return err != GN_OK ? err : WAITING;
-    err = rename_to_copy(r, &copy, row, loser);
+    err = rename_to_copy(r, &copy, row);
     if (err != GN_OK)
         return err;
     /* The scan in this step may have published the file, and the sync of its old path would miss it now. */
@@ -340,11 +339,26 @@ static enum gn_err plan_install(struct round *r, struct gn_folder_intent *intent
     intent->action = GN_FOLDER_DO_INSTALL;
     enum gn_err err = prepare_source(r, intent, row, plan->winner);
     if (err == GN_OK && plan->action == GN_FOLDER_DO_MOVE_ASIDE) {
-        err = move_aside(r, row, plan->held);
+        err = move_aside(r, row);
         if (err != GN_OK)
             discard_source(r, intent);
     }
     return err;
+}
+
+/* A growing file can get new versions faster than they arrive, so a finished download is installed although it is
+ * outdated. The next download then needs only the rest of the file. */
+static void prefer_finished(struct round *r, struct gn_folder_intent *intent, const struct gn_folder_row *row,
+                            const struct gn_folder_plan *plan)
+{
+    const struct gn_folder_actors *actors = &r->local.index->actors;
+    const struct gn_folder_record *earlier = gn_folder_wants_finished_start(r->intents->wants, row->path, plan->winner);
+    if (!earlier || row->base.damaged || gn_folder_vector_covers(actors, row->base.vector, earlier->stamp) ||
+        !gn_folder_companion_is_independent(&r->local.tree->disk, row->path))
+        return;
+    intent->goal = earlier->content;
+    intent->goal.mode |= plan->goal.mode & GN_FOLDER_MODE_PRIVATE;
+    intent->vector = gn_folder_vector_add(actors, row->base.vector, earlier->stamp);
 }
 
 static void plan_change(struct round *r, struct gn_folder_row *row, const struct gn_folder_plan *plan)
@@ -356,10 +370,12 @@ static void plan_change(struct round *r, struct gn_folder_row *row, const struct
                                       .vector = gn_folder_plan_vector(&r->local.index->actors, row, &plan->goal),
                                       .source = ""};
     enum gn_err err = GN_OK;
+    if (plan->action == GN_FOLDER_DO_INSTALL && plan->goal.kind == GN_FOLDER_FILE)
+        prefer_finished(r, &intent, row, plan);
     if (plan->action == GN_FOLDER_DO_INSTALL || plan->action == GN_FOLDER_DO_MOVE_ASIDE) {
         /* A rule that applies only to directories can ignore the goal, but not the file on the disk. */
         if (gn_folder_rules_ignore(r->local.rules, row->path, plan->goal.kind)) {
-            err = plan->action == GN_FOLDER_DO_MOVE_ASIDE ? move_aside(r, row, plan->held) : GN_OK;
+            err = plan->action == GN_FOLDER_DO_MOVE_ASIDE ? move_aside(r, row) : GN_OK;
             err = err == GN_OK ? WAITING : err;
         } else {
             err = plan_install(r, &intent, row, plan);
@@ -420,7 +436,7 @@ static void plan_path(struct round *r, const char *path)
     gn_folder_wants_stop_waiting(r->intents->wants, path);
     gn_folder_problems_clear(x->store, GN_FOLDER_T_FAILED, path);
     gn_folder_index_load(x, &row, path);
-    const struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
+    struct gn_folder_plan plan = gn_folder_plan_path(&x->actors, &row);
     const enum gn_folder_kind kind = row.base.content.kind != GN_FOLDER_ABSENT ? row.base.content.kind : plan.goal.kind;
     if (plan.action == GN_FOLDER_DO_NOTHING || gn_folder_rules_ignore(r->local.rules, path, kind))
         return;
@@ -441,7 +457,8 @@ static void plan_path(struct round *r, const char *path)
         row.base.vector = gn_folder_plan_vector(&x->actors, &row, &row.base.content);
         row.base.unpublished = false;
         gn_folder_index_save(x, &row);
-    } else if (plan.action != GN_FOLDER_DO_SET_ATTRIBUTES || !finds_damage(r, &row)) {
+    } else if (plan.action == GN_FOLDER_DO_SET_ATTRIBUTES ? !finds_damage(r, &row)
+                                                          : gn_folder_databases_admit(r->intents, &row, &plan)) {
         plan_change(r, &row, &plan);
     }
 }

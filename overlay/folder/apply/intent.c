@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "overlay/folder/apply/move.h"
+#include "overlay/folder/companion.h"
 #include "overlay/folder/index/problems.h"
 #include "overlay/folder/path.h"
 
@@ -62,10 +63,30 @@ bool gn_folder_intents_check_disk(struct gn_folder_intents *in, const struct gn_
 bool gn_folder_intents_check_closed(struct gn_folder_intents *in, const struct gn_folder_row *row)
 {
     const struct gn_folder_disk *disk = &in->local.tree->disk;
-    if (row->base.content.kind != GN_FOLDER_FILE || !disk->has_writer(disk->ctx, row->path))
+    struct gn_folder_relative anchor;
+    struct gn_folder_row database;
+    const bool is_log =
+        gn_folder_companion_anchor(&anchor, row->path) && gn_folder_companion_is_database(disk, anchor.path);
+    if ((row->base.content.kind == GN_FOLDER_FILE && disk->has_writer(disk->ctx, row->path)) ||
+        (is_log && disk->has_writer(disk->ctx, anchor.path))) {
+        report(in, row->path, GN_FOLDER_OPEN, GN_OK);
+        return false;
+    }
+    if (!is_log || gn_folder_rules_ignore(in->local.rules, anchor.path, GN_FOLDER_FILE))
         return true;
-    report(in, row->path, GN_FOLDER_OPEN, GN_OK);
-    return false;
+    gn_folder_index_load(in->local.index, &database, anchor.path);
+    return gn_folder_intents_check_disk(in, &database);
+}
+
+struct gn_folder_conflict gn_folder_intents_conflict(const struct gn_folder_intents *in,
+                                                     const struct gn_folder_row *row)
+{
+    const struct gn_folder_record *loser = gn_folder_plan_find(row, &row->base.content);
+    const struct gn_folder_actor *actor =
+        loser ? gn_folder_actors_find(&in->local.index->actors, loser->stamp.actor) : NULL;
+    if (!actor)
+        return (struct gn_folder_conflict){.member = in->local.author->member, .mtime_ns = row->base.content.mtime_ns};
+    return (struct gn_folder_conflict){actor->member, loser->content.mtime_ns, actor->id, loser->stamp.counter, false};
 }
 
 /* ---- Storage ---- */
@@ -298,20 +319,35 @@ static enum gn_err remove_dir(struct gn_folder_intents *in, struct change *c)
     return GN_OK;
 }
 
+/* Only its owner can set the mtime of a file. Another user's file keeps its mtime, as on a disk that stores no times.
+ */
+static enum gn_err change_attributes(struct gn_folder_intents *in, struct change *c)
+{
+    const struct gn_folder_stat old = c->row.base.stat;
+    const uint8_t mode = gn_folder_plan_local_mode(&c->row.base, c->intent.goal.mode);
+    enum gn_err err = GN_E_PERMISSION;
+    for (unsigned i = 0; i < 2U && err == GN_E_PERMISSION; i++) /* One refusal may have been a passing fault. */
+        err = gn_folder_tree_set_attributes(in->local.tree, c->row.path, NULL, mode, c->intent.goal.mtime_ns);
+    gn_map_fini(&in->local.tree->listed);
+    if (err == GN_OK)
+        gn_folder_store_fail(in->local.store, settle_in_place(in, c));
+    if (err != GN_E_PERMISSION || mode != old.mode)
+        return err;
+    set_base(in, c, &old, true);
+    return GN_OK;
+}
+
 static enum gn_err carry_out(struct gn_folder_intents *in, struct change *c)
 {
     const struct gn_folder_disk *disk = &in->local.tree->disk;
     const struct gn_folder_content *goal = &c->intent.goal;
-    enum gn_err err;
     if (moves_dir(&c->intent) && move_dir(in, c))
         return GN_OK;
     if (c->intent.action == GN_FOLDER_DO_SET_ATTRIBUTES)
-        err = gn_folder_tree_set_attributes(in->local.tree, c->row.path, NULL,
-                                            gn_folder_plan_local_mode(&c->row.base, goal->mode), goal->mtime_ns);
-    else if (c->intent.action == GN_FOLDER_DO_INSTALL && goal->kind == GN_FOLDER_DIR)
-        err = disk->make_dir(disk->ctx, c->row.path, goal->mode);
-    else
+        return change_attributes(in, c);
+    if (c->intent.action != GN_FOLDER_DO_INSTALL || goal->kind != GN_FOLDER_DIR)
         return c->row.base.content.kind == GN_FOLDER_DIR ? remove_dir(in, c) : change_file(in, c);
+    const enum gn_err err = disk->make_dir(disk->ctx, c->row.path, goal->mode);
     gn_map_fini(&in->local.tree->listed);
     /* If the result cannot be read, the step fails, and the recovery settles the intent. */
     if (err == GN_OK)

@@ -34,8 +34,12 @@ struct gn_folder_intents {
 /* Returns true if the disk matches the row's base. Otherwise the path waits for a scan, or is reported as failed. */
 bool gn_folder_intents_check_disk(struct gn_folder_intents *in, const struct gn_folder_row *row);
 /* Returns true if the row's file may lose its name. A file that a program has open for writing may not, because the
- * program would continue to write to the displaced file. That path is reported as failed. */
+ * program would continue to write to the displaced file. That path is reported as failed. A log also waits while its
+ * database is open or unscanned. */
 bool gn_folder_intents_check_closed(struct gn_folder_intents *in, const struct gn_folder_row *row);
+/* Returns the facts for the conflict name of the row's file, which depend only on its version. */
+struct gn_folder_conflict gn_folder_intents_conflict(const struct gn_folder_intents *in,
+                                                     const struct gn_folder_row *row);
 /* Reports that `path` could not be changed. The engine tries again later. */
 void gn_folder_intents_fail(struct gn_folder_intents *in, const char *path, enum gn_err err);
 

@@ -10,50 +10,94 @@
 #include "overlay/folder/path.h"
 
 #define STAGED_MAX 65536U
-#define KEEP_LITTER_NS (INT64_C(86400) * 1000000000) /* A failed transfer can resume within this time. */
+#define SWEEP_INTERVAL GN_SECONDS(5)
 
 enum want_state { OPEN, CANCELLED, ANSWERED, STAGED };
 
 struct want {
     enum want_state state;
     enum gn_err result;
-    uint64_t length;
+    struct gn_folder_record version; /* Has only a content and a stamp. */
+    struct gn_folder_path_id owner;  /* The path whose staging file is used. */
+    bool is_outdated;                /* The owner waits for the staging file, because it needs another version. */
+    bool is_useless;                 /* That version is not a continuation of this one. */
     struct gn_id author;
 };
 
 /* A path that waits for a scan is stored with this root. */
 static const struct gn_folder_root no_root = {{0}};
 
-void gn_folder_wants_init(struct gn_folder_wants *w, const struct gn_folder_local *local,
-                          const struct gn_folder_output *output)
+void gn_folder_wants_init(struct gn_folder_wants *w, const struct gn_folder_local *local)
 {
-    *w = (struct gn_folder_wants){.local = *local, .output = *output, .has_litter = true};
+    *w = (struct gn_folder_wants){.local = *local, .has_litter = true};
     gn_map_init(&w->wants, local->store->alloc, sizeof(struct gn_folder_root), sizeof(struct want), 0);
+    gn_map_init(&w->occupants, local->store->alloc, sizeof(struct gn_folder_path_id), sizeof(struct gn_folder_root), 0);
 }
 
 void gn_folder_wants_fini(struct gn_folder_wants *w)
 {
     gn_map_fini(&w->wants);
+    gn_map_fini(&w->occupants);
 }
 
-static const char *staging_path(struct gn_folder_store *s, const struct gn_folder_root *root)
+/* ---- Staging files ---- */
+
+static const char *staging_path(struct gn_folder_store *s, const struct gn_folder_path_id *owner)
 {
-    char name[2U * sizeof root->b + 1U];
-    gn_hex_encode(name, sizeof name, root->b, sizeof root->b);
+    char name[2U * sizeof owner->b + 1U];
+    gn_hex_encode(name, sizeof name, owner->b, sizeof owner->b);
     return gn_folder_store_join(s, GN_FOLDER_TMP_DIR, gn_slice_str(name));
+}
+
+static struct want *occupant_of(const struct gn_folder_wants *w, struct gn_folder_path_id owner)
+{
+    const struct gn_folder_root *root = gn_map_get(&w->occupants, &owner);
+    return root ? gn_map_get(&w->wants, root) : NULL;
+}
+
+static bool is_owner(const struct want *want, const char *path)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    return memcmp(&id, &want->owner, sizeof id) == 0;
+}
+
+static void forget(struct gn_folder_wants *w, const struct want *want)
+{
+    const struct gn_folder_root root = want->version.content.root;
+    (void)gn_map_remove(&w->occupants, &want->owner);
+    (void)gn_map_remove(&w->wants, &root);
+}
+
+static bool has_grown_to(const struct want *want, const struct gn_folder_record *version)
+{
+    return version->stamp.actor == want->version.stamp.actor && version->stamp.counter > want->version.stamp.counter &&
+           version->content.length > want->version.content.length;
+}
+
+const struct gn_folder_root *gn_folder_wants_occupant(const struct gn_folder_wants *w, const char *path)
+{
+    const struct want *want = occupant_of(w, gn_folder_path_id(gn_slice_str(path)));
+    return want ? &want->version.content.root : NULL;
+}
+
+const struct gn_folder_record *gn_folder_wants_finished_start(const struct gn_folder_wants *w, const char *path,
+                                                              const struct gn_folder_record *version)
+{
+    const struct want *want = occupant_of(w, gn_folder_path_id(gn_slice_str(path)));
+    return want && want->state == STAGED && has_grown_to(want, version) ? &want->version : NULL;
 }
 
 const char *gn_folder_wants_staged(struct gn_folder_wants *w, const struct gn_folder_root *root)
 {
     const struct want *want = gn_map_get(&w->wants, root);
-    return want && want->state == STAGED ? staging_path(w->local.store, root) : NULL;
+    return want && want->state == STAGED ? staging_path(w->local.store, &want->owner) : NULL;
 }
 
 void gn_folder_wants_drop(struct gn_folder_wants *w, const struct gn_folder_root *root)
 {
     const struct want *want = gn_map_get(&w->wants, root);
     if (want && want->state == STAGED)
-        (void)gn_map_remove(&w->wants, root);
+        forget(w, want);
 }
 
 /* ---- Waiting paths ---- */
@@ -118,6 +162,34 @@ void gn_folder_wants_requeue(struct gn_folder_wants *w, bool all)
 
 /* ---- Requests ---- */
 
+static bool open_request(struct gn_folder_wants *w, const struct gn_folder_row *row,
+                         const struct gn_folder_record *version, const struct gn_folder_path_id *owner)
+{
+    struct gn_folder_store *s = w->local.store;
+    const struct gn_folder_actor *actor = gn_folder_actors_find(&w->local.index->actors, version->stamp.actor);
+    const bool has_old = row->base.content.kind == GN_FOLDER_FILE && row->base.content.length > 0;
+    const struct gn_folder_fetch fetch = {.root = version->content.root,
+                                          .length = version->content.length,
+                                          .author = actor ? actor->member : (struct gn_id){{0}},
+                                          .path = row->path,
+                                          .staging = staging_path(s, owner),
+                                          .old_path = has_old ? row->path : NULL};
+    const struct want want = {
+        .version = {.content = version->content, .stamp = version->stamp}, .owner = *owner, .author = fetch.author};
+    if (w->open >= GN_FOLDER_FETCHES_MAX || s->error != GN_OK)
+        return false;
+    gn_folder_store_fail(s, gn_map_set(&w->wants, &fetch.root, &want));
+    gn_folder_store_fail(s, gn_map_set(&w->occupants, owner, &fetch.root));
+    if (s->error != GN_OK) {
+        forget(w, &want);
+        return false;
+    }
+    w->open++;
+    w->open_bytes += fetch.length;
+    w->local.output->fetch(w->local.output->ctx, &fetch);
+    return true;
+}
+
 bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_row *row,
                              const struct gn_folder_record *version)
 {
@@ -125,24 +197,19 @@ bool gn_folder_wants_request(struct gn_folder_wants *w, const struct gn_folder_r
     GN_CHECK(w->open <= GN_FOLDER_FETCHES_MAX && w->open <= gn_map_len(&w->wants));
     struct gn_folder_store *s = w->local.store;
     const struct gn_folder_root *root = &version->content.root;
-    if (!gn_map_get(&w->wants, root)) {
-        const struct gn_folder_actor *actor = gn_folder_actors_find(&w->local.index->actors, version->stamp.actor);
-        const bool has_old = row->base.content.kind == GN_FOLDER_FILE && row->base.content.length > 0;
-        const struct gn_folder_fetch fetch = {.root = *root,
-                                              .length = version->content.length,
-                                              .author = actor ? actor->member : (struct gn_id){{0}},
-                                              .path = row->path,
-                                              .staging = staging_path(s, root),
-                                              .old_path = has_old ? row->path : NULL};
-        if (w->open >= GN_FOLDER_FETCHES_MAX || s->error != GN_OK)
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(row->path));
+    const bool is_requested = gn_map_get(&w->wants, root) != NULL;
+    struct want *occupant = occupant_of(w, id);
+    if (occupant && occupant->state != STAGED) {
+        occupant->is_outdated = !is_requested;
+        occupant->is_useless = !is_requested && !has_grown_to(occupant, version);
+        w->has_abandoned = true;
+        root = is_requested ? root : &occupant->version.content.root;
+    } else if (!is_requested) {
+        if (occupant)
+            forget(w, occupant);
+        if (!open_request(w, row, version, &id))
             return false;
-        gn_folder_store_fail(
-            s, gn_map_set(&w->wants, root, &(struct want){.length = fetch.length, .author = fetch.author}));
-        if (s->error != GN_OK)
-            return false;
-        w->open++;
-        w->open_bytes += fetch.length;
-        w->output.fetch(w->output.ctx, &fetch);
     }
     const struct gn_folder_key key = fetching_key(root, row->path);
     gn_folder_store_put(s, &key, gn_slice_str(row->path));
@@ -160,9 +227,9 @@ void gn_folder_wants_answer(struct gn_folder_wants *w, const struct gn_folder_ro
                    : result == GN_E_AGAIN                      ? GN_E_TIMEOUT
                                                                : result;
     want->state = ANSWERED;
-    GN_CHECK(w->open > 0 && w->open_bytes >= want->length);
+    GN_CHECK(w->open > 0 && w->open_bytes >= want->version.content.length);
     w->open--;
-    w->open_bytes -= want->length;
+    w->open_bytes -= want->version.content.length;
     GN_CHECK(w->open > 0 || w->open_bytes == 0);
     w->has_answers = w->has_litter = true;
 }
@@ -176,6 +243,10 @@ static void notify_paths(struct gn_folder_wants *w, const struct gn_folder_root 
     while (gn_folder_store_next(s, &c)) {
         const char *path = (const char *)c.value.data;
         gn_folder_wants_stop_waiting(w, path);
+        if (want->is_outdated && is_owner(want, path)) { /* Other paths get the staging file before it is reused. */
+            gn_folder_index_enqueue(w->local.index, path, GN_FOLDER_PRIORITY_NORMAL);
+            continue;
+        }
         if (want->result == GN_OK || want->result == GN_E_AGAIN) {
             gn_folder_index_enqueue(w->local.index, path, GN_FOLDER_PRIORITY_STAGED);
             continue;
@@ -201,7 +272,7 @@ void gn_folder_wants_process_answers(struct gn_folder_wants *w)
             keep = want->result == GN_OK;
         }
         if (!keep)
-            (void)gn_map_remove(&w->wants, root);
+            forget(w, want);
     }
     w->has_answers = false;
 }
@@ -216,29 +287,45 @@ static void cancel_abandoned(struct gn_folder_wants *w)
         struct want *want = value;
         struct gn_folder_cursor c =
             gn_folder_store_cursor(w->local.store, gn_folder_key_root(GN_FOLDER_T_FETCHING, root));
-        if (want->state == OPEN && !gn_folder_store_next(w->local.store, &c)) {
+        bool is_needed = false;
+        while (want->state == OPEN && !is_needed && gn_folder_store_next(w->local.store, &c))
+            is_needed = !want->is_useless || !is_owner(want, (const char *)c.value.data);
+        if (want->state == OPEN && !is_needed) {
             want->state = CANCELLED;
-            w->output.cancel(w->output.ctx, root);
+            w->local.output->cancel(w->local.output->ctx, root);
         }
     }
 }
 
-/* Deletes a file in GN_FOLDER_TMP_DIR. While some path is not synced, a recent staging file may still be useful. */
-static void delete_litter(struct gn_folder_wants *w, const char *name, bool all_synced)
+/* Adds the ids of the paths in GN_FOLDER_T_WAITING or GN_FOLDER_T_FAILED to a set. */
+static void collect_paths(struct gn_folder_store *s, struct gn_map *set, enum gn_folder_table table)
+{
+    for (struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(table));
+         gn_folder_store_next(s, &c);) {
+        struct gn_folder_root root;
+        const char *path =
+            table == GN_FOLDER_T_WAITING ? decode_waiting(&root, c.value) : gn_folder_problems_decode(s, c.value).path;
+        const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+        gn_folder_store_fail(s, gn_map_set(set, &id, &(bool){true}));
+    }
+}
+
+/* Deletes a file in GN_FOLDER_TMP_DIR, unless a request or an unfinished path uses it. Returns false if the file stays.
+ */
+static bool delete_litter(struct gn_folder_wants *w, const char *name, const struct gn_map *unfinished)
 {
     struct gn_folder_tree *tree = w->local.tree;
     const char *path = gn_folder_store_join(tree->store, GN_FOLDER_TMP_DIR, gn_slice_str(name));
-    struct gn_folder_root root;
-    struct gn_folder_stat st;
+    struct gn_folder_path_id owner;
     size_t len = 0;
-    if (gn_hex_decode(root.b, sizeof root.b, &len, name, strlen(name)) == GN_OK && len == sizeof root.b) {
-        if (!all_synced && gn_folder_tree_stat(tree, path, &st) == GN_OK &&
-            gn_folder_tree_is_recent(tree, st.ctime_ns, KEEP_LITTER_NS))
-            return;
-        gn_folder_wants_drop(w, &root);
+    if (gn_hex_decode(owner.b, sizeof owner.b, &len, name, strlen(name)) == GN_OK && len == sizeof owner.b) {
+        const struct want *want = occupant_of(w, owner);
+        if ((want && want->state != STAGED) || gn_map_get(unfinished, &owner))
+            return false;
+        if (want)
+            forget(w, want);
     }
-    if (tree->store->error == GN_OK)
-        (void)tree->disk.remove_file(tree->disk.ctx, path);
+    return tree->store->error == GN_OK && tree->disk.remove_file(tree->disk.ctx, path) == GN_OK;
 }
 
 void gn_folder_wants_tidy(struct gn_folder_wants *w)
@@ -247,20 +334,26 @@ void gn_folder_wants_tidy(struct gn_folder_wants *w)
     if (w->has_abandoned)
         cancel_abandoned(w);
     w->has_abandoned = false;
-    if (!w->has_litter || w->open > 0 || gn_folder_store_count(s, GN_FOLDER_T_WAITING) > 0)
+    const uint64_t pending =
+        w->open + gn_folder_store_count(s, GN_FOLDER_T_WAITING) + gn_folder_store_count(s, GN_FOLDER_T_FAILED);
+    if (!w->has_litter || (pending > 0 && w->local.tree->now < w->sweep_at))
         return;
-    const bool all_synced = gn_folder_store_count(s, GN_FOLDER_T_FAILED) == 0;
+    w->sweep_at = w->local.tree->now + SWEEP_INTERVAL + GN_MS(pending);
+    struct gn_map unfinished;
     struct gn_buffer names = {0};
     size_t count = 0;
-    (void)gn_folder_tree_list(w->local.tree, GN_FOLDER_TMP_DIR, &names, &count);
+    gn_map_init(&unfinished, s->alloc, sizeof(struct gn_folder_path_id), sizeof(bool), 0);
+    collect_paths(s, &unfinished, GN_FOLDER_T_WAITING);
+    collect_paths(s, &unfinished, GN_FOLDER_T_FAILED);
+    w->has_litter = gn_folder_tree_list(w->local.tree, GN_FOLDER_TMP_DIR, &names, &count) != GN_OK;
     const char *name = (const char *)gn_buffer_slice(&names).data;
     const size_t mark = s->scratch_used;
     for (size_t i = 0; i < count; i++, name += strlen(name) + 1U) {
-        delete_litter(w, name, all_synced);
+        w->has_litter |= !delete_litter(w, name, &unfinished);
         gn_folder_store_release(s, mark);
     }
     gn_buffer_fini(&names, s->alloc);
-    if (all_synced)
-        gn_map_fini(&w->wants);
-    w->has_litter = false;
+    gn_map_fini(&unfinished);
+    if (pending == 0)
+        gn_folder_wants_fini(w);
 }

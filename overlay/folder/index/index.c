@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/companion.h"
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
@@ -323,11 +324,31 @@ void gn_folder_index_review(struct gn_folder_index *x, const struct gn_folder_ro
     queue_row(x, row, &plan);
 }
 
-void gn_folder_index_review_path(struct gn_folder_index *x, const char *path)
+static void review_by_path(struct gn_folder_index *x, const char *path)
 {
     struct gn_folder_row row;
     gn_folder_index_load(x, &row, path);
     gn_folder_index_review(x, &row);
+}
+
+/* A database and its logs may be waiting for each other. */
+static void review_relatives(struct gn_folder_index *x, const char *path)
+{
+    struct gn_folder_relative r;
+    struct gn_folder_row row;
+    if (gn_folder_companion_anchor(&r, path))
+        review_by_path(x, r.path);
+    for (r.next = 0; gn_folder_companion_next(&r, path);) {
+        gn_folder_index_load(x, &row, r.path);
+        if (row.records_len > 0)
+            gn_folder_index_review(x, &row);
+    }
+}
+
+void gn_folder_index_review_path(struct gn_folder_index *x, const char *path)
+{
+    review_by_path(x, path);
+    review_relatives(x, path);
 }
 
 const char *gn_folder_index_child(struct gn_folder_index *x, const char *dir, const struct gn_folder_cursor *c)
@@ -469,6 +490,7 @@ void gn_folder_index_save(struct gn_folder_index *x, struct gn_folder_row *row)
     if (live != row->stored_live)
         update_parents(x, row->path, live);
     queue_row(x, row, &plan);
+    review_relatives(x, row->path);
     if (gn_folder_base_is_dir(&row->base) && !gn_folder_base_is_dir(&row->stored_base))
         gn_folder_index_review_children(x, row->path);
     /* The parent may be waiting to become empty. */

@@ -101,6 +101,8 @@ static const struct {
         {"incoming", "has a later change that has not arrived yet. Repeat the restore when the folder is synced"},
     [GN_FOLDER_OPEN] =
         {"open", "is open for writing in a program. The change of another member waits until the file is closed"},
+    [GN_FOLDER_FOREIGN_LOG] =
+        {"foreign_log", "belongs to another version of its SQLite database. Close the database on the other members"},
 };
 
 const char *gn_folder_reason_name(enum gn_folder_reason reason)

@@ -39,6 +39,7 @@ struct gn_folder_row {
     uint32_t made_at;       /* When the change of `changed_at`, or else of `created_at`, was made on any member. */
     uint32_t pending_since; /* When the oldest change that this disk lacks was made, or 0. */
     bool is_own_change;     /* The unsaved change was made on this disk, so no second clock has dated it. */
+    uint32_t fixed_rank;    /* The rank of the version that is about to be published, or 0 for the usual rank. */
 
     struct gn_folder_base stored_base; /* The base when the row was loaded. */
     bool stored_live;                  /* True if the path counted in its parent's `live_children` then. */

@@ -7,6 +7,8 @@
 #include "overlay/folder/index/problems.h"
 #include "overlay/folder/path.h"
 
+#define CLOCK_SKEW_MAX_S UINT64_C(86400) /* A rank that is further in the future is not inherited. */
+
 void gn_folder_author_init(struct gn_folder_author *a, struct gn_folder_groups *groups, const struct gn_id *member,
                            bool writable)
 {
@@ -90,16 +92,26 @@ static void send_record(struct gn_folder_author *a, struct gn_folder_row *row, c
     gn_folder_index_save(a->groups->index, row);
 }
 
-/* The rank is the mtime in seconds, so the newer edit wins a conflict. A change on a watched disk has just happened, so
- * it also outranks the concurrent versions that have arrived, whatever the clocks show. */
+/* The rank is the mtime in seconds, so the newer edit wins a conflict. New content has at least the rank of the content
+ * that it replaces, and new attributes rank just below that content, so they lose against every edit. An edit on a
+ * watched disk has just happened, so it also outranks the concurrent versions that have arrived, whatever the clocks
+ * show. */
 static uint32_t choose_rank(const struct gn_folder_index *x, const struct gn_folder_row *row,
                             const struct gn_folder_record *version)
 {
+    const struct gn_folder_content *old = &row->stored_base.content;
+    const bool was_synced = old->kind == GN_FOLDER_FILE && !row->stored_base.unpublished;
+    const struct gn_folder_record *held = was_synced ? gn_folder_plan_find(row, old) : NULL;
+    const uint32_t least =
+        held && held->rank > 2U && held->rank <= x->store->wall_s + CLOCK_SKEW_MAX_S ? held->rank : 2U;
+    if (was_synced && gn_folder_content_eq(old, &version->content))
+        return least - 1U;
     const int64_t mtime_s = version->content.mtime_ns / 1000000000;
-    uint32_t rank = mtime_s < 1 ? 1U : mtime_s < x->store->wall_s ? (uint32_t)mtime_s : x->store->wall_s;
-    for (size_t i = 0; x->store->unwatched_since == 0 && i < row->records_len; i++) {
+    const int64_t date_s = mtime_s < x->store->wall_s ? mtime_s : x->store->wall_s;
+    uint32_t rank = date_s > least ? (uint32_t)date_s : least;
+    for (size_t i = 0; i < row->records_len; i++) {
         const struct gn_folder_record *rival = &row->records[i].record;
-        if (row->records[i].live && rival->rank >= rank &&
+        if (row->records[i].live && rival->rank >= rank && (x->store->unwatched_since == 0 || rival == held) &&
             !gn_folder_vector_covers(&x->actors, version->replaces, rival->stamp))
             rank = rival->rank + (rival->rank < UINT32_MAX ? 1U : 0U);
     }
@@ -117,7 +129,7 @@ static void send_version(struct gn_folder_author *a, struct gn_folder_row *row, 
         if (is_own(a, r))
             record.replaces = gn_folder_vector_add_version(actors, record.replaces, &r->record);
     }
-    record.rank = yields ? 0 : choose_rank(a->groups->index, row, &record);
+    record.rank = row->fixed_rank ? row->fixed_rank : yields ? 0 : choose_rank(a->groups->index, row, &record);
     record.stamp = next_stamp(a);
     row->base.vector = gn_folder_vector_add(actors, record.replaces, record.stamp);
     send_record(a, row, &record);

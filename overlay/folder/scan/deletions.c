@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "overlay/folder/index/problems.h"
+#include "overlay/folder/scan/changes.h"
 
 /* A long "rm -r" spans several scans. Its deletions are counted together, if they keep arriving within BURST_PAUSE. */
 #define BURST_FILES 20U
@@ -45,8 +46,7 @@ static void publish(struct gn_folder_deletions *d, struct gn_folder_row *row)
         d->due = tree->now + RECHECK_AFTER;
         return;
     }
-    gn_folder_tree_touch_parent(tree, row->path);
-    gn_folder_author_remove(d->local.author, row);
+    gn_folder_changes_remove(&d->local, row);
 }
 
 static void publish_all(struct gn_folder_deletions *d)

@@ -8,6 +8,7 @@
 #include "overlay/folder/path.h"
 
 #define BUSY_AFTER GN_SECONDS(3)
+#define SAMPLE_AFTER GN_SECONDS(10)
 /* Paths that are due within this time are scanned together, so that both ends of a rename share one group. */
 #define SLACK GN_MS(50)
 
@@ -52,8 +53,10 @@ static struct gn_folder_dirty_path *ensure(struct gn_folder_dirty *d, const char
     struct gn_folder_dirty_path *known = gn_map_get(&d->paths, &id);
     if (known)
         return known;
-    const struct gn_folder_dirty_path p = {
-        .path = path[0] ? gn_alloc_zeroed(d->alloc, strlen(path) + 1U, 1) : NULL, .since = due, .due = due};
+    const struct gn_folder_dirty_path p = {.path = path[0] ? gn_alloc_zeroed(d->alloc, strlen(path) + 1U, 1) : NULL,
+                                           .since = due,
+                                           .due = due,
+                                           .sampled_at = due};
     if (!p.path || gn_map_set(&d->paths, &id, &p) != GN_OK) {
         gn_alloc_free(d->alloc, p.path);
         d->everything = true;
@@ -156,6 +159,25 @@ void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
     }
     if (gn_map_len(&d->paths) == 0)
         gn_map_fini(&d->paths);
+}
+
+void gn_folder_dirty_list_unsampled(const struct gn_folder_dirty *d, void (*fn)(void *data, const char *path),
+                                    void *data)
+{
+    void *value;
+    for (uint32_t at = 0; d->busy > 0 && gn_map_next(&d->paths, &at, NULL, &value);) {
+        const struct gn_folder_dirty_path *p = value;
+        if (p->written && p->due - p->sampled_at >= SAMPLE_AFTER)
+            fn(data, p->path);
+    }
+}
+
+void gn_folder_dirty_sampled(struct gn_folder_dirty *d, const char *path)
+{
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(path));
+    struct gn_folder_dirty_path *p = gn_map_get(&d->paths, &id);
+    if (p)
+        p->sampled_at = p->due;
 }
 
 void gn_folder_dirty_remove(struct gn_folder_dirty *d, const char *path)

@@ -13,6 +13,7 @@
 struct gn_folder_dirty_path {
     char *path;
     gn_time_us since, due;
+    gn_time_us sampled_at; /* When a busy file was last published, or else `since`. */
     bool written;
     bool had_event; /* The file system has reported a change. */
     bool ignored;   /* The path is ignored, so its scan is not pending work. */
@@ -49,6 +50,11 @@ bool gn_folder_dirty_has_within(struct gn_folder_dirty *d, const char *dir);
 /* Removes the paths that are due or almost due, and calls `fn` for each. `fn` must not change `d`. */
 void gn_folder_dirty_take(struct gn_folder_dirty *d, gn_time_us now,
                           void (*fn)(void *data, const struct gn_folder_dirty_path *p), void *data);
+/* Calls `fn` for each file that has been written without a pause for ten seconds since it was last sampled. `fn` must
+ * not add or remove paths. */
+void gn_folder_dirty_list_unsampled(const struct gn_folder_dirty *d, void (*fn)(void *data, const char *path),
+                                    void *data);
+void gn_folder_dirty_sampled(struct gn_folder_dirty *d, const char *path);
 /* Removes one path, if it is dirty. */
 void gn_folder_dirty_remove(struct gn_folder_dirty *d, const char *path);
 /* Reports at most `max` busy paths, and returns their number. */

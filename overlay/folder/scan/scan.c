@@ -9,6 +9,7 @@
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
 #include "overlay/folder/path.h"
+#include "overlay/folder/scan/changes.h"
 #include "overlay/folder/scan/damage.h"
 #include "overlay/folder/scan/shelf.h"
 
@@ -21,6 +22,7 @@ enum origin {
     DIRTY,
     SUSPECT, /* It is dirty, and may be damaged. */
     PARENT,  /* A path below it is dirty, but it has no base of a directory. */
+    BUSY,    /* It is being written without a pause. */
 };
 
 void gn_folder_scan_init(struct gn_folder_scan *s, const struct gn_folder_local *local)
@@ -238,7 +240,7 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
     if (!tree->probed && has_other_mode) {
         err = GN_E_AGAIN; /* It is not known yet whether the mode comes from a user or from mount options. */
     } else if (st->kind == GN_FOLDER_FILE) {
-        err = read_file(s, &content, row, st);
+        err = gn_folder_changes_await_database(&s->local, row->path) ? GN_E_CHANGED : read_file(s, &content, row, st);
     } else if (st->kind == GN_FOLDER_SYMLINK) {
         err = gn_folder_tree_is_recent(tree, st->ctime_ns, 0) ? GN_E_CHANGED
                                                               : tree->disk.read_link(tree->disk.ctx, row->path, target);
@@ -260,13 +262,10 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
         gn_folder_index_save(s->local.index, row);
         return true;
     }
-    /* A power cut must not undo a published change, because the next scan would publish the old state as an edit. */
-    gn_folder_tree_touch(tree, gn_slice_str(row->path));
-    gn_folder_tree_touch_parent(tree, row->path);
     /* A merged file, or a change that caused no event on a watched disk, may be old. */
     if (s->full && st->ctime_ns > 0 && (tree->store->meta.joining || tree->store->unwatched_since == 0))
         gn_folder_history_expect(row, (uint64_t)st->ctime_ns / 1000000000U);
-    gn_folder_author_change(s->local.author, row, &content, gn_slice_str(target));
+    gn_folder_changes_publish(&s->local, row, &content, gn_slice_str(target));
     return true;
 }
 
@@ -460,6 +459,12 @@ static void push_dirty(void *data, const struct gn_folder_dirty_path *p)
     gn_folder_store_release(s->local.store, mark);
 }
 
+static void push_busy(void *data, const char *path)
+{
+    struct gn_folder_scan *s = data;
+    gn_folder_store_push(s->local.store, &s->stack, path, BUSY);
+}
+
 gn_time_us gn_folder_scan_rules(struct gn_folder_scan *s, const char *path)
 {
     const struct gn_folder_dirty_path *dirty = gn_folder_dirty_find(s->local.dirty, path);
@@ -509,13 +514,17 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
         gn_folder_store_push(store, &s->stack, "", LISTED);
     }
     gn_folder_dirty_take(s->local.dirty, tree->now, push_dirty, s);
+    gn_folder_dirty_list_unsampled(s->local.dirty, push_busy, s);
     const size_t mark = store->scratch_used;
     for (size_t i = 0; i < GN_FOLDER_STEP_PATHS && tree->bytes_read < GN_FOLDER_STEP_BYTES; i++) {
         uint8_t origin = 0;
         const char *path = gn_folder_store_pop(store, &s->stack, &origin);
         if (!path)
             break;
-        visit(s, path, (enum origin)origin);
+        if (origin == BUSY)
+            gn_folder_changes_sample(&s->local, path);
+        else
+            visit(s, path, (enum origin)origin);
         gn_folder_store_release(store, mark);
     }
     if (s->stack.len > 0)

@@ -218,6 +218,19 @@ static void run_wait(struct participant *p, struct gn_rng *rng)
     run_for(p->trial, duration, percent);
 }
 
+static void run_busy_file(struct participant *p, struct gn_rng *rng)
+{
+    struct gn_fswarm *s = &p->trial->swarm;
+    struct gn_fmember *slow = &s->members[gn_rng_below(rng, s->len)];
+    for (unsigned i = 0; i < 4U && !p->user.member->disk.unmounted; i++) {
+        slow->holds_fetches = gn_rng_below(rng, 3) != 0;
+        (gn_rng_below(rng, 4) != 0 ? gn_fuser_append : gn_fuser_save)(&p->user, "c.txt");
+        count(p, GN_FHISTORY_BUSY_FILE, p->user.note);
+        run_for(p->trial, GN_MS(500), 70);
+    }
+    slow->holds_fetches = false;
+}
+
 static void run_restart(struct participant *p, struct gn_rng *rng)
 {
     struct gn_fmember *m = p->user.member;
@@ -278,6 +291,8 @@ static void run_event(struct participant *p, enum gn_fhistory_event event, struc
         count(p, event, m->disk.unmounted ? "unmount" : "mount");
     } else if (event == GN_FHISTORY_TAKEOVER) {
         run_takeover(p);
+    } else if (event == GN_FHISTORY_BUSY_FILE) {
+        run_busy_file(may_edit(p) ? p : p->trial->participants, rng);
     } else if (p->trial->destructive) {
         run_destructive(p, event, rng);
     }
@@ -285,8 +300,8 @@ static void run_event(struct participant *p, enum gn_fhistory_event event, struc
 
 static enum gn_fhistory_event draw_event(struct gn_rng *rng)
 {
-    static const uint8_t weights[GN_FHISTORY_EVENT_KINDS] = {84, 52, 4, 8, 18, 5, 4, 5, 8, 2, 2, 1, 2, 2, 2, 1, 3};
-    uint64_t left = gn_rng_below(rng, 203);
+    static const uint8_t weights[GN_FHISTORY_EVENT_KINDS] = {84, 52, 4, 8, 18, 5, 4, 5, 8, 2, 2, 1, 2, 2, 2, 1, 3, 2};
+    uint64_t left = gn_rng_below(rng, 205);
     unsigned event = 0;
     while (left >= weights[event])
         left -= weights[event++];
@@ -385,7 +400,12 @@ static void check(struct trial *t)
     struct gn_folder_status status;
     if (s->spinning)
         gn_foracle_fail(&t->oracle, "spinning: an engine keeps working although no time passes");
+    if (s->overstaged)
+        gn_foracle_fail(&t->oracle, "overstaged: a path had several staging files, or shared one");
     for (unsigned i = 0; i < s->len; i++) {
+        gn_folder_engine_status(s->members[i].engine, &status);
+        if (status.state == GN_FOLDER_SYNCED && gn_fmember_staged(&s->members[i]) > 0)
+            gn_foracle_fail(&t->oracle, "littered: member %u is synced, but has staging files", i);
         if (s->members[i].writable)
             gn_foracle_check_equal(&t->oracle, "unequal", &s->members[0].disk, &s->members[i].disk);
         else if (!t->participants[i].revoked)

@@ -3,7 +3,8 @@
  *
  * After the history, all faults end and the members settle. Then every engine must be idle, the trees must be equal,
  * every content that no user replaced must be in the tree, and no content may be invented. If only one user edited,
- * that user's tree must win exactly. A restart of the settled members must publish nothing.
+ * that user's tree must win exactly. A restart of the settled members must publish nothing. A member never has more
+ * staging files than paths, and has none when it is synced.
  */
 #ifndef GN_TESTS_SUPPORT_FOLDER_HISTORY_H
 #define GN_TESTS_SUPPORT_FOLDER_HISTORY_H
@@ -29,7 +30,8 @@ enum gn_fhistory_event {
     GN_FHISTORY_BACKUP,
     GN_FHISTORY_RESTORE,
     GN_FHISTORY_REVOKE,
-    GN_FHISTORY_TAKEOVER, /* Member 0 takes the folder over, or another member accepts its offer. */
+    GN_FHISTORY_TAKEOVER,  /* Member 0 takes the folder over, or another member accepts its offer. */
+    GN_FHISTORY_BUSY_FILE, /* A file gets several versions while another member downloads it. */
     GN_FHISTORY_EVENT_KINDS,
 };
 

@@ -363,11 +363,11 @@ static enum gn_err disk_read(void *ctx, const char *path, uint8_t *out, size_t c
 {
     struct place p;
     const enum gn_err err = start_on(ctx, "read", path, GN_FOLDER_FILE, &p);
-    if (err != GN_OK || p.inode.stat.size > cap)
-        return err != GN_OK ? err : GN_E_LIMIT;
-    *len = (size_t)p.inode.stat.size;
+    if (err != GN_OK)
+        return err;
+    *len = p.inode.stat.size < cap ? (size_t)p.inode.stat.size : cap;
     memcpy(out, p.inode.data, *len);
-    return GN_OK;
+    return p.inode.stat.size > cap ? GN_E_LIMIT : GN_OK;
 }
 
 static enum gn_err disk_read_link(void *ctx, const char *path, char out[GN_FOLDER_TARGET_MAX + 1U])

@@ -32,9 +32,12 @@ void gn_foracle_write(struct gn_foracle *o, const struct gn_fmember *m, char out
     (void)snprintf(out, GN_FORACLE_TEXT_SIZE, "t%04u", (unsigned)o->len++);
 }
 
+/* A file that has grown consists of several texts, and counts as the last one. */
 static size_t number_of(const char *text)
 {
     size_t number = 0;
+    while (text[0] == 't' && strlen(text) > 5U)
+        text += 5;
     if (text[0] != 't' || strlen(text) != 5U || strspn(text + 1, "0123456789") != 4U)
         return NO_TEXT;
     for (size_t i = 1; i < 5U; i++)

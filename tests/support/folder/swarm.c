@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/folder/path.h"
 
 #define SPIN_ROUNDS 3000U
 #define SLOW_TICK GN_MS(100) /* The pause before delayed batches and requests get another chance. */
@@ -28,7 +29,8 @@ struct output {
 struct fetch {
     struct gn_folder_root root;
     char staging[96];
-    bool cancelled;
+    uint64_t length;
+    bool started, cancelled;
 };
 
 static size_t batch_count(const struct gn_fswarm *s)
@@ -115,7 +117,11 @@ static struct fetch *find_fetch(const struct gn_fmember *m, const struct gn_fold
 static void on_fetch(void *ctx, const struct gn_folder_fetch *request)
 {
     struct gn_fmember *m = ctx;
-    struct fetch fetch = {.root = request->root};
+    struct fetch fetch = {.root = request->root, .length = request->length};
+    const struct gn_folder_path_id id = gn_folder_path_id(gn_slice_str(request->path));
+    GN_CHECK(gn_map_set(&m->requested, &id, &(bool){true}) == GN_OK);
+    for (size_t i = 0; i < m->fetches.len / sizeof fetch; i++)
+        m->swarm->overstaged |= strcmp(fetch_at(m, i)->staging, request->staging) == 0;
     (void)snprintf(fetch.staging, sizeof fetch.staging, "%s", request->staging);
     GN_CHECK(!find_fetch(m, &request->root) && gn_buffer_append(&m->fetches, NULL, &fetch, sizeof fetch));
 }
@@ -124,6 +130,11 @@ static void on_select(void *ctx, const char *path)
 {
     struct gn_fmember *m = ctx;
     (void)snprintf(m->moved_to, sizeof m->moved_to, "%s", path);
+}
+
+static void on_grow(void *ctx, const struct gn_folder_root *earlier, const struct gn_folder_root *current)
+{
+    gn_folder_growth_add(&((struct gn_fmember *)ctx)->growth, earlier, current);
 }
 
 static void on_cancel(void *ctx, const struct gn_folder_root *root)
@@ -209,7 +220,7 @@ void gn_fmember_start(struct gn_fmember *m)
     struct gn_folder_config config = {.alloc = m->swarm->alloc,
                                       .disk = gn_fdisk_interface(&m->disk),
                                       .db = gn_fdb_interface(&m->db),
-                                      .output = {m, on_publish, on_retract, on_fetch, on_cancel, on_select},
+                                      .output = {m, on_publish, on_retract, on_fetch, on_cancel, on_select, on_grow},
                                       .folder = {{7, m->takeovers}},
                                       .is_successor = m->is_successor,
                                       .member = gn_fmember_id(m),
@@ -266,6 +277,7 @@ void gn_fswarm_init(struct gn_fswarm *s, unsigned len, uint64_t seed)
     for (unsigned i = 0; i < len; i++) {
         s->members[i] = (struct gn_fmember){.swarm = s, .writable = true};
         gn_fdisk_init(&s->members[i].disk, &s->now);
+        gn_map_init(&s->members[i].requested, NULL, sizeof(struct gn_folder_path_id), sizeof(bool), 0);
     }
 }
 
@@ -275,6 +287,7 @@ void gn_fswarm_fini(struct gn_fswarm *s)
         gn_fmember_stop(m);
         gn_fdisk_fini(&m->disk);
         gn_fdb_fini(&m->db);
+        gn_map_fini(&m->requested);
         gn_buffer_fini(&m->space, NULL);
         gn_buffer_fini(&m->fetches, NULL);
         gn_buffer_fini(&m->outputs, NULL);
@@ -332,6 +345,7 @@ void gn_fswarm_revoke(struct gn_fmember *m)
 struct search {
     const struct gn_fmember *holder;
     const struct gn_folder_root *root;
+    uint64_t length;
     struct gn_fdisk_inode file;
     bool found;
 };
@@ -340,6 +354,7 @@ static bool try_candidate(void *data, const char *path)
 {
     struct search *search = data;
     if (gn_fdisk_find(&search->holder->disk, path, &search->file) && search->file.stat.kind == GN_FOLDER_FILE) {
+        search->file.data[search->length] = '\0';
         const struct gn_folder_root root = gn_fdisk_root(search->file.data);
         search->found = memcmp(&root, search->root, sizeof root) == 0;
         if (!search->found)
@@ -350,17 +365,43 @@ static bool try_candidate(void *data, const char *path)
 
 static enum gn_err transfer(struct gn_fmember *m, const struct fetch *fetch)
 {
-    struct search search = {.root = &fetch->root};
+    struct search search = {.root = &fetch->root, .length = fetch->length};
     for (struct gn_fmember *peer = m->swarm->members; peer < m->swarm->members + m->swarm->len; peer++) {
         const struct gn_folder_db db = gn_fdb_interface(&peer->db);
         search.holder = peer;
-        if (connected(m, peer) && gn_folder_locate(&db, &fetch->root, try_candidate, &search) == GN_OK &&
-            search.found) {
+        const struct gn_folder_root *roots[] = {&fetch->root, gn_folder_growth_find(&peer->growth, &fetch->root)};
+        for (size_t i = 0; connected(m, peer) && i < GN_ARRAY_LEN(roots) && roots[i]; i++) {
+            if (gn_folder_locate(&db, roots[i], try_candidate, &search) != GN_OK || !search.found)
+                continue;
             m->fetched++;
             return gn_fdisk_interface(&m->disk).write(&m->disk, fetch->staging, gn_slice_str(search.file.data));
         }
     }
     return GN_E_UNREACHABLE;
+}
+
+static void count_staged(void *count, const char *path, const struct gn_fdisk_inode *inode)
+{
+    (void)path;
+    *(size_t *)count += inode->name[strspn(inode->name, "0123456789abcdef")] == '\0';
+}
+
+size_t gn_fmember_staged(const struct gn_fmember *m)
+{
+    size_t count = 0;
+    gn_fdisk_walk(&m->disk, GN_FOLDER_TMP_DIR, true, count_staged, &count);
+    return count;
+}
+
+/* A delayed transfer leaves a partial staging file. */
+static struct fetch delay(struct gn_fmember *m, struct fetch fetch)
+{
+    if (!fetch.started) {
+        (void)gn_fdisk_interface(&m->disk).write(&m->disk, fetch.staging, gn_slice_str("parts"));
+        m->swarm->overstaged |= gn_fmember_staged(m) > gn_map_len(&m->requested);
+    }
+    fetch.started = true;
+    return fetch;
 }
 
 static void answer_fetches(struct gn_fmember *m, unsigned percent)
@@ -369,10 +410,10 @@ static void answer_fetches(struct gn_fmember *m, unsigned percent)
     enter_engine(m);
     for (size_t i = 0; i < m->fetches.len / sizeof(struct fetch); i++) {
         const struct fetch fetch = *fetch_at(m, i);
-        if (happens(m->swarm, percent))
+        if (happens(m->swarm, percent) && (!m->holds_fetches || fetch.cancelled))
             gn_folder_engine_fetched(m->engine, &fetch.root, fetch.cancelled ? GN_E_CANCELLED : transfer(m, &fetch));
         else
-            *fetch_at(m, kept++) = fetch;
+            *fetch_at(m, kept++) = delay(m, fetch);
     }
     m->fetches.len = kept * sizeof(struct fetch);
     leave_engine(m);

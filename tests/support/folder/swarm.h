@@ -7,6 +7,7 @@
 #define GN_TESTS_SUPPORT_FOLDER_SWARM_H
 
 #include "overlay/folder/engine.h"
+#include "overlay/folder/growth.h"
 #include "tests/support/folder/model_disk.h"
 
 #define GN_FSWARM_MEMBERS_MAX 5U
@@ -31,6 +32,9 @@ struct gn_fmember {
     bool is_successor;   /* See struct gn_folder_config. */
     uint64_t removed_ms; /* See struct gn_folder_config. */
     bool killed; /* The hook sets this to end the member in the middle of a step. All operations fail from then on. */
+    bool holds_fetches; /* The open requests are not answered. */
+    struct gn_folder_growth growth;
+    struct gn_map requested; /* The ids of all paths for which the member has requested content. */
     uint64_t steps, fetched;
 };
 
@@ -44,7 +48,8 @@ struct gn_fswarm {
     uint64_t published, published_bytes, retracted;
     uint64_t trash_bytes_max;
     uint32_t compact_after;
-    bool spinning; /* An engine kept working although no time passed. */
+    bool overstaged; /* A member had more staging files than paths, or two requests shared a staging file. */
+    bool spinning;   /* An engine kept working although no time passed. */
 };
 
 /* Creates `len` stopped, writable members. Member 0 is the folder's creator. */
@@ -57,6 +62,8 @@ void gn_fmember_start(struct gn_fmember *m);
 void gn_fmember_stop(struct gn_fmember *m);
 /* Restarts a member with its database in the empty space of the folder that follows this many takeovers. */
 void gn_fmember_replace_folder(struct gn_fmember *m, uint8_t takeovers);
+/* Returns the number of the member's staging files. */
+size_t gn_fmember_staged(const struct gn_fmember *m);
 /* These functions run the engine's commands. */
 enum gn_err gn_fmember_confirm(struct gn_fmember *m, uint64_t *count);
 enum gn_err gn_fmember_restore(struct gn_fmember *m, const char *path, uint64_t *count);

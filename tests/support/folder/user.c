@@ -71,6 +71,20 @@ void gn_fuser_save(struct gn_fuser *u, const char *path)
     write_new(u, path, GN_FOLDER_FILE);
 }
 
+void gn_fuser_append(struct gn_fuser *u, const char *path)
+{
+    struct gn_fdisk_inode inode;
+    if (!gn_fdisk_find(&u->member->disk, path, &inode) || inode.stat.kind != GN_FOLDER_FILE ||
+        strlen(inode.data) + GN_FORACLE_TEXT_SIZE > sizeof inode.data) {
+        gn_fuser_save(u, path);
+        return;
+    }
+    gn_foracle_release_text(u->oracle, u->member, inode.data);
+    gn_foracle_write(u->oracle, u->member, inode.data + strlen(inode.data));
+    gn_fdisk_write_inode(&u->member->disk, inode.stat.inode, inode.data, 0);
+    (void)snprintf(u->note, sizeof u->note, "append %.100s %s", path, inode.data);
+}
+
 static void overwrite(struct action *a, const struct gn_fdisk_inode *inode, unsigned flags)
 {
     char text[GN_FORACLE_TEXT_SIZE];

@@ -18,5 +18,7 @@ struct gn_fuser {
 void gn_fuser_act(struct gn_fuser *u, struct gn_rng *rng, bool during_step);
 /* Creates or replaces the file at `path`. */
 void gn_fuser_save(struct gn_fuser *u, const char *path);
+/* Appends a new text to the file `path`, or saves a new file if that is not possible. */
+void gn_fuser_append(struct gn_fuser *u, const char *path);
 
 #endif

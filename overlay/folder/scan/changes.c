@@ -1,0 +1,139 @@
+/* overlay/folder/scan/changes.c - ranks companions by their anchors, and publishes files that keep growing. */
+#include "overlay/folder/scan/changes.h"
+
+#include "overlay/folder/companion.h"
+#include "overlay/folder/index/plan.h"
+
+/* This rate limits the hashing of a busy file, and excludes a file that is being copied. */
+#define SAMPLE_BYTES_PER_US 2U
+
+static bool is_synced_database(const struct gn_folder_local *local, const char *path)
+{
+    return !gn_folder_rules_ignore(local->rules, path, GN_FOLDER_FILE) &&
+           gn_folder_companion_is_database(&local->tree->disk, path);
+}
+
+bool gn_folder_changes_await_database(const struct gn_folder_local *local, const char *path)
+{
+    struct gn_folder_relative anchor;
+    struct gn_folder_row database;
+    struct gn_folder_stat st;
+    if (!gn_folder_companion_anchor(&anchor, path) || !is_synced_database(local, anchor.path))
+        return false;
+    gn_folder_index_load(local->index, &database, anchor.path);
+    if (gn_folder_tree_stat_exact(local->tree, anchor.path, &st) == GN_OK &&
+        (st.kind != GN_FOLDER_FILE || gn_folder_stat_eq(&st, &database.base.stat)))
+        return false;
+    gn_folder_dirty_add(local->dirty, anchor.path, local->tree->now);
+    return true;
+}
+
+/* The anchor of another member can arrive before its index, so an index yields to a waiting rival of the same date. */
+static uint32_t rank_index(const struct gn_folder_index *x, const struct gn_folder_row *row,
+                           const struct gn_folder_row *anchor)
+{
+    const struct gn_folder_record *dated = gn_folder_plan_find(anchor, &anchor->base.content);
+    const struct gn_folder_record *rival = gn_folder_plan_find(row, NULL);
+    if (!dated || dated->rank <= 1U)
+        return 1;
+    const bool yields =
+        rival && rival->rank == dated->rank && !gn_folder_vector_covers(&x->actors, row->base.vector, rival->stamp);
+    return dated->rank - (yields ? 1U : 0U);
+}
+
+/* Returns the rank of a companion's new content, or 0 if the path is not a companion. */
+static uint32_t rank_companion(const struct gn_folder_local *local, const struct gn_folder_row *row,
+                               const struct gn_folder_content *content)
+{
+    struct gn_folder_relative relative;
+    struct gn_folder_row anchor;
+    if (content->kind != GN_FOLDER_FILE || !gn_folder_companion_anchor(&relative, row->path))
+        return 0;
+    gn_folder_index_load(local->index, &anchor, relative.path);
+    if (anchor.base.content.kind != GN_FOLDER_FILE)
+        return 0;
+    if (relative.kind == GN_FOLDER_COMPANION_INDEX)
+        return row->base.content.kind == GN_FOLDER_FILE ? rank_index(local->index, row, &anchor) : 0;
+    if (!is_synced_database(local, anchor.path))
+        return 0;
+    return content->length > 0 ? gn_folder_companion_bind(&anchor.base.content) : 1U;
+}
+
+/* The ranks of the companions describe the anchor's previous content. An index is published again. A log is withdrawn,
+ * because its bytes may be outdated too, and the next scan finds the log as a new file. */
+static void update_companions(const struct gn_folder_local *local, const struct gn_folder_row *anchor)
+{
+    struct gn_folder_relative r;
+    for (r.next = 0; local->author->writable && gn_folder_companion_next(&r, anchor->path);) {
+        struct gn_folder_row row;
+        gn_folder_index_load(local->index, &row, r.path);
+        const struct gn_folder_content content = row.base.content;
+        const struct gn_folder_record *held = gn_folder_plan_find(&row, &content);
+        if (content.kind != GN_FOLDER_FILE || gn_folder_rules_ignore(local->rules, r.path, GN_FOLDER_FILE))
+            continue;
+        if (r.kind == GN_FOLDER_COMPANION_INDEX && !row.base.missing && anchor->base.content.kind == GN_FOLDER_FILE) {
+            row.fixed_rank = rank_index(local->index, &row, anchor);
+            gn_folder_author_change(local->author, &row, &content, gn_slice_str(""));
+        } else if (r.kind == GN_FOLDER_COMPANION_LOG &&
+                   ((held && gn_folder_companion_is_bound(held->rank)) || is_synced_database(local, anchor->path))) {
+            gn_folder_author_remove(local->author, &row);
+            gn_folder_dirty_add(local->dirty, r.path, local->tree->now);
+        }
+    }
+}
+
+void gn_folder_changes_publish(const struct gn_folder_local *local, struct gn_folder_row *row,
+                               const struct gn_folder_content *content, struct gn_slice target)
+{
+    const struct gn_folder_content old = row->base.content;
+    /* A power cut must not undo a published change, because the next scan would publish the old state as an edit. */
+    gn_folder_tree_touch(local->tree, gn_slice_str(row->path));
+    gn_folder_tree_touch_parent(local->tree, row->path);
+    row->fixed_rank = rank_companion(local, row, content);
+    gn_folder_author_change(local->author, row, content, target);
+    if (old.kind != GN_FOLDER_FILE || gn_folder_content_eq(&old, content))
+        return;
+    update_companions(local, row);
+    if (content->kind == GN_FOLDER_FILE && old.length > 0 && content->length > old.length && local->author->writable)
+        local->output->grow(local->output->ctx, &old.root, &content->root);
+}
+
+void gn_folder_changes_remove(const struct gn_folder_local *local, struct gn_folder_row *row)
+{
+    gn_folder_tree_touch_parent(local->tree, row->path);
+    gn_folder_author_remove(local->author, row);
+    update_companions(local, row);
+}
+
+/* If the program also overwrites bytes, the root may describe a mixture. No member can then download that version. */
+void gn_folder_changes_sample(const struct gn_folder_local *local, const char *path)
+{
+    const struct gn_folder_dirty_path *dirty = gn_folder_dirty_find(local->dirty, path);
+    const gn_time_us busy = dirty ? dirty->due - dirty->sampled_at : 0;
+    struct gn_folder_row row;
+    struct gn_folder_stat st, hashed = {0};
+    if (!local->author->writable || !gn_folder_path_ok(gn_slice_str(path)) ||
+        gn_folder_rules_ignore(local->rules, path, GN_FOLDER_FILE) || !gn_folder_index_has_parent(local->index, path))
+        return;
+    gn_folder_index_load(local->index, &row, path);
+    struct gn_folder_content content = row.base.content;
+    const struct gn_folder_meta *meta = &local->store->meta;
+    if (content.kind > GN_FOLDER_FILE || meta->files + meta->dirs >= GN_FOLDER_ENTRIES_MAX ||
+        gn_folder_tree_stat_exact(local->tree, path, &st) != GN_OK || st.kind != GN_FOLDER_FILE ||
+        st.size <= (st.inode == row.base.stat.inode ? row.base.stat.size : 0U) ||
+        st.size > busy * SAMPLE_BYTES_PER_US || !gn_folder_companion_is_independent(&local->tree->disk, path))
+        return;
+    gn_folder_dirty_sampled(local->dirty, path);
+    const enum gn_err err = gn_folder_tree_hash(local->tree, path, &content.root, &hashed);
+    if ((err != GN_OK && err != GN_E_CHANGED) || hashed.kind != GN_FOLDER_FILE || hashed.inode != st.inode)
+        return;
+    if (content.kind == GN_FOLDER_ABSENT || (local->tree->stores_modes && hashed.mode != row.base.stat.mode))
+        content.mode = hashed.mode;
+    content.kind = GN_FOLDER_FILE;
+    content.length = hashed.size;
+    content.mtime_ns = hashed.mtime_ns;
+    row.base.stat = hashed;
+    row.base.stat.ctime_ns = GN_FOLDER_UNVERIFIED;
+    row.base.damaged = false;
+    gn_folder_changes_publish(local, &row, &content, gn_slice_str(""));
+}
