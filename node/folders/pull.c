@@ -1,8 +1,7 @@
 /* node/folders/pull.c - chooses a member for each request, and feeds the streams to the members.
  *
- * Each member has two lanes with a stream each: one for files of up to 4 MiB, and one for larger files. A member
- * must hash a large file before it can send it, and small files should not wait for that. Every lane has its own
- * queue and window, so a slow member delays only the requests that were assigned to it.
+ * Each member has one lane with its own stream for each class of files, so that a small file never waits behind a large
+ * one. A request first waits in its author's backlog, and is then assigned to one member after another.
  *
  * Callbacks from streams and jobs only mark a request as touched. All decisions are made in on_wake.
  */
@@ -10,15 +9,30 @@
 
 #include "base/map.h"
 #include "base/os_clock.h"
+#include "node/folders/backlog.h"
 #include "node/folders/channel.h"
 #include "node/folders/os_content.h"
 #include "storage/blob/os_sha256.h"
+#include "transport/link/link_info.h"
 
 #define TICK GN_MS(100)
 #define LARGE_ACTIVE_MAX 8U /* Maximum number of large files that share a lane's stream. */
 /* A member that was unreachable or sent MISMATCHES_MAX wrong contents in a row is asked last for this long. */
 #define AVOID_FOR GN_SECONDS(30)
 #define MISMATCHES_MAX 16U
+#define EXPRESS_BYTES_MAX (UINT64_C(256) * 1024U) /* Maximum total size of a folder's unfinished express requests. */
+#define LARGE_BYTES_MAX (UINT64_C(64) << 20U)
+#define AUTHOR_PENALTY 4U /* The author counts as this many times slower, because all members need its uplink. */
+#define MISSES_MAX 3U     /* The author is asked after this many other members. */
+#define RELIEF_TIMEOUT GN_SECONDS(2) /* A member that only relieves the author may send no packet for this long. */
+#define UNKNOWN_RTT GN_MS(100)
+#define SPEED_PERIOD GN_SECONDS(4) /* A speed is the average of about this much time of transfer. */
+#define SPEED_LASTS GN_MINUTES(1)
+/* A large file requests data for about this time, and then checks whether another member is twice as fast. */
+#define COMMIT_FOR GN_SECONDS(2)
+
+/* An express request skips the backlog, and asks the author first. Small files have at most one group. */
+enum file_class { CLASS_EXPRESS, CLASS_SMALL, CLASS_LARGE, CLASS_HUGE, CLASSES };
 
 _Static_assert(GN_FOLDER_PULL_MEMBERS_MAX <= 64U, "a request has one bit for each member");
 
@@ -28,14 +42,23 @@ struct lane {
     struct gn_list ready;              /* The active files that may have a request to send. */
     struct gn_list waiting;            /* The large files that are not active yet. */
     unsigned active;
+    bool relieves;                    /* The latest request could also have been sent to its author. */
+    struct gn_folder_backlog backlog; /* The files of this class that the member has published. */
 };
 
 struct member {
     struct gn_folder_pull *pull;
     struct gn_contact contact;
+    uint64_t bit; /* The member's bit in the `asked` of a request. */
     gn_time_us avoid_until;
     unsigned mismatches;
-    struct lane lanes[2];
+    gn_time_us rtt;
+    uint64_t assigned;       /* Total size of the requests in the lanes. */
+    unsigned replies;        /* Number of outstanding replies. */
+    gn_time_us awaited_from; /* Time since which the next reply has been awaited. */
+    uint64_t recent_bytes;   /* The member has recently sent this much data within `recent_time`. */
+    gn_time_us recent_time;
+    struct lane lanes[CLASSES];
 };
 
 struct want {
@@ -47,7 +70,13 @@ struct want {
     uint64_t tag;
     struct gn_merkle_hash root;
     uint64_t length;
+    uint64_t bytes; /* The expected size of the replies. */
+    enum file_class file_class;
+    struct gn_folder_backlog_entry entry;
     struct gn_id author;
+    unsigned attempts;
+    gn_time_us chosen_at;
+    bool is_switching; /* The attempt sends no more requests, because a faster member will continue. */
     uint64_t asked;    /* Bit i is set if pull->members[i] was asked. */
     enum gn_err why;   /* The most informative reason for which members have not delivered. */
     struct lane *lane; /* The lane of the current attempt, or NULL. */
@@ -64,7 +93,7 @@ struct gn_folder_pull {
     struct gn_map wants; /* Maps the tag of each unfinished request to its struct want pointer. */
     struct member *members[GN_FOLDER_PULL_MEMBERS_MAX];
     size_t members_len;
-    uint64_t bytes;
+    uint64_t bytes, express_bytes;
     char path[];
 };
 
@@ -95,6 +124,49 @@ static void touch(void *data)
     wake(w->puller);
 }
 
+/* ---- speeds ---- */
+
+/* Returns the time that the member needs to send `bytes`. A member without measurements is assumed to send one full
+ * reply in each round trip, so a member in the LAN is tried first. */
+static gn_time_us time_to_send(const struct member *m, uint64_t bytes)
+{
+    const uint64_t per_ms = (m->recent_bytes + GN_FOLDER_WIRE_BODY_MAX) / ((m->recent_time + m->rtt) / GN_MS(1) + 1U);
+    return bytes / (per_ms + 1U) * GN_MS(1) + bytes % (per_ms + 1U) * GN_MS(1) / (per_ms + 1U);
+}
+
+static void measure_reply(struct member *m, const struct gn_folder_reply *reply, gn_time_us now)
+{
+    if (reply && reply->request.op == GN_FOLDER_WIRE_DATA) {
+        m->recent_bytes += reply->len;
+        m->recent_time += gn_time_sub(now, m->awaited_from);
+    }
+    if (m->recent_time > SPEED_PERIOD) {
+        m->recent_bytes /= 2U;
+        m->recent_time /= 2U;
+    }
+    m->awaited_from = now;
+}
+
+static void refresh_speed(struct member *m, gn_time_us now)
+{
+    const struct gn_links *links = m->pull->puller->shared.env.links;
+    struct gn_link_info link;
+    m->rtt = links && gn_link_info_find(links, &link, &m->contact.id) && link.rtt > 0 ? link.rtt : UNKNOWN_RTT;
+    if (gn_time_sub(now, m->awaited_from) > SPEED_LASTS)
+        m->recent_bytes = m->recent_time = 0;
+}
+
+static bool is_author(const struct want *w, const struct member *m)
+{
+    return gn_id_eq(&m->contact.id, &w->author);
+}
+
+/* Returns the time in which the member would deliver the request after `queued` other bytes. */
+static gn_time_us cost_of(const struct want *w, const struct member *m, uint64_t queued)
+{
+    return (m->rtt + time_to_send(m, queued + w->bytes)) * (is_author(w, m) ? AUTHOR_PENALTY : 1U);
+}
+
 /* ---- lanes ---- */
 
 static bool is_large(const struct want *w)
@@ -115,6 +187,10 @@ static void leave_lane(struct want *w)
     struct lane *lane = w->lane;
     gn_list_remove(&w->queued);
     w->lane = NULL;
+    if (lane) {
+        lane->member->assigned -= w->bytes;
+        lane->member->replies -= w->replies;
+    }
     if (!lane || !w->active)
         return;
     w->active = false;
@@ -139,6 +215,13 @@ static void on_replied(void *token, struct gn_folder_reply *reply, enum gn_err e
     struct want *w = token;
     GN_CHECK(w->replies > 0);
     w->replies--;
+    if (w->lane) {
+        struct member *m = w->lane->member;
+        m->replies--;
+        measure_reply(m, reply, gn_os_clock_now());
+        if (reply && !is_author(w, m)) /* This download no longer needs a part of the author's uplink. */
+            gn_folder_backlog_finish(&w->entry, false, m->rtt, m->awaited_from);
+    }
     if (err) {
         fail_attempt(w, err);
         return;
@@ -155,7 +238,8 @@ static void close_channel(struct lane *lane)
     lane->channel = NULL;
 }
 
-/* Moves all requests of a lane on to their next member. */
+/* Moves all requests of a lane on to their next member. A member that has only relieved the author is asked again last.
+ */
 static void fail_lane(struct lane *lane, gn_time_us now)
 {
     void *value;
@@ -163,9 +247,12 @@ static void fail_lane(struct lane *lane, gn_time_us now)
     lane->member->avoid_until = gn_time_add(now, AVOID_FOR);
     for (uint32_t cursor = 0; gn_map_next(&lane->member->pull->wants, &cursor, NULL, &value);) {
         struct want *w = *(struct want **)value;
-        if (w->lane == lane)
-            fail_attempt(w, GN_E_UNREACHABLE);
+        if (w->lane != lane)
+            continue;
+        w->asked &= lane->relieves ? ~lane->member->bit : UINT64_MAX;
+        fail_attempt(w, GN_E_UNREACHABLE);
     }
+    lane->relieves = false;
 }
 
 static bool open_channel(struct lane *lane)
@@ -176,6 +263,14 @@ static bool open_channel(struct lane *lane)
                                  &owner) == GN_OK;
 }
 
+static bool may_request(const struct want *w)
+{
+    const struct member *m = w->lane->member;
+    const uint64_t outstanding = (uint64_t)w->replies * GN_FOLDER_WIRE_BODY_MAX;
+    return !w->is_switching &&
+           (!is_large(w) || w->replies < 2U || time_to_send(m, outstanding) < COMMIT_FOR + 8U * m->rtt);
+}
+
 /* Sends requests until the lane's window is full. Large files take turns, and small files finish in order. */
 static void feed_lane(struct lane *lane, gn_time_us now)
 {
@@ -184,7 +279,7 @@ static void feed_lane(struct lane *lane, gn_time_us now)
         struct want *w = GN_CONTAINER_OF(n, struct want, queued);
         struct gn_folder_wire_request r;
         enum gn_err err;
-        if (!gn_folder_staging_next(w->staging, &r)) {
+        if (!may_request(w) || !gn_folder_staging_next(w->staging, &r)) {
             gn_list_remove(&w->queued);
             if (gn_folder_staging_state(w->staging, &err) != GN_FOLDER_STAGING_RUNNING)
                 touch(w);
@@ -196,22 +291,40 @@ static void feed_lane(struct lane *lane, gn_time_us now)
         }
         gn_folder_channel_send(lane->channel, &r, w);
         w->replies++;
+        if (lane->member->replies++ == 0)
+            lane->member->awaited_from = now;
         if (is_large(w))
             gn_list_move_back(&lane->ready, &w->queued);
     }
 }
 
-/* Checks the lane's stream and sends its requests. Returns true if the lane has a stream. */
+/* A member that was switched off must not hold up the backlog until its connection times out. */
+static bool is_relief_overdue(const struct lane *lane, gn_time_us now)
+{
+    const struct member *m = lane->member;
+    const struct gn_folder_shared *shared = &m->pull->puller->shared;
+    const gn_time_us timeout = RELIEF_TIMEOUT + 4U * m->rtt;
+    struct gn_link_info link;
+    if (!lane->relieves || !lane->channel || m->replies == 0 || shared->backlog > 0 ||
+        gn_time_sub(now, m->awaited_from) < timeout)
+        return false;
+    return !gn_link_info_find(shared->env.links, &link, &m->contact.id) ||
+           gn_time_sub(gn_links_now(shared->env.links), link.heard_at) >= timeout;
+}
+
+/* Checks the lane's stream, starts downloads and sends requests. Returns true if the lane has a stream. */
 static bool run_lane(struct lane *lane, gn_time_us now)
 {
     const enum gn_folder_channel_state state =
         lane->channel ? gn_folder_channel_check(lane->channel, now) : GN_FOLDER_CHANNEL_UNUSED;
-    if (state == GN_FOLDER_CHANNEL_FAILED)
+    if (state == GN_FOLDER_CHANNEL_FAILED || is_relief_overdue(lane, now))
         fail_lane(lane, now);
     else if (state == GN_FOLDER_CHANNEL_UNUSED)
         close_channel(lane);
     else
         gn_folder_channel_resume(lane->channel);
+    for (struct gn_folder_backlog_entry *e; (e = gn_folder_backlog_start(&lane->backlog, now));)
+        touch(GN_CONTAINER_OF(e, struct want, entry));
     feed_lane(lane, now);
     return lane->channel != NULL;
 }
@@ -222,8 +335,8 @@ static void free_members(struct gn_folder_pull *pull)
 {
     while (pull->members_len > 0) {
         struct member *m = pull->members[--pull->members_len];
-        close_channel(&m->lanes[0]);
-        close_channel(&m->lanes[1]);
+        for (size_t i = 0; i < CLASSES; i++)
+            close_channel(&m->lanes[i]);
         gn_alloc_free(pull->puller->shared.env.alloc, m);
     }
 }
@@ -244,8 +357,10 @@ static size_t find_member(struct gn_folder_pull *pull, const struct gn_contact *
     if (!m)
         return SIZE_MAX;
     m->pull = pull;
+    m->bit = UINT64_C(1) << pull->members_len;
     m->contact = *contact;
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < CLASSES; i++) {
+        gn_folder_backlog_init(&m->lanes[i].backlog, gn_load_u64(pull->puller->shared.env.self.b));
         m->lanes[i].member = m;
         gn_list_init(&m->lanes[i].ready);
         gn_list_init(&m->lanes[i].waiting);
@@ -254,29 +369,41 @@ static size_t find_member(struct gn_folder_pull *pull, const struct gn_contact *
     return pull->members_len++;
 }
 
-/* Returns the index of the next member to ask, or SIZE_MAX if all were asked. The order is: the author, the other
- * listed members, the members that failed recently, and an author that the owner does not list. */
-static size_t choose_member(const struct want *w)
+/* A choice among the members. The lowest rank wins, and then the lowest cost. */
+struct choice {
+    size_t index; /* SIZE_MAX if all members were asked. */
+    enum { RANK_FIRST, RANK_NORMAL, RANK_AVOIDED, RANK_UNLISTED, RANK_NONE } rank;
+    gn_time_us cost;
+    bool skips_author; /* The author could have been chosen too. */
+};
+
+static struct choice choose_member(const struct want *w, gn_time_us now)
 {
     struct gn_folder_pull *pull = w->pull;
     struct gn_contact contacts[GN_FOLDER_PULL_MEMBERS_MAX + 1U];
     const size_t listed = pull->owner.members(pull->copies.data, contacts, GN_FOLDER_PULL_MEMBERS_MAX);
-    const gn_time_us now = gn_os_clock_now();
-    size_t best = SIZE_MAX;
-    unsigned best_rank = UINT_MAX;
+    const bool prefers_author = w->file_class == CLASS_EXPRESS || w->attempts >= MISSES_MAX;
+    struct choice best = {.index = SIZE_MAX, .rank = RANK_NONE};
+    size_t author = SIZE_MAX;
     contacts[listed] = (struct gn_contact){.id = w->author};
     for (size_t i = 0; i < listed + !gn_id_is_zero(&w->author); i++) {
         const bool is_self = gn_id_eq(&contacts[i].id, &pull->puller->shared.env.self);
         const size_t index = is_self ? SIZE_MAX : find_member(pull, &contacts[i]);
         if (index == SIZE_MAX || (w->asked >> index & 1U))
             continue;
-        const unsigned rank = (i == listed ? 4U : 0U) + (now < pull->members[index]->avoid_until ? 2U : 0U) +
-                              !gn_id_eq(&contacts[i].id, &w->author);
-        if (rank < best_rank) {
-            best = index;
-            best_rank = rank;
-        }
+        struct member *m = pull->members[index];
+        refresh_speed(m, now);
+        const struct choice c = {.index = index,
+                                 .rank = i == listed                         ? RANK_UNLISTED
+                                         : now < m->avoid_until              ? RANK_AVOIDED
+                                         : prefers_author && is_author(w, m) ? RANK_FIRST
+                                                                             : RANK_NORMAL,
+                                 .cost = cost_of(w, m, m->assigned)};
+        author = c.rank <= RANK_NORMAL && is_author(w, m) ? index : author;
+        if (c.rank < best.rank || (c.rank == best.rank && c.cost < best.cost))
+            best = c;
     }
+    best.skips_author = author != SIZE_MAX && author != best.index;
     return best;
 }
 
@@ -291,12 +418,20 @@ static void free_want(struct want *w)
     gn_alloc_free(alloc, w);
 }
 
+static void remove_want(struct want *w)
+{
+    leave_lane(w);
+    gn_folder_backlog_remove(&w->entry);
+    w->pull->express_bytes -= w->file_class == CLASS_EXPRESS ? w->bytes : 0U;
+    (void)gn_map_remove(&w->pull->wants, &w->tag);
+}
+
 static void finish(struct want *w, enum gn_folder_pull_outcome outcome, enum gn_err err)
 {
     struct gn_folder_pull *pull = w->pull;
     const uint64_t tag = w->tag;
-    leave_lane(w);
-    (void)gn_map_remove(&pull->wants, &tag);
+    gn_folder_backlog_finish(&w->entry, true, w->lane ? w->lane->member->rtt : 0, gn_os_clock_now());
+    remove_want(w);
     free_want(w);
     pull->owner.done(pull->copies.data, tag, outcome, err);
 }
@@ -316,19 +451,48 @@ static void report_mismatch(struct want *w)
 
 static void try_next_member(struct want *w)
 {
-    const size_t index = choose_member(w);
-    if (index == SIZE_MAX) {
+    w->chosen_at = gn_os_clock_now();
+    const struct choice choice = choose_member(w, w->chosen_at);
+    if (choice.index == SIZE_MAX) {
         finish(w, GN_FOLDER_PULL_UNAVAILABLE, w->why);
         return;
     }
     leave_lane(w);
-    w->asked |= UINT64_C(1) << index;
-    w->lane = &w->pull->members[index]->lanes[is_large(w)];
+    w->asked |= UINT64_C(1) << choice.index;
+    w->attempts++;
+    w->is_switching = false;
+    w->lane = &w->pull->members[choice.index]->lanes[w->file_class];
+    w->lane->relieves = choice.skips_author;
+    w->lane->member->assigned += w->bytes;
+    if (choice.rank >= RANK_AVOIDED) /* The attempt will probably time out, and the backlog must not wait for that. */
+        gn_folder_backlog_finish(&w->entry, false, w->lane->member->rtt, w->chosen_at);
+    else if (is_author(w, w->lane->member))
+        gn_folder_backlog_use_author(&w->entry);
     gn_folder_staging_start(w->staging);
     if (is_large(w) && w->lane->active >= LARGE_ACTIVE_MAX)
         gn_list_push_back(&w->lane->waiting, &w->queued);
     else
         activate(w);
+}
+
+/* Lets a running attempt send more requests, or moves a large file to a much faster member. */
+static void continue_attempt(struct want *w)
+{
+    const gn_time_us now = gn_os_clock_now();
+    struct member *m = w->lane->member;
+    if (is_large(w) && gn_time_sub(now, w->chosen_at) > COMMIT_FOR) {
+        const struct choice other = choose_member(w, now);
+        w->is_switching = other.rank <= RANK_NORMAL && other.cost < cost_of(w, m, 0) / 2U;
+        w->chosen_at = now;
+    }
+    if (w->is_switching && w->replies == 0 && !gn_folder_staging_is_busy(w->staging)) {
+        w->asked &= ~m->bit;
+        w->attempts = 0;
+        gn_folder_staging_stop(w->staging);
+        try_next_member(w);
+    } else if (w->active && !gn_list_is_linked(&w->queued)) {
+        gn_list_push_front(&w->lane->ready, &w->queued);
+    }
 }
 
 static void reap_cancelled(struct want *w)
@@ -349,13 +513,13 @@ static void advance(struct want *w)
 {
     enum gn_err err;
     const enum gn_folder_staging_state state = gn_folder_staging_state(w->staging, &err);
+    GN_CHECK(w->lane || !w->pull || state == GN_FOLDER_STAGING_STOPPED);
     if (!w->pull) {
         reap_cancelled(w);
-    } else if (w->asked == 0 && w->puller->draining > 0) {
+    } else if (!w->lane && w->puller->draining > 0) {
         gn_list_push_back(&w->puller->deferred, &w->touched);
     } else if (state == GN_FOLDER_STAGING_RUNNING) {
-        if (w->active && !gn_list_is_linked(&w->queued))
-            gn_list_push_front(&w->lane->ready, &w->queued);
+        continue_attempt(w);
     } else if (gn_folder_staging_is_busy(w->staging) || w->replies > 0) {
         return; /* The attempt has ended, and its last job or reply will touch the request again. */
     } else if (state == GN_FOLDER_STAGING_DONE) {
@@ -368,6 +532,23 @@ static void advance(struct want *w)
             report_mismatch(w);
         try_next_member(w);
     }
+}
+
+static void enqueue_want(struct want *w, bool is_edit)
+{
+    struct gn_folder_pull *pull = w->pull;
+    w->file_class = pull->express_bytes + w->bytes <= EXPRESS_BYTES_MAX ? CLASS_EXPRESS
+                    : !is_large(w)                                      ? CLASS_SMALL
+                    : w->length <= LARGE_BYTES_MAX                      ? CLASS_LARGE
+                                                                        : CLASS_HUGE;
+    pull->express_bytes += w->file_class == CLASS_EXPRESS ? w->bytes : 0U;
+    const size_t author =
+        w->file_class == CLASS_EXPRESS ? SIZE_MAX : find_member(pull, &(struct gn_contact){.id = w->author});
+    if (author == SIZE_MAX)
+        touch(w);
+    else
+        gn_folder_backlog_add(&pull->members[author]->lanes[w->file_class].backlog, &w->entry, w->bytes, is_edit);
+    wake(pull->puller);
 }
 
 enum gn_err gn_folder_pull_add(struct gn_folder_pull *pull, const struct gn_folder_pull_want *want)
@@ -405,10 +586,11 @@ enum gn_err gn_folder_pull_add(struct gn_folder_pull *pull, const struct gn_fold
                        .tag = want->tag,
                        .root = want->root,
                        .length = want->length,
+                       .bytes = *want->staging ? want->length : sizeof want->root,
                        .author = want->author,
                        .why = GN_E_UNREACHABLE};
     *(struct want **)slot = w;
-    touch(w);
+    enqueue_want(w, want->old != NULL);
     return GN_OK;
 }
 
@@ -418,8 +600,7 @@ void gn_folder_pull_cancel(struct gn_folder_pull *pull, uint64_t tag)
     if (!slot)
         return;
     struct want *w = *slot;
-    (void)gn_map_remove(&pull->wants, &tag);
-    leave_lane(w);
+    remove_want(w);
     gn_folder_staging_stop(w->staging);
     w->pull = NULL;
     w->draining = gn_folder_staging_is_busy(w->staging);
@@ -440,8 +621,8 @@ static void on_wake(void *data)
     bool has_streams = false;
     GN_LIST_FOR (n, &puller->pulls) {
         const struct gn_folder_pull *pull = GN_CONTAINER_OF(n, struct gn_folder_pull, node);
-        for (size_t i = 0; i < 2U * pull->members_len; i++)
-            has_streams |= run_lane(&pull->members[i / 2U]->lanes[i % 2U], now);
+        for (size_t i = 0; i < CLASSES * pull->members_len; i++)
+            has_streams |= run_lane(&pull->members[i / CLASSES]->lanes[i % CLASSES], now);
     }
     gn_folder_staging_flush(&puller->shared);
     if (has_streams)

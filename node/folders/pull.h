@@ -1,7 +1,7 @@
 /* node/folders/pull.h - builds verified staging files from the data of other members and from old versions.
  *
- * A node has one puller, to which each folder is attached. The author of a content is asked first, and
- * then the other members in turn. Blocks that the staging file or
+ * A node has one puller, to which each folder is attached. The members are asked in turn, starting with the one that
+ * is expected to deliver first. Blocks that the staging file or
  * the old version already has are verified and reused, so an interrupted transfer resumes if the owner keeps its
  * staging file and uses the same name again. All functions must be called on the event loop's thread.
  */
@@ -22,7 +22,7 @@ struct gn_folder_pull_want {
     uint64_t tag; /* The owner's number for this request, which must be unique among the unfinished requests. */
     struct gn_merkle_hash root;
     uint64_t length;     /* Must not be 0. */
-    struct gn_id author; /* The member that is asked first, or all zeros if the author is unknown. */
+    struct gn_id author; /* The member that published the content, or all zeros if the author is unknown. */
     /* Path of the file to build, which is created with mode 0600. Its parent folder must exist. No other unfinished
      * request may use the same path. If the path is "", the request only asks whether a member has the content. */
     const char *staging;

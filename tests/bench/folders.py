@@ -27,6 +27,7 @@ from liblines import Lab, Line, wait_for
 from lines import DSL, FAR, Figures, print_table
 
 LINES = {"loopback": None, "dsl": DSL, "far": FAR}
+GROUP = {"a": DSL} | dict.fromkeys("bcde", Line(50, 50, 10))
 MIB = 1 << 20
 GROWTH_MAX = 12  # Ten times as many files may cost this many times the CPU time.
 
@@ -105,6 +106,27 @@ def first_sync(files: int, mib: int, pair: Pair, scale: float) -> Figures:
     if isinstance(pair, Rsync):
         return {("time", "s"): seconds}
     return {("time", "s"): seconds, ("processor time", "s"): pair.cpu_seconds() - cpu, ("peak memory", "MB"): pair.memory_mb("VmHWM")}
+
+
+def photos(pair: Pair, scale: float) -> Figures:
+    """Side a adds photos for all other sides, and writes a note while they are being sent."""
+    sizes = [1_000_000] * int(100 * scale)
+    paths = create_tree(pair.folder / "tree", sizes)
+    pair.start()
+    others = [pair.root[side] for side in pair.sides[1:]]
+    sent, began = pair.lab.sent("a"), time.monotonic()
+    os.rename(pair.folder / "tree", pair.root["a"] / "tree")
+    pair.announce_change()
+    time.sleep(10 * scale)
+    noted = time.monotonic()
+    (pair.root["a"] / "note").write_bytes(os.urandom(4096))
+    pair.announce_change()
+    wait_for(lambda: all((root / "note").exists() for root in others), "the note to arrive", LIMIT_S, 0.1)
+    delay = time.monotonic() - noted
+    for root in others:
+        wait_for(partial(all_exist, root / "tree", list(paths)), "the photos to arrive", LIMIT_S, 0.2)
+    return {("time", "s"): time.monotonic() - began, ("author's upload", "copies"): (pair.lab.sent("a") - sent) / sum(sizes),
+            ("delay of a note", "s"): delay}
 
 
 def one_byte(pair: Pair, scale: float) -> Figures:
@@ -213,6 +235,7 @@ ROWS = {f"write-{line}": Row("from a write to its arrival", line, write, WATCHER
     "first-far": Row("first sync of 3,000 files, 64 MiB", "far", partial(first_sync, 3000, 64)),
 } | {f"byte-{line}": Row("one changed byte in 1 GiB", line, one_byte, default=line == "dsl") for line in LINES} | {
     f"rename-{line}": Row("a renamed tree of 10,000 files", line, rename, default=line == "loopback") for line in LINES} | {
+    "photos-group": Row("an author with 10 Mbit/s adds 100 photos of 1 MB for four members", "group", photos, WATCHERS, True),
     "growth-small": Row("CPU time of operations on 5,000 files", "loopback", partial(growth, 5000), ("ghostnet",), default=False),
     "growth-large": Row("the same for 50,000 files", "loopback", partial(growth, 50_000), ("ghostnet",), default=False),
     "idle-loopback": Row("200,000 files, idle", "loopback", idle, ("ghostnet",)),
@@ -221,9 +244,10 @@ ROWS = {f"write-{line}": Row("from a write to its arrival", line, write, WATCHER
 
 def measure(name: str, system: str, scale: float, failures: list[str]) -> list[dict[str, Any]]:
     row = ROWS[name]
-    line = LINES[row.line]
+    line = LINES.get(row.line)
+    hosts = GROUP if row.line == "group" else {"a": Line()} | ({"b": line} if line else {})
     try:
-        with tempfile.TemporaryDirectory(prefix="folders-") as folder, Lab(a=Line(), **({"b": line} if line else {})) as lab:
+        with tempfile.TemporaryDirectory(prefix="folders-") as folder, Lab(**hosts) as lab:
             pair = SYSTEMS[system](lab, pathlib.Path(folder))
             figures = row.measure(pair, scale)
             pair.compare()

@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 from functools import partial
+from itertools import permutations
 from typing import Any
 
 from liblines import PROGRAM, Lab, wait_for
@@ -12,15 +13,17 @@ LIMIT_S = 400  # of one wait
 
 
 class Pair:
-    """Two instances of one program. If the laboratory has a single host, both use its loopback interface."""
+    """Two instances of one program. If the laboratory has a single host, both use its loopback interface. If it has more than two
+    hosts, each host runs an instance."""
     own_files = ".none"  # the name of the program's directory inside a synced folder
 
     def __init__(self, lab: Lab, folder: pathlib.Path) -> None:
         self.lab, self.folder = lab, folder
         self.loopback = len(lab.lines) == 1
-        self.host = {side: "a" if self.loopback else side for side in SIDES}
-        self.ip = {side: "127.0.0.1" if self.loopback else lab.ip[side] for side in SIDES}
-        self.root = {side: folder / side for side in SIDES}
+        self.sides = SIDES if self.loopback else tuple(lab.lines)
+        self.host = {side: "a" if self.loopback else side for side in self.sides}
+        self.ip = {side: "127.0.0.1" if self.loopback else lab.ip[side] for side in self.sides}
+        self.root = {side: folder / side for side in self.sides}
         self.sessions: list[int] = []  # the session ids of the two instances
         for root in self.root.values():
             root.mkdir()
@@ -61,7 +64,8 @@ class Pair:
         return max(int(status.split(f"{field}:")[1].split()[0]) for _, _, status in self._processes()) * 1024 / 1e6
 
     def compare(self) -> None:
-        self.lab.run("a", "diff", "-rq", "-x", self.own_files, *self.root.values())
+        for side in self.sides[1:]:
+            self.lab.run("a", "diff", "-rq", "-x", self.own_files, self.root["a"], self.root[side])
 
 
 class Ghostnet(Pair):
@@ -73,14 +77,15 @@ class Ghostnet(Pair):
 
     def start(self) -> None:
         bootstrap: list[str] = []
-        for port, side in enumerate(SIDES, 4747):
+        for port, side in enumerate(self.sides, 4747):
             node = self.lab.start_node(self.host[side], self.folder / f"node-{side}", f"{self.ip[side]}:{port}",
                                        "--no-mdns", "--no-portmap", *bootstrap)
             self.sessions.append(node.process.pid)
             bootstrap = ["--bootstrap", node.address]
         folder = self.command("a", "add", self.root["a"])
-        self.command("b", "join", self.command("a", "invite", folder, "--write"), self.root["b"])
-        wait_for(lambda: all(json.loads(self.command(side, "status", folder, "--json"))["state"] == "synced" for side in SIDES),
+        for side in self.sides[1:]:
+            self.command(side, "join", self.command("a", "invite", folder, "--write"), self.root[side])
+        wait_for(lambda: all(json.loads(self.command(side, "status", folder, "--json"))["state"] == "synced" for side in self.sides),
                  "ghostnet to report synced", LIMIT_S, 0.3)
 
 
@@ -89,7 +94,7 @@ class Syncthing(Pair):
     own_files = ".stfolder"
 
     def rest(self, side: str, path: str, *options: str) -> Any:
-        url = f"http://127.0.0.1:{8384 + SIDES.index(side)}/rest/{path}"
+        url = f"http://127.0.0.1:{8384 + self.sides.index(side)}/rest/{path}"
         return json.loads(self.lab.run(self.host[side], "curl", "-s", "-H", "X-API-Key: key", *options, url, check=False) or "{}")
 
     def is_settled(self, side: str, other_id: str) -> bool:
@@ -100,17 +105,17 @@ class Syncthing(Pair):
         return bool(connected and self.rest(side, f"db/completion?folder=data&device={other_id}")["completion"] == 100)
 
     def start(self) -> None:
-        homes, ids = {side: self.folder / f"home-{side}" for side in SIDES}, {}
+        homes, ids = {side: self.folder / f"home-{side}" for side in self.sides}, {}
         for side, home in homes.items():
             self.lab.run(self.host[side], "syncthing", "generate", "--home", home, "--no-default-folder")
             ids[side] = self.lab.run(self.host[side], "syncthing", "--home", home, "--device-id").strip()
         disabled = "globalAnnounceEnabled localAnnounceEnabled relaysEnabled natEnabled crashReportingEnabled setLowPriority".split()
-        for i, side in enumerate(SIDES):
+        for i, side in enumerate(self.sides):
             (self.root[side] / self.own_files).mkdir()
             (homes[side] / "config.xml").write_text(
                 f'<configuration version="35"><folder id="data" path="{self.root[side]}" type="sendreceive" rescanIntervalS="3600" '
-                'fsWatcherEnabled="true" fsWatcherDelayS="10">' + "".join(f'<device id="{ids[peer]}"></device>' for peer in SIDES) + "</folder>"
-                + "".join(f'<device id="{ids[peer]}"><address>tcp://{self.ip[peer]}:{22000 + j}</address></device>' for j, peer in enumerate(SIDES))
+                'fsWatcherEnabled="true" fsWatcherDelayS="10">' + "".join(f'<device id="{ids[peer]}"></device>' for peer in self.sides) + "</folder>"
+                + "".join(f'<device id="{ids[peer]}"><address>tcp://{self.ip[peer]}:{22000 + j}</address></device>' for j, peer in enumerate(self.sides))
                 + f'<gui enabled="true"><address>127.0.0.1:{8384 + i}</address><apikey>key</apikey></gui><options>'
                 + "".join(f"<{option}>false</{option}>" for option in disabled)
                 + f"<listenAddress>tcp://{self.ip[side]}:{22000 + i}</listenAddress><urAccepted>-1</urAccepted>"
@@ -118,7 +123,7 @@ class Syncthing(Pair):
             self.sessions.append(self.lab.spawn(self.host[side], "syncthing", "serve", "--home", homes[side], "--no-browser", "--no-upgrade",
                                                 "--no-restart").pid)
             self.lab.wait_for_port(self.host[side], 22000 + i)
-        for side, other in SIDES, SIDES[::-1], SIDES:
+        for side, other in *permutations(self.sides, 2), SIDES:
             wait_for(partial(self.is_settled, side, ids[other]), "Syncthing to settle", LIMIT_S, 0.5)
 
     def announce_change(self) -> None:

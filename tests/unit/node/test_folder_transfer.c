@@ -47,6 +47,7 @@ static struct {
     struct gn_folder_pull *pull;
     struct file files[FILES_MAX];
     unsigned files_len, unfinished, closing;
+    bool asks_node_2_last; /* Node 2 is then an author that the owner does not list. */
 } t;
 
 static const char *path_of(unsigned node, const char *prefix, unsigned file)
@@ -84,7 +85,11 @@ static size_t list_members(void *data, struct gn_contact *out, size_t max)
         assert_int_equal(gn_host_listen(w.nodes[2 - i].host, listen), 1);
         out[i] = (struct gn_contact){.id = *gn_host_id(w.nodes[2 - i].host), .addr = listen[0]};
     }
-    return 2;
+    if (!t.asks_node_2_last)
+        return 2;
+    gn_links_hint(t.members[0].env.links, &out[0]);
+    out[0] = out[1];
+    return 1;
 }
 
 static void on_done(void *data, uint64_t tag, enum gn_folder_pull_outcome outcome, enum gn_err err)
@@ -217,7 +222,7 @@ static void want_file(unsigned i, bool with_old)
     const struct gn_folder_pull_want want = {.tag = i,
                                              .root = t.files[i].root,
                                              .length = t.files[i].length,
-                                             .author = t.members[1].env.self,
+                                             .author = t.members[t.asks_node_2_last ? 2 : 1].env.self,
                                              .staging = staging,
                                              .old = with_old ? old : NULL};
     t.files[i].done = false;
@@ -260,10 +265,11 @@ static void add_three_sizes(bool both)
     (void)add_file(5 * MIB, both);
 }
 
-static void files_of_all_sizes_come_from_the_author(void **state)
+static void files_of_all_sizes_come_from_the_first_member(void **state)
 {
     static const uint64_t sizes[] = {1, 16384, 16385, 65537, 262144, 262145, 4 * MIB, 4 * MIB + 1, 12 * MIB + 5};
     (void)state;
+    t.asks_node_2_last = true;
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++)
         (void)add_file(sizes[i], i < 6);
     while (t.files_len < FILES_MAX)
@@ -271,6 +277,37 @@ static void files_of_all_sizes_come_from_the_author(void **state)
     (void)fetch_all(false);
     assert_all_staged_like(1);
     assert_int_equal(gn_folder_serve_bytes(t.members[2].served), 0);
+}
+
+static void another_member_relieves_the_author_except_of_a_small_edit(void **state)
+{
+    (void)state;
+    add_three_sizes(true);
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+    assert_in_range(gn_folder_serve_bytes(t.members[1].served), 1000, 6 * MIB - 1U);
+    assert_true(gn_folder_serve_bytes(t.members[2].served) >= MIB);
+}
+
+static void the_author_replaces_a_member_that_cannot_be_reached(void **state)
+{
+    (void)state;
+    add_three_sizes(true);
+    gn_links_drain(t.members[2].env.links);
+    (void)fetch_all(false);
+    assert_all_staged_like(1);
+    assert_int_equal(gn_folder_serve_bytes(t.members[2].served), 0);
+}
+
+static void the_start_of_a_file_that_has_grown_is_served(void **state)
+{
+    (void)state;
+    add_three_sizes(true);
+    memset(t.members[2].has, 0, sizeof t.members[2].has);
+    for (unsigned i = 0; i < t.files_len; i++)
+        assert_int_equal(truncate(path_of(1, "file", i), (off_t)t.files[i].length + 100), 0);
+    (void)fetch_all(false);
+    assert_all_staged_like(2);
 }
 
 static void only_the_leaves_that_differ_from_the_old_version_are_sent(void **state)
@@ -311,6 +348,7 @@ static bool has_three_changes(void *member)
 static void a_modified_file_is_reported_and_fetched_from_another_member(void **state)
 {
     (void)state;
+    t.asks_node_2_last = true;
     add_three_sizes(true);
     for (unsigned i = 0; i < t.files_len; i++)
         flip_byte(path_of(1, "file", i), t.files[i].length - 1U);
@@ -364,6 +402,7 @@ static void a_scan_finds_the_root_on_one_thread_and_on_two(void **state)
 static void scanned_hashes_are_served_without_a_read_and_damage_is_still_found(void **state)
 {
     (void)state;
+    t.asks_node_2_last = true;
     assert_int_equal(scan_file(add_file(5 * MIB, true), true, false), GN_OK);
     flip_byte(path_of(1, "file", 0), 2 * MIB);
     world_file(path_of(0, "old", 0), 5 * MIB, 1);
@@ -496,9 +535,10 @@ static bool has_staged_one_mib(void *unused)
     return staged;
 }
 
-static void the_other_member_continues_when_the_author_leaves(void **state)
+static void the_other_member_continues_when_the_first_one_leaves(void **state)
 {
     (void)state;
+    t.asks_node_2_last = true;
     (void)add_file(24 * MIB, true);
     want_file(0, false);
     assert_true(world_run_until(&w, has_staged_one_mib, NULL));
@@ -602,7 +642,10 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
     const struct CMUnitTest tests[] = {
-        TEST(files_of_all_sizes_come_from_the_author),
+        TEST(files_of_all_sizes_come_from_the_first_member),
+        TEST(another_member_relieves_the_author_except_of_a_small_edit),
+        TEST(the_author_replaces_a_member_that_cannot_be_reached),
+        TEST(the_start_of_a_file_that_has_grown_is_served),
         TEST(only_the_leaves_that_differ_from_the_old_version_are_sent),
         TEST(a_transfer_resumes_and_distrusts_the_staging_file),
         TEST(a_modified_file_is_reported_and_fetched_from_another_member),
@@ -616,7 +659,7 @@ int main(void)
         TEST(a_removed_node_with_the_seal_key_gets_nothing),
         TEST(a_failed_write_is_reported_and_can_be_repeated),
         TEST(requests_can_be_cancelled_and_repeated_at_any_time),
-        TEST(the_other_member_continues_when_the_author_leaves),
+        TEST(the_other_member_continues_when_the_first_one_leaves),
         TEST(a_member_that_reads_nothing_gets_half_of_the_buffers),
         TEST(a_silent_author_is_replaced_and_then_asked_last),
     };
