@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/os_io.h"
+#include "node/system/os_container.h"
 
 #define MAGIC "ghostnet backup\n"
 #define MAGIC_LEN 16U
@@ -43,7 +43,7 @@ static enum gn_err make_key(const struct gn_sealed *s, uint8_t key[crypto_secret
 {
     const uint64_t memory = gn_load_u64(s->head + MEMORY_AT);
     /* Above a container's limit, the allocation would succeed and the kernel would kill the process afterwards. */
-    const uint64_t limit = uv_get_constrained_memory();
+    const uint64_t limit = gn_container_memory_limit();
     if (limit != 0 && memory >= limit)
         return GN_E_NO_MEMORY;
     const int rc = crypto_pwhash(key, crypto_secretstream_xchacha20poly1305_KEYBYTES, (const char *)passphrase.data,

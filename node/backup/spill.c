@@ -1,14 +1,16 @@
 /* node/backup/spill.c - chooses between a file and memory, and enforces the limit of each. */
 #include "node/backup/spill.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/check.h"
 #include "base/os_io.h"
+#include "node/system/os_container.h"
 #include "node/system/os_datadir.h"
 
 #define MEMORY_MAX (UINT64_C(256) << 20U)
@@ -27,7 +29,7 @@ int gn_spill_open_unnamed(const char *folder)
 void gn_spill_init(struct gn_spill *s, const char *data_folder)
 {
     const char *const folders[] = {data_folder, getenv("TMPDIR")};
-    const uint64_t share = uv_get_constrained_memory() / 4U;
+    const uint64_t share = gn_container_memory_limit() / 4U;
     struct statvfs fs;
     *s = (struct gn_spill){.fd = -1, .memory_cap = share > 0 && share < MEMORY_MAX ? share : MEMORY_MAX};
     for (size_t i = 0; i < GN_ARRAY_LEN(folders) && s->fd < 0; i++)

@@ -6,6 +6,7 @@ import random
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -53,9 +54,9 @@ class Ledger:
         return int(found["last"])
 
 
-def start_backup(swarm, node):
+def start_backup(swarm, node, *wrapper):
     """Returns the process and its first bytes. Its snapshot has then begun, and it waits for the pipe."""
-    process = subprocess.Popen([PROGRAM, "--data-dir", node.dir, "backup", "-", *passphrase(swarm)], stdout=subprocess.PIPE,
+    process = subprocess.Popen([*wrapper, PROGRAM, "--data-dir", node.dir, "backup", "-", *passphrase(swarm)], stdout=subprocess.PIPE,
                                stderr=subprocess.PIPE, env={k: v for k, v in os.environ.items() if k != "TMPDIR"})
     return process, process.stdout.read(4096)
 
@@ -184,7 +185,7 @@ def an_incomplete_replica_is_named_by_every_command():
         wait_for("the full store", lambda: any(r["full"] for r in member.json("GET", "/v1/replicas")["replicas"]), 30)
         file = f"{swarm.dir}/backup"
         for code, *command in ((0, "backup", file), (1, "backup", file + "2", "--move", "--require-complete"),
-                               (1, "restore", "--check", file + "2", "--require-complete")):
+                               (0, "restore", "--check", file + "2")):
             done = member.cli(*command, "-q", "--json", *passphrase(swarm))
             reasons = {space["name"]: space["reason"] for space in json.loads(done.stdout)["spaces"]}
             check(done.returncode == code and b"space large" in done.stderr and
@@ -192,6 +193,54 @@ def an_incomplete_replica_is_named_by_every_command():
         for code, name in (1, "new"), (3, "unknown"):
             check((done := run("kv", "export", "--backup", file, "--space", name, *passphrase(swarm))).returncode == code, f"{done}")
         check(owner.cli("backup", "-", "--move", *passphrase(swarm)).returncode == 2 and owner.running, "a node moved into a pipe")
+
+
+@extended
+def a_replica_that_is_cut_off_or_rekeyed_out_is_named():
+    with Swarm() as swarm:
+        owner, member = swarm.start(2)
+        space = say(owner, "kv", "space", "new", "--name", "data")
+        say(member, "kv", "space", "join", say(owner, "kv", "space", "export", "data", "--write"))
+
+        def expect(node, reason):
+            ours, theirs = socket.socketpair()  # A socket cannot be opened as /dev/stdin.
+            with ours, theirs:
+                ours.sendall(b"correct horse battery\n")
+                done = subprocess.run([PROGRAM, "--data-dir", node.dir, "backup", "-", "-q", "--require-complete", "--passphrase-file",
+                                       "/dev/stdin"], stdin=theirs, capture_output=True, timeout=60)
+            check(done.stdout and done.returncode == bool(reason) and reason in done.stderr, done.stderr)
+        expect(member, b"")
+        member.stop()
+        owner.stop()
+        expect(owner.start().wait_ready(), b"not in sync")
+        say(owner, "kv", "space", "rekey", "data", "--without", member.id, "--yes")
+        expect(owner, b"")
+        member.start().wait_ready()
+        say(member, "connect", owner.address)
+        wait_for("the removal", lambda: member.json("GET", f"/v1/spaces/{space}/rekey")["removed"], 60)
+        expect(member, b"rekeyed without")
+
+
+@extended
+def a_stalled_pipe_overflows_the_buffer_and_fails_no_write():
+    with small_disk(300) as disk, Swarm() as swarm:
+        if not disk:
+            return "SKIPPED: mounting a disk needs root"
+        node = Node(swarm, 0, directory=f"{disk}/node").start().wait_ready()
+        say(node, "kv", "space", "new", "--name", "data")
+
+        def fill(letter):
+            say(node, "kv", "import", "--space", "data", stdin="".join(f"{n}={letter * 60000}\n" for n in range(400)).encode())
+            node.json("POST", "/v1/spaces", {})
+        fill("a")
+        # The command's own mount namespace imitates a container with cgroup v2, whose limit gives a buffer of 17 MiB.
+        imitate = 'mount -t tmpfs tmpfs /sys/fs/cgroup && echo $((68 << 20)) > /sys/fs/cgroup/memory.max && exec "$@"'
+        process, _ = start_backup(swarm, node, "unshare", "--mount", "sh", "-c", imitate, "sh")
+        with process:
+            fill("b")
+            process.stdout.read()
+            check(b"no room for the difference" in (said := process.stderr.read()) and process.wait() == 1, said)
+        check(say(node, "kv", "get", "data/399") == "b" * 60000, "the node has lost writes")
 
 
 @extended
@@ -222,4 +271,5 @@ def root_restores_as_the_owner_and_the_advised_options_isolate_the_node():
 if __name__ == "__main__":
     main(a_backup_under_overwrites_on_a_crowded_disk_has_one_moment, concurrent_backups_have_the_log_and_outlast_checkpoints_and_a_restart,
          a_paused_backup_fails_instead_of_the_writes, a_backup_omits_free_pages_and_a_killed_command_leaves_no_file,
+         a_replica_that_is_cut_off_or_rekeyed_out_is_named, a_stalled_pipe_overflows_the_buffer_and_fails_no_write,
          an_incomplete_replica_is_named_by_every_command, root_restores_as_the_owner_and_the_advised_options_isolate_the_node)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/units.h"
+#include "cli/commands/access/rekey.h"
 #include "cli/commands/common/cmd.h"
 #include "cli/commands/kv/replicas.h"
 #include "node/rotation/key_history.h"
@@ -40,6 +41,8 @@ static bool read_line(char out[PASSPHRASE_MAX], FILE *in)
 static int read_from_file(char out[PASSPHRASE_MAX], const char *path)
 {
     FILE *in = fopen(path, "re");
+    if (!in && strcmp(path, "/dev/stdin") == 0) /* A socket, or the pipe of another user, cannot be opened by name. */
+        in = fdopen(dup(STDIN_FILENO), "r");
     if (!in)
         return gn_cli_fail(GN_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
     (void)setvbuf(in, NULL, _IONBF, 0); /* Disable buffering, so that no copy of the passphrase stays in memory. */
@@ -148,13 +151,6 @@ static void report_contents(json_t *report, const struct gn_contents *c, bool co
         report_gap(report, "damage has destroyed the ticket of a space");
 }
 
-static int require_complete(const struct gn_cli *cli, const json_t *report)
-{
-    return gn_cli_value(cli, "require-complete") && !json_is_true(json_object_get(report, "complete"))
-               ? gn_cli_fail(GN_EXIT_FAILED, "the backup is incomplete, and --require-complete was given")
-               : GN_EXIT_DONE;
-}
-
 /* ---- backup ------------------------------------------------------------------------------------------------------ */
 
 static void print_notice(void *cli, const char *text)
@@ -169,14 +165,31 @@ static int exit_code_of(enum gn_err err, const char *why)
     return err ? gn_cli_fail(gn_cli_exit_of(err), "%s", why) : GN_EXIT_DONE;
 }
 
-static const char *why_replica_is_incomplete(const json_t *replica)
+/* A member that refuses to sync has left the space, and does not count. */
+static bool is_out_of_sync(const json_t *members)
+{
+    bool has_member = false;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const char *state = gn_cli_text(json_array_get(members, i), "state");
+        if (strcmp(state, "reached") == 0)
+            return false;
+        has_member |= strcmp(state, "refusing") != 0;
+    }
+    return has_member;
+}
+
+static const char *why_replica_is_incomplete(struct gn_cli *cli, const json_t *replica)
 {
     if (json_is_true(json_object_get(replica, "damaged")))
         return GN_CONTENTS_DAMAGED;
     if (*gn_cli_why_behind(replica))
         return gn_cli_why_behind(replica);
-    const bool is_accepted = json_is_true(json_object_get(replica, "offline"));
-    return json_is_true(json_object_get(replica, "incomplete")) && !is_accepted ? GN_CONTENTS_UNSYNCED : NULL;
+    json_auto_t *rekey = gn_cli_rekey_state(cli, "spaces", gn_cli_text(replica, "id"));
+    if (json_is_true(json_object_get(rekey, "removed")))
+        return "the space was rekeyed without this node";
+    if (json_is_true(json_object_get(replica, "incomplete")))
+        return json_is_true(json_object_get(replica, "offline")) ? NULL : GN_CONTENTS_UNSYNCED;
+    return is_out_of_sync(json_object_get(replica, "members")) ? "it is not in sync with any other member" : NULL;
 }
 
 /* A busy node of an earlier release must copy its databases. The lock keeps a second backup away from those copies. */
@@ -203,18 +216,17 @@ static int save_running(struct gn_cli *cli, json_t *report, const struct gn_back
     char why[GN_BACKUP_WHY_MAX];
     json_auto_t *response = NULL;
     cli->allow_not_found = true; /* The first releases lack this route. */
-    int code = gn_cli_requestf(cli, &response, GN_SECONDS(120), "GET", "/v1/replicas");
+    const int code = gn_cli_requestf(cli, &response, GN_SECONDS(120), "GET", "/v1/replicas");
     cli->allow_not_found = false;
     if (code && code != GN_EXIT_NOT_FOUND)
         return code;
-    const enum gn_err err = gn_backup_save(why, job);
-    code = err == GN_E_VERSION && !job->has_fd ? save_from_copies(cli, *job) : exit_code_of(err, why);
     const json_t *replicas = json_object_get(response, "replicas");
-    for (size_t i = 0; !code && i < json_array_size(replicas); i++) {
+    for (size_t i = 0; i < json_array_size(replicas); i++) {
         const json_t *r = json_array_get(replicas, i);
-        (void)report_space(report, gn_cli_text(r, "id"), gn_cli_text(r, "name"), why_replica_is_incomplete(r));
+        (void)report_space(report, gn_cli_text(r, "id"), gn_cli_text(r, "name"), why_replica_is_incomplete(cli, r));
     }
-    return code;
+    const enum gn_err err = gn_backup_save(why, job);
+    return err == GN_E_VERSION && !job->has_fd ? save_from_copies(cli, *job) : exit_code_of(err, why);
 }
 
 static int check_identity(const struct gn_cli *cli)
@@ -331,7 +343,9 @@ static int cmd_backup(struct gn_cli *cli)
         gn_cli_print_json(report);
     else if (!code && json && json_dumpf(report, stderr, JSON_COMPACT) == 0)
         (void)fputc('\n', stderr);
-    return code ? code : require_complete(cli, report);
+    if (!code && gn_cli_value(cli, "require-complete") && !json_is_true(json_object_get(report, "complete")))
+        return gn_cli_fail(GN_EXIT_FAILED, "the backup is incomplete, and --require-complete was given");
+    return code;
 }
 
 static const struct gn_cli_option backup_options[] = {
@@ -473,7 +487,7 @@ static int check_backup(struct gn_cli *cli)
     }
     gn_contents_close(&c);
     (cli->json ? gn_cli_print_json : print_contents)(report);
-    return require_complete(cli, report);
+    return GN_EXIT_DONE;
 }
 
 /* Root continues as the owner of the data folder, whose node could not read files of root. That is impossible if the
@@ -504,8 +518,6 @@ static int cmd_restore(struct gn_cli *cli)
     char passphrase[PASSPHRASE_MAX] = "", why[GN_BACKUP_WHY_MAX];
     if (gn_cli_value(cli, "check"))
         return check_backup(cli);
-    if (gn_cli_value(cli, "require-complete"))
-        return gn_cli_fail(GN_EXIT_USAGE, "--require-complete requires --check");
     if (gn_cli_require_data_dir(cli))
         return GN_EXIT_USAGE;
     struct gn_backup_job job = {.folder = cli->data_dir,
@@ -533,7 +545,6 @@ static int cmd_restore(struct gn_cli *cli)
 
 static const struct gn_cli_option restore_options[] = {
     {"check", 0, NULL, "only verify the backup and list its contents"},
-    {"require-complete", 0, NULL, "with --check, exit with 1 if a replica was incomplete or behind"},
     {"new-identity", 0, NULL, "give the node a new id, because the original machine was lost or stolen"},
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {0},
