@@ -1,7 +1,7 @@
 /* rpc/server/tokens.h - API tokens with limited permissions, and the file that stores them.
  *
  * The file is JSON and holds only the hash of each token. A change takes effect only after the file has been replaced
- * durably. A list can also hold shared tokens, which come from the file of the setting token-list, and are never saved.
+ * durably. A list can also hold shared tokens, which are read from the file of token-list, and are never saved.
  * All functions must be called on the event loop's thread.
  */
 #ifndef GN_RPC_SERVER_TOKENS_H
@@ -38,7 +38,7 @@ struct gn_token {
     size_t topics_len;
     bool files;   /* The token may read files by their content ids and, unless it is read-only, add files. */
     bool metrics; /* The token may read /metrics. */
-    bool shared;  /* The token comes from the setting token-list. */
+    bool shared;  /* The token belongs to the setting token-list. */
     const char *const *origins; /* The web origins whose pages may use the token, from gn_origin_parse. */
     size_t origins_len;
 };
