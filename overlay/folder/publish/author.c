@@ -84,11 +84,13 @@ static bool add_dir(struct gn_folder_author *a, struct gn_slice dir)
 static void send_record(struct gn_folder_author *a, struct gn_folder_row *row, const struct gn_folder_record *record)
 {
     GN_CHECK(a->writable);
-    if (gn_folder_store_count(a->groups->index->store, GN_FOLDER_T_UNSENT) == 0)
+    const struct gn_folder_key previous = gn_folder_key_number(GN_FOLDER_T_UNSENT, a->dirs_serial);
+    if (!gn_folder_store_get(a->groups->index->store, &previous, NULL))
         gn_map_fini(&a->dirs);
     if (record->content.kind == GN_FOLDER_DIR)
         (void)add_dir(a, gn_slice_str(row->path));
     gn_folder_groups_send(a->groups, row, record);
+    a->dirs_serial = a->groups->index->store->meta.serial;
     gn_folder_index_save(a->groups->index, row);
 }
 

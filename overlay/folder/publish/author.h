@@ -11,8 +11,9 @@ struct gn_folder_author {
     struct gn_folder_groups *groups;
     struct gn_id member;
     bool writable;
-    uint64_t actor;     /* This run's actor, or 0 until the run needs a stamp. */
-    struct gn_map dirs; /* Ids of the directories that the unsent records already account for. */
+    uint64_t actor;       /* This run's actor, or 0 until the run needs a stamp. */
+    struct gn_map dirs;   /* Ids of the directories that the unsent records already account for. */
+    uint64_t dirs_serial; /* `dirs` is valid while the unsent record with this serial number exists. */
 };
 
 void gn_folder_author_init(struct gn_folder_author *a, struct gn_folder_groups *groups, const struct gn_id *member,
