@@ -673,6 +673,7 @@ static void free_space(struct space *sp)
     gn_revocations_free(sp->revocations);
     gn_first_sync_free(sp->first_sync);
     gn_members_free(sp->members);
+    gn_purge_close(sp->replica);
     gn_replica_free(sp->replica);
     gn_list_remove(&sp->node);
     gn_alloc_free(s->env.alloc, sp);
@@ -702,7 +703,7 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     sp->replica = replica;
     sp->opened_at = gn_os_clock_now();
     gn_list_push_back(&s->spaces, &sp->node);
-    sp->members = gn_members_new(&s->env, gn_replica_writers(replica));
+    sp->members = gn_purge_open(replica) ? NULL : gn_members_new(&s->env, gn_replica_writers(replica));
     sp->first_sync = sp->members ? gn_first_sync_new(&s->env, s->store, replica, sp->members) : NULL;
     sp->pushes = sp->first_sync ? gn_pushes_new(&s->env, replica, sp->members) : NULL;
     sp->revocations = sp->pushes ? gn_revocations_new(&s->env, s->store, replica, sp->members) : NULL;
@@ -729,7 +730,6 @@ static enum gn_err add_space(struct gn_spaces *s, struct space **out, struct gn_
     gn_old_releases_load(replica, sp->members);
     gn_dates_load(replica);
     gn_absence_load(replica, sp->members);
-    gn_purge_load(replica);
     gn_rekeying_resume(sp->rekeying);
     gn_replica_old_releases(replica)->avoids_groups =
         sp->reserved; /* A folder has few entries, and has its own conflicts. */
@@ -1278,7 +1278,7 @@ static void note_mark(struct space *sp)
 static void tick_space(struct space *sp, bool clock_was_set, bool batch_was_lost)
 {
     gn_absence_tick(sp->replica, sp->members);
-    gn_purge_tick(sp->replica, sp->members, gn_announce_published(sp->announce));
+    gn_purge_tick(sp->replica, sp->members, gn_announce_published(sp->announce), gn_os_clock_now());
     check_space(sp);
     revoke_successors(sp);
     gn_revocations_tick(sp->revocations);

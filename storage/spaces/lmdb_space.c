@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "base/check.h"
 #include "storage/spaces/entry_cache.h"
@@ -716,10 +717,19 @@ bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s)
     return s->db.env.disk_full;
 }
 
-bool gn_lmdb_space_is_crowded(struct gn_space_store *s)
+uint64_t gn_lmdb_space_capacity(const struct gn_space_store *s)
 {
     const struct gn_lmdb_env *env = &s->db.env;
-    const uint64_t most = env->limit - gn_time_max(env->limit / 4U, gn_time_min(MARGIN_MIN, env->limit / 3U * 2U));
+    struct statvfs fs;
+    if (!env->env || fstatvfs(env->error_fd, &fs) != 0)
+        return env->limit;
+    return gn_time_min(env->limit, gn_lmdb_env_used(env) + (uint64_t)fs.f_bavail * fs.f_frsize);
+}
+
+bool gn_lmdb_space_is_crowded(struct gn_space_store *s, uint64_t capacity)
+{
+    const struct gn_lmdb_env *env = &s->db.env;
+    const uint64_t most = capacity - gn_time_max(capacity / 4U, gn_time_min(MARGIN_MIN, capacity / 3U * 2U));
     MDB_txn *txn = NULL;
     return env->disk_full || (gn_lmdb_env_used(env) > most && gn_lmdb_tables_read(&s->db, &txn) == GN_OK &&
                               gn_lmdb_env_occupied(env, txn) > most);

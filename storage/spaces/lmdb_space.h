@@ -83,9 +83,11 @@ bool gn_lmdb_space_is_tight(const struct gn_space_store *s);
 bool gn_lmdb_space_exceeds_limit(const struct gn_space_store *s, uint64_t margin);
 /* Returns true if the disk was full when the last batch began. */
 bool gn_lmdb_space_is_disk_full(const struct gn_space_store *s);
-/* Returns true if the disk is full, or if the rows leave less than a quarter of the limit, or less than 8 MiB. A third
- * of the limit is always available. */
-bool gn_lmdb_space_is_crowded(struct gn_space_store *s);
+/* Returns the size in bytes that the file can reach, which is less than the store's limit on a small disk. */
+uint64_t gn_lmdb_space_capacity(const struct gn_space_store *s);
+/* Returns true if the disk is full, or if the rows leave less than a quarter of `capacity`, or less than 8 MiB. A third
+ * of the capacity is always available. */
+bool gn_lmdb_space_is_crowded(struct gn_space_store *s, uint64_t capacity);
 GN_MUST_CHECK enum gn_err gn_lmdb_space_commit(struct gn_space_store *s);
 void gn_lmdb_space_rollback(struct gn_space_store *s);
 /* Makes the open batch commit directly to the database, so that the loss of the log cannot undo the batch. */

@@ -205,7 +205,6 @@ static void update_grace(struct gn_replica *r, const struct gn_members *members,
     struct gn_replica_absence *a = gn_replica_absence(r);
     const gn_wall_s away_from = a->synced_at + LONG_ABSENCE_S;
     a->checked_at = now;
-    a->oldest_contact = find_oldest_contact(members, now);
     if (a->doubt_ends > now && !is_running(a->doubt_ends)) {
         a->doubt_ends = 0;
         save_grace(r, 0);
@@ -217,7 +216,7 @@ static void update_grace(struct gn_replica *r, const struct gn_members *members,
     if (gn_replica_conflicts(r)->doubts_clock != gn_absence_doubts_clock(r))
         gn_conflict_store_invalidate(gn_replica_conflicts(r));
     gn_replica_conflicts(r)->doubts_clock = gn_absence_doubts_clock(r);
-    if (now > a->oldest_contact + LONG_ABSENCE_S)
+    if (now > find_oldest_contact(members, now) + LONG_ABSENCE_S)
         gn_absence_extend_grace(r, now - now % DAY_S + GRACE_S);
 }
 
@@ -254,31 +253,17 @@ void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session
     (void)!gn_replica_set_urgent_note(r, NOTE_ABSENCE, encode_absence(note, a)); /* A later sync saves it again. */
 }
 
-/* Returns true if `e` is an expired value, and no member is expected to have an older entry for its key. A
- * replica discards such a value on its own only while it waits for a purge, which makes the replicas equal again. */
-static bool is_dispensable(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall)
-{
-    const bool is_waiting = gn_replica_purge(r)->dates.proposed > 0 || gn_replica_purge(r)->is_wanted ||
-                            gn_spaces_store_is_full(gn_replica_store(r));
-    return is_waiting && !(e->flags & GN_KV_TOMBSTONE) && !gn_kv_entry_is_live(e, wall) &&
-           ((e->is_grouped && e->seen_len == 0) || e->expires <= gn_replica_absence(r)->oldest_contact);
-}
-
 bool gn_absence_accepts(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall)
 {
     const struct gn_replica_absence *a = gn_replica_absence(r);
-    if (gn_kv_entry_ends(e) <= wall)
-        return is_running(a->grace_ends) && wall > a->warned_at + DAY_S;
-    /* A fast local clock must not make this replica acknowledge a valid value without storing it. */
-    return !is_dispensable(r, e, wall) || !gn_spaces_store_needs_room(gn_replica_store(r)) ||
-           !is_dispensable(r, e, gn_host_wall_past(gn_replica_author(r)->env->host));
+    return gn_kv_entry_ends(e) > wall || (is_running(a->grace_ends) && wall > a->warned_at + DAY_S);
 }
 
 bool gn_absence_keeps(struct gn_replica *r, const struct gn_kv_entry *e, gn_wall_s wall, bool needs_room)
 {
     struct gn_replica_absence *a = gn_replica_absence(r);
     if (gn_kv_entry_ends(e) > wall)
-        return !needs_room || !is_dispensable(r, e, wall);
+        return true;
     /* A peer that expects this tombstone in an open sync would otherwise keep its older entry, and revive the key. */
     if (a->syncs > 0 && !needs_room)
         return true;

@@ -85,9 +85,9 @@ static gn_wall_s listable_until(const struct gn_kv_entry *e)
 
 static void warn_of_eviction(struct gn_replica *r)
 {
-    if (gn_os_clock_now() < gn_replica_purge(r)->warn_after)
+    if (gn_os_clock_now() < gn_replica_author(r)->warn_after)
         return;
-    gn_replica_purge(r)->warn_after = gn_os_clock_now() + WARN_INTERVAL;
+    gn_replica_author(r)->warn_after = gn_os_clock_now() + WARN_INTERVAL;
     GN_LOG(
         gn_replica_author(r)->env->log, GN_LOG_WARN, "spaces.copies.evicted",
         GN_F_ID("space", &gn_replica_ticket(r)->space),

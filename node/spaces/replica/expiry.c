@@ -1,12 +1,14 @@
 /* node/spaces/replica/expiry.c - walks the expiry index of all spaces in limited batches. */
 #include "node/spaces/replica/expiry.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/os_clock.h"
 #include "node/spaces/conflicts/absence.h"
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/conflicts/undo_store.h"
+#include "node/spaces/write/author.h"
 #include "storage/spaces/lmdb_aux.h"
 
 #define EXPIRY_CHECK GN_SECONDS(60)
@@ -17,8 +19,9 @@
 #define EXPIRY_MAX 1000U  /* Maximum number of expired entries that are examined in one batch. */
 #define RENUMBER_MAX 500U /* Maximum number of expired keys that are renumbered in one batch. */
 #define RENUMBER_BYTES ((size_t)4 << 20U) /* That batch also ends when its entries have this size. */
-/* A removal can copy several pages, so a batch removes at most one row for this many bytes of `spaces-max`. */
+/* A removal can copy several pages, so a batch removes at most one row for this many bytes of capacity. */
 #define LIMIT_PER_REMOVAL 16384U
+#define STRIP_MAX 256U /* Maximum number of entries that lose their values after one batch. */
 #define RENUMBER_RETRY GN_SECONDS(60)
 /* Name of the metadata value that holds `cursor`. It applies to the entire store, and is saved under space number 0. */
 #define NOTE_EXPIRY_CURSOR "lapsed"
@@ -147,6 +150,8 @@ struct removal {
     gn_wall_s wall;
     bool needs_room, is_last;
     size_t removed, limit;
+    struct gn_space_due strip[STRIP_MAX];
+    size_t strip_len;
 };
 
 static struct gn_replica *replica_numbered(const struct gn_spaces_store *store, uint32_t number)
@@ -157,15 +162,25 @@ static struct gn_replica *replica_numbered(const struct gn_spaces_store *store, 
     return r;
 }
 
-/* Returns true if a row is still needed. `r` is NULL for a record of a removal, and in a locked replica. */
-static bool keeps_row(struct gn_replica *r, struct gn_kv_entry *e, const struct removal *step,
-                      const struct gn_space_entry *row)
+/* Returns a time that has certainly passed, or 0. An entry of this run needs no peer to confirm the time, because the
+ * same clock has set its expiry. */
+static gn_wall_s past_time_for(struct gn_replica *r, const struct gn_kv_entry *e, const struct removal *step)
 {
-    const gn_wall_s reported = gn_time_sub(step->wall, REPORT_TIME_S);
-    const bool needs_room = step->needs_room && row->ends <= reported + GN_KV_MARK_S;
+    return step->wall == 0 && e->author == gn_replica_author_id(r) ? gn_os_clock_wall() : step->wall;
+}
+
+/* Decodes the row into `e`. `r` is NULL for a record of a removal, and in a locked replica. */
+static enum gn_purge_action choose_row_action(struct gn_spaces_expiry *x, struct gn_replica *r, struct gn_kv_entry *e,
+                                              const struct removal *step, const struct gn_space_entry *row)
+{
+    const bool needs_room = step->needs_room && row->ends <= gn_time_sub(step->wall, REPORT_TIME_S) + GN_KV_MARK_S;
     if (!r || gn_kv_entry_decode(e, row->bytes))
-        return row->ends > step->wall && !(row->removed && needs_room);
-    return gn_absence_keeps(r, e, step->wall, needs_room) && !gn_purge_examine(r, e, row->change, reported);
+        return row->ends > step->wall && !(row->removed && needs_room) ? GN_PURGE_KEEP : GN_PURGE_DISCARD;
+    if (!gn_absence_keeps(r, e, step->wall, needs_room))
+        return GN_PURGE_DISCARD;
+    const gn_wall_s past = past_time_for(r, e, step);
+    x->awaits_clock |= past == 0 && e->value.len > 0 && !gn_kv_entry_is_live(e, gn_os_clock_wall());
+    return gn_purge_examine(r, e, row, gn_time_sub(past, REPORT_TIME_S));
 }
 
 /* Discards the row at x->passed, unless its replica still needs it. */
@@ -176,7 +191,10 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     const bool is_early = row->ends > step->wall;
     struct gn_space_groups groups;
     struct gn_kv_entry e = {0};
-    if (keeps_row(r, &e, step, row)) {
+    const enum gn_purge_action action = choose_row_action(x, r, &e, step, row);
+    if (action == GN_PURGE_STRIP)
+        step->strip[step->strip_len++] = x->passed;
+    if (action != GN_PURGE_DISCARD) {
         x->kept++;
         return GN_OK;
     }
@@ -191,12 +209,37 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
     return err ? err : gn_lmdb_space_discard(db, x->passed.space, row->place);
 }
 
+/* Stripping writes entries, so it cannot be a part of the batch of direct changes. */
+static enum gn_err strip_entries(struct gn_spaces_expiry *x, struct removal *step)
+{
+    for (const struct gn_space_due *at = step->strip; at < step->strip + step->strip_len; at++) {
+        struct gn_replica *r = replica_numbered(x->store, at->space);
+        const enum gn_err err = gn_replica_strip(r, at->place);
+        if (err == GN_E_AGAIN)
+            continue;
+        if (err)
+            return err;
+        step->removed++;
+        gn_replica_request_sync(r);
+    }
+    return step->strip_len > 0 && step->needs_room ? gn_spaces_store_commit(x->store) : GN_OK;
+}
+
+/* Returns true if this store needs room, or if a member's store waits for a blocked purge. */
+static bool is_room_needed(const struct gn_spaces_expiry *x)
+{
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
+        if (gn_purge_is_blocked(r))
+            return true;
+    return gn_spaces_store_needs_room(x->store);
+}
+
 /* Returns the last time in the expiry index at which a row may be discarded now. */
 static gn_wall_s end_of_pass(const struct gn_spaces_expiry *x, const struct removal *step)
 {
-    uint64_t purged_ms = step->needs_room ? gn_os_clock_wall_ms() : 0;
+    uint64_t purged_ms = is_room_needed(x) ? gn_os_clock_wall_ms() : 0;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
-        purged_ms = gn_time_max(purged_ms, gn_kv_version_ms(gn_replica_purge(r)->dates.purged));
+        purged_ms = gn_time_max(purged_ms, gn_kv_version_ms(gn_purge_dates(r)->purged));
     return gn_time_max(step->wall, (purged_ms + GN_KV_DRIFT_MS) / 1000U + GN_KV_MARK_S);
 }
 
@@ -204,9 +247,10 @@ static enum gn_err examine_rows(struct gn_spaces_expiry *x, struct removal *step
 {
     const gn_wall_s until = end_of_pass(x, step);
     enum gn_err err = GN_OK;
-    for (size_t i = 0, bytes = 0;
-         i < EXPIRY_MAX && bytes < GN_REPLICA_STEP_BYTES && step->removed < step->limit && !err; i++) {
+    for (size_t i = 0, bytes = 0; i < EXPIRY_MAX && bytes < GN_REPLICA_STEP_BYTES && !err; i++) {
         struct gn_space_entry row;
+        if (step->removed + step->strip_len >= step->limit || step->strip_len == STRIP_MAX)
+            break;
         err = gn_lmdb_space_ending(gn_spaces_store_db(x->store), &row, &x->passed);
         step->is_last = err == GN_E_NOT_FOUND || (!err && x->passed.ends > until);
         if (step->is_last)
@@ -230,21 +274,21 @@ static enum gn_err remove_auxiliary_records(struct gn_spaces_expiry *x, struct r
 /* Returns false if the next pass is not due yet. */
 static bool start_pass(struct gn_spaces_expiry *x)
 {
-    const gn_time_us pause = gn_spaces_store_needs_room(x->store) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
+    const gn_time_us pause = is_room_needed(x) ? EXPIRY_CHECK_FULL : EXPIRY_CHECK;
     bool is_due = !x->pass_ended || gn_os_clock_now() - x->pass_ended >= pause + x->kept * PAUSE_PER_KEPT_ROW;
     const uint64_t change = gn_spaces_store_last_change(x->store);
     /* Fast writers would fill the store during the pause. A write costs much more than reading four rows. */
-    is_due |= gn_spaces_store_needs_room(x->store) && change > x->change + x->kept / 4U;
+    is_due |= is_room_needed(x) && change > x->change + x->kept / 4U;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));)
-        is_due |= gn_replica_purge(r)->needs_pass;
+        is_due |= gn_purge_needs_pass(r);
     if (!is_due)
         return false;
     x->kept = 0;
     x->change = change;
-    x->has_freed = false;
+    x->has_freed = x->awaits_clock = false;
     for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));) {
-        gn_replica_absence(r)->overdue_bytes = gn_replica_purge(r)->gain = 0;
-        gn_replica_purge(r)->needs_pass = false;
+        gn_replica_absence(r)->overdue_bytes = 0;
+        gn_purge_begin_pass(r);
     }
     return true;
 }
@@ -258,7 +302,7 @@ static void remove_expired(struct gn_spaces_expiry *x)
     gn_spaces_store_measure(x->store);
     struct removal step = {.wall = gn_host_wall_past(x->env->host), .needs_room = gn_spaces_store_needs_room(x->store)};
     step.limit =
-        (size_t)gn_time_min(EXPIRY_MAX, 1U + gn_spaces_store_limit(x->store) / LIMIT_PER_REMOVAL) >> x->halvings;
+        (size_t)gn_time_min(EXPIRY_MAX, 1U + gn_spaces_store_capacity(x->store) / LIMIT_PER_REMOVAL) >> x->halvings;
     const struct gn_space_due from = x->passed;
     enum gn_err err = gn_spaces_store_begin_upkeep(x->store);
     if (!err)
@@ -268,6 +312,8 @@ static void remove_expired(struct gn_spaces_expiry *x)
     if (!err)
         err = examine_rows(x, &step);
     err = gn_spaces_store_end_upkeep(x->store, err);
+    if (!err)
+        err = strip_entries(x, &step);
     if (err == GN_E_NO_SPACE && step.limit > 1) {
         x->halvings++;
         x->passed = from;
@@ -291,8 +337,29 @@ static void remove_expired(struct gn_spaces_expiry *x)
     }
 }
 
+/* Returns the reason why deleted or expired keys still use room, or NULL. */
+static const char *explain_kept_rows(struct gn_spaces_expiry *x)
+{
+    for (struct gn_replica *r = NULL; (r = gn_spaces_store_next(x->store, r));) {
+        char member[GN_ID_TEXT_LEN + 1U], space[GN_ID_TEXT_LEN + 1U];
+        if (!gn_purge_awaited(r))
+            continue;
+        gn_id_print(member, gn_purge_awaited(r));
+        gn_id_print(space, &gn_replica_ticket(r)->space);
+        (void)snprintf(x->advice, sizeof x->advice,
+                       "Deleted and expired keys of the space %.8s use room until member %.8s confirms them. Start or "
+                       "upgrade that member, or run 'kv space forget' on the owner",
+                       space, member);
+        return x->advice;
+    }
+    return x->awaits_clock ? "Expired keys from before this node's start use room until a peer confirms the time, or "
+                             "until the node has run for ten minutes"
+                           : NULL;
+}
+
 void gn_spaces_expiry_tick(struct gn_spaces_expiry *x)
 {
     remove_expired(x);
+    gn_spaces_store_set_advice(x->store, explain_kept_rows(x));
     report_expired_keys(x);
 }

@@ -17,6 +17,8 @@ struct gn_spaces_expiry {
     uint64_t kept;              /* Number of rows that the current or last pass has kept. */
     uint64_t change;            /* The store's last change at the start of that pass. */
     bool has_freed;             /* True if the current pass has removed anything. */
+    bool awaits_clock; /* True if that pass has kept an expired entry, because no peer has confirmed the time. */
+    char advice[176];  /* The text for gn_spaces_store_set_advice. */
     enum gn_err last_err;
     gn_time_us pass_ended;
     unsigned halvings; /* Number of times that a batch of this pass has not fitted into the reserve of a full store. */

@@ -54,7 +54,7 @@ struct gn_replica {
     struct gn_replica_recheck check;
     struct gn_replica_old_releases older;
     struct gn_replica_absence absence;
-    struct gn_replica_purge purge;
+    struct gn_purge *purge;
     struct gn_space_groups groups;
     struct gn_conflict_store losers;
     gn_replica_put_fn on_put;
@@ -90,6 +90,8 @@ struct gn_spaces_store {
     enum gn_err why_lost;
     gn_time_us full_until, log_full_after;
     bool is_crowded;
+    uint64_t capacity;
+    const char *advice;
     char why_failed[GN_LMDB_STORE_WHY_MAX]; /* The details of a failed batch, until its waiters have been notified. */
     char why_full[GN_LMDB_STORE_WHY_MAX];
     enum gn_err why_last; /* Result of the last batch. */
@@ -362,9 +364,14 @@ static enum gn_err open_reserve_batch(struct gn_spaces_store *s)
     return join_batch(s, gn_lmdb_space_is_tight(s->db));
 }
 
-uint64_t gn_spaces_store_limit(const struct gn_spaces_store *s)
+uint64_t gn_spaces_store_capacity(const struct gn_spaces_store *s)
 {
-    return gn_lmdb_space_tables(s->db)->env.limit;
+    return s->capacity;
+}
+
+void gn_spaces_store_set_advice(struct gn_spaces_store *s, const char *advice)
+{
+    s->advice = advice;
 }
 
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s)
@@ -379,7 +386,8 @@ bool gn_spaces_store_needs_room(const struct gn_spaces_store *s)
 
 void gn_spaces_store_measure(struct gn_spaces_store *s)
 {
-    s->is_crowded = gn_lmdb_space_is_crowded(s->db);
+    s->capacity = gn_lmdb_space_capacity(s->db);
+    s->is_crowded = gn_lmdb_space_is_crowded(s->db, s->capacity);
 }
 
 bool gn_spaces_store_is_pending(const struct gn_spaces_store *s)
@@ -501,7 +509,7 @@ uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark)
     return all.count;
 }
 
-static enum gn_err read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
+enum gn_err gn_replica_read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
 {
     struct gn_space_entry row;
     const enum gn_err err = gn_lmdb_space_get(r->store->db, &row, r->number, slot->place);
@@ -521,7 +529,7 @@ static enum gn_err read_slot(struct gn_replica *r, struct gn_replica_slot *slot)
 enum gn_err gn_replica_lookup(struct gn_replica *r, struct gn_replica_slot *out, struct gn_slice key)
 {
     gn_kv_entry_place(out->place, &r->ticket.space, key, &r->crypto);
-    return read_slot(r, out);
+    return gn_replica_read_slot(r, out);
 }
 
 static enum gn_err peek_key(struct gn_replica *r, struct gn_space_entry *row, struct gn_slice key)
@@ -1004,9 +1012,14 @@ struct gn_replica_absence *gn_replica_absence(struct gn_replica *r)
     return &r->absence;
 }
 
-struct gn_replica_purge *gn_replica_purge(struct gn_replica *r)
+struct gn_purge *gn_replica_purge(const struct gn_replica *r)
 {
-    return &r->purge;
+    return r->purge;
+}
+
+void gn_replica_set_purge(struct gn_replica *r, struct gn_purge *purge)
+{
+    r->purge = purge;
 }
 
 struct gn_space_groups *gn_replica_groups(struct gn_replica *r)
@@ -1062,7 +1075,7 @@ enum gn_err gn_replica_retract(struct gn_replica *r, const uint8_t place[GN_KV_P
     memcpy(slot.place, place, GN_KV_PLACE);
     enum gn_err err = open_reserve_batch(r->store);
     if (!err)
-        err = read_slot(r, &slot);
+        err = gn_replica_read_slot(r, &slot);
     if (err || !slot.found)
         return err;
     r->store->open.has_retraction = true;
@@ -1331,16 +1344,8 @@ bool gn_spaces_store_is_open(const struct gn_spaces_store *s)
 const char *gn_spaces_store_error(struct gn_spaces_store *s)
 {
     const char *why = s->db ? gn_lmdb_space_error(s->db) : "";
-    for (struct gn_replica *r = NULL; *why && s->why_last == GN_E_NO_SPACE && (r = gn_spaces_store_next(s, r));) {
-        char member[GN_ID_TEXT_LEN + 1U], space[GN_ID_TEXT_LEN + 1U];
-        if (gn_id_is_zero(&r->purge.awaited))
-            continue;
-        gn_id_print(member, &r->purge.awaited);
-        gn_id_print(space, &r->ticket.space);
-        (void)snprintf(s->why_full, sizeof s->why_full,
-                       "%.80s. Deleted keys of the space %.8s use room until member %.8s confirms them. Start or "
-                       "upgrade that member, or run 'kv space forget' on the owner",
-                       why, space, member);
+    if (*why && s->why_last == GN_E_NO_SPACE && s->advice) {
+        (void)snprintf(s->why_full, sizeof s->why_full, "%.80s. %s", why, s->advice);
         return s->why_full;
     }
     return *why ? why : s->why_failed;

@@ -251,12 +251,17 @@ typedef void (*gn_replica_put_fn)(void *owner, uint64_t change, const struct gn_
 void gn_replica_on_put(struct gn_replica *r, gn_replica_put_fn on_put, void *owner); /* `on_put` may be NULL. */
 /* Reads the state of `key`, which must be in the form that gn_replica_seal produces. */
 GN_MUST_CHECK enum gn_err gn_replica_lookup(struct gn_replica *r, struct gn_replica_slot *out, struct gn_slice key);
+/* Works like gn_replica_lookup for the key at slot->place. */
+GN_MUST_CHECK enum gn_err gn_replica_read_slot(struct gn_replica *r, struct gn_replica_slot *slot);
 /* Works like gn_replica_lookup, but reads only the entry. Returns GN_E_NOT_FOUND if there is no entry. */
 GN_MUST_CHECK enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice key);
 /* Opens a batch if necessary, and reserves it for the next `len` entries, which then reach the disk together or not at
  * all. */
 GN_MUST_CHECK enum gn_err gn_replica_reserve(struct gn_replica *r, size_t len, unsigned flags);
-uint64_t gn_spaces_store_limit(const struct gn_spaces_store *s); /* Returns `spaces-max` in bytes. */
+/* Returns the result of gn_lmdb_space_capacity at the last gn_spaces_store_measure. */
+uint64_t gn_spaces_store_capacity(const struct gn_spaces_store *s);
+/* Sets the sentence that the error of a full store ends with. Borrows `advice`, which may be NULL. */
+void gn_spaces_store_set_advice(struct gn_spaces_store *s, const char *advice);
 /* Returns true if a batch has recently failed for lack of space. */
 bool gn_spaces_store_is_full(const struct gn_spaces_store *s);
 /* Returns true if the store is full or nearly full. */
@@ -301,6 +306,7 @@ struct gn_replica_author {
     uint64_t id;                        /* The author of this node's entries (entry.h). */
     int64_t booted_ms;                  /* The wall clock minus the time since the boot, at the last write. */
     gn_wall_s shared_date, agreed_date; /* See dates.h. */
+    gn_time_us warn_after;              /* Limits the rate of the warnings of undo_store.c. */
 };
 /* The state of revoked_writers.c for one replica. */
 struct gn_replica_heirs {
@@ -339,32 +345,15 @@ struct gn_replica_absence {
     gn_wall_s forgotten;           /* The date of the latest deletion whose tombstone was discarded. */
     gn_wall_s grace_ends;          /* Old tombstones are kept until this time. */
     gn_wall_s doubt_ends;          /* The end of the first week after this replica has noticed its own absence. */
-    gn_wall_s oldest_contact;      /* The last contact with the awaited member that has been silent for longest. */
     gn_wall_s saved_at, checked_at;
     gn_wall_s warned_at;    /* When the limit on old tombstones was last reached. */
     uint64_t overdue_bytes; /* The size of the old tombstones that the current pass of expiry.c has kept. */
     uint64_t withdrawn;     /* Number of removed entries that have not been reported yet. */
     unsigned syncs;         /* Number of open syncs, which sync.c counts. */
 };
-/* The state of purge.c for one replica. */
-struct gn_replica_purge {
-    struct gn_kv_purge dates;
-    struct gn_kv_purge_scope scope; /* The scope of the next purge that this node signs. */
-    uint64_t scanned;               /* That scope includes the entries up to this change number. */
-    uint64_t last_change;           /* An entry with a higher change number waits for the next purge. */
-    uint64_t published;             /* See gn_purge_tick. */
-    uint64_t lost;                  /* The value of gn_spaces_store_lost at the time of the proposal. */
-    uint64_t synced_ms;             /* The wall-clock time of this run's last sync without a missed purge, or 0. */
-    gn_time_us changed_at, next_at; /* When `dates` last changed, and the earliest time of the next proposal. */
-    struct gn_id awaited;           /* A member that delays the purge, or zero. */
-    uint64_t gain;         /* The bytes that a purge would free, as far as the current pass of expiry.c has counted. */
-    uint64_t replacing;    /* Counts the received deletions up to the proposal that have found an older entry. */
-    bool is_unsettled;     /* True if the values from before a missed purge have changed since the last tick. */
-    bool is_wanted;        /* True if this replica or a member has requested the next purge. */
-    bool needs_pass;       /* True if expiry.c should start a pass now. */
-    gn_time_us warn_after; /* Limits the rate of the warnings of undo_store.c. */
-};
-struct gn_replica_purge *gn_replica_purge(struct gn_replica *r);
+struct gn_purge; /* The private state of purge.c. */
+struct gn_purge *gn_replica_purge(const struct gn_replica *r);
+void gn_replica_set_purge(struct gn_replica *r, struct gn_purge *purge);
 struct gn_replica_absence *gn_replica_absence(struct gn_replica *r);
 /* Gives the following writes a new author. An author has seen all of its own earlier writes (conflict.h). */
 void gn_replica_renew_author(struct gn_replica *r);

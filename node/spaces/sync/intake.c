@@ -67,14 +67,11 @@ static enum gn_err judge_by_rank(struct gn_replica *r, struct candidate *c, cons
 static enum gn_err judge_entry(struct gn_replica *r, struct candidate *c, const struct gn_intake *in, unsigned index,
                                const struct gn_id *hash)
 {
-    struct gn_replica_purge *p = gn_replica_purge(r);
     c->slot.found = false;
     const enum gn_err err = judge_by_rank(r, c, in, index, hash);
     if (!c->slot.found)
         return err ? err : gn_purge_admit(r, in->purge, &c->entry);
-    p->replacing += err != GN_E_STALE && gn_purge_covers(&c->entry, p->dates.proposed);
-    /* A writer that has purged a tombstone cannot name it when it creates the key again. */
-    c->slot.is_seen = gn_purge_covers(err ? &c->entry : &c->slot.entry, p->dates.confirmed);
+    gn_purge_note_arrival(r, &c->slot, &c->entry, err);
     return err;
 }
 
@@ -202,7 +199,7 @@ enum gn_err gn_intake_store(struct gn_replica *r, struct gn_intake *in)
     const enum gn_err err = store_entries(r, in, 0);
     in->stored += deletions;
     if (gn_kv_refusal_of(err) == GN_KV_REFUSED_SPACE && !was_full)
-        gn_replica_purge(r)->replacing++; /* The remaining entries were not examined. */
+        gn_purge_note_unexamined(r);
     return more_serious(result, err);
 }
 

@@ -481,7 +481,8 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     }
     if (!m->is_push && gn_spaces_store_needs_room(s->store))
         (void)gn_spaces_store_commit(s->store); /* A confirmation must not rely on a batch that may fail. */
-    config->purge = m->purge.own = gn_replica_purge(sp->replica)->dates;
+    gn_purge_begin_sync(sp->replica, &m->purge);
+    config->purge = m->purge.own;
     config->screen = screen_entry;
     config->screen_data = m;
     m->out_cap = GN_KV_LIMIT(OUT_BYTES, config->has_large_values);
@@ -497,7 +498,6 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
     m->claim = gn_absence_claim(sp->replica);
     gn_replica_absence(sp->replica)->syncs += !m->is_push;
     m->taken_before = sp->taken;
-    m->purge.replacing = gn_replica_purge(sp->replica)->replacing;
     sp->held++;
     return GN_OK;
 }

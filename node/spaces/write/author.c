@@ -1,10 +1,14 @@
 /* node/spaces/write/author.c - stamps, encodes and signs the entries that this node creates. */
 #include "node/spaces/write/author.h"
 
+#include <string.h>
+
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "overlay/spaces/validate.h"
 
 #define JUMP_MIN_MS 60000
+#define SALT_TRIES 256U
 
 bool gn_replica_writes_groups(struct gn_replica *r)
 {
@@ -108,4 +112,40 @@ enum gn_err gn_replica_write(struct gn_replica *r, struct gn_kv_entry *e, const 
     if (!err)
         err = gn_replica_reserve(r, 1, flags);
     return err ? err : put_encoded(r, &slot, e, gn_replica_identity(r));
+}
+
+/* Between two entries with the same version and writer, the greater hash wins. */
+static bool find_winning_salt(struct gn_replica *r, struct gn_kv_entry *e, const struct gn_kv_rank *stored)
+{
+    const struct gn_replica_author *author = gn_replica_author(r);
+    for (unsigned i = 0; i < SALT_TRIES; i++) {
+        struct gn_id hash;
+        gn_rng_bytes(author->env->rng, e->salt, sizeof e->salt);
+        if (gn_kv_entry_encode_grouped(e, author->scratch->data, author->scratch->cap))
+            return false;
+        gn_kv_entry_hash(&hash, e, gn_replica_crypto(r));
+        const struct gn_kv_rank rank = gn_kv_rank_of(e, &hash);
+        if (gn_kv_rank_cmp(&rank, stored) > 0)
+            return true;
+    }
+    return false;
+}
+
+enum gn_err gn_replica_strip(struct gn_replica *r, const uint8_t place[GN_KV_PLACE])
+{
+    uint8_t key[GN_KV_ENTRY_KEY_MAX];
+    struct gn_replica_slot slot;
+    enum gn_err err = gn_replica_reserve_urgent(r);
+    memcpy(slot.place, place, GN_KV_PLACE);
+    err = err ? err : gn_replica_read_slot(r, &slot);
+    /* A failed commit may have put an earlier entry back. */
+    if (err || !slot.found || !slot.entry.is_grouped || gn_kv_entry_is_live(&slot.entry, gn_os_clock_wall()) ||
+        !gn_id_eq(&slot.entry.writer, gn_replica_writer(r)))
+        return err;
+    struct gn_kv_entry e = slot.entry;
+    e.key.data = memcpy(key, e.key.data, e.key.len);
+    e.flags = GN_KV_TOMBSTONE;
+    e.value = gn_slice_of(NULL, 0);
+    slot.is_seen = true;
+    return find_winning_salt(r, &e, &slot.rank) ? gn_replica_put_own(r, &slot, &e) : GN_E_AGAIN;
 }

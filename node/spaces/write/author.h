@@ -29,5 +29,9 @@ uint64_t gn_replica_next_version(struct gn_replica *r);
  * its format, unless this node does not write groups. Afterwards `e` points into the store's scratch buffer. */
 GN_MUST_CHECK enum gn_err gn_replica_sign(struct gn_replica *r, struct gn_kv_entry *e,
                                           const struct gn_sodium_identity *signer);
+/* Replaces this node's expired entry of format 2 at `place` with a tombstone of the same version and history. The
+ * tombstone hides the same values, and loses against the same writes. Returns GN_E_AGAIN if a later call may succeed,
+ * or an error of the store. Only a sync sends the tombstone. */
+GN_MUST_CHECK enum gn_err gn_replica_strip(struct gn_replica *r, const uint8_t place[GN_KV_PLACE]);
 
 #endif

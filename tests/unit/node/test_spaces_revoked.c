@@ -448,6 +448,18 @@ static bool both_have_entries(void *count)
            gn_replica_count(replica(1), &mark) == *(uint64_t *)count;
 }
 
+/* Stores the dates in the note of member i, and loads that note. */
+static void set_purge_dates(unsigned i, struct gn_kv_purge dates)
+{
+    uint8_t note[1U + GN_KV_PURGE_MAX] = {2};
+    struct gn_writer out;
+    gn_writer_init(&out, note + 1, GN_KV_PURGE_MAX);
+    gn_kv_purge_write(&out, &dates);
+    assert_int_equal(gn_replica_set_note(replica(i), "purge", gn_slice_of(note, 1U + out.len)), GN_OK);
+    gn_purge_close(replica(i));
+    assert_int_equal(gn_purge_open(replica(i)), GN_OK);
+}
+
 /* The writer deletes the owner's key, and both members purge the tombstone. */
 static void delete_and_purge(void)
 {
@@ -455,9 +467,9 @@ static void delete_and_purge(void)
     assert_int_equal(gn_replica_write(replica(1), &e, &(struct gn_kv_change){.del = true}), GN_OK);
     assert_int_equal(gn_spaces_store_commit(gn_replica_store(replica(1))), GN_OK);
     gn_replica_request_sync(replica(1));
-    gn_replica_purge(replica(1))->is_wanted = true;
+    set_purge_dates(1, (struct gn_kv_purge){.proposed = gn_replica_next_version(replica(1))});
     assert_true(world_run_until(&sw.w, both_have_entries, &(uint64_t){1}));
-    assert_in_range(gn_replica_purge(replica(1))->dates.purged, 1, gn_replica_next_version(replica(1)) - 1U);
+    assert_in_range(gn_purge_dates(replica(1))->purged, 1, gn_replica_next_version(replica(1)) - 1U);
     assert_true(has(0, "of the owner", NULL));
 }
 
@@ -488,15 +500,13 @@ static uint64_t count_conflicts(unsigned i)
     return gn_conflict_store_count(gn_replica_conflicts(replica(i)));
 }
 
-/* Gives member i a date that no member has confirmed, in format 1 of the note. A writer then signs that date. */
+/* Gives member i a date that no member has confirmed. A writer then signs that date. */
 static void claim_purge(unsigned i, uint64_t date)
 {
-    uint8_t note[25] = {1};
-    gn_store_u64(note + 1, date);
-    assert_int_equal(gn_replica_set_note(replica(i), "purge", gn_slice_of(note, sizeof note)), GN_OK);
+    set_purge_dates(i, (struct gn_kv_purge){.purged = date, .confirmed = date, .scope.floor = date});
     spaces_member_stop(&sw, i);
     spaces_member_start(&sw, i);
-    assert_int_equal(gn_replica_purge(replica(i))->dates.purged, date);
+    assert_int_equal(gn_purge_dates(replica(i))->purged, date);
 }
 
 static void a_reader_cannot_replay_purged_values(void **state)
@@ -506,7 +516,9 @@ static void a_reader_cannot_replay_purged_values(void **state)
     spaces_member_stop(&sw, 1);
     claim_purge(0, between);
     assert_int_equal(date_back(2, "purged"), GN_OK);
-    gn_replica_purge(replica(2))->dates.confirmed = between;
+    struct gn_kv_purge dates = *gn_purge_dates(replica(2));
+    dates.confirmed = between;
+    set_purge_dates(2, dates);
     sw.members[2].given = sw.members[2].equal = 0;
     gn_replica_request_sync(replica(2));
     assert_true(world_run_until(&sw.w, third_has_sent, NULL));
@@ -527,16 +539,16 @@ static void a_reader_cannot_forge_a_purge(void **state)
     (void)state;
     join_third();
     assert_int_equal(gn_absence_withdraw(replica(2), gn_slice_str("of the owner")), GN_E_STALE);
-    gn_replica_purge(replica(2))->dates = (struct gn_kv_purge){.purged = between, .signer = space};
+    set_purge_dates(2, (struct gn_kv_purge){.purged = between, .signer = space});
     gn_replica_request_sync(replica(2));
     assert_true(world_run_until(&sw.w, third_is_refilled, NULL));
-    assert_int_equal(gn_replica_purge(replica(0))->dates.purged + gn_replica_purge(replica(1))->dates.purged, 0);
+    assert_int_equal(gn_purge_dates(replica(0))->purged + gn_purge_dates(replica(1))->purged, 0);
     spaces_member_stop(&sw, 2);
 }
 
 static bool has_confirmed(void *member)
 {
-    return gn_replica_purge(replica(*(unsigned *)member))->dates.confirmed >= between;
+    return gn_purge_dates(replica(*(unsigned *)member))->confirmed >= between;
 }
 
 static bool owner_has_conflict(void *data)
@@ -593,10 +605,11 @@ static void a_purge_keeps_the_writes_of_a_member_that_was_alone(void **state)
         spaces_member_start(&sw, i);
         assert_int_equal(spaces_put(&sw, i, &a, &space, keys[i], "3"), GN_OK);
         spaces_member_start(&sw, 1U - i);
-        struct gn_kv_purge *dates = &gn_replica_purge(replica(1U - i))->dates;
-        dates->purged = dates->confirmed = dates->scope.floor = gn_replica_next_version(replica(i));
-        dates->signer = *gn_replica_writer(replica(1U - i));
-        gn_kv_purge_sign(dates, &space, gn_replica_crypto(replica(1U - i)));
+        struct gn_kv_purge dates = *gn_purge_dates(replica(1U - i));
+        dates.purged = dates.confirmed = dates.scope.floor = gn_replica_next_version(replica(i));
+        dates.signer = *gn_replica_writer(replica(1U - i));
+        gn_kv_purge_sign(&dates, &space, gn_replica_crypto(replica(1U - i)));
+        set_purge_dates(1U - i, dates);
         assert_true(world_run_until(&sw.w, has_spread_or_is_withdrawn, keys[i]));
         assert_int_equal(count_conflicts(0) + count_conflicts(1), 0);
     }
@@ -609,12 +622,12 @@ static bool is_refilled_or_withdrawn(void *data)
 
 static void a_false_date_removes_nothing_even_after_a_restart(void **state)
 {
-    struct gn_kv_purge *dates = &gn_replica_purge(replica(1))->dates;
     (void)state;
     spaces_member_stop(&sw, 0);
     assert_int_equal(gn_absence_withdraw(replica(1), gn_slice_str("of the owner")), GN_E_STALE);
-    *dates = (struct gn_kv_purge){.confirmed = between, .purged = between, .signer = writer, .complete = between};
-    gn_kv_purge_sign(dates, &space, gn_replica_crypto(replica(1)));
+    struct gn_kv_purge dates = {.confirmed = between, .purged = between, .signer = writer, .complete = between};
+    gn_kv_purge_sign(&dates, &space, gn_replica_crypto(replica(1)));
+    set_purge_dates(1, dates);
     spaces_member_start(&sw, 0);
     assert_true(world_run_until(&sw.w, is_refilled_or_withdrawn, NULL));
     assert_int_equal(count_conflicts(0), 0);
