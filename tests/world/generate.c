@@ -958,6 +958,18 @@ void generate_disk_plan(struct plan *out, uint64_t seed, unsigned nodes)
     }
 }
 
+/* The backup of `node` has tokens whose expiry is shortened later. The other stores need room before the restore. */
+static void add_expiry_before_restore(struct generator *g, unsigned at_ms, unsigned node)
+{
+    add(g, at_ms, "* tokens");
+    add(g, at_ms, "%u backup", node);
+    add(g, at_ms, "* tokens ttl-s=%u", PICK(g, 1, 60, 60));
+    if (chance(g, 75))
+        add(g, at_ms, "%u stop by=crash", node);
+    add(g, at_ms, "* jobs count=600 bytes=40");
+    add(g, at_ms, "%u restore", node);
+}
+
 void generate_queue_plan(struct plan *out, uint64_t seed, unsigned nodes)
 {
     struct generator generator = {.plan = out}, *g = &generator;
@@ -992,6 +1004,8 @@ void generate_queue_plan(struct plan *out, uint64_t seed, unsigned nodes)
         if (step < 4)
             add(g, at_ms + 15000, "* skip days=10");
     }
+    if (restores)
+        add_expiry_before_restore(g, 115000, last);
 }
 
 /* ---- Data centres ---- */

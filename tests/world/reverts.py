@@ -83,7 +83,7 @@ def check(build: pathlib.Path, patch: pathlib.Path, first_seed: int) -> bool:
         folder = pathlib.Path(name)
         patched = build_patched(build, patch, folder)
         started = cpu_seconds()
-        options = [f"--{kind}" for kind in ("rekey", "fleet", "history", "disks") if patch.stem.startswith(f"{kind}-")]
+        options = [f"--{kind}" for kind in ("rekey", "fleet", "history", "disks", "queue") if patch.stem.startswith(f"{kind}-")]
         seed = find_failing_seed(patched, build / "world", first_seed, options)
         if seed is None:
             print(f"{patch.stem}: NOT FOUND within {CPU_SECONDS_MAX} CPU s", flush=True)

@@ -16,6 +16,7 @@
 static struct {
     unsigned limit_mib[MACHINES_MAX];
     unsigned jobs, results; /* The numbers of acknowledged writes. Results are never deleted. */
+    bool have_tokens_expired;
     unsigned char is_deleted[100000];
 } queue;
 
@@ -109,6 +110,9 @@ static bool is_behind(unsigned node)
 
 static bool check_queue(struct problem *out)
 {
+    for (unsigned node = 0; queue.have_tokens_expired && node < MACHINES_MAX; node++)
+        if (is_available(node) && json_array_size(list_keys(node, "token")) > 0)
+            return unfulfilled(out, "expiry", "node %u has a token whose shortened expiry has passed", node);
     if (queue.jobs == 0)
         return true;
     consume();
@@ -190,6 +194,24 @@ static void run_ballast(struct action *a)
         client_wait(&call, "PUT /v1/kv/%s/ballast%u", spaces_id(0), i);
 }
 
+/* Writes a short and a long token, and waits until the members have synced after the expiry, if there is one. */
+static void run_tokens(struct action *a)
+{
+    static const uint8_t value[1000];
+    char query[24] = "";
+    if (!is_available(PRODUCER) || absent_member() < MACHINES_MAX)
+        return;
+    if (a->args[0] > 0)
+        snprintf(query, sizeof query, "?ttl=%u", a->args[0]);
+    queue.have_tokens_expired = a->args[0] > 0;
+    for (unsigned len = 10; len <= sizeof value; len *= 100) {
+        const struct call call = {.node = PRODUCER, .bytes = gn_slice_of(value, len)};
+        queue.have_tokens_expired &=
+            client_wait(&call, "PUT /v1/kv/%s/token%u%s", spaces_id(0), len, query)->status == 200;
+    }
+    pause_for(GN_SECONDS(a->args[0] + 100U));
+}
+
 /* Fills a third of the smallest store with values, and adds enough tombstones for a purge. Any request may fail. */
 static void run_clutter(struct action *a)
 {
@@ -212,6 +234,7 @@ static const struct verb verbs[] = {
     {"spaces-max", run_spaces_max, {NODE_PARAMETER, {"mib", 4096, NULL}}},
     {"ballast", run_ballast, {{"count", 1000, NULL}}},
     {"clutter", run_clutter, {NODE_PARAMETER, SPACE_PARAMETER}},
+    {"tokens", run_tokens, {{"ttl-s", 3600, NULL}}},
     {"jobs", run_jobs, {{"count", 10000, NULL}, {"bytes", JOB_BYTES_MAX, NULL}}},
     {"backlog", run_backlog, {{"count", 1000, NULL}, {"bytes", JOB_BYTES_MAX, NULL}}},
     {.name = NULL},
