@@ -16,7 +16,7 @@ static const char *check_key(const void *member)
 {
     const struct gn_slice *key = member;
     const bool valid = key->len <= GN_API_KV_KEY_MAX && gn_utf8_is_text(key->data, key->len);
-    return valid ? NULL : "invalid key: expected UTF-8 text of at most 1024 bytes, without NUL";
+    return valid ? NULL : "invalid key: expected UTF-8 text of at most 255 bytes (223 in a sealed space), without NUL";
 }
 
 static const char *check_limit(const void *member)

@@ -94,8 +94,10 @@ static void start_watch(struct gn_rpc_task *t, void *request)
         return;
     req->watch.resume = req->watch.after != UINT64_MAX;
     t->on_fail = on_failed;
-    const struct gn_api_kv_watch_with watch = {
-        .base = req->watch, .marks = req->mark, .omits_renewals = !req->renewals};
+    const struct gn_api_kv_watch_with watch = {.base = req->watch,
+                                               .marks = req->mark,
+                                               .omits_renewals = !req->renewals,
+                                               .read_cursor = &t->heartbeat.read_cursor};
     GN_RPC_CALL(t, kv_watch_with, &watch, gn_rpc_feed_on_result, on_change);
     if (t->pending)
         (void)gn_rpc_lasting_open_feed(t, req->heartbeat, NULL);

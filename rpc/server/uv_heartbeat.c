@@ -27,8 +27,10 @@ struct gn_rpc_heartbeats {
 
 static void send_heartbeat(struct gn_rpc_task *t, uint64_t now)
 {
+    const uint64_t cursor = t->pending && t->heartbeat.read_cursor ? t->heartbeat.read_cursor(&t->call) : 0;
     t->heartbeat.last = now;
-    gn_rpc_feed_send_optional(t, "heartbeat", gn_os_clock_wall_ms(), json_object());
+    gn_rpc_feed_send_optional(t, "heartbeat", gn_os_clock_wall_ms(),
+                              cursor ? json_pack("{s:o}", "cursor", gn_json_u64(cursor)) : json_object());
 }
 
 static void check_task(const struct gn_rpc_heartbeats *all, struct gn_rpc_task *t)

@@ -17,6 +17,7 @@
 #define GN_RPC_HEARTBEAT_MAX_S 3600U
 
 struct gn_rpc_heartbeats; /* The heartbeats of one server. The struct exists only while a task uses it. */
+struct gn_api_call;
 struct gn_rpc_server;
 struct gn_rpc_task;
 
@@ -25,6 +26,7 @@ struct gn_rpc_heartbeat {
     struct gn_list_node node;
     uint64_t holder;       /* The client that must post heartbeats, or 0 if the node sends them. */
     uint64_t period, last; /* The interval, and the time of the last event that was sent, in timer ticks. */
+    uint64_t (*read_cursor)(const struct gn_api_call *call); /* A watch may set this (rpc/api/kv_watch.h). */
 };
 
 /* Sends a "heartbeat" event on the task's feed now, and then every `seconds`. Returns GN_E_NO_MEMORY on failure. */

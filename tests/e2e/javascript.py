@@ -86,6 +86,12 @@ def npm_pack_builds_the_package_with_strict_types():
     return f"Node.js {run('node', '--version').strip()}"
 
 
+def returned_bytes_have_the_type_that_a_blob_requires():
+    (APP / "blob.mts").write_text("""import type { Client, Space } from "ghostnet";
+        export const read = async (node: Client, space: Space) => new Blob([await node.readFile("x"), (await space.entry("k")).value]);""")
+    run(f"{PACKAGE}/node_modules/.bin/tsc", "--strict", "--noEmit", "--skipLibCheck", "--module", "nodenext", "blob.mts", cwd=APP)
+
+
 def eslint_accepts_the_package():
     run(f"{PACKAGE}/node_modules/.bin/eslint", "--max-warnings", "0", "--config", f"{PACKAGE}/eslint.config.js",
         "bindings/javascript", "tests/e2e/javascript", cwd=SOURCE)
@@ -131,5 +137,6 @@ if __name__ == "__main__":
     if "--list" not in sys.argv and (reason := prepare()):
         print(f"SKIPPED: {reason}")
         sys.exit(77)
-    main(npm_pack_builds_the_package_with_strict_types, eslint_accepts_the_package, the_methods_have_the_names_of_the_python_package,
+    main(npm_pack_builds_the_package_with_strict_types, returned_bytes_have_the_type_that_a_blob_requires,
+         eslint_accepts_the_package, the_methods_have_the_names_of_the_python_package,
          the_program_of_the_guide_finds_the_local_node, the_package_works_in_node, the_package_and_the_example_work_in_chromium, in_order=True)

@@ -2,6 +2,7 @@
  * handlers call. */
 #include "transport/http/stream.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/buffer.h"
@@ -331,6 +332,11 @@ static void deliver_body_end(struct gn_http_stream *s)
 void gn_http_stream_fail(struct gn_http_stream *s, unsigned status, const char *why)
 {
     bool wanted = gn_http_stream_wants_body(s);
+    char detail[128];
+    if (status == 413) {
+        (void)snprintf(detail, sizeof detail, "%s: expected at most %llu bytes", why, (unsigned long long)s->body_max);
+        why = detail;
+    }
     /* If the handler does not want the oversized body, its own response is more useful than 413. */
     if (s->response == GN_RESPONSE_AWAITED && (wanted || status != 413))
         gn_http_stream_refuse(s, status, why);

@@ -1,5 +1,5 @@
 // Calls the operations of the OpenAPI document over a transport.
-import { readAll, readLines, text, toBytes } from "./bytes.js";
+import { type Bytes, readAll, readLines, text, toBytes } from "./bytes.js";
 import { fromProblem, Invalid, Unavailable } from "./errors.js";
 import { type Operations, routes, type Schemas } from "./schema.js";
 import { Exchange, type HttpRequest, type HttpResponse, type Transport } from "./transport.js";
@@ -14,7 +14,8 @@ export type FeedEvent =
   | { type: "kv.caught_up"; data: { cursor: number } }
   | { type: "message"; data: Schemas["Message"] }
   | { type: "dropped"; data: { events: number } }
-  | { type: "heartbeat" | "neighbours"; data: unknown };
+  | { type: "heartbeat"; data: { cursor?: number } }
+  | { type: "neighbours"; data: unknown };
 
 type Fields = Record<string, string | number | undefined>;
 
@@ -79,7 +80,7 @@ export class Api {
   }
 
   /** Returns the headers and the bytes of a successful response. */
-  async read<Id extends OperationId>(id: Id, request: RequestOf<Id>, timeout = this.timeout): Promise<HttpResponse<Uint8Array>> {
+  async read<Id extends OperationId>(id: Id, request: RequestOf<Id>, timeout = this.timeout): Promise<HttpResponse<Bytes>> {
     const encoded = encode(id, request);
     if (this.#running++ >= REQUESTS_MAX) await new Promise<void>((resume) => this.#waiting.push(resume));
     try {

@@ -1,6 +1,6 @@
 // The methods that the clients for browsers and for Node.js share.
 import type { Api, OperationId, RequestOf, ResponseOf } from "./api.js";
-import { type Data, toBytes } from "./bytes.js";
+import { type Bytes, type Data, toBytes } from "./bytes.js";
 import { fromProblem, Invalid, Timeout } from "./errors.js";
 import type { Schemas } from "./schema.js";
 import { Space } from "./space.js";
@@ -142,11 +142,11 @@ export class BaseClient {
    * Returns the content, or a range, of a file that the node has or is downloading. `link` may also be a content id.
    * A token with `--files` finds only complete, unrestricted files.
    */
-  async readFile(link: string, { entry, offset = 0, size }: ReadOptions = {}): Promise<Uint8Array> {
+  async readFile(link: string, { entry, offset = 0, size }: ReadOptions = {}): Promise<Bytes> {
     if (![offset, (size ?? 1) - 1].every((number) => Number.isSafeInteger(number) && number >= 0))
       throw new Invalid(`invalid range: expected a whole offset of at least 0 and a size of at least 1, got ${offset} and ${size}`, "INVALID");
     const header = offset || size ? { Range: `bytes=${offset}-${size ? offset + size - 1 : ""}` } : {};
-    return this.call("readFile", { path: { root: contentId(link) }, query: { path: entry }, header });
+    return this.call("readFile", { path: { root: contentId(link) }, query: { path: entry }, header }) as Promise<Bytes>;
   }
 
   /** Returns the files that the node shares or has downloaded. */

@@ -1,5 +1,5 @@
 // The names that both entry points export.
-export { type Data, text } from "./bytes.js";
+export { type Bytes, type Data, text } from "./bytes.js";
 export type { FetchOptions, File, ReadOptions, ShareOptions, SpaceOptions, Transfer } from "./client.js";
 export { Conflict, Denied, Exists, GhostnetError, Incomplete, Invalid, NotFound, Stale, Timeout, Unavailable } from "./errors.js";
 export type { Operations, Schemas } from "./schema.js";

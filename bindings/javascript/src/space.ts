@@ -1,6 +1,6 @@
 // The keys and topics of one space.
 import type { Api, RequestOf, ResponseOf } from "./api.js";
-import { type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
+import { type Bytes, type Data, fromBase64, toBase64, toBytes } from "./bytes.js";
 import { ignoreNotFound, Incomplete, INCOMPLETE } from "./errors.js";
 import type { Schemas } from "./schema.js";
 import { Stream, type StreamOptions } from "./stream.js";
@@ -9,7 +9,7 @@ import { type Change, Watch, type WatchOptions } from "./watch.js";
 
 export type Written = Schemas["KvWritten"];
 export type KeyInfo = ResponseOf<"listKeys">["entries"][number];
-export type Entry = Omit<KeyInfo, "size"> & { value: Uint8Array };
+export type Entry = Omit<KeyInfo, "size"> & { value: Bytes };
 /** A watch with `after: cursor` reports every change since the listing was made. */
 export type Listing<T> = T[] & { cursor: number };
 
@@ -82,7 +82,7 @@ export class Space {
   }
 
   /** Returns a key's value, or undefined if the key does not exist. */
-  async get(key: string): Promise<Uint8Array | undefined> {
+  async get(key: string): Promise<Bytes | undefined> {
     return (await this.entry(key).catch(ignoreNotFound))?.value;
   }
 

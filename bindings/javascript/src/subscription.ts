@@ -1,13 +1,13 @@
 // Turns the events of a topic into messages, and reports the gaps between them.
 import type { Api, FeedEvent } from "./api.js";
-import { fromHex, toBytes } from "./bytes.js";
+import { type Bytes, fromHex, toBytes } from "./bytes.js";
 import type { Schemas } from "./schema.js";
 import { HEARTBEAT_SECONDS, type Source } from "./stream.js";
 import type { Exchange } from "./transport.js";
 
 export interface Message extends Omit<Schemas["Message"], "text" | "hex"> {
   topic: string;
-  data: Uint8Array;
+  data: Bytes;
   /** True if messages may have been lost before this message. `missed` counts the known losses, but not those of an outage. */
   gap: boolean;
 }

@@ -1,6 +1,6 @@
 // Turns the events of a space into changes, and keeps the cursor from which a watch resumes.
 import type { Api, FeedEvent } from "./api.js";
-import { toBytes } from "./bytes.js";
+import { type Bytes, toBytes } from "./bytes.js";
 import { ignoreNotFound, isTransient, Stale } from "./errors.js";
 import type { Schemas } from "./schema.js";
 import { HEARTBEAT_SECONDS, type Source, type StreamOptions } from "./stream.js";
@@ -10,7 +10,7 @@ type ChangeEvent = Schemas["KvChanged"]["data"];
 
 /** If the key was deleted or has expired, `deleted` is true and `value` is empty. */
 export interface Change extends Omit<ChangeEvent, "value"> {
-  value: Uint8Array;
+  value: Bytes;
   /** True for the item without a key that the option `mark` adds. */
   caught_up: boolean;
 }
@@ -58,7 +58,7 @@ export class Watch implements Source<Change> {
   }
 
   /** Events omit binary and long values. Returns undefined if a later change has already replaced such a value. */
-  async #valueOf({ key, value, deleted, version }: ChangeEvent): Promise<Uint8Array | undefined> {
+  async #valueOf({ key, value, deleted, version }: ChangeEvent): Promise<Bytes | undefined> {
     if (deleted || value !== null) return toBytes(value ?? "");
     const response = await this.api.read("getKey", { path: { space: this.space, key } }).catch(ignoreNotFound);
     return response?.header("etag")?.endsWith(`"${version}"`) ? response.body : undefined;
@@ -71,6 +71,7 @@ export class Watch implements Source<Change> {
       this.#cursor = data.cursor;
       return { ...MARK, cursor: data.cursor };
     }
+    if (type === "heartbeat") this.#cursor = data.cursor ?? this.#cursor;
     if (type !== "kv.changed") return undefined;
     const value = await this.#valueOf(data);
     if (this.#cursor !== undefined) this.#cursor = data.cursor;

@@ -54,6 +54,7 @@ struct watch {
     bool marks;      /* True until the watch has reported that it has caught up. */
     bool paused;     /* True if the watch stopped reading before the last change. */
     bool over;       /* True if the watch has ended. It is freed as soon as `busy` is false. */
+    bool is_current; /* True while the watch is in a bucket. */
     bool busy;
     struct gn_prefix_changes *initial; /* The existing keys that a watch from cursor 0 has yet to report, or NULL. */
     struct gn_renewal_filter renewals;
@@ -161,6 +162,7 @@ static bool send_change(struct watch *w, const struct gn_api_kv_event *change)
 /* Makes the watch read the changes on its own, as soon as its client has buffer space. */
 static void fall_behind(struct watch *w)
 {
+    w->is_current = false;
     gn_list_remove(&w->queue_node);
     if (w->call->full)
         return;
@@ -269,6 +271,13 @@ static void serve_current_watches(struct gn_watches *all, uint64_t last)
         all->delivered = last;
 }
 
+static uint64_t read_watch_cursor(const struct gn_api_call *call)
+{
+    const struct watch *w = call->work;
+    const uint64_t cursor = gn_spaces_store_cursor(w->all->shared->store);
+    return w->is_current && cursor <= w->all->delivered ? cursor : 0;
+}
+
 /* ---- The watches that read on their own ---- */
 
 static bool read_for_watch(void *data, const struct gn_space_entry *row)
@@ -358,6 +367,7 @@ static void catch_up(struct watch *w, uint64_t last, struct gn_list *waiting)
         end_watch(w, err);
     } else if (!w->paused) {
         w->caught_up_at = gn_spaces_store_last_change(w->all->shared->store);
+        w->is_current = !w->marks;
         gn_list_push_back(w->marks ? waiting : bucket_of(w->all, hash), &w->queue_node);
     } else if (!w->call->full) {
         gn_list_push_back(waiting, &w->queue_node);
@@ -480,6 +490,8 @@ void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const stru
     if (with->omits_renewals) /* After an error, the watch reports one renewal of each remaining key. */
         (void)!gn_replica_list(all->replica, req->prefix, gn_slice_str(""), record_known_key,
                                &(struct known_keys){.watch = w});
+    if (with->read_cursor)
+        *with->read_cursor = read_watch_cursor;
     call->on_room = on_watch_writable;
     fall_behind(w);
 }
