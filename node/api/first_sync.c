@@ -46,6 +46,21 @@ void gn_api_fail_incomplete(struct gn_api_call *call)
                 "space offline'");
 }
 
+static bool awaits_missed_writes(const struct gn_node *n, const struct gn_id *space)
+{
+    return gn_spaces_state(n->spaces, space).is_starting || gn_api_awaits_first_sync(n, space);
+}
+
+static void fail_delayed(const struct gn_node *n, struct gn_api_call *call, const struct gn_id *space)
+{
+    if (gn_api_awaits_first_sync(n, space))
+        gn_api_fail_incomplete(call);
+    else
+        gn_api_fail(call, GN_E_UNREACHABLE,
+                    "the node has just started, and is asking the members for the writes that it has missed. Nothing "
+                    "was changed. Try again in ten seconds");
+}
+
 static void resume_request(struct delayed *d)
 {
     switch (d->kind) {
@@ -72,8 +87,8 @@ static void on_waited(struct gn_api_call *wait, enum gn_err err, const char *det
     d->node->delayed_bytes -= d->size;
     if (err && err != GN_E_TIMEOUT)
         gn_api_fail(d->call, err, detail);
-    else if (d->kind != LIST && gn_api_awaits_first_sync(d->node, &d->space))
-        gn_api_fail_incomplete(d->call);
+    else if (d->kind != LIST && awaits_missed_writes(d->node, &d->space))
+        fail_delayed(d->node, d->call, &d->space);
     else
         resume_request(d);
     free(d);
@@ -88,12 +103,13 @@ static void on_delayed_cancel(struct gn_api_call *call)
 
 /* Allocates a request with space for `items` operations and `bytes` of text. On an error, fails the call and returns
  * NULL. */
-static struct delayed *new_delayed(struct gn_node *n, struct gn_api_call *call, size_t items, size_t bytes)
+static struct delayed *new_delayed(struct gn_node *n, struct gn_api_call *call, const struct gn_id *space, size_t items,
+                                   size_t bytes)
 {
     const size_t size = sizeof(struct delayed) + items * sizeof(struct gn_api_kv_operation) + bytes;
     struct delayed *d = size <= DELAYED_BYTES_MAX - n->delayed_bytes ? calloc(1, size) : NULL;
     if (!d) {
-        gn_api_fail_incomplete(call);
+        fail_delayed(n, call, space);
         return NULL;
     }
     *d = (struct delayed){.node = n, .call = call, .size = size, .text = (uint8_t *)(d->items + items)};
@@ -115,8 +131,9 @@ static void start_waiting(struct delayed *d, const struct gn_id *space, uint64_t
     d->wait = (struct gn_api_call){.finish = on_waited, .asker = d};
     d->call->work = d;
     d->call->cancel = on_delayed_cancel;
-    gn_spaces_await_first_sync(d->node->spaces, &d->wait,
-                               &(struct gn_api_space_wait){.space = *space, .timeout_s = timeout_s}, true);
+    gn_spaces_await_first_sync(
+        d->node->spaces, &d->wait,
+        &(struct gn_api_space_wait){.space = *space, .timeout_s = timeout_s, .delays_request = true});
 }
 
 static void on_probed(struct gn_api_call *probe, enum gn_err err, const char *detail, const void *result)
@@ -139,7 +156,7 @@ bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct 
 {
     if (!gn_api_awaits_first_sync(n, &req->space) || !is_missing(n, &req->space, req->key))
         return false;
-    struct delayed *d = new_delayed(n, call, 0, req->key.len);
+    struct delayed *d = new_delayed(n, call, &req->space, 0, req->key.len);
     if (!d)
         return true;
     d->kind = GET;
@@ -153,7 +170,7 @@ bool gn_api_delay_get(struct gn_node *n, struct gn_api_call *call, const struct 
 static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                         gn_api_write_fn resume)
 {
-    struct delayed *d = new_delayed(n, call, 0, req->key.len + (del ? 0 : req->value.len));
+    struct delayed *d = new_delayed(n, call, &req->space, 0, req->key.len + (del ? 0 : req->value.len));
     if (!d)
         return true;
     d->kind = WRITE;
@@ -169,15 +186,16 @@ static bool delay_write(struct gn_node *n, struct gn_api_call *call, const struc
 bool gn_api_delay_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool del,
                         gn_api_write_fn resume)
 {
-    return gn_api_awaits_first_sync(n, &req->space) &&
-           (req->cond != GN_API_KV_ALWAYS || (del && is_missing(n, &req->space, req->key))) &&
-           delay_write(n, call, req, del, resume);
+    const bool is_conditional = req->cond != GN_API_KV_ALWAYS;
+    return (is_conditional || del) && awaits_missed_writes(n, &req->space) &&
+           (is_conditional || is_missing(n, &req->space, req->key)) && delay_write(n, call, req, del, resume);
 }
 
 bool gn_api_delay_hold(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req,
                        gn_api_write_fn resume)
 {
-    return gn_api_awaits_first_sync(n, &req->space) && delay_write(n, call, req, false, resume);
+    return gn_api_awaits_first_sync(n, &req->space) ? delay_write(n, call, req, false, resume)
+                                                    : gn_api_delay_write(n, call, req, false, resume);
 }
 
 bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_batch *req,
@@ -185,14 +203,14 @@ bool gn_api_delay_batch(struct gn_node *n, struct gn_api_call *call, const struc
 {
     bool must_wait = false;
     size_t bytes = 0;
-    if (!gn_api_awaits_first_sync(n, &req->space))
+    if (!awaits_missed_writes(n, &req->space))
         return false;
     for (size_t i = 0; i < req->len; i++) {
         const struct gn_api_kv_operation *op = &req->items[i];
         must_wait = must_wait || op->cond != GN_API_KV_ALWAYS || (op->del && is_missing(n, &req->space, op->key));
         bytes += op->key.len + (op->del ? 0 : op->value.len);
     }
-    struct delayed *d = must_wait ? new_delayed(n, call, req->len, bytes) : NULL;
+    struct delayed *d = must_wait ? new_delayed(n, call, &req->space, req->len, bytes) : NULL;
     if (!d)
         return must_wait;
     d->kind = BATCH;
@@ -214,7 +232,7 @@ bool gn_api_delay_list(struct gn_node *n, struct gn_api_call *call, const struct
 {
     if (!gn_api_awaits_first_sync(n, &req->space))
         return false;
-    struct delayed *d = new_delayed(n, call, 0, req->prefix.len + req->after.len);
+    struct delayed *d = new_delayed(n, call, &req->space, 0, req->prefix.len + req->after.len);
     if (!d)
         return true;
     d->kind = LIST;

@@ -3,6 +3,8 @@
  * Each function returns false, and does nothing, if the request can run now. Otherwise the function takes over `call`,
  * copies the request, and passes both to `resume` after the first sync. If that sync does not happen soon, the call
  * fails with GN_E_UNREACHABLE. On a full replica, such a write fails immediately with GN_E_NO_SPACE.
+ *
+ * The same writes, except for unconditional holds, also wait while a replica is catching up after the node's start.
  */
 #ifndef GN_NODE_API_FIRST_SYNC_H
 #define GN_NODE_API_FIRST_SYNC_H

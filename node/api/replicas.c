@@ -146,7 +146,7 @@ static void space_forget(void *node, struct gn_api_call *call, const struct gn_a
 
 static void space_wait(void *node, struct gn_api_call *call, const struct gn_api_space_wait *req)
 {
-    gn_spaces_await_first_sync(((struct gn_node *)node)->spaces, call, req, false);
+    gn_spaces_await_first_sync(((struct gn_node *)node)->spaces, call, req);
 }
 
 static void space_offline(void *node, struct gn_api_call *call, const struct gn_id *space)

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "node/api/rekey.h"
+#include "node/backup/settle.h"
+#include "node/spaces/service.h"
 
 #define WARNINGS_MAX 6U
 #define LIST_MAX 130U /* The list of members must fit into the text of a check. */
@@ -93,10 +95,29 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
                        members);
 }
 
+/* The peer's query does not name its space, so this node cannot distinguish a newer key from a space that it has left.
+ */
+static void check_newer_tickets(struct gn_node *n, struct gn_machine_report *report)
+{
+    const struct gn_id *peer = gn_spaces_unmatched_peer(n->spaces);
+    char id[GN_ID_TEXT_LEN + 1U];
+    uint64_t restored_at = 0;
+    if (!peer || gn_backup_lowest_version(n->store, &restored_at) || restored_at == 0)
+        return;
+    gn_id_print(id, peer);
+    gn_machine_say(report, "rekey", "warn",
+                   "if the backup is older than a removal or a rekey, repeat that command. The peer must then leave, "
+                   "and join with a new ticket",
+                   "peer %.8s cannot sync, because this restored node lacks the key of its ticket. The ticket is newer "
+                   "than the backup, or this node has left that space or folder",
+                   id);
+}
+
 void gn_doctor_check_rekeys(struct gn_node *n, struct gn_machine_report *report)
 {
     struct rekey_check c = {.report = report, .node = n};
     (void)gn_api_rekey_visit(n, warn_about_rekey, &c);
+    check_newer_tickets(n, report);
     if (c.warnings > WARNINGS_MAX)
         gn_machine_say(report, "rekey", "warn", "'ghostnet status' names the members that have not learned of a rekey",
                        "the rekeys of %u more folders and spaces need attention", c.warnings - WARNINGS_MAX);

@@ -26,8 +26,9 @@ struct gn_api_replica_state gn_spaces_state(const struct gn_spaces *s, const str
 /* Returns the module of first_sync.h for a space or folder, which is valid until the node leaves the space, or NULL. */
 struct gn_first_sync *gn_spaces_first_sync(const struct gn_spaces *s, const struct gn_id *space);
 /* Waits for the replica's first sync, as gn_first_sync_wait does. */
-void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
-                                bool gives_up);
+void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req);
+/* Returns a peer that has recently presented a read key that no replica of this node has, or NULL. */
+const struct gn_id *gn_spaces_unmatched_peer(const struct gn_spaces *s);
 /* Allows an incomplete or damaged replica to be used as it is, and finishes `call` without a result. */
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space);
 

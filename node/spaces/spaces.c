@@ -205,6 +205,7 @@ static struct gn_api_replica_state replica_state_of(const struct space *sp)
     if (state.damaged) {
         state.offline = !state.incomplete && gn_repair_is_usable(&sp->repair);
         state.incomplete = true;
+        state.is_starting = false;
     }
     return state;
 }
@@ -221,12 +222,11 @@ struct gn_first_sync *gn_spaces_first_sync(const struct gn_spaces *s, const stru
     return sp ? sp->first_sync : NULL;
 }
 
-void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req,
-                                bool gives_up)
+void gn_spaces_await_first_sync(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_space_wait *req)
 {
     const struct space *sp = need_space(s, call, &req->space);
     if (sp)
-        gn_first_sync_wait(sp->first_sync, call, req->timeout_s, gives_up);
+        gn_first_sync_wait(sp->first_sync, call, req->timeout_s, req->delays_request);
 }
 
 void gn_spaces_allow_offline(struct gn_spaces *s, struct gn_api_call *call, const struct gn_id *space)
@@ -749,8 +749,10 @@ static enum gn_err load_spaces(struct gn_spaces *s, char why[GN_LMDB_STORE_WHY_M
     while (r && !err) {
         struct gn_replica *next = gn_spaces_store_next(s->store, r);
         err = add_space(s, &sp, r);
-        if (!err)
+        if (!err) {
+            gn_first_sync_resume(sp->first_sync);
             err = gn_revocations_load(sp->revocations);
+        }
         r = next;
     }
     return err;
@@ -999,6 +1001,11 @@ struct gn_rekeying *gn_spaces_rekeying(const struct gn_spaces *s, const struct g
 {
     const struct space *sp = find_space(s, space);
     return sp ? sp->rekeying : NULL;
+}
+
+const struct gn_id *gn_spaces_unmatched_peer(const struct gn_spaces *s)
+{
+    return gn_epoch_server_unmatched_peer(s->epoch_server);
 }
 
 bool gn_spaces_owner_has_removed(const struct gn_spaces *s, const struct gn_id *owner, const struct gn_id *device)

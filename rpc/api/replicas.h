@@ -11,10 +11,11 @@ struct gn_api_replica_state {
     bool is_member;
     /* The space was joined, and its replica has not yet synced with a complete replica. Keys may be missing. */
     bool incomplete;
-    bool offline;    /* The replica is incomplete, and the user has chosen to use it anyway. */
-    bool damaged;    /* The replica is incomplete, because damage on the disk may have removed entries. */
-    bool is_full;    /* The replica is behind for lack of space. */
-    bool is_removed; /* A rekey has left this node out, so the replica receives no changes. */
+    bool offline;     /* The replica is incomplete, and the user has chosen to use it anyway. */
+    bool damaged;     /* The replica is incomplete, because damage on the disk may have removed entries. */
+    bool is_full;     /* The replica is behind for lack of space. */
+    bool is_removed;  /* A rekey has left this node out, so the replica receives no changes. */
+    bool is_starting; /* The node has just started, and conditions must wait for the writes that it has missed. */
     /* The reason why the replica has refused entries, or NULL. Such a replica works as if it were cut off. */
     const char *behind;
     uint64_t cursor;             /* A watch that resumes after this cursor reports every later change. */
@@ -30,6 +31,9 @@ struct gn_api_space_create {
 struct gn_api_space_wait {
     struct gn_id space;
     uint64_t timeout_s; /* 0 selects GN_API_FIRST_SYNC_S. */
+    /* The wait delays another request. It then also lasts while the replica is starting, but fails early if no member
+     * sends entries to an incomplete replica. */
+    bool delays_request;
 };
 
 #define GN_API_MEMBERS_MAX 32U

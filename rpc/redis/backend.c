@@ -20,6 +20,7 @@ void gn_redis_backend_init(struct gn_redis_backend *b, struct gn_rpc_server *api
             continue;
         ADOPT(name_find);
         ADOPT(replica_state);
+        ADOPT(space_wait);
         ADOPT(kv_revision);
         ADOPT(kv_clear);
         ADOPT(kv_list);

@@ -19,7 +19,8 @@ struct gn_redis_backend {
 /* The credentials of a session. */
 struct gn_redis_login {
     bool is_authenticated;
-    bool is_limited; /* False for the token in api.token. */
+    bool is_limited;    /* False for the token in api.token. */
+    bool has_caught_up; /* True if a command has found that the replica is no longer starting. */
     struct gn_id token_hash, space;
 };
 

@@ -32,6 +32,7 @@ enum gn_redis_flag {
     GN_REDIS_TWO_KEYS = 1U << 13U,
     GN_REDIS_ALL_KEYS = 1U << 14U,
     GN_REDIS_PAIRS = 1U << 15U,
+    GN_REDIS_KEYSPACE = 1U << 16U, /* The command uses keys that its arguments do not name. */
 };
 
 /* A client that asks to cache a reply receives an invalidation directly after that reply. */

@@ -166,8 +166,8 @@ static void run_scan(struct gn_redis_context *c)
 }
 
 const struct gn_redis_command gn_redis_listing_commands[] = {
-    {"scan", run_scan, 2, 0, 0},
-    {"keys", start_listing, 2, 2, 0},
-    {"dbsize", start_listing, 1, 1, 0},
+    {"scan", run_scan, 2, 0, GN_REDIS_KEYSPACE},
+    {"keys", start_listing, 2, 2, GN_REDIS_KEYSPACE},
+    {"dbsize", start_listing, 1, 1, GN_REDIS_KEYSPACE},
     {.name = NULL},
 };

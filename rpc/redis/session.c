@@ -31,6 +31,7 @@ struct gn_redis_session {
     enum gn_redis_state state;
     bool is_ending;
     bool is_throttled;
+    bool awaits_start;   /* `call` waits until the replica has caught up. */
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
     struct gn_api_call call;
     struct gn_buffer input;
@@ -65,6 +66,7 @@ static void on_call_finished(struct gn_api_call *call, enum gn_err err, const ch
         gn_redis_batch_fail(&s->context.batch, err, detail);
     else if (s->state == GN_REDIS_WAITING)
         gn_resp_integer(&s->context.reply, ((const struct gn_api_kv_value *)result)->replicas - 1U);
+    s->awaits_start = false;
     s->state = GN_REDIS_READY;
     s->wake(s->owner);
 }
@@ -243,8 +245,8 @@ static const struct gn_redis_command session_commands[] = {
     {"discard", end_transaction, 1, 1, GN_REDIS_NOT_QUEUED},
     {"watch", run_watch, 2, 0, GN_REDIS_PRIMARY | GN_REDIS_NOT_QUEUED | GN_REDIS_ALL_KEYS},
     {"unwatch", run_unwatch, 1, 1, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
-    {"flushdb", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES},
-    {"flushall", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES},
+    {"flushdb", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES | GN_REDIS_KEYSPACE},
+    {"flushall", run_flushdb, 1, 0, GN_REDIS_PRIMARY | GN_REDIS_WRITES | GN_REDIS_KEYSPACE},
     {"command", run_command, 1, 0, GN_REDIS_NO_DATABASE},
     {"select", run_select, 2, 2, GN_REDIS_BATCHED | GN_REDIS_NO_DATABASE},
     {"publish", run_publish, 3, 3, GN_REDIS_BATCHED | GN_REDIS_WRITES},
@@ -331,7 +333,7 @@ static void record_refusal(struct gn_redis_session *s)
 static void run_request(struct gn_redis_session *s, const struct gn_redis_command *command, struct gn_slice bytes)
 {
     struct transaction *t = &s->transaction;
-    if (!admit_command(s, command)) {
+    if (s->context.batch.error[0] || !admit_command(s, command)) {
         record_refusal(s);
     } else if (t->state == NO_TRANSACTION || (command->flags & GN_REDIS_NOT_QUEUED)) {
         dispatch_request(&s->context, command);
@@ -366,6 +368,24 @@ static void reject_input(struct gn_redis_session *s, enum gn_err err)
                       s->context.login.is_authenticated ? " and 65536 arguments" : " before authentication");
 }
 
+/* Returns true if the command must wait for the writes that the replica has missed before the node's start. The command
+ * stays in the input. If the wait fails, the command receives that error. */
+static bool delay_command(struct gn_redis_session *s, const struct gn_redis_command *command)
+{
+    struct gn_redis_context *c = &s->context;
+    if (c->login.has_caught_up || !c->login.is_authenticated || c->batch.error[0] ||
+        !(command->flags & (GN_REDIS_ONE_KEY | GN_REDIS_ALL_KEYS | GN_REDIS_KEYSPACE)))
+        return false;
+    c->login.has_caught_up = !c->backend->ops.replica_state(c->backend->node, &c->login.space).is_starting;
+    if (c->login.has_caught_up)
+        return false;
+    GN_CHECK(s->group_len == 0);
+    s->awaits_start = true;
+    c->backend->ops.space_wait(c->backend->node, begin_call(s, GN_REDIS_COMMITTING),
+                               &(struct gn_api_space_wait){.space = c->login.space, .delays_request = true});
+    return true;
+}
+
 /* Runs the next command as a part of the group. Returns true if another command may follow. */
 static bool extend_group(struct gn_redis_session *s)
 {
@@ -381,7 +401,7 @@ static bool extend_group(struct gn_redis_session *s)
      * because it can fail after the commit. */
     const bool is_batched =
         command && (command->flags & GN_REDIS_BATCHED) && command->run != run_select && command->run != run_publish;
-    if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched))
+    if (err == GN_E_AGAIN || (s->group_len > 0 && !is_batched) || (command && delay_command(s, command)))
         return false;
     if (err) {
         reject_input(s, err);
@@ -465,7 +485,7 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
 {
     const struct gn_redis_context *c = &s->context;
     const bool is_revoked = c->login.is_authenticated && !gn_redis_backend_allows(c->backend, &c->login, false);
-    if (s->state == GN_REDIS_WAITING && (s->is_ending || is_revoked)) {
+    if ((s->state == GN_REDIS_WAITING || s->awaits_start) && (s->is_ending || is_revoked)) {
         s->call.gone = true;
         s->call.cancel(&s->call);
     }

@@ -11,7 +11,7 @@ struct gn_redis_session;
 
 enum gn_redis_state {
     GN_REDIS_READY,
-    GN_REDIS_COMMITTING, /* A commit or a page of a listing is pending. */
+    GN_REDIS_COMMITTING, /* A commit, a page of a listing, or the replica's start is pending. */
     GN_REDIS_WAITING,    /* WAIT is counting replicas. */
     GN_REDIS_ENDED,      /* No more commands run. The owner sends the remaining output, and closes the connection. */
 };

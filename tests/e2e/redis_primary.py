@@ -2,12 +2,13 @@
 import contextlib
 import pathlib
 import re
+import signal
 import subprocess
 import time
 
 from kv_conflicts import losers, make_team, restart, write_apart
 from libredis import OK, Client, encode, serve, token_of
-from libswarm import PATIENCE, Swarm, check, extended, main, wait_for
+from libswarm import PATIENCE, Swarm, Unix, check, extended, main, wait_for
 
 PRIMARY = ["--redis", "127.0.0.1:0", "--redis-mode", "primary"]
 
@@ -109,6 +110,42 @@ def increments_on_two_members_are_a_counted_conflict():
         check(re.search(rb"\nghostnet_space_conflicts_total\S* 1\n", a.ask("GET", "/metrics")[2]), "the conflict was not counted")
 
 
+def a_restarted_member_catches_up_before_it_uses_keys():
+    with Swarm(PRIMARY) as swarm:
+        (b, a), space = make_team(swarm, ["write"])
+        Client(a.redis, space, token_of(a)).pipeline("MSET session alice n 1", "WAIT 1 0")
+        a.stop()
+        Client(b.redis, space, token_of(b)).pipeline("DEL session", "INCRBY n 99", "SET lock b")
+        b.process.send_signal(signal.SIGSTOP)
+        a.start().wait_ready()
+        clients = [Client(a.redis, space, token_of(a)) for _ in range(4)]
+        for client, command in zip(clients, ["GET session", "INCR n", "KEYS l*"]):
+            client.socket.sendall(encode(command))
+        request = Unix(f"{a.dir}/api.sock", 30)
+        request.request("PUT", f"/v1/kv/{space}/lock", b"a", {"If-None-Match": "*", "Content-Type": "application/octet-stream"})
+        check(clients.pop().pipeline("PUBLISH news 1", "PING")[1] == ("+", "PONG"), "PING has failed")
+        b.process.send_signal(signal.SIGCONT)
+        replies = [client.read() for client in clients] + [request.getresponse().status]
+        check(replies == [None, 101, [b"lock"], 412], f"{replies}")
+
+
+@extended
+def a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards():
+    with Swarm(PRIMARY) as swarm:
+        (b, a), space = make_team(swarm, ["write"])
+        a.stop()
+        b.kill()
+        a.start().wait_ready()
+        client = Client(a.redis, space, token_of(a))
+        client.socket.sendall(encode("INCR n"))
+        status, _, body = a.ask("DELETE", f"/v1/kv/{space}/missing?timeout=1")
+        check(status == 502 and b"has just started" in body, f"{status} {body}")
+        a.stop()
+        a.start().wait_ready()
+        replies = Client(a.redis, space, token_of(a)).pipeline("MULTI", "INCR n", "EXEC")
+        check(replies[2] == [1], f"{replies}")
+
+
 DJANGO_SITE = """
 import sys, django
 from django.conf import settings
@@ -166,4 +203,5 @@ def django_keeps_its_logins_when_its_member_is_killed():
 if __name__ == "__main__":
     main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
          a_counter_that_expires_during_a_transaction_keeps_an_expiry,
+         a_restarted_member_catches_up_before_it_uses_keys, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

@@ -340,6 +340,33 @@ def leaving_in_several_steps_saves_each_write_once():
         check(saved == [(key, key.startswith("k1")) for key in keys], f"the file has {len(saved)} lines")
 
 
+@extended
+def a_restored_owner_names_a_member_whose_ticket_is_newer_than_the_backup():
+    def succeed(*words):
+        check((done := owner.cli(*words)).returncode == 0, f"{done}")
+
+    with Swarm() as swarm:
+        owner, member = swarm.start(2)
+        owner.options += ["--listen", owner.listen]
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        put(owner, space, "k", "1")
+        with open(owner.dir + ".phrase", "w") as f:
+            f.write("a long passphrase for this test\n")
+        succeed("backup", owner.dir + ".backup", "--passphrase-file", f.name)
+        succeed("kv", "space", "rekey", space, "--old-tickets", "--yes")
+        ticket = owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write"})["ticket"]
+        owner.stop()
+        shutil.rmtree(owner.dir)
+        succeed("restore", owner.dir + ".backup", "--passphrase-file", f.name)
+        restart(owner)
+        member.json("POST", "/v1/spaces", {"ticket": ticket})
+        wait_for("the warning", lambda: f"peer {member.id[:8]} cannot sync" in str(owner.cli("doctor", "--json").stdout), 30)
+        succeed("kv", "space", "rekey", space, "--old-tickets", "--yes")
+        member.json("DELETE", f"/v1/spaces/{space}", expect=(204,))
+        join(owner, space, member)
+        wait_for("the key", lambda: get(member, space, "k") == "1", 30)
+
+
 if __name__ == "__main__":
     main(a_cursor_from_before_a_restore_is_rejected_even_after_many_new_writes, joining_a_space_that_does_not_fit_fails,
          a_full_member_works_as_if_it_were_cut_off, a_full_node_frees_space_by_deleting_keys,
@@ -349,6 +376,6 @@ if __name__ == "__main__":
          a_rekey_that_lists_entries_in_several_steps_keeps_all_of_them,
          a_member_that_has_left_delays_no_purge, a_purge_is_remembered_after_a_restart, a_purge_is_remembered_after_a_backup_and_restore,
          a_purge_during_a_partition_keeps_the_writes_of_the_other_side,
-         leaving_in_several_steps_saves_each_write_once,
+         leaving_in_several_steps_saves_each_write_once, a_restored_owner_names_a_member_whose_ticket_is_newer_than_the_backup,
          members_that_both_return_on_new_ports_sync, a_node_without_a_ticket_stores_and_sees_nothing_of_an_ordinary_space,
          the_file_of_a_storage_only_member_that_has_left_can_be_imported)

@@ -33,6 +33,8 @@ struct gn_epoch_server {
     const struct gn_spaces_env *env;
     struct gn_link_admission admission;
     struct gn_list spaces;
+    struct gn_id unmatched; /* The last peer whose query has matched no space. */
+    gn_time_us unmatched_until;
 };
 
 struct gn_epoch_exchange {
@@ -586,7 +588,7 @@ static bool find_contact_key(const struct gn_epoch_exchange *x, uint8_t out[32],
 static void admit_query(void *owner, struct gn_link_stream *stream, struct gn_slice message)
 {
     static const uint8_t unknown[] = {UNKNOWN_SPACE};
-    const struct gn_epoch_server *server = owner;
+    struct gn_epoch_server *server = owner;
     struct gn_kv_epoch_status request;
     struct gn_epoch_exchange *found = NULL;
     uint8_t key[32];
@@ -595,6 +597,10 @@ static void admit_query(void *owner, struct gn_link_stream *stream, struct gn_sl
         struct gn_epoch_exchange *x = GN_CONTAINER_OF(n, struct gn_epoch_exchange, node);
         if (is_valid && !found && find_contact_key(x, key, &gn_link_peer(stream)->id, &request.contact))
             found = x;
+    }
+    if (is_valid && !found) {
+        server->unmatched = gn_link_peer(stream)->id;
+        server->unmatched_until = gn_os_clock_now() + 2U * PAUSE_MAX;
     }
     if (found)
         respond(found, stream, key, &request);
@@ -673,6 +679,11 @@ struct gn_epoch_server *gn_epoch_server_new(const struct gn_spaces_env *env)
 const struct gn_spaces_env *gn_epoch_server_env(const struct gn_epoch_server *server)
 {
     return server->env;
+}
+
+const struct gn_id *gn_epoch_server_unmatched_peer(const struct gn_epoch_server *server)
+{
+    return gn_os_clock_now() < server->unmatched_until ? &server->unmatched : NULL;
 }
 
 void gn_epoch_server_close(struct gn_epoch_server *server)

@@ -17,6 +17,8 @@ struct gn_epoch_server *gn_epoch_server_new(const struct gn_spaces_env *env);
 void gn_epoch_server_close(struct gn_epoch_server *server); /* Stops accepting queries. */
 void gn_epoch_server_free(struct gn_epoch_server *server);  /* `server` may be NULL. */
 const struct gn_spaces_env *gn_epoch_server_env(const struct gn_epoch_server *server);
+/* Returns a peer whose query has recently matched no read key of this node, or NULL. */
+const struct gn_id *gn_epoch_server_unmatched_peer(const struct gn_epoch_server *server);
 
 /* Borrows all arguments. Returns NULL if there is no memory. */
 struct gn_epoch_exchange *gn_epoch_exchange_new(struct gn_epoch_server *server, struct gn_replica *replica,

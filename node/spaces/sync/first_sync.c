@@ -12,6 +12,7 @@
 #define NOTE_REFUSED "refused"
 #define SILENCE GN_SECONDS(4)
 #define SEARCH GN_SECONDS(10) /* A restarted node looks this long for a member with a complete replica. */
+#define STARTING_TICK GN_MS(50)
 #define RECOUNT GN_SECONDS(15)
 #define WAIT_MAX_S 86400U
 
@@ -25,6 +26,7 @@ struct gn_first_sync {
     enum phase phase;
     bool is_leaving;
     bool was_complete; /* True if the replica was complete when the node started. */
+    bool is_resumed;   /* True from gn_first_sync_resume until the replica has stopped starting. */
     gn_time_us opened_at;
     size_t founders; /* See gn_first_sync_set_founders. */
     uint64_t ticket_epoch;
@@ -43,7 +45,7 @@ struct waiter {
     struct gn_first_sync *first_sync;
     struct gn_api_call *call;
     gn_time_us until;
-    bool gives_up;
+    bool delays_request;
 };
 
 /* An owner that works offline vouches for its replica, so that a space whose other replicas are lost can be used
@@ -181,11 +183,22 @@ static const char *why_behind(const struct gn_first_sync *f)
                : NULL;
 }
 
+void gn_first_sync_resume(struct gn_first_sync *f)
+{
+    f->is_resumed = true;
+}
+
+static bool is_replica_starting(const struct gn_first_sync *f)
+{
+    return f->is_resumed && gn_os_clock_now() - f->opened_at < SEARCH && gn_first_sync_is_catching_up(f);
+}
+
 struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f)
 {
     return (struct gn_api_replica_state){.incomplete = f->phase != COMPLETE,
                                          .offline = f->phase == OFFLINE,
                                          .is_full = lacks_room(f),
+                                         .is_starting = is_replica_starting(f),
                                          .behind = why_behind(f),
                                          .cursor = gn_spaces_store_cursor(f->store)};
 }
@@ -197,7 +210,8 @@ bool gn_first_sync_is_catching_up(const struct gn_first_sync *f)
     for (size_t i = 0; f->was_complete && i < gn_members_len(f->members); i++) {
         const struct gn_member *m = gn_members_at(f->members, i);
         const bool is_sending = m->heard_at && m->failures == 0 && now - m->heard_at < SILENCE;
-        if (!m->candidate && (!m->synced_at || m->last.cut) && (is_sending || now - f->opened_at < response_wait))
+        if (!m->candidate && !gn_members_has_left(m) && (!m->synced_at || m->last.cut) &&
+            (is_sending || now - f->opened_at < response_wait))
             return true;
     }
     return false;
@@ -356,13 +370,16 @@ static bool are_members_silent(const struct gn_first_sync *f)
 static void check_waiter(struct waiter *w)
 {
     const struct gn_first_sync *f = w->first_sync;
-    if (f->phase == COMPLETE && !gn_repair_is_marked(f->replica))
+    const bool is_complete = f->phase == COMPLETE && !gn_repair_is_marked(f->replica);
+    if (is_complete && w->delays_request && is_replica_starting(f) && gn_os_clock_now() < w->until)
+        gn_alarm_within(f->env->tick, STARTING_TICK);
+    else if (is_complete)
         end_wait(w, GN_OK);
-    else if (gn_os_clock_now() >= w->until || (w->gives_up && (f->phase == OFFLINE || are_members_silent(f))))
+    else if (gn_os_clock_now() >= w->until || (w->delays_request && (f->phase == OFFLINE || are_members_silent(f))))
         end_wait(w, GN_E_TIMEOUT);
 }
 
-void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool gives_up)
+void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool delays_request)
 {
     if (f->waiters_len == GN_FIRST_SYNC_WAITERS_MAX) {
         gn_api_fail(call, GN_E_FULL,
@@ -375,8 +392,10 @@ void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint6
         return;
     }
     const uint64_t seconds = timeout_s == 0 ? GN_API_FIRST_SYNC_S : timeout_s < WAIT_MAX_S ? timeout_s : WAIT_MAX_S;
-    *w = (struct waiter){
-        .first_sync = f, .call = call, .until = gn_os_clock_now() + GN_SECONDS(seconds), .gives_up = gives_up};
+    *w = (struct waiter){.first_sync = f,
+                         .call = call,
+                         .until = gn_os_clock_now() + GN_SECONDS(seconds),
+                         .delays_request = delays_request};
     gn_list_push_back(&f->waiters, &w->node);
     f->waiters_len++;
     call->work = w;
@@ -387,6 +406,7 @@ void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint6
 void gn_first_sync_tick(struct gn_first_sync *f)
 {
     struct gn_list due;
+    f->is_resumed = is_replica_starting(f);
     track_refusal(f);
     /* After a failure to save the state, the next tick tries again. */
     if (f->phase != COMPLETE && gn_members_have_completed(f->members) && has_majority(f))

@@ -42,6 +42,9 @@ struct gn_api_replica_state gn_first_sync_state(const struct gn_first_sync *f);
 
 /* Returns true while a replica that was complete at the node's start may be receiving the writes that it has missed. */
 bool gn_first_sync_is_catching_up(const struct gn_first_sync *f);
+/* Call this for a replica that was loaded at the node's start. Its state then has `is_starting` until the replica has
+ * caught up, but for at most ten seconds. */
+void gn_first_sync_resume(struct gn_first_sync *f);
 /* Returns true if the replica has refused entries in its last sync with a member, for lack of space or for their dates.
  */
 bool gn_first_sync_is_refusing(const struct gn_first_sync *f);
@@ -51,9 +54,9 @@ bool gn_first_sync_lacks_entries(const struct gn_replica *replica, const struct 
 bool gn_first_sync_doubts(struct gn_members *members, const struct gn_id *peer, const struct gn_kv_session *session);
 
 /* Finishes `call` without a result when the replica is complete, or with GN_E_TIMEOUT after `timeout_s` seconds. If
- * `gives_up` is true, the call also fails when no member has been sending for a few seconds. Fails with GN_E_FULL if
- * too many calls are waiting. */
-void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool gives_up);
+ * `delays_request` is true, the call also waits while the replica is starting, and fails when no member has been
+ * sending to an incomplete replica for a few seconds. Fails with GN_E_FULL if too many calls are waiting. */
+void gn_first_sync_wait(struct gn_first_sync *f, struct gn_api_call *call, uint64_t timeout_s, bool delays_request);
 /* Saves a completed first sync or a refusal of entries, and finishes the calls that need not wait any longer. */
 void gn_first_sync_tick(struct gn_first_sync *f);
 /* Fails all waiting calls with GN_E_CLOSED. */
