@@ -55,14 +55,14 @@ static size_t list_members(char out[LIST_MAX + 32U], const struct gn_node *n, co
 static void warn_about_rekey(void *data, const char *kind, const struct gn_api_rekey_report *r)
 {
     struct rekey_check *c = data;
-    char id[GN_ID_TEXT_LEN + 1U], device[GN_ID_TEXT_LEN + 1U] = "", members[LIST_MAX + 32U];
+    char id[GN_ID_TEXT_LEN + 1U], device[GN_NAMES_LABEL_MAX] = "", members[LIST_MAX + 32U];
     const size_t pending = list_members(members, c->node, r, lacks_rekey);
     bool has_lost_owner = false;
     for (const struct gn_api_rekey_member *m = r->members; m < r->members + r->members_len; m++)
         if (gn_api_rekey_has_access(c->node, &r->space, m) &&
             (gn_names_is_removed(c->node->names, &m->id) ||
              (m->state == GN_API_REKEY_REMOVED && m->role != GN_API_REKEY_OWNER))) {
-            gn_id_print(device, &m->id);
+            (void)gn_names_label(c->node->names, device, &m->id, "");
             has_lost_owner |= m->role == GN_API_REKEY_OWNER;
         }
     if (!(r->is_removed || r->is_merged || pending > 0 || *device) || c->warnings++ >= WARNINGS_MAX)
@@ -74,12 +74,12 @@ static void warn_about_rekey(void *data, const char *kind, const struct gn_api_r
                        "the %s %.8s was rekeyed without this node", kind, id);
     else if (has_lost_owner && strcmp(kind, "folder") == 0)
         gn_machine_say(c->report, "rekey", "warn",
-                       "run 'ghostnet folder takeover' on one device. If you have, run 'ghostnet folder offer' there",
+                       "run 'ghostnet folder takeover' on one device. If you have, see 'ghostnet folder offers' here",
                        "a removed device still owns the folder %.8s", id);
     else if (*device)
         gn_machine_say(c->report, "rekey", "warn",
                        "run 'ghostnet access remove' on the owner's machine, or readmit the device with 'rekey --with'",
-                       "the removed device %.8s is still a member of the %s %.8s", device, kind, id);
+                       "the removed device %s is still a member of the %s %.8s", device, kind, id);
     else if (r->is_merged)
         gn_machine_say(c->report, "rekey", "warn", "on the owner's machine, run 'rekey' with --old-tickets",
                        "two machines of the owner have rekeyed the %s %.8s at the same time", kind, id);
