@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/array.h"
+#include "overlay/kad/unsynced.h"
 #include "storage/store/lmdb_submit.h"
 
 #define LIST_MAX 512U
@@ -13,6 +14,7 @@ struct pending_write {
     uint32_t req;
     enum gn_err err;
     uint32_t removed; /* The result of GN_STORE_EXPIRE. */
+    uint32_t tag;     /* See tag_of. */
 };
 
 struct gn_host_store {
@@ -74,7 +76,23 @@ static void answer_overlay(struct gn_host_store *s, const struct gn_store_answer
     s->config.answer(s->config.owner, a);
 }
 
-static void answer_collected(struct gn_host_store *s, uint32_t req, enum gn_err err, struct collected *c)
+/* Abbreviates the request's target. A collision only costs a barrier. The first bytes of all held keys are similar. */
+static uint32_t tag_of(const struct gn_store_request *r)
+{
+    return gn_load_u32(r->entry.target.b + GN_ID_BYTES - 4U);
+}
+
+static uint32_t count_unsynced(const struct gn_host_store *s, const struct gn_store_request *r)
+{
+    const uint32_t tag = tag_of(r);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s->writes_len; i++)
+        count += s->writes[i].tag == tag;
+    return count;
+}
+
+static void answer_collected(struct gn_host_store *s, const struct gn_store_request *r, enum gn_err err,
+                             struct collected *c)
 {
     size_t at = 0;
     for (size_t i = 0; i < c->len; i++) {
@@ -83,8 +101,11 @@ static void answer_collected(struct gn_host_store *s, uint32_t req, enum gn_err 
     }
     if (!err && c->no_memory)
         err = GN_E_NO_MEMORY;
-    answer_overlay(
-        s, &(struct gn_store_answer){.req = req, .err = err, .entries = c->entries, .entries_len = err ? 0 : c->len});
+    answer_overlay(s, &(struct gn_store_answer){.req = r->req,
+                                                .err = err,
+                                                .entries = c->entries,
+                                                .entries_len = err ? 0 : c->len,
+                                                .records_total = count_unsynced(s, r)});
     gn_alloc_free(c->alloc, c->entries);
     gn_alloc_free(c->alloc, c->bytes);
 }
@@ -97,8 +118,11 @@ static void do_get(struct gn_host_store *s, const struct gn_store_request *r)
     struct gn_store_entry entry = {0};
     if (!err)
         entry = store_entry_of(&record);
-    answer_overlay(s,
-                   &(struct gn_store_answer){.req = r->req, .err = err, .entries = &entry, .entries_len = err ? 0 : 1});
+    answer_overlay(s, &(struct gn_store_answer){.req = r->req,
+                                                .err = err,
+                                                .entries = &entry,
+                                                .entries_len = err ? 0 : 1,
+                                                .records_total = count_unsynced(s, r)});
 }
 
 static void do_list(struct gn_host_store *s, const struct gn_store_request *r)
@@ -106,7 +130,7 @@ static void do_list(struct gn_host_store *s, const struct gn_store_request *r)
     struct collected c = {.alloc = s->config.alloc};
     size_t limit = r->limit && r->limit < LIST_MAX ? r->limit : LIST_MAX;
     enum gn_err err = gn_store_list(s->config.store, r->entry.kind, &r->entry.target, limit, collect_record, &c);
-    answer_collected(s, r->req, err, &c);
+    answer_collected(s, r, err, &c);
 }
 
 /* Positions `scan` after the key in `cursor`, by incrementing the key as one big-endian number. */
@@ -132,7 +156,7 @@ static void do_scan(struct gn_host_store *s, const struct gn_store_request *r)
     size_t limit = r->limit && r->limit < LIST_MAX ? r->limit : LIST_MAX;
     key_after(&scan, &r->entry);
     enum gn_err err = gn_store_scan(s->config.store, &scan, limit, collect_record, &c);
-    answer_collected(s, r->req, err, &c);
+    answer_collected(s, r, err, &c);
 }
 
 static void do_usage(struct gn_host_store *s, const struct gn_store_request *r)
@@ -173,6 +197,8 @@ static enum gn_err write_request(struct gn_host_store *s, size_t *removed, const
 {
     struct gn_store *store = s->config.store;
     struct gn_store_key key = store_key_of(&r->entry);
+    if (gn_unsynced_is_barrier(r)) /* A commit may have failed since the record was read. */
+        return gn_store_get(store, &(struct gn_store_record){0}, &key);
     if (r->op == GN_STORE_DELETE) {
         enum gn_err err = gn_store_del(store, &key);
         return err == GN_E_NOT_FOUND ? GN_OK : err;
@@ -221,9 +247,10 @@ static void do_write(struct gn_host_store *s, const struct gn_store_request *r, 
         answer_overlay(s, &(struct gn_store_answer){.req = r->req, .err = err});
         return;
     }
-    if (!err && r->op == GN_STORE_PUT)
+    if (!err && r->op == GN_STORE_PUT && !gn_unsynced_is_barrier(r))
         s->config.stored(s->config.owner, &r->entry);
-    s->writes[s->writes_len++] = (struct pending_write){.req = r->req, .err = err, .removed = (uint32_t)removed};
+    s->writes[s->writes_len++] =
+        (struct pending_write){.req = r->req, .err = err, .removed = (uint32_t)removed, .tag = tag_of(r)};
 }
 
 /* Reports the result `err` of a commit for the first `len` writes. The overlay only queues its next requests. */

@@ -578,9 +578,34 @@ static void announcing_needs_an_address(void **state)
     script_end(&s);
 }
 
+static void duplicate_of_an_unsynced_record_counts_only_after_its_commit(void **state)
+{
+    (void)state;
+    for (unsigned commits = 0; commits < 2; commits++) {
+        uint8_t bytes[256];
+        struct script s;
+        struct gn_store_entry held = {.kind = GN_RECORD_MUTABLE};
+        struct gn_input read = {.type = GN_IN_STORE,
+                                .u.store = {.entries = &held, .entries_len = 1, .records_total = 1}};
+
+        script_begin(&s, GN_MODE_SERVER);
+        (void)put_until_writes(&s, 3, 0);
+        held.record = script_record(&s, bytes, GN_RECORD_MUTABLE, 5, "v", &held.target);
+        read.u.store.req = s.stores[s.stores_len - 1].req;
+        assert_int_equal(script_step(&s, &read), GN_OK);
+        script_answer_all(&s);
+        assert_false(s.done);
+        script_store_answer(&s, commits ? GN_OK : GN_E_IO, NULL);
+        assert_true(s.done);
+        assert_int_equal(s.end.stored, 3 + commits);
+        script_end(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(duplicate_of_an_unsynced_record_counts_only_after_its_commit),
         cmocka_unit_test(put_counts_what_each_node_says),
         cmocka_unit_test(nodes_near_the_target_are_written_to_while_they_are_looked_for),
         cmocka_unit_test(put_that_nobody_takes_says_why),

@@ -444,9 +444,46 @@ static void flood_of_writes_waits_for_what_few_public_nodes_allow(void **state)
     step_net_free(n);
 }
 
+/* The second value is too large for a lookup query, so the slow holder needs a write after the put has returned. */
+static void put_passes_over_silent_holders_and_completes_their_copies(void **state)
+{
+    (void)state;
+    for (size_t len = 100; len < 1000; len += 750) {
+        struct step_net *n =
+            swarm_of((struct step_net_config){.seed = 5, .nodes = 30, .latency_min_us = 100, .latency_max_us = 500});
+        char text[1000] = "";
+        struct gn_record r = {.kind = GN_RECORD_IMMUTABLE, .value = gn_slice_of(memset(text, 'v', len), len)};
+        struct gn_crypto crypto;
+        struct gn_id closest[3];
+        struct step_net_op *op;
+        unsigned slow = 0;
+
+        step_net_crypto(n, 0, &crypto);
+        gn_record_set_target(&r, &crypto);
+        assert_int_equal(step_net_oracle(n, closest, 3, &r.target, 0), 3);
+        for (unsigned i = 1; i < 30; i++) {
+            const struct gn_id id = step_net_contact(n, i).id;
+
+            slow = gn_id_eq(&id, &closest[0]) ? i : slow;
+            if (gn_id_eq(&id, &closest[1]) || gn_id_eq(&id, &closest[2])) {
+                step_net_kill(n, i);
+            }
+        }
+        step_net_slow_down(n, slow, GN_MS(200));
+        (void)put_text(n, 0, text, &op);
+        assert_int_equal(op->err, GN_OK);
+        assert_in_range(op->stored, 12, 28);
+        assert_in_range(op->elapsed_us, 0, GN_MS(100));
+        step_net_run(n, GN_SECONDS(2));
+        assert_true(step_net_holds(n, slow, &r.target));
+        step_net_free(n);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(put_passes_over_silent_holders_and_completes_their_copies),
         cmocka_unit_test(value_is_found_from_every_node_with_few_queries),
         cmocka_unit_test(holders_are_the_true_closest),
         cmocka_unit_test(missing_value_is_not_found),

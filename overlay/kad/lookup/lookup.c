@@ -855,6 +855,7 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
         answer.closer += lookup_list_add_contact(k, l, &reply->contacts[i], &o);
     }
     answer.rtt_us = gn_time_sub(k->now, call->sent_at);
+    l->slowest_us = (uint32_t)gn_time_max(l->slowest_us, answer.rtt_us);
     enum gn_hop_status status = late ? GN_HOP_LATE : GN_HOP_ANSWERED;
     gn_trace_hop(k, l, slot, is_refusal(reply) ? GN_HOP_REFUSED : status, &answer);
 }
@@ -900,7 +901,7 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
         return;
     }
     if (call->stage == GN_CALL_SLOW) {
-        n->state = GN_LOOKUP_SLOW;
+        n->state = n->state == GN_LOOKUP_LATE ? GN_LOOKUP_LATE : GN_LOOKUP_SLOW;
         gn_trace_hop(k, l, slot, GN_HOP_SLOW, NULL);
     } else {
         n->state = GN_LOOKUP_LATE;
@@ -910,6 +911,49 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
         fill_query(k, l, &q, slot, call->txid);
         (void)gn_rpc_resend(k, n->call, &q); /* If the retransmission fails, the original query is still pending. */
     }
+}
+
+/* Counts the replies of the k closest nodes that are neither late nor dead. */
+static unsigned count_closest_replies(const struct gn_lookup *l)
+{
+    unsigned replies = 0;
+
+    for (unsigned i = 0, rank = 0; i < l->len && rank < GN_KAD_K; i++) {
+        const uint8_t state = l->nodes[l->order[i]].state;
+
+        rank += state != GN_LOOKUP_LATE && state != GN_LOOKUP_DEAD;
+        replies += state == GN_LOOKUP_ANSWERED;
+    }
+    return replies;
+}
+
+gn_time_us gn_lookup_hurry(struct gn_kad *k, struct gn_lookup *l, unsigned percent)
+{
+    const gn_time_us patience = gn_time_max(l->slowest_us, GN_RTT_SOFT_MIN_US) * 3U / 2U;
+    gn_time_us next = GN_TIME_NEVER;
+
+    if (count_closest_replies(l) * 100U < GN_KAD_K * percent) {
+        return next;
+    }
+    for (unsigned i = 0; i < l->len; i++) {
+        struct gn_lookup_node *n = &l->nodes[l->order[i]];
+        const bool is_pending = n->state == GN_LOOKUP_ASKED || n->state == GN_LOOKUP_SLOW;
+        const struct gn_call *call = is_pending ? gn_rpc_get(k, n->call) : NULL;
+
+        if (!call) {
+            continue;
+        }
+        const gn_time_us late_at = gn_time_add(call->sent_at, patience);
+        if (late_at > k->now) {
+            next = gn_time_min(next, late_at);
+            continue;
+        }
+        leave_in_flight(l, n);
+        raise_concurrency(l, n);
+        n->state = GN_LOOKUP_LATE;
+        l->has_hurried = true;
+    }
+    return next;
 }
 
 void gn_lookup_invalid_reply(struct gn_kad *k, struct gn_lookup *l, unsigned slot)

@@ -171,7 +171,9 @@ struct gn_lookup {
     bool starved;        /* A query could not be sent, so gn_lookup_pump must be called again soon. */
     uint8_t hops_max;
     uint16_t queries, answers, timeouts;
-    uint64_t skipped; /* A bitmap by id of the nodes that replies named, but that have failed recently. */
+    uint32_t slowest_us; /* The longest time that a reply has taken, including any write to the peer's disk. */
+    bool has_hurried;    /* gn_lookup_hurry has marked a node as late. */
+    uint64_t skipped;    /* A bitmap by id of the nodes that replies named, but that have failed recently. */
     /* The write token of each shortlist entry. Allocated when the first token arrives. */
     uint8_t (*tokens)[GN_MSG_TOKEN_BYTES];
 };
@@ -208,6 +210,9 @@ void gn_lookup_answered(struct gn_kad *k, struct gn_lookup *l, unsigned slot, co
 bool gn_lookup_by_stream(struct gn_kad *k, struct gn_lookup *l, unsigned slot);
 /* Handles a lookup query whose reply is overdue or that has timed out. */
 void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, const struct gn_call *call);
+/* Once `percent` of the k closest nodes have replied, marks each node as late that has been silent for 50% longer than
+ * the slowest reply took. Returns the time of the next call, or GN_TIME_NEVER. */
+gn_time_us gn_lookup_hurry(struct gn_kad *k, struct gn_lookup *l, unsigned percent);
 /* Handles a query that this node lacked the resources to send. The node in `slot` counts as not queried yet. */
 void gn_lookup_unsent(struct gn_lookup *l, unsigned slot);
 /* Handles an invalid reply by marking the node as dead. */

@@ -93,6 +93,24 @@ static bool awaits_late_holder(struct gn_kad *k, const struct gn_op *op)
     return waits && gn_lookup_await_late(k, &op->lookup);
 }
 
+/* Sends the next queries. A caller's write first passes over the nodes that are much slower than the other holders. */
+static void pump_lookup(struct gn_kad *k, struct gn_op *op)
+{
+    const bool hurries = gn_op_is_write(op) && (op->flags & GN_CMDF_BACKGROUND) == 0 && gn_op_may_write_early(k, op) &&
+                         k->tuning.slow_us == 0 && !op->sybil.crowded && !op->awaits_capacity;
+
+    if (hurries) {
+        (void)gn_lookup_hurry(k, &op->lookup, GN_OP_ENOUGH_PERCENT);
+    }
+    gn_lookup_refill(k, &op->lookup);
+    gn_lookup_pump(k, &op->lookup);
+    /* The timer must also cover the queries that have just been sent. */
+    const gn_time_us due = hurries ? gn_lookup_hurry(k, &op->lookup, GN_OP_ENOUGH_PERCENT) : GN_TIME_NEVER;
+    if (due != GN_TIME_NEVER) {
+        gn_timer_set(&k->timers, &op->wake, due);
+    }
+}
+
 void gn_op_advance(struct gn_kad *k, struct gn_op *op)
 {
     if (op->state == GN_OP_REPAIR) {
@@ -120,8 +138,7 @@ void gn_op_advance(struct gn_kad *k, struct gn_op *op)
         return;
     }
     bool is_side = gn_sybil_lookup_pump(k, &op->sybil, &op->lookup);
-    gn_lookup_refill(k, &op->lookup);
-    gn_lookup_pump(k, &op->lookup);
+    pump_lookup(k, op);
     const bool late = awaits_late_holder(k, op);
     if (op->lookup.starved || gn_sybil_lookup_is_starved(&op->sybil)) {
         gn_op_await_capacity(k, op);
@@ -142,7 +159,8 @@ static void continue_after_reply(struct gn_kad *k, struct gn_op *op, unsigned sl
         return;
     }
     if (writes && n->holds == GN_LOOKUP_HOLDS_UNKNOWN && n->state != GN_LOOKUP_DEAD &&
-        n->distance < op->lookup.goal.reach) {
+        (n->distance < op->lookup.goal.reach ||
+         (op->lookup.has_hurried && n->distance < op->lookup.goal.writes_nearest))) {
         /* Marking the node as answered keeps it from being evicted from the shortlist. */
         n->state = GN_LOOKUP_ANSWERED;
         gn_op_write_to(k, op, slot);

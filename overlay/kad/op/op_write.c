@@ -6,6 +6,7 @@
 #include "overlay/kad/lookup/holders.h"
 #include "overlay/kad/op/op_state.h"
 #include "overlay/kad/publish/publish.h"
+#include "overlay/kad/unsynced.h"
 #include "overlay/msg/msg.h"
 #include "overlay/msg/record.h"
 
@@ -40,11 +41,16 @@ static enum gn_err put_result(const struct gn_op *op)
     return op->lookup.queries > 0 ? GN_E_TIMEOUT : GN_E_UNREACHABLE;
 }
 
+static bool relies_on_publisher(const struct gn_op *op)
+{
+    return (op->flags & GN_CMDF_KEEP) != 0 || op->local.counts_as_copy;
+}
+
 /* Returns true if the publisher's local copy is not durable yet. The operation must wait, so that an acknowledged
  * write survives a crash. */
 static bool is_keeping(const struct gn_kad *k, struct gn_op *op)
 {
-    op->local.awaits_keep = (op->flags & GN_CMDF_KEEP) != 0 && gn_publish_is_keeping(k->publish, op->kind, &op->target);
+    op->local.awaits_keep = relies_on_publisher(op) && gn_publish_is_keeping(k->publish, op->kind, &op->target);
     return op->local.awaits_keep;
 }
 
@@ -100,6 +106,13 @@ static bool puts_are_sound(const struct gn_op *op)
     return pending == op->write.pending;
 }
 
+/* A successful write continues in the background while a node that its lookup has passed over may still reply. */
+static bool awaits_passed_node(struct gn_kad *k, const struct gn_op *op)
+{
+    return op->lookup.has_hurried && put_result(op) == GN_OK && op->local.keep_err == GN_OK &&
+           gn_lookup_await_late(k, &op->lookup);
+}
+
 void gn_op_write_settle(struct gn_kad *k, struct gn_op *op)
 {
     GN_CHECK_SLOW(puts_are_sound(op));
@@ -115,7 +128,7 @@ void gn_op_write_settle(struct gn_kad *k, struct gn_op *op)
         count_stored(k, op, &(struct gn_contact){.id = k->table.self, .addr = k->addr});
     }
     op->local.counts_as_copy = false;
-    if (count_open_puts(op) > 0) {
+    if (count_open_puts(op) > 0 || awaits_passed_node(k, op)) {
         gn_op_report_copies(k, op, false);
         gn_op_report_done(k, op, GN_OK);
         return;
@@ -398,7 +411,7 @@ void gn_op_kept(struct gn_kad *k, uint8_t kind, const struct gn_id *target, enum
     while ((h = gn_slab_next(&k->ops, &cursor)) != 0) {
         struct gn_op *op = gn_op_at(k, h);
 
-        if ((op->flags & GN_CMDF_KEEP) && op->kind == kind && gn_id_eq(&op->target, target)) {
+        if (relies_on_publisher(op) && op->kind == kind && gn_id_eq(&op->target, target)) {
             op->local.keep_err = (uint8_t)err;
         }
     }
@@ -488,7 +501,14 @@ void gn_op_write_local_replied(struct gn_kad *k, struct gn_op *op, const struct 
         if (wins && gn_op_write_request_local(k, op, GN_STORE_PUT) == GN_OK) {
             return; /* The next store response reports the result of the write. */
         }
-        if (!wins && !same) {
+        if (same && gn_unsynced_needs_barrier(answer)) {
+            struct gn_store_request barrier = gn_unsynced_barrier(&answer->entries[0]);
+
+            if (gn_op_request_store(k, op, &barrier) == GN_OK) {
+                return;
+            }
+            same = false;
+        } else if (!wins && !same) {
             op->write.conflicts++;
         }
     } else {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "overlay/kad/unsynced.h"
 #include "overlay/msg/record.h"
 
 #define BYTES_DEFAULT (UINT64_C(64) << 20)
@@ -336,14 +337,17 @@ static enum gn_err store_put_entry(struct gn_server_writes *s, struct gn_outbox 
 /* Handles a write of a record that is already stored. Updating the storage time postpones this node's own
  * replication of the record by an hour. After a partition it also shows that another node has spread the update. */
 static enum gn_err refresh_held_record(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
-                                       const struct gn_store_entry *held, gn_wall_s wall)
+                                       const struct gn_store_entry *held, gn_wall_s wall, bool is_unsynced)
 {
     struct gn_store_entry entry = *held;
     const bool merging = held->seq > 1U && s->context->view.calls->is_merging &&
                          s->context->view.calls->is_merging(s->context->view.ctx);
 
     if (held->owned || (held->stored_at <= wall && wall - held->stored_at < (merging ? 1U : GN_SERVER_REFRESH_S))) {
-        return gn_server_writes_end(s, box, w, GN_MSG_OK);
+        struct gn_store_request barrier = gn_unsynced_barrier(held);
+
+        return is_unsynced ? continue_put(s, box, w, GN_SERVER_WAIT_STORED, &barrier)
+                           : gn_server_writes_end(s, box, w, GN_MSG_OK);
     }
     entry.stored_at = wall;
     return store_put_entry(s, box, w, &entry, 0);
@@ -383,7 +387,7 @@ static enum gn_err create_record(struct gn_server_writes *s, struct gn_outbox *b
 }
 
 static enum gn_err compare_with_held(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
-                                     const struct gn_store_entry *held, gn_wall_s wall)
+                                     const struct gn_store_entry *held, gn_wall_s wall, bool is_unsynced)
 {
     struct gn_record mine, theirs;
     int order;
@@ -394,7 +398,7 @@ static enum gn_err compare_with_held(struct gn_server_writes *s, struct gn_outbo
     }
     order = gn_record_compare(&theirs, &mine, s->context->env->crypto);
     if (order == 0 || (order < 0 && mine.kind == GN_RECORD_IMMUTABLE)) {
-        return refresh_held_record(s, box, w, held, wall); /* A repeated PUT is idempotent and succeeds. */
+        return refresh_held_record(s, box, w, held, wall, is_unsynced); /* A repeated PUT is idempotent and succeeds. */
     }
     if (w->query.q.has_cas && mine.kind == GN_RECORD_MUTABLE && mine.seq != w->query.q.cas_seq) {
         return end_put_with(s, box, w, GN_MSG_CONFLICT, held->record);
@@ -414,7 +418,7 @@ static enum gn_err on_held_record(struct gn_server_writes *s, struct gn_outbox *
     if (answer->err != GN_OK || answer->entries_len == 0 || answer->entries[0].expires_at <= wall) {
         return create_record(s, box, w);
     }
-    return compare_with_held(s, box, w, &answer->entries[0], wall);
+    return compare_with_held(s, box, w, &answer->entries[0], wall, gn_unsynced_needs_barrier(answer));
 }
 
 static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox *box, struct gn_server_wait *w,
@@ -431,7 +435,7 @@ static enum gn_err on_key_providers(struct gn_server_writes *s, struct gn_outbox
         const struct gn_store_entry *e = &answer->entries[i];
 
         if (gn_id_eq(&e->sub, &w->entry.sub) && e->expires_at > wall) {
-            return compare_with_held(s, box, w, e, wall);
+            return compare_with_held(s, box, w, e, wall, gn_unsynced_needs_barrier(answer));
         }
     }
     gn_crowding_init(&crowding, answer->entries, len, wall);

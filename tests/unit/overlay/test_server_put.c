@@ -66,6 +66,35 @@ static void a_write_that_looks_hears_of_contacts_and_needs_a_proved_address(void
     end(&w);
 }
 
+static void a_duplicate_of_an_unsynced_record_gets_the_result_of_its_commit(void **state)
+{
+    static uint8_t record[GN_MSG_RECORD_MAX];
+    struct world w;
+    struct test_record mu;
+    struct gn_store_request request = {0};
+
+    (void)state;
+    begin(&w);
+    test_mutable(&mu, &w.peer, "", 4, "hello", TEST_WALL + 7200);
+    assert_int_equal(put(&w, &mu), GN_MSG_OK);
+    for (unsigned commits = 0; commits < 2; commits++) {
+        struct gn_msg_query q = write_of(&w, &mu);
+        const unsigned replies = w.replies;
+
+        assert_int_equal(send(&w, &q), GN_OK);
+        assert_true(next_request(&w, &request, record));
+        struct gn_store_answer a = fake_store_answer(&w.store, &request);
+        a.records_total = 1;
+        assert_int_equal(gn_server_store(w.server, w.box, &a, w.now, w.wall), GN_OK);
+        assert_true(next_request(&w, &request, record) && w.replies == replies);
+        a = (struct gn_store_answer){.req = request.req, .err = commits ? GN_OK : GN_E_IO};
+        assert_int_equal(gn_server_store(w.server, w.box, &a, w.now, w.wall), GN_OK);
+        run_store(&w);
+        assert_int_equal(w.reply.status, commits ? GN_MSG_OK : GN_MSG_BUSY);
+    }
+    end(&w);
+}
+
 static void records_that_lie_are_refused(void **state)
 {
     struct world w;
@@ -607,6 +636,7 @@ int main(void)
         cmocka_unit_test(a_write_needs_a_token_of_its_own_address_and_target),
         cmocka_unit_test(a_write_that_looks_hears_of_contacts_and_needs_a_proved_address),
         cmocka_unit_test(records_that_lie_are_refused),
+        cmocka_unit_test(a_duplicate_of_an_unsynced_record_gets_the_result_of_its_commit),
         cmocka_unit_test(only_a_newer_record_replaces_and_a_replay_changes_nothing),
         cmocka_unit_test(an_expired_record_no_longer_defends_its_place),
         cmocka_unit_test(compare_and_set_holds_against_what_is_there),
