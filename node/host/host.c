@@ -20,6 +20,7 @@
 #include "node/host/replies.h"
 #include "node/host/responders.h"
 #include "node/host/store.h"
+#include "node/host/upkeep.h"
 #include "node/loop/loop.h"
 #include "overlay/health.h"
 #include "overlay/kad/recent_sends.h"
@@ -100,6 +101,7 @@ struct gn_host {
     struct gn_replies replies;
     struct gn_map ops; /* Maps each gn_op_id to a struct gn_host_op. */
     gn_op_id next_op;
+    unsigned upkeep_len;                   /* Number of operations in `ops` that have GN_CMDF_UPKEEP. */
     const struct gn_host_watcher *watcher; /* The observer of commands and stored records, or NULL. */
     const struct gn_host_responders *responders;
     void *responder_owner;
@@ -126,6 +128,7 @@ struct gn_host_op {
     void *data;
     enum gn_command_type type;
     bool hops; /* True if the caller wants an event for each hop of the lookup. */
+    bool is_upkeep;
 };
 
 static void update_self(struct gn_host *h);
@@ -244,6 +247,7 @@ static void notify_op(struct gn_host *h, const struct gn_op_event *event)
     struct gn_host_op copy = *op;
     if (event->type == GN_OPEV_DONE) {
         (void)gn_map_remove(&h->ops, &event->op);
+        h->upkeep_len -= copy.is_upkeep;
         h->commands_retry_at = 0; /* The overlay may now have capacity for a queued command. */
     }
     if (h->watcher)
@@ -332,6 +336,9 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
     *op = 0;
     if (gn_group_is_closing(&h->group))
         return GN_E_CLOSED;
+    const bool is_upkeep = (command->flags & GN_CMDF_UPKEEP) != 0;
+    if (is_upkeep && h->upkeep_len == GN_UPKEEP_MAX)
+        return GN_E_FULL;
     struct gn_host_command_entry *e = command_new(h, command);
     if (!e)
         return GN_E_NO_MEMORY;
@@ -339,13 +346,17 @@ enum gn_err gn_host_command(struct gn_host *h, gn_op_id *op, const struct gn_com
         h->next_op = 1;
     e->command.op = h->next_op;
     e->command.flags |= GN_CMDF_STRETCH;
-    const struct gn_host_op caller = {
-        .fn = fn, .data = data, .type = command->type, .hops = (command->flags & GN_CMDF_EXPLAIN) != 0};
+    const struct gn_host_op caller = {.fn = fn,
+                                      .data = data,
+                                      .type = command->type,
+                                      .hops = (command->flags & GN_CMDF_EXPLAIN) != 0,
+                                      .is_upkeep = is_upkeep};
     enum gn_err err = gn_map_set(&h->ops, &e->command.op, &caller);
     if (err) {
         host_free_command(h, e);
         return err;
     }
+    h->upkeep_len += is_upkeep;
     *op = e->command.op;
     *h->commands_end = e;
     h->commands_end = &e->next;

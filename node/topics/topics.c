@@ -13,8 +13,10 @@
 #include "base/ratelimit.h"
 #include "base/rng.h"
 #include "node/host/best_addr.h"
+#include "node/host/upkeep.h"
 #include "node/limits/memory.h"
 #include "node/loop/loop.h"
+#include "node/topics/idle.h"
 #include "node/topics/streams.h"
 #include "overlay/msg/record.h"
 #include "transport/link/link_paths.h"
@@ -63,6 +65,10 @@ struct gn_topics_topic {
     enum announcement announcement;
     bool is_deferred; /* The announcement waits until a search shows that the DHT lists few members. */
     enum gn_gossip_pace pace;
+    enum gn_topics_role role;
+    gn_time_us role_from;     /* When the role takes effect. */
+    gn_time_us searched_at;   /* When the latest search in the DHT started. */
+    bool is_unlisted;         /* This resting node has skipped its announcement. */
     unsigned announce_failed; /* The number of consecutive failed announcements. */
     bool announced_on_lan;    /* The latest announcement succeeded, but reached no node outside this node's LAN. */
     struct gn_topics_found found[GN_GOSSIP_MEMBERS_MAX];
@@ -217,10 +223,39 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
 /* ---- Finding members through provider records in the DHT ---- */
 
 #define ANNOUNCE_EVERY GN_MINUTES(27)
-#define DEFER_FIRST GN_SECONDS(45) /* Longest time for which the first announcement waits for a search. */
+#define ROLE_DELAY GN_MINUTES(10)
+#define DELEGATE_ANNOUNCE_EVERY GN_MINUTES(50)
+#define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate carries out the engine's next search. */
+#define DEFER_FIRST GN_SECONDS(45)        /* Longest time for which the first announcement waits for a search. */
 #define LISTED_ONE_IN 8U
 #define RETRY_FIRST GN_SECONDS(2)
 #define RETRY_MAX GN_SECONDS(256)
+
+static bool has_neighbour(const struct gn_topics *t, const struct gn_id *target)
+{
+    return gn_gossip_neighbours(t->gossip, target, NULL, 0) > 0;
+}
+
+static enum gn_topics_role current_role(const struct gn_topics *t, const struct gn_topics_topic *topic)
+{
+    return gn_os_clock_now() >= topic->role_from && has_neighbour(t, &topic->target) ? topic->role : GN_TOPICS_SEEKER;
+}
+
+/* Schedules the announcement that this node has skipped while it was resting. */
+static void resume_listing(struct gn_topics *t, struct gn_topics_topic *topic)
+{
+    if (!topic->is_unlisted || current_role(t, topic) == GN_TOPICS_RESTING)
+        return;
+    topic->is_unlisted = false;
+    topic->announce_at = gn_os_clock_now();
+    topics_arm(t);
+}
+
+/* No user waits for a lookup of a topic that has a neighbour. */
+static uint32_t upkeep_flag(const struct gn_topics *t, const struct gn_id *target)
+{
+    return has_neighbour(t, target) ? GN_CMDF_UPKEEP : 0;
+}
 
 /* Starts a DHT operation. `fn` receives a struct gn_topics_op, which it must free with topics_end_op. */
 static enum gn_err topics_begin_op(struct gn_topics *t, const struct gn_command *command, gn_host_op_fn fn)
@@ -281,14 +316,15 @@ static void on_announced(void *data, const struct gn_op_event *ev)
     const gn_time_us retry = gn_delay_doubled(RETRY_FIRST, topic->announce_failed, RETRY_MAX);
     topic->announced_on_lan = done && !reached_beyond_lan(t, ev);
     topic->announce_failed = done ? 0 : topic->announce_failed + 1U;
-    topic->announce_at = gn_time_add(gn_os_clock_now(), done ? ANNOUNCE_EVERY : retry);
+    const gn_time_us every = current_role(t, topic) == GN_TOPICS_DELEGATE ? DELEGATE_ANNOUNCE_EVERY : ANNOUNCE_EVERY;
+    topic->announce_at = gn_time_add(gn_os_clock_now(), done ? every : retry);
     topics_arm(t);
 }
 
 static void topics_announce(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     struct gn_command command = {.type = GN_CMD_PROVIDE,
-                                 .flags = GN_CMDF_BACKGROUND,
+                                 .flags = GN_CMDF_BACKGROUND | upkeep_flag(t, &topic->target),
                                  .target = topic->target,
                                  .ttl_s = GN_TOPICS_ANNOUNCE_FOR_S};
     topic->announcement = ANNOUNCED_AS_MEMBER;
@@ -404,13 +440,53 @@ void gn_topics_set_members(struct gn_topics *t, gn_topics_members_fn members, vo
     t->members_owner = owner;
 }
 
-static void topics_search(struct gn_topics *t, const struct gn_id *target)
+static void topics_search(struct gn_topics *t, struct gn_topics_topic *topic)
 {
-    struct gn_command command = {.type = GN_CMD_GET_PROVIDERS, .target = *target};
+    struct gn_command command = {
+        .type = GN_CMD_GET_PROVIDERS, .flags = upkeep_flag(t, &topic->target), .target = topic->target};
     /* If the search cannot start, the engine requests another search after 30 seconds. */
     enum gn_err err = topics_begin_op(t, &command, on_found);
     if (err)
         GN_LOG(t->config.log, GN_LOG_DEBUG, "topics.search", GN_F_ERR("err", err));
+    else
+        topic->searched_at = gn_os_clock_now();
+}
+
+/* Carries out a search that the engine has requested. If no member is missing, a neighbour serves as the result. */
+static void search_for_engine(struct gn_topics *t, const struct gn_id *target)
+{
+    struct gn_topics_topic *topic = topics_find(t, target);
+    struct gn_gossip_neighbour neighbour;
+    if (!topic)
+        return;
+    const enum gn_topics_role role = current_role(t, topic);
+    if (role == GN_TOPICS_SEEKER ||
+        (role == GN_TOPICS_DELEGATE && gn_time_sub(gn_os_clock_now(), topic->searched_at) >= DELEGATE_SEARCH_AFTER)) {
+        topics_search(t, topic);
+        return;
+    }
+    (void)gn_gossip_neighbours(t->gossip, target, &neighbour, 1);
+    struct gn_gossip_input in = {
+        .type = GN_GOSSIP_IN_MEMBERS, .topic = *target, .members = &neighbour.contact, .members_len = 1};
+    (void)topics_step(t, &in);
+}
+
+static void renew_announcement(struct gn_topics *t, struct gn_topics_topic *topic)
+{
+    const enum gn_topics_role role = current_role(t, topic);
+    if (role == GN_TOPICS_RESTING) {
+        topic->is_unlisted = true;
+        topic->announce_at = GN_TIME_NEVER;
+    } else if (gn_topics_skips_announcement(topic->pace, gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0),
+                                            &t->rng)) {
+        defer_announcement(topic, gn_rng_jitter(&t->rng, ANNOUNCE_EVERY, 50));
+    } else {
+        /* Search before announcing, because the new announcement would overwrite the record of another node that
+         * uses the same identity. */
+        if (role == GN_TOPICS_SEEKER)
+            topics_search(t, topic);
+        topics_announce(t, topic);
+    }
 }
 
 /* ---- Publishing without a subscription ---- */
@@ -707,7 +783,7 @@ static void run_gossip_effect(struct gn_topics *t, const struct gn_gossip_effect
         gn_topic_streams_finish(&t->streams, &fx->peer.id);
         return;
     case GN_GOSSIP_FX_SEARCH:
-        topics_search(t, &fx->topic);
+        search_for_engine(t, &fx->topic);
         return;
     case GN_GOSSIP_FX_ANNOUNCE:
         return; /* A subscription starts the announcement. It is never withdrawn, because its record expires. */
@@ -878,16 +954,8 @@ static void on_timer(void *data)
     topics_run_posts(t);
     GN_LIST_FOR_SAFE (n, after, &t->topics) {
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
-        if (topic->announce_at <= now &&
-            gn_topics_skips_announcement(topic->pace, gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0),
-                                         &t->rng))
-            defer_announcement(topic, gn_rng_jitter(&t->rng, ANNOUNCE_EVERY, 50));
-        if (topic->announce_at <= now) {
-            /* Search before announcing, because the new announcement would overwrite the record of another node that
-             * uses the same identity. */
-            topics_search(t, &topic->target);
-            topics_announce(t, topic);
-        }
+        if (topic->announce_at <= now)
+            renew_announcement(t, topic);
         if (topic->check_at <= now)
             check_isolation(t, topic);
         if (topic->subscribers == 0 && leave_time(topic) <= now && has_backlog(t, topic))
@@ -1078,6 +1146,14 @@ void gn_topics_set_pace(struct gn_topics_subscription *s, enum gn_gossip_pace pa
     topics_arm(s->topics);
 }
 
+void gn_topics_set_role(struct gn_topics_subscription *s, enum gn_topics_role role)
+{
+    if (s->topic->role == GN_TOPICS_SEEKER)
+        s->topic->role_from = gn_time_add(gn_os_clock_now(), ROLE_DELAY);
+    s->topic->role = role;
+    resume_listing(s->topics, s->topic);
+}
+
 void gn_topics_rescue(struct gn_topics_subscription *s)
 {
     gn_gossip_rescue(s->topics->gossip, &s->topic->target);
@@ -1158,6 +1234,7 @@ void gn_topics_network_changed(struct gn_topics *t)
         struct gn_topics_topic *topic = GN_CONTAINER_OF(n, struct gn_topics_topic, node);
         if (topic->announcement != ANNOUNCED_AS_MEMBER)
             continue;
+        topic->role = GN_TOPICS_SEEKER;
         topic->announce_failed = 0;
         topic->announce_at = gn_time_min(topic->announce_at, gn_time_add(gn_os_clock_now(), RETRY_FIRST));
     }

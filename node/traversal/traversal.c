@@ -7,6 +7,7 @@
 #include "base/os_clock.h"
 #include "base/os_random.h"
 #include "node/host/journal.h"
+#include "node/host/upkeep.h"
 #include "node/loop/loop.h"
 #include "node/traversal/dual_stack.h"
 #include "node/traversal/ports.h"
@@ -135,7 +136,7 @@ static bool look_up_candidates(void *ctx, const struct gn_id *peer, bool is_frug
     /* The first copy may be outdated, especially a copy in the local store, so the lookup runs to its end. This adds no
      * delay, because each newer copy is reported as soon as it arrives. */
     struct gn_command command = {.type = GN_CMD_GET,
-                                 .flags = is_frugal ? GN_CMDF_NARROW : 0,
+                                 .flags = is_frugal ? GN_CMDF_NARROW | GN_CMDF_UPKEEP : 0,
                                  .kind = GN_RECORD_MUTABLE,
                                  .replies_min = UINT8_MAX};
 

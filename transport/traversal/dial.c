@@ -319,8 +319,10 @@ static void ask_record(struct search *s)
     s->record_at = GN_TIME_NEVER;
     note_search_step(s->dial, GN_TRAVERSAL_RECORD_ASKED, &s->peer, NULL, NULL);
     s->asking = gn_traversal_io_lookup(env->io, &s->peer, is_frugal(s));
-    if (!s->asking)
-        s->records_asked = RECORDS_MAX;
+    if (!s->asking) { /* If a user's dial later joins a brief search, the lookup is tried again immediately. */
+        s->records_asked = s->records_max;
+        s->record_at = s->began_at;
+    }
 }
 
 /* ---- Searches ---- */

@@ -15,6 +15,7 @@
 #include "node/spaces/sync/intake.h"
 #include "node/spaces/sync/outgoing.h"
 #include "node/spaces/write/push.h"
+#include "node/topics/idle.h"
 #include "overlay/msg/record.h"
 
 struct gn_announce {
@@ -323,6 +324,28 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     gn_buffer_fini(&sp->messages, a->env->alloc);
 }
 
+/* While no member is missing, the delegates are the members that are closer to the topic's id than their neighbours.
+ * Each part of a split topic therefore has one. Only a proven member counts, because anyone can join the topic. */
+static enum gn_topics_role choose_role(const struct gn_announce_space *sp)
+{
+    const struct gn_id *self = gn_host_id(sp->announce->env->host);
+    bool has_neighbour = false, is_closest = true;
+    if (gn_members_is_large(sp->members) || gn_members_is_incomplete(sp->members))
+        return GN_TOPICS_SEEKER;
+    for (size_t i = 0; i < gn_members_len(sp->members); i++) {
+        const struct gn_member *m = gn_members_at(sp->members, i);
+        if (m->candidate || (m->flags & (GN_ROSTER_LEFT | GN_ROSTER_FORGOTTEN | GN_ROSTER_REMOVED)))
+            continue;
+        if (m->failures > 0 || m->silent)
+            return GN_TOPICS_SEEKER;
+        if (m->is_neighbour && m->reach == GN_MEMBER_REACHED) {
+            has_neighbour = true;
+            is_closest &= gn_id_closer(&sp->topic, self, &m->id) < 0;
+        }
+    }
+    return !has_neighbour ? GN_TOPICS_SEEKER : is_closest ? GN_TOPICS_DELEGATE : GN_TOPICS_RESTING;
+}
+
 /* A large space suggests each member that has just synced, because that member has the key and a connection. After a
  * rekey, the new topic therefore gets the neighbours of the old topic without searches or handshakes. */
 static void guide_topic(struct gn_announce_space *sp)
@@ -331,6 +354,7 @@ static void guide_topic(struct gn_announce_space *sp)
     if (!sp->subscription)
         return;
     gn_topics_set_pace(sp->subscription, is_large ? GN_GOSSIP_PACE_SLOW : GN_GOSSIP_PACE_QUIET);
+    gn_topics_set_role(sp->subscription, choose_role(sp));
     for (size_t i = 0; is_large && i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
         if (!m->is_neighbour && m->synced_at > sp->suggested_at)

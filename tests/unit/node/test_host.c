@@ -9,6 +9,9 @@
 #include "base/check.h"
 #include "base/os_clock.h"
 #include "node/host/host.h"
+#include "node/host/store.h"
+#include "node/host/upkeep.h"
+#include "overlay/kad/unsynced.h"
 #include "overlay/msg/record.h"
 #include "overlay/sodium_crypto.h"
 #include "storage/store/store_ops.h"
@@ -463,10 +466,68 @@ static void a_host_without_memory_at_any_moment_fails_or_works_and_leaks_nothing
     w.host_alloc = NULL;
 }
 
+static void upkeep_has_a_budget_that_other_commands_ignore(void **state)
+{
+    static struct heard ops[GN_UPKEEP_MAX];
+    struct gn_command c = {.type = GN_CMD_BOOTSTRAP, .flags = GN_CMDF_UPKEEP, .contact = contact(1)};
+    struct heard user;
+    gn_op_id op = 0, refused = 0;
+    (void)state;
+    c.contact.id.b[0] ^= 1U;
+    for (size_t i = 0; i < GN_UPKEEP_MAX; i++)
+        assert_int_equal(gn_host_command(w.nodes[0].host, &op, &c, on_event, &ops[i]), GN_OK);
+    assert_int_equal(ping(&user), GN_OK);
+    assert_int_equal(gn_host_command(w.nodes[0].host, &refused, &c, NULL, NULL), GN_E_FULL);
+    gn_host_cancel(w.nodes[0].host, op);
+    assert_true(world_run(&w, &ops[GN_UPKEEP_MAX - 1].done));
+    assert_int_equal(gn_host_command(w.nodes[0].host, &op, &c, NULL, NULL), GN_OK);
+}
+
+static void save_answer(void *owner, const struct gn_store_answer *answer)
+{
+    *(struct gn_store_answer *)owner = *answer;
+}
+
+static void expect_record(void *owner, const struct gn_store_entry *entry)
+{
+    (void)owner;
+    assert_true(entry->record.len > 0);
+}
+
+static void a_read_reports_an_unsynced_record_and_a_barrier_waits_for_its_commit(void **state)
+{
+    struct gn_store_answer last = {0};
+    const struct gn_host_store_config config = {.alloc = gn_alloc_default(),
+                                                .store = w.nodes[0].store,
+                                                .answer = save_answer,
+                                                .stored = expect_record,
+                                                .owner = &last};
+    const struct gn_store_entry entry = {
+        .kind = GN_RECORD_IMMUTABLE, .expires_at = gn_os_clock_wall() + 60, .record = gn_slice_str("r")};
+    const struct gn_store_request get = {.req = 1, .op = GN_STORE_GET, .entry = entry};
+    struct gn_store_request barrier = gn_unsynced_barrier(&entry);
+    struct gn_host_store *store;
+    (void)state;
+    gn_host_flush(w.nodes[0].host);
+    assert_int_equal(gn_host_store_new(&store, &config), GN_OK);
+    gn_host_store_request(store, &(struct gn_store_request){.op = GN_STORE_PUT, .entry = entry});
+    gn_host_store_request(store, &get);
+    barrier.req = 2;
+    gn_host_store_request(store, &barrier);
+    assert_true(last.req == 1 && gn_unsynced_needs_barrier(&last));
+    assert_true(gn_host_store_commit(store));
+    assert_true(last.req == 2 && last.err == GN_OK);
+    gn_host_store_request(store, &get);
+    assert_true(last.entries_len == 1 && !gn_unsynced_needs_barrier(&last));
+    gn_host_store_free(store);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, finish)
+        TEST(upkeep_has_a_budget_that_other_commands_ignore),
+        TEST(a_read_reports_an_unsynced_record_and_a_barrier_waits_for_its_commit),
         TEST(an_operation_ends_once_and_never_within_the_call),
         TEST(a_cancelled_operation_says_so_once),
         TEST(operations_are_bounded_and_the_close_ends_them_all),
