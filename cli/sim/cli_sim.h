@@ -146,6 +146,7 @@ struct gn_cli_sim_outcome {
     struct gn_cli_sim_pace measured;
     enum gn_err err;
     bool interrupted;
+    bool has_one_way_churn;       /* The scenario has sessions, but no node returns or is replaced. */
     bool is_debugged;             /* A program has reached a breakpoint, so the terminal is in use. */
     bool aborted;                 /* An exception or a crash has ended a run of whole nodes. */
     struct gn_scenario_pass pass; /* The scenario's pass criteria, or all zero if it has none. */

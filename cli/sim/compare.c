@@ -24,7 +24,7 @@ struct pairs {
     struct {
         struct gn_cli_sim_samples a, b, difference;
         size_t one_sided; /* The number of pairs in which only one run measured the metric. */
-    } metrics[GN_CLI_SIM_FIGURES];
+    } metrics[GN_CLI_SIM_COMPARED];
 };
 
 static void pair_runs(struct pairs *out, const struct gn_study_point *a, const struct gn_study_point *b)
@@ -40,7 +40,7 @@ static void pair_runs(struct pairs *out, const struct gn_study_point *a, const s
         out->len++;
         out->failed_a += gn_cli_sim_has_failed(x);
         out->failed_b += gn_cli_sim_has_failed(y);
-        for (size_t m = 0; m < GN_CLI_SIM_FIGURES; m++) {
+        for (size_t m = 0; m < GN_CLI_SIM_COMPARED; m++) {
             out->metrics[m].one_sided += x->has[m] != y->has[m];
             if (x->has[m] && y->has[m]) {
                 gn_cli_sim_add_sample(&out->metrics[m].a, x->values[m]);
@@ -118,7 +118,7 @@ static void warn_of_unpaired(const struct gn_cli *cli, const struct pairs *pairs
         gn_cli_say(cli, "warning: A has %zu seeds and B has %zu. Only the %zu common seeds are compared", a->len,
                    b->len, pairs->len);
     }
-    for (size_t m = 0; m < GN_CLI_SIM_FIGURES; m++) {
+    for (size_t m = 0; m < GN_CLI_SIM_COMPARED; m++) {
         size_t both = pairs->metrics[m].difference.len;
         if (pairs->metrics[m].one_sided > 0) {
             gn_cli_say(cli, "warning: with %zu of %zu seeds, only one side measured '%s', so %s not compared",
@@ -135,7 +135,7 @@ static int compare_points(const struct gn_cli *cli, const struct gn_study_point 
     struct pairs pairs;
 
     pair_runs(&pairs, a, b);
-    for (size_t i = 0; i < GN_CLI_SIM_FIGURES; i++) {
+    for (size_t i = 0; i < GN_CLI_SIM_COMPARED; i++) {
         const struct gn_cli_sim_figure *f = &gn_cli_sim_figures[i];
         struct comparison c;
         if (!compare_figure(&c, &pairs, i)) {

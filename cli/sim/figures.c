@@ -32,6 +32,11 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
             list,
             json_string("[scenario] recover was not tested, because no lookup ran that long after the last fault"));
     }
+    if (o->has_one_way_churn && r->nodes_up < r->nodes - r->nodes / 10U && !gn_cli_sim_ended_early(o)) {
+        (void)json_array_append_new(
+            list, json_string("the network has shrunk by more than 10%, because no node returns after its session. "
+                              "To keep its size, set [churn] offline or rate"));
+    }
     if (r->not_started > 0) {
         (void)json_array_append_new(
             list, json_sprintf("%" PRIu64 " operations of a burst or on keys never started: their node had stopped, "

@@ -177,6 +177,9 @@ int gn_cli_sim_execute(const struct gn_cli *cli, const struct gn_sim_options *op
 
     memset(out, 0, sizeof *out);
     out->pass = options->plan ? out->pass : options->scenario->pass;
+    out->has_one_way_churn = !options->plan && !options->scenario->trace_file[0] &&
+                             options->scenario->churn.session.kind != GN_DISTRIBUTION_NEVER &&
+                             options->scenario->churn.offline.kind == GN_DISTRIBUTION_NEVER;
     int code = gn_cli_sim_report_open(&report, cli);
     int other = gn_cli_sim_open_digest(cli, &digest);
     code = code < 0 ? other : code;

@@ -29,6 +29,7 @@ const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES] = {
     [GN_CLI_SIM_OK_P95] = {"operation p95", "operation p95", "workload", "p95_ms", NULL, "ms", GN_CLI_SIM_LESS},
     {"memory of a node", "memory per node", NULL, "bytes_per_node", NULL, "B", GN_CLI_SIM_LESS},
     {"invariants violated", "invariants violated", "invariants", "violated", NULL, "", GN_CLI_SIM_NONE},
+    {"nodes at the end", "nodes at the end", "churn", "up", NULL, "", GN_CLI_SIM_NONE},
 };
 
 static bool get_number(const json_t *at, const char *name, double *out)
@@ -72,7 +73,10 @@ static bool is_zero_measured(const json_t *doc, const struct gn_cli_sim_figure *
     const json_t *workload = json_object_get(doc, "workload");
 
     if (f->object) {
-        return strcmp(f->object, "workload") == 0 && json_integer_value(json_object_get(workload, "ok")) > 0;
+        const char *samples = strcmp(f->object, "workload") == 0 ? "ok"
+                              : strcmp(f->object, "values") == 0 ? "reads_found"
+                                                                 : "succeeded";
+        return json_integer_value(json_object_get(json_object_get(doc, f->object), samples)) > 0;
     }
     return workload && strcmp(f->unit, "B/s") == 0;
 }

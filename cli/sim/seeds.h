@@ -20,7 +20,9 @@ struct gn_cli_sim_figure {
     const char *unit; /* Unit to print. With "%" and no denominator, the JSON value is a fraction of 1. */
     enum gn_cli_sim_better better;
 };
-#define GN_CLI_SIM_FIGURES 20U
+#define GN_CLI_SIM_FIGURES 21U
+#define GN_CLI_SIM_COMPARED \
+    20U /* The remaining metrics describe the conditions of a run, and are never better or worse. */
 extern const struct gn_cli_sim_figure gn_cli_sim_figures[GN_CLI_SIM_FIGURES];
 /* The indexes of the metrics that the table of seeds shows. */
 enum { GN_CLI_SIM_CORRECT = 0, GN_CLI_SIM_P95 = 2, GN_CLI_SIM_LOST = 7, GN_CLI_SIM_OK = 15, GN_CLI_SIM_OK_P95 = 17 };

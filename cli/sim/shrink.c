@@ -16,7 +16,8 @@
 
 #define BUDGET GN_MINUTES(10)
 #define SHOW_EVERY GN_MS(200) /* Real time between two updates of the progress line. */
-#define MARGIN GN_MINUTES(5)  /* A reduced plan outlasts its failure, which an edit of the program can delay. */
+/* An edit of the program can delay the failure, so a reduced plan runs a quarter longer, or at least this much. */
+#define MARGIN GN_SECONDS(30)
 #define ENDING ".plan"
 
 struct task {
@@ -208,7 +209,8 @@ static int shrink_plan(const struct gn_cli *cli, const struct gn_plan *was, stru
                            : (struct gn_shrink_oracle){.ctx = &t->trial, .fails = gn_trial_fails};
     enum gn_err err = gn_speculation_shrink(&t->search, p, was);
     if (p->head.workload.program[0]) {
-        p->head.end = gn_time_min(p->head.end + MARGIN, p->head.work_end + p->head.workload.settle);
+        p->head.end = gn_time_min(p->head.end + gn_time_max(p->head.end / 4U, MARGIN),
+                                  p->head.work_end + p->head.workload.settle);
     }
     if (t->show) {
         (void)fputs("\r\033[K", stderr);

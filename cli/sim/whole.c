@@ -84,8 +84,8 @@ static void warn_of_untested(const struct run *run)
     const struct gn_sim_report *r = &run->out->report;
     char text[GN_SIM_FAILURE_TEXT];
 
-    if (head->workload.program[0] && head->end < head->work_end + head->workload.settle) {
-        add_warning(run->out, "the plan ends before the program's function `finish` would run");
+    if (head->workload.program[0] && head->end < head->work_end + head->workload.settle && r->claims.violated == 0) {
+        add_warning(run->out, "the plan ends before its scenario would finish, so a later failure would not show");
     }
     if (head->workload.measure[0] && r->measured.count == 0) {
         (void)snprintf(text, sizeof text, "[workload] measure has no effect, because no operation is named '%s'",

@@ -204,7 +204,16 @@ def a_run_reports_regions_and_unmeasured_fields() -> None:
     assert "values.read_p50_ms" in doc["not_measured"] and "lookups.p50_ms" not in doc["not_measured"]
 
 
-for test in (a_moved_folder_resumes_to_the_results_of_a_plain_sweep, a_folder_accepts_only_its_own_build_and_inputs,
+def a_sweep_shows_an_emptied_network_and_a_median_of_zero() -> None:
+    write("s.ini", SMALL + "put_every = 20s\nget_every = 5s\n[churn]\nsession = exponential mean 2m\n")
+    sim("sweep s.ini --seeds 1..2 --nodes 12 --csv r.csv", 0, "no node returns")
+    assert [0 < float(row["nodes at the end"]) < 11 for row in rows("r.csv")] == [True, True]
+    assert [row["read latency p50 (ms)"] for row in rows("r.csv")] == ["0", "0"]  # Every node holds every value.
+    sim("sweep s.ini --seeds 1 --set 'churn.offline=fixed 1m'", 0, absent="no node returns")
+
+
+for test in (a_sweep_shows_an_emptied_network_and_a_median_of_zero,
+             a_moved_folder_resumes_to_the_results_of_a_plain_sweep, a_folder_accepts_only_its_own_build_and_inputs,
              runs_that_died_have_no_metrics_and_are_repeated, an_edited_scenario_is_not_merged_and_a_new_failure_fails_a_comparison,
              a_slip_does_not_overwrite_a_study, partial_results_are_reported, rates_with_different_units_share_an_axis,
              settings_without_an_effect_are_reported, a_run_reports_regions_and_unmeasured_fields, a_plot_names_every_category,

@@ -49,12 +49,50 @@ def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
     check(first["invariants"]["failures"][0]["invariant"] == "no-dead-service", first["invariants"])
     check(result("replay", "a.plan", code=1)["trace_hash"] == first["trace_hash"], "the replay differs")
     check(result("shrink", "a.plan", "--runs", "12", "-j1")["entries"] <= 3, pathlib.Path("a.small.plan").read_text())
-    check("differs" not in sim("replay", "a.small.plan", code=1).stderr, "the reduced plan has another hash")
+    replay = sim("replay", "a.small.plan", code=1)
+    check("differs" not in replay.stderr, "the reduced plan has another hash")
+    check("the plan ends" not in replay.stdout + replay.stderr, "a replay that shows its failure warns about its end")
+    end, failed_at = map(float, re.findall(r"^(?:end|failed-at) (.*)", pathlib.Path("a.small.plan").read_text(), re.M)[:2])
+    check(end < failed_at + 120, f"the plan fails after {failed_at} s, and ends after {end} s")
     program = folder / "registry.py"
     program.write_text(program.read_text().replace("silence < 90", "silence < 100"))
     sim("replay", "a.small.plan", code=1)  # The same bug now shows later.
     program.write_text(program.read_text().replace('registry.put(name, "up")', 'registry.hold(name, "up", ttl=30)'))
     check(result("replay", "a.plan")["workload"]["checks"]["all-listed"] == {"count": 3, "ok": 3}, "finish did not run")
+
+
+@extended
+def an_idle_space_lists_one_member_and_stays_open_to_new_members() -> None:
+    """The issuer of the ticket leaves, so only the DHT leads to the members. Each of them then crashes in turn."""
+    for victim in 2, 3:
+        run = result("run", scenario(f"""
+            async def until(minute): await asyncio.sleep(60 * minute - machine.now)
+            async def lookups():
+                reader, writer = await asyncio.open_unix_connection(machine.folder.parent / "ghostnet/api.sock")
+                writer.write(b"GET /metrics HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n")
+                lines = (await reader.read()).splitlines()
+                writer.close()
+                return sum(int(line.split()[1]) for line in lines if line.startswith(b"ghostnet_lookups_total"))
+            if machine.number == 1:
+                space = await node.create_space("s")
+                await space.put("k", "v")
+                machine.shared["ticket"] = await space.ticket("write")
+                await until(5)
+                await space.leave(force=True)
+            elif machine.number in (2, 3) and machine.starts == 1:
+                await node.join_space(await machine.shared.wait("ticket"), "s")
+                await until(30)
+                before = await lookups()
+                await until(130)
+                machine.gauge("lookups", await lookups() - before)
+            elif machine.number == 4:
+                await until(131)
+                machine.crash({victim}, 3600)
+                await until(133)
+                space = await node.join_space(machine.shared["ticket"], "s")
+                await space.wait_synced(60)
+                machine.check("joined", await space.get("k") == b"v")""", nodes=5), "--duration", "135m")
+        print(run["workload"])
 
 
 def the_workload_of_the_guide_runs_in_a_sweep() -> None:
@@ -787,7 +825,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          a_breakpoint_stops_the_clocks_and_a_run_keeps_its_folders, a_program_that_gets_no_cpu_is_not_blocked,
          an_uncaught_or_unretrieved_exception_fails_the_run, correct_python_passes,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
-         an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero,
+         an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero, an_idle_space_lists_one_member_and_stays_open_to_new_members,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
