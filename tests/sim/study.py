@@ -206,9 +206,9 @@ def a_run_reports_regions_and_unmeasured_fields() -> None:
 
 def a_sweep_shows_an_emptied_network_and_a_median_of_zero() -> None:
     write("s.ini", SMALL + "put_every = 20s\nget_every = 5s\n[churn]\nsession = exponential mean 2m\n")
-    sim("sweep s.ini --seeds 1..2 --nodes 12 --csv r.csv", 0, "no node returns")
-    assert [0 < float(row["nodes at the end"]) < 11 for row in rows("r.csv")] == [True, True]
-    assert [row["read latency p50 (ms)"] for row in rows("r.csv")] == ["0", "0"]  # Every node holds every value.
+    sim("sweep s.ini --seeds 1..2 --csv r.csv", 0, "no node returns")
+    assert [0 < float(row["nodes at the end"]) < 18 for row in rows("r.csv")] == [True, True]
+    assert [row["read latency p50 (ms)"] for row in rows("r.csv")] == ["0", "0"]  # Most nodes hold every value.
     sim("sweep s.ini --seeds 1 --set 'churn.offline=fixed 1m'", 0, absent="no node returns")
 
 

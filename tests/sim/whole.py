@@ -63,36 +63,38 @@ def the_registry_fails_shrinks_and_passes_when_corrected() -> None:
 
 @extended
 def an_idle_space_lists_one_member_and_stays_open_to_new_members() -> None:
-    """The issuer of the ticket leaves, so only the DHT leads to the members. Each of them then crashes in turn."""
-    for victim in 2, 3:
-        run = result("run", scenario(f"""
-            async def until(minute): await asyncio.sleep(60 * minute - machine.now)
-            async def lookups():
-                reader, writer = await asyncio.open_unix_connection(machine.folder.parent / "ghostnet/api.sock")
-                writer.write(b"GET /metrics HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n")
-                lines = (await reader.read()).splitlines()
-                writer.close()
-                return sum(int(line.split()[1]) for line in lines if line.startswith(b"ghostnet_lookups_total"))
-            if machine.number == 1:
-                space = await node.create_space("s")
-                await space.put("k", "v")
-                machine.shared["ticket"] = await space.ticket("write")
-                await until(5)
-                await space.leave(force=True)
-            elif machine.number in (2, 3) and machine.starts == 1:
-                await node.join_space(await machine.shared.wait("ticket"), "s")
-                await until(30)
-                before = await lookups()
-                await until(130)
-                machine.gauge("lookups", await lookups() - before)
-            elif machine.number == 4:
-                await until(131)
-                machine.crash({victim}, 3600)
-                await until(133)
-                space = await node.join_space(machine.shared["ticket"], "s")
-                await space.wait_synced(60)
-                machine.check("joined", await space.get("k") == b"v")""", nodes=5), "--duration", "135m")
-        print(run["workload"])
+    """After the first records have expired, the issuer of the tickets crashes, so only the DHT leads to the other member."""
+    run = result("run", scenario(r"""
+        async def until(minute): await asyncio.sleep(60 * minute - machine.now)
+        async def lookups():
+            reader, writer = await asyncio.open_unix_connection(machine.folder.parent / "ghostnet/api.sock")
+            writer.write(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+            lines = (await reader.read()).splitlines()
+            writer.close()
+            return sum(int(line.split()[1]) for line in lines if line.startswith(b"ghostnet_lookups_total"))
+        async def join():
+            for name in names:
+                await (await node.join_space(await machine.shared.wait(name), name)).wait_synced(60)
+        names = [f"s{i}" for i in range(8)]
+        if machine.starts > 1:
+            return
+        if machine.number == 1:
+            for name in names:
+                machine.shared[name] = await (await node.create_space(name)).ticket("write")
+        elif machine.number == 2:
+            await join()
+        await until(20)
+        before = await lookups()
+        await until(70)
+        machine.gauge("lookups", await lookups() - before)
+        if machine.number == 0:
+            await until(70.1)
+            machine.crash(1, 3600)
+            await until(72)
+            await join()
+            machine.check("joined", True)""", nodes=3), "--duration", "75m")["workload"]
+    lookups = run["gauges"]["lookups"]
+    check(run["checks"]["joined"]["ok"] == 1 and 0 < lookups["max"] - lookups["min"] <= 16, run)
 
 
 def the_workload_of_the_guide_runs_in_a_sweep() -> None:

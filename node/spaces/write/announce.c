@@ -334,7 +334,7 @@ static enum gn_topics_role choose_role(const struct gn_announce_space *sp)
         return GN_TOPICS_SEEKER;
     for (size_t i = 0; i < gn_members_len(sp->members); i++) {
         const struct gn_member *m = gn_members_at(sp->members, i);
-        if (m->candidate || (m->flags & (GN_ROSTER_LEFT | GN_ROSTER_FORGOTTEN | GN_ROSTER_REMOVED)))
+        if (m->candidate || gn_members_has_left(m))
             continue;
         if (m->failures > 0 || m->silent)
             return GN_TOPICS_SEEKER;
