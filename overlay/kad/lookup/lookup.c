@@ -913,6 +913,9 @@ void gn_lookup_stalled(struct gn_kad *k, struct gn_lookup *l, unsigned slot, con
     }
 }
 
+/* In a slower network, a silent node is often only distant, and its reply may reveal a Sybil cluster. */
+#define HURRY_REPLY_MAX_US GN_MS(100)
+
 /* Counts the replies of the k closest nodes that are neither late nor dead. */
 static unsigned count_closest_replies(const struct gn_lookup *l)
 {
@@ -932,7 +935,7 @@ gn_time_us gn_lookup_hurry(struct gn_kad *k, struct gn_lookup *l, unsigned perce
     const gn_time_us patience = gn_time_max(l->slowest_us, GN_RTT_SOFT_MIN_US) * 3U / 2U;
     gn_time_us next = GN_TIME_NEVER;
 
-    if (count_closest_replies(l) * 100U < GN_KAD_K * percent) {
+    if (l->slowest_us > HURRY_REPLY_MAX_US || count_closest_replies(l) * 100U < GN_KAD_K * percent) {
         return next;
     }
     for (unsigned i = 0; i < l->len; i++) {
