@@ -46,7 +46,7 @@ static enum gn_err write_text(struct gn_rpc_task *t, struct gn_slice line)
 static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text)
 {
     const size_t size = sizeof(struct gn_rpc_feed_line) + text.len;
-    const bool fits = !gn_rpc_budget_is_half_used(&t->server->budget);
+    const bool fits = !gn_rpc_budget_has_full_backlogs(&t->server->budget);
     struct gn_rpc_feed_line *line = fits ? gn_alloc_zeroed(t->server->config.alloc, 1, size) : NULL;
     if (!line)
         return GN_E_FULL;
@@ -60,6 +60,7 @@ static enum gn_err append_to_backlog(struct gn_rpc_task *t, struct gn_slice text
         t->feed.backlog_first = line;
     t->feed.backlog_last = line;
     t->feed.backlog_bytes += size;
+    t->server->budget.backlogs += size;
     gn_rpc_budget_hold(&t->server->budget, &t->holder, unsent_bytes(t) + t->feed.backlog_bytes);
     return GN_OK;
 }
@@ -69,6 +70,7 @@ static void remove_line(struct gn_rpc_task *t, struct gn_rpc_feed_line **link)
     struct gn_rpc_feed_line *line = *link;
     *link = line->next;
     t->feed.backlog_bytes -= sizeof *line + line->len;
+    t->server->budget.backlogs -= sizeof *line + line->len;
     gn_alloc_free(t->server->config.alloc, line);
 }
 
@@ -138,7 +140,7 @@ static void drop_newer_half(struct gn_rpc_task *t, uint64_t at_ms)
 
 static void shorten_backlogs(struct gn_rpc_server *s, uint64_t at_ms)
 {
-    for (struct gn_rpc_task *t; gn_rpc_budget_is_half_used(&s->budget) && (t = largest_backlog(s));)
+    for (struct gn_rpc_task *t; gn_rpc_budget_has_full_backlogs(&s->budget) && (t = largest_backlog(s));)
         drop_newer_half(t, at_ms);
 }
 

@@ -108,6 +108,11 @@ bool gn_rpc_budget_is_half_used(const struct gn_rpc_budget *b)
     return b->used >= budget_limit(b) / 2U;
 }
 
+bool gn_rpc_budget_has_full_backlogs(const struct gn_rpc_budget *b)
+{
+    return gn_rpc_budget_is_half_used(b) && b->backlogs >= budget_limit(b) / 4U;
+}
+
 bool gn_rpc_budget_is_exceeded(const struct gn_rpc_budget *b)
 {
     return gn_list_first(&b->holders) != gn_list_last(&b->holders) && b->used > budget_limit(b);

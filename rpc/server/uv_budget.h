@@ -34,6 +34,7 @@ struct gn_rpc_budget {
     const struct gn_rpc_server_config *config;
     struct gn_list holders; /* The holders that exceed their reserve. */
     size_t used;
+    size_t backlogs;          /* The total size of the backlogs, which feed.c maintains. */
     size_t refused;           /* The largest amount that was refused since the timer last fired. */
     struct uv_timer_s *timer; /* The timer runs while there are holders. */
 };
@@ -42,6 +43,8 @@ void gn_rpc_budget_init(struct gn_rpc_budget *b, const struct gn_rpc_server_conf
 /* Sets the size of a holder's buffers. The size must be 0 before the holder is freed. */
 void gn_rpc_budget_hold(struct gn_rpc_budget *b, struct gn_rpc_holder *h, size_t bytes);
 bool gn_rpc_budget_is_half_used(const struct gn_rpc_budget *b);
+/* The backlogs always have a quarter of the budget, because other buffers of stalled clients can occupy half of it. */
+bool gn_rpc_budget_has_full_backlogs(const struct gn_rpc_budget *b);
 bool gn_rpc_budget_is_exceeded(const struct gn_rpc_budget *b); /* Returns false if there is only one holder. */
 /* Returns true if the holder may have `bytes` bytes. The only holder may exceed the budget, so that a small budget
  * permits every request. */
