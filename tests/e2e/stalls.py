@@ -172,6 +172,40 @@ def the_subscriber_that_is_furthest_behind_loses_first():
         check(lost > 0 and f"ghostnet_topic_dropped_total {lost}\n".encode() in node.ask("GET", "/metrics")[-1], f"{lost} losses are not counted")
 
 
+def a_stalled_redis_subscriber_leaves_room_for_other_backlogs():
+    with limited_node() as node:
+        stalled, brief, publisher = redis(node), subscribe(node, "new"), redis(node)
+        stalled.call("SUBSCRIBE old")
+        for topic in ["old"] * 560 + ["new"] * 100:
+            publisher.call(["PUBLISH", topic, "x" * 15000])
+        check(count_messages(brief, 100) == 100, "the stalled subscriber has caused a loss for the other one")
+
+
+@extended
+def a_slow_member_receives_a_backlog_from_one_member():
+    def is_complete(member):
+        return member.json("GET", "/v1/spaces")["spaces"][-1]["entries"] == 201
+
+    def has_caught_up():
+        states.update(m["state"] for n in swarm.nodes for m in n.json("GET", "/v1/spaces/app/members")["members"])
+        return is_complete(slow)
+
+    with Swarm() as swarm:
+        node, states = start(swarm, None), set()
+        for member in swarm.start(2) + swarm.start(1, env={**os.environ, "GHOSTNET_SET_LIMITS_DOWN": "2MB"}):
+            member.json("POST", "/v1/spaces", {"ticket": node.json("POST", "/v1/spaces/app/tickets", {})["ticket"]})
+        check(node.ask("PUT", "/v1/kv/app/first?wait=4", b"v")[0] < 300, "the members were not reached")
+        slow = swarm.nodes[-1]
+        for i in range(200):
+            node.ask("PUT", f"/v1/kv/app/k{i}", bytes(60000))
+        wait_for("the fast members", lambda: all(map(is_complete, swarm.nodes[:3])), 60)
+        slow.json("GET", "/v1/spaces/app/members?ask=1")  # This request starts a sync with every member.
+        wait_for("the backlog", has_caught_up, 60)
+        copies = slow.json("GET", "/v1/node")["bytes_in"] / 12e6
+        check(copies < 1.6 and states <= {"reached", "connecting"}, f"{copies:.1f} copies have arrived, and the members were {states}")
+        return f"{copies:.2f} copies"
+
+
 @extended
 def a_program_may_fall_behind_by_the_budget_of_the_topics():
     with Swarm() as swarm:
@@ -196,4 +230,5 @@ if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
+         a_stalled_redis_subscriber_leaves_room_for_other_backlogs, a_slow_member_receives_a_backlog_from_one_member,
          stalled_uploads_are_refused_and_then_disconnected, stalled_subscribers_lose_messages_or_their_connection, large_redis_commands_take_turns)

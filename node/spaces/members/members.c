@@ -1079,6 +1079,21 @@ void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const stru
         gn_alarm_within(ms->env->tick, GN_SPACES_SOON);
 }
 
+void gn_members_postponed(struct gn_members *ms, const struct gn_id *id)
+{
+    struct gn_member *m = find_record(ms, id);
+    if (!m || m->candidate) {
+        gn_members_failed(ms, id, GN_E_REFUSED);
+        return;
+    }
+    if (is_failure(m->reach))
+        set_reach(m, GN_MEMBER_REPORTED);
+    m->behind = true;
+    m->silent = false;
+    m->polled_at = 0;
+    m->after = gn_os_clock_now() + gn_rng_jitter(ms->env->rng, gn_time_max(GN_SECONDS(1), m->rtt), 25);
+}
+
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err)
 {
     const gn_time_us now = gn_os_clock_now();

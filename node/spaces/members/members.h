@@ -319,6 +319,8 @@ void gn_members_retry(struct gn_members *ms);
 void gn_members_synced(struct gn_members *ms, const struct gn_id *id, const struct gn_member_sync *sync);
 /* Records that a session started by this node has failed, and schedules a retry with back-off. */
 void gn_members_failed(struct gn_members *ms, const struct gn_id *id, enum gn_err err);
+/* Schedules a retry of a session that either side has postponed. The member has responded, so nothing has failed. */
+void gn_members_postponed(struct gn_members *ms, const struct gn_id *id);
 /* Returns why this replica lacks entries that a member has offered, or GN_KV_REFUSALS if it lacks none. */
 enum gn_kv_refusal gn_members_why_incomplete(const struct gn_members *ms);
 /* Records that the member has stored all of this node's writes up to `change`. */

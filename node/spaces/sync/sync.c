@@ -23,6 +23,7 @@
 #include "node/spaces/replica/repair.h"
 #include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/intake.h"
+#include "node/spaces/sync/overlap.h"
 #include "node/spaces/sync/source.h"
 #include "node/spaces/sync/verify.h"
 #include "node/spaces/write/push.h"
@@ -43,6 +44,8 @@
 /* After CATCH_UP_GRACE, a sync keeps blocking the other members only if it delivers this many new entries per
  * second. */
 #define CATCH_UP_RATE_MIN 100U
+/* This reset code asks a member to sync later, because another member is delivering the same entries. */
+#define CODE_POSTPONED ((enum gn_link_code)5)
 #define DIAL_MAX GN_SECONDS(45)
 #define LOG_INTERVAL GN_MINUTES(1)
 /* A member of an older release waits at most this long while this node signs its grouped entries again. */
@@ -79,6 +82,7 @@ struct gn_sync_space {
     gn_time_us logged_at;
     char store_problem[160]; /* The reason why this node last failed to store received entries. */
     uint64_t taken;          /* Number of entries that all syncs have stored, excluding pushes. */
+    struct gn_overlap overlap;
 };
 
 /* One stream to another member, with its sync session. The exchange lives until the stream is closed and all of its
@@ -125,6 +129,8 @@ struct exchange {
     gn_wall_s claim;       /* The result of gn_absence_claim when the session was opened. */
     uint64_t taken_before; /* The value of space->taken at that time. */
     struct gn_purge_sync purge;
+    struct gn_overlap_sample sample;
+    bool is_postponed; /* True if either side has ended the sync with CODE_POSTPONED. */
 };
 
 static void set_space_problem(struct gn_sync_space *sp, const char *event, const char *text)
@@ -206,10 +212,12 @@ static bool is_silent_with(const struct gn_sync_space *sp, const struct gn_id *i
 
 /* Returns true if the replica is catching up from a member other than `except`. After a node was offline, all
  * members sync with it together, and each would send the same entries. The node therefore completes one exchange and
- * makes the other members retry later. */
+ * makes the other members retry later. At other times, only a member that has sent duplicates waits (overlap.h). */
 static bool is_catching_up(const struct gn_sync_space *sp, const struct gn_id *except)
 {
     const gn_time_us now = gn_os_clock_now();
+    if (gn_overlap_is_postponed(&sp->overlap, except))
+        return true;
     if (!gn_members_were_offline(sp->members))
         return false;
     GN_LIST_FOR (n, &sp->sync->exchanges) {
@@ -375,9 +383,12 @@ static void note_end(struct exchange *m, enum gn_err err, bool equal)
     const bool has_other_exchange = has_exchange_with(m->space, &m->peer.id);
     /* An exchange that either side closed in favour of another exchange does not count as a failure. */
     const bool failed = m->begins && !m->superseded && !has_other_exchange;
+    gn_overlap_end(&m->space->overlap, &m->sample);
     gn_members_set_meeting(members, &m->peer.id, has_other_exchange);
     if (equal)
         note_completed(m);
+    else if (m->is_postponed)
+        gn_members_postponed(members, &m->peer.id);
     else if (failed)
         gn_members_failed(members, &m->peer.id, err ? err : GN_E_CLOSED);
     GN_LOG(m->sync->env->log, GN_LOG_DEBUG, "spaces.sync.done",
@@ -389,6 +400,7 @@ static void note_end(struct exchange *m, enum gn_err err, bool equal)
 static void on_exchange_closed(void *user, enum gn_err err)
 {
     struct exchange *m = user;
+    m->is_postponed |= err == GN_E_REFUSED && gn_link_peer_code(m->stream) == CODE_POSTPONED;
     m->stream = NULL;
     const bool equal = !m->has_departed && m->session && gn_kv_session_is_over(m->session);
     if (equal && !err && !m->begins && !m->is_push)
@@ -503,7 +515,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
 }
 
 /* Finds the space for which the peer's first frame proves membership, and opens a session for it. Returns GN_OK
- * without a session if the sync is refused as a duplicate of one that this node started. */
+ * without a session if the sync is postponed, or is refused as a duplicate of one that this node started. */
 static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_HELLO])
 {
     GN_LIST_FOR (n, &m->sync->spaces) {
@@ -518,7 +530,11 @@ static enum gn_err identify_space(struct exchange *m, const uint8_t hello[GN_KV_
             gn_link_abort(m->stream, GN_LINK_DONE);
             return GN_OK;
         }
-        enum gn_err err = is_catching_up(sp, &m->peer.id) ? GN_E_FULL : open_session(m, sp, &config);
+        if (is_catching_up(sp, &m->peer.id)) {
+            gn_link_abort(m->stream, CODE_POSTPONED);
+            return GN_OK;
+        }
+        enum gn_err err = open_session(m, sp, &config);
         if (!err)
             end_needless_exchanges(m);
         return err;
@@ -579,6 +595,20 @@ static void record_entry_result(struct exchange *m, enum gn_err verdict)
     gn_kv_session_judged(m->session, verdict);
 }
 
+/* A member of an earlier release is not interrupted, because it would take CODE_POSTPONED for a refusal. */
+static void record_item_result(struct exchange *m, enum gn_err err, size_t bytes)
+{
+    record_entry_result(m, err);
+    if (m->is_push || !is_exchange_active(m))
+        return;
+    if (!err)
+        gn_overlap_stored(&m->space->overlap, &m->sample, bytes);
+    m->is_postponed = err == GN_E_STALE && gn_kv_session_is_peer_current(m->session) &&
+                      gn_overlap_duplicate(&m->space->overlap, &m->sample, bytes, &m->peer.id);
+    if (m->is_postponed)
+        gn_link_abort(m->stream, CODE_POSTPONED);
+}
+
 /* Decodes an item, and finds out whether its writer is being revoked and this node still accepts that writer's entries
  * from this member. */
 static enum gn_err prepare_intake(const struct exchange *m, struct gn_intake *in, struct gn_slice item)
@@ -622,9 +652,11 @@ static void on_batch_verified(struct gn_verify_batch *p)
     m->verifying--;
     const bool may = !gn_group_is_closing(m->sync->env->group) && !m->space->leaving;
     for (size_t i = 0; i < p->len; i++)
-        record_entry_result(m, !p->items[i].is_valid ? GN_E_AUTH
-                               : may                 ? store_entry(m, p->items[i].bytes)
-                                                     : GN_E_CLOSED);
+        record_item_result(m,
+                           !p->items[i].is_valid ? GN_E_AUTH
+                           : may                 ? store_entry(m, p->items[i].bytes)
+                                                 : GN_E_CLOSED,
+                           p->items[i].bytes.len);
     if (m->stream)
         gn_link_consume(m->stream, p->credit);
     gn_alloc_free(m->sync->env->alloc, p);
@@ -653,7 +685,7 @@ static void receive_entry(struct exchange *m, struct gn_slice entry)
     if (!err)
         err = is_direct ? store_intake(m, &in) : gn_intake_weigh(m->space->replica, &in);
     if (err || is_direct) {
-        record_entry_result(m, err);
+        record_item_result(m, err, entry.len);
         return;
     }
     if (!m->batch) { /* Without reopening, every small packet would allocate a batch while the workers are busy. */
@@ -698,6 +730,7 @@ static void note_hello(struct exchange *m, const struct gn_kv_event *event)
     gn_old_releases_observe(m->space->replica, m->space->members, &m->peer.id, gn_kv_session_is_peer_older(m->session));
     m->superseded |= is_catching_up(m->space, &m->peer.id);
     m->authenticated_at = gn_os_clock_now();
+    gn_overlap_start_sample(&m->space->overlap, &m->sample);
     m->lost = gn_spaces_store_lost(m->sync->store); /* A batch that failed during the dial is irrelevant. */
 }
 
