@@ -147,6 +147,8 @@ def a_forced_takeover_does_not_wait_for_the_lost_owners_files():
         say(server.node, "limits", "down=100KB")
         (desk.root / "video").write_bytes(os.urandom(5_000_000))
         wait_for("the download", lambda: server.status()["pending_bytes"])
+        desk.folder("pause")
+        wait_for("the author's name", lambda: "written by the member desk" in server.folder("status"), 60)
         desk.node.kill()
         check(not json.loads(server.folder("takeover", "--yes", "--force", "--json"))["keeps_history"], "the lost file is still listed")
         check(server.reach("alone")["files"] == 1, f"{server.status()}")

@@ -29,9 +29,10 @@ static const char *find_folder_path(const json_t *folders, const char *id)
 /* Returns the position of the short id that follows `word` in `text`, or NULL. */
 static const char *find_short_id(const char *text, const char *word)
 {
-    const char *at = strstr(text, word);
-    return at && strspn(at + strlen(word), "abcdefghijklmnopqrstuvwxyz234567") == SHORT_ID_LEN ? at + strlen(word)
-                                                                                               : NULL;
+    for (const char *at = strstr(text, word); at; at = strstr(at + 1, word))
+        if (strspn(at + strlen(word), "abcdefghijklmnopqrstuvwxyz234567") == SHORT_ID_LEN)
+            return at + strlen(word);
+    return NULL;
 }
 
 void gn_cli_folder_insert_names(struct gn_cli *cli, json_t *items, const char *field)
