@@ -95,7 +95,7 @@ enum gn_err gn_folder_engine_new(struct gn_folder_engine **out, const struct gn_
     e->index.store = &e->store;
     gn_folder_actors_init(&e->index.actors, &e->store, hash_key);
     gn_folder_groups_init(&e->groups, &e->index, &e->rng);
-    e->groups.keeps_own_ranks = config->is_successor;
+    e->groups.follows_takeover = config->is_successor;
     gn_folder_author_init(&e->author, &e->groups, &config->member, config->writable);
     gn_folder_tree_init(&e->tree, &e->store, &config->disk, &config->folder);
     gn_folder_dirty_init(&e->dirty, config->alloc);

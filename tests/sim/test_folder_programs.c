@@ -139,7 +139,46 @@ TEST(the_git_index_of_the_latest_commit_wins_even_if_it_was_written_before_that_
     assert_string_equal(inode_at(b, ".git/index").data, "fix");
 }
 
+TEST(work_that_the_new_owner_has_missed_wins_against_git_status_and_an_unchanged_save)
+{
+    put(c, ".git/index", "first");
+    put(c, ".git/logs/HEAD", "first");
+    put(c, "note", "first");
+    settle();
+    gn_fmember_replace_folder(a, 1);
+    put(c, ".git/index", "fix");
+    put(c, ".git/logs/HEAD", "fix");
+    put(c, "note", "fix");
+    settle();
+    put(a, ".git/index", "status");
+    put(a, "note", "first");
+    settle();
+    gn_fmember_replace_folder(b, 1);
+    settle();
+    assert_string_equal(inode_at(a, ".git/index").data, "fix");
+    assert_string_equal(inode_at(a, "note").data, "fix");
+}
+
+TEST(a_log_that_another_member_publishes_again_stays_with_its_database)
+{
+    share_database();
+    gn_fmember_replace_folder(a, 1);
+    put(c, "x.db-wal", "1rows");
+    put(a, "x.db", DB "2");
+    settle();
+    gn_fmember_replace_folder(b, 1);
+    restart(b); /* The repair now lowers ranks, as it does after a rekey. */
+    b->disk.open_inode = inode_at(b, "x.db").stat.inode;
+    settle();
+    assert_string_equal(problems(a), "x.db-wal:foreign_log");
+    b->disk.open_inode = 0;
+    run(GN_SECONDS(70));
+    EXPECT_TREE(a, "x~=" DB "1 x~=1rows x.db=" DB "2");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(work_that_the_new_owner_has_missed_wins_against_git_status_and_an_unchanged_save),
+    CASE(a_log_that_another_member_publishes_again_stays_with_its_database),
     CASE(the_log_of_a_crashed_program_arrives_and_follows_its_database),
     CASE(a_log_of_a_replaced_database_waits_and_then_gets_a_copy_of_that_database),
     CASE(two_logs_of_one_database_each_keep_that_database),

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "overlay/folder/companion.h"
 #include "overlay/folder/index/history.h"
 #include "overlay/folder/index/plan.h"
 #include "overlay/folder/index/problems.h"
@@ -564,8 +565,8 @@ void gn_folder_groups_list_removals(struct gn_folder_groups *g, gn_folder_deleti
 /* The treatment of a record that loses its last batch. */
 enum release {
     DROP,
-    MOVE,   /* A compaction or a takeover sends the record again. */
-    RESCUE, /* The record is sent again with rank 0, because its author may have been revoked or removed. */
+    MOVE,   /* A compaction sends the record again. */
+    RESCUE, /* The record is sent again, and gets rank 0 if must_demote returns true. */
     UNDO,   /* The record of a revoked writer is dropped, and its file becomes a conflict copy. */
 };
 
@@ -612,6 +613,18 @@ static bool prepare_undo(struct gn_folder_groups *g, const struct gn_folder_row 
            send_as_conflict(g, row->path + gn_folder_path_is_rules(row->path), *r);
 }
 
+/* A rescued version loses conflicts, because its author may have been revoked or removed. A takeover keeps the ranks of
+ * the files on this disk, and a log always keeps the rank that identifies its database. */
+static bool must_demote(const struct gn_folder_groups *g, const struct gn_folder_row *row,
+                        const struct gn_folder_record *r)
+{
+    struct gn_folder_relative anchor;
+    const bool is_bound_log = gn_folder_companion_is_bound(r->rank) && gn_folder_companion_anchor(&anchor, row->path) &&
+                              anchor.kind == GN_FOLDER_COMPANION_LOG;
+    return can_lose_conflict(r) && !is_bound_log &&
+           !(g->follows_takeover && gn_folder_content_eq(&row->base.content, &r->content));
+}
+
 /* Takes one copy of the current record out of the index. */
 static void release_record(struct gn_folder_groups *g, const struct gn_folder_batch *b, enum release how)
 {
@@ -628,7 +641,7 @@ static void release_record(struct gn_folder_groups *g, const struct gn_folder_ba
         return;
     if (how == UNDO)
         how = r->copies > 1U || prepare_undo(g, &row, &record) ? DROP : RESCUE;
-    if (how == RESCUE && can_lose_conflict(&record))
+    if (how == RESCUE && must_demote(g, &row, &record))
         record.rank = 0;
     r->copies--;
     if (r->copies == 0 ? how != DROP : how == MOVE && is_demoted(&record)) {
@@ -719,14 +732,15 @@ bool gn_folder_groups_repair(struct gn_folder_groups *g, bool writable)
     struct gn_folder_cursor c = gn_folder_store_cursor(s, gn_folder_key_table(GN_FOLDER_T_BROKEN));
     while (work < STEP_RECORDS && gn_folder_store_next(s, &c)) {
         const struct group group = load_group(s, last_number(&c));
-        const enum release again = group.own && g->keeps_own_ranks ? MOVE : RESCUE;
-        const enum release how = !writable ? DROP : c.value.len > 0 ? UNDO : again;
+        const enum release how = !writable ? DROP : c.value.len > 0 ? UNDO : RESCUE;
         if (must_stay(s, &group, writable))
             continue;
         /* The compaction has already released the records of a retired group. */
         work += is_in(s, GN_FOLDER_T_RETIRED, group.id) ? 1U : release_group(g, group.id, how);
         drop_group(s, group.id);
     }
+    if (gn_folder_store_count(s, GN_FOLDER_T_BROKEN) == 0)
+        g->follows_takeover = false;
     if (work >= STEP_RECORDS || gn_folder_store_count(s, GN_FOLDER_T_ORPHANED) == 0)
         return work < STEP_RECORDS;
     if (gn_folder_store_count(s, GN_FOLDER_T_READY) > 0) /* Those groups may contain the orphaned records. */

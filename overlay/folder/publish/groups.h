@@ -17,7 +17,7 @@ struct gn_folder_groups {
     uint64_t output_serial;   /* The last entry of the outbox that was output in this run. */
     uint32_t unacked;
     uint64_t compact_next; /* The group at which a compaction continues. */
-    bool keeps_own_ranks;  /* A repair does not lower the ranks in the groups that this database has created. */
+    bool follows_takeover; /* True from a takeover until the groups that the new space lacks are repaired. */
 };
 
 void gn_folder_groups_init(struct gn_folder_groups *g, struct gn_folder_index *index, struct gn_rng *rng);
