@@ -12,6 +12,7 @@ import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 import libswarm  # noqa: E402 - the path comes first
+from folders import Member, say, settle  # noqa: E402
 from libsend import Machine  # noqa: E402
 from libstreams import Echo  # noqa: E402
 from libswarm import Node, Swarm, check, main, wait_for  # noqa: E402
@@ -168,7 +169,33 @@ def send_and_receive_work_both_ways():
         check((earlier.home / "text.txt").read_text() == "hello", "the text did not arrive as a file")
 
 
+def a_synced_folder_converges_after_a_takeover_by_either_release() -> str | None:
+    if b"takeover" not in subprocess.run([OLD, "help", "folder"], capture_output=True).stdout:
+        return "SKIPPED: the earlier release has no takeover"
+    for nodes in (old[0], new[0], old[1]), (new[2], old[2], new[3]):
+        owner, successor, member = (Member(node, f"{node.dir}-Notes") for node in nodes)
+        for node, other in itertools.permutations(nodes, 2):
+            say(node, "peers", "name", f"n{other.index}", other.id)
+        owner.root.mkdir()
+        (owner.root / "note").write_text("first")
+        owner.folder("add")
+        for device in successor, member:
+            owner.folder("offer", device.node.id, "--write")
+            say(device.node, "folder", "accept", owner.root.name, device.root)
+        wait_for("all members", lambda: sum(m["reached"] for m in successor.status()["members"]) == 2, 60)
+        settle(successor, owner, member)
+        owner.folder("pause")
+        successor.folder("takeover", "--yes")
+        (successor.root / "note").write_text("successor")
+        (member.root / "note").write_text("member")
+        say(member.node, "folder", "accept", successor.root.name, member.root, "--replace")
+        texts = sorted(text for text, _ in settle(member, successor).values())
+        check(texts == [b"member", b"successor"], f"expected both edits, got {texts}")
+    return None
+
+
 with Swarm() as mixed:
     old, new = start(mixed)
     main(values_of_both_are_read_by_all, small_and_large_files_are_fetched_both_ways, topics_reach_both, a_space_of_one_is_written_by_the_other,
-         a_folder_and_its_update_reach_both, streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways)
+         a_folder_and_its_update_reach_both, streams_work_between_all_programs_and_nodes, send_and_receive_work_both_ways,
+         a_synced_folder_converges_after_a_takeover_by_either_release)
