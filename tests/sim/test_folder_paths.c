@@ -238,7 +238,27 @@ TEST(a_new_date_for_another_users_file_blocks_nothing_and_is_not_undone)
     assert_int_equal(inode_at(c, "x").stat.mtime_ns, DAY_NS);
 }
 
+TEST(a_file_that_is_renamed_back_replaces_an_unavailable_version_during_its_download)
+{
+    put(a, "x", "1");
+    settle();
+    put(a, "x", "2");
+    gn_fswarm_run(&swarm, GN_SECONDS(1), 0);
+    gn_fswarm_sync(a, b);
+    gn_fmember_stop(a);
+    b->holds_fetches = true;
+    mv(b, "x", "y");
+    run(GN_SECONDS(3));
+    mv(b, "y", "x");
+    run(GN_SECONDS(3));
+    b->holds_fetches = false;
+    run(GN_SECONDS(1));
+    EXPECT_TREE(c, "x=1");
+    assert_string_equal(problems(b), "");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(a_file_that_is_renamed_back_replaces_an_unavailable_version_during_its_download),
     CASE(a_new_date_for_another_users_file_blocks_nothing_and_is_not_undone),
     CASE(unavailable_content_leaves_the_old_file_and_names_the_author),
     CASE(a_fetch_that_fails_just_after_a_sync_is_soon_repeated),
