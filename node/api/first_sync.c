@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/os_clock.h"
 #include "node/spaces/service.h"
 
 #define DELAYED_BYTES_MAX ((size_t)32 << 20) /* Limit on the copies of all waiting requests. */
@@ -26,6 +27,7 @@ struct delayed {
         gn_api_batch_fn batch;
         gn_api_list_fn list;
     } resume;
+    gn_time_us deadline; /* The end of the request's timeout if the replica was starting, or 0. */
     size_t size;
     uint8_t *text;                      /* The free space after `items`, for the keys and values. */
     struct gn_api_kv_operation items[]; /* The operations of a batch. */
@@ -61,6 +63,12 @@ static void fail_delayed(const struct gn_node *n, struct gn_api_call *call, cons
                     "was changed. Try again in ten seconds");
 }
 
+/* Returns the seconds that remain for the wait for replicas. The result is rounded up, because 0 selects a default. */
+static uint64_t remaining_timeout_s(const struct delayed *d, uint64_t timeout_s)
+{
+    return d->deadline ? gn_time_sub(d->deadline, gn_os_clock_now()) / GN_SECONDS(1) + 1U : timeout_s;
+}
+
 static void resume_request(struct delayed *d)
 {
     switch (d->kind) {
@@ -68,9 +76,11 @@ static void resume_request(struct delayed *d)
         d->resume.get(d->node, d->call, &d->req.get);
         return;
     case WRITE:
+        d->req.write.timeout_s = remaining_timeout_s(d, d->req.write.timeout_s);
         d->resume.write(d->node, d->call, &d->req.write);
         return;
     case BATCH:
+        d->req.batch.timeout_s = remaining_timeout_s(d, d->req.batch.timeout_s);
         d->resume.batch(d->node, d->call, &d->req.batch);
         return;
     case LIST:
@@ -87,8 +97,8 @@ static void on_waited(struct gn_api_call *wait, enum gn_err err, const char *det
     d->node->delayed_bytes -= d->size;
     if (err && err != GN_E_TIMEOUT)
         gn_api_fail(d->call, err, detail);
-    else if (d->kind != LIST && awaits_missed_writes(d->node, &d->space))
-        fail_delayed(d->node, d->call, &d->space);
+    else if (d->kind != LIST && gn_api_awaits_first_sync(d->node, &d->space))
+        gn_api_fail_incomplete(d->call);
     else
         resume_request(d);
     free(d);
@@ -128,6 +138,8 @@ static void copy_text(struct delayed *d, struct gn_slice *text)
 static void start_waiting(struct delayed *d, const struct gn_id *space, uint64_t timeout_s)
 {
     d->space = *space;
+    if (timeout_s > 0 && timeout_s <= UINT32_MAX && gn_spaces_state(d->node->spaces, space).is_starting)
+        d->deadline = gn_os_clock_now() + GN_SECONDS(timeout_s);
     d->wait = (struct gn_api_call){.finish = on_waited, .asker = d};
     d->call->work = d;
     d->call->cancel = on_delayed_cancel;

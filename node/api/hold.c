@@ -159,21 +159,14 @@ static void on_renewal_due(void *data)
     store_key(data);
 }
 
-static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+static void start_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
     struct gn_node *n = node;
-    const uint64_t ttl_s = req->ttl_s ? req->ttl_s : GN_API_KV_HOLD_TTL_S;
-    if (ttl_s < GN_API_KV_HOLD_TTL_MIN_S || ttl_s > GN_RECORD_TTL_MAX) {
-        gn_api_fail(call, GN_E_INVALID, "invalid time to live for a held key: expected 2 seconds to 48 hours");
-        return;
-    }
     if (n->closing || n->holds_len == HOLDS_MAX) {
         gn_api_fail(call, n->closing ? GN_E_CLOSED : GN_E_LIMIT,
                     n->closing ? NULL : "this node already holds 16384 keys, which is the limit");
         return;
     }
-    if (gn_api_delay_hold(n, call, req, kv_hold))
-        return;
     struct hold *h = calloc(1, sizeof *h + req->key.len + req->value.len);
     if (!h) {
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
@@ -183,7 +176,7 @@ static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv
     h->node = n;
     h->call = call;
     h->req = *req;
-    h->req.ttl_s = ttl_s;
+    h->req.ttl_s = req->ttl_s ? req->ttl_s : GN_API_KV_HOLD_TTL_S;
     h->req.key.data = h->bytes;
     h->req.value.data = h->bytes + req->key.len;
     if (req->key.len > 0)
@@ -197,6 +190,15 @@ static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv
     call->work = h;
     call->cancel = on_hold_cancel;
     store_key(h);
+}
+
+static void kv_hold(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    struct gn_node *n = node;
+    if (req->ttl_s > 0 && (req->ttl_s < GN_API_KV_HOLD_TTL_MIN_S || req->ttl_s > GN_RECORD_TTL_MAX))
+        gn_api_fail(call, GN_E_INVALID, "invalid time to live for a held key: expected 2 seconds to 48 hours");
+    else if (n->closing || !gn_api_delay_hold(n, call, req, start_hold))
+        start_hold(n, call, req);
 }
 
 const struct gn_api_ops gn_api_hold_ops = {.kv_hold = kv_hold};

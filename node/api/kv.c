@@ -109,16 +109,26 @@ static void write_key(struct gn_node *n, struct gn_api_call *call, const struct 
     gn_signed_write_write(n, call, &write, on_kv_written);
 }
 
+static void put_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    write_key(node, call, req, false, false);
+}
+
+static void delete_key_now(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
+{
+    write_key(node, call, req, true, false);
+}
+
 static void kv_put(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    if (!gn_api_delay_write(node, call, req, false, kv_put))
-        write_key(node, call, req, false, false);
+    if (!gn_api_delay_write(node, call, req, false, put_key_now))
+        put_key_now(node, call, req);
 }
 
 static void kv_del(void *node, struct gn_api_call *call, const struct gn_api_kv_write *req)
 {
-    if (!gn_api_delay_write(node, call, req, true, kv_del))
-        write_key(node, call, req, true, false);
+    if (!gn_api_delay_write(node, call, req, true, delete_key_now))
+        delete_key_now(node, call, req);
 }
 
 void gn_api_kv_write(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write *req, bool tombstone)

@@ -3,6 +3,11 @@
 #include "node/api/api.h"
 #include "node/api/first_sync.h"
 
+static void write_batch_now(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req)
+{
+    gn_spaces_write_batch(((struct gn_node *)node)->spaces, call, req);
+}
+
 static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_kv_batch *req)
 {
     struct gn_node *n = node;
@@ -10,8 +15,8 @@ static void kv_batch(void *node, struct gn_api_call *call, const struct gn_api_k
         gn_api_fail(call, GN_E_INVALID,
                     "a batch needs a replicated space, because this node's own keys are separate DHT records. Create a "
                     "space with 'kv space new'");
-    else if (!gn_api_delay_batch(n, call, req, kv_batch))
-        gn_spaces_write_batch(n->spaces, call, req);
+    else if (!gn_api_delay_batch(n, call, req, write_batch_now))
+        write_batch_now(n, call, req);
 }
 
 static void read_page(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)

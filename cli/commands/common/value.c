@@ -43,12 +43,13 @@ int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, stru
 {
     char seconds[24];
     const char *wait = gn_cli_value(cli, "wait");
-    if (!wait)
-        return GN_EXIT_DONE;
-    if (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait))
+    const bool may_await_sync =
+        (request->headers_len > 0 || strcmp(request->method, "DELETE") == 0) && gn_cli_value(cli, "space");
+    if (wait && (strspn(wait, "0123456789") != strlen(wait) || strlen(wait) > 3 || strspn(wait, "0") == strlen(wait)))
         return gn_cli_fail(GN_EXIT_USAGE, "invalid --wait '%.40s': expected a number of nodes, such as 3", wait);
-    gn_rpc_target_query(target, "wait", gn_slice_str(wait));
-    if (cli->timeout_us) {
+    if (wait)
+        gn_rpc_target_query(target, "wait", gn_slice_str(wait));
+    if (cli->timeout_us && (wait || may_await_sync)) {
         (void)snprintf(seconds, sizeof seconds, "%llu", gn_cli_whole_seconds(cli->timeout_us));
         gn_rpc_target_query(target, "timeout", gn_slice_str(seconds));
         request->timeout_us = gn_time_add(cli->timeout_us, GN_SECONDS(3));

@@ -14,8 +14,9 @@
 int gn_cli_read_ttl(const struct gn_cli *cli, uint64_t *ttl_s);
 /* Adds the value of --ttl, if given, to the query string of `target`. */
 int gn_cli_add_ttl(const struct gn_cli *cli, struct gn_rpc_target *target);
-/* Adds --wait and --timeout, if --wait is given, to the query string of `target`. The request's own timeout is set
- * slightly longer, so that the node's more precise error arrives first. */
+/* Adds --wait to the query string of `target`. Also adds --timeout if the node may wait for members, as it does for a
+ * deletion or a conditional header after a restart. The request's own timeout is then set slightly longer, so that the
+ * node's response arrives first. */
 int gn_cli_add_wait(const struct gn_cli *cli, struct gn_rpc_target *target, struct gn_rpc_request *request);
 /* Sends `value` as the body of `request` to `target`. The caller releases *answer with json_decref. */
 int gn_cli_send_value(struct gn_cli *cli, struct gn_rpc_request *request, const struct gn_rpc_target *target,
