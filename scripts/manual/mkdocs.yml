@@ -8,7 +8,7 @@ theme:
   name: material
   custom_dir: theme
   font: false # The theme would load its fonts from the network.
-  features: [navigation.tabs, navigation.sections]
+  features: [navigation.tabs, navigation.sections, toc.integrate] # One side bar leaves more width for code.
 extra:
   generator: false
 extra_css: [manual.css]
@@ -39,7 +39,6 @@ nav:
       - Guides:
           - docs/guides/swarm.md
           - docs/recipes/fleet.md
-          - docs/recipes/backups.md
           - docs/recipes/public-node.md
       - Reference:
           - docs/reference/swarm.md
@@ -76,6 +75,7 @@ nav:
   - Operate:
       - Guides:
           - docs/operate/operating.md
+          - docs/recipes/backups.md
           - docs/operate/security.md
           - docs/operate/upgrading.md
           - docs/guides/access.md
