@@ -129,7 +129,7 @@ bool gn_netsize_is_crowded(const struct gn_netsize *s, const uint32_t *distance,
      * lookups. The limits are quantiles of the Poisson distribution, less 20% for the error of the size estimate. */
     static const struct {
         unsigned rank, tenths;
-    } limits[] = {{8, 11}, {12, 26}, {16, 45}, {24, 85}, {32, 132}, {40, 182}};
+    } limits[] = {{8, 11}, {12, 26}, {16, 45}, {20, 64}, {24, 85}, {32, 132}, {40, 182}};
 
     for (unsigned i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         if (limits[i].rank <= len && distance[limits[i].rank - 1U] < gn_netsize_reach(s, limits[i].tenths)) {

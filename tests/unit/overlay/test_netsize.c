@@ -169,6 +169,13 @@ static void cluster_is_noticed_and_chance_is_not(void **state)
     print_message("%u of 5000 false alarms; %u of 5000 crowds noticed\n", false_alarms, noticed);
     assert_true(false_alarms <= 5);
     assert_true(noticed >= 4950);
+
+    uint32_t spread[20]; /* These ids fill a natural hole of six mean gaps, so the first 16 are not improbable. */
+    for (unsigned i = 0; i < 20; i++) {
+        spread[i] = gn_netsize_reach(&s, 3U * (i + 1U));
+    }
+    assert_false(gn_netsize_is_crowded(&s, spread, 16));
+    assert_true(gn_netsize_is_crowded(&s, spread, 20));
 }
 
 static void reach_holds_as_many_as_are_asked_for(void **state)
