@@ -7,7 +7,7 @@ struct gn_topics_subscription;
 enum gn_topics_role {
     GN_TOPICS_SEEKER,   /* A member may be missing, so this node searches and announces as usual. */
     GN_TOPICS_DELEGATE, /* This node stays listed for new members, and occasionally searches for a split. */
-    GN_TOPICS_RESTING,  /* A neighbour leads to a delegate, so this node makes no lookups. */
+    GN_TOPICS_RESTING,  /* A neighbour leads to a delegate, so this node is not listed. */
 };
 
 /* Sets this node's role in the subscribed topic. The node keeps acting as a seeker while it has no neighbour, and for

@@ -140,6 +140,7 @@ struct gn_topics {
     struct gn_topic_streams streams;
     struct gn_addr own_addrs[16]; /* A ring of the addresses that this node has advertised since it started. */
     size_t own_addrs_next;
+    gn_time_us searched_at;  /* When the latest search for any topic started. */
     gn_time_us duplicate_at; /* When another node with this node's identity last responded, or 0 if none has. */
     /* The group is allocated separately, because it ends after the service has been freed. */
     struct gn_group *group;
@@ -225,7 +226,7 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
 #define ANNOUNCE_EVERY GN_MINUTES(27)
 #define ROLE_DELAY GN_MINUTES(10)
 #define DELEGATE_ANNOUNCE_EVERY GN_MINUTES(50)
-#define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate carries out the engine's next search. */
+#define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate searches before it announces. */
 #define DEFER_FIRST GN_SECONDS(45)        /* Longest time for which the first announcement waits for a search. */
 #define LISTED_ONE_IN 8U
 #define RETRY_FIRST GN_SECONDS(2)
@@ -449,7 +450,7 @@ static void topics_search(struct gn_topics *t, struct gn_topics_topic *topic)
     if (err)
         GN_LOG(t->config.log, GN_LOG_DEBUG, "topics.search", GN_F_ERR("err", err));
     else
-        topic->searched_at = gn_os_clock_now();
+        t->searched_at = topic->searched_at = gn_os_clock_now();
 }
 
 /* Carries out a search that the engine has requested. If no member is missing, a neighbour serves as the result. */
@@ -459,9 +460,7 @@ static void search_for_engine(struct gn_topics *t, const struct gn_id *target)
     struct gn_gossip_neighbour neighbour;
     if (!topic)
         return;
-    const enum gn_topics_role role = current_role(t, topic);
-    if (role == GN_TOPICS_SEEKER ||
-        (role == GN_TOPICS_DELEGATE && gn_time_sub(gn_os_clock_now(), topic->searched_at) >= DELEGATE_SEARCH_AFTER)) {
+    if (current_role(t, topic) == GN_TOPICS_SEEKER) {
         topics_search(t, topic);
         return;
     }
@@ -471,19 +470,29 @@ static void search_for_engine(struct gn_topics *t, const struct gn_id *target)
     (void)topics_step(t, &in);
 }
 
+/* A copy of this node announces itself in all its topics, so a regular search in any one topic reveals the copy. */
+static bool is_search_due(const struct gn_topics *t, const struct gn_topics_topic *topic, enum gn_topics_role role)
+{
+    const gn_time_us now = gn_os_clock_now();
+    return role == GN_TOPICS_SEEKER || gn_time_sub(now, t->searched_at) >= ANNOUNCE_EVERY ||
+           (role == GN_TOPICS_DELEGATE && gn_time_sub(now, topic->searched_at) >= DELEGATE_SEARCH_AFTER);
+}
+
 static void renew_announcement(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     const enum gn_topics_role role = current_role(t, topic);
     if (role == GN_TOPICS_RESTING) {
+        if (is_search_due(t, topic, role))
+            topics_search(t, topic);
         topic->is_unlisted = true;
-        topic->announce_at = GN_TIME_NEVER;
+        topic->announce_at = gn_time_add(gn_os_clock_now(), ANNOUNCE_EVERY);
     } else if (gn_topics_skips_announcement(topic->pace, gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0),
                                             &t->rng)) {
         defer_announcement(topic, gn_rng_jitter(&t->rng, ANNOUNCE_EVERY, 50));
     } else {
         /* Search before announcing, because the new announcement would overwrite the record of another node that
          * uses the same identity. */
-        if (role == GN_TOPICS_SEEKER)
+        if (is_search_due(t, topic, role))
             topics_search(t, topic);
         topics_announce(t, topic);
     }
@@ -723,8 +732,10 @@ static void on_duplicate_ping(void *data, const struct gn_op_event *event)
     t->duplicate_at = gn_os_clock_now();
     /* Announce again, so that the other node with this identity finds a record that is newer than its own start and
      * also logs a warning. */
-    if (topic)
+    if (topic) {
+        topic->role = GN_TOPICS_SEEKER;
         topic->announce_at = gn_time_add(t->duplicate_at, DUPLICATE_ANNOUNCE_DELAY);
+    }
     topics_arm(t);
 }
 

@@ -97,6 +97,31 @@ def an_idle_space_lists_one_member_and_stays_open_to_new_members() -> None:
     check(run["checks"]["joined"]["ok"] == 1 and 0 < lookups["max"] - lookups["min"] <= 16, run)
 
 
+@extended
+def idle_halves_of_a_space_find_each_other() -> None:
+    """The members join during a partition, with a ticket that names no node. Neither half misses a member or needs more neighbours."""
+    subprocess.run([PROGRAM, "-q", "secrets", "keys", "space"], check=True)
+    ticket = pathlib.Path("keys/owner.ticket").read_text().strip()  # With a write ticket, an incomplete half would keep searching.
+    run = result("run", scenario(f"""
+        async def until(minute): await asyncio.sleep(machine.begin + 60 * minute - machine.now)
+        async def count_keys(): return sum([await has_key(str(i)) for i in range(machine.count)])
+        async def has_key(key):
+            try: return bool(await space.get(key))
+            except ghostnet.NotFound: return False
+        await until(2)
+        space = await node.join_space({ticket!r}, "s")
+        await space.work_offline()
+        await space.put(str(machine.number), "v")
+        await until(15)
+        machine.gauge("keys", await count_keys())
+        while await count_keys() < machine.count:
+            await asyncio.sleep(300)
+        machine.check("healed", True)""", "[partition]\nkind = islands\ngroups = 2\nat = 1m\nfor = 15m\n", nodes=8),
+        "--duration", "70m")["workload"]
+    keys = run["gauges"]["keys"]
+    check((keys["min"], keys["max"]) == (4, 4) and run["checks"].get("healed") == {"count": 8, "ok": 8}, run)
+
+
 def the_workload_of_the_guide_runs_in_a_sweep() -> None:
     guide = (ROOT / "docs/guides/whole-nodes.md").read_text()
     for language, name in (("python", "chat.py"), ("ini", "chat.ini")):
@@ -828,6 +853,7 @@ with tempfile.TemporaryDirectory(prefix="gn-whole-") as temporary:
          an_uncaught_or_unretrieved_exception_fails_the_run, correct_python_passes,
          only_files_survive_a_restart_and_only_a_shutdown_cleans_up, clocks_and_random_numbers_follow_the_seed,
          an_interrupted_run_writes_a_valid_plan, a_sweep_counts_a_measured_zero, an_idle_space_lists_one_member_and_stays_open_to_new_members,
+         idle_halves_of_a_space_find_each_other,
          a_stream_has_the_bandwidth_of_the_scenario, a_partition_fails_the_pass_criteria, crashes_do_not_accumulate_memory,
          deliveries_that_never_happen_are_counted, the_shrinker_keeps_the_line_of_an_exception, an_incomplete_cleanup_or_finish_is_reported,
          every_report_has_the_warnings_of_its_runs, a_reduced_plan_that_passes_is_an_error, a_plan_has_only_actions_that_run,
