@@ -5,7 +5,7 @@ No member may send more than 2 kB/s, including IP and UDP headers, in any minute
 limit applies after half of the members were replaced. The owner then removes one member. The spaces are separate networks, and
 are measured during the same minutes. Before that, each of five writes must reach 200 members within one second.
 With --outage, the run instead kills ten of 200 members, which the owner must list within ten seconds, and then forgets them.
-With --removal, the run only removes one of 1,000 members, none of which were replaced.
+With --removal, the run only removes one of 1,000 members. With --replaced, it first replaces half of them.
 The data folders are created in TMPDIR, so all members share one disk. A complete run needs up to 8 GB of memory."""
 import argparse
 import contextlib
@@ -213,6 +213,7 @@ def main() -> int:
     parser.add_argument("--minutes", type=int, default=10, help="end each idle period this many minutes after the write")
     parser.add_argument("--outage", type=int, nargs="?", const=200, metavar="N", help="only list and forget ten killed members of N")
     parser.add_argument("--removal", type=int, nargs="?", const=1000, metavar="N", help="only remove one of N members")
+    parser.add_argument("--replaced", action="store_true", help="with --removal, first replace half of the members")
     parser.add_argument("--program", default=libswarm.PROGRAM, help="the ghostnet program to measure")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
@@ -220,6 +221,8 @@ def main() -> int:
         parser.error("expected at least 3 minutes and 3 members")
     if args.outage is not None and args.outage <= KILLED:
         parser.error(f"--outage: expected more than {KILLED} members")
+    if args.replaced and not args.removal:
+        parser.error("--replaced requires --removal")
     libswarm.PROGRAM = args.program
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
@@ -233,6 +236,8 @@ def main() -> int:
     if args.removal:
         with Swarm() as swarm:
             fleet = Fleet(swarm, args.removal)
+            if args.replaced:
+                fleet.replace_half()
             time.sleep(45)  # The lookups of the last members are still running.
             report.add(f"{fleet.size} members, removal", fleet.time_removal(), "s")
         return 0
