@@ -67,7 +67,7 @@ struct gn_topics_topic {
     enum gn_gossip_pace pace;
     enum gn_topics_role role;
     gn_time_us role_from;     /* When the role takes effect. */
-    gn_time_us searched_at;   /* When the latest search in the DHT started. */
+    gn_time_us searched_at;   /* When the latest search for the engine started. */
     bool is_unlisted;         /* This resting node has skipped its announcement. */
     unsigned announce_failed; /* The number of consecutive failed announcements. */
     bool announced_on_lan;    /* The latest announcement succeeded, but reached no node outside this node's LAN. */
@@ -226,7 +226,7 @@ static enum gn_topics_alone topics_why_alone(const struct gn_topics *t, const st
 #define ANNOUNCE_EVERY GN_MINUTES(27)
 #define ROLE_DELAY GN_MINUTES(10)
 #define DELEGATE_ANNOUNCE_EVERY GN_MINUTES(50)
-#define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate searches before it announces. */
+#define DELEGATE_SEARCH_AFTER GN_HOURS(2) /* After this time, a delegate carries out the engine's next search. */
 #define DEFER_FIRST GN_SECONDS(45)        /* Longest time for which the first announcement waits for a search. */
 #define LISTED_ONE_IN 8U
 #define RETRY_FIRST GN_SECONDS(2)
@@ -441,7 +441,8 @@ void gn_topics_set_members(struct gn_topics *t, gn_topics_members_fn members, vo
     t->members_owner = owner;
 }
 
-static void topics_search(struct gn_topics *t, struct gn_topics_topic *topic)
+/* Returns true if the search has started. */
+static bool topics_search(struct gn_topics *t, const struct gn_topics_topic *topic)
 {
     struct gn_command command = {
         .type = GN_CMD_GET_PROVIDERS, .flags = upkeep_flag(t, &topic->target), .target = topic->target};
@@ -450,7 +451,8 @@ static void topics_search(struct gn_topics *t, struct gn_topics_topic *topic)
     if (err)
         GN_LOG(t->config.log, GN_LOG_DEBUG, "topics.search", GN_F_ERR("err", err));
     else
-        t->searched_at = topic->searched_at = gn_os_clock_now();
+        t->searched_at = gn_os_clock_now();
+    return !err;
 }
 
 /* Carries out a search that the engine has requested. If no member is missing, a neighbour serves as the result. */
@@ -460,8 +462,12 @@ static void search_for_engine(struct gn_topics *t, const struct gn_id *target)
     struct gn_gossip_neighbour neighbour;
     if (!topic)
         return;
-    if (current_role(t, topic) == GN_TOPICS_SEEKER) {
-        topics_search(t, topic);
+    /* Only the engine's own search joins the parts of a split in which every member has enough neighbours. */
+    const enum gn_topics_role role = current_role(t, topic);
+    if (role == GN_TOPICS_SEEKER ||
+        (role == GN_TOPICS_DELEGATE && gn_time_sub(gn_os_clock_now(), topic->searched_at) >= DELEGATE_SEARCH_AFTER)) {
+        if (topics_search(t, topic))
+            topic->searched_at = gn_os_clock_now();
         return;
     }
     (void)gn_gossip_neighbours(t->gossip, target, &neighbour, 1);
@@ -471,19 +477,17 @@ static void search_for_engine(struct gn_topics *t, const struct gn_id *target)
 }
 
 /* A copy of this node announces itself in all its topics, so a regular search in any one topic reveals the copy. */
-static bool is_search_due(const struct gn_topics *t, const struct gn_topics_topic *topic, enum gn_topics_role role)
+static bool is_search_due(const struct gn_topics *t, enum gn_topics_role role)
 {
-    const gn_time_us now = gn_os_clock_now();
-    return role == GN_TOPICS_SEEKER || gn_time_sub(now, t->searched_at) >= ANNOUNCE_EVERY ||
-           (role == GN_TOPICS_DELEGATE && gn_time_sub(now, topic->searched_at) >= DELEGATE_SEARCH_AFTER);
+    return role == GN_TOPICS_SEEKER || gn_time_sub(gn_os_clock_now(), t->searched_at) >= ANNOUNCE_EVERY;
 }
 
 static void renew_announcement(struct gn_topics *t, struct gn_topics_topic *topic)
 {
     const enum gn_topics_role role = current_role(t, topic);
     if (role == GN_TOPICS_RESTING) {
-        if (is_search_due(t, topic, role))
-            topics_search(t, topic);
+        if (is_search_due(t, role))
+            (void)topics_search(t, topic);
         topic->is_unlisted = true;
         topic->announce_at = gn_time_add(gn_os_clock_now(), ANNOUNCE_EVERY);
     } else if (gn_topics_skips_announcement(topic->pace, gn_gossip_neighbours(t->gossip, &topic->target, NULL, 0),
@@ -492,8 +496,8 @@ static void renew_announcement(struct gn_topics *t, struct gn_topics_topic *topi
     } else {
         /* Search before announcing, because the new announcement would overwrite the record of another node that
          * uses the same identity. */
-        if (is_search_due(t, topic, role))
-            topics_search(t, topic);
+        if (is_search_due(t, role))
+            (void)topics_search(t, topic);
         topics_announce(t, topic);
     }
 }
