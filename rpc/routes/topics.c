@@ -97,11 +97,11 @@ static void on_event(struct gn_rpc_task *t, const void *part)
     if (e->message)
         send_message(t, e->message, e->at_ms);
     else if (e->neighbours == GN_API_TOPIC_ALONE)
-        gn_rpc_feed_send(t, "neighbours", e->at_ms,
-                         json_pack("{s:i, s:s}", "count", 0, "trouble",
-                                   GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
+        gn_rpc_feed_send_state(t, "neighbours", e->at_ms,
+                               json_pack("{s:i, s:s}", "count", 0, "trouble",
+                                         GN_CONTAINER_OF_CONST(e, struct gn_api_topic_alone, event)->why));
     else
-        gn_rpc_feed_send(t, "neighbours", e->at_ms, json_pack("{s:o}", "count", gn_json_u64(e->neighbours)));
+        gn_rpc_feed_send_state(t, "neighbours", e->at_ms, json_pack("{s:o}", "count", gn_json_u64(e->neighbours)));
 }
 
 static void send_refusal(struct gn_rpc_task *t, enum gn_err err, const char *detail)

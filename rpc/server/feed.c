@@ -94,8 +94,15 @@ static enum gn_err write_or_append(struct gn_rpc_task *t, struct gn_slice text)
     return err == GN_E_FULL && t->feed.has_backlog ? append_to_backlog(t, text) : err;
 }
 
+static void clear_state(struct gn_rpc_task *t)
+{
+    json_decref(t->feed.state);
+    t->feed.state = NULL;
+}
+
 static void free_backlog(struct gn_rpc_task *t)
 {
+    clear_state(t);
     while (t->feed.backlog_first)
         remove_line(t, &t->feed.backlog_first);
 }
@@ -192,12 +199,23 @@ static bool defer_event(struct gn_rpc_task *t)
     return t->call.full;
 }
 
+static void send_pending_state(struct gn_rpc_task *t)
+{
+    const uint64_t seq = t->feed.seq;
+    if (t->feed.state)
+        gn_rpc_feed_send_optional(t, t->feed.state_type, t->feed.state_ms, json_incref(t->feed.state));
+    if (t->feed.seq != seq)
+        clear_state(t);
+}
+
 static void on_room(struct gn_rpc_task *t)
 {
     t->feed.awaits_room = false;
     if (t->feed.open)
         (void)write_backlog(t);
-    if (!report_dropped_events(t) || !t->call.full || !t->call.on_room)
+    const bool reported = report_dropped_events(t);
+    send_pending_state(t);
+    if (!reported || !t->call.full || !t->call.on_room)
         return;
     t->call.full = false;
     t->call.on_room(&t->call);
@@ -223,8 +241,10 @@ static void send_printed(struct gn_rpc_task *t, const char *type, uint64_t at_ms
     bool reported = !t->feed.awaits_room && report_dropped_events(t);
     t->feed.seq++;
     const enum gn_err err = reported ? write_printed(t, type, at_ms, data) : GN_E_FULL;
-    if (!err)
+    if (!err) {
+        send_pending_state(t);
         return;
+    }
     if (err == GN_E_FULL && defer_event(t)) {
         t->feed.seq--;
         return;
@@ -258,6 +278,19 @@ void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t
     t->feed.seq++;
     if (write_message(t, type, at_ms, data))
         t->feed.seq--;
+}
+
+void gn_rpc_feed_send_state(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data)
+{
+    if (!t->x || !t->feed.open) {
+        json_decref(data);
+        return;
+    }
+    clear_state(t);
+    t->feed.state = data;
+    t->feed.state_type = type;
+    t->feed.state_ms = at_ms;
+    send_pending_state(t);
 }
 
 /* ---- WebSocket ---- */

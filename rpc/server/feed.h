@@ -36,6 +36,9 @@ struct gn_rpc_feed {
     /* The backlog holds the messages that did not fit into the send buffer, oldest first. */
     struct gn_rpc_feed_line *backlog_first, *backlog_last;
     size_t backlog_bytes;
+    json_t *state; /* The unsent data of gn_rpc_feed_send_state, or NULL. */
+    const char *state_type;
+    uint64_t state_ms;
     bool has_backlog; /* A route sets this if its events arrive in bursts and cannot be reported again. */
     bool open;
     bool awaits_room; /* A message was dropped because the send buffer was full, and it has not drained since. */
@@ -54,6 +57,9 @@ void gn_rpc_feed_send_cached(struct gn_rpc_task *t, const char *type, uint64_t a
 /* Works like gn_rpc_feed_send for a message that the client need not receive. If the send buffer is full, the message
  * is discarded without a notice. */
 void gn_rpc_feed_send_optional(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
+/* Works like gn_rpc_feed_send for a message that replaces its predecessor. A client that is behind receives the latest
+ * state when it has caught up, so a state never counts as dropped. `type` must be a static string. */
+void gn_rpc_feed_send_state(struct gn_rpc_task *t, const char *type, uint64_t at_ms, json_t *data);
 /* Closes the feed gracefully, because the node is stopping or has no more events. */
 void gn_rpc_feed_end(struct gn_rpc_task *t);
 /* The result callback for an operation that produces an event stream. It ends the stream. */

@@ -172,6 +172,22 @@ def the_subscriber_that_is_furthest_behind_loses_first():
         check(lost > 0 and f"ghostnet_topic_dropped_total {lost}\n".encode() in node.ask("GET", "/metrics")[-1], f"{lost} losses are not counted")
 
 
+def a_new_neighbour_does_not_count_as_a_lost_message():
+    with Swarm() as swarm:
+        node, other = swarm.start(2, env={**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "24MiB"})
+        feed = events(send(node, "GET /v1/topics/news"))
+        next(feed)
+        for _ in range(400):
+            check(node.ask("POST", "/v1/topics/news", b"x" * 15000)[0] == 200, "a message was refused")
+        with send(other, "GET /v1/topics/news"):
+            wait_for("the neighbour", lambda: node.json("GET", "/v1/topics")["topics"][0]["neighbours"], 30)
+            arrived = dropped = 0
+            while not (event := next(feed))["data"].get("count"):
+                arrived += event["type"] == "message"
+                dropped += event["data"].get("events", 0)
+            check(dropped > 0 and arrived + dropped == 400, f"{arrived} of 400 messages have arrived, and {dropped} were dropped")
+
+
 def a_stalled_redis_subscriber_leaves_room_for_other_backlogs():
     with limited_node() as node:
         stalled, brief, publisher = redis(node), subscribe(node, "new"), redis(node)
@@ -230,5 +246,6 @@ if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
+         a_new_neighbour_does_not_count_as_a_lost_message,
          a_stalled_redis_subscriber_leaves_room_for_other_backlogs, a_slow_member_receives_a_backlog_from_one_member,
          stalled_uploads_are_refused_and_then_disconnected, stalled_subscribers_lose_messages_or_their_connection, large_redis_commands_take_turns)
