@@ -176,7 +176,23 @@ TEST(a_log_that_another_member_publishes_again_stays_with_its_database)
     EXPECT_TREE(a, "x~=" DB "1 x~=1rows x.db=" DB "2");
 }
 
+TEST(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member)
+{
+    put(a, "x.db", DB "1");
+    settle();
+    a->partition = 1;
+    put(c, "x.db-wal", "1rows");
+    settle();
+    gn_fswarm_revoke(c);
+    a->partition = 0;
+    settle();
+    EXPECT_TREE(a, "x~=1rows x.db=" DB "1");
+    EXPECT_TREE(b, "x~=1rows x.db=" DB "1");
+    EXPECT_STATE(a, "synced");
+}
+
 static const struct CMUnitTest tests[] = {
+    CASE(the_log_of_a_revoked_writer_becomes_a_conflict_copy_and_blocks_no_member),
     CASE(work_that_the_new_owner_has_missed_wins_against_git_status_and_an_unchanged_save),
     CASE(a_log_that_another_member_publishes_again_stays_with_its_database),
     CASE(the_log_of_a_crashed_program_arrives_and_follows_its_database),

@@ -594,6 +594,8 @@ static bool send_as_conflict(struct gn_folder_groups *g, const char *path, struc
     if (!gn_folder_path_conflict(name, path, &conflict, 0) || !gn_folder_path_ok(gn_slice_str(name)))
         return false;
     version.replaces.len = 0;
+    if (gn_folder_companion_is_bound(version.rank)) /* A log would wait forever for a database with the new name. */
+        version.rank = 0;
     gn_folder_index_load(g->index, &copy, name);
     gn_folder_groups_send(g, &copy, &version);
     gn_folder_index_save(g->index, &copy);
