@@ -14,6 +14,7 @@
 #include "base/os_clock.h"
 #include "base/os_file.h"
 #include "node/folders/index.h"
+#include "node/folders/lineage.h"
 #include "node/folders/place.h"
 #include "node/folders/survey.h"
 #include "node/loop/loop.h"
@@ -1070,7 +1071,7 @@ static void start_worker(struct gn_synced_folder *f)
         .member = *gn_host_id(env->host),
         .writable = view.can_write,
         .removed_ms = view.removed_ms,
-        .is_successor = f->is_successor && f->is_new,
+        .is_successor = f->is_new ? f->is_successor : gn_folders_lineage_explains_losses(f->env->spaces, &f->id),
         .is_paused = f->settings.paused,
         .expects_loss = f->is_new,
         .trash_age_s = f->settings.trash_age_s,

@@ -5,6 +5,7 @@
 
 #include "node/spaces/replica/store.h"
 #include "node/spaces/service.h"
+#include "overlay/spaces/version.h"
 
 #define LINEAGE_NOTE "lineage"
 #define LINEAGE_FORMAT 1U
@@ -35,6 +36,19 @@ struct gn_id gn_folders_lineage_first(struct gn_spaces *spaces, const struct gn_
 {
     const struct gn_id first = gn_folders_lineage_load(spaces, folder).first;
     return gn_id_is_zero(&first) ? *folder : first;
+}
+
+bool gn_folders_lineage_explains_losses(struct gn_spaces *spaces, const struct gn_id *folder)
+{
+    const struct gn_id first = gn_folders_lineage_load(spaces, folder).first;
+    struct gn_spaces_parts parts;
+    if (gn_id_is_zero(&first) || !gn_spaces_parts(spaces, folder, &parts))
+        return false;
+    const struct gn_kv_writers *writers = gn_replica_writers(parts.replica);
+    for (size_t i = 0; i < writers->len; i++)
+        if (writers->items[i].until != GN_KV_VERSION_MAX)
+            return false;
+    return gn_replica_ticket(parts.replica)->epoch == 0;
 }
 
 bool gn_folders_lineage_replaces(struct gn_spaces *spaces, const struct gn_api_folder_lineage *lineage,

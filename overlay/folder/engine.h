@@ -81,8 +81,8 @@ struct gn_folder_config {
     /* True if the folder was joined with a ticket. If the database is new, the engine then leaves the tree alone until
      * the first gn_folder_engine_synced. */
     bool joined;
-    /* True if the database has just moved here from the folder that a takeover has replaced. The versions on this
-     * disk then keep their ranks when they are published again. */
+    /* True if the database may still have batches of the folder that a takeover has replaced. The versions on this
+     * disk then keep their ranks when the first repair publishes them again. */
     bool is_successor;
     /* The wall-clock time of the removal after which this member was last readmitted, or 0. After a new readmission,
      * the engine publishes nothing until it has synced, scanned the tree, and reviewed its unsent changes. */

@@ -156,7 +156,7 @@ def a_forced_takeover_does_not_wait_for_the_lost_owners_files():
 
 
 @extended
-def the_newer_edit_keeps_the_name_after_a_takeover():
+def the_newer_edit_keeps_the_name_after_a_takeover(restarts=False):
     with Swarm() as swarm:
         desk, server, laptop = paired(swarm, "desk", "server", "laptop")
         for member, name in (server, "server"), (laptop, "laptop"):
@@ -174,11 +174,21 @@ def the_newer_edit_keeps_the_name_after_a_takeover():
         wait_for("the laptop's scan", lambda: laptop.status()["files"] == 3, 60)
         server.folder("offer", "laptop", "--write")
         accept(laptop, "--replace")
+        if restarts:
+            laptop.node.kill()
+            laptop.node.start().wait_ready()
+            say(laptop.node, "connect", server.node.address)
+            laptop.reach("synced")
         settle(server, laptop)
         texts = [path.read_text() for path in sorted(laptop.root.glob("[ab]*"))]
         check(texts == ["new", "old"] * 2, f"expected each newer file and then its conflict copy, got {texts}")
         for member in server, laptop:
             member.node.stop()
+
+
+@extended
+def the_newer_edit_keeps_the_name_if_a_crash_follows_the_acceptance():
+    the_newer_edit_keeps_the_name_after_a_takeover(restarts=True)
 
 
 @extended
@@ -236,6 +246,7 @@ def a_change_waits_while_a_program_has_the_file_open_for_writing():
 
 if __name__ == "__main__":
     main(a_member_takes_over_and_no_file_is_sent_again, the_newer_edit_keeps_the_name_after_a_takeover,
+         the_newer_edit_keeps_the_name_if_a_crash_follows_the_acceptance,
          devices_that_were_off_get_their_offers_and_catch_up, a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal,
          a_forced_takeover_does_not_wait_for_the_lost_owners_files,
          accepting_asks_about_existing_files_and_repeated_offers_add_one_writer,
