@@ -129,9 +129,9 @@ def a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal():
         say(kept.node, "limits", "down=400KB")
         accept(kept)
         screen, terminal = pty.openpty()
-        subprocess.run([PROGRAM, "--data-dir", kept.node.dir, "folder", "status", "Notes", "--wait"], stdout=terminal, stderr=terminal,
-                       timeout=60, check=True)
-        check(re.search(rb"Notes \[.*% .* of .* left", shown := os.read(screen, 4096)), shown)
+        done = subprocess.run([PROGRAM, "--data-dir", kept.node.dir, "folder", "status", "Notes", "--wait"], stdout=terminal, stderr=terminal,
+                              timeout=60, check=False)
+        check(re.search(rb"Notes \[.*% .* of .* left", shown := os.read(screen, 4096)) and done.returncode == 0, shown)
         for member in desk, kept:
             member.node.stop()
 
