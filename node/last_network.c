@@ -36,7 +36,7 @@ bool gn_last_network_is_new(const struct gn_node *n)
 void gn_last_network_save(const struct gn_node *n)
 {
     uint8_t bytes[BYTES];
-    gn_saved_put(n->host, n->store, &n->log, NAME, encode_network(bytes, n));
+    gn_host_save_value(n->host, NAME, encode_network(bytes, n));
 }
 
 enum gn_err gn_last_network_pin(struct gn_node *n, char why[GN_WHY_MAX], bool is_rotated)
