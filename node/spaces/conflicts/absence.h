@@ -25,7 +25,7 @@ GN_MUST_CHECK enum gn_err gn_absence_withdraw(struct gn_replica *r, struct gn_sl
 gn_wall_s gn_absence_claim(struct gn_replica *r);
 /* Returns true if the session's peer has forgotten deletions that this replica may have missed. */
 bool gn_absence_has_missed(struct gn_replica *r, const struct gn_kv_session *session);
-/* Records a session that has made both replicas equal. */
+/* Records a session that has made both replicas equal, except for the entries for which the peer had no room. */
 void gn_absence_synced(struct gn_replica *r, const struct gn_kv_session *session, const struct gn_members *members);
 /* Records that the tombstone or expired entry `row` is being discarded. Writes to the caller's open transaction. */
 GN_MUST_CHECK enum gn_err gn_absence_forget(struct gn_replica *r, const struct gn_space_entry *row);

@@ -104,6 +104,7 @@ struct exchange {
     bool has_departed;    /* True if the peer has announced that it will not return. */
     bool more;            /* True if the exchange has yielded and has more data to write. */
     bool refused;         /* True if the peer refused some of the entries that were sent. */
+    bool disagrees;       /* True if `refused` has a cause other than the peer's lack of room. */
     bool refused_revoked; /* See struct gn_member_sync. */
     uint64_t change;      /* The last committed change number when the session started. */
     uint64_t lost;        /* Value of gn_spaces_store_lost when the session started. */
@@ -369,7 +370,8 @@ static void note_completed(struct exchange *m)
     gn_members_synced(m->space->members, &m->peer.id, &sync);
     if (!sync.cut && !m->refused)
         gn_members_note_has(m->space->members, &m->peer.id, m->change);
-    if (!sync.cut && !m->refused && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
+    /* A full peer still delivers its deletions, so this replica does not count as absent. */
+    if (!sync.cut && !m->disagrees && sync.refused_here == GN_KV_REFUSALS && !m->space->leaving)
         note_informed(m);
     if (!sync.cut && !m->space->leaving)
         note_purge(m);
@@ -555,7 +557,7 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
     const bool is_revoked = gn_kv_writers_is_frozen(gn_replica_writers(replica), gn_replica_writer(replica));
     const bool has_withheld = gn_kv_session_has_withheld(m->session);
     const bool has_skipped = gn_spaces_source_unlisted(gn_replica_source(replica)) != m->unlisted;
-    m->refused = has_withheld || has_skipped;
+    m->refused = m->disagrees = has_withheld || has_skipped;
     m->refused_revoked = result->refused[GN_KV_REFUSED_REVOKED] > 0;
     if (has_skipped && gn_kv_writers_is_retired(gn_replica_writers(replica), gn_replica_writer(replica)))
         set_space_problem(m->space, "spaces.refused",
@@ -569,6 +571,7 @@ static void note_result(struct exchange *m, const struct gn_kv_result *result)
             continue; /* The member has refused only the placeholder for the grouped entries. */
         set_space_problem(m->space, "spaces.refused", why[i]);
         m->refused = true;
+        m->disagrees |= i != GN_KV_REFUSED_SPACE;
     }
     if (gn_members_clock_off(m->space->members) != 0)
         return;
