@@ -316,6 +316,9 @@ static struct survey survey_members(struct revocation *r)
         s.writer_is_sending |= is_writer && !synced && m->meeting && m->heard_at >= r->started_at;
         if (!synced)
             await_member(r, m);
+        /* The requested sync may have given way to one that began before the revocation. */
+        if (!synced && !m->meeting && !m->behind)
+            gn_members_want(r->all->members, &m->id, false);
     }
     return s;
 }
