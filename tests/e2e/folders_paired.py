@@ -111,6 +111,7 @@ def devices_that_were_off_get_their_offers_and_catch_up():
 def a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal():
     with Swarm() as swarm:
         desk, *others = paired(swarm, "desk", "kept", "revoked", "removed")
+        (desk.root / "thesis").write_bytes(os.urandom(1_000_000))  # A version that is overwritten during the join can be briefly unavailable.
         for member in others:
             member.node.stop()
         with ThreadPoolExecutor() as pool:
@@ -125,7 +126,6 @@ def a_waiting_offer_survives_a_rekey_but_not_a_revocation_or_removal():
         kept.node.start().wait_ready()
         say(kept.node, "connect", desk.node.address)
         wait_for("the offer", lambda: b"desk offers the folder Notes" in kept.node.cli("folder", "list").stderr, 60)
-        (desk.root / "thesis").write_bytes(os.urandom(1_000_000))
         say(kept.node, "limits", "down=400KB")
         accept(kept)
         screen, terminal = pty.openpty()
