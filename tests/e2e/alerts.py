@@ -79,8 +79,8 @@ def findings(node):
     return {c["name"]: c["status"] for c in node.json("GET", "/v1/nat")["checks"]}
 
 
-def joined(swarm, count):
-    nodes = swarm.start(count)
+def joined(swarm, count, env=None):
+    nodes = swarm.start(count, env=env)
     wait_for("the first node to know all others", lambda: health(nodes[0])["peers_responding"] == count - 1, 30)
     return nodes
 
@@ -169,7 +169,7 @@ def lost_topic_messages_are_reported():
     if not PROMTOOL:
         return SKIPPED
     with Swarm() as swarm:
-        hub, publisher = joined(swarm, 2)
+        hub, publisher = joined(swarm, 2, {**os.environ, "GHOSTNET_SET_LIMITS_MEMORY": "48MiB"})  # Backlogs get 8 MiB.
         with alerts_of(hub, "GhostnetMessagesLost"), subscription(hub, "news", read=False):
             wait_for("a loss", lambda: [request(publisher, "POST", "/v1/topics/news", b"x" * 16000) for _ in range(20)]
                      and health(hub)["messages_lost"] > 0, 30)
