@@ -249,7 +249,9 @@ def a_concurrent_rekey_does_not_undo_a_revocation():
         restart(owner, writer)
         wait_for("the rekey", lambda: state(writer, space)["epoch"] == 1, 30)
         wait_for("the revocation", lambda: writer.cli("kv", "put", "--space", space, "k", "late").returncode == 6, 30)
-        check(all(w["revoked"] for w in owner.json("GET", f"/v1/spaces/{space}/writers")["writers"]), "a key can still write")
+        for node in owner, second:  # Either machine may revoke the successor, and the writer may learn of that first.
+            wait_for(f"all keys to be revoked on node {node.index}",
+                     lambda: all(w["revoked"] for w in node.json("GET", f"/v1/spaces/{space}/writers")["writers"]))
 
 
 @extended
