@@ -69,12 +69,12 @@ static const struct row overlay_rows[] = {
 };
 
 static const struct row seal_rows[] = {
-    ROW(gn_seal_counters, dropped_malformed, "ghostnet_sealed_dropped_total", "Sealed datagrams dropped.", "reason",
+    ROW(gn_seal_counters, dropped_malformed, "ghostnet_sealed_dropped_total", "Rejected DHT datagrams.", "reason",
         "malformed"),
-    ROW(gn_seal_counters, dropped_auth, "ghostnet_sealed_dropped_total", "Sealed datagrams dropped.", "reason", "auth"),
-    ROW(gn_seal_counters, dropped_unknown, "ghostnet_sealed_dropped_total", "Sealed datagrams dropped.", "reason",
+    ROW(gn_seal_counters, dropped_auth, "ghostnet_sealed_dropped_total", "Rejected DHT datagrams.", "reason", "auth"),
+    ROW(gn_seal_counters, dropped_unknown, "ghostnet_sealed_dropped_total", "Rejected DHT datagrams.", "reason",
         "unknown"),
-    ROW(gn_seal_counters, dropped_rate, "ghostnet_sealed_dropped_total", "Sealed datagrams dropped.", "reason", "rate"),
+    ROW(gn_seal_counters, dropped_rate, "ghostnet_sealed_dropped_total", "Rejected DHT datagrams.", "reason", "rate"),
     ROW(gn_seal_counters, rekeys_sent, "ghostnet_sealed_rekeys_total", "REKEY datagrams.", "direction", "out"),
     ROW(gn_seal_counters, rekeys_taken, "ghostnet_sealed_rekeys_total", "REKEY datagrams.", "direction", "in"),
     ROW(gn_seal_counters, retries_sent, "ghostnet_sealed_retries_total", "RETRY datagrams.", "direction", "out"),
