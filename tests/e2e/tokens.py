@@ -309,6 +309,9 @@ def a_node_follows_its_token_list():
 def a_refused_secrets_command_changes_no_file():
     with Swarm() as swarm:
         keys = pathlib.Path(swarm.dir, "keys")
+        for arguments in "--token app=write", "--token monitor=metrics", "--revoke app":
+            secrets(keys, arguments, 1)
+            check(not keys.exists(), f"'{arguments}' has created a mistyped folder")
         secrets(keys)
         for name in "owner.ticket", "identity.key":
             (keys / name).unlink()

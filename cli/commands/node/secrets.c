@@ -1,5 +1,6 @@
 /* cli/commands/node/secrets.c - the command `secrets`, which creates the keys, tokens and tickets of a fleet offline.
  */
+#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -182,6 +183,9 @@ static int cmd_secrets(struct gn_cli *cli)
     int code = gn_secrets_tokens_check(cli);
     if (code)
         return code;
+    if (edits_tokens && cli->args_len == 1 && access(cli->args[0], F_OK) != 0)
+        return gn_cli_fail(GN_EXIT_FAILED, "cannot open %.300s: %s. --token and --revoke require an existing folder",
+                           cli->args[0], gn_err_text(gn_err_from_errno(errno)));
     const enum gn_err err = sodium_init() < 0                            ? GN_E_SYSTEM
                             : strlen(cli->args[0]) > PATH_MAX - NAME_MAX ? GN_E_LIMIT
                                                                          : gn_os_file_mkdirs(cli->args[0], 0700);
