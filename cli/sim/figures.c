@@ -36,6 +36,8 @@ static json_t *list_warnings(const struct gn_cli_sim_outcome *o)
         (void)json_array_append_new(
             list, json_string("the network has shrunk by more than 10%, because no node returns after its session. "
                               "To keep its size, set [churn] offline or rate"));
+    } else if (r->nodes_up < r->nodes / 10U && !gn_cli_sim_ended_early(o)) {
+        (void)json_array_append_new(list, json_string("fewer than 10% of the nodes were running at the end"));
     }
     if (r->not_started > 0) {
         (void)json_array_append_new(
