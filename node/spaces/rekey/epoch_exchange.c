@@ -323,10 +323,12 @@ static bool is_partner(const struct gn_epoch_exchange *x, const struct gn_member
            gn_roster_len(x->roster) <= GN_MEMBERS_MAX;
 }
 
-/* An owner reports which members lack the key, so it queries each of them once, and again while the member responds. */
+/* An owner repeats its query to each member that lacks the key, because no other node may be in contact with that
+ * member. A silent active member is left to the syncs. */
 static bool is_followed_by_owner(const struct gn_epoch_exchange *x, const struct gn_member *m)
 {
-    return gn_replica_ticket(x->replica)->is_owner && m->answered_at >= m->asked_at && m->attempts < FOLLOW_UPS_MAX;
+    return gn_replica_ticket(x->replica)->is_owner && (!m->is_active || m->answered_at >= m->asked_at) &&
+           m->attempts < FOLLOW_UPS_MAX;
 }
 
 static bool is_query_due(const struct gn_epoch_exchange *x, const struct gn_member *m)

@@ -676,6 +676,13 @@ static void only_the_owner_of_a_large_space_checks_the_inactive_members(void **s
     read_state();
     assert_false(reported_member(id).is_unchecked);
     assert_true(world_run_until(&sw.w, is_informed, m));
+
+    /* The owner repeats a query that was lost. */
+    m->flags &= ~(unsigned)GN_ROSTER_INFORMED;
+    gn_members_reset_attempts(parts(0).members);
+    gn_members_note_asked(parts(0).members, m);
+    m->answered_at = m->asked_at - 1U;
+    assert_true(world_run_until(&sw.w, is_informed, m));
 }
 
 static void a_folder_trusts_no_retired_key_whose_user_is_unknown(void **state)
