@@ -318,6 +318,12 @@ static bool find_lan_neighbour(void *data, struct gn_addr *out, const struct gn_
     return false;
 }
 
+static bool can_spare_peer(void *owner, const struct gn_id *peer)
+{
+    const struct gn_node *n = owner;
+    return n->spaces && gn_spaces_can_spare(n->spaces, peer);
+}
+
 static enum gn_traversal_relay relay_mode(const struct gn_config *c)
 {
     const char *text = gn_config_text(c, GN_CONF_RELAY);
@@ -408,6 +414,7 @@ static enum gn_err open_traversal(struct gn_node *n, char why[GN_WHY_MAX])
                                          .search = gn_config_bool(n->config, GN_CONF_SEARCH),
                                          .network_changed = notify_network_change,
                                          .find_neighbour = find_lan_neighbour,
+                                         .can_spare = can_spare_peer,
                                          .owner = n};
     for (size_t i = 0; i < config.peers_len; i++)
         peers[i] = gn_config_text_at(n->config, GN_CONF_BOOTSTRAP, i);

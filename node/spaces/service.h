@@ -88,6 +88,9 @@ void gn_spaces_flush(struct gn_spaces *s, void (*done)(void *data), void *data);
  * members to forget this node, and calls `done` by `until`. That function must call gn_spaces_close. */
 void gn_spaces_depart(struct gn_spaces *s, gn_time_us until, void (*done)(void *data), void *data);
 
+/* Returns true if this node has a large space, and none of its spaces needs `peer` in particular. */
+bool gn_spaces_can_spare(const struct gn_spaces *s, const struct gn_id *peer);
+
 /* Writes nothing, and finishes `call` like a write when `req->wait` replicas have stored all writes that this node has
  * acknowledged. */
 void gn_spaces_confirm_writes(struct gn_spaces *s, struct gn_api_call *call, const struct gn_api_kv_write *req);

@@ -610,6 +610,18 @@ void gn_spaces_forget_member(struct gn_spaces *s, struct gn_api_call *call, cons
         gn_api_done(call, NULL);
 }
 
+bool gn_spaces_can_spare(const struct gn_spaces *s, const struct gn_id *peer)
+{
+    bool has_large = false;
+    GN_LIST_FOR (n, &s->spaces) {
+        const struct gn_members *members = GN_CONTAINER_OF(n, struct space, node)->members;
+        if (gn_members_needs(members, peer))
+            return false;
+        has_large |= gn_members_is_large(members);
+    }
+    return has_large;
+}
+
 gn_time_us gn_spaces_scaled_down_at(const struct gn_spaces *s)
 {
     gn_time_us latest = 0;

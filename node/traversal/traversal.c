@@ -140,6 +140,8 @@ static bool look_up_candidates(void *ctx, const struct gn_id *peer, bool is_frug
                                  .kind = GN_RECORD_MUTABLE,
                                  .replies_min = UINT8_MAX};
 
+    if (is_frugal && r->config.can_spare && r->config.can_spare(r->config.owner, peer))
+        return false;
     gn_record_set_target(&record, r->config.crypto);
     command.target = record.target;
     return start_lookup(r, peer, &command, on_record);

@@ -51,6 +51,8 @@ struct gn_traversal_config {
     void (*network_changed)(void *owner);
     /* Fills `out` and returns true if local discovery has found the peer in the LAN. May be NULL. */
     bool (*find_neighbour)(void *owner, struct gn_addr *out, const struct gn_id *peer);
+    /* Returns true if background work can use another peer, so that `peer` is not worth a lookup. May be NULL. */
+    bool (*can_spare)(void *owner, const struct gn_id *peer);
     void *owner;
 };
 

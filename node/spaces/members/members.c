@@ -737,6 +737,13 @@ bool gn_members_is_large(const struct gn_members *ms)
     return ms->is_large;
 }
 
+bool gn_members_needs(const struct gn_members *ms, const struct gn_id *id)
+{
+    const struct gn_member *m = find_record(ms, id);
+    const bool needs_all = !ms->is_large || ms->is_owner || gn_os_clock_now() < ms->wide_until;
+    return m && (needs_all || m->must_sync || m->polled_at || m->is_awaited);
+}
+
 size_t gn_members_save(struct gn_members *ms, char text[GN_MEMBERS_TEXT_MAX])
 {
     size_t len = 0;

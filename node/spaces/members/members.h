@@ -257,6 +257,9 @@ void gn_members_widen(struct gn_members *ms);
 void gn_members_tick(struct gn_members *ms, bool is_owner);
 /* Returns true if more than GN_MEMBERS_MAX members seemed to be running at the last tick. */
 bool gn_members_is_large(const struct gn_members *ms);
+/* Returns true if `id` is a member for which no other member can stand in. An owner and a small space need all members.
+ */
+bool gn_members_needs(const struct gn_members *ms, const struct gn_id *id);
 
 /* Writes the active members' ids and addresses to `text` if they have changed since the last call. Returns the length
  * of the text, or 0 if nothing has changed. */

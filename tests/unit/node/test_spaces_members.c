@@ -78,6 +78,29 @@ static void a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_
     assert_int_equal(gn_members_len(members), GN_MEMBERS_MAX);
 }
 
+static bool can_spare(unsigned number)
+{
+    return gn_spaces_can_spare(sw.members[0].spaces, &peer(number)->id);
+}
+
+static void a_large_space_looks_up_only_the_members_that_it_needs(void **state)
+{
+    const unsigned stranger = 100, inviter = 20, other = 21;
+    (void)state;
+    report(0, GN_MEMBERS_MAX);
+    assert_false(can_spare(other) || can_spare(stranger));
+    report(GN_MEMBERS_MAX, 1);
+    gn_members_add_inviter(members, peer(inviter));
+    assert_true(can_spare(other) && can_spare(stranger));
+    assert_false(can_spare(inviter));
+    gn_members_poll(members);
+    assert_false(can_spare(other));
+    sync_with(other);
+    assert_true(can_spare(other));
+    gn_members_tick(members, true);
+    assert_false(can_spare(other));
+}
+
 static void an_owner_syncs_once_with_every_reported_member(void **state)
 {
     const unsigned count = 3U * GN_MEMBERS_MAX, dead = 5;
@@ -408,6 +431,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_poll_syncs_once_with_every_member_that_was_not_forgotten, start, end),
         cmocka_unit_test_setup_teardown(a_large_space_keeps_only_neighbours_and_the_inviter_active_until_it_is_widened,
                                         start, end),
+        cmocka_unit_test_setup_teardown(a_large_space_looks_up_only_the_members_that_it_needs, start, end),
         cmocka_unit_test_setup_teardown(an_owner_syncs_once_with_every_reported_member, start, end),
         cmocka_unit_test_setup_teardown(departed_members_give_way_and_a_stale_report_does_not_restore_them, start, end),
         cmocka_unit_test_setup_teardown(departed_members_are_dialled_in_turn_unless_one_responds_to_a_ping, start, end),
