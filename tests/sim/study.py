@@ -210,7 +210,7 @@ def a_sweep_shows_an_emptied_network_and_a_median_of_zero() -> None:
     assert [0 < float(row["nodes at the end"]) < 18 for row in rows("r.csv")] == [True, True]
     assert [row["read latency p50 (ms)"] for row in rows("r.csv")] == ["0", "0"]  # Most nodes hold every value.
     sim("sweep s.ini --seeds 1 --set 'churn.offline=fixed 1m'", 0, absent="no node returns")
-    sim("run s.ini --set 'churn.offline=fixed 1h'", 0, "fewer than 10% of the nodes")
+    assert "fewer than 10% of the nodes" in sim("run s.ini --set 'churn.offline=fixed 1h'")
 
 
 for test in (a_sweep_shows_an_emptied_network_and_a_median_of_zero,
