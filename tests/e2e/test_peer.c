@@ -199,11 +199,13 @@ static void a_burst_of_short_messages_waits_for_a_paused_callback(void **state)
     join_second(&r);
     assert_int_equal(gn_peer_subscribe(r.one, r.why, "tea", count_when_released, &h), GN_OK);
     assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "1", 1), GN_OK);
-    for (unsigned i = 0; i < BURST; i++) /* A peer queues its own message before the call returns. */
+    for (unsigned i = 0; i < BURST; i++)
         assert_int_equal(gn_peer_publish(r.one, r.why, "tea", "1", 1), GN_OK);
     h.got = true;
-    while (h.times < 1000)
+    /* Different publishers have no common order, so "end" could overtake the last batch. */
+    for (unsigned waited_ms = 0; h.times < BURST + 1U && waited_ms < 60000U; waited_ms++)
         (void)usleep(1000);
+    assert_int_equal(h.times, BURST + 1);
     assert_int_equal(gn_peer_publish(r.two, r.why, "tea", "end", 3), GN_OK);
     while (!h.left)
         (void)usleep(1000);
