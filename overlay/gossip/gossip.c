@@ -373,7 +373,7 @@ enum gn_err gn_gossip_new(struct gn_gossip **out, const struct gn_gossip_config 
         return GN_E_NO_MEMORY;
     g->core = (struct gn_gossip_core){.config = *config, .env = env, .now = now, .second = GN_SECONDS(1)};
     g->core.budget = config->cache_bytes > 0 ? config->cache_bytes : GN_GOSSIP_BUDGET;
-    g->core.spent_session = config->began > 0 ? config->began - 1U : 0;
+    g->core.spent_session = config->began; /* The previous run may have joined a topic in the same second. */
     if (g->core.config.topics_max == 0)
         g->core.config.topics_max = GN_GOSSIP_TOPICS_MAX;
     if (g->core.config.topics_max > TOPICS_LIMIT)
