@@ -26,9 +26,9 @@
 #define SHUFFLE_EVERY GN_SECONDS(30)
 #define SLOW_SHUFFLE_EVERY GN_MINUTES(3)
 /* A passive view that stays empty means that every member is a neighbour, so a shuffle has nothing to find. After
- * SMALL_AFTER such rounds, only one round in SMALL_ONE_IN sends a shuffle. */
+ * SMALL_AFTER such rounds, the next shuffle is sent in round SMALL_RESUME, and then whenever the count has doubled. */
 #define SMALL_AFTER 3U
-#define SMALL_ONE_IN 32U
+#define SMALL_RESUME 32U
 #define SHUFFLE_ACTIVE 3U
 #define SHUFFLE_PASSIVE 4U
 #define SHUFFLE_AGE GN_SECONDS(30)
@@ -730,7 +730,8 @@ static void on_view_timer(struct gn_gossip_view *v)
         v->shuffle_at = gn_time_add(now, gn_rng_jitter(v->core->env->rng, pause, 50));
         const bool is_small = count_neighbours(v) > 0 && gn_gossip_passive_len(v->passive) == 0;
         v->empty_rounds = is_small ? v->empty_rounds + 1U : 0;
-        if (v->empty_rounds <= SMALL_AFTER || v->empty_rounds % SMALL_ONE_IN == 0)
+        const bool has_doubled = (v->empty_rounds & (v->empty_rounds - 1U)) == 0;
+        if (v->empty_rounds <= SMALL_AFTER || (v->empty_rounds >= SMALL_RESUME && has_doubled))
             send_shuffle(v);
         const struct link *to = pick_neighbour(v, NULL);
         gn_gossip_tree_check(v->tree, to ? index_of(v, to) : GN_GOSSIP_LINKS);

@@ -225,6 +225,29 @@ static void a_member_that_loses_its_last_neighbour_searches_promptly(void **stat
     end(b);
 }
 
+static bool count_shuffles(void *data, size_t from, size_t to, uint8_t *bytes, size_t len)
+{
+    struct gn_gossip_frame f;
+    (void)from;
+    (void)to;
+    assert_int_equal(gn_gossip_frame_read(&f, gn_slice_of(bytes, len)), GN_OK);
+    *(unsigned *)data += f.type == GN_GOSSIP_SHUFFLE && f.steps == GN_GOSSIP_STEPS_MAX;
+    return true;
+}
+
+static void a_topic_of_only_neighbours_shuffles_ever_more_rarely(void **state)
+{
+    struct gossip_bus *b = begin(3);
+    unsigned shuffles = 0;
+    (void)state;
+    gossip_bus_run(b, GN_MINUTES(90));
+    b->meddle = count_shuffles;
+    b->meddle_data = &shuffles;
+    gossip_bus_run(b, GN_MINUTES(90));
+    assert_in_range(shuffles, 1, 3);
+    end(b);
+}
+
 static void a_member_that_leaves_is_no_neighbour_any_more(void **state)
 {
     struct gossip_bus *b = begin(4);
@@ -269,6 +292,24 @@ static void who_joins_again_within_a_second_says_something_new(void **state)
         assert_int_equal(b->members[0].heard_len, i + 1U);
         assert_false(b->members[0].heard[i].message.late);
     }
+    end(b);
+}
+
+static void a_restart_in_the_second_of_a_join_starts_a_new_session(void **state)
+{
+    struct gossip_bus *b = begin(1);
+    struct gossip_bus_member *m = &b->members[0];
+    (void)state;
+    assert_int_equal(gossip_bus_step(b, 0, (struct gn_gossip_input){.type = GN_GOSSIP_IN_LEAVE}), GN_OK);
+    assert_int_equal(gossip_bus_join(b, 0), GN_OK);
+    assert_int_equal(gossip_bus_say(b, 0, "x", 1), GN_OK);
+    const struct gn_gossip_config config = {.self = m->contact.id, .began = (uint32_t)m->heard[0].message.at};
+    gn_gossip_free(m->engine);
+    assert_int_equal(gn_gossip_new(&m->engine, &config, &m->env, b->now), GN_OK);
+    assert_int_equal(gossip_bus_join(b, 0), GN_OK);
+    assert_int_equal(gossip_bus_say(b, 0, "x", 1), GN_OK);
+    assert_int_equal(m->heard_len, 2);
+    assert_true(m->heard[1].message.session > m->heard[0].message.session);
     end(b);
 }
 
@@ -523,9 +564,11 @@ int main(void)
         cmocka_unit_test(a_silent_neighbour_is_given_up_after_two_questions),
         cmocka_unit_test(a_member_that_loses_its_last_neighbour_searches_promptly),
         cmocka_unit_test(a_quiet_topic_searches_rarely_until_it_loses_a_neighbour),
+        cmocka_unit_test(a_topic_of_only_neighbours_shuffles_ever_more_rarely),
         cmocka_unit_test(a_member_that_leaves_is_no_neighbour_any_more),
         cmocka_unit_test(a_message_published_before_there_is_a_neighbour_is_heard),
         cmocka_unit_test(who_joins_again_within_a_second_says_something_new),
+        cmocka_unit_test(a_restart_in_the_second_of_a_join_starts_a_new_session),
         cmocka_unit_test(limits_are_told_to_the_publisher),
         cmocka_unit_test(a_missing_message_is_waited_for_and_then_reported),
         cmocka_unit_test(a_member_that_misses_a_message_asks_another_neighbour_for_it),
