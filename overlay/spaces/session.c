@@ -231,6 +231,10 @@ static void write_profile(struct gn_kv_session *s, struct gn_writer *w)
     const size_t at = begin_kv_frame(w, GN_KV_PROFILE_FRAME);
     gn_writer_u64(w, own_forget_date(s));
     gn_kv_profile_write(w, &s->config.profile);
+    if (s->config.member_profiles.len > 0) {
+        gn_writer_u16(w, (uint16_t)s->config.member_profiles.len);
+        gn_writer_bytes(w, s->config.member_profiles.data, s->config.member_profiles.len);
+    }
     end_kv_frame(w, at);
     s->profile_sent = true;
 }
@@ -737,14 +741,17 @@ static enum gn_err handle_purge(struct gn_kv_session *s, struct gn_reader *body)
     return body->failed || gn_reader_left(body) > 0 ? GN_E_MALFORMED : GN_OK;
 }
 
-/* Bytes after the profile are ignored, so that a later release can add fields. */
+/* Bytes after the profiles are ignored, so that a later release can add fields. */
 static enum gn_err handle_profile(struct gn_kv_session *s, struct gn_kv_event *event, struct gn_reader *body)
 {
     s->owes_forget_list = gn_reader_u64(body) < own_forget_date(s);
     gn_kv_profile_read(&event->profile, body);
+    const struct gn_slice members = gn_reader_take(body, gn_reader_left(body) > 0 ? gn_reader_u16(body) : 0);
     if (body->failed || s->profile_received)
         return GN_E_MALFORMED;
     s->profile_received = true;
+    gn_reader_init(&s->items, members);
+    s->items_type = GN_KV_PROFILE_FRAME;
     event->type = GN_KV_EVENT_PROFILE;
     return GN_OK;
 }
@@ -879,6 +886,12 @@ static enum gn_err read_item(struct gn_kv_session *s, struct gn_kv_event *event)
     if (s->items_type == GN_KV_MEMBERS_FRAME) {
         event->type = GN_KV_EVENT_MEMBER;
         return read_member(s, &event->member);
+    }
+    if (s->items_type == GN_KV_PROFILE_FRAME) {
+        event->type = GN_KV_EVENT_MEMBER_PROFILE;
+        gn_reader_copy(&s->items, event->member.id.b, GN_ID_BYTES);
+        gn_kv_profile_read(&event->profile, &s->items);
+        return s->items.failed ? GN_E_MALFORMED : GN_OK;
     }
     if (s->items_type == GN_KV_RELEASES_FRAME) {
         event->type = GN_KV_EVENT_RELEASE;

@@ -15,7 +15,8 @@
  *   HISTORY 13  the fields of struct gn_kv_history, u64 each; sent only if the peer's nonce ends with "gn/3gn/2"
  *   PURGE   14  the fields of struct gn_kv_purge; sent only if the peer's nonce ends with "gn4gn/3gn/2"
  *   PROFILE 15  date of the sender's forget list u64 | profile (profile.h); needs the same nonce as PURGE. Either side
- *               may send it, and the other side then replies with its own.
+ *               may send it, and the other side then replies with its own. A frame for an owner continues with
+ *               length u16 | n times: id 32, profile
  *   FORGET  16  the sender's list (forget_list.h); sent if the peer's PROFILE has an earlier date
  *   RANGES   3  reconciliation records (overlay/sync/ranges.h)
  *   ANSWERED 4  one RANGES frame from the initiator has been answered completely
@@ -100,6 +101,7 @@ struct gn_kv_session_config {
     struct gn_kv_history history;
     struct gn_kv_purge purge;
     struct gn_kv_profile profile;
+    struct gn_slice member_profiles;    /* The encoded ids and profiles of other members, for the PROFILE frame. */
     const struct gn_slice *forget_list; /* The current list, which may change during the session, or NULL. */
     bool offers_profile;                /* If false, this node sends PROFILE only as a reply. */
     /* Called before an entry is sent to a peer that has forgotten deletions. Returns GN_E_STALE to skip the
@@ -148,9 +150,11 @@ enum gn_kv_event_type {
     GN_KV_EVENT_MEMBER,  /* The peer reports `member` as a member. The claim is unverified. */
     GN_KV_EVENT_RELEASE, /* The peer reports the `release` of a member. The claim is unverified. */
     GN_KV_EVENT_PROFILE, /* The peer sent its `profile`. */
-    GN_KV_EVENT_FORGET,  /* The peer sent the unverified `forget_list`, which is valid until the next call. */
-    GN_KV_EVENT_ENTRY,   /* The peer sent the item `entry`. Validate and store it, then call gn_kv_session_judged. */
-    GN_KV_EVENT_RESULT,  /* `result` says how many of the sent entries the peer accepted and refused. */
+    /* The peer reports the `profile` of the member with the id `member.id`. The claim is unverified. */
+    GN_KV_EVENT_MEMBER_PROFILE,
+    GN_KV_EVENT_FORGET, /* The peer sent the unverified `forget_list`, which is valid until the next call. */
+    GN_KV_EVENT_ENTRY,  /* The peer sent the item `entry`. Validate and store it, then call gn_kv_session_judged. */
+    GN_KV_EVENT_RESULT, /* `result` says how many of the sent entries the peer accepted and refused. */
 };
 struct gn_kv_event {
     enum gn_kv_event_type type;

@@ -1,6 +1,8 @@
 """declared.py - nodes that take their settings from the environment, and their secrets and memberships from files."""
 import http.client
+import json
 import os
+import socket
 import time
 from pathlib import Path
 
@@ -100,7 +102,7 @@ def another_network_requires_a_higher_generation() -> None:
 
 
 @extended
-def an_owner_with_a_new_disk_forgets_a_dead_member_by_its_id() -> None:
+def an_owner_with_a_new_disk_forgets_a_dead_member_by_its_host_name() -> None:
     with Swarm() as swarm:
         keys = create_secrets(swarm)
         living = start(swarm, 1, join_space=keys / "write.ticket")
@@ -111,14 +113,17 @@ def an_owner_with_a_new_disk_forgets_a_dead_member_by_its_id() -> None:
         def lists_dead(node: Node) -> bool:
             return dead.id in output(node, "kv", "space", "members", "fleet")
 
-        wait_for("the fleet", lambda: is_ready(dead) and is_ready(living) and lists_dead(living), 60)
+        def knows_both_hosts(node: Node) -> bool:
+            members = map(json.loads, output(node, "--json", "kv", "space", "members", "fleet").splitlines())
+            return {m["id"] for m in members if m.get("host")} >= {owner.id, dead.id}
+
+        wait_for("the fleet", lambda: is_ready(dead) and is_ready(living) and knows_both_hosts(living), 60)
         dead.kill()
         owner.stop()
         owner = start(swarm, 3, **settings)
         wait_for("the report of the dead member", lambda: lists_dead(owner), 60)
-        result = owner.cli("kv", "space", "forget", "fleet", "dead-host")
-        check(result.returncode == 2 and b"on another node" in result.stderr, f"the error has no advice: {result}")
-        output(owner, "kv", "space", "forget", "fleet", dead.id)
+        wait_for("the dead member's host name", lambda: owner.cli("kv", "space", "forget", "fleet", socket.gethostname()).returncode == 0, 60)
+        check(living.id in output(owner, "kv", "space", "members", "fleet"), "the running member of that host was forgotten")
         wait_for("the other member", lambda: not lists_dead(living), 60)
 
 
@@ -459,6 +464,6 @@ if __name__ == "__main__":
          a_folder_survives_the_loss_of_its_nodes, an_empty_owner_does_not_rely_on_a_removed_node,
          empty_members_are_not_synced_until_the_owner_confirms, ephemeral_nodes_deliver_their_writes_to_a_slow_member,
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
-         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_stays_ready, an_owner_with_a_new_disk_forgets_a_dead_member_by_its_id,
+         a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_stays_ready, an_owner_with_a_new_disk_forgets_a_dead_member_by_its_host_name,
          an_ephemeral_node_hands_over_its_conflicts, a_new_ticket_replaces_a_revoked_one_without_a_restart,
          an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts, another_network_requires_a_higher_generation)

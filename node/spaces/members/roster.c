@@ -127,6 +127,25 @@ void gn_roster_note_profile(struct gn_roster *r, const struct gn_id *id, const s
     r->unsaved = r->profiles_unsaved = true;
 }
 
+void gn_roster_note_reported_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile)
+{
+    const struct gn_member *m = gn_roster_find(r, id);
+    if (m && m->first_ms == 0 && !*m->profile.version)
+        gn_roster_note_profile(r, id, profile);
+}
+
+void gn_roster_write_profiles(const struct gn_roster *r, struct gn_writer *out, const struct gn_contact *listed,
+                              size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        const struct gn_member *m = gn_roster_find(r, &listed[i].id);
+        if (!m || !*m->profile.host)
+            continue;
+        gn_writer_bytes(out, m->id.b, GN_ID_BYTES);
+        gn_kv_profile_write(out, &m->profile);
+    }
+}
+
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set)
 {
     const struct gn_member *m = gn_roster_find(r, id);

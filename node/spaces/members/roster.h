@@ -31,6 +31,11 @@ bool gn_roster_forget(struct gn_roster *r, const struct gn_id *id);
 
 /* Records the profile of a known member, with the member's current address. */
 void gn_roster_note_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile);
+/* Records a profile that another member has reported, unless this node has met the member or has its profile. */
+void gn_roster_note_reported_profile(struct gn_roster *r, const struct gn_id *id, const struct gn_kv_profile *profile);
+/* Writes the id and the profile of each listed member whose host name is known. */
+void gn_roster_write_profiles(const struct gn_roster *r, struct gn_writer *out, const struct gn_contact *listed,
+                              size_t len);
 /* Sets or clears a flag, if the member is known. */
 void gn_roster_set_flag(struct gn_roster *r, const struct gn_id *id, enum gn_roster_flag flag, bool is_set);
 /* Returns the wall-clock time before which a first contact shows that another member has joined before `m`. A report of

@@ -116,6 +116,7 @@ struct exchange {
     gn_time_us authenticated_at;   /* When the peer proved its membership, or 0 if it has not done so. */
     gn_time_us heard_at, sent_at;
     struct gn_contact members[GN_MEMBERS_MAX]; /* The members that this node lists in its MEMBERS frame. */
+    uint8_t member_profiles[GN_MEMBERS_MAX * (GN_ID_BYTES + sizeof(struct gn_kv_profile))];
     uint8_t releases[GN_KV_RELEASES_BYTES_MAX];
     struct gn_buffer gathered; /* The received bytes that have not been read yet. */
     /* The gathered bytes whose flow-control credit is withheld, so that the peer waits for this node's disk. */
@@ -469,7 +470,7 @@ static enum gn_err screen_entry(void *exchange, struct gn_slice bytes, gn_wall_s
 
 /* The profiles are exchanged in the first sync after a start or a new forget list, so they add no idle traffic. The
  * members of a folder do not learn the host name, because nothing shows it there. */
-static void configure_profile(struct gn_kv_session_config *config, const struct gn_sync_space *sp)
+static void configure_profile(struct gn_kv_session_config *config, struct exchange *m, const struct gn_sync_space *sp)
 {
     const struct gn_member *member = gn_members_record(sp->members, &config->peer);
     char host[256] = "";
@@ -479,6 +480,13 @@ static void configure_profile(struct gn_kv_session_config *config, const struct 
     memcpy(config->profile.host, host, sizeof config->profile.host - 1U);
     config->forget_list = gn_forgetting_list(sp->forgetting);
     config->offers_profile = !member || member->last.began_at <= gn_forgetting_changed_at(sp->forgetting);
+    /* An owner with a new disk cannot learn the host name of a dead member from that member. */
+    if (member && (member->flags & GN_ROSTER_OWNER)) {
+        struct gn_writer w;
+        gn_writer_init(&w, m->member_profiles, sizeof m->member_profiles);
+        gn_roster_write_profiles(gn_rekeying_roster(sp->rekeying), &w, config->members, config->members_len);
+        config->member_profiles = gn_slice_of(w.data, w.len);
+    }
 }
 
 static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, struct gn_kv_session_config *config)
@@ -491,7 +499,7 @@ static enum gn_err open_session(struct exchange *m, struct gn_sync_space *sp, st
         config->members = m->members;
         config->members_len = gn_members_reached(sp->members, m->members, &m->peer.id);
         config->releases = gn_old_releases_encode(sp->members, m->releases, false);
-        configure_profile(config, sp);
+        configure_profile(config, m, sp);
     }
     if (!m->is_push && gn_spaces_store_needs_room(s->store))
         (void)gn_spaces_store_commit(s->store); /* A confirmation must not rely on a batch that may fail. */
@@ -794,6 +802,9 @@ static void on_session_event(struct exchange *m, const struct gn_kv_event *event
         return;
     case GN_KV_EVENT_PROFILE:
         gn_roster_note_profile(gn_rekeying_roster(m->space->rekeying), &m->peer.id, &event->profile);
+        return;
+    case GN_KV_EVENT_MEMBER_PROFILE:
+        gn_roster_note_reported_profile(gn_rekeying_roster(m->space->rekeying), &event->member.id, &event->profile);
         return;
     case GN_KV_EVENT_FORGET:
         gn_forgetting_receive(m->space->forgetting, event->forget_list, &m->peer.id);
