@@ -4,6 +4,7 @@ usage: groups.py OLD_PROGRAM; GN_PROGRAM is the new one. `./dev mixed` builds th
 """
 import os
 import pathlib
+import subprocess
 import sys
 import time
 
@@ -139,6 +140,9 @@ def an_upgraded_writer_avoids_groups_while_an_old_member_is_offline():
 
 
 if __name__ == "__main__":
-    main(an_old_member_that_joins_late_receives_every_entry, an_old_member_is_named_until_the_offline_writer_returns,
-         an_old_member_receives_the_entries_of_an_offline_writer_that_is_revoked, an_upgraded_member_receives_the_groups_that_it_lacked,
-         an_upgraded_writer_avoids_groups_while_an_old_member_is_offline)
+    # Only the releases of 0.1.0 lack groups, so a later member never has to wait for a writer.
+    lacks_groups = subprocess.check_output([OLD, "--version"], text=True).startswith("ghostnet 0.1.")
+    waiting = (an_old_member_is_named_until_the_offline_writer_returns, an_old_member_receives_the_entries_of_an_offline_writer_that_is_revoked,
+               an_upgraded_member_receives_the_groups_that_it_lacked)
+    main(an_old_member_that_joins_late_receives_every_entry, an_upgraded_writer_avoids_groups_while_an_old_member_is_offline,
+         *(waiting if lacks_groups else ()))

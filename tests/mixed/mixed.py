@@ -162,11 +162,12 @@ def send_and_receive_work_both_ways():
             (taker.home / "in/single").write_text("mine")
             sender, code = giver.host("send", "single", *via)
             taker.run("receive", code, "--yes", "-o", "in", *via, code=1, text="refusing to overwrite")
-            giver.ends(sender, 1, "the receiver has stopped")
+            taker.run("receive", code, "--yes", "-o", "again", *via)  # The code stays valid after that refusal.
+            giver.ends(sender)
+            check([(taker.home / name / "single").read_text() for name in ("in", "again")] == ["mine", "one file"], "a file is wrong")
         sender, code = current.host("send", "--text", "hello", *via)
-        earlier.run("receive", code, "--yes", *via)
+        check(earlier.run("receive", code, "--yes", *via) == "hello", "the text differs")
         current.ends(sender)
-        check((earlier.home / "text.txt").read_text() == "hello", "the text did not arrive as a file")
 
 
 def a_synced_folder_converges_after_a_takeover_by_either_release() -> str | None:
