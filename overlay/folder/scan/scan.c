@@ -30,15 +30,22 @@ void gn_folder_scan_init(struct gn_folder_scan *s, const struct gn_folder_local 
     *s = (struct gn_folder_scan){.local = *local};
     gn_map_init(&s->reached, local->store->alloc, sizeof(struct gn_folder_path_id), sizeof(bool), 0);
     gn_map_init(&s->touched, local->store->alloc, sizeof(struct gn_folder_path_id), 0, 0);
+    gn_map_init(&s->replaced_private, local->store->alloc, sizeof(struct gn_folder_root), 0, 0);
 }
 
-void gn_folder_scan_reset(struct gn_folder_scan *s)
+static void end_pass(struct gn_folder_scan *s)
 {
     gn_buffer_fini(&s->stack, s->local.store->alloc);
     s->stack = (struct gn_buffer){0};
     gn_map_fini(&s->reached);
     gn_map_fini(&s->touched);
     s->full = s->check_started = s->has_dirty = false;
+}
+
+void gn_folder_scan_reset(struct gn_folder_scan *s)
+{
+    end_pass(s);
+    gn_map_fini(&s->replaced_private);
 }
 
 static void report(struct gn_folder_scan *s, const char *path, enum gn_folder_reason reason, enum gn_err err)
@@ -137,6 +144,15 @@ static struct gn_folder_content attributes_of(const struct gn_folder_scan *s, co
     return c;
 }
 
+/* A file may have been renamed before its old name was used again, and the scan may reach the new name later. */
+static void note_replaced(struct gn_folder_scan *s, const struct gn_folder_content *old)
+{
+    void *unused;
+    if (!s->local.tree->stores_modes && old->kind == GN_FOLDER_FILE && (old->mode & GN_FOLDER_MODE_PRIVATE) &&
+        gn_map_add(&s->replaced_private, &unused, &old->root) == GN_E_NO_MEMORY)
+        gn_folder_store_fail(s->local.store, GN_E_NO_MEMORY);
+}
+
 /* Returns true if a file with this root is private. On a disk without permissions, a moved or copied file has no other
  * source for its mode. */
 static bool is_private_elsewhere(struct gn_folder_scan *s, const struct gn_folder_root *root)
@@ -144,6 +160,8 @@ static bool is_private_elsewhere(struct gn_folder_scan *s, const struct gn_folde
     const uint8_t place = GN_FOLDER_IN_TREE;
     struct gn_folder_key prefix = gn_folder_key_root(GN_FOLDER_T_ROOTS, root);
     struct gn_folder_row twin;
+    if (gn_map_get(&s->replaced_private, root))
+        return true;
     gn_folder_key_add(&prefix, &place, 1);
     struct gn_folder_cursor c = gn_folder_store_cursor(s->local.store, prefix);
     if (!gn_folder_store_next(s->local.store, &c))
@@ -265,6 +283,7 @@ static bool update_base(struct gn_folder_scan *s, struct gn_folder_row *row, con
     /* A merged file, or a change that caused no event on a watched disk, may be old. */
     if (s->full && st->ctime_ns > 0 && (tree->store->meta.joining || tree->store->unwatched_since == 0))
         gn_folder_history_expect(row, (uint64_t)st->ctime_ns / 1000000000U);
+    note_replaced(s, &row->base.content);
     gn_folder_changes_publish(&s->local, row, &content, gn_slice_str(target));
     return true;
 }
@@ -537,7 +556,9 @@ bool gn_folder_scan_step(struct gn_folder_scan *s)
             gn_folder_shelf_tidy(&s->local);
         store->meta.joining = store->meta.joining && s->local.dirty->everything;
     }
-    gn_folder_scan_reset(s);
+    end_pass(s);
+    if (gn_folder_dirty_count(s->local.dirty) == 0 || gn_map_len(&s->replaced_private) > GN_FOLDER_DIRTY_MAX)
+        gn_map_fini(&s->replaced_private);
     return true;
 }
 
