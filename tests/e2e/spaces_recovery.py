@@ -70,12 +70,13 @@ def a_full_member_works_as_if_it_were_cut_off():
         for i in range(90):
             put(large, space, f"k{i}", "x" * 60000)
         wait_for("the warning", lambda: b"it is full" in small.cli("kv", "list", "--space", space).stderr, 30)
-        key = next(f"k{i}" for i in range(90) if small.ask("GET", f"/v1/kv/{space}/k{i}")[0] == 404)
         offline = small.cli("kv", "space", "offline", space)
         check(offline.returncode == 6 and b"stays behind" in offline.stderr, f"{offline}")
         large.stop()
         small.stop()
         restart(small)
+        # A full member accepts some values later, so the missing key is chosen while the writer is off.
+        key = next(f"k{i}" for i in range(90) if small.ask("GET", f"/v1/kv/{space}/k{i}")[0] == 404)
         missing = small.cli("kv", "get", f"{space}/{key}")
         check(missing.returncode == 3 and b"spaces-max" in missing.stderr, f"{missing}")
         check(small.ask("DELETE", f"/v1/kv/{space}/{key}")[0] == 404, "the deletion of a missing key was refused")
