@@ -14,7 +14,6 @@
 #undef fstatfs
 
 #define SEND_BYTES 32768U
-#define DEPTH_MAX 256U /* Maximum number of nested directories that gn_os_compat_syncfs visits. */
 
 /* ---- Syncing ---- */
 
@@ -35,82 +34,6 @@ int gn_os_compat_fsync(int fd)
     while (result != 0 && errno == EINTR)
         result = flush_once(fd);
     return result;
-}
-
-/* The directories from the top of a walk down to the current one. */
-struct walk {
-    DIR *open[DEPTH_MAX];
-    size_t depth;
-    dev_t device;
-    bool skipped; /* True if an entry that this process may have written could not be opened. */
-};
-
-/* Syncs a file, or enters a directory. Returns 0 or an errno value. */
-static int sync_entry(struct walk *w, int parent, const char *name)
-{
-    struct stat st;
-    if (fstatat(parent, name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
-        w->skipped |= errno == EACCES; /* The parent is readable, but not searchable. */
-        return errno == ENOENT || errno == EACCES ? 0 : errno;
-    }
-    const bool is_directory = S_ISDIR(st.st_mode);
-    if (is_directory ? st.st_dev != w->device : !S_ISREG(st.st_mode))
-        return 0;
-    if (is_directory && w->depth == DEPTH_MAX)
-        return ENAMETOOLONG;
-    const int fd = openat(parent, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-    if (fd < 0 && (errno == EACCES || errno == EPERM)) {
-        w->skipped |= st.st_uid == geteuid(); /* This process has not written an entry that belongs to another user. */
-        return 0;
-    }
-    if (fd < 0) /* The entry may have been deleted, or replaced with a symbolic link. */
-        return errno == ENOENT || errno == ELOOP ? 0 : errno;
-    int error = gn_os_compat_fsync(fd) == 0 || (is_directory && errno == EINVAL) ? 0 : errno;
-    if (error == 0 && is_directory) {
-        w->open[w->depth] = fdopendir(fd);
-        if (w->open[w->depth]) {
-            w->depth++;
-            return 0;
-        }
-        error = errno;
-    }
-    (void)close(fd);
-    return error;
-}
-
-/* Makes the name of the directory `fd` durable. Returns 0 or an errno value. */
-static int sync_parent(int fd)
-{
-    const int parent = openat(fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (parent < 0)
-        return errno == EACCES ? 0 : errno; /* A directory that is only searchable cannot be synced. */
-    const int error = gn_os_compat_fsync(parent) == 0 || errno == EINVAL || errno == EROFS ? 0 : errno;
-    (void)close(parent);
-    return error;
-}
-
-int gn_os_compat_syncfs(int fd)
-{
-    struct stat st;
-    if (fstat(fd, &st) != 0)
-        return -1;
-    struct walk w = {.device = st.st_dev};
-    int error = sync_entry(&w, fd, ".");
-    while (w.depth > 0) {
-        DIR *dir = w.open[w.depth - 1U];
-        errno = 0;
-        const struct dirent *entry = error == 0 ? readdir(dir) : NULL;
-        if (!entry) {
-            error = error != 0 ? error : errno;
-            (void)closedir(w.open[--w.depth]);
-        } else if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
-            error = sync_entry(&w, dirfd(dir), entry->d_name);
-        }
-    }
-    if (w.skipped)
-        sync();
-    error = error != 0 ? error : sync_parent(fd);
-    return error == 0 ? 0 : gn_os_compat_fail(error);
 }
 
 /* ---- Renaming, duplicating and sending ---- */

@@ -90,9 +90,6 @@ static inline int gn_os_compat_opened(int fd)
 
 /* Also flushes the drive's cache on macOS, where fsync does not. */
 int gn_os_compat_fsync(int fd);
-/* Syncs the directory `fd`, its parent and everything below `fd`, but not the rest of the file system. If an entry
- * is unreadable, the function calls sync instead of failing. */
-int gn_os_compat_syncfs(int fd);
 /* Supports only RENAME_NOREPLACE for a directory. Otherwise it fails with ENOSYS, and callers use a hard link. */
 int gn_os_compat_renameat2(int from_dir, const char *from, int to_dir, const char *to, unsigned flags);
 int gn_os_compat_dup_cloexec(int from, int to);
@@ -103,7 +100,6 @@ ssize_t gn_os_compat_sendfile(int to, int from, off_t *offset, size_t len);
 #endif
 #define fsync(fd) gn_os_compat_fsync(fd)
 #define fdatasync(fd) gn_os_compat_fsync(fd)
-#define syncfs(fd) gn_os_compat_syncfs(fd)
 #define renameat2(from_dir, from, to_dir, to, flags) gn_os_compat_renameat2(from_dir, from, to_dir, to, flags)
 #define dup3(from, to, flags) gn_os_compat_dup_cloexec(from, to)
 #define sendfile(to, from, offset, len) gn_os_compat_sendfile(to, from, offset, len)

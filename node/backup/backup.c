@@ -14,6 +14,7 @@
 #include "base/os_compat_file.h"
 #include "base/os_file.h"
 #include "base/os_io.h"
+#include "base/os_sync.h"
 #include "node/backup/entries.h"
 #include "node/backup/os_saved.h"
 #include "node/backup/os_sealed.h"
@@ -502,7 +503,7 @@ static enum gn_err begin_file(struct restoring *r, const char *path, enum gn_ent
     return r->fd < 0 ? gn_err_from_errno(errno) : GN_OK;
 }
 
-/* Blobs are synced together later, because there can be a million. They keep their time, which the index records. */
+/* Blobs are synced as a batch, because there can be a million. They keep their time, which the index records. */
 static enum gn_err complete_file(int fd, const struct gn_entries_reader *reader, enum gn_entry entry)
 {
     const int64_t ns = reader->mtime_ns > 0 ? reader->mtime_ns : 0;
@@ -515,7 +516,7 @@ static enum gn_err complete_file(int fd, const struct gn_entries_reader *reader,
     if (!is_blob_file(reader->path))
         return fsync(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
     (void)futimens(fd, times); /* A file with a different time is merely hashed again. */
-    return GN_OK;
+    return gn_os_sync_written(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
 }
 
 static enum gn_err write_part(void *data, const struct gn_entries_reader *reader, const struct gn_entries_part *part)
@@ -563,10 +564,12 @@ static enum gn_err place_unless_identity(void *data, const char *path, const str
     return entry && strcmp(path, IDENTITY_FILE) != 0 ? place_file(data, path) : GN_OK;
 }
 
-static enum gn_err sync_file_system(const char *folder)
+static enum gn_err sync_blobs(const char *folder)
 {
     const int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const enum gn_err err = fd >= 0 && syncfs(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    const enum gn_err err = fd >= 0 && gn_os_sync_written_dir(fd, "blobs") == 0 && gn_os_sync_finish(fd) == 0
+                                ? GN_OK
+                                : gn_err_from_errno(errno);
     if (fd >= 0)
         (void)close(fd);
     return err;
@@ -595,7 +598,7 @@ static enum gn_err move_into_place(struct restoring *r)
         return err;
     (void)snprintf(r->path, sizeof r->path, "%s", r->folder);
     if (r->has_blobs)
-        err = sync_file_system(r->folder);
+        err = sync_blobs(r->folder);
     if (!err)
         err = settle_restored(r);
     if (!err && !r->has_all_files)

@@ -417,10 +417,7 @@ static enum gn_err disk_remove_file(void *ctx, const char *path)
 static enum gn_err disk_sync(void *ctx, const char *const *paths, size_t paths_len)
 {
     struct gn_folders_disk *d = ctx;
-    enum gn_err err = paths ? GN_OK : gn_os_tree_sync(&d->tree, NULL);
-    for (size_t i = 0; paths && i < paths_len && !err; i++)
-        err = gn_os_tree_sync(&d->tree, paths[i]);
-    return err;
+    return gn_os_tree_sync(&d->tree, paths, paths_len);
 }
 
 /* Reads the umask from /proc, because umask(2) would change it for all threads. */

@@ -177,6 +177,11 @@ static void list_problem(void *data, const struct gn_folder_problem *problem)
                        author);
     else if (problem->reason == GN_FOLDER_BAD_PATTERN)
         (void)snprintf(reason, sizeof reason, "line %u %s", problem->line, problem->fault);
+    else if (problem->reason == GN_FOLDER_UNWRITABLE && problem->error == GN_E_REFUSED)
+        (void)snprintf(reason, sizeof reason,
+                       "%s: the path is on another file system than the folder's " GN_FOLDER_OWN_DIR
+                       ". A mergerfs pool needs the mount option ignorepponrename=true",
+                       gn_folder_reason_text(problem->reason));
     else
         (void)snprintf(reason, sizeof reason, "%s%s%s", gn_folder_reason_text(problem->reason),
                        problem->error ? ": " : "", problem->error ? gn_err_text(problem->error) : "");

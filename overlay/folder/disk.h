@@ -130,8 +130,7 @@ struct gn_folder_disk {
     /* Works like unlink. The engine calls this only for paths inside GN_FOLDER_OWN_DIR. */
     enum gn_err (*remove_file)(void *ctx, const char *path);
     /* Makes the given files and directories durable, like fsync. A path that is missing, unreadable or a symbolic link
-     * stands for its nearest parent that can be opened. If `paths` is NULL, syncs the whole file system like syncfs.
-     * The engine passes NULL instead of more than 64 paths. */
+     * stands for its nearest parent that can be opened. */
     enum gn_err (*sync)(void *ctx, const char *const *paths, size_t paths_len);
 };
 

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
+#include "base/os_sync.h"
 #include "storage/blob/blob_entry.h"
 #include "storage/blob/os_blob_tree.h"
 
@@ -74,6 +75,21 @@ static int open_beneath(int root, const char *path)
     return base < 0 ? -1 : leave_parent(base, openat(base, ".", FLAGS));
 }
 
+/* Creates the folder `path` in `at` unless that name exists. Returns false and sets errno on failure. */
+static bool make_directory(int at, const char *path)
+{
+    char parent[GN_BLOB_PATH_MAX + 2U];
+    struct stat st;
+    if (mkdirat(at, path, FOLDER_MODE) == 0) {
+        (void)snprintf(parent, sizeof parent, "%.*s.", (int)(gn_blob_folder_name(path) - path), path);
+        return gn_os_sync_written_dir(at, parent) == 0;
+    }
+    const int error = errno; /* In a read-only parent, mkdirat may report another error for a folder that exists. */
+    const bool exists = error == EEXIST || fstatat(at, path, &st, 0) == 0;
+    errno = error;
+    return exists;
+}
+
 /* Creates the missing components of `path` under `root`, and opens the folder. Modifies `path` temporarily. */
 static int make_beneath(int root, char *path)
 {
@@ -83,15 +99,8 @@ static int make_beneath(int root, char *path)
         end += strcspn(end, "/");
         const char after = *end;
         *end = '\0';
-        if (mkdirat(at, name, FOLDER_MODE) != 0 && errno != EEXIST) {
-            struct stat st;
-            int error = errno; /* In a read-only parent, mkdirat may report another error for a folder that exists. */
-            if (fstatat(at, name, &st, 0) != 0) {
-                (void)close(at);
-                errno = error;
-                return -1;
-            }
-        }
+        if (!make_directory(at, name))
+            return leave_parent(at, -1);
         (void)close(at);
         at = open_beneath(root, path);
         *end = after;
@@ -111,15 +120,12 @@ static enum gn_err open_error(int error, bool beneath)
 static bool make_folder_path(char *path)
 {
     for (char *end = path + 1; *end;) {
-        struct stat st;
         end += strcspn(end, "/");
         const char after = *end;
         *end = '\0';
-        const int error = mkdir(path, FOLDER_MODE) == 0 ? 0 : errno;
-        const bool there = error == 0 || error == EEXIST || stat(path, &st) == 0;
+        const bool there = make_directory(AT_FDCWD, path);
         *end = after;
         end += after ? 1 : 0;
-        errno = error;
         if (!there)
             return false;
     }

@@ -629,6 +629,8 @@ static enum gn_err place_part(struct gn_blob_part *p, enum gn_place_policy polic
     if (place.stage == GN_PLACE_WRITTEN)
         discard_unsynced(p, e);
     p->placed = place.stage == GN_PLACE_RENAMED;
+    if (p->placed && p->quick)
+        gn_blob_sync_written(p->dir, p->fd, p->folder);
     return e;
 }
 
@@ -648,6 +650,8 @@ static enum gn_err place_tree(struct gn_blob_part *p)
     if (renameat(p->dir->fd, from, p->dir->fd, to) != 0)
         return gn_err_from_errno(errno);
     p->tree_placed = true;
+    if (p->quick)
+        gn_blob_sync_written(p->dir, p->tree.fd, p->dir->fd);
     return GN_OK;
 }
 

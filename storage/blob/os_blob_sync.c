@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/os_compat_file.h"
+#include "base/os_sync.h"
 #include "storage/blob/os_blob_tree.h"
 
 uint32_t gn_blob_sync_begin(struct gn_blob_dir *d)
@@ -45,11 +45,24 @@ enum gn_err gn_blob_sync_note(struct gn_blob_dir *d, int fd)
     return e;
 }
 
+static void record_loss(struct gn_blob_dir *d, int error)
+{
+    (void)pthread_mutex_lock(&d->disks_lock);
+    d->lost++;
+    d->lost_error = error;
+    (void)pthread_mutex_unlock(&d->disks_lock);
+}
+
+void gn_blob_sync_written(struct gn_blob_dir *d, int fd, int folder)
+{
+    if (gn_os_sync_written(fd) != 0 || (folder != d->fd && gn_os_sync_written(folder) != 0))
+        record_loss(d, errno);
+}
+
 enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen)
 {
     int fds[GN_BLOB_SYNC_DISKS + 1U] = {d->fd};
     unsigned len = 1;
-    int error = 0;
     /* The kernel reports a syncfs error to only one caller. The lock lets that caller record the error before
      * another thread syncs. */
     (void)pthread_mutex_lock(&d->sync_lock);
@@ -58,29 +71,14 @@ enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen)
         fds[len++] = d->disks[i].fd; /* These descriptors stay open until the caller calls gn_blob_sync_end. */
     (void)pthread_mutex_unlock(&d->disks_lock);
     for (unsigned i = 0; i < len; i++) {
-        if (syncfs(fds[i]) != 0)
-            error = errno;
+        if (gn_os_sync_finish(fds[i]) != 0)
+            record_loss(d, errno);
     }
     (void)pthread_mutex_lock(&d->disks_lock);
-    if (error != 0) {
-        d->lost++;
-        d->lost_error = error;
-    }
     const enum gn_err e = d->lost == *seen ? GN_OK : gn_err_from_errno(d->lost_error);
     *seen = d->lost;
     (void)pthread_mutex_unlock(&d->disks_lock);
     (void)pthread_mutex_unlock(&d->sync_lock);
-    return e;
-}
-
-enum gn_err gn_blob_sync_target(const char *path)
-{
-    if (GN_LINUX || !path)
-        return GN_OK;
-    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const enum gn_err e = fd >= 0 && syncfs(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
-    if (fd >= 0)
-        (void)close(fd);
     return e;
 }
 

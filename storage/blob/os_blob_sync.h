@@ -1,4 +1,4 @@
-/* storage/blob/os_blob_sync.h - makes many small files durable with one syncfs, and detects lost writes.
+/* storage/blob/os_blob_sync.h - makes many small files durable together, and detects lost writes.
  *
  * A file system reports a failed write only to descriptors that were open at the time, and only once. This module
  * therefore opens each target file system before the first write, and shares any error among all downloads. Call
@@ -19,13 +19,13 @@ uint32_t gn_blob_sync_begin(struct gn_blob_dir *d);
 /* Registers the file system of the open folder `fd` before files are written to it. Returns GN_E_FULL if
  * GN_BLOB_SYNC_DISKS file systems are already registered. */
 GN_MUST_CHECK enum gn_err gn_blob_sync_note(struct gn_blob_dir *d, int fd);
+/* Adds the complete file `fd` and its name in `folder` to the batch (base/os_sync.h). gn_blob_sync_all reports errors.
+ */
+void gn_blob_sync_written(struct gn_blob_dir *d, int fd, int folder);
 /* Syncs all registered file systems and that of the blob folder, and updates `*seen`. An error means that data
  * written since the last call with this `*seen` may be lost, even if it can still be read. This function is slow, so
  * call it on a worker thread. */
 GN_MUST_CHECK enum gn_err gn_blob_sync_all(struct gn_blob_dir *d, uint32_t *seen);
-/* Syncs the folder `path` and everything below it on systems without syncfs, where gn_blob_sync_all is only certain to
- * cover the blob folder. Does nothing on Linux, or if `path` is NULL. */
-GN_MUST_CHECK enum gn_err gn_blob_sync_target(const char *path);
 void gn_blob_sync_end(struct gn_blob_dir *d);
 
 #endif

@@ -32,7 +32,7 @@ struct gn_place {
     uint32_t flags;         /* GN_BLOB_EXECUTABLE and GN_BLOB_PRIVATE apply. */
     const struct gn_id *id; /* With GN_PLACE_REFUSE, a target with this content counts as the result. May be NULL. */
     uint32_t ordinal;       /* With GN_PLACE_NUMBER, the file's index in its transfer. */
-    bool defers_sync;       /* The caller syncs the file system after many files. */
+    bool defers_sync;       /* The caller syncs the file and its folder in a batch (base/os_sync.h). */
     enum gn_place_stage stage;
     char numbered[GN_NAME_COMPONENT_MAX + 1U]; /* The name that GN_PLACE_NUMBER has chosen. */
 };

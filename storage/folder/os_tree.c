@@ -9,7 +9,10 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_sync.h"
 #include "storage/blob/os_blob_folder.h"
+
+#define SYNC_PATHS_MAX 64U /* Above this number of paths, syncing the whole file system is faster. */
 
 enum gn_err gn_os_tree_error(int errno_value)
 {
@@ -222,14 +225,10 @@ enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char 
     return move_path(t, a, b, RENAME_EXCHANGE);
 }
 
-enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *path)
+static enum gn_err sync_nearest(struct gn_os_tree *t, const char *path)
 {
     char nearest[PATH_MAX];
     int fd = -1;
-    if (t->fd < 0)
-        return GN_E_UNREACHABLE;
-    if (!path)
-        return syncfs(t->fd) == 0 ? GN_OK : gn_os_tree_error(errno);
     (void)snprintf(nearest, sizeof nearest, "%s", path);
     enum gn_err err = gn_os_tree_open(t, &fd, nearest, O_RDONLY);
     while (*nearest && (err == GN_E_NOT_FOUND || err == GN_E_PERMISSION || err == GN_E_INVALID)) {
@@ -242,5 +241,15 @@ enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *path)
     if (fsync(fd) != 0 && errno != EINVAL) /* Some file systems cannot sync directories. */
         err = gn_os_tree_error(errno);
     (void)close(fd);
+    return err;
+}
+
+enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *const *paths, size_t len)
+{
+    if (len > SYNC_PATHS_MAX && gn_os_sync_trusts_syncfs(t->fd))
+        return gn_os_sync_finish(t->fd) == 0 ? GN_OK : gn_os_tree_error(errno);
+    enum gn_err err = GN_OK;
+    for (size_t i = 0; i < len && !err; i++)
+        err = sync_nearest(t, paths[i]);
     return err;
 }

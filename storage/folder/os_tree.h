@@ -48,7 +48,7 @@ struct timespec gn_os_tree_birth(struct gn_os_tree *t, const char *path);
 GN_MUST_CHECK enum gn_err gn_os_tree_rename(struct gn_os_tree *t, const char *from, const char *to);
 /* Swaps two paths atomically. Returns GN_E_UNSUPPORTED if the file system cannot do that. */
 GN_MUST_CHECK enum gn_err gn_os_tree_exchange(struct gn_os_tree *t, const char *a, const char *b);
-/* Makes `path` durable, or its nearest parent if `path` cannot be opened. NULL syncs the entire file system. */
-GN_MUST_CHECK enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *path);
+/* Makes each path durable, or its nearest parent if the path cannot be opened. */
+GN_MUST_CHECK enum gn_err gn_os_tree_sync(struct gn_os_tree *t, const char *const *paths, size_t len);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "base/os_compat_file.h"
 #include "base/os_io.h"
+#include "base/os_sync.h"
 #include "storage/blob/os_blob_folder.h"
 #include "storage/blob/os_place.h"
 
@@ -132,6 +133,8 @@ enum gn_err gn_os_save_finish(struct gn_save *s)
         err = gn_id_eq(&id, &t->id) ? gn_place_commit(&place) : GN_E_CORRUPT;
     if (place.stage != GN_PLACE_RENAMED)
         return err;
+    if (place.defers_sync && (gn_os_sync_written(s->fd) != 0 || gn_os_sync_written(s->folder) != 0))
+        err = gn_err_from_errno(errno);
     s->fd = -1;
     return close(place.fd) == 0 ? err : gn_err_from_errno(errno);
 }
@@ -164,7 +167,7 @@ bool gn_os_save_reuse(const struct gn_save_target *target, const char *source)
 enum gn_err gn_os_save_sync(const char *path)
 {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const enum gn_err err = fd >= 0 && syncfs(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
+    const enum gn_err err = fd >= 0 && gn_os_sync_finish(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
     if (fd >= 0)
         (void)close(fd);
     return err;

@@ -332,6 +332,8 @@ static enum gn_err copy_here(struct gn_os_part *g, int folder, int in)
     place.policy = choose_policy(g, folder);
     if (!err)
         err = gn_place_commit(&place);
+    if (!err && place.defers_sync)
+        gn_blob_sync_written(g->dir, place.fd, folder);
     if (close(place.fd) != 0 && !err)
         err = gn_err_from_errno(errno);
     if (err)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/os_compat_file.h"
+#include "base/os_sync.h"
 #include "node/files/catalog/catalog.h"
 #include "node/files/fetch/os_part.h"
 #include "node/files/fetch/tree.h"
@@ -199,6 +200,8 @@ static enum gn_err create_link(struct update_walk *w, const struct gn_manifest_e
         err = place_link(w, folder, e);
     else if (!exists)
         omit_link(w);
+    if (!err && !exists && gn_os_sync_written_dir(folder, ".") != 0)
+        err = fail_system(w, "cannot sync");
     (void)close(folder);
     return err;
 }
@@ -309,7 +312,7 @@ static enum gn_err visit_entry(struct update_walk *w, int folder, const char *na
 /* The length of w->path limits the depth of the recursion. */
 static enum gn_err walk_directory(struct update_walk *w, int parent, const char *name)
 {
-    const size_t len = strlen(w->path);
+    const size_t len = strlen(w->path), deleted = w->deleted;
     const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
     enum gn_err err = GN_OK;
@@ -334,6 +337,8 @@ static enum gn_err walk_directory(struct update_walk *w, int parent, const char 
             err = is_update_stopped(w->u) ? GN_E_CANCELLED : visit_entry(w, fd, e->d_name);
         w->path[len] = '\0';
     }
+    if (!err && !w->list && w->deleted > deleted && gn_os_sync_written(fd) != 0)
+        err = fail_system(w, "cannot sync");
     (void)closedir(dir);
     return err;
 }
@@ -419,8 +424,8 @@ enum gn_err gn_os_update_finish(struct gn_update *u)
         if (w.tree.entries[i].type == GN_MANIFEST_SYMLINK)
             err = is_update_stopped(u) ? GN_E_CANCELLED : create_link(&w, &w.tree.entries[i]);
     }
-    if (!err && w.disk.fd >= 0)
-        err = gn_os_tree_sync(&w.disk, NULL);
+    if (!err && w.disk.fd >= 0 && gn_os_sync_finish(w.disk.fd) != 0)
+        err = gn_err_from_errno(errno);
     err = err ? err : prune_err;
     if (!err) {
         add_to_report(u, "deleted", w.deleted, "unlisted path", "");

@@ -493,8 +493,6 @@ static void run_sync_small_files(struct gn_job *w)
 {
     struct gn_files_transfer *t = GN_CONTAINER_OF(w, struct gn_files_transfer, work);
     t->work_err = gn_blob_sync_all(t->shared->env->dir, &t->lost_seen);
-    if (!t->work_err && t->link.folder)
-        t->work_err = gn_blob_sync_target(t->target);
     if (t->work_err || !t->update.root)
         return;
     t->update_err = t->attempt == ATTEMPT_OBSTRUCTED ? GN_E_REFUSED : gn_os_update_finish(&t->update);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/os_io.h"
+#include "base/os_sync.h"
 #include "overlay/files/bundle.h"
 #include "overlay/files/manifest.h"
 #include "storage/blob/os_blob_sync.h"
@@ -69,6 +70,8 @@ static enum gn_err collect_target(struct gn_unpack *u, struct gn_slice data)
 static enum gn_err close_record(struct gn_unpack *u)
 {
     const int fd = u->fd;
+    if (gn_os_sync_written(fd) != 0)
+        return gn_err_from_errno(errno);
     u->fd = -1;
     return close(fd) == 0 ? GN_OK : gn_err_from_errno(errno);
 }

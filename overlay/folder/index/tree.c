@@ -2,6 +2,7 @@
 #include "overlay/folder/index/tree.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -245,13 +246,6 @@ void gn_folder_tree_probe(struct gn_folder_tree *t)
 
 void gn_folder_tree_touch(struct gn_folder_tree *t, struct gn_slice path)
 {
-    if (t->touched_len > GN_FOLDER_SYNC_PATHS_MAX || t->store->error != GN_OK)
-        return;
-    const char *known = (const char *)gn_buffer_slice(&t->touched).data;
-    for (size_t i = 0; i < t->touched_len; i++, known += strlen(known) + 1U) {
-        if (gn_slice_eq(gn_slice_str(known), path))
-            return;
-    }
     gn_folder_store_append(t->store, &t->touched, path.data, path.len);
     gn_folder_store_append(t->store, &t->touched, "", 1);
     t->touched_len++;
@@ -262,16 +256,28 @@ void gn_folder_tree_touch_parent(struct gn_folder_tree *t, const char *path)
     gn_folder_tree_touch(t, gn_folder_path_parent(path));
 }
 
+static int compare_touched(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 static enum gn_err sync_touched(struct gn_folder_tree *t)
 {
-    GN_CHECK(t->touched_len > 0);
-    const char *paths[GN_FOLDER_SYNC_PATHS_MAX];
-    if (t->touched_len > GN_FOLDER_SYNC_PATHS_MAX)
-        return t->disk.sync(t->disk.ctx, NULL, 0);
+    const char **paths = gn_alloc_zeroed(t->store->alloc, t->touched_len, sizeof *paths);
+    if (!paths)
+        return GN_E_NO_MEMORY;
     const char *path = (const char *)gn_buffer_slice(&t->touched).data;
     for (size_t i = 0; i < t->touched_len; i++, path += strlen(path) + 1U)
         paths[i] = path;
-    return t->disk.sync(t->disk.ctx, paths, t->touched_len);
+    qsort(paths, t->touched_len, sizeof *paths, compare_touched);
+    size_t distinct = 1;
+    for (size_t i = 1; i < t->touched_len; i++) {
+        if (strcmp(paths[i], paths[distinct - 1U]) != 0)
+            paths[distinct++] = paths[i];
+    }
+    const enum gn_err err = t->disk.sync(t->disk.ctx, paths, distinct);
+    gn_alloc_free(t->store->alloc, paths);
+    return err;
 }
 
 bool gn_folder_tree_commit(struct gn_folder_tree *t)

@@ -12,7 +12,6 @@
 #include "overlay/folder/index/row.h"
 #include "overlay/folder/index/store.h"
 
-#define GN_FOLDER_SYNC_PATHS_MAX 64U
 #define GN_FOLDER_STEP_PATHS 4096U                  /* Paths that one step scans, and paths that it plans. */
 #define GN_FOLDER_STEP_BYTES (UINT64_C(256) << 20U) /* A step starts to read no further file after this many bytes. */
 
@@ -38,7 +37,7 @@ struct gn_folder_tree {
     bool polling;             /* A directory could not be watched. */
     struct gn_map listed;     /* Ids of the directories that the step has listed, and of their entries. */
     struct gn_buffer touched; /* Paths to sync before the next commit, as consecutive strings. */
-    size_t touched_len;       /* Above GN_FOLDER_SYNC_PATHS_MAX, the whole file system is synced. */
+    size_t touched_len;       /* The number of those paths, including duplicates. */
 };
 
 void gn_folder_tree_init(struct gn_folder_tree *t, struct gn_folder_store *store, const struct gn_folder_disk *disk,

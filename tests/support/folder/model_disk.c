@@ -507,8 +507,6 @@ static enum gn_err disk_sync(void *ctx, const char *const *paths, size_t paths_l
         if (gn_fdisk_find(d, paths[i], &p.inode))
             put(d, inode_key(d, 'u', p.inode.stat.inode), NULL, 0);
     }
-    for (struct key key = inode_key(d, 'u', 0); !paths && next(d, &key, 1, &p.inode);)
-        put(d, key, NULL, 0);
     settle(d, SIZE_MAX);
     d->syncs++;
     return GN_OK;

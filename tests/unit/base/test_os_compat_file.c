@@ -6,43 +6,19 @@
 #include "tests/support/failing_disk.h"
 #include "tests/support/gn_cmocka.h"
 
-#define NOBODY 65534
-
-static unsigned global_syncs;
-
-/* Replaces the function of the C library, which would flush every disk of the machine. */
-void sync(void)
+static void an_interrupted_sync_is_repeated_but_a_disk_error_is_reported(void **state)
 {
-    global_syncs++;
-}
-
-static void an_unreadable_file_does_not_fail_a_sync_but_a_disk_error_does(void **state)
-{
-    char path[] = "/tmp/gn-compat-XXXXXX";
-    const bool was_root = geteuid() == 0; /* Root could read the file. */
+    FILE *file = tmpfile();
 
     (void)state;
-    if (was_root && seteuid(NOBODY) != 0)
-        skip();
-    assert_non_null(mkdtemp(path));
-    const int dir = open(path, O_RDONLY | O_DIRECTORY);
-    const int file = openat(dir, "file", O_WRONLY | O_CREAT, 0600);
-    assert_int_equal(syncfs(dir), 0);
-    assert_int_equal(global_syncs, 0);
-
-    assert_int_equal(fchmod(file, 0), 0);
-    assert_int_equal(syncfs(dir), 0);
-    assert_int_equal(global_syncs, 1);
-
+    assert_non_null(file);
     gn_failing_disk_arm(1, EINTR, false);
-    assert_int_equal(syncfs(dir), 0);
+    assert_int_equal(gn_os_compat_fsync(fileno(file)), 0);
     assert_true(gn_failing_disk_disarm());
     gn_failing_disk_arm(1, EIO, false);
-    assert_true(syncfs(dir) == -1 && errno == EIO);
+    assert_true(gn_os_compat_fsync(fileno(file)) == -1 && errno == EIO);
     assert_true(gn_failing_disk_disarm());
-
-    assert_true(close(file) == 0 && unlinkat(dir, "file", 0) == 0 && close(dir) == 0 && rmdir(path) == 0);
-    assert_true(!was_root || seteuid(0) == 0);
+    assert_int_equal(fclose(file), 0);
 }
 
 static void the_error_of_freebsd_for_a_symbolic_link_becomes_eloop(void **state)
@@ -55,7 +31,7 @@ static void the_error_of_freebsd_for_a_symbolic_link_becomes_eloop(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_unreadable_file_does_not_fail_a_sync_but_a_disk_error_does),
+        cmocka_unit_test(an_interrupted_sync_is_repeated_but_a_disk_error_is_reported),
         cmocka_unit_test(the_error_of_freebsd_for_a_symbolic_link_becomes_eloop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

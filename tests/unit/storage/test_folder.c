@@ -34,7 +34,7 @@ static void check_confinement(bool walks)
     assert_int_equal(gn_os_tree_rename(&tree, "b", "d/b"), GN_OK);
     assert_int_equal(gn_os_tree_stat(&tree, &st, &is_mount, "d/b"), GN_OK);
     assert_true(st.st_size == 2 && !is_mount);
-    assert_int_equal(gn_os_tree_sync(&tree, "in/gone"), GN_OK);
+    assert_int_equal(gn_os_tree_sync(&tree, (const char *[]){"in/gone"}, 1), GN_OK);
 
     assert_false(gn_os_tree_was_replaced(&tree));
     assert_int_equal(rename(root, temp_dir_join(&dir, path, "moved")), 0);
