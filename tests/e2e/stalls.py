@@ -74,6 +74,25 @@ def only_the_users_of_pending_writes_wait_for_the_disk():
         check(all(s.recv(10) == b"HTTP/1.1 2" for s in waiting), "a request has failed")
 
 
+@extended
+def large_writes_wait_for_the_disk_until_their_clients_leave():
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, env)
+        redis(node).expect("SET first 1", ("+", "OK"))
+        flag.touch()
+        writes = [send(node, f"PUT /v1/kv/app/large{i}", bytes(1000000)) for i in range(80)]
+        departed = send(node, "PUT /v1/kv/app/departed", b"v")
+        departed.shutdown(socket.SHUT_WR)
+        check(departed.recv(12) == b"", "the write did not wait")
+        flag.unlink()
+        check(all(s.recv(10) == b"HTTP/1.1 2" for s in writes), "a write has failed")
+        check(node.ask("PUT", "/v1/kv/app/last", b"v")[0] < 300 and node.ask("GET", "/v1/kv/app/departed")[0] == 404, "the write has started")
+
+
 def overlapping_pushes_send_each_write_once():
     with Swarm() as swarm:
         flag = pathlib.Path(swarm.dir, "stalled")
@@ -244,6 +263,7 @@ def large_redis_commands_take_turns():
 
 if __name__ == "__main__":
     main(only_the_users_of_pending_writes_wait_for_the_disk, overlapping_pushes_send_each_write_once,
+         large_writes_wait_for_the_disk_until_their_clients_leave,
          a_watch_from_cursor_0_reports_its_prefix_in_the_order_of_the_changes,
          the_subscriber_that_is_furthest_behind_loses_first, a_program_may_fall_behind_by_the_budget_of_the_topics,
          a_new_neighbour_does_not_count_as_a_lost_message,

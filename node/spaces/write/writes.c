@@ -9,8 +9,8 @@
 #include "node/spaces/write/batch.h"
 #include "node/spaces/write/batch_queue.h"
 
-#define WRITES_MAX 1024U /* Maximum number of writes that are queued or in the open batch. */
-#define QUEUED_BYTES_MAX ((size_t)64 << 20U)
+/* Maximum number of writes that are queued or in the open batch. The budget of the API's clients limits their bytes. */
+#define WRITES_MAX 1024U
 #define SIGNING_MAX 64U    /* Maximum number of batches that are being signed. */
 #define AWAITING_MAX 1024U /* Maximum number of writes that wait for other replicas. */
 #define BULK_MIN 1024U     /* A batch with this many entries is pushed to each member instead of being gossiped. */
@@ -41,7 +41,7 @@ struct gn_writes {
     size_t writes_len;      /* Number of writes that wait for their commit. */
     size_t unsubmitted_len; /* Number of those writes that have not been submitted. */
     struct gn_list queue;   /* The writes that wait for room in a batch. */
-    size_t queue_len, queue_bytes;
+    size_t queue_len;
     bool is_syncing;    /* True from the start of a sync on a worker thread until its writes have been finished. */
     size_t signing_len; /* Number of batches that are being signed or wait for their turn. */
     struct gn_batch_queue turns;
@@ -87,7 +87,6 @@ struct write {
     bool skips_gossip; /* True if the write is pushed to every member instead of being gossiped. */
     struct gn_writes *writes;
     struct gn_id space_id;     /* The space is looked up again after a delay, because the node may have left it. */
-    size_t bytes;              /* The size of the values. */
     struct queued_key *queued; /* The request of a queued write that is not a batch. */
     /* The remaining fields are used only by a batch. */
     bool is_batch;
@@ -309,8 +308,7 @@ static const char *why_not_write(const struct gn_writes_space *sp, enum gn_err *
 
 static bool is_overloaded(const struct gn_writes *s)
 {
-    return s->unsubmitted_len + s->queue_len >= WRITES_MAX || s->queue_bytes >= QUEUED_BYTES_MAX ||
-           s->signing_len == SIGNING_MAX;
+    return s->unsubmitted_len + s->queue_len >= WRITES_MAX || s->signing_len == SIGNING_MAX;
 }
 
 /* Returns true if a value with this lifetime may be written. Otherwise fails the call. A lifetime of 0 never ends. */
@@ -431,7 +429,6 @@ static void queue_write(struct write *w)
     struct gn_writes *s = w->writes;
     gn_list_push_back(&s->queue, &w->waiter.node);
     s->queue_len++;
-    s->queue_bytes += w->bytes;
     gn_spaces_store_commit_soon(s->store);
 }
 
@@ -452,7 +449,7 @@ static void queue_key(struct gn_writes *s, struct gn_api_call *call, const struc
     gn_writer_bytes(&copy, req->value.data, value_len);
     q->req.key.data = q->bytes;
     q->req.value = gn_slice_of(q->bytes + req->key.len, value_len);
-    *w = (struct write){.call = call, .writes = s, .space_id = req->space, .bytes = value_len, .queued = q};
+    *w = (struct write){.call = call, .writes = s, .space_id = req->space, .queued = q};
     queue_write(w);
 }
 
@@ -556,14 +553,17 @@ static void store_queued_writes(struct gn_writes *s)
             return;
         gn_list_remove(n);
         s->queue_len--;
-        s->queue_bytes -= w->bytes;
-        if (w->is_batch) {
+        if (w->call->gone) {
+            gn_batch_free(w->batch);
+            gn_api_fail(w->call, GN_E_CANCELLED, NULL);
+        } else if (w->is_batch) {
             store_batch(w);
             continue;
+        } else {
+            struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
+            if (sp)
+                store_key(sp, w->call, &w->queued->req, w->queued->del, true);
         }
-        struct gn_writes_space *sp = s->find(s->owner, w->call, &w->space_id);
-        if (sp)
-            store_key(sp, w->call, &w->queued->req, w->queued->del, true);
         gn_alloc_free(s->env->alloc, w->queued);
         gn_alloc_free(s->env->alloc, w);
     }
@@ -651,8 +651,6 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
         store_batch(w);
         return;
     }
-    for (size_t i = 0; i < req->len; i++)
-        w->bytes += req->items[i].key.len + (req->items[i].del ? 0 : req->items[i].value.len);
     s->signing_len++;
     gn_batch_sign(batch, on_batch_signed, w);
 }
