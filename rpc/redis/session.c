@@ -15,6 +15,7 @@
 #define GROUP_BYTES ((size_t)1 << 20)
 #define WAIT_MEMBERS_MAX 32 /* A node tracks the writes of this many other members. */
 #define TURN_TIME GN_MS(5)  /* After this time, the session lets the event loop do other work. */
+#define ABANDONED "the command was not run, because the client closed its side of the connection during a wait"
 
 struct transaction {
     enum { NO_TRANSACTION, QUEUING, REJECTED } state;
@@ -31,6 +32,7 @@ struct gn_redis_session {
     enum gn_redis_state state;
     bool is_ending;
     bool is_throttled;
+    bool has_waited, is_abandoned;
     bool awaits_start;   /* `call` waits until the replica has caught up. */
     bool lacks_database; /* The last SELECT was refused, so commands are not meant for database 0. */
     struct gn_api_call call;
@@ -62,9 +64,11 @@ static void on_call_finished(struct gn_api_call *call, enum gn_err err, const ch
 {
     struct gn_redis_session *s = call->asker;
     GN_CHECK(s->state == GN_REDIS_COMMITTING || s->state == GN_REDIS_WAITING);
-    if (err)
+    if (err && s->is_abandoned && s->state == GN_REDIS_WAITING)
+        gn_redis_batch_fail(&s->context.batch, GN_E_CLOSED, ABANDONED);
+    else if (err)
         gn_redis_batch_fail(&s->context.batch, err, detail);
-    else if (s->state == GN_REDIS_WAITING)
+    else if (s->state == GN_REDIS_WAITING && !s->awaits_start)
         gn_resp_integer(&s->context.reply, ((const struct gn_api_kv_value *)result)->replicas - 1U);
     s->awaits_start = false;
     s->state = GN_REDIS_READY;
@@ -75,6 +79,7 @@ static struct gn_api_call *begin_call(struct gn_redis_session *s, enum gn_redis_
 {
     GN_CHECK(s->state == GN_REDIS_READY);
     s->state = state;
+    s->has_waited |= state == GN_REDIS_WAITING;
     s->call = (struct gn_api_call){.finish = on_call_finished, .asker = s};
     return &s->call;
 }
@@ -333,6 +338,8 @@ static void record_refusal(struct gn_redis_session *s)
 static void run_request(struct gn_redis_session *s, const struct gn_redis_command *command, struct gn_slice bytes)
 {
     struct transaction *t = &s->transaction;
+    if (s->is_abandoned)
+        gn_redis_batch_fail(&s->context.batch, GN_E_CLOSED, ABANDONED);
     if (s->context.batch.error[0] || !admit_command(s, command)) {
         record_refusal(s);
     } else if (t->state == NO_TRANSACTION || (command->flags & GN_REDIS_NOT_QUEUED)) {
@@ -373,7 +380,7 @@ static void reject_input(struct gn_redis_session *s, enum gn_err err)
 static bool delay_command(struct gn_redis_session *s, const struct gn_redis_command *command)
 {
     struct gn_redis_context *c = &s->context;
-    if (c->login.has_caught_up || !c->login.is_authenticated || c->batch.error[0] ||
+    if (c->login.has_caught_up || !c->login.is_authenticated || c->batch.error[0] || s->is_abandoned ||
         !(command->flags & (GN_REDIS_ONE_KEY | GN_REDIS_ALL_KEYS | GN_REDIS_KEYSPACE)))
         return false;
     c->login.has_caught_up = !c->backend->ops.replica_state(c->backend->node, &c->login.space).is_starting;
@@ -381,7 +388,7 @@ static bool delay_command(struct gn_redis_session *s, const struct gn_redis_comm
         return false;
     GN_CHECK(s->group_len == 0);
     s->awaits_start = true;
-    c->backend->ops.space_wait(c->backend->node, begin_call(s, GN_REDIS_COMMITTING),
+    c->backend->ops.space_wait(c->backend->node, begin_call(s, GN_REDIS_WAITING),
                                &(struct gn_api_space_wait){.space = c->login.space, .delays_request = true});
     return true;
 }
@@ -462,6 +469,7 @@ static void finish_group(struct gn_redis_session *s)
     else
         release_replies(s);
     s->group_len = s->group_size = 0;
+    s->has_waited &= s->transaction.state != NO_TRANSACTION;
     c->reply.overflow = false;
     gn_buffer_clear(&c->reply.bytes, NULL);
     gn_buffer_clear(&s->messages, NULL);
@@ -485,7 +493,7 @@ enum gn_redis_state gn_redis_session_run(struct gn_redis_session *s)
 {
     const struct gn_redis_context *c = &s->context;
     const bool is_revoked = c->login.is_authenticated && !gn_redis_backend_allows(c->backend, &c->login, false);
-    if ((s->state == GN_REDIS_WAITING || s->awaits_start) && (s->is_ending || is_revoked)) {
+    if (s->state == GN_REDIS_WAITING && (s->is_ending || s->is_abandoned || is_revoked)) {
         s->call.gone = true;
         s->call.cancel(&s->call);
     }
@@ -575,6 +583,16 @@ void gn_redis_session_discard_output(struct gn_redis_session *s)
 {
     s->output.overflow = true;
     gn_buffer_fini(&s->output.bytes, NULL);
+}
+
+bool gn_redis_session_has_waited(const struct gn_redis_session *s)
+{
+    return s->has_waited;
+}
+
+void gn_redis_session_abandon(struct gn_redis_session *s)
+{
+    s->is_abandoned = true;
 }
 
 void gn_redis_session_end(struct gn_redis_session *s)

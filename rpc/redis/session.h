@@ -11,8 +11,8 @@ struct gn_redis_session;
 
 enum gn_redis_state {
     GN_REDIS_READY,
-    GN_REDIS_COMMITTING, /* A commit, a page of a listing, or the replica's start is pending. */
-    GN_REDIS_WAITING,    /* WAIT is counting replicas. */
+    GN_REDIS_COMMITTING, /* A commit, a message or a page of a listing is pending. */
+    GN_REDIS_WAITING,    /* WAIT is counting replicas, or a command awaits the replica's start. */
     GN_REDIS_ENDED,      /* No more commands run. The owner sends the remaining output, and closes the connection. */
 };
 
@@ -37,6 +37,10 @@ size_t gn_redis_session_buffer_bytes(const struct gn_redis_session *s);
 void gn_redis_session_throttle(struct gn_redis_session *s, bool is_throttled);
 /* Frees the unsent output, and accepts no further output. */
 void gn_redis_session_discard_output(struct gn_redis_session *s);
+/* Returns true if the current command or transaction has had to wait, so that its client may have given up. */
+bool gn_redis_session_has_waited(const struct gn_redis_session *s);
+/* Makes gn_redis_session_run cancel the wait, and reply to each remaining command with an error. */
+void gn_redis_session_abandon(struct gn_redis_session *s);
 /* Makes gn_redis_session_run end the session, as soon as no commit is pending. */
 void gn_redis_session_end(struct gn_redis_session *s);
 /* Call this if the client has stopped reading. If the input and the output are both full, the client may be blocked in

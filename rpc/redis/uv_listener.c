@@ -189,6 +189,9 @@ static void send_output(struct connection *c)
 static void serve_connection(struct connection *c)
 {
     gn_list_remove(&c->woken_node);
+    /* A client that has timed out cannot be distinguished from a half-closed client, and may repeat its commands. */
+    if (gn_redis_session_has_waited(c->session) && (c->state == HALF_CLOSED || gn_uv_http_socket_has_hung_up(c->fd)))
+        gn_redis_session_abandon(c->session);
     charge_connection(c);
     const enum gn_redis_state state = gn_redis_session_run(c->session);
     send_output(c);
@@ -198,6 +201,8 @@ static void serve_connection(struct connection *c)
         close_connection(c);
         return;
     }
+    if (c->state == HALF_CLOSED && state == GN_REDIS_WAITING)
+        wake_connection(c);
     if (c->state == HALF_CLOSED && !has_output && state != GN_REDIS_COMMITTING && !gn_list_is_linked(&c->woken_node))
         drop_connection(c);
     if (c->state == OPEN && !has_output && state == GN_REDIS_ENDED) {
@@ -308,7 +313,7 @@ static void on_second(uv_timer_t *timer)
             l->counters->timeouts++;
             drop_connection(c);
         }
-        wake_connection(c); /* An idle session must also notice that its token has been revoked. */
+        wake_connection(c); /* An idle session must also notice a revoked token or a hangup. */
     }
 }
 

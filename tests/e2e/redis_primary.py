@@ -3,6 +3,7 @@ import contextlib
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import time
 
@@ -129,6 +130,26 @@ def a_restarted_member_catches_up_before_it_uses_keys():
         check(replies == [None, 101, [b"lock"], 412], f"{replies}")
 
 
+def commands_that_wait_do_not_run_after_their_client_has_closed_its_side():
+    with Swarm(PRIMARY) as swarm:
+        (b, a), space = make_team(swarm, ["write"])
+        a.stop()
+        b.process.send_signal(signal.SIGSTOP)
+        a.start().wait_ready()
+        for commands in (["INCR n", "PUBLISH news 1", "INCR n"], ["WAIT 5 0", "INCR n"]):
+            client = Client(a.redis, space, token_of(a))
+            client.socket.sendall(b"".join(map(encode, commands)))
+            client.socket.shutdown(socket.SHUT_WR)
+            replies = client.input.readlines()
+            check([b"was not run" in reply for reply in replies] == [True] * len(commands), f"{replies}")
+        b.process.send_signal(signal.SIGCONT)
+        client = Client(a.redis, space, token_of(a))
+        client.expect("INCR n", 1)
+        client.socket.sendall(encode("INCR n") + encode("PUBLISH news 1") + encode("INCR n"))
+        client.socket.shutdown(socket.SHUT_WR)
+        check([client.read() for _ in range(3)][2] == 3, "a command that did not wait has failed")
+
+
 @extended
 def a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards():
     with Swarm(PRIMARY) as swarm:
@@ -210,5 +231,6 @@ def django_keeps_its_logins_when_its_member_is_killed():
 if __name__ == "__main__":
     main(fifty_clients_lose_no_increment_across_a_crash, any_change_of_a_watched_key_cancels_the_transaction, info_and_command_describe_the_server,
          a_counter_that_expires_during_a_transaction_keeps_an_expiry,
-         a_restarted_member_catches_up_before_it_uses_keys, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
+         a_restarted_member_catches_up_before_it_uses_keys,
+         commands_that_wait_do_not_run_after_their_client_has_closed_its_side, a_member_that_restarts_alone_can_stop_during_the_wait_and_serves_afterwards,
          large_transactions_are_atomic, increments_on_two_members_are_a_counted_conflict, django_keeps_its_logins_when_its_member_is_killed)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -12,6 +13,10 @@
 #include <unistd.h>
 
 #include "base/os_compat_socket.h"
+
+#ifndef POLLRDHUP /* macOS reports the end of the input as POLLHUP. */
+#define POLLRDHUP POLLHUP
+#endif
 
 enum gn_err gn_uv_http_socket_err(int uv_result)
 {
@@ -170,6 +175,11 @@ struct gn_uv_http_socket_delivery gn_uv_http_socket_delivery(int fd)
                                                    info.tcpi_retransmits > 0 || info.tcpi_probes > 1 ? ack_ms : 0,
                                                .is_finished = info.tcpi_state == TCP_CLOSE_WAIT,
                                                .is_broken = info.tcpi_state == TCP_CLOSE};
+}
+
+bool gn_uv_http_socket_has_hung_up(int fd)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLRDHUP}, 1, 0) > 0;
 }
 
 void gn_uv_http_socket_remove(const char *path, uint64_t dev, uint64_t ino)

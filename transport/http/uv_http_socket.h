@@ -24,6 +24,8 @@ GN_MUST_CHECK enum gn_err gn_uv_http_socket_tcp(int *fd, struct gn_addr *bound, 
 /* Sends TCP keepalive probes, so that the connection fails about `seconds` after the peer's machine was last heard, but
  * not before 2 seconds. If `strict` is true, the same limit applies to data that the peer does not accept. */
 void gn_uv_http_socket_probe(int fd, unsigned seconds, bool strict);
+/* Returns true if the peer has closed its sending side or the connection has failed, even if input is still unread. */
+bool gn_uv_http_socket_has_hung_up(int fd);
 /* Makes the socket send a TCP reset when it is closed. */
 void gn_uv_http_socket_reset_on_close(int fd);
 
