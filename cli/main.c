@@ -7,6 +7,7 @@
 #include "cli/commands/table.h"
 #include "cli/crash.h"
 #include "cli/sim/cli_sim.h"
+#include "node/loop/loop.h"
 
 /* The container image starts the program as ghostnet-container. Arguments without a command then go to `run`. */
 static bool implies_run(int argc, char **argv)
@@ -19,6 +20,7 @@ int main(int argc, char **argv)
 {
     struct gn_cli_table table;
     gn_cli_crash_report(argc, argv);
+    (void)setenv("UV_THREADPOOL_SIZE", GN_JOB_POOL_SIZE, 0);
     gn_cli_table_init(&table, gn_cli_sim_commands);
     if (!implies_run(argc, argv))
         return gn_cli_main(argc, argv, table.commands, GN_COMMIT);

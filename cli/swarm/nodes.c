@@ -28,7 +28,7 @@
 /* Estimates of the resources that one node needs. */
 #define NODE_MEMORY (UINT64_C(4) << 20)
 #define NODE_DISK (UINT64_C(1) << 20)
-#define NODE_THREADS 5U /* The main thread, and the four threads that libuv starts on demand. */
+#define NODE_THREADS 8U /* The main thread, and the seven threads that libuv starts on demand. */
 #define NODE_DESCRIPTORS 64
 
 /* ---- Limits ---- */

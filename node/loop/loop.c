@@ -1,6 +1,8 @@
 /* node/loop/loop.c - runs a group's alarms on one libuv timer, and its jobs on libuv's worker threads. */
 #include "node/loop/loop.h"
 
+#include <stdlib.h>
+
 #include "base/os_clock.h"
 #include "storage/blob/os_blob_folder.h"
 
@@ -113,15 +115,22 @@ static struct gn_job *job_of(struct gn_list_node *n)
     return n ? GN_CONTAINER_OF(n, struct gn_job, node) : NULL;
 }
 
+/* libuv has no function that returns the size of its pool. */
+static unsigned count_file_threads(void)
+{
+    const char *text = getenv("UV_THREADPOOL_SIZE");
+    const unsigned pool = text ? (unsigned)strtoul(text, NULL, 10) : 0U;
+    return pool > GN_JOBS_HEAVY + GN_JOB_STORE_THREADS ? pool - GN_JOB_STORE_THREADS : GN_JOBS_HEAVY + 1U;
+}
+
 void gn_workers_init(struct gn_workers *w)
 {
-    *w = (struct gn_workers){0};
+    *w = (struct gn_workers){.running_max = count_file_threads()};
+    gn_list_init(&w->ready);
     gn_list_init(&w->heavy_waiting);
     gn_list_init(&w->short_waiting);
-    for (unsigned i = 0; i < GN_JOB_BATCHES; i++) {
-        w->batches[i].req.data = w;
+    for (unsigned i = 0; i < GN_JOB_BATCHES; i++)
         gn_list_init(&w->batches[i].jobs);
-    }
 }
 
 /* `next` is the job that is reported next, or NULL. The group outlives this call, because it ends in a callback. */
@@ -142,12 +151,18 @@ static void on_job_run(uv_work_t *req)
 
 static void on_job_done(uv_work_t *req, int status);
 
-static void queue_job(struct gn_job *job)
+static void submit_job(struct gn_job *job)
 {
-    if (job->job_class == GN_JOB_HEAVY)
-        job->group->workers->heavy++;
     const int rc = uv_queue_work(job->group->loop, &job->req, on_job_run, on_job_done);
     GN_CHECK(rc == 0); /* uv_queue_work fails only if its function is NULL. */
+}
+
+static void submit_ready_jobs(struct gn_workers *w)
+{
+    for (; w->heavy < GN_JOBS_HEAVY && !gn_list_is_empty(&w->heavy_waiting); w->heavy++)
+        gn_list_push_back(&w->ready, gn_list_pop_front(&w->heavy_waiting));
+    for (struct gn_job *job; w->running < w->running_max && (job = job_of(gn_list_pop_front(&w->ready))); w->running++)
+        submit_job(job);
 }
 
 static void on_job_done(uv_work_t *req, int status)
@@ -155,19 +170,22 @@ static void on_job_done(uv_work_t *req, int status)
     struct gn_job *job = GN_CONTAINER_OF(req, struct gn_job, req);
     struct gn_workers *w = job->group->workers;
     (void)status; /* Jobs are never cancelled. */
-    if (job->job_class == GN_JOB_HEAVY) {
-        GN_CHECK(w->heavy > 0);
-        w->heavy--;
-        if (!gn_list_is_empty(&w->heavy_waiting))
-            queue_job(job_of(gn_list_pop_front(&w->heavy_waiting)));
+    if (w) {
+        GN_CHECK(w->running > 0);
+        w->running--;
+        w->heavy -= job->job_class == GN_JOB_HEAVY;
+        submit_ready_jobs(w);
     }
-    report_job(job, NULL);
+    if (job->job_class == GN_JOB_SHORT) /* This job stands for a batch, and does not hold the group itself. */
+        job->done(job);
+    else
+        report_job(job, NULL);
 }
 
-static void on_batch_run(uv_work_t *req)
+static void on_batch_run(struct gn_job *batch)
 {
     struct gn_blob_folder_held held = {0};
-    GN_LIST_FOR (n, &GN_CONTAINER_OF(req, struct gn_job_batch, req)->jobs) {
+    GN_LIST_FOR (n, &GN_CONTAINER_OF(batch, struct gn_job_batch, job)->jobs) {
         struct gn_job *job = job_of(n);
         job->held = &held;
         job->run(job);
@@ -178,16 +196,16 @@ static void on_batch_run(uv_work_t *req)
 
 static void start_batches(void *workers);
 
-static void on_batch_done(uv_work_t *req, int status)
+static void on_batch_done(struct gn_job *batch)
 {
-    struct gn_job_batch *b = GN_CONTAINER_OF(req, struct gn_job_batch, req);
+    struct gn_job_batch *b = GN_CONTAINER_OF(batch, struct gn_job_batch, job);
     struct gn_list finished;
-    (void)status; /* Jobs are never cancelled. */
     gn_list_init(&finished);
     for (struct gn_list_node *n; (n = gn_list_pop_front(&b->jobs));)
         gn_list_push_back(&finished, n);
     b->busy = false;
-    start_batches(req->data); /* The next batch starts first, so that the thread works while the callbacks run. */
+    /* The next batch starts first, so that the thread works while the callbacks run. */
+    start_batches(batch->group->workers);
     for (struct gn_job *job; (job = job_of(gn_list_pop_front(&finished)));)
         report_job(job, job_of(gn_list_first(&finished)));
 }
@@ -203,19 +221,19 @@ static void start_batches(void *workers)
         struct gn_job_batch *b = &w->batches[i];
         if (b->busy)
             continue;
-        uv_loop_t *loop = NULL;
+        b->job = (struct gn_job){.job_class = GN_JOB_SHORT, .run = on_batch_run, .done = on_batch_done};
         const size_t share = idle > 1U ? (w->short_len + idle - 1U) / idle : w->short_len;
         idle--;
         for (size_t n = 0; n < share && n < BATCH_MAX; n++, w->short_len--) {
             struct gn_job *job = job_of(gn_list_first(&w->short_waiting));
             GN_CHECK(job);
             gn_list_move_back(&b->jobs, &job->node);
-            loop = job->group->loop;
+            b->job.group = job->group;
         }
         b->busy = true;
-        const int rc = uv_queue_work(loop, &b->req, on_batch_run, on_batch_done);
-        GN_CHECK(rc == 0);
+        gn_list_push_back(&w->ready, &b->job.node);
     }
+    submit_ready_jobs(w);
 }
 
 void gn_job_start(struct gn_job *job, struct gn_group *g, enum gn_job_class job_class, void (*run)(struct gn_job *),
@@ -232,10 +250,11 @@ void gn_job_start(struct gn_job *job, struct gn_group *g, enum gn_job_class job_
         gn_alarm_soon(&g->batch);
         if (g->closing)
             start_batches(w);
-    } else if (job_class == GN_JOB_HEAVY && w->heavy == GN_JOBS_HEAVY) {
-        gn_list_push_back(&w->heavy_waiting, &job->node);
+    } else if (w) {
+        gn_list_push_back(job_class == GN_JOB_HEAVY ? &w->heavy_waiting : &w->ready, &job->node);
+        submit_ready_jobs(w);
     } else {
-        queue_job(job);
+        submit_job(job);
     }
 }
 

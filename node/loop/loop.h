@@ -16,6 +16,10 @@
 /* Maximum number of concurrent heavy jobs. The other worker threads stay free for reading and verifying. */
 #define GN_JOBS_HEAVY 2U
 #define GN_JOB_BATCHES 2U /* Number of worker threads that run short jobs. */
+/* Number of worker threads that file jobs leave free: one each for the record store, the spaces' log and their
+ * checkpoint. File jobs may always use GN_JOBS_HEAVY + 1 threads, so libuv's default pool has only one free thread. */
+#define GN_JOB_STORE_THREADS 3U
+#define GN_JOB_POOL_SIZE "7" /* The value of UV_THREADPOOL_SIZE that gives four threads to file jobs. */
 
 struct gn_blob_folder_held;
 struct gn_group;
@@ -52,7 +56,7 @@ bool gn_alarm_is_set(const struct gn_alarm *a);
 
 enum gn_job_class {
     GN_JOB_SHORT,  /* Runs in a batch with other short jobs, so that a thread is woken once for many jobs. */
-    GN_JOB_NORMAL, /* Goes to a worker thread immediately. */
+    GN_JOB_NORMAL, /* Runs on the next available worker thread. */
     GN_JOB_HEAVY,  /* Waits in FIFO order while GN_JOBS_HEAVY heavy jobs are running. */
 };
 
@@ -69,13 +73,15 @@ struct gn_job {
     void (*done)(struct gn_job *job);
 };
 
-/* The queues that enforce the limits on short and heavy jobs. All groups of a node share one instance. */
+/* The queues that limit a node's file jobs, so that a slow disk cannot occupy all of libuv's threads. */
 struct gn_workers {
-    unsigned heavy; /* Number of running heavy jobs. */
+    unsigned running, running_max; /* The jobs and batches in libuv's pool. */
+    unsigned heavy;                /* Number of heavy jobs that are running or in `ready`. */
+    struct gn_list ready;          /* The jobs and batches that wait only for a thread. */
     struct gn_list heavy_waiting, short_waiting;
     size_t short_len; /* Number of jobs in short_waiting. */
     struct gn_job_batch {
-        uv_work_t req;
+        struct gn_job job;
         bool busy;
         struct gn_list jobs; /* While `busy` is set, only the worker thread may use this list. */
     } batches[GN_JOB_BATCHES];
@@ -107,8 +113,9 @@ struct gn_group {
     void (*after_jobs)(void *owner);
 };
 
-/* Initializes a group, which must then be closed with gn_group_close. `workers` must outlive the group, and may be NULL
- * if the group starts only normal jobs. `destroy` may be NULL. It frees the owner, and may free the group with it. */
+/* Initializes a group, which must then be closed with gn_group_close. `workers` must outlive the group. If it is NULL,
+ * the group can start only normal jobs, which never queue behind file jobs. `destroy` may be NULL. It frees the owner,
+ * and may free the group with it. */
 void gn_group_init(struct gn_group *g, uv_loop_t *loop, struct gn_workers *workers, void (*destroy)(void *owner),
                    void *owner);
 /* Delays the end of the group until the matching gn_group_release. A closing group accepts further holds and jobs

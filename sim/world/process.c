@@ -41,6 +41,7 @@ static void prepare_process(enum verbosity verbosity)
         dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);
     clearenv(); /* Variables such as https_proxy and TZ would change the nodes' behaviour. */
     setenv("TZ", "UTC0", 1);
+    setenv("UV_THREADPOOL_SIZE", "256", 1); /* The simulated pool does not run out of threads. */
 }
 
 static bool create_folder(char out[DISK_PATH_MAX], struct outcome *outcome)

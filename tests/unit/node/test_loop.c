@@ -161,6 +161,40 @@ static void short_jobs_are_reported_in_batches(void **state)
     assert_int_equal(f.after_jobs, 4);
 }
 
+static uv_sem_t slow_disk;
+
+static void wait_for_slow_disk(struct gn_job *job)
+{
+    (void)job;
+    uv_sem_wait(&slow_disk);
+    uv_sem_post(&slow_disk);
+}
+
+static void release_slow_disk(struct gn_job *job)
+{
+    (void)job;
+    uv_sem_post(&slow_disk);
+    f.done++;
+}
+
+static void stalled_file_jobs_leave_a_thread_for_the_stores(void **state)
+{
+    struct gn_group stores;
+    struct gn_job commit;
+    (void)state;
+    assert_int_equal(uv_sem_init(&slow_disk, 0), 0);
+    for (unsigned i = 0; i < JOBS; i++)
+        gn_job_start(&f.jobs[i], &f.group, (enum gn_job_class)(i % 3), wait_for_slow_disk, release_slow_disk);
+    (void)uv_run(&f.loop, UV_RUN_NOWAIT);
+    assert_in_range(f.loop.active_reqs.count, 1, f.workers.running_max);
+    gn_group_init(&stores, &f.loop, NULL, NULL, NULL);
+    gn_job_start(&commit, &stores, GN_JOB_NORMAL, run_job, release_slow_disk);
+    gn_group_close(&stores, NULL, NULL);
+    run_loop();
+    assert_int_equal(f.done, JOBS + 1);
+    uv_sem_destroy(&slow_disk);
+}
+
 static void restart_in_next_class(struct gn_job *job)
 {
     count_job(job);
@@ -187,6 +221,7 @@ int main(void)
         TEST(deadline_is_awaited_and_never_stops_the_alarm),
         TEST(callback_can_stop_a_due_alarm_and_free_its_own),
         TEST(close_stops_alarms_and_waits_for_holds_and_handles),
+        TEST(stalled_file_jobs_leave_a_thread_for_the_stores),
         TEST(groups_share_the_limit_on_heavy_jobs),
         TEST(short_jobs_are_reported_in_batches),
         TEST(close_waits_for_jobs_that_start_further_jobs),
