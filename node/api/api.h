@@ -70,6 +70,9 @@ void gn_api_history(void *node, struct gn_api_call *call);
 void gn_api_peers(void *node, struct gn_api_call *call);
 void gn_api_reach(void *node, struct gn_api_call *call, const struct gn_api_reach *req);
 void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req);
+/* Lists the node's own keys. Without `awaits_disk`, finishes `call` immediately, and may show unsynced writes. */
+void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req,
+                        bool awaits_disk);
 void gn_api_kv_watch(void *node, struct gn_api_call *call, const struct gn_api_kv_watch *req);
 void gn_api_spaces(void *node, struct gn_api_call *call);
 void gn_api_space_new(void *node, struct gn_api_call *call, const struct gn_api_space_new *req);

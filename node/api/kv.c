@@ -8,6 +8,7 @@
 #include "node/api/first_sync.h"
 #include "node/api/op.h"
 #include "node/api/signed_write.h"
+#include "node/host/store.h"
 #include "node/spaces/reader.h"
 #include "node/spaces/service.h"
 #include "overlay/msg/record.h"
@@ -29,6 +30,45 @@ static bool salt_of(struct gn_api_call *call, uint8_t salt[GN_RECORD_SALT_MAX], 
     memcpy(salt + 1, key.data, key.len);
     *len = key.len + 1;
     return true;
+}
+
+/* The value is copied, because later writes could keep a busy key pending forever. */
+struct own_read {
+    struct gn_host_store_waiter disk;
+    struct gn_api_call *call;
+    struct gn_api_kv_value result;
+    bool is_deleted;
+    uint8_t bytes[];
+};
+
+static void report_own_key(struct gn_host_store_waiter *disk)
+{
+    struct own_read *r = GN_CONTAINER_OF(disk, struct own_read, disk);
+    if (disk->err)
+        gn_api_fail(r->call, disk->err, NULL);
+    else if (r->is_deleted)
+        gn_api_fail(r->call, GN_E_NOT_FOUND, "the value was deleted");
+    else
+        gn_api_done(r->call, &r->result);
+    free(r);
+}
+
+static void read_own_key(struct gn_node *n, struct gn_api_call *call, const struct gn_record *own)
+{
+    struct own_read *r = malloc(sizeof *r + own->value.len);
+    if (!r) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *r = (struct own_read){
+        .disk.done = report_own_key,
+        .call = call,
+        .result = {.value = gn_slice_of(r->bytes, own->value.len), .version = own->seq, .expires = own->expiry},
+        .is_deleted = (own->flags & GN_RECORD_TOMBSTONE) != 0};
+    if (own->value.len > 0)
+        memcpy(r->bytes, own->value.data, own->value.len);
+    if (!gn_host_store_await_own(gn_host_store_of(n->host), &r->disk, &own->target))
+        report_own_key(&r->disk);
 }
 
 static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_key *req)
@@ -59,11 +99,7 @@ static void kv_get(void *node, struct gn_api_call *call, const struct gn_api_kv_
     r.salt.data = salt;
     struct gn_record own;
     if (is_own(n, &req->space) && gn_signed_write_own(n, &own, r.salt) == GN_OK && own.expiry > gn_host_wall(n->host)) {
-        struct gn_api_kv_value value = {.value = own.value, .version = own.seq, .expires = own.expiry};
-        if (own.flags & GN_RECORD_TOMBSTONE)
-            gn_api_fail(call, GN_E_NOT_FOUND, "the value was deleted");
-        else
-            gn_api_done(call, &value);
+        read_own_key(n, call, &own);
         return;
     }
     gn_api_record_get_value(n, call, &r, NULL);
@@ -153,9 +189,11 @@ struct listed {
 
 struct listing {
     struct gn_node *node;
-    const struct gn_api_kv_list *req;
+    struct gn_host_store_waiter disk;
+    struct gn_api_call *call;
+    const struct gn_api_kv_list *req; /* This pointer is valid only during the scan. */
     struct listed *items;
-    size_t len, cap;
+    size_t len, cap, page_len;
     bool no_memory;
 };
 
@@ -203,44 +241,57 @@ static void list_replica(void *node, struct gn_api_call *call, const struct gn_a
     gn_spaces_list(((struct gn_node *)node)->spaces, call, req);
 }
 
-void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+static void report_listing(struct gn_host_store_waiter *disk)
 {
-    struct listing l = {.node = node, .req = req};
-    struct gn_store_scan scan;
-    enum gn_err err = GN_OK;
-    if (gn_spaces_has(l.node->spaces, &req->space)) {
-        if (!gn_api_delay_list(node, call, req, list_replica))
-            list_replica(node, call, req);
-        return;
-    }
-    if (!is_own(l.node, &req->space)) {
-        gn_api_fail(call, GN_E_UNSUPPORTED,
-                    "only this node's own keys and the spaces that it has joined can be listed");
-        return;
-    }
-    gn_store_scan_start(&scan);
-    while (!err && !scan.done && !l.no_memory)
-        err = gn_store_scan(l.node->store, &scan, 256, list_one, &l);
-    if (l.no_memory)
-        err = GN_E_NO_MEMORY;
-    size_t len = l.len < req->limit ? l.len : req->limit;
-    struct gn_api_kv_entry *entries = calloc(len ? len : 1, sizeof *entries);
-    if (!err && !entries)
-        err = GN_E_NO_MEMORY;
-    if (err) {
-        gn_api_fail(call, err, gn_store_error_text(l.node->store));
+    struct listing *l = GN_CONTAINER_OF(disk, struct listing, disk);
+    const size_t len = l->page_len;
+    struct gn_api_kv_entry *entries = l->no_memory ? NULL : calloc(len ? len : 1, sizeof *entries);
+    if (disk->err || !entries) {
+        gn_api_fail(l->call, entries ? disk->err : GN_E_NO_MEMORY, gn_store_error_text(l->node->store));
     } else {
-        if (l.len > 0)
-            qsort(l.items, l.len, sizeof *l.items, compare_listed);
+        if (l->len > 0)
+            qsort(l->items, l->len, sizeof *l->items, compare_listed);
         for (size_t i = 0; i < len; i++)
-            entries[i] = (struct gn_api_kv_entry){.key = gn_slice_of(l.items[i].key, l.items[i].key_len),
-                                                  .version = l.items[i].version,
-                                                  .size = l.items[i].size,
-                                                  .expires = l.items[i].expires};
-        gn_api_done(call, &(struct gn_api_kv_entries){.items = entries, .len = len, .more = len < l.len});
+            entries[i] = (struct gn_api_kv_entry){.key = gn_slice_of(l->items[i].key, l->items[i].key_len),
+                                                  .version = l->items[i].version,
+                                                  .size = l->items[i].size,
+                                                  .expires = l->items[i].expires};
+        gn_api_done(l->call, &(struct gn_api_kv_entries){.items = entries, .len = len, .more = len < l->len});
     }
     free(entries);
-    free(l.items);
+    free(l->items);
+    free(l);
+}
+
+void gn_api_kv_list_own(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_list *req, bool awaits_disk)
+{
+    struct gn_store_scan scan;
+    struct listing *l = malloc(sizeof *l);
+    if (!l) {
+        gn_api_fail(call, GN_E_NO_MEMORY, NULL);
+        return;
+    }
+    *l = (struct listing){.node = n, .disk.done = report_listing, .call = call, .req = req};
+    gn_store_scan_start(&scan);
+    while (!l->disk.err && !scan.done && !l->no_memory)
+        l->disk.err = gn_store_scan(n->store, &scan, 256, list_one, l);
+    l->page_len = l->len < req->limit ? l->len : req->limit;
+    if (l->disk.err || !awaits_disk || !gn_host_store_await_own(gn_host_store_of(n->host), &l->disk, NULL))
+        report_listing(&l->disk);
+}
+
+void gn_api_kv_list(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)
+{
+    struct gn_node *n = node;
+    if (gn_spaces_has(n->spaces, &req->space)) {
+        if (!gn_api_delay_list(n, call, req, list_replica))
+            list_replica(n, call, req);
+    } else if (is_own(n, &req->space)) {
+        gn_api_kv_list_own(n, call, req, true);
+    } else {
+        gn_api_fail(call, GN_E_UNSUPPORTED,
+                    "only this node's own keys and the spaces that it has joined can be listed");
+    }
 }
 
 static void list_if_complete(void *node, struct gn_api_call *call, const struct gn_api_kv_list *req)

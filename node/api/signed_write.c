@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/backup/settle.h"
+#include "node/host/store.h"
 #include "node/observe/health.h"
 #include "overlay/health.h"
 #include "overlay/kad/table/table.h"
@@ -30,6 +31,7 @@ struct gn_mutable_writing {
     uint64_t current; /* Sequence number of the newest known version, or 0. */
     bool exists;      /* The newest known version is neither deleted nor expired. */
     bool expired;     /* The newest known version has expired, so other nodes no longer store it. */
+    struct gn_host_store_waiter disk;
     uint8_t value[];
 };
 
@@ -184,17 +186,27 @@ static const char *check_condition(const struct gn_mutable_writing *s, char why[
     return NULL;
 }
 
+static void report_unmet(struct gn_host_store_waiter *disk)
+{
+    const struct gn_mutable_writing *s = GN_CONTAINER_OF(disk, struct gn_mutable_writing, disk);
+    char text[GN_API_DETAIL_MAX];
+    const char *why = check_condition(s, text);
+    if (disk->err)
+        gn_api_op_fail(s->op, disk->err, NULL);
+    else
+        gn_api_op_fail(s->op, why ? GN_E_CONFLICT : GN_E_NOT_FOUND, why ? why : "no such key");
+}
+
 static void write_now(struct gn_api_op *op)
 {
     struct gn_mutable_writing *s = op->extra;
     char text[GN_API_DETAIL_MAX];
-    const char *why = check_condition(s, text);
-    if (why) {
-        gn_api_op_fail(op, GN_E_CONFLICT, why);
-        return;
-    }
-    if (s->w.tombstone && !s->exists) {
-        gn_api_op_fail(op, GN_E_NOT_FOUND, "no such key");
+    if (check_condition(s, text) || (s->w.tombstone && !s->exists)) {
+        struct gn_id target;
+        target_of(op->node, &target, gn_slice_of(s->w.salt, s->w.salt_len));
+        s->disk.done = report_unmet;
+        if (!gn_host_store_await_own(gn_host_store_of(op->node->host), &s->disk, &target))
+            report_unmet(&s->disk);
         return;
     }
     uint64_t lowest = 0;

@@ -77,8 +77,8 @@ static bool has_other_meaning(struct gn_node *n, const struct gn_api_name *entry
     struct prefix_search search = {.name = entry->name, .found = true};
     if (gn_names_find_former(n->names, &former, entry->name) && !gn_id_eq(&former.id, &entry->id))
         return true;
-    gn_api_kv_list(n, &(struct gn_api_call){.finish = on_own_keys, .asker = &search},
-                   &(struct gn_api_kv_list){.limit = SIZE_MAX});
+    gn_api_kv_list_own(n, &(struct gn_api_call){.finish = on_own_keys, .asker = &search},
+                       &(struct gn_api_kv_list){.limit = SIZE_MAX}, false);
     return search.found;
 }
 

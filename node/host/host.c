@@ -1392,6 +1392,11 @@ void gn_host_save_table(struct gn_host *h)
     host_run(h);
 }
 
+struct gn_host_store *gn_host_store_of(const struct gn_host *h)
+{
+    return h->store;
+}
+
 void gn_host_save_value(struct gn_host *h, const char *name, struct gn_slice value)
 {
     gn_host_store_save(h->store, name, value);
@@ -1514,6 +1519,7 @@ void gn_host_close(struct gn_host *h, void (*closed)(void *data), void *data)
     gn_group_hold(&h->group); /* on_links_closed passes this hold to the socket. */
     gn_group_close(&h->group, closed, data);
     host_cancel_ops(h);
+    gn_host_store_report(h->store);
     end_journal(h);
     gn_group_close_handle(&h->group, &h->idle);
     close_extra_port(h, h->second_port);

@@ -15,6 +15,7 @@ struct pending_write {
     enum gn_err err;
     uint32_t removed; /* The result of GN_STORE_EXPIRE. */
     uint32_t tag;     /* See tag_of. */
+    bool is_own;      /* True for one of this node's mutable records. */
 };
 
 struct gn_host_store {
@@ -24,6 +25,8 @@ struct gn_host_store {
      * `writes_len` is 0. */
     struct pending_write writes[2U * WRITES_MAX];
     uint32_t writes_len, submitted_len;
+    struct gn_list waiting, decided; /* The waiters before and after their commit. */
+    struct gn_alarm report;
     struct gn_job job;
     bool is_job_running; /* This stays true if gn_host_store_commit finishes the job's commit. */
 };
@@ -76,15 +79,15 @@ static void answer_overlay(struct gn_host_store *s, const struct gn_store_answer
     s->config.answer(s->config.owner, a);
 }
 
-/* Abbreviates the request's target. A collision only costs a barrier. The first bytes of all held keys are similar. */
-static uint32_t tag_of(const struct gn_store_request *r)
+/* Abbreviates a target. A collision only costs a barrier. The first bytes of all held keys are similar. */
+static uint32_t tag_of(const struct gn_id *target)
 {
-    return gn_load_u32(r->entry.target.b + GN_ID_BYTES - 4U);
+    return gn_load_u32(target->b + GN_ID_BYTES - 4U);
 }
 
 static uint32_t count_unsynced(const struct gn_host_store *s, const struct gn_store_request *r)
 {
-    const uint32_t tag = tag_of(r);
+    const uint32_t tag = tag_of(&r->entry.target);
     uint32_t count = 0;
     for (uint32_t i = 0; i < s->writes_len; i++)
         count += s->writes[i].tag == tag;
@@ -249,8 +252,46 @@ static void do_write(struct gn_host_store *s, const struct gn_store_request *r, 
     }
     if (!err && r->op == GN_STORE_PUT && !gn_unsynced_is_barrier(r))
         s->config.stored(s->config.owner, &r->entry);
-    s->writes[s->writes_len++] =
-        (struct pending_write){.req = r->req, .err = err, .removed = (uint32_t)removed, .tag = tag_of(r)};
+    s->writes[s->writes_len++] = (struct pending_write){.req = r->req,
+                                                        .err = err,
+                                                        .removed = (uint32_t)removed,
+                                                        .tag = tag_of(&r->entry.target),
+                                                        .is_own = r->entry.owned && r->entry.kind == GN_STORE_MUTABLE};
+}
+
+bool gn_host_store_await_own(struct gn_host_store *s, struct gn_host_store_waiter *w, const struct gn_id *target)
+{
+    for (w->writes = s->writes_len; w->writes > 0; w->writes--) {
+        const struct pending_write *last = &s->writes[w->writes - 1U];
+        if (target ? last->tag == tag_of(target) : last->is_own) {
+            gn_list_push_back(&s->waiting, &w->node);
+            return true;
+        }
+    }
+    return false;
+}
+
+void gn_host_store_report(void *store)
+{
+    struct gn_host_store *s = store;
+    for (struct gn_list_node *n; (n = gn_list_pop_front(&s->decided));) {
+        struct gn_host_store_waiter *w = GN_CONTAINER_OF(n, struct gn_host_store_waiter, node);
+        w->done(w);
+    }
+}
+
+static void decide_waiters(struct gn_host_store *s, uint32_t committed, enum gn_err err)
+{
+    GN_LIST_FOR_SAFE (n, next, &s->waiting) {
+        struct gn_host_store_waiter *w = GN_CONTAINER_OF(n, struct gn_host_store_waiter, node);
+        if (w->writes > committed) {
+            w->writes -= committed;
+            continue;
+        }
+        w->err = err;
+        gn_list_move_back(&s->decided, n);
+        gn_alarm_soon(&s->report);
+    }
 }
 
 /* Reports the result `err` of a commit for the first `len` writes. The overlay only queues its next requests. */
@@ -268,6 +309,7 @@ static void report_writes(struct gn_host_store *s, uint32_t len, enum gn_err err
     GN_CHECK(s->writes_len == len + later);
     memmove(s->writes, s->writes + len, later * sizeof *s->writes);
     s->writes_len = later;
+    decide_waiters(s, len, err);
 }
 
 static void finish_submitted(struct gn_host_store *s)
@@ -360,6 +402,9 @@ enum gn_err gn_host_store_new(struct gn_host_store **out, const struct gn_host_s
     if (!*out)
         return GN_E_NO_MEMORY;
     (*out)->config = *config;
+    gn_list_init(&(*out)->waiting);
+    gn_list_init(&(*out)->decided);
+    gn_alarm_init(&(*out)->report, config->group, gn_host_store_report, *out);
     return GN_OK;
 }
 

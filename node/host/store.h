@@ -55,7 +55,21 @@ void gn_host_store_save(struct gn_host_store *s, const char *name, struct gn_sli
 bool gn_host_store_table(const struct gn_host_store *s, struct gn_slice *out);
 void gn_host_store_counters(const struct gn_host_store *s, struct gn_host_store_counters *out);
 
+struct gn_host_store_waiter {
+    struct gn_list_node node;
+    void (*done)(struct gn_host_store_waiter *w); /* The caller sets this field. It is called from the event loop. */
+    uint32_t writes;                              /* The number of pending writes up to the awaited write. */
+    enum gn_err err;                              /* The result of that write's commit. */
+};
+
+/* Starts to wait for the pending writes of this node's mutable record `target`, or of all those records if `target` is
+ * NULL. Returns false if there are none. */
+bool gn_host_store_await_own(struct gn_host_store *s, struct gn_host_store_waiter *w, const struct gn_id *target);
+/* Calls `done` for the waits that have ended. The owner must call this function after closing its group. */
+void gn_host_store_report(void *store);
+
 struct gn_host;
+struct gn_host_store *gn_host_store_of(const struct gn_host *h); /* host.c implements this function. */
 /* Calls gn_host_store_save on the host's store, and schedules the commit. host.c implements this function. */
 void gn_host_save_value(struct gn_host *h, const char *name, struct gn_slice value);
 

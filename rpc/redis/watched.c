@@ -31,8 +31,10 @@ bool gn_redis_watched_has_changed(const struct gn_redis_watched *w, struct gn_re
     gn_reader_init(&in, gn_buffer_slice(&w->records));
     for (size_t i = 0; i < w->len; i++) {
         const uint64_t revision = gn_reader_u64(&in);
-        if (gn_redis_batch_revision(batch, gn_reader_take(&in, gn_reader_u16(&in))) != revision)
+        if (gn_redis_batch_revision(batch, gn_reader_take(&in, gn_reader_u16(&in))) != revision) {
+            batch->awaits_disk = true; /* The change may not be on disk yet. */
             return true;
+        }
     }
     return false;
 }

@@ -1,11 +1,15 @@
 #!/usr/bin/env python3
-"""durability.py - a reported success is on disk, even if the file system ignores syncfs."""
+"""durability.py - a reported success is on disk, even if a sync is slow or the file system ignores syncfs."""
+import json
 import os
 import pathlib
+import select
 from typing import Any, Optional
 
 from libdays import preloaded
-from libswarm import Swarm, check, extended, main, run, wait_for
+from libredis import OK, QUEUED, encode
+from libswarm import Swarm, Unix, check, extended, main, run, wait_for
+from stalls import redis, start
 
 FUSE, EXT4 = 0x65735546, 0xEF53
 FILES = 100
@@ -33,6 +37,20 @@ int fsync(int fd)
     fstat64(fd, &st);
     dprintf(log, "%llu\n", (unsigned long long)st.st_ino);
     return close(log);
+}
+"""
+# A sync waits while the file FLAG exists, and then returns RESULT.
+STALLING_DISK = """
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+int fdatasync(int fd)
+{
+    int result = 0;
+    for (; access(FLAG, F_OK) == 0; usleep(5000), result = RESULT)
+        close(creat(FLAG ".reached", 0600));
+    errno = EIO;
+    return result;
 }
 """
 
@@ -97,5 +115,58 @@ def small_files_are_synced_together_on_ext4() -> Optional[str]:
     return None
 
 
+def request(node: Any, method: str, path: str, body: Optional[str] = None, headers: Optional[dict[str, str]] = None) -> Any:
+    """Sends a request, lets the node read it, and returns its connection."""
+    connection = Unix(f"{node.dir}/api.sock", 30)
+    connection.request(method, f"/v1/kv/{path}", body, headers or {})
+    for _ in range(3):
+        node.json("GET", "/v1/node")
+    return connection
+
+
+def check_retried_deletion(space: str, sync_fails: bool) -> Optional[str]:
+    with Swarm() as swarm:
+        flag = pathlib.Path(swarm.dir, "stalled")
+        env, why = preloaded(swarm.dir, f'#define RESULT {-sync_fails}\n#define FLAG "{flag}"{STALLING_DISK}')
+        if not env:
+            return f"SKIPPED: {why}"
+        node = start(swarm, env)
+        for key in "key", "other":
+            check(node.ask("PUT", f"/v1/kv/{space}/{key}", b"v")[0] < 300, "a write has failed")
+        watcher = redis(node)
+        check(watcher.pipeline("WATCH key", "MULTI", "PING") == [OK, OK, QUEUED], "the transaction has not started")
+        flag.touch()
+        abandoned = request(node, "DELETE", f"{space}/key")
+        wait_for("the sync", flag.with_suffix(".reached").exists)
+        abandoned.close()
+        waiting = [(404, request(node, "DELETE", f"{space}/key"))]
+        if space == "own":
+            waiting += [(404, request(node, "GET", "own/key")), (200, request(node, "GET", "own"))]
+        else:
+            watcher.socket.sendall(encode("EXEC"))
+            batch = json.dumps({"operations": [{"key": "key", "value": "v", "if_version": 1}]})
+            waiting += [(412, request(node, "PUT", "app/key", "v", {"If-Match": "*"})),
+                        (412, request(node, "POST", "app", batch, {"Content-Type": "application/json"}))]
+        check(node.ask("GET", f"/v1/kv/{space}/other")[0] == 200 and
+              node.ask("PUT", f"/v1/kv/{space}/other", b"v", {"If-None-Match": "*"})[0] == 412, "another key is affected")
+        early = [s.recv(999) for s in select.select([watcher.socket, *(c.sock for _, c in waiting)], [], [], 0)[0]]
+        check(not early, f"responses have preceded the sync: {early}")
+        flag.unlink()
+        for expected, connection in waiting:
+            status = connection.getresponse().status
+            check(status >= 500 if sync_fails else status == expected, f"got {status} for the request that expects {expected}")
+    return None
+
+
+def responses_about_a_pending_deletion_wait_for_its_sync() -> Optional[str]:
+    return check_retried_deletion("app", False) or check_retried_deletion("own", False)
+
+
+@extended
+def responses_about_a_pending_deletion_fail_with_its_sync() -> Optional[str]:
+    return check_retried_deletion("app", True) or check_retried_deletion("own", True)
+
+
 if __name__ == "__main__":
-    main(each_written_file_is_synced_on_a_fuse_disk, small_files_are_synced_together_on_ext4)
+    main(each_written_file_is_synced_on_a_fuse_disk, small_files_are_synced_together_on_ext4,
+         responses_about_a_pending_deletion_wait_for_its_sync, responses_about_a_pending_deletion_fail_with_its_sync)

@@ -7,7 +7,7 @@
 struct held_read {
     struct gn_spaces_waiter waiter;
     struct gn_api_call *call, read;
-    gn_held_read_retry_fn retry; /* NULL for gn_held_read_await. */
+    gn_held_read_retry_fn retry; /* NULL if the call fails with the sync. */
     void *owner;
     enum gn_err err;
     char detail[GN_API_DETAIL_MAX];
@@ -34,7 +34,7 @@ static void on_read_durable(struct gn_spaces_waiter *w)
 {
     struct held_read *h = GN_CONTAINER_OF(w, struct held_read, waiter);
     if (!h->retry)
-        h->call->finish(h->call, w->err, NULL, NULL);
+        h->call->finish(h->call, w->err ? w->err : h->err, !w->err && *h->detail ? h->detail : NULL, NULL);
     else if (w->err)
         h->retry(h->owner, h->call, &h->key);
     else if (h->err)
@@ -67,4 +67,11 @@ void gn_held_read_await(struct gn_spaces_store *store, struct gn_api_call *call)
         (void)gn_held_read_start(store, call, &(struct gn_api_kv_key){0}, NULL, NULL);
     else
         gn_api_done(call, NULL);
+}
+
+void gn_held_read_fail(struct gn_spaces_store *store, struct gn_api_call *call, enum gn_err err, const char *detail)
+{
+    struct gn_api_call *held = gn_held_read_start(store, call, &(struct gn_api_kv_key){0}, NULL, NULL);
+    if (held)
+        gn_api_fail(held, err, detail);
 }

@@ -19,5 +19,8 @@ struct gn_api_call *gn_held_read_start(struct gn_spaces_store *store, struct gn_
                                        const struct gn_api_kv_key *key, gn_held_read_retry_fn retry, void *owner);
 /* Finishes `call` without a result when the pending changes are on disk, or with the error that has undone them. */
 void gn_held_read_await(struct gn_spaces_store *store, struct gn_api_call *call);
+/* Fails `call` with `err` when the pending changes are on disk, or with the error that has undone them. The store must
+ * have pending changes. */
+void gn_held_read_fail(struct gn_spaces_store *store, struct gn_api_call *call, enum gn_err err, const char *detail);
 
 #endif

@@ -546,16 +546,20 @@ enum gn_err gn_replica_find(struct gn_replica *r, struct gn_kv_entry *out, struc
     return !err && gn_kv_entry_decode(out, row.bytes) ? GN_E_CORRUPT : err;
 }
 
-bool gn_replica_settle_key(struct gn_replica *r, struct gn_slice name)
+bool gn_replica_is_key_pending(struct gn_replica *r, struct gn_slice name)
 {
     uint8_t hidden[GN_KV_ENTRY_KEY_MAX];
     struct gn_space_entry row;
     struct gn_slice key;
     if (!gn_spaces_store_is_pending(r->store) || gn_sealing_hide_name(cipher_of(r), hidden, &key, name))
         return false;
-    const bool is_pending = peek_key(r, &row, key) ? gn_spaces_store_has_retraction(r->store)
-                                                   : row.change > gn_spaces_store_last_durable(r->store);
-    return is_pending && gn_spaces_store_settle(r->store);
+    return peek_key(r, &row, key) ? gn_spaces_store_has_retraction(r->store)
+                                  : row.change > gn_spaces_store_last_durable(r->store);
+}
+
+bool gn_replica_settle_key(struct gn_replica *r, struct gn_slice name)
+{
+    return gn_replica_is_key_pending(r, name) && gn_spaces_store_settle(r->store);
 }
 
 /* A cached read neither encrypts nor hashes the name. */

@@ -193,6 +193,8 @@ GN_MUST_CHECK enum gn_err gn_replica_grant(struct gn_replica *r, struct gn_kv_gr
 uint64_t gn_replica_count(const struct gn_replica *r, uint64_t *mark);
 /* Works like gn_spaces_store_settle, but returns false if the state of the key `name` is already on disk. */
 bool gn_replica_settle_key(struct gn_replica *r, struct gn_slice name);
+/* Returns true if the state of the key is not on disk yet. Never commits. */
+bool gn_replica_is_key_pending(struct gn_replica *r, struct gn_slice name);
 /* Reads and decrypts the entry for `name`. Returns GN_E_NOT_FOUND if there is none. Returns GN_E_AUTH if the value
  * cannot be decrypted, in which case the other fields of `*out` are valid. */
 GN_MUST_CHECK enum gn_err gn_replica_get(struct gn_replica *r, struct gn_kv_entry *out, struct gn_slice name);

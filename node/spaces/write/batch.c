@@ -304,6 +304,14 @@ static enum gn_err check_condition(const struct gn_batch *b, bool *writes, char 
     return GN_E_CONFLICT;
 }
 
+bool gn_batch_has_pending_condition(const struct gn_batch *b, struct gn_replica *replica)
+{
+    for (size_t i = 0; i < b->len; i++)
+        if (b->items[i].change.cond != GN_KV_ALWAYS && gn_replica_is_key_pending(replica, b->items[i].name))
+            return true;
+    return false;
+}
+
 /* Writes the entry of one operation, if it needs one, to the reserved batch. Rolls the batch back on an error. */
 static enum gn_err store_operation(const struct gn_batch *b, struct item *item, struct gn_replica *replica)
 {

@@ -42,5 +42,7 @@ void gn_batch_sign(struct gn_batch *b, void (*done)(void *data), void *data);
  * cases, `why` receives a message. Can also return a database error. */
 GN_MUST_CHECK enum gn_err gn_batch_store(struct gn_batch *b, uint64_t *versions, size_t *written,
                                          char why[GN_API_DETAIL_MAX], struct gn_replica *replica);
+/* Returns true if a condition reads a key whose state is not on disk yet. */
+bool gn_batch_has_pending_condition(const struct gn_batch *b, struct gn_replica *replica);
 
 #endif

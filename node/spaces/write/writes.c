@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/os_clock.h"
+#include "node/spaces/replica/held_read.h"
 #include "node/spaces/write/author.h"
 #include "node/spaces/write/batch.h"
 #include "node/spaces/write/batch_queue.h"
@@ -370,20 +371,22 @@ static void await_commit(struct write *w, struct gn_writes_space *sp, size_t ent
 
 /* Writes the entry to the open batch. On an error, fails the call and returns false. */
 static bool write_or_fail(struct gn_writes_space *sp, struct gn_api_call *call, struct gn_kv_entry *e,
-                          const struct gn_kv_change *change)
+                          const struct gn_kv_change *change, struct gn_slice name)
 {
-    char why[GN_KV_CONFLICT_MAX];
+    char why[GN_KV_CONFLICT_MAX] = "there is no such key";
     struct gn_kv_entry old;
-    enum gn_err err = gn_replica_write(sp->replica, e, change);
-    if (err == GN_E_NOT_FOUND) {
-        gn_api_fail(call, err, "there is no such key");
-    } else if (err == GN_E_CONFLICT) {
+    const enum gn_err err = gn_replica_write(sp->replica, e, change);
+    const bool is_unmet = err == GN_E_NOT_FOUND || err == GN_E_CONFLICT;
+    if (err == GN_E_CONFLICT) {
         const bool found = gn_replica_find(sp->replica, &old, e->key) == GN_OK;
         gn_kv_write_explain(why, change, gn_kv_write_current(found ? &old : NULL, gn_os_clock_wall()));
-        gn_api_fail(call, err, why);
-    } else if (err) {
-        fail_call(sp->writes, call, err);
     }
+    if (is_unmet && gn_replica_is_key_pending(sp->replica, name)) /* A client that retries takes this for success. */
+        gn_held_read_fail(sp->writes->store, call, err, why);
+    else if (is_unmet)
+        gn_api_fail(call, err, why);
+    else if (err)
+        fail_call(sp->writes, call, err);
     return !err;
 }
 
@@ -408,7 +411,7 @@ static void store_key(struct gn_writes_space *sp, struct gn_api_call *call, cons
         gn_api_fail(call, GN_E_NO_MEMORY, NULL);
         return;
     }
-    if (!write_or_fail(sp, call, &e, &change)) {
+    if (!write_or_fail(sp, call, &e, &change, req->key)) {
         gn_alloc_free(s->env->alloc, w);
         return;
     }
@@ -517,6 +520,7 @@ static void store_batch(struct write *w)
     if (sp && !admit_write(sp, w->call, w->wanted, true))
         sp = NULL;
     const enum gn_err err = sp ? gn_batch_store(w->batch, w->versions, &written, why, sp->replica) : GN_OK;
+    const bool awaits_disk = err == GN_E_CONFLICT && gn_batch_has_pending_condition(w->batch, sp->replica);
     gn_batch_free(w->batch);
     w->batch = NULL;
     if (sp && !err && (written > 0 || gn_spaces_store_is_pending(s->store))) {
@@ -526,7 +530,9 @@ static void store_batch(struct write *w)
         await_commit(w, sp, written);
         return;
     }
-    if (err && *why)
+    if (awaits_disk)
+        gn_held_read_fail(s->store, w->call, err, why);
+    else if (err && *why)
         gn_api_fail(w->call, err, why);
     else if (err)
         fail_call(s, w->call, err);
@@ -626,7 +632,10 @@ void gn_writes_start_batch(struct gn_writes_space *sp, struct gn_api_call *call,
     char why[GN_API_DETAIL_MAX];
     struct gn_batch *batch = NULL;
     if (is_void_deletion(sp, timed)) {
-        gn_api_done(call, &(struct gn_api_kv_batch_result){0});
+        if (timed->depends_on_pending)
+            gn_held_read_await(s->store, call);
+        else
+            gn_api_done(call, &(struct gn_api_kv_batch_result){0});
         return;
     }
     if (!admit_write(sp, call, req->wait, false) || !admit_lifetime(sp, call, shortest_lifetime(timed)))
