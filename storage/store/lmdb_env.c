@@ -71,6 +71,7 @@ static enum gn_err code_of(int rc)
         return GN_E_CORRUPT;
     case MDB_PANIC:
     case EIO:
+    case EROFS: /* The kernel makes a file system read-only after disk errors. */
         return GN_E_IO;
     case ENOMEM:
         return GN_E_NO_MEMORY;
@@ -283,8 +284,9 @@ static void close_env(struct gn_lmdb_env *env)
 
 static int open_folder(struct gn_lmdb_env *env, const char *folder, unsigned more)
 {
-    /* MDB_NOLOCK is safe, because the node's own lock excludes other processes and no snapshot is open during a
-     * write. LMDB's lock file would be mapped for writing, which causes SIGBUS on a full disk. */
+    /* MDB_NOLOCK is safe, because the node's own lock excludes other writers, and LMDB keeps the pages of the previous
+     * commit, which the event loop reads while a twin commits. A backup protects its snapshot through os_commit_gate.h.
+     * LMDB's lock file would be mapped for writing, which causes SIGBUS on a full disk. */
     const unsigned flags = MDB_NORDAHEAD | MDB_NOTLS | MDB_NOLOCK | more;
     int rc = mdb_env_create(&env->env);
     if (rc == 0)
@@ -388,13 +390,29 @@ static enum gn_err open_checked_file(struct gn_lmdb_env *env, const char *file)
     return e;
 }
 
+/* lmdb_check.c parses the file format of LMDB 0.9 itself, and would report any other format as damage. */
+static enum gn_err check_library(struct gn_lmdb_env *env)
+{
+    int major = 0, minor = 0, patch = 0;
+    (void)mdb_version(&major, &minor, &patch);
+    if (major == 0 && minor == 9 && patch < 90)
+        return GN_OK;
+    (void)snprintf(env->why, sizeof env->why,
+                   "LMDB %d.%d.%d has an unsupported file format. The data is unchanged. Install a version of LMDB 0.9 "
+                   "before 0.9.90, or use the static ghostnet program.",
+                   major, minor, patch);
+    return GN_E_VERSION;
+}
+
 /* Opens the environment at env->path, and leaves it closed after an error. */
 static enum gn_err open_env(struct gn_lmdb_env *env)
 {
     char file[FILE_LEN_MAX];
     bool missing = false, foreign = false;
     name_file(env, file, DATA_FILE);
-    enum gn_err e = inspect_data_file(env, &missing, &foreign);
+    enum gn_err e = check_library(env);
+    if (e == GN_OK)
+        e = inspect_data_file(env, &missing, &foreign);
     if (e == GN_OK && (missing || foreign))
         e = make_file(env, file, foreign);
     if (e == GN_OK)

@@ -46,7 +46,7 @@ static enum gn_err create_unsent_file(struct gn_unsent *u)
         (void)snprintf(u->path, sizeof u->path, "%s/unsent-%.8s-%u.jsonl", u->folder, id, number);
         fd = open(u->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd < 0 && errno != EEXIST)
-            return gn_err_from_errno(errno);
+            return errno == EROFS ? GN_E_IO : gn_err_from_errno(errno);
     }
     u->file = fdopen(fd, "w");
     if (!u->file)
