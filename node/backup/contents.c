@@ -92,14 +92,13 @@ static enum gn_err open_databases(struct gn_contents *c, char why[GN_BACKUP_WHY_
     struct gn_lmdb_store_options options = {.no_sync = is_copy};
     struct gn_store *store = NULL;
     struct gn_names *names = NULL;
-    bool repaired = false;
     enum gn_err err = GN_OK;
     if (find_database(&options, path, folder, "store"))
         err = gn_lmdb_store_open(&store, detail, gn_alloc_default(), &options);
     if (store)
         err = gn_names_new(&names, NULL, store);
     if (!err && find_database(&options, path, folder, "spaces"))
-        err = is_copy ? gn_lmdb_repair_open(&c->db, &repaired, detail, gn_alloc_default(), &options)
+        err = is_copy ? gn_lmdb_repair_open(&c->db, &c->was_repaired, detail, gn_alloc_default(), &options)
                       : gn_lmdb_space_open(&c->db, detail, gn_alloc_default(), &options);
     if (c->db)
         err = list_spaces(c, names);

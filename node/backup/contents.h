@@ -26,6 +26,7 @@ struct gn_contents {
     size_t spaces_len;
     bool has_lost_space; /* Damage has destroyed the ticket of a space that `spaces` lacks. */
     /* The next fields are set only for a backup. The counts describe its files after a restore. */
+    bool was_repaired;
     struct gn_id node;
     uint64_t files, bytes;
     struct gn_space_store *db;

@@ -12,7 +12,7 @@ import threading
 import time
 
 from backup import say, write
-from libdays import small_disk
+from libdays import preloaded, small_disk
 from libswarm import PROGRAM, Node, Swarm, check, extended, main, run, wait_for
 
 BATCH = 200
@@ -268,8 +268,32 @@ def root_restores_as_the_owner_and_the_advised_options_isolate_the_node():
         say(peer, "connect", restored.start().wait_ready().address)
 
 
+def the_check_fails_for_a_backup_of_a_damaged_database():
+    with Swarm() as swarm:
+        node, = swarm.start(1)
+        say(node, "kv", "space", "new", "--name", "data")
+        say(node, "kv", "import", "--space", "data", stdin="".join(f"{n}={'v' * 3000}-{n}-\n" for n in range(20)).encode())
+        node.stop()
+        database = pathlib.Path(node.dir, "spaces/data.mdb")
+        database.write_bytes(database.read_bytes().replace(b"vvv-7-", bytes(6)))
+        say(node, "backup", f"{swarm.dir}/backup", *passphrase(swarm))
+        done = run("restore", "--check", "--json", f"{swarm.dir}/backup", *passphrase(swarm))
+        check(done.returncode == 1 and b"damaged database" in done.stderr and json.loads(done.stdout)["spaces"][0]["keys"] == 19, f"{done}")
+
+
+def an_lmdb_with_another_format_is_named_and_creates_no_store():
+    with Swarm() as swarm:
+        env, why = preloaded(swarm.dir, 'char *mdb_version(int *a, int *b, int *c) { *a = 0; *b = 9; *c = 90; return ""; }')
+        if not env:
+            return f"SKIPPED: {why}"
+        done = run("run", "--data-dir", f"{swarm.dir}/node", "--listen", "127.0.0.1:0", env=env)
+        check(done.returncode == 6 and b"LMDB 0.9.90" in done.stderr and b"backup" not in done.stderr, f"{done}")
+        check(not os.path.exists(f"{swarm.dir}/node/store"), "a store was created")
+
+
 if __name__ == "__main__":
     main(a_backup_under_overwrites_on_a_crowded_disk_has_one_moment, concurrent_backups_have_the_log_and_outlast_checkpoints_and_a_restart,
          a_paused_backup_fails_instead_of_the_writes, a_backup_omits_free_pages_and_a_killed_command_leaves_no_file,
          a_replica_that_is_cut_off_or_rekeyed_out_is_named, a_stalled_pipe_overflows_the_buffer_and_fails_no_write,
+         the_check_fails_for_a_backup_of_a_damaged_database, an_lmdb_with_another_format_is_named_and_creates_no_store,
          an_incomplete_replica_is_named_by_every_command, root_restores_as_the_owner_and_the_advised_options_isolate_the_node)

@@ -133,15 +133,23 @@ static bool count_key(void *count, struct gn_slice key, struct gn_slice value, g
     return true;
 }
 
-static void report_contents(json_t *report, const struct gn_contents *c, bool counts_keys)
+/* Returns true if a space or a folder has lost entries through damage. */
+static bool report_contents(json_t *report, const struct gn_contents *c, bool counts_keys)
 {
     char id[GN_ID_TEXT_LEN + 1U];
+    /* The record of a lost space stays after the user has dealt with the loss, so only new damage counts. */
+    bool has_damage = c->has_lost_space && c->was_repaired;
     for (const struct gn_contents_space *s = c->spaces; s < c->spaces + c->spaces_len; s++) {
         json_int_t keys = 0;
+        const bool is_marked = s->why_incomplete && strcmp(s->why_incomplete, GN_CONTENTS_DAMAGED) == 0;
+        has_damage |= is_marked;
+        if (s->is_folder && is_marked)
+            report_gap(report, "damage may have removed entries of a synced folder");
         if (s->is_folder)
             continue;
         const bool is_counted = counts_keys && !s->is_storage_only;
         const bool is_damaged = is_counted && gn_contents_each_key(c, s, gn_slice_str(""), count_key, &keys);
+        has_damage |= is_damaged;
         gn_id_print(id, &s->id);
         json_t *space = report_space(report, id, s->name, is_damaged ? GN_CONTENTS_DAMAGED : s->why_incomplete);
         if (is_counted)
@@ -149,6 +157,7 @@ static void report_contents(json_t *report, const struct gn_contents *c, bool co
     }
     if (c->has_lost_space)
         report_gap(report, "damage has destroyed the ticket of a space");
+    return has_damage;
 }
 
 /* ---- backup ------------------------------------------------------------------------------------------------------ */
@@ -275,7 +284,7 @@ static void report_stopped(json_t *report, const char *folder)
     struct gn_contents contents;
     if (gn_contents_open_folder(&contents, why, folder))
         report_gap(report, why);
-    report_contents(report, &contents, false);
+    (void)report_contents(report, &contents, false);
     gn_contents_close(&contents);
 }
 
@@ -479,7 +488,7 @@ static int check_backup(struct gn_cli *cli)
     gn_id_print(id, &c.node);
     (void)json_object_update_new(report, json_pack("{s:s,s:I,s:I,s:[]}", "node", id, "files", (json_int_t)c.files,
                                                    "bytes", (json_int_t)c.bytes, "folders"));
-    report_contents(report, &c, true);
+    const bool has_damage = report_contents(report, &c, true);
     for (size_t i = 0; i < c.spaces_len; i++) {
         gn_id_print(id, &c.spaces[i].id);
         if (c.spaces[i].is_folder)
@@ -487,7 +496,10 @@ static int check_backup(struct gn_cli *cli)
     }
     gn_contents_close(&c);
     (cli->json ? gn_cli_print_json : print_contents)(report);
-    return GN_EXIT_DONE;
+    return has_damage ? gn_cli_fail(GN_EXIT_FAILED,
+                                    "the backup contains a damaged database. Keep your earlier backups, restart the "
+                                    "node so that it repairs the database, and run 'ghostnet doctor'")
+                      : GN_EXIT_DONE;
 }
 
 /* Root continues as the owner of the data folder, whose node could not read files of root. That is impossible if the
@@ -544,7 +556,7 @@ static int cmd_restore(struct gn_cli *cli)
 }
 
 static const struct gn_cli_option restore_options[] = {
-    {"check", 0, NULL, "only verify the backup and list its contents"},
+    {"check", 0, NULL, "only verify the backup and list its contents; exit with 1 if it is damaged"},
     {"new-identity", 0, NULL, "give the node a new id, because the original machine was lost or stolen"},
     {"passphrase-file", 0, "FILE", "read the passphrase from the first line of FILE instead of prompting"},
     {0},
